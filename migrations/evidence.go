@@ -106,7 +106,7 @@ func installEvidence(ctx context.Context, tx pgx.Tx, query string) error {
 	if err := tx.QueryRow(ctx, `SELECT string_agg(problem, '; ') FROM seckill.unreadable_evidence() AS problem`).Scan(&unreadable); err != nil {
 		return fmt.Errorf("check the view: %w", err)
 	}
-	const read = "read the view with its owner's rights"
+	const read = "read the view with its owner's privileges"
 	if unreadable != nil {
 		return &EvidenceError{read + ": " + *unreadable}
 	}

@@ -56,7 +56,7 @@ func TestASaleIsRescheduledInPlace(t *testing.T) {
 	s.run(exitDone, "scope roll $ACTIVITY --prepare")
 	s.run(exitFailed, reschedule+"--ends +2h", "reschedule version 2")
 	s.run(exitDone, "scope close $SKU --version 2")
-	s.run(exitFailed, "scope reschedule $SKU --version 2 --ends +2h", "closed for good")
+	s.run(exitFailed, "scope reschedule $SKU --version 2 --ends +2h", "permanently closed")
 }
 
 func TestAFailoverOfARescheduledImportIsNotTakenForItsOwner(t *testing.T) {

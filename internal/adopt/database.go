@@ -61,7 +61,7 @@ func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping
 		tables = append(tables, t.OID)
 	}
 	var fenced, inUse bool
-	err := shop.Read(ctx, "look at the roles and rights", func(tx pgx.Tx) error {
+	err := shop.Read(ctx, "read roles and privileges", func(tx pgx.Tx) error {
 		err := tx.QueryRow(ctx, `SELECT reset_val, array_to_string(ARRAY(SELECT quote_ident(unnest(current_schemas(false)))), ',')
 			FROM pg_settings WHERE name = 'TimeZone'`).Scan(&db.Zone, &db.SearchPath)
 		if err != nil {

@@ -28,7 +28,7 @@ func (p Plan) zoneSettings(databaseZone string) string {
 	}
 	deep := quoted(c.Reconcile.Deep)
 	if !given("reconcile.deep") {
-		deep = quoted("CRON_TZ="+cronZone(c)+" "+c.Reconcile.Deep) + " # the deep comparison runs at 03:30 in that zone"
+		deep = quoted("CRON_TZ="+cronZone(c)+" "+c.Reconcile.Deep) + " # deep reconciliation runs at 03:30 in that zone"
 	}
 	return "time_zone: " + quoted(c.TimeZone) + " # " + source + "\nreconcile:\n  deep: " + deep + "\n"
 }

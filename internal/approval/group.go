@@ -42,9 +42,9 @@ func (d Decision) Action() Action {
 
 // Reasons why a task is not decided with its group.
 var (
-	ErrHaltInGroup       = errors.New("a halt is never decided with a group: look at its task, and decide it by itself")
+	ErrHaltInGroup       = errors.New("a halt is never decided with a group: review its task and decide it separately")
 	ErrHaltNeedsActivity = errors.New("these halts are approved for one activity at a time: add --activity")
-	ErrBeyondActivity    = errors.New("it may also concern other activities: decide it by itself")
+	ErrBeyondActivity    = errors.New("it may also concern other activities: decide it separately")
 	ErrBeyondMax         = errors.New("the limit of reservations for one decision is reached: decide it in the next one")
 	ErrNothingToApprove  = errors.New("nothing is proposed for it now: its task says why")
 )

@@ -56,7 +56,7 @@ var (
 func (c *Console) readingRoutes() []route {
 	return []route{
 		{
-			id: "getStatus", pattern: "GET /api/v1/status", summary: "The headline, and what waits and why, as `reconciler status`",
+			id: "getStatus", pattern: "GET /api/v1/status", summary: "The status summary and pending work, as `reconciler status`",
 			serve: c.apiStatus, answer: view.Status{}, query: []field{optional("most", "Look at so many undecided reservations at most: 0 to 100000, by default 2000.")},
 		},
 		{id: "getMode", pattern: "GET /api/v1/mode", summary: "The mode, as `reconciler mode show`", serve: c.apiMode, answer: modeAnswer{}},
@@ -81,7 +81,7 @@ func (c *Console) readingRoutes() []route {
 		{id: "listReports", pattern: "GET /api/v1/reports", summary: "List recent reconciliations, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
 		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "Get a reconciliation report", serve: c.apiReport, answer: reconcile.Report{}},
 		{
-			id: "getAccount", pattern: "GET /api/v1/accounts/{activity}", summary: "The account of a sale, as `reconciler report sale`",
+			id: "getAccount", pattern: "GET /api/v1/accounts/{activity}", summary: "A sale report, as `reconciler report sale`",
 			serve: c.apiAccount, answer: account.Account{},
 			query: []field{optional("sku", "Only this SKU."), optional("turned_away", "With 1, it also counts the requests that got no reservation.")},
 		},
@@ -123,7 +123,7 @@ func (c *Console) operatingRoutes() []route {
 func (c *Console) saleRoutes() []route {
 	return []route{
 		{
-			id: "holdActivity", pattern: "POST /api/v1/activities/{activity}", summary: "Keep the workers away from an activity, or let them return",
+			id: "holdActivity", pattern: "POST /api/v1/activities/{activity}", summary: "Put an activity on hold, or lift the hold",
 			serve: c.apiChangeActivity, answer: scopeList{}, query: scopeFilter, body: []field{required("action", "What to do.", "hold", "unhold"), reasonField},
 		},
 		{

@@ -190,6 +190,6 @@ func TestASaleFromBeginningToEndByTheAPI(t *testing.T) {
 	s.wantScope("bread", 7, lua.StateActive)
 	api.answers(sale+"/close", fields{"reason": "over"}, 200, "available:345")
 	s.wantScope("bread", 7, lua.StateClosed)
-	api.answers(sale+"/reschedule", fields{"ends": "+6h", "reason": "again"}, 409, "closed for good")
+	api.answers(sale+"/reschedule", fields{"ends": "+6h", "reason": "again"}, 409, "permanently closed")
 	api.answers(sale+"0/close", fields{"dry_run": "true"}, 404)
 }

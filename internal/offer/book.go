@@ -96,7 +96,7 @@ func (k *Keeper) Book(ctx context.Context, p Plan, reason string) ([]transfer.Tr
 const MostUnasked = transfer.MostPerBucket * 4 / 5
 
 // ErrNeedsPerson means that a bucket has reached [MostUnasked].
-var ErrNeedsPerson = fmt.Errorf("%w: a bucket has %d transfers and supplies, so a person must approve more", transfer.ErrSupplyRefused, MostUnasked)
+var ErrNeedsPerson = fmt.Errorf("%w: a bucket has %d transfers and stock adjustments, so further ones need an operator's approval", transfer.ErrSupplyRefused, MostUnasked)
 
 // BookUnasked is [Keeper.Book] for a plan that no person has approved.
 func (k *Keeper) BookUnasked(ctx context.Context, p Plan) error {

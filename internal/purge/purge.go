@@ -246,7 +246,7 @@ func planClaims(ctx context.Context, store *pgstore.Store, brokers Brokers, batc
 	if err != nil {
 		a.Skipped, a.KeptBack = "a broker could not be asked", byPolicy.Count
 		a.Warning = fmt.Sprintf("%d old claims are kept, and go on taking up space, until every broker says how old its messages are: "+
-			"without its claim, a replayed message makes an order of a unit that was given back. "+
+			"without its claim, a replayed message can create an order for a released unit. "+
 			"Give purge the rocketmq settings, and see `reconciler doctor`: %v", a.KeptBack, err)
 		return a, ctx.Err()
 	}
@@ -274,7 +274,7 @@ func purgeClaims(ctx context.Context, store *pgstore.Store, brokers Brokers, bat
 const maxApart = 2 * time.Minute
 
 // ErrClocksApart means that nothing is purged, because a clock is wrong.
-var ErrClocksApart = errors.New("nothing is purged while the clocks are apart: a claim could be deleted too early, and for good. Synchronise the clocks of the machines (NTP), see `reconciler doctor`")
+var ErrClocksApart = errors.New("nothing is purged while the clocks are apart, because a claim could be permanently deleted too early. Synchronise the clocks of the machines (NTP), see `reconciler doctor`")
 
 // Clocks are the Redis servers' clocks: how far each is ahead of this process's.
 type Clocks interface {

@@ -27,7 +27,7 @@ func (a activity) replacesForeignSale(next int64) string {
 	if a.foreign == stores.NoVersion || next <= a.foreign {
 		return ""
 	}
-	return fmt.Sprintf("version %d would replace version %d of activity %s for good, which this database does not know and which may be another environment's sale: "+
+	return fmt.Sprintf("version %d would permanently replace version %d of activity %s, which this database does not know and which may be another environment's sale: "+
 		"use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler scope import` it first", next, a.foreign, a.id)
 }
 

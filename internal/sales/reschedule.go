@@ -161,7 +161,7 @@ func reschedulable(buckets []pgstore.RegisteredScope, instead alternatives) ([]r
 		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or call it off with `reconciler scope roll --activity %s --abort`",
 			first.Scope.VersionID(), first.RollCommand(), first.Scope.ActivityID)
 	case len(open) == 0, !first.RetentionUntil.After(time.Now()):
-		return nil, refuseTimes("version %s is closed for good: `%s` sells what is left of it, or create a new one", first.Scope.VersionID(), instead.roll)
+		return nil, refuseTimes("version %s is permanently closed: `%s` sells what is left of it, or create a new one", first.Scope.VersionID(), instead.roll)
 	case slices.ContainsFunc(open, func(b pgstore.RegisteredScope) bool { return b.ConfirmedAt.IsZero() }):
 		return nil, refuseTimes("the creation of version %s is unfinished: run that command again first", first.Scope.VersionID())
 	default:
@@ -179,7 +179,7 @@ func (m *Manager) purchases(ctx context.Context, scopes []reservation.Scope) (ma
 		case !s.Configured():
 			return nil, fmt.Errorf("%w; `reconciler scope close %s` gives it up", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
 		case s.State == lua.StateClosed:
-			return nil, &StateError{scopes[i], "is closed for good in Redis: run `reconciler scope close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
+			return nil, &StateError{scopes[i], "is permanently closed in Redis: run `reconciler scope close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
 		}
 		units[scopes[i].VersionID()] += s.Purchases()
 	}

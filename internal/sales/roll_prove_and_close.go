@@ -115,7 +115,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 			return proof{after, limits}, err
 		}
 	}
-	return proof{}, fmt.Errorf("%w: its stock changed during each of %d comparisons; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
+	return proof{}, fmt.Errorf("%w: its stock changed during each of %d reconciliations; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
 }
 
 // awaitDecided keeps the versions stopped until none of their reservations is undecided.

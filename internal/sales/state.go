@@ -80,7 +80,7 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes []reservation.Scop
 	for _, buckets := range versions {
 		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !named[b.Scope] })
 		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
-			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was closed for good and cannot become %s. Redis has lost that, and may sell units "+
+			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was permanently closed and cannot become %s. Redis has lost that, and may sell units "+
 				"that belong to a newer version: run `reconciler scope close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
 		}
 		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(reservation.ScopePaused)) {
@@ -200,7 +200,7 @@ func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, 
 		return nil, err
 	}
 	if objection := notes.Objection(); objection != "" {
-		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would end it for its buyers for good, so nothing was changed. "+
+		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
 			"Correct postgres.url, or pause the sale; if you do mean it, repeat your `scope close` command with --force", authority.ErrOtherServer, objection)
 	}
 	return m.ForceClose(ctx, scopes, actor, reason)

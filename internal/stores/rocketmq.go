@@ -97,7 +97,7 @@ func (q registry) NoteProgress(ctx context.Context, topic, group string, progres
 // NewestClaimed is part of [rocketmq.GroupRegistry]. Only a reservation's hash tells when it was made.
 func (q registry) NewestClaimed(ctx context.Context, fits func(activityID string) bool) (newestMS int64, _ error) {
 	if q.redis == nil {
-		return 0, errors.New("read the newest reservations: Redis is away")
+		return 0, errors.New("read the newest reservations: Redis is unavailable")
 	}
 	claims, err := q.store.NewestConsumerClaims(ctx)
 	if err != nil {
@@ -187,7 +187,7 @@ func (b Brokers) mustBeGone(ctx context.Context, f Forgetting, topics []string) 
 			}
 			if answers := broker.Err == nil || remoting.IsDenied(broker.Err); answers && !f.LostQueues {
 				return true, fmt.Errorf("broker %s answers at %s, so it is not forgotten: its messages can still become orders. "+
-					"`reconciler doctor` says what is wrong. If queues of it were removed for good, add --lost-queues", f.Broker, broker.Addr)
+					"`reconciler doctor` says what is wrong. If its queues were permanently removed, add --lost-queues", f.Broker, broker.Addr)
 			}
 			return true, nil
 		}

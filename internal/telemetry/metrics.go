@@ -62,10 +62,10 @@ func NewMetrics(version string) *Metrics {
 		Namespace: namespace, Name: "job_duration_seconds", Help: "Time of one run of a job.",
 		Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300},
 	}, worker)
-	m.lastSuccess = gauge("job_last_success_timestamp_seconds", "When a job last ended without an error; until it first does, when this instance began to work.", worker...)
-	m.items = counter("job_items_total", "Pieces of work that a job has handled, such as reservations, by result.", "worker", "result")
-	m.backlog = gauge("job_backlog", "Pieces of work, such as reservations, that are due for a job and not yet handled.", worker...)
-	m.oldestAge = gauge("job_oldest_age_seconds", "How long the oldest piece of a job's work has been due.", worker...)
+	m.lastSuccess = gauge("job_last_success_timestamp_seconds", "When a job last ended without an error; until it first does, when this instance became the leader.", worker...)
+	m.items = counter("job_items_total", "Work items that a job has handled, such as reservations, by result.", "worker", "result")
+	m.backlog = gauge("job_backlog", "Work items, such as reservations, that are due for a job and not yet handled.", worker...)
+	m.oldestAge = gauge("job_oldest_age_seconds", "How long a job's oldest work item has been due.", worker...)
 	m.acting = gauge("acting", "1 in mode act, in which the daemon makes repairs; 0 in mode observe, in which it only reports.")
 	m.halted = gauge("job_halted", "Stock buckets in which a job has halted, for example because the limit on releases was reached.", worker...)
 	m.skipped = gauge("job_skipped_scopes", "Stock buckets that a job left out of its last successful run, because their data is lost or damaged.", worker...)
@@ -74,10 +74,10 @@ func NewMetrics(version string) *Metrics {
 	m.pendingAge = gauge("send_pending_oldest_age_seconds", "How long the oldest order message that is unsent, or whose send has an unknown outcome, has been due.")
 	m.expired = gauge("reservation_expired_count", "Reservations with neither order nor release that are past their expiry, or past their next check.")
 	m.expiredAge = gauge("reservation_expired_oldest_age_seconds", "How long the oldest expired reservation with neither order nor release has been due for a check.")
-	m.compared = gauge("reconcile_scopes", "Stock buckets by their verdict in the last comparison of Redis with PostgreSQL; mode is quick or deep.", "mode", "verdict")
-	m.findings = gauge("reconcile_findings", "Differences that the last comparison found and did not repair, by check; mode is quick or deep.", "mode", "check")
-	m.invariant = gauge("stock_invariant_deviation", "Units by which the buckets' initial stock differed from available plus reserved units in the last comparison.")
-	m.deviation = gauge("stock_count_deviation", "Units by which the buckets' reserved stock differed from their reservations and orders in the last comparison.")
+	m.compared = gauge("reconcile_scopes", "Stock buckets by their verdict in the last reconciliation; mode is quick or deep.", "mode", "verdict")
+	m.findings = gauge("reconcile_findings", "Differences that the last reconciliation found and did not repair, by check; mode is quick or deep.", "mode", "check")
+	m.invariant = gauge("stock_invariant_deviation", "Units by which the buckets' initial stock differed from available plus reserved units in the last reconciliation.")
+	m.deviation = gauge("stock_count_deviation", "Units by which the buckets' reserved stock differed from their reservations and orders in the last reconciliation.")
 	m.deliveries = counter("webhook_requests_total", "Requests to the webhook by how they ended.", "result")
 	m.calls = counter("calls_total", "Attempts to send a notification to a chat service, Alertmanager or the webhook, by result.", "channel", "result")
 	m.heldBack = counter("redis_held_back_seconds_total", "Time that round trips to Redis waited, in sum, because buyers were busy on their node.")
@@ -229,7 +229,7 @@ const groupWaits = "waits"
 
 var waitMetrics = []metric{
 	{name: "sales_paused", help: "Running sales that an operator has paused."},
-	{name: "condition", help: "1 for the status that each condition of the headline has, and 0 for the other two.", labels: []string{"type", "status"}},
+	{name: "condition", help: "1 for the status that each customer impact condition has, and 0 for the other two.", labels: []string{"type", "status"}},
 	{name: "buyers_waiting", help: "Buyers who have had no answer for half a minute, by what they wait for.", labels: []string{"cause"}},
 	{name: "buyer_longest_wait_seconds", help: "The longest time since their reservation among the buyers who have had no answer for half a minute.", labels: []string{"cause"}},
 	{name: "buyers_unanswered", help: "Buyers whose message has reached the consumer and led to neither order nor rejection. They do not count as waiting."},

@@ -24,7 +24,7 @@ const (
 var stockMetrics = []metric{
 	{name: "scopes", help: "Stock buckets within their retention, by state in Redis. missing: Redis has lost it. absent: not in Redis, but given up, held or never opened. unreadable: its node does not answer.", labels: []string{"state"}},
 	{name: "soldout_scopes", help: "Stock buckets within their retention that have no unit available."},
-	{name: "stock_deviating_scopes", help: "Stock buckets whose initial stock is not available plus reserved units, as after a change by hand."},
+	{name: "stock_deviating_scopes", help: "Stock buckets whose initial stock is not available plus reserved units, for example after a manual edit."},
 	{name: "bucket_remaining_variance", help: "Variance of the available units of a version's buckets, of the most uneven version on sale."},
 	{name: "bucket_remaining_spread", help: "Most minus least available units of a version's buckets, of the most uneven version on sale."},
 	{name: "bucket_soldout_uneven_seconds", help: "For how long a bucket has been sold out while another of its version had units left, of the version on sale where that has lasted longest."},
@@ -59,7 +59,7 @@ var keyMetrics = []metric{
 	{name: "request_shard_skew_ratio", help: "Size of the biggest Redis hash of stored answers divided by the average of its bucket, in the most uneven bucket; 1 while there are too few requests to say."},
 	{name: "index_max_members", help: "Reservations in the biggest Redis sorted set of that kind.", labels: []string{"index"}},
 	{name: "big_key_max_bytes", help: "Estimated memory of the biggest key of that kind.", labels: []string{"key"}},
-	{name: "hottest_scope_requests_per_second", help: "New request ids a second in the busiest stock bucket."},
+	{name: "hottest_scope_requests_per_second", help: "New request ids per second in the busiest stock bucket."},
 }
 
 // Keys are the biggest keys of the live scopes.
@@ -89,7 +89,7 @@ var workMetrics = []metric{
 	{name: "bucket_transfer_pending", help: "Unfinished transfers of units between buckets, and unfinished additions and withdrawals of stock."},
 	{name: "bucket_transfer_oldest_age_seconds", help: "Age of the oldest unfinished transfer."},
 	{name: "supplied_units_total", help: "Units that were added to running versions, or withdrawn from them. Every instance reports the same sum.", labels: []string{"direction"}, counter: true},
-	{name: "tasks_open", help: "Open tasks by kind: they wait for a person.", labels: []string{"kind"}},
+	{name: "tasks_open", help: "Open tasks that need an operator, by kind.", labels: []string{"kind"}},
 	{name: "tasks_oldest_age_seconds", help: "Age of the oldest open task of that kind.", labels: []string{"kind"}},
 }
 
@@ -127,12 +127,12 @@ func (m *Metrics) SetTasks(kinds []OpenTasks) {
 }
 
 var reconcileMetrics = []metric{
-	{name: "reconcile_last_finished_timestamp_seconds", help: "When the last comparison of all stock buckets finished; mode is quick or deep.", labels: []string{"mode"}},
-	{name: "reconcile_overdue_seconds", help: "For how long the next quick or deep comparison has been due; absent if it has no schedule.", labels: []string{"mode"}},
+	{name: "reconcile_last_finished_timestamp_seconds", help: "When the last reconciliation of all stock buckets finished; mode is quick or deep.", labels: []string{"mode"}},
+	{name: "reconcile_overdue_seconds", help: "For how long the next quick or deep reconciliation has been due; absent if it has no schedule.", labels: []string{"mode"}},
 	{name: "reports_overdue_seconds", help: "For how long the oldest report has outlived reconcile.retention, by where it is: postgres or report_dir; counted each hour.", labels: []string{"place"}},
 	{name: "purge_claims_kept", help: "Old claims that the last purge kept because a broker could not be asked."},
-	{name: "reconcile_verdict", help: "1 for the verdict of the last quick or deep comparison, 0 for the other verdicts.", labels: []string{"mode", "verdict"}},
-	{name: "reconcile_incomplete", help: "Places that the last quick or deep comparison could not read.", labels: []string{"mode"}},
+	{name: "reconcile_verdict", help: "1 for the verdict of the last quick or deep reconciliation, 0 for the other verdicts.", labels: []string{"mode", "verdict"}},
+	{name: "reconcile_incomplete", help: "Places that the last quick or deep reconciliation could not read.", labels: []string{"mode"}},
 }
 
 // Reconciliation is the last finished run of one mode over all scopes.
@@ -219,8 +219,8 @@ type evidence struct {
 func newEvidence() evidence {
 	return evidence{
 		queries:  counter("evidence_queries_total", "Reservations or messages that the daemon has looked up in PostgreSQL or RocketMQ before deciding on them.", "source"),
-		failures: counter("evidence_failures_total", "Look-ups of reservations or messages that PostgreSQL or RocketMQ could not answer, by cause.", "source", "cause"),
-		complete: gauge("evidence_last_complete_timestamp_seconds", "When PostgreSQL or RocketMQ last answered all look-ups of reservations or messages.", "source"),
+		failures: counter("evidence_failures_total", "Lookups of reservations or messages that PostgreSQL or RocketMQ could not answer, by cause.", "source", "cause"),
+		complete: gauge("evidence_last_complete_timestamp_seconds", "When PostgreSQL or RocketMQ last answered all lookups of reservations or messages.", "source"),
 	}
 }
 
@@ -255,9 +255,9 @@ type lease struct {
 
 func newLease() lease {
 	return lease{
-		held:   gauge("lease_held", "1 on the one instance that works, 0 on those that stand by."),
-		since:  gauge("lease_since_timestamp_seconds", "When this instance last began or ceased to be the one that works."),
-		losses: counter("lease_losses_total", "Times that this instance lost the right to be the one that works."),
+		held:   gauge("lease_held", "1 on the leader, 0 on standbys."),
+		since:  gauge("lease_since_timestamp_seconds", "When this instance last gained or lost leadership."),
+		losses: counter("lease_losses_total", "Times that this instance lost leadership."),
 	}
 }
 

@@ -14,7 +14,7 @@ const controlActor = "reconciler (control)"
 
 // ErrNotOverruled refuses to resolve the task of unclaimed orders.
 var ErrNotOverruled = errors.New("this control cannot be overruled: an order could be accepted for a released unit. " +
-	"The task ends by itself once the orders have their claims; `reconciler task show` has the steps")
+	"The task is resolved automatically once the orders have their claims; `reconciler task show` has the steps")
 
 // ControlOverruled reports whether a person has resolved the task of a control.
 func (s *Store) ControlOverruled(ctx context.Context, scope reservation.Scope, cause string) (overruled bool, _ error) {

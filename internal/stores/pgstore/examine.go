@@ -236,7 +236,7 @@ func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) pr
 // LackedRights lists the rights in schema seckill that both seckill_daemon and seckill_operator have, and
 // this login has not. A login that was given single rights in place of a role misses those of later steps.
 func (s *Store) LackedRights(ctx context.Context) ([]string, error) {
-	return collect(ctx, s, "read the rights of the login", pgx.RowTo[string], `
+	return collect(ctx, s, "read the login's privileges", pgx.RowTo[string], `
 		SELECT format('%s on %s', string_agg(privilege, '/'), c.oid::regclass)
 		FROM pg_class AS c, unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS privilege
 		WHERE c.relnamespace = 'seckill'::regnamespace AND c.relkind IN ('r', 'p', 'v') AND NOT has_table_privilege(c.oid, privilege)

@@ -45,7 +45,7 @@ func (s Registry) setScopeState(ctx context.Context, scopes []reservation.Scope,
 }
 
 // ErrClosed means that a scope is closed, which is final.
-var ErrClosed = errors.New("it is closed for good")
+var ErrClosed = errors.New("it is permanently closed")
 
 // lockUnclosed locks the rows of the scopes, and refuses if one is CLOSED. A slow pause
 // or resume must not overwrite a close that has overtaken it.

@@ -309,7 +309,7 @@ func (s Runs) Last(ctx context.Context) ([]RunSummary, error) {
 func (s Runs) DriftFoundOutsideRoutine(ctx context.Context, within time.Duration) (found bool, _ error) {
 	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.reconcile_run
 		WHERE started_at > now() - $1::interval AND verdict = 'drift' AND NOT routine)`, within).Scan(&found)
-	return found, failed("ask what other comparisons have found", err)
+	return found, failed("read the findings of other reconciliations", err)
 }
 
 // runLockClass is the first half of the keys of run locks.

@@ -132,7 +132,7 @@ func (s *Store) MayCreateReferenceStock(ctx context.Context) error {
 	if refused {
 		return ErrNotOperator
 	}
-	return failed("read the login's rights on shop.stock", err)
+	return failed("read the login's privileges on shop.stock", err)
 }
 
 // ErrNoStockRow means that the reference schema has no stock of a version.

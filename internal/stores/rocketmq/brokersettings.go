@@ -13,7 +13,7 @@ import (
 )
 
 // errReplica means that the route lists a replica as the master (supportActingMaster).
-var errReplica = errors.New("its master is away, and the replica that stands in for it may lack messages")
+var errReplica = errors.New("its master is down, and its replica may lack messages")
 
 // maxDelayLevels limits the levels that a broker may report, since each one costs requests.
 const maxDelayLevels = 4096

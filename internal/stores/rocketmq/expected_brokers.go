@@ -52,7 +52,7 @@ func (p *pass) missingBroker() *problem {
 	for topic, queues := range p.expected {
 		for _, want := range queues {
 			if p.broker(want.Broker) == nil {
-				return &problem{UnknownBrokerMissing, fmt.Sprintf("broker %s, seen with %s, is not in the route; `broker forget %s` if it is gone for good", want.Broker, topic, want.Broker)}
+				return &problem{UnknownBrokerMissing, fmt.Sprintf("broker %s, seen with %s, is not in the route; `broker forget %s` if it was permanently removed", want.Broker, topic, want.Broker)}
 			}
 		}
 	}

@@ -75,7 +75,7 @@ func (p *pass) checkPositions(ctx context.Context) {
 	}
 	forgotten, err := p.e.registry.Forgotten(ctx)
 	for broker, messages := range away {
-		why := problem{UnknownBrokerMissing, fmt.Sprintf("broker %s acknowledged the message and is not in the route; `broker forget %s` if it is gone for good", broker, broker)}
+		why := problem{UnknownBrokerMissing, fmt.Sprintf("broker %s acknowledged the message and is not in the route; `broker forget %s` if it was permanently removed", broker, broker)}
 		switch {
 		case err != nil:
 			why = problem{UnknownRegistry, fmt.Sprintf("read the forgotten brokers: %v", err)}

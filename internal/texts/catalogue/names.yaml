@@ -2,7 +2,7 @@
 
 # Verbs of the decision table, and actions of an approval
 action.unindex:
-  en: tidy up
+  en: remove from the index
   zh: 清理索引
 action.wait:
   en: wait
@@ -14,7 +14,7 @@ action.advance:
   en: mark as ordered
   zh: 标记为已成单
 action.compensate:
-  en: give the unit back
+  en: complete the release
   zh: 回补库存
 action.release:
   en: release the unit
@@ -23,7 +23,7 @@ action.send:
   en: send the message
   zh: 补发消息
 action.resend:
-  en: send the message again
+  en: resend the message
   zh: 重发消息
 action.none:
   en: nothing
@@ -66,16 +66,16 @@ effect.restore:
     +1
   zh: 按订单重建记录；如果扣减也丢了，就补扣一件：可用 -1，已占 +1
 effect.adopt:
-  en: 'block any order for it, rebuild the record and give its unit back: available +1, reserved -1'
+  en: 'block any order for it, rebuild the record and release its unit: available +1, reserved -1'
   zh: 设禁单标记，重建记录后回补库存：可用 +1，已占 -1
 effect.confirm:
   en: mark it as ordered; no stock moves
   zh: 标记为已成单，库存不变
 effect.import:
-  en: register the version as yours, so that the daemon works on it; nothing changes in Redis
+  en: register the version as yours, so that the daemon manages it; nothing changes in Redis
   zh: 将该版本登记为本环境所有，守护进程随即接手；Redis 不做任何修改
 effect.release:
-  en: 'block any order for it and give its unit back: available +1, reserved -1'
+  en: 'block any order for it and release its unit: available +1, reserved -1'
   zh: 设禁单标记，并回补库存：可用 +1，已占 -1
 effect.restore_released:
   en: 'rebuild its lost record as released: no stock moves yet'
@@ -84,13 +84,13 @@ effect.take_unit:
   en: 'keep the order and take a unit for it: available -1, reserved +1'
   zh: 保留订单并补扣一件库存：可用 -1，已占 +1
 effect.resend:
-  en: send its order message again; no stock moves, and at most one order can come of it
+  en: resend its order message; no stock moves, and at most one order can result
   zh: 重发下单消息：库存不变，且最多只会生成一笔订单
 effect.accept:
   en: record it as intended, for as long as it stays the same; no stock moves
   zh: 记为已接受，差异不变就不再上报：库存不变
 effect.fence:
-  en: block any order for it; its unit comes back with the recount
+  en: block any order for it; the recount releases its unit
   zh: 设禁单标记，库存待重新盘点时回补
 
 # Outcomes of an approval
@@ -101,7 +101,7 @@ outcome.already:
   en: already done
   zh: 此前已完成
 outcome.moved:
-  en: 'not done: the data has moved on'
+  en: 'not done: the data has changed'
   zh: 数据已变化，未执行
 outcome.refused:
   en: refused
