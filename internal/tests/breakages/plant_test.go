@@ -64,7 +64,9 @@ func (b breakage) plant(t *testing.T, root string) {
 // runTest returns the test's output. The exit status would not tell a failed test from a failed build.
 func (b breakage) runTest(t *testing.T, root string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-count=1", "-v", "-failfast", "-tags=slow", "-run=^"+b.Test+"$", "./"+b.Package)
+	const unoptimized = "-gcflags=./...=-N -l -dwarf=false" // recompiling takes longer than the tests
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", unoptimized,
+		"-count=1", "-v", "-failfast", "-tags=slow", "-run=^"+b.Test+"$", "./"+b.Package)
 	cmd.Dir = root
 	out, _ := cmd.CombinedOutput()
 	return string(out)
