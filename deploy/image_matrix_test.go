@@ -43,10 +43,13 @@ func TestMatrixImage(t *testing.T) {
 	stack, storage := stacktest.Shared(t), t.TempDir()
 	tool := stacktest.Tool(t, "/usr/bin/buildah", "buildah")
 	stacktest.Tool(t, "/usr/sbin/update-ca-certificates", "ca-certificates")
+	command := func(args ...string) *exec.Cmd {
+		own := []string{"--root", filepath.Join(storage, "root"), "--runroot", filepath.Join(storage, "run"), "--storage-driver", "vfs"}
+		return exec.CommandContext(t.Context(), tool, append(own, args...)...)
+	}
 	buildah := func(args ...string) string {
 		t.Helper()
-		own := []string{"--root", filepath.Join(storage, "root"), "--runroot", filepath.Join(storage, "run"), "--storage-driver", "vfs"}
-		return output(t, exec.CommandContext(t.Context(), tool, append(own, args...)...))
+		return output(t, command(args...))
 	}
 	archive := output(t, exec.CommandContext(t.Context(), "./image.sh"))
 	container := buildah("from", "--quiet", "oci-archive:"+filepath.Join("..", archive))
@@ -89,9 +92,10 @@ func TestMatrixImage(t *testing.T) {
 	} {
 		run = append(run, "--env", "RECONCILER_"+setting)
 	}
+	run = slices.Concat(run, []string{container, "--"}, start.Entrypoint)
 	reconciler := func(line string) string {
 		t.Helper()
-		return buildah(slices.Concat(run, []string{container, "--"}, start.Entrypoint, strings.Fields(line))...)
+		return buildah(slices.Concat(run, strings.Fields(line))...)
 	}
 	reconciler("migrate up --with-reference")
 	reconciler("scope create --activity " + scope.ActivityID + " --sku " + scope.SKUID + " --version 1 --total 10 --starts now --ends +1h")
@@ -101,8 +105,9 @@ func TestMatrixImage(t *testing.T) {
 	if shown := reconciler("show reservation " + id + " --output json"); !strings.Contains(shown, `"status": "ORDER_CREATED"`) {
 		t.Errorf("the reservation was not settled to its order: %s", shown)
 	}
-	if jobs := reconciler("job list"); !strings.Contains(jobs, "T11:30:00+08:00") {
-		t.Errorf("the image knows no time zones: %s", jobs)
+	jobs, err := command(append(run, "job", "list")...).CombinedOutput() // the next runs go to standard error
+	if err != nil || !strings.Contains(string(jobs), "T11:30:00+08:00") {
+		t.Errorf("the image knows no time zones: %v\n%s", err, jobs)
 	}
 }
 
