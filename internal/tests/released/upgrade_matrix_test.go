@@ -4,6 +4,7 @@ package released
 
 import (
 	"flag"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,9 +39,9 @@ func TestMatrixUpgrade(t *testing.T) {
 			after.newPromises()
 			out, status := before.execute("scope list")
 			refuses := status == 1 && strings.Contains(out.stderr, "use the newer binary")
-			tooOld := from.version == "0.1.0" || from.version == "0.2.0"
+			tooOld := slices.Contains([]string{"0.1.0", "0.2.0", "0.3.0"}, from.version) // see migrations/README.md
 			if tooOld && !refuses || !tooOld && status != 0 {
-				t.Errorf("the upgrade steps say that only releases before 0.3.0 refuse the new schema, but %s exits with %d: %s", from.version, status, out.stderr)
+				t.Errorf("the upgrade steps say that only releases before 0.4.0 refuse the new schema, but %s exits with %d: %s", from.version, status, out.stderr)
 			}
 		})
 	}
