@@ -246,7 +246,7 @@ func TestOrdinaryOwner(t *testing.T) {
 	exec(t, super, `CREATE SCHEMA private; CREATE TABLE private.orders AS TABLE shop.orders`)
 	_, err := migrations.InstallEvidence(t.Context(), url, `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id,
 		true AS active, created_at FROM private.orders`)
-	if refusal, ok := errors.AsType[*migrations.EvidenceError](err); !ok || !strings.Contains(refusal.Error(), "owner's rights") {
+	if refusal, ok := errors.AsType[*migrations.EvidenceError](err); !ok || !strings.Contains(refusal.Error(), "owner's privileges") {
 		t.Errorf("a table that the owner may not read: %v", err)
 	}
 	if _, err := migrations.InstallEvidence(t.Context(), url, get[string](t, super, `SELECT pg_get_viewdef('seckill.order_evidence'::regclass)`)); err != nil {

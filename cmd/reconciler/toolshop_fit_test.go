@@ -80,7 +80,7 @@ func TestAnotherEnvironmentEndsASaleOnlyByForce(t *testing.T) {
 	production.open(production.version(7), 1)
 	staging := production.neighbour()
 	replace := "scope create $SKU --version 8 --total 10 --starts now --ends +1h"
-	staging.run(exitFailed, replace, "would replace version 7", "--force")
+	staging.run(exitFailed, replace, "would permanently replace version 7", "--force")
 
 	staging.run(exitDone, "scope import $SKU --version 7")
 	production.run(exitDone, "scope import $SKU --version 7")
