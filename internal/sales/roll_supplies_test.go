@@ -73,9 +73,13 @@ func TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal(t *testing.T) {
 // Buyers have taken all of a bucket before a withdrawal got its units, and no more come free.
 func TestRollAllowsForAWithdrawalThatFindsNoUnit(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ soldInShop, left int64 }{
-		"the shop lacks the units":   {10, 8},
-		"cancelled orders hold them": {8, 10},
+	for name, c := range map[string]struct {
+		soldInShop, left int64
+		noStockView      bool
+	}{
+		"the shop lacks the units":             {soldInShop: 10, left: 8},
+		"cancelled orders hold them":           {soldInShop: 8, left: 10},
+		"the shop may not have restocked them": {soldInShop: 8, left: 8, noStockView: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -91,6 +95,9 @@ func TestRollAllowsForAWithdrawalThatFindsNoUnit(t *testing.T) {
 			}
 			b.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id IN (SELECT order_id FROM shop.orders OFFSET $1)`, c.soldInShop)
 			b.exec(`UPDATE shop.stock SET sold = $1`, c.soldInShop)
+			if c.noStockView {
+				b.exec(`DROP VIEW seckill.stock_evidence`)
+			}
 			b.wantSumFindings(reconcile.CheckStuckTransfer)
 			b.duringProofs(func(int) { b.wantSumFindings() })
 			rolled, err := b.roll()
