@@ -55,7 +55,7 @@ func TestProcessesShareOneUserHash(t *testing.T) {
 		t.Error("the configured key is not used")
 	}
 
-	query(t, stacktest.LoginURL(t, stack, url, "seckill_owner"), `DELETE FROM seckill.user_hash_key`)
+	query(t, url, `DELETE FROM seckill.user_hash_key`)
 	replaced := open("seckill_daemon", "").Hash("ann")
 	if replaced == want || len(replaced) != 32 || open("seckill_operator", "").Hash("ann") != replaced {
 		t.Errorf("after the key was deleted, new processes do not share a new one: %q, before %q", replaced, want)

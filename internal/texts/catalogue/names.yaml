@@ -101,7 +101,7 @@ outcome.already:
   en: already done
   zh: 此前已完成
 outcome.moved:
-  en: 'not done: the data has changed'
+  en: 'not done: the data has moved on'
   zh: 数据已变化，未执行
 outcome.refused:
   en: refused
