@@ -28,7 +28,9 @@ func (p *repairer) findStillCounted(ctx context.Context, items []*item) {
 			continue
 		}
 		lost, masking := p.lostIn(scope)
-		lacking := -count.Lo + count.Unplaced.Orders + masking
+		// A corrupt counter cannot vouch for more units than the bucket has. No recount could correct the result.
+		overstated := max(count.Stock.Reserved-count.Stock.Initial, 0)
+		lacking := -count.Lo + count.Unplaced.Orders + masking + overstated
 		if lacking >= int64(len(lost)) {
 			continue
 		}

@@ -140,9 +140,9 @@ func (c *census) countBucket(b bucket, sums *books) {
 	sums.allocated += b.Initial
 	sums.initial += s.Initial
 
-	// Damage stays with a person where the recount is refused: in a closed or overdrawn bucket, and beside a lost order.
+	// Damage stays with a person where the recount is refused: in a closed bucket, and beside a lost order.
 	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
-	refused := b.State == "CLOSED" || s.Reserved > s.Initial || unnamed || s.Available == 0 && len(c.restoredAfterRelease(b)) > 0 || c.restored && c.asks(b.Scope, "order_created_without_order")
+	refused := b.State == "CLOSED" || unnamed || s.Available == 0 && len(c.restoredAfterRelease(b)) > 0 || c.restored && c.asks(b.Scope, "order_created_without_order")
 	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
 		// Returns wait for the roll, and that for a person. But a deficit is what a return would end.
