@@ -50,7 +50,7 @@ var events = map[string]event{
 
 	// A person, or the shop's own tool.
 	"supply":  {do: changeStock, draws: []string{"units=-20|-2|3|40"}},
-	"roll":    {do: rollSale, draws: []string{"buckets=1|2"}, cause: shown},
+	"roll":    {do: rollSale, draws: []string{"buckets=1|2"}},
 	"close":   {do: closeBucket, cause: shown},
 	"extend":  {do: moveEnd, draws: []string{"by=1h|720h"}},
 	"end":     {do: moveEnd},
@@ -241,7 +241,10 @@ func changeStock(d *day, s step) string {
 }
 
 func rollSale(d *day, s step) string {
-	return d.errand(s, func() string { return d.rollThrough(s) })
+	return d.errand(s, func() string {
+		d.allow(shown) // only now, or the roll would excuse its own failure
+		return d.rollThrough(s)
+	})
 }
 
 // rollThrough rolls as docs/operate/scopes.md says, which takes two commands with a stock table of one's own.

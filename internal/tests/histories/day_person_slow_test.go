@@ -71,7 +71,7 @@ func failed(outcome string) bool { return strings.Contains(outcome, "error: ") }
 // errand has the person do something, which may take a while. In a healthy shop no command may fail.
 func (d *day) errand(s step, do func() string) string {
 	d.errands = append(d.errands, func() {
-		healthy := d.troubleFree() || !d.explained(shown) && !recent(d.taskAt) && d.count().selling
+		healthy := !d.explained(shown) && !recent(d.taskAt) && d.count().selling
 		outcome := do()
 		d.notef("person: %s: %s", s, outcome)
 		refusedWithdrawal := s.verb() == "supply" && s.number("units") < 0 // buyers may have been faster

@@ -85,9 +85,6 @@ func (d *day) allow(c cause) {
 // explained reports whether there has lately been a cause of that level, or a harm.
 func (d *day) explained(c cause) bool { return recent(d.causeAt[c]) || recent(d.harmAt) }
 
-// troubleFree reports whether a written day forbids tasks and failed commands, even those that its events could explain.
-func (d *day) troubleFree() bool { return d.has("trouble", "none") }
-
 // expectf notes only the first break of each rule.
 func (d *day) expectf(kept bool, format string, args ...any) {
 	if !kept && !breaksRule(d.breaks, ruleOf(format)) {
@@ -246,7 +243,9 @@ func (d *day) judgeTasks() {
 		d.tasksJudged, d.opened = t.ID, append(d.opened, name)
 		// docs/operate/returns.md names these two as the price of returns that are off, and of returns without the view.
 		chosen := t.Cause == reservation.CauseSoldOut && !d.settings.Returns.Enabled || t.Kind == reservation.TaskReturnStorm && d.has("view", "none")
-		d.expectf(!d.troubleFree() && (chosen || d.explained(decision)), "calls: a task opens although there is nothing to decide: %s; %s", name, d.last)
+		// The daemon always has the right database, topic and message. A false halt would explain itself by the harm it does.
+		d.expectf(t.Kind != reservation.TaskControlFailed, "calls: a sanity check fails in a correct installation: %s", name)
+		d.expectf(chosen || d.explained(decision), "calls: a task opens although there is nothing to decide: %s; %s", name, d.last)
 	}
 }
 
