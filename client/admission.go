@@ -243,8 +243,7 @@ func (p *flight) depart(now time.Duration) {
 	q.pipelines++
 	q.calls += len(p.tries)
 	q.node.calls += len(p.tries)
-	q.node.pipelines++
-	q.node.peakPipelines = max(q.node.peakPipelines, q.node.pipelines)
+	q.node.addPipeline(now)
 }
 
 // send runs a pipeline and wakes its callers. Only the values of ctx are used.

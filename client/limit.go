@@ -26,6 +26,7 @@ type callLimit struct {
 	loaded    bool          // the last reply waited in Redis for over half of the target
 	roundTrip time.Duration // the lowest latency seen; 0 while unknown
 	lastQuick time.Duration // when a reply last met the target
+	lastSure  time.Duration // when a reply was last close to roundTrip, or a crowd explained why not
 	lastUsed  time.Duration // when half of the limit was last in use
 	paidUntil time.Duration // when the arrivals so far would have ended at the ordinary rate
 }
@@ -47,6 +48,7 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 	}
 	if l.paidUntil < now-relearnAfter { // idle time is no evidence of a slow network
 		l.lastQuick = now
+		l.lastSure = now
 		l.loaded = false
 	}
 	credit := time.Duration(l.burst()) * ordinaryGap
@@ -57,11 +59,7 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 // replied adapts the limit to the latency of a pipeline of calls. demand counts the calls in flight and waiting.
 // Within one round trip the limit at most doubles or halves.
 func (l *callLimit) replied(now, took time.Duration, calls, demand int) {
-	// In a crowd, even the first reply has waited in Redis.
-	first := l.roundTrip == 0 && demand <= 2*l.burst()
-	if took < l.budget && (first || took < l.roundTrip || now-l.lastQuick > relearnAfter) {
-		l.roundTrip = took
-	}
+	l.learnRoundTrip(now, took, demand)
 	target := float64(l.roundTrip) + targetShare*float64(l.budget-l.roundTrip)
 	headroom := 1 - float64(took)/target
 	l.loaded = took < l.budget && float64(took) > (target+float64(l.roundTrip))/2
@@ -81,6 +79,19 @@ func (l *callLimit) replied(now, took time.Duration, calls, demand int) {
 		step = max(headroom, -0.5)
 	}
 	l.calls = min(max(l.calls+float64(calls)*step, 1), maxCalls)
+}
+
+// learnRoundTrip separates the network's latency from the wait in Redis.
+func (l *callLimit) learnRoundTrip(now, took time.Duration, demand int) {
+	crowd := demand > 2*l.burst()
+	if crowd || !l.loaded {
+		l.lastSure = now
+	}
+	first := l.roundTrip == 0 && !crowd // in a crowd, even the first reply has waited in Redis
+	slowerNetwork := now-l.lastQuick > relearnAfter || now-l.lastSure > forgetAfter
+	if took < l.budget && (first || took < l.roundTrip || slowerNetwork) {
+		l.roundTrip = took
+	}
 }
 
 // pipelines is how many pipelines of one bucket may be in flight. Few pipelines are large, and so cheap. A distant

@@ -10,6 +10,8 @@ import (
 const (
 	maxQueued   = 1 << 16 // requests of one bucket
 	maxPipeline = 64      // larger ones are no cheaper per call
+	// connectionLife is the shortest life that lua.ClientOptions gives a connection.
+	connectionLife = 30 * time.Second
 )
 
 // waiter is a queued request.
@@ -89,7 +91,8 @@ func (q *queue) sharing(now time.Duration) bool {
 }
 
 // room is how many calls the bucket's next pipeline may have. A bucket may use an equal share of the node's limit,
-// even while another holds all of it: behind a proxy, that one may be waiting for a different server.
+// even while another holds all of it: behind a proxy, that one may be waiting for a different server. Only on a loaded
+// node does it wait for that bucket's connections, at most until their calls time out.
 func (q *queue) room() int {
 	n := q.node
 	if q.pipelines >= n.limit.pipelines() || n.tooSlowToConnect() {
@@ -133,6 +136,15 @@ type node struct {
 	peakPipelines    int      // an estimate of the open connections
 	queues           []*queue // that are in use, in order of service
 	lastReply        time.Duration
+	lastPeak         time.Duration // when peakPipelines were last in flight
+}
+
+func (n *node) addPipeline(now time.Duration) {
+	n.pipelines++
+	if n.pipelines >= n.peakPipelines || now-n.lastPeak > connectionLife {
+		n.peakPipelines = n.pipelines
+		n.lastPeak = now
+	}
 }
 
 // tooSlowToConnect reports whether another pipeline would need a new connection while the node is loaded. Its handshake

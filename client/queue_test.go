@@ -38,3 +38,36 @@ func TestLoadedNodeGetsNoNewConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiredConnectionsDoNotCountAsOpen(t *testing.T) {
+	t.Parallel()
+	for idle, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
+		n := &node{limit: newCallLimit(40 * time.Millisecond)}
+		for range 30 {
+			n.addPipeline(0)
+		}
+		n.pipelines = 0
+		n.addPipeline(idle)
+		n.addPipeline(idle)
+		n.limit.arrive(idle)
+		n.limit.replied(idle, 12*time.Millisecond, 1, 20)
+		if got := n.tooSlowToConnect(); got != want {
+			t.Errorf("%s after a rush, a third pipeline must wait: %t, want %t", idle, got, want)
+		}
+	}
+}
+
+func TestSlowerNetworkIsNotLoad(t *testing.T) {
+	t.Parallel()
+	for demand, want := range map[int]bool{1: false, 100: true} {
+		limit := newCallLimit(40 * time.Millisecond)
+		limit.replied(0, time.Millisecond/2, 1, 1)
+		for now := time.Duration(0); now < 10*time.Second; now += 100 * time.Millisecond {
+			limit.arrive(now)
+			limit.replied(now, 7*time.Millisecond, 1, demand)
+		}
+		if limit.loaded != want {
+			t.Errorf("with %d requests at a time, the node is loaded: %t, want %t", demand, limit.loaded, want)
+		}
+	}
+}
