@@ -187,7 +187,7 @@ func (s *skuReading) followRolledRow(u *Units, v *version, handedOver Count) (su
 // dropObsoleteWithholding corrects an ended version whose shop counted units as sold before it wrote their orders. The
 // withdrawal found no available unit, and nothing reverts it after the end, so those units would be counted twice.
 func (v *version) dropObsoleteWithholding(u *Units, row pgstore.ShopCounter) {
-	countedTwice := u.Sold - (u.Offered + u.Added - u.Withdrawn)
+	countedTwice := u.Sold + max(u.HeldByCancelled, 0) - (u.Offered + u.Added - u.Withdrawn)
 	if v.whole() {
 		countedTwice = min(countedTwice, -v.notInRedis())
 	}
