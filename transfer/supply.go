@@ -215,13 +215,13 @@ func (r SupplyRequest) scopes(b Books) ([]reservation.Scope, error) {
 		switch state := b.Buckets[bucket.ID].State; {
 		case r.Bucket != nil && *r.Bucket != bucket.ID:
 		case bucket.Held:
-			obstacle = fmt.Sprintf("a person holds bucket %d: see `reconciler scope list`", bucket.ID)
+			obstacle = fmt.Sprintf("bucket %d is on hold: see `reconciler scope list`", bucket.ID)
 		case !takesPart(bucket.State, false):
 			obstacle = fmt.Sprintf("bucket %d is %s, and must be ACTIVE or PAUSED", bucket.ID, bucket.State)
 		case !takesPart(state, false):
 			obstacle = fmt.Sprintf("bucket %d is %s in Redis, and must be ACTIVE or PAUSED", bucket.ID, state)
 		case rows >= MostPerBucket:
-			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and supplies: `reconciler scope roll --activity %s` starts anew", bucket.ID, MostPerBucket, r.Key.ActivityID)
+			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and stock adjustments: `reconciler scope roll --activity %s` resets the count", bucket.ID, MostPerBucket, r.Key.ActivityID)
 		default:
 			scopes = append(scopes, r.Key.Scope(bucket.ID))
 		}

@@ -187,7 +187,7 @@ func (b Brokers) mustBeGone(ctx context.Context, f Forgetting, topics []string) 
 			}
 			if answers := broker.Err == nil || remoting.IsDenied(broker.Err); answers && !f.LostQueues {
 				return true, fmt.Errorf("broker %s answers at %s, so it is not forgotten: its messages can still become orders. "+
-					"`reconciler doctor` says what is wrong. If its queues were permanently removed, add --lost-queues", f.Broker, broker.Addr)
+					"`reconciler doctor` says what is wrong. If some of its queues were permanently removed, add --lost-queues", f.Broker, broker.Addr)
 			}
 			return true, nil
 		}

@@ -13,7 +13,7 @@ import (
 const controlActor = "reconciler (control)"
 
 // ErrNotOverruled refuses to resolve the task of unclaimed orders.
-var ErrNotOverruled = errors.New("this control cannot be overruled: an order could be accepted for a released unit. " +
+var ErrNotOverruled = errors.New("this sanity check cannot be overruled: an order could be accepted for a released unit. " +
 	"The task is resolved automatically once the orders have their claims; `reconciler task show` has the steps")
 
 // ControlOverruled reports whether a person has resolved the task of a control.

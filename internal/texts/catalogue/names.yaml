@@ -2,7 +2,7 @@
 
 # Verbs of the decision table, and actions of an approval
 action.unindex:
-  en: remove from the index
+  en: remove the index entry
   zh: 清理索引
 action.wait:
   en: wait
