@@ -36,6 +36,8 @@ func (s Samples) Record(ctx context.Context, samples []VersionSample) error {
 	if err != nil {
 		return failed("encode samples", err)
 	}
+	// The final sort completes all lookups before the first insert. In a nearly empty table each lookup is a sequential
+	// scan, which would also pass over the rows inserted so far.
 	_, err = s.pool.Exec(ctx, `
 		INSERT INTO seckill.version_sample (activity_id, sku_id, activity_version, buckets_read,
 		                                    available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms, at, routine)
@@ -47,7 +49,8 @@ func (s Samples) Record(ctx context.Context, samples []VersionSample) error {
 		WHERE ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms) IS DISTINCT FROM (
 			SELECT ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms)
 			FROM seckill.version_sample AS v WHERE (v.activity_id, v.sku_id, v.activity_version) = (s.activity_id, s.sku_id, s.activity_version)
-			ORDER BY at DESC LIMIT 1)`, encoded)
+			ORDER BY at DESC LIMIT 1)
+		ORDER BY activity_id, sku_id, activity_version`, encoded)
 	return failed("keep samples", err)
 }
 

@@ -119,3 +119,24 @@ func TestSamples(t *testing.T) {
 	still := pgstore.TrendPoint{Sold: new(0.0), Available: new(3.0), Undecided: new(2.0), OldestWait: new(0.0)}
 	trend(still, still)
 }
+
+// PostgreSQL plans sequential scans of a table that it knows to be empty.
+func TestFirstSamplesOfALargeShopAreStored(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	conn := connect(t, db.url)
+	if _, err := conn.Exec(t.Context(), `ANALYZE seckill.version_sample`); err != nil {
+		t.Fatal(err)
+	}
+	samples := make([]pgstore.VersionSample, 50_000)
+	for i := range samples {
+		samples[i] = pgstore.VersionSample{ActivityID: "sale", SKUID: "sku", Version: int64(i + 1), BucketsRead: 1}
+	}
+	if err := db.store.Samples.Record(t.Context(), samples); err != nil {
+		t.Fatal(err)
+	}
+	var stored int
+	if err := conn.QueryRow(t.Context(), `SELECT count(*) FROM seckill.version_sample`).Scan(&stored); err != nil || stored != len(samples) {
+		t.Errorf("%d of %d samples are stored: %v", stored, len(samples), err)
+	}
+}
