@@ -67,7 +67,7 @@ func (w *world) count(comparison string) []string {
 		}
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
-	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded,
+	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded+w.withdrawnUnitsLostTwice(),
 		"L2: the shop has other units than people have granted: it has %d, and the ledger %+v", units, w.ledger)
 	if !c.excused {
 		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")

@@ -16,6 +16,7 @@ type ledger struct {
 	granted int64 // to that version and all since
 	// A command that was cut off may or may not be carried out. So the grant may be higher or lower by so many units.
 	maybeAdded, maybeWithdrawn int64
+	unbooked                   []withdrawal // whose completion a restore has undone
 }
 
 // A shelf is one version in the shop's own tables.

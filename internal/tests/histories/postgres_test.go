@@ -54,13 +54,14 @@ func (w *world) restore(step) string {
 	if w.backup == nil || !slices.Equal(now.registry, w.backup.registry) {
 		return skipped("no backup has all versions and transfers")
 	}
-	before := w.verdicts()
+	before, withdrawals := w.verdicts(), w.bookedWithdrawals()
 	w.exec(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'`)
 	for table, rows := range w.backup.rows {
 		if !slices.Equal(rows, now.rows[table]) {
 			w.replaceRows(table, rows)
 		}
 	}
+	w.noteUnbooked(withdrawals)
 	after := w.verdicts()
 	var lost []string
 	for _, r := range w.purchases {

@@ -111,3 +111,34 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 	}
 	return undone
 }
+
+type withdrawal struct {
+	ID                     string
+	Version, Bucket, Units int64
+}
+
+func (w *world) bookedWithdrawals() []withdrawal {
+	return column[withdrawal](w, `SELECT (supply_id, activity_version, bucket_id, booked) FROM seckill.stock_supply
+		WHERE kind = 'supply' AND amount < 0 AND booked > 0`)
+}
+
+func (w *world) noteUnbooked(beforeRestore []withdrawal) {
+	known := append(w.bookedWithdrawals(), w.ledger.unbooked...)
+	for _, one := range beforeRestore {
+		if !slices.Contains(known, one) {
+			w.ledger.unbooked = append(w.ledger.unbooked, one)
+		}
+	}
+}
+
+// withdrawnUnitsLostTwice counts the withdrawals that both a restore and a failover have undone. Nothing shows that they
+// ever ran, so they may be cancelled like an interrupted one. docs/learn/promises.md lists this limit.
+func (w *world) withdrawnUnitsLostTwice() (units int64) {
+	for _, one := range w.ledger.unbooked {
+		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: one.Version, Bucket: one.Bucket}
+		if w.redis.Exists(w.ctx, scope.TransferKey(one.ID)).Val() == 0 {
+			units += one.Units
+		}
+	}
+	return units
+}
