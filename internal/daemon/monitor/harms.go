@@ -53,17 +53,22 @@ type saleStock struct {
 	shop    pgstore.ShopCounter
 	visible bool // the shop's counter is
 
+	unswept  bool  // returns are enabled, but their job has not run lately
 	accepted bool  // a person has accepted that the numbers do not add up
 	blocked  int64 // cancelled orders whose return has long been blocked
 }
 
 // stranded is how many units the shop has free and no buyer can get, if so many are sold.
 func (s *saleStock) stranded(sold int64) int64 {
-	units := s.granted
-	if s.visible {
-		units = min(units, s.shop.Total)
+	counted := max(sold, s.shop.Sold)
+	free := s.granted - counted
+	if s.unswept { // the counter may include cancelled orders, and no other job would report them
+		free = s.granted - sold
 	}
-	return units - max(sold, s.shop.Sold) - s.available - max(s.undecided-s.overdue, 0)
+	if s.visible {
+		free = min(free, s.shop.Total-counted)
+	}
+	return free - s.available - max(s.undecided-s.overdue, 0)
 }
 
 // strandedUnits follows a version for as long as some of its units are stranded.
@@ -284,6 +289,7 @@ func (m *Monitor) followStranded(ctx context.Context, sales map[reservation.Vers
 	followed := map[reservation.VersionID]*strandedUnits{}
 	var partlyClosed []reservation.VersionID // only a count tells how many of their units cancelled orders keep for good
 	for id, s := range sales {
+		s.unswept = returns.Enabled && unswept
 		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
 		if returns.Enabled && (s.visible || unswept) {
 			s.holders = 0
