@@ -234,7 +234,8 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 		}
 		return false
 	default:
-		c.expectf(false, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
+		// Only a recount finds one that is in no index and has no request result.
+		c.expectf(frozen && requestLost, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
 		return true
 	}
 }
