@@ -53,7 +53,11 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 	}
 	credit := time.Duration(l.burst()) * ordinaryGap
 	l.paidUntil = min(max(l.paidUntil, now)+ordinaryGap, now+2*credit)
-	return l.paidUntil <= now+credit
+	ordinary = l.paidUntil <= now+credit
+	if !ordinary { // a crowd that is spread over many buckets shows in no single queue
+		l.lastSure = now
+	}
+	return ordinary
 }
 
 // replied adapts the limit to the latency of a pipeline of calls. demand counts the calls in flight and waiting.

@@ -59,15 +59,15 @@ func TestExpiredConnectionsDoNotCountAsOpen(t *testing.T) {
 
 func TestSlowerNetworkIsNotLoad(t *testing.T) {
 	t.Parallel()
-	for demand, want := range map[int]bool{1: false, 100: true} {
+	for gap, want := range map[time.Duration]bool{100 * time.Millisecond: false, time.Millisecond: true} {
 		limit := newCallLimit(40 * time.Millisecond)
 		limit.replied(0, time.Millisecond/2, 1, 1)
-		for now := time.Duration(0); now < 10*time.Second; now += 100 * time.Millisecond {
+		for now := time.Duration(0); now < 10*time.Second; now += gap {
 			limit.arrive(now)
-			limit.replied(now, 7*time.Millisecond, 1, demand)
+			limit.replied(now, 7*time.Millisecond, 1, 1)
 		}
 		if limit.loaded != want {
-			t.Errorf("with %d requests at a time, the node is loaded: %t, want %t", demand, limit.loaded, want)
+			t.Errorf("with a request every %s, the node is loaded: %t, want %t", gap, limit.loaded, want)
 		}
 	}
 }
