@@ -62,7 +62,9 @@ type saleStock struct {
 func (s *saleStock) stranded(sold int64) int64 {
 	counted := max(sold, s.shop.Sold)
 	free := s.granted - counted
-	if s.unswept { // the counter may include cancelled orders, and no other job would report them
+	// The counter may include cancelled orders, which only the returns job reports. Without that job, rely on the
+	// order count, but only once the sale is sold out: until then the count is soon outdated.
+	if s.unswept && s.available == 0 && s.undecided <= s.overdue {
 		free = s.granted - sold
 	}
 	if s.visible {
