@@ -235,7 +235,8 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 		return false
 	default:
 		// Only a recount finds one that is in no index and has no request result.
-		c.expectf(frozen && requestLost, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
+		closed := c.redis.HGet(c.ctx, r.scope.MetaKey(), "state").Val() == "CLOSED"
+		c.expectf(frozen && closed && requestLost, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
 		return true
 	}
 }
