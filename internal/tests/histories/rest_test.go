@@ -73,15 +73,14 @@ func (w *world) deliveries() (steps history) {
 }
 
 // chores are the work of a person who knows only the open tasks. Nothing is approved unless keys
-// or commits were lost, or the shop's own tables have fewer units than Redis offers: the daemon has to mend everything else by itself.
+// or commits were lost, or the task needs an operator by design: the daemon has to mend everything else by itself.
 func (w *world) chores() (steps history) {
 	for _, t := range w.tasks() {
-		shopHasFewer := t.Kind == reconcile.CheckOffersTooMany && w.offersTooMany()
-		if t.Kind == reconcile.CheckStateRegressed || t.Kind == orderWithoutVersion || shopHasFewer || w.restored || w.damaged[t.Slot] {
+		if w.restored || w.damaged[t.Slot] || w.needsOperator(t) {
 			steps = append(steps, w.runbook(t)...)
 		}
 	}
-	if w.rolling() || w.settings.Returns.Enabled && w.pausedByRoll() {
+	if w.rolling() || w.toldToFinishRoll() || w.settings.Returns.Enabled && w.pausedByRoll() {
 		roll := step{"roll"}
 		// A roll does not reopen what a person has closed or paused, unless that person says so.
 		if slices.ContainsFunc(w.played, func(s step) bool { return s.verb() == "state" && s.option("to") != "ACTIVE" }) {
@@ -90,6 +89,19 @@ func (w *world) chores() (steps history) {
 		steps = append(steps, roll)
 	}
 	return steps
+}
+
+func (w *world) needsOperator(t task) bool {
+	switch t.Kind {
+	case reconcile.CheckOffersTooMany:
+		return w.offersTooMany()
+	case reservation.TaskReturnsWaiting: // an unfinished roll blocks stock adjustments, even while the sale is open
+		return column[bool](w, `
+			SELECT EXISTS (SELECT FROM seckill.scope JOIN seckill.scope_allocation USING (activity_id, sku_id, activity_version)
+			               WHERE state = 'ACTIVE' AND successor IS NOT NULL)`)[0]
+	default:
+		return t.Kind == reconcile.CheckStateRegressed || t.Kind == orderWithoutVersion
+	}
 }
 
 // releaseLostOrders is the operator's last resort: a recount is refused until its bucket's lost orders are decided.
@@ -152,4 +164,17 @@ func (w *world) pausedByRoll() bool {
 	return column[bool](w, `
 		SELECT EXISTS (SELECT FROM seckill.scope JOIN seckill.scope_allocation USING (activity_id, sku_id, activity_version)
 		               WHERE state = 'PAUSED' AND successor IS NOT NULL)`)[0]
+}
+
+// toldToFinishRoll reports whether an approval since the last roll was refused with the advice to finish that roll.
+func (w *world) toldToFinishRoll() bool {
+	for i, s := range slices.Backward(w.played) {
+		if s.verb() == "roll" {
+			break
+		}
+		if s.verb() == "approve" && strings.Contains(w.outcomes[i], "has begun: finish it") {
+			return true
+		}
+	}
+	return false
 }
