@@ -20,10 +20,13 @@ const (
 // onSale returns the first bucket of a version that was counted in this round, if somebody can still buy the version.
 func (k *skuReading) onSale(v Version) *scopeReading {
 	at := k.first(v.Number)
-	if at == nil || v.Successor != 0 || !v.EndsAt.IsZero() && at.NowMS >= v.EndsAt.UnixMilli() {
+	if at == nil || !v.EndsAt.IsZero() && at.NowMS >= v.EndsAt.UnixMilli() {
 		return nil
 	}
-	sells := func(b Bucket) bool { return b.State == reservation.ScopeActive || b.State == reservation.ScopePaused }
+	// A roll's pause ends the version. A roll that was interrupted before its pause leaves the version selling.
+	sells := func(b Bucket) bool {
+		return b.State == reservation.ScopeActive || b.State == reservation.ScopePaused && v.Successor == 0
+	}
 	if !slices.ContainsFunc(v.Buckets, sells) {
 		return nil
 	}

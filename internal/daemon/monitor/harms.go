@@ -148,7 +148,7 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 	sales, open, unread := map[reservation.VersionID]*saleStock{}, map[reservation.VersionID]bool{}, map[reservation.VersionID]bool{}
 	for i, r := range scopes {
 		id, b := r.Scope.VersionID(), snapshots[i]
-		unread[id] = unread[id] || b.Err != nil || !b.Configured() || r.Successor != 0
+		unread[id] = unread[id] || b.Err != nil || !b.Configured() || r.Successor != 0 && r.State != reservation.ScopeActive
 		s := cmp.Or(sales[id], &saleStock{closed: map[int64]int64{}})
 		sales[id] = s
 		s.granted, s.available, s.undecided = s.granted+b.Initial, s.available+b.Available, s.undecided+b.Expiry

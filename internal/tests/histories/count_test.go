@@ -34,8 +34,16 @@ type census struct {
 // books are the sums of one version.
 type books struct {
 	allocated, initial, available int64
+	inClosed                      int64       // available units that nobody can buy
 	idle                          int64       // units that are held without an active order
 	deficits                      []*purchase // active orders that hold no unit
+}
+
+func (sums *books) addAvailable(b bucket, units int64) {
+	sums.available += units
+	if b.State == "CLOSED" {
+		sums.inClosed += units
+	}
 }
 
 type stock struct {
@@ -149,7 +157,7 @@ func (c *census) countBucket(b bucket, sums *books) {
 		if !c.excuse(c.pausedByRoll() && slices.ContainsFunc(c.tasks, func(t task) bool { return t.Kind != "deficit" })) {
 			c.countReturns(b)
 		}
-		sums.available += s.Available
+		sums.addAvailable(b, s.Available)
 	} else if s.Initial != s.Available+s.Reserved {
 		sums.initial += c.unitsKeptOutOf(b)
 	}

@@ -69,5 +69,5 @@ func (c *census) countOffer(version int64, sums books) {
 	// An adopter moves what is free when the roll ends, which may be more than the roll had counted.
 	movedByHand := version > 1 && c.has("orders", "versionless")
 	c.expectf(sums.available+sums.idle >= row.free() || asked || movedByHand, "L2: a free unit is not on sale: Redis has %+v, the shop %+v", sums, row)
-	c.expectf(sums.available <= row.free(), "L2: Redis offers more than the shop has: Redis has %+v, the shop %+v", sums, row)
+	c.expectf(sums.available-sums.inClosed <= row.free(), "L2: Redis offers more than the shop has: Redis has %+v, the shop %+v", sums, row)
 }
