@@ -117,7 +117,8 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if err != nil {
 		return err
 	}
-	plans, unplanned := a.plansFor(ctx, d.Approver().Together(tasks), tasks, f)
+	approver := d.Approver().WaitingOnce(tasks)
+	plans, unplanned := a.plansFor(ctx, approver.Together(tasks), tasks, f)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
 	}
@@ -133,7 +134,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if ask && actions > 0 && !a.confirmed(ctx, plans, actions) {
 		return errors.New("nothing was carried out")
 	}
-	return errors.Join(carryOut(ctx, d.Approver().Together(tasks), out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
+	return errors.Join(carryOut(ctx, approver.Together(tasks), out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
 }
 
 // previewOf turns plans into reports without outcomes, and counts the actions that they propose.

@@ -44,6 +44,8 @@ type Approver struct {
 
 	actor string // set by [Approver.Apply]
 
+	sharedWait *sharedWait // set by [Approver.WaitingOnce]
+
 	// Both are set by [Approver.forTask].
 	chosen Action
 	remedy remedy

@@ -43,7 +43,7 @@ func (d Decision) Action() Action {
 // Reasons why a task is not decided with its group.
 var (
 	ErrHaltInGroup       = errors.New("a halt is never decided with a group: review its task and decide it separately")
-	ErrHaltNeedsActivity = errors.New("these halts are approved for one activity at a time: add --activity")
+	ErrHaltNeedsActivity = errors.New("these halts are decided for one activity at a time: add --activity")
 	ErrBeyondActivity    = errors.New("it may also concern other activities: decide it separately")
 	ErrBeyondMax         = errors.New("the limit of reservations for one decision is reached: decide it in the next one")
 	ErrNothingToApprove  = errors.New("nothing is proposed for it now: its task says why")
@@ -54,13 +54,13 @@ type Group struct {
 	Decision   Decision
 	ActivityID string // if set, tasks that reach beyond this activity are left out
 	Max        int    // reservations of all tasks together; 0: [DefaultMax] for each task
-	// Patience, if set, is the time after which a preview begins no further task. One that needs a comparison takes seconds.
+	// Patience, if set, is the time after which a preview begins no further task. The wait that all tasks share does not count.
 	Patience time.Duration
 }
 
 // Excludes returns why the task is not decided with the group, or nil.
 func (g Group) Excludes(t pgstore.Task) error {
-	switch together := t.HaltsByLimit() && !g.Decision.Ends(); {
+	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.HaltsForMissingOrders() && g.Decision == Resolve; {
 	case together && g.ActivityID == "":
 		return ErrHaltNeedsActivity
 	case kind.Of(t.Kind).Halts() && !together:
@@ -83,11 +83,11 @@ type GroupItem struct {
 // PreviewGroup says what the decision would do with each task. It changes nothing. A decision that only ends tasks
 // needs no store but PostgreSQL. The tasks for which the group's patience does not last get no item.
 func (a *Approver) PreviewGroup(ctx context.Context, tasks []pgstore.Task, g Group) ([]GroupItem, error) {
-	a = a.Together(tasks)
+	a = a.WaitingOnce(tasks).Together(tasks)
 	items := make([]GroupItem, len(tasks))
 	left, began := g.Max, time.Now()
 	for i, t := range tasks {
-		if i > 0 && g.Patience > 0 && time.Since(began) > g.Patience {
+		if i > 0 && g.Patience > 0 && time.Since(began)-a.sharedWait.took > g.Patience {
 			return items[:i], ctx.Err()
 		}
 		item := &items[i]
@@ -140,10 +140,11 @@ type GroupResult struct {
 func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by Act) []GroupResult {
 	results := make([]GroupResult, len(seen))
 	if !d.Ends() {
-		halts, _ := a.Postgres.Tasks.Halts(ctx) // without them, each task makes its own search
-		a = a.Together(slices.DeleteFunc(halts, func(t pgstore.Task) bool {
+		open, _ := a.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}) // without them, the tasks share nothing
+		tasks := slices.DeleteFunc(open, func(t pgstore.Task) bool {
 			return !slices.ContainsFunc(seen, func(s Seen) bool { return s.TaskID == t.ID })
-		}))
+		})
+		a = a.WaitingOnce(tasks).Together(tasks)
 	}
 	for i, s := range seen {
 		r := &results[i]

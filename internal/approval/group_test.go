@@ -79,6 +79,30 @@ func TestAGroupEndsOnlyTheTasksThatWereShown(t *testing.T) {
 	}
 }
 
+func TestOnlyMissingOrdersAreOverruledForAWholeActivity(t *testing.T) {
+	t.Parallel()
+	tag := reservation.Scope{ActivityID: "mine", SKUID: "a", Version: 1}.Tag()
+	for _, c := range []struct {
+		cause    string
+		decision approval.Decision
+		activity string
+		want     error
+	}{
+		{reservation.CauseNoOrdersHere, approval.Resolve, "mine", nil},
+		{reservation.CauseNoOrdersHere, approval.Resolve, "", approval.ErrHaltNeedsActivity},
+		{reservation.CauseNoOrdersHere, approval.Resolve, "other", approval.ErrBeyondActivity},
+		{reservation.CauseNoOrdersHere, approval.Reject, "mine", approval.ErrHaltInGroup},
+		{reservation.CauseNoMessagesHere, approval.Resolve, "mine", approval.ErrHaltInGroup},
+		{reservation.CauseMessageDiffers, approval.Resolve, "mine", approval.ErrHaltInGroup},
+		{reservation.CauseOrdersUnclaimed, approval.Resolve, "mine", approval.ErrHaltInGroup},
+	} {
+		task := pgstore.Task{Kind: reservation.TaskControlFailed, Cause: c.cause, Scope: tag}
+		if got := (approval.Group{Decision: c.decision, ActivityID: c.activity}).Excludes(task); !errors.Is(got, c.want) {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
 func TestAPreviewThatTakesTooLongCoversFewerTasks(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -3,7 +3,6 @@ package approval
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,41 +76,6 @@ func (s anyStock) Stocks(ctx context.Context, scopes []reservation.Scope) []reco
 	return replies
 }
 
-// ErrIncomplete means that some evidence for a proposal could not be read.
-var ErrIncomplete = errors.New("could not be read completely, so nothing is proposed")
-
-// evidence compares every member of the scope on both sides, as reconcile
-// --deep does.
-func (a *Approver) evidence(ctx context.Context, scope reservation.Scope) (*reconcile.Report, error) {
-	checks := []string{reconcile.CheckCountDrift}
-	for _, c := range reconcile.Checks() {
-		if c.Level == reconcile.LevelSet && c.ID != reconcile.CheckDeficit {
-			checks = append(checks, c.ID)
-		}
-	}
-	return a.compareAll(ctx, anyStock{a.Redis}, scope.Selection(), checks...)
-}
-
-// compareAll makes the checks in the selected scopes, and fails unless everything could be read.
-func (a *Approver) compareAll(ctx context.Context, stocks reconcile.Stocks, in reconcile.Filter, checks ...string) (*reconcile.Report, error) {
-	r := reconcile.Reconciler{
-		Registry: a.Postgres.Registry, Stocks: stocks, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
-		Authority: stores.RepairGuard{Store: a.Postgres, Witness: a.Redis},
-	}
-	if !slices.Contains(checks, reconcile.CheckCountDrift) { // a recount reads the transfers itself, since the stock may be damaged
-		r.Transfers = &transfer.Reader{Journal: a.Postgres, Stocks: a.Redis}
-	}
-	report, err := r.Run(ctx, reconcile.Options{Filter: in, Checks: checks, Deep: true, Settle: a.Settle})
-	if err != nil {
-		return nil, fmt.Errorf("compare Redis and PostgreSQL in SKU %s: %w", in.SKUID, err)
-	}
-	if len(report.Incomplete) > 0 {
-		i := report.Incomplete[0]
-		return nil, fmt.Errorf("SKU %s %w: %s: %s", in.SKUID, ErrIncomplete, i.Source, i.Reason)
-	}
-	return report, nil
-}
-
 type notRecountableError struct {
 	why        texts.Text
 	needsPause bool
@@ -152,7 +116,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 		return r, err
 	}
 	initial := books.Expected(scope.Bucket)
-	report, err := a.evidence(ctx, scope)
+	report, err := a.evidence(ctx, scope, "")
 	if err != nil {
 		return r, err
 	}

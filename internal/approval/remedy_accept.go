@@ -38,15 +38,20 @@ func checkOfTask(t pgstore.Task) reconcile.Check {
 // findings compares both sides afresh, and returns the findings behind a task.
 func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Finding, error) {
 	check := checkOfTask(t)
+	only := func(stocks reconcile.Stocks, in reconcile.Filter) (*reconcile.Report, error) {
+		return a.settledReport(ctx, comparison{stocks: stocks, in: in, checks: []string{check.ID}})
+	}
 	var report *reconcile.Report
 	var err error
 	switch {
+	case check.ID == reconcile.CheckOrderCreatedWithoutOrder: // the counts move while resent messages become orders
+		report, err = only(anyStock{a.Redis}, scope.Selection())
 	case check.Level == reconcile.LevelSet || check.ID == reconcile.CheckCountDrift:
-		report, err = a.evidence(ctx, scope)
+		report, err = a.evidence(ctx, scope, check.ID)
 	case check.ID == reconcile.CheckUnregisteredScope:
-		report, err = a.compareAll(ctx, a.Redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID}, check.ID)
+		report, err = only(a.Redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID})
 	default: // the check may need every bucket of the version
-		report, err = a.compareAll(ctx, a.Redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: &scope.Version}, check.ID)
+		report, err = only(a.Redis, scope.VersionID().Selection())
 	}
 	if err != nil {
 		return nil, err

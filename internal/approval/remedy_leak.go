@@ -21,7 +21,7 @@ func init() {
 
 // proposeLeaked first proposes to fence each leaked reservation. Once all are fenced, it proposes the recount.
 func (a *Approver) proposeLeaked(ctx context.Context, plan *Plan) error {
-	report, err := a.evidence(ctx, plan.Scope)
+	report, err := a.evidence(ctx, plan.Scope, reconcile.CheckLeakedReservation)
 	if err != nil {
 		return err
 	}

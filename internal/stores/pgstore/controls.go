@@ -16,6 +16,12 @@ const controlActor = "reconciler (control)"
 var ErrNotOverruled = errors.New("this sanity check cannot be overruled: an order could be accepted for a released unit. " +
 	"The task is resolved automatically once the orders have their claims; `reconciler task show` has the steps")
 
+// HaltsForMissingOrders reports whether the task says that this database has no order of a sale. A restore causes that in
+// every SKU, and one answer holds for all of them.
+func (t Task) HaltsForMissingOrders() bool {
+	return t.Kind == reservation.TaskControlFailed && t.Cause == reservation.CauseNoOrdersHere
+}
+
 // ControlOverruled reports whether a person has resolved the task of a control.
 func (s *Store) ControlOverruled(ctx context.Context, scope reservation.Scope, cause string) (overruled bool, _ error) {
 	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.manual_task

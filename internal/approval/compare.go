@@ -1,0 +1,141 @@
+package approval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// ErrIncomplete means that some evidence for a proposal could not be read.
+var ErrIncomplete = errors.New("could not be read completely, so nothing is proposed")
+
+// comparison is a deep reconciliation that a proposal rests on.
+type comparison struct {
+	stocks reconcile.Stocks
+	in     reconcile.Filter
+	checks []string
+	uses   string // the only check whose findings the caller uses; empty: all
+}
+
+// evidence compares every reservation of the bucket, as reconcile --deep does. See [comparison] for uses.
+func (a *Approver) evidence(ctx context.Context, scope reservation.Scope, uses string) (*reconcile.Report, error) {
+	checks := []string{reconcile.CheckCountDrift}
+	for _, c := range reconcile.Checks() {
+		if c.Level == reconcile.LevelSet && c.ID != reconcile.CheckDeficit {
+			checks = append(checks, c.ID)
+		}
+	}
+	return a.settledReport(ctx, comparison{stocks: anyStock{a.Redis}, in: scope.Selection(), checks: checks, uses: uses})
+}
+
+// settledReport returns a fresh report whose findings have lasted for reconcile.settle. It fails unless everything
+// could be read.
+func (a *Approver) settledReport(ctx context.Context, c comparison) (*reconcile.Report, error) {
+	if report := a.reportWithoutWaiting(ctx, c); report != nil {
+		return report, nil
+	}
+	report, err := a.runComparison(ctx, c, reconcile.Options{Filter: c.in, Settle: a.Settle})
+	if err != nil {
+		return nil, fmt.Errorf("compare Redis and PostgreSQL in SKU %s: %w", c.in.SKUID, err)
+	}
+	if len(report.Incomplete) > 0 {
+		i := report.Incomplete[0]
+		return nil, fmt.Errorf("SKU %s %w: %s: %s", c.in.SKUID, ErrIncomplete, i.Source, i.Reason)
+	}
+	return report, nil
+}
+
+func (a *Approver) runComparison(ctx context.Context, c comparison, o reconcile.Options) (*reconcile.Report, error) {
+	r := reconcile.Reconciler{
+		Registry: a.Postgres.Registry, Stocks: c.stocks, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
+		Authority: stores.RepairGuard{Store: a.Postgres, Witness: a.Redis},
+	}
+	if !slices.Contains(c.checks, reconcile.CheckCountDrift) { // a recount reads the transfers itself, since the stock may be damaged
+		r.Transfers = &transfer.Reader{Journal: a.Postgres, Stocks: a.Redis}
+	}
+	o.Checks, o.Deep = c.checks, true
+	return r.Run(ctx, o)
+}
+
+// WaitingOnce returns an approver whose tasks share the wait for reconcile.settle. One reconciliation of all their
+// buckets shows which differences last. Each task still reads fresh evidence, but waits again only if it finds a
+// difference that is not among them. The approver is not for concurrent use.
+func (a *Approver) WaitingOnce(tasks []pgstore.Task) *Approver {
+	shared := &sharedWait{buckets: map[reservation.Scope]bool{}, skus: map[[2]string]bool{}, lasting: map[string]map[difference]bool{}}
+	for _, t := range tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil {
+			shared.buckets[scope] = true
+			shared.skus[[2]string{scope.ActivityID, scope.SKUID}] = true
+			shared.anyBucket = shared.anyBucket || kind.Of(t.Kind).AboutVersion
+		}
+	}
+	with := *a
+	with.sharedWait = shared
+	return &with
+}
+
+type sharedWait struct {
+	buckets   map[reservation.Scope]bool
+	skus      map[[2]string]bool
+	anyBucket bool // a task may be repaired in another bucket than the one it names
+
+	lasting map[string]map[difference]bool // by the checks that were made
+	took    time.Duration
+}
+
+// difference identifies a finding across reconciliations.
+type difference struct {
+	scope                 reconcile.Scope
+	check, subject, facts string
+}
+
+func differenceOf(f reconcile.Finding) difference {
+	return difference{f.Scope, f.Check, f.Subject, f.Difference().Facts}
+}
+
+// reportWithoutWaiting returns nil unless all its findings are known to last. Errors are left to the comparison that waits.
+func (a *Approver) reportWithoutWaiting(ctx context.Context, c comparison) *reconcile.Report {
+	if a.sharedWait == nil {
+		return nil
+	}
+	lasting := a.lastingDifferences(ctx, c)
+	isNew := func(f reconcile.Finding) bool {
+		return (c.uses == "" || f.Check == c.uses) && !lasting[differenceOf(f)]
+	}
+	report, err := a.runComparison(ctx, c, reconcile.Options{Filter: c.in})
+	if err != nil || len(report.Incomplete) > 0 || slices.ContainsFunc(report.Findings, isNew) {
+		return nil
+	}
+	return report
+}
+
+// lastingDifferences makes the comparison's checks for all tasks, on first use.
+func (a *Approver) lastingDifferences(ctx context.Context, c comparison) map[difference]bool {
+	shared, checks := a.sharedWait, strings.Join(c.checks, ",")
+	if lasting, known := shared.lasting[checks]; known {
+		return lasting
+	}
+	wholeSKUs := c.in.Bucket == nil || shared.anyBucket
+	ofTasks := func(s reservation.Scope) bool {
+		return shared.buckets[s] || wholeSKUs && shared.skus[[2]string{s.ActivityID, s.SKUID}]
+	}
+	lasting, began := map[difference]bool{}, time.Now()
+	if report, err := a.runComparison(ctx, c, reconcile.Options{Only: ofTasks, Settle: a.Settle}); err == nil {
+		for _, f := range report.Findings {
+			lasting[differenceOf(f)] = true
+		}
+	}
+	shared.lasting[checks] = lasting
+	shared.took += time.Since(began)
+	return lasting
+}
