@@ -272,6 +272,7 @@ func printTask(out *result, t pgstore.Task, findings []reconcile.Finding, plan a
 		switch {
 		case noPlan == nil:
 			addPlan(sheet, plan)
+			addWarnings(sheet, plan)
 		case open && !noAction && !errors.Is(noPlan, approval.ErrNoReservation): // the steps cover these
 			sheet.Line(texts.Say("task.no_proposal", "error", oneLine(noPlan.Error())))
 		}
@@ -320,7 +321,9 @@ func printReports(out *result, reports []approval.Report, dryRun bool) error {
 		if len(reports) == 0 {
 			sheet.Line(texts.Say("task.none"))
 		}
-		for _, r := range reports {
+		plans := make([]approval.Plan, len(reports))
+		for i, r := range reports {
+			plans[i] = r.Plan
 			addHeading(sheet, r.Plan.Task)
 			if dryRun {
 				addPlan(sheet, r.Plan)
@@ -328,7 +331,20 @@ func printReports(out *result, reports []approval.Report, dryRun bool) error {
 				addResults(sheet, r)
 			}
 		}
+		addWarnings(sheet, plans...)
 	})
+}
+
+// addWarnings prints each warning once. They follow the plans, since a long one would hide them.
+func addWarnings(sheet *tabular.Sheet, plans ...approval.Plan) {
+	printed := map[texts.Text]bool{}
+	for _, plan := range plans {
+		if !plan.Warning.IsZero() && !printed[plan.Warning] {
+			printed[plan.Warning] = true
+			sheet.Gap()
+			sheet.Line(plan.Warning)
+		}
+	}
 }
 
 func addHeading(sheet *tabular.Sheet, t pgstore.Task) {

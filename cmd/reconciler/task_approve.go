@@ -236,6 +236,7 @@ func (a *app) confirmed(ctx context.Context, plans []approval.Plan, actions int)
 		addHeading(sheet, plan.Task)
 		addPlan(sheet, plan)
 	}
+	addWarnings(sheet, plans...)
 	if _, err := fmt.Fprintln(a.stderr, sheet); err != nil {
 		return false // nobody can approve what they have not seen
 	}

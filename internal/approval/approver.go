@@ -9,7 +9,6 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -35,7 +34,7 @@ type Approver struct {
 	Messages Messages
 	Resender Resender
 	Gate     Gate
-	Controls pass.Controls // nil: none
+	Controls Controls // nil: none
 	Policy   reservation.Policy
 	// Settle is the time between two looks at what contradicts.
 	Settle time.Duration

@@ -169,6 +169,8 @@ type Plan struct {
 	Unclear int
 	// InFlight uses what the proposals leave of a stated Max.
 	InFlight []InFlight
+	// Warning says why the action may not help.
+	Warning texts.Text
 }
 
 // Act is who approves, and why.

@@ -14,6 +14,14 @@ import (
 
 // Propose finds the task's reservations and proposes an action for each. It changes nothing.
 func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
+	plan, err := a.findProposals(ctx, t, sel)
+	if err == nil {
+		plan.Warning = a.resendWarning(ctx, plan)
+	}
+	return plan, err
+}
+
+func (a *Approver) findProposals(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
 	if sel.Max <= 0 {
 		sel.Max = DefaultMax
 	}

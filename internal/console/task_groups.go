@@ -139,6 +139,7 @@ type groupData struct {
 
 	Chosen    approval.Decision
 	Effect    texts.Text // what the chosen action does to the buyers behind a halt
+	Warning   texts.Text // why it may not help
 	Covered   []coveredTask
 	LeftOut   []unfinishedTask
 	Deferred  int  // tasks that do not fit into one decision
@@ -262,6 +263,7 @@ func (c *Console) previewGroup(ctx context.Context, tasks []pgstore.Task, data *
 		if item.Task.HaltsByLimit() {
 			data.Effect = item.Plan.Proposals[0].Does
 		}
+		data.Warning = cmp.Or(data.Warning, item.Plan.Warning)
 		if item.Plan.Truncated {
 			data.Truncated = true
 		}

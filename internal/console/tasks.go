@@ -87,6 +87,7 @@ type taskData struct {
 	Actions     int // proposals that do something
 	Truncated   bool
 	Unclear     int
+	Warning     texts.Text
 	NotProposed *pageError // why nothing is proposed
 	Fingerprint string     // of the plan shown, see [Console.approve]
 }
@@ -179,6 +180,7 @@ func (c *Console) choices(ctx context.Context, t pgstore.Task) []approval.Action
 
 func (d *taskData) take(plan approval.Plan) error {
 	d.Proposals, d.Truncated, d.Unclear = view.OfProposals(plan.Proposals), plan.Truncated, plan.Unclear
+	d.Warning = plan.Warning
 	for _, p := range plan.Proposals {
 		d.NeedsPause = d.NeedsPause || p.ID == d.Scope && p.NeedsPause
 		if p.Action != approval.None {

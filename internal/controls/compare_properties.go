@@ -38,16 +38,22 @@ type PropertyProposal struct {
 	ToStore     []string // placeholders that the gateway has yet to write into the hash
 }
 
-// unfilledProperties returns the configured properties that all of the gateway's messages have, but that ours lacked for
-// some waiting buyer, such as one who reserved before the gateway began to store the field.
-func (c *Controls) unfilledProperties(ctx context.Context, v reservation.VersionID, pairs []pair) ([]string, error) {
-	var needed []string
+// neededProperties returns the configured properties that come from a reservation's fields, and that all of the gateway's
+// messages have.
+func (c *Controls) neededProperties(v reservation.VersionID, pairs []pair) (needed []string) {
 	for name, template := range c.routeOf(v).Properties {
 		optional := slices.ContainsFunc(pairs, func(p pair) bool { return p.message.Properties[name] == "" })
 		if strings.Contains(template, "${") && !optional && !ignoredProperty(name) {
 			needed = append(needed, name)
 		}
 	}
+	return needed
+}
+
+// unfilledProperties returns the needed properties that our message lacked for some waiting buyer, such as one who
+// reserved before the gateway began to store the field.
+func (c *Controls) unfilledProperties(ctx context.Context, v reservation.VersionID, pairs []pair) ([]string, error) {
+	needed := c.neededProperties(v, pairs)
 	if len(needed) == 0 {
 		return nil, nil
 	}

@@ -102,6 +102,8 @@ type Finding struct {
 
 	fleeting    bool // not to be kept
 	resendsGoOn bool // only releases wait for it
+
+	gateway *gatewaySample // kept for [Controls.CompareResend]
 }
 
 func (k control) taskCause(f Finding) string {

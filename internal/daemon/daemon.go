@@ -190,8 +190,9 @@ func (d *Daemon) Inspector() *inspect.Inspector {
 // Approver carries out approvals through the workers' gate, so that they share its budget and halts.
 func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
+	checks, _ := d.fencer.Controls.(approval.Controls) // nil after [Daemon.Intercept]
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.messages, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate, Controls: d.fencer.Controls, Resender: d.dispatch, Config: c,
+		Gate: d.gate, Controls: checks, Resender: d.dispatch, Config: c,
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -76,4 +77,33 @@ func TestABuyerWhoseReservationLacksAPropertysFieldKeepsTheUnit(t *testing.T) {
 	buyer := s.addressed(time.Millisecond)
 	s.unreadBy(d, buyer)
 	s.heldBy(d, "message_differs: property tenant has no field", buyer)
+}
+
+func TestTheResendPreviewNamesAMissingProperty(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), ownMessage, func(c *config.Config) { c.Fencer.MaxRelease.Min = 1 })
+	s.config.RocketMQ.Properties = config.Properties{"tenant": "7", "traceparent": "00-1"}
+	skipped := s.declines(2)
+	s.redis.HSet(t.Context(), s.scope.ReservationKey(skipped[0]), "tenant", "7")
+	s.passesUntil(s.open(), func(daemon.Verdict) error {
+		s.takeAllMessages()
+		return s.isHalted()
+	})
+	for _, c := range []struct {
+		ours   config.Properties
+		action approval.Action
+		want   string
+	}{
+		{nil, approval.Resend, "gateway's: property tenant is missing."},
+		{config.Properties{"tenant": "${tenant}"}, approval.Resend, "property tenant"},
+		{config.Properties{"tenant": "8"}, approval.Resend, "property tenant has another value"},
+		{config.Properties{"tenant": "7"}, approval.Resend, ""},
+		{nil, approval.Release, ""},
+	} {
+		s.config.RocketMQ.Properties = c.ours
+		plan, err := s.open().Approver().Propose(t.Context(), s.tasksOf(reservation.TaskReleaseStorm)[0], approval.Selection{Action: c.action})
+		if err != nil || !strings.Contains(plan.Warning.EN, c.want) || plan.Warning.IsZero() != (c.want == "") {
+			t.Errorf("%s with %v: warning %q, want %q; error %v", c.action, c.ours, plan.Warning.EN, c.want, err)
+		}
+	}
 }

@@ -77,12 +77,14 @@ type Approval struct {
 	InFlight int `json:"in_flight,omitempty"`
 	// StillPaused is the scope that was recounted. It sells nothing until a person resumes it.
 	StillPaused string `json:"still_paused,omitempty"`
+	// Warning says why the action may not help.
+	Warning texts.Text `json:"warning,omitzero"`
 }
 
 // OfApproval converts an approval's report. With dryRun it leaves the outcomes out.
 func OfApproval(r approval.Report, dryRun bool) Approval {
 	v := Approval{
-		Task: OfTask(r.Plan.Task), Proposals: []Proposal{},
+		Task: OfTask(r.Plan.Task), Proposals: []Proposal{}, Warning: r.Plan.Warning,
 		Truncated: r.Plan.Truncated, Unclear: r.Plan.Unclear, Resolved: r.Resolved, InFlight: len(r.Plan.InFlight),
 	}
 	if r.StillPaused() {
@@ -108,11 +110,14 @@ type Proposed struct {
 	Unclear     int          `json:"unclear"`   // evidence is missing
 	NotProposed string       `json:"not_proposed,omitempty"`
 	Fingerprint string       `json:"fingerprint,omitempty"` // goes into an approval over HTTP
+	// Warning says why the action may not help.
+	Warning texts.Text `json:"warning,omitzero"`
 }
 
 // OfProposed is a task with its plan, or why there is none.
 func OfProposed(t pgstore.Task, plan approval.Plan, why error) Proposed {
 	v := Proposed{Schema: 1, Task: OfTask(t), Advice: texts.Kind(t.Kind, t.About()).In(texts.English), Proposals: OfProposals(plan.Proposals), Truncated: plan.Truncated, Unclear: plan.Unclear}
+	v.Warning = plan.Warning
 	switch {
 	case why != nil:
 		v.NotProposed = why.Error()

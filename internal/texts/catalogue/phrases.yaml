@@ -672,6 +672,14 @@ approval.ordered:
 approval.resend_silent:
   en: resend the order message under the same id; a buyer who was declined deliberately gets another try
   zh: 用原消息 ID 重发下单消息；被有意拒绝的用户也会再获得一次下单机会
+approval.resend_differs:
+  en: >-
+    The daemon's message differs from the gateway's: {differences}. If the consumer depends on that, these buyers get no
+    order. Apply the message settings that `reconciler doctor` suggests, restart the daemon, and then resend.
+  zh: 守护进程的消息与网关的不一致：{differences}。如果消费者依赖这些内容，这些用户仍然无法成单。请按 `reconciler doctor` 的建议修改消息配置，重启守护进程后再重发。
+approval.resend_unchecked:
+  en: The daemon's message could not be compared with the gateway's. If these buyers get no order, run `reconciler doctor`.
+  zh: 未能比对守护进程与网关的消息。如果这些用户仍未成单，请执行 `reconciler doctor`。
 approval.release_silent:
   en: once the reservation has expired, block any order for it and release its unit; the buyer loses the purchase
   zh: 预占过期后设禁单标记并回补库存；该用户将失去本次购买

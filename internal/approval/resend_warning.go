@@ -1,0 +1,56 @@
+package approval
+
+import (
+	"context"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Controls runs the sanity checks.
+type Controls interface {
+	pass.Controls
+	CompareResend(ctx context.Context, resent []reservation.Reservation) (differences []string, _ error)
+}
+
+// resendWarning says why the consumer might drop the messages that the plan resends. It is only a warning, since the
+// consumer may not need what they lack.
+func (a *Approver) resendWarning(ctx context.Context, plan Plan) texts.Text {
+	if a.Controls == nil {
+		return texts.Text{}
+	}
+	switch differences, err := a.compareResend(ctx, plan); {
+	case err != nil:
+		return texts.Say("approval.resend_unchecked")
+	case len(differences) > 0:
+		return texts.Say("approval.resend_differs", "differences", strings.Join(differences, ", "))
+	default:
+		return texts.Text{}
+	}
+}
+
+// compareResend takes the plan's first page as a sample.
+func (a *Approver) compareResend(ctx context.Context, plan Plan) ([]string, error) {
+	var ids []string
+	for _, p := range plan.Proposals {
+		if p.Action == Resend && len(ids) < findPage {
+			ids = append(ids, p.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	page, err := a.read(ctx, plan.Scope, ids)
+	var resent []reservation.Reservation
+	for _, m := range page.Members {
+		if readable(m) {
+			resent = append(resent, m.InScope())
+		}
+	}
+	if err != nil || len(resent) == 0 {
+		return nil, err
+	}
+	return a.Controls.CompareResend(ctx, resent)
+}
