@@ -5,30 +5,37 @@ import (
 	"fmt"
 	"html/template"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
+// flagHint matches a sentence about flags whose job the console's preview does.
+var flagHint = regexp.MustCompile("([.。])[^.。`]*`--(?:dry-run|max)[ `][^.。]*[.。]")
+
 // advice is [prose] in which a command is a button, if the console can do the same. changes says whether the reader
-// may change things.
-func (s translator) advice(text any, changes bool) template.HTML {
-	return marked(s.say(text), func(code string) string {
-		b := buttonFor(code)
+// may change things. taskKind is that of the task which the text is about, if known.
+func (s translator) advice(text any, taskKind string, changes bool) template.HTML {
+	return marked(flagHint.ReplaceAllString(s.say(text), "$1"), func(code string) string {
+		b := buttonFor(code, taskKind)
 		if b.path == "" || b.changes && !changes {
 			return commandElement(code)
 		}
-		label := s.wordOr("do_"+b.name, s.say(texts.Action(b.name))+"…")
+		label := s.state("do", b.name)
+		if decision, err := approval.ParseDecision(b.name); err == nil {
+			label = s.decisionLabel(decision, taskKind, 0)
+		}
 		return fmt.Sprintf(`<a class="button quiet inline" href="%s" title="%s">%s</a>`,
 			template.HTMLEscapeString(b.path), template.HTMLEscapeString(code), template.HTMLEscapeString(label))
 	})
 }
 
-// button leads to the page that does what a command does. Its name selects the word do_NAME, or names an action of an approval.
+// button leads to the page that does what a command does. Its name is a decision, or selects the word do_NAME.
 type button struct {
 	name, path string
 	changes    bool
@@ -72,14 +79,14 @@ func (c command) query(names ...string) url.Values {
 }
 
 // buttonFor is zero for a command that has no page.
-func buttonFor(code string) button {
+func buttonFor(code, taskKind string) button {
 	c, ok := parseCommand(code)
 	group, verb, _ := strings.Cut(c.name, " ")
 	switch {
 	case !ok, c.flags.Has("ends") && verb != "reschedule":
 		return button{}
 	case group == "task":
-		return c.taskButton(verb)
+		return c.taskButton(verb, taskKind)
 	case group == "scope":
 		return c.saleButton(verb)
 	case group == "reconcile" && !c.flags.Has("activity"): // the jobs compare everything
@@ -99,26 +106,45 @@ func buttonFor(code string) button {
 	}[c.name]
 }
 
-func (c command) taskButton(verb string) button {
+func (c command) taskButton(verb, taskKind string) button {
+	if verb == "list" {
+		return button{"tasks", withQuery("/tasks", c.query("kind", "cause", "activity")), false}
+	}
 	page, query := "/tasks/"+c.argument, c.query("action")
-	if _, err := strconv.ParseUint(c.argument, 10, 63); err != nil {
-		page, query = "/tasks", c.query("kind", "cause", "activity")
-		if verb != "list" && query.Has("kind") {
-			page, query = "/tasks/group", c.query("kind", "cause", "activity", "action")
+	_, err := strconv.ParseUint(c.argument, 10, 63)
+	inGroup := err != nil
+	if inGroup {
+		page, query = "/tasks/group", c.query("kind", "cause", "activity", "action")
+		if !query.Has("kind") {
+			return chooseTaskButton(taskKind, verb != "show")
 		}
 	}
+	// Without an action, some pages preselect the resend.
+	action := cmp.Or(query.Get("action"), string(approval.PlainAction(cmp.Or(query.Get("kind"), taskKind))))
+	b, anchor := button{name: verb, changes: true}, "#decide"
 	switch verb {
-	case "list":
-		return button{"tasks", withQuery(page, query), false}
 	case "show":
 		return button{"task", withQuery(page, query) + "#proposals", false}
 	case "approve":
-		return button{cmp.Or(query.Get("action"), verb), withQuery(page, query) + "#proposals", true}
+		b.name, anchor = cmp.Or(action, verb), "#proposals"
+		query.Set("action", action)
 	case "resolve", "reject":
-		return button{verb, withQuery(page, query) + "#decide", true}
 	default:
 		return button{}
 	}
+	if inGroup {
+		query.Set("action", b.name)
+	}
+	b.path = withQuery(page, query) + anchor
+	return b
+}
+
+// chooseTaskButton stands for a command whose task is a placeholder.
+func chooseTaskButton(taskKind string, changes bool) button {
+	if taskKind == "" {
+		return button{"choose", "/tasks", changes}
+	}
+	return button{"choose", taskFilter{Kind: taskKind}.On("/tasks/group", "all", "1") + "#tasks", changes}
 }
 
 func (c command) saleButton(verb string) button {

@@ -1,8 +1,11 @@
 package console
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -12,7 +15,7 @@ func TestButtonsOfCommands(t *testing.T) {
 	for call, want := range map[string]string{
 		`task approve 7 --action accept --reason "why not"`: "/tasks/7?action=accept#proposals",
 		"task resolve 7": "/tasks/7#decide",
-		"task show TASK": "/tasks#proposals",
+		"task show TASK": "/tasks",
 		`task approve --kind k --cause "a: b" --action accept`: "/tasks/group?action=accept&cause=a%3A+b&kind=k#proposals",
 		"task list --kind oversold":                            "/tasks?kind=oversold",
 		"scope pause" + version + " --bucket 0":                "/scopes/1/b.2/3/pause?bucket=0",
@@ -30,9 +33,47 @@ func TestButtonsOfCommands(t *testing.T) {
 		"job resume fencer":                                    "/jobs#job-fencer",
 		"doctor":                                               "",
 	} {
-		got := buttonFor("reconciler " + call)
+		got := buttonFor("reconciler "+call, "")
 		if got.path != want || want != "" && texts.Word("do_"+got.name).IsZero() && texts.Action(got.name).IsZero() {
 			t.Errorf("%s: %+v, want %q and a word", call, got, want)
+		}
+	}
+}
+
+func TestButtonsSayWhatTheyDo(t *testing.T) {
+	t.Parallel()
+	english := translator{texts.English}
+	for _, c := range []struct{ kind, command, link, label string }{
+		{"release_storm", "approve --kind release_storm --max N", "action=release", "Release the units…"},
+		{"release_storm", "approve 7 --action resend", "action=resend", "Resend the messages…"},
+		{"release_storm", "resolve 7", "/tasks/7#decide", "Lift the halt…"},
+		{"release_storm", "resolve TASK", "kind=release_storm#tasks", "Choose a task…"},
+		{"dead_letter", "approve 7", "action=release", "Release the units…"},
+		{"count_drift", "approve 7", "/tasks/7#proposals", "Recount the stock…"},
+		{"", "approve 7", "/tasks/7#proposals", "View the proposal"},
+	} {
+		got := string(english.advice("`reconciler task "+c.command+"`", c.kind, true))
+		if !strings.Contains(got, c.link) || !strings.HasSuffix(got, ">"+c.label+"</a>") {
+			t.Errorf("%s of %s: %s", c.command, c.kind, got)
+		}
+	}
+	mixed := []approval.Proposal{{Action: approval.Resend}, {Action: approval.None}, {Action: approval.Resend}, {Action: approval.Fence}}
+	if got := english.applyLabel(mixed); got != "Resend 2 messages · Block late orders" {
+		t.Errorf("mixed proposals: %q", got)
+	}
+}
+
+func TestAdviceOmitsCommandLineHints(t *testing.T) {
+	t.Parallel()
+	hint := regexp.MustCompile(`--dry-run|\bN\b`)
+	for _, entry := range texts.Kinds() {
+		kind, cause, _ := strings.Cut(entry, "/")
+		for _, step := range texts.Kind(kind, texts.About{Cause: cause}).Steps {
+			for _, s := range []translator{{texts.English}, {texts.Chinese}} {
+				if got := s.advice(step, kind, false); hint.MatchString(string(got)) {
+					t.Errorf("%s: %s", entry, got)
+				}
+			}
 		}
 	}
 }

@@ -188,7 +188,7 @@ func TestAGroupOfTasksIsDecidedAsItWasShown(t *testing.T) {
 
 	group := "/tasks/group?kind=config_missing&activity=" + s.spec.ActivityID
 	preview := v.page(group + "&action=resolve")
-	reads(t, preview, "does not repair anything", "Resolve: 3 tasks")
+	reads(t, preview, "does not repair anything", "Resolve 3 tasks")
 	later := ask(scopes[3])
 	s.exec(`UPDATE seckill.manual_task SET count = 9 WHERE id = $1`, grown)
 	reads(t, v.press(preview, "resolve", ""), "Enter a reason")

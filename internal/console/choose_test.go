@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/seckill/reconciler/internal/texts"
 )
 
 // A person chooses the action on the task's page, and a program in the address. Both then approve what they were shown.
@@ -34,6 +32,7 @@ func TestChooseAnAction(t *testing.T) {
 	if status, _ := v.submit(page+"?action=accept", page, url.Values{"action": {"release"}, "reason": {"x"}}); status != http.StatusConflict {
 		t.Errorf("released what was shown as accepted: %d", status)
 	}
+	reads(t, v.page(page+"?action=release"), "Release 1 unit")
 	status, body := v.submit(page+"?action=release", page, url.Values{"action": {"release"}, "reason": {"never paid"}})
 	if got := s.redis.HGet(t.Context(), s.scopeOf("ann").ReservationKey(id), "status").Val(); status != http.StatusOK || got != "RELEASED" {
 		t.Errorf("%d, and it is %s\n%s", status, got, body)
@@ -48,7 +47,7 @@ func TestChooseAnAction(t *testing.T) {
 	}
 
 	_, body, _ = v.get(fmt.Sprintf("/tasks/%d", s.ask(s.scopeOf("ann"), "dead_letter", "dead_letter")))
-	if !strings.Contains(body, `?action=resend#choices">`+texts.Action("resend").EN) || !strings.Contains(body, `aria-current="true" href="/tasks/`) {
+	if !strings.Contains(body, `?action=resend#choices">Resend the messages`) || !strings.Contains(body, `aria-current="true" href="/tasks/`) {
 		t.Errorf("a dead letter's page does not begin with the resend:\n%s", body)
 	}
 }

@@ -31,7 +31,9 @@ func functions(s translator, changes bool) template.FuncMap {
 		"state":        s.state,
 		"say":          s.say,
 		"prose":        func(text any) template.HTML { return prose(s.say(text)) },
-		"advice":       func(text any) template.HTML { return s.advice(text, changes) },
+		"advice":       func(text any, kind ...string) template.HTML { return s.advice(text, cmp.Or(kind...), changes) },
+		"decision":     s.decisionLabel,
+		"applies":      s.applyLabel,
 		"timesIn":      func(text any) template.HTML { return template.HTML(withTimes(fmt.Sprint(text))) }, //nolint:gosec // it is escaped
 		"input":        func(name string) input { return input{Name: name} },
 		"maxTyped":     func() int { return texts.MaxTyped },
@@ -126,10 +128,13 @@ var flagName = regexp.MustCompile(`--[a-z-]+`)
 // prose escapes a text and sets what is in backquotes as code.
 func prose(text string) template.HTML { return marked(text, commandElement) }
 
+// numberPlaceholder matches the N of a command, which only the command line's help explains.
+var numberPlaceholder = regexp.MustCompile(`(--(?:max|add|version) |\?max=)N\b`)
+
 // marked escapes a text. code makes the HTML for what is in backquotes.
 func marked(text string, code func(string) string) template.HTML {
 	var s strings.Builder
-	for i, part := range strings.Split(text, "`") {
+	for i, part := range strings.Split(numberPlaceholder.ReplaceAllString(text, "${1}NUMBER"), "`") {
 		if i%2 == 1 {
 			s.WriteString(code(part))
 		} else {

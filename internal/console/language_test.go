@@ -15,8 +15,8 @@ import (
 func TestPagesAndWordsAgree(t *testing.T) {
 	t.Parallel()
 	asked := map[string]bool{}
-	named := regexp.MustCompile(`\{\{-? ?t "(\w+)"|\(t "(\w+)"|\bmust\("(\w+)"`)
-	states := regexp.MustCompile(`state[ (]"(\w+)"|wordOr\("([a-z]+)_"`)
+	named := regexp.MustCompile(`\{\{-? ?t "(\w+)"|\(t "(\w+)"|\bmust\("(\w+)"[,)]`)
+	states := regexp.MustCompile(`state[ (]"(\w+)"|(?:wordOr|must)\("([a-z]+)_"`)
 	prefixes := map[string]bool{}
 	for _, pattern := range []string{"templates", "."} {
 		read(t, pattern, func(text string) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
@@ -141,6 +142,7 @@ type groupData struct {
 	Effect    texts.Text // what the chosen action does to the buyers behind a halt
 	Warning   texts.Text // why it may not help
 	Covered   []coveredTask
+	Proposals []approval.Proposal // of the covered tasks
 	LeftOut   []unfinishedTask
 	Deferred  int  // tasks that do not fit into one decision
 	Truncated bool // a covered task has more reservations than fit
@@ -222,7 +224,7 @@ func adviceForGroup(g pgstore.TaskGroup, filtered string) texts.Entry {
 	if filtered != "" {
 		about.Task += " --activity " + filtered
 	}
-	if g.Tasks[0].HaltsByLimit() { // they are resolved one by one
+	if kind.Of(g.Kind).Halts() { // they are resolved one by one
 		about.Task = g.About().Task
 	}
 	entry := texts.Kind(g.Kind, about)
@@ -242,7 +244,7 @@ func (c *Console) decisions(ctx context.Context, t pgstore.Task) (all []approval
 	}
 	// The plain approval of dead letters cancels purchases, so it is offered only under its name.
 	if approval.Check(t, approval.Selection{}) == nil && !resendComesFirst(t) {
-		all = append(all, approval.Approve)
+		all = append(all, cmp.Or(approval.Decision(approval.PlainAction(t.Kind)), approval.Approve))
 	}
 	for _, action := range c.choices(ctx, t) {
 		all = append(all, approval.Decision(action))
@@ -267,8 +269,8 @@ func (c *Console) previewGroup(ctx context.Context, tasks []pgstore.Task, data *
 		if item.Plan.Truncated {
 			data.Truncated = true
 		}
-		actions := groupBy(item.Plan.Proposals, func(p approval.Proposal) approval.Action { return p.Action })
-		data.Covered = append(data.Covered, coveredTask{rowOfTask(item.Task), item.Fingerprint, actions})
+		data.Proposals = append(data.Proposals, item.Plan.Proposals...)
+		data.Covered = append(data.Covered, coveredTask{rowOfTask(item.Task), item.Fingerprint, byAction(item.Plan.Proposals)})
 	}
 	return err
 }

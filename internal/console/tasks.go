@@ -79,12 +79,12 @@ type taskData struct {
 	NeedsPause  bool                // a recount is proposed only for a paused bucket
 	NoAction    bool                // there is nothing to approve in tasks of its kind
 	Single      bool                // a person must name a reservation, or how many
-	Choices     []string            // the actions that can be chosen
+	Choices     []approval.Decision // the actions that can be chosen
 	Chosen      string              // one of them; empty: the plain approval
 	MostAtOnce  int
 	Selected    string // the reservation that is looked at, empty: all
 	Proposals   []view.Proposal
-	Actions     int // proposals that do something
+	Actions     []approval.Proposal // those that do something
 	Truncated   bool
 	Unclear     int
 	Warning     texts.Text
@@ -150,12 +150,12 @@ func (c *Console) propose(ctx context.Context, t pgstore.Task, sel approval.Sele
 	data.Selected, data.Chosen, data.MostAtOnce = strings.Join(sel.Reservations, ""), string(sel.Action), mostAtOnce
 	data.Single = errors.Is(approval.Check(t, approval.Selection{}), approval.ErrNoReservation)
 	for _, choice := range c.choices(ctx, t) {
-		data.Choices = append(data.Choices, string(choice))
+		data.Choices = append(data.Choices, approval.Decision(choice))
 	}
 	plan, err := c.Daemon.Approver().Propose(ctx, t, sel)
 	switch {
 	case errors.Is(err, approval.ErrNoReservation): // the page asks for one
-	case isA[*approval.NoActionError](err):
+	case isA[*approval.NoActionError](err) && sel.Action == "":
 		data.NoAction = true
 	case err != nil:
 		data.NotProposed = new(describeError(err))
@@ -184,7 +184,7 @@ func (d *taskData) take(plan approval.Plan) error {
 	for _, p := range plan.Proposals {
 		d.NeedsPause = d.NeedsPause || p.ID == d.Scope && p.NeedsPause
 		if p.Action != approval.None {
-			d.Actions++
+			d.Actions = append(d.Actions, p)
 		}
 	}
 	var err error

@@ -42,6 +42,9 @@ type Problem struct {
 	finish      string     // the command that finishes its roll
 }
 
+// Kind names the sort of problem. For a task, it is the task's kind.
+func (p Problem) Kind() string { return p.kind }
+
 // Chores is [Headline.Todo] with one entry for each kind and cause, however many sales it has hit.
 func (h Headline) Chores() (chores []Problem) {
 	type alike struct {

@@ -17,6 +17,10 @@ acting_note:
 action:
   en: Action
   zh: 动作
+action_times:
+  en: '{action} × {n}'
+  one: '{action}'
+  zh: '{action} × {n}'
 active:
   en: active
   zh: 有效
@@ -63,13 +67,38 @@ any_id:
 any_severity:
   en: Any severity
   zh: 全部级别
-approve:
-  en: Approve {n} actions
-  one: Approve 1 action
-  zh: 批准 {n} 项
-approve_group:
-  en: Approve
-  zh: 批准
+apply_accept:
+  en: Accept {n} differences
+  one: Accept 1 difference
+  zh: 接受 {n} 项差异
+apply_adopt:
+  en: Rebuild and release {n} reservations
+  one: Rebuild and release 1 reservation
+  zh: 重建并释放 {n} 条预占
+apply_confirm:
+  en: Confirm {n} orders
+  one: Confirm 1 order
+  zh: 确认 {n} 个订单
+apply_recount:
+  en: Recount {n} buckets
+  one: Recount 1 bucket
+  zh: 重新盘点 {n} 个分桶
+apply_release:
+  en: Release {n} units
+  one: Release 1 unit
+  zh: 释放 {n} 件库存
+apply_resend:
+  en: Resend {n} messages
+  one: Resend 1 message
+  zh: 重发 {n} 条消息
+apply_restore:
+  en: Restore {n} reservations
+  one: Restore 1 reservation
+  zh: 恢复 {n} 条预占
+apply_take_unit:
+  en: Allocate units to {n} orders
+  one: Allocate a unit to 1 order
+  zh: 为 {n} 个订单补扣库存
 as_of:
   en: As of
   zh: 数据时间
@@ -371,8 +400,8 @@ decide_group:
   en: Decide in bulk
   zh: 批量处理
 decide_note:
-  en: Approving rechecks the actions shown, then applies exactly those. Resolving or rejecting does not change stock.
-  zh: 批准会严格执行上面所示的内容，并在执行前再次核对。标记已解决与拒绝都不改动库存。
+  en: The actions shown are rechecked, and exactly those are applied. Resolving or rejecting does not change stock.
+  zh: 执行前会再次核对，并严格按上面所示的内容执行。标记已解决与拒绝都不改动库存。
 decided_tasks:
   en: Decided
   zh: 已处理
@@ -389,9 +418,9 @@ do_act:
 do_again:
   en: Reapply the schedule…
   zh: 重新写入时间…
-do_approve:
-  en: Approve…
-  zh: 批准…
+do_choose:
+  en: Choose a task…
+  zh: 选择任务…
 do_close:
   en: End permanently…
   zh: 永久结束…
@@ -422,9 +451,15 @@ do_quick:
 do_reject:
   en: Reject…
   zh: 拒绝…
+do_release:
+  en: Release the units…
+  zh: 释放库存…
 do_reschedule:
   en: Reschedule…
   zh: 调整时间…
+do_resend:
+  en: Resend the messages…
+  zh: 重发消息…
 do_resolve:
   en: Resolve…
   zh: 标记已解决…
@@ -547,8 +582,8 @@ group_open:
   one: 1 task is not finished
   zh: '{n} 个任务尚未完成'
 halt_note:
-  en: Resolving this task lifts the halt. If in doubt, leave it open.
-  zh: 标记已解决即解除熔断。没有把握时，请保持待处理。
+  en: Lifting the halt resolves this task. If in doubt, leave it open.
+  zh: 解除熔断后，此任务即标记为已解决。没有把握时，请保持待处理。
 hash_gone:
   en: The record no longer exists or could not be read.
   zh: 记录已不存在，或无法读取。
@@ -715,6 +750,9 @@ last_success:
 last_switched:
   en: Last switched by
   zh: 上次切换：
+lift_halt:
+  en: Lift the halt
+  zh: 解除熔断
 lifts_pauses:
   en: This lifts the following pauses
   zh: 此操作将解除以下暂停
@@ -1181,6 +1219,10 @@ refused_version:
 reject:
   en: Reject
   zh: 拒绝
+reject_group:
+  en: Reject {n} tasks
+  one: Reject 1 task
+  zh: 拒绝 {n} 个任务
 released:
   en: Released
   zh: 已释放
@@ -1193,6 +1235,18 @@ released_buyers_note:
 released_note:
   en: reservations that got no order
   zh: 未成单而回补的预占
+remedy_late_order:
+  en: Allocate a unit
+  zh: 补扣库存
+remedy_leak:
+  en: Recover the unit
+  zh: 找回库存
+remedy_orphan:
+  en: Repair the reservations
+  zh: 修复预占
+remedy_shop_stock:
+  en: Match the shop's stock
+  zh: 与商城库存对齐
 repair:
   en: Repair
   zh: 修复
@@ -1229,6 +1283,10 @@ reserved_at:
 resolve:
   en: Resolve
   zh: 标记已解决
+resolve_group:
+  en: Resolve {n} tasks
+  one: Resolve 1 task
+  zh: 将 {n} 个任务标记为已解决
 results:
   en: Request results
   zh: 请求结果

@@ -34,10 +34,10 @@ release_storm:
         the consumer does not acknowledge messages on errors.
       zh: 订单生成后任务会自动关闭。若仍无订单，请确认消费组内所有实例订阅的 Tag 一致，且消费者没有在出错时照样确认消息。
     - en: >-
-        If the consumer declined these buyers deliberately, release up to N reservations as they expire: `reconciler
-        task approve --kind release_storm --activity {activity} --max N --reason "what you found"`. Add `--dry-run` to
-        list them first.
-      zh: 如果消费者是有意拒绝这些用户，可批准在过期时释放至多 N 条：`reconciler task approve --kind release_storm --activity {activity} --max N --reason "排查结论"`。加上 `--dry-run` 可先查看清单。
+        If the consumer declined these buyers deliberately, release their reservations as they expire: `reconciler
+        task approve --kind release_storm --activity {activity} --max N --reason "what you found"`. `--max` limits how many,
+        and `--dry-run` lists them first.
+      zh: 如果消费者是有意拒绝这些用户，可批准在过期时释放其预占：`reconciler task approve --kind release_storm --activity {activity} --max N --reason "排查结论"`。`--max` 限定最多条数，`--dry-run` 可先查看清单。
     - en: >-
         Otherwise, and only when you know why the orders are missing, allow another batch of releases: `reconciler task resolve {task}
         --reason "what you found"`.
@@ -373,8 +373,8 @@ evidence_stuck:
         --reservation RESERVATION --reason "why"`.
       zh: 万不得已时可逐条强制释放，该用户将失去购买资格：`reconciler task approve {task} --reservation RESERVATION --reason "理由"`。
     - en: >-
-        Or release up to N of them at once: `reconciler task approve {task} --max N --reason "why"`.
-      zh: 也可以一次最多释放 N 条：`reconciler task approve {task} --max N --reason "理由"`。
+        Or release a stated number at once: `reconciler task approve {task} --max N --reason "why"`.
+      zh: 也可以一次释放指定的条数：`reconciler task approve {task} --max N --reason "理由"`。
   wait:
     en: 'It is safe to wait: nothing is released or oversold.'
     zh: 可以等：不会误释放，也不会超卖。
@@ -392,10 +392,10 @@ evidence_stuck/no_later_order:
     zh: 消费者收到了这些用户的消息（包括补发的），但没有成单，多半是拒绝了他们。在这种消费模式下，只有后续用户成单才能证明消费者没有卡住，而售罄后不会再有后续订单。
   steps:
     - en: >-
-        Release up to N reservations: `reconciler task approve {task} --max N --reason "why"`. If the consumer still
+        Release a stated number of them: `reconciler task approve {task} --max N --reason "why"`. If the consumer still
         holds a buyer's message, that order will be rejected and the buyer will lose the purchase. There is no risk of
         overselling.
-      zh: 释放其中最多 N 条：`reconciler task approve {task} --max N --reason "原因"`。风险：如果消费者仍持有某位用户的消息，其订单随后会被拒绝，该用户将丢单。不会重复售卖。
+      zh: 释放其中指定的条数：`reconciler task approve {task} --max N --reason "原因"`。风险：如果消费者仍持有某位用户的消息，其订单随后会被拒绝，该用户将丢单。不会重复售卖。
   wait:
     en: It is safe to wait, but these units stay off sale. The task closes automatically if a later buyer gets an order.
     zh: 等待是安全的，但这些库存无法再售。如果有后续用户成单，任务会自动关闭。
