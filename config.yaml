@@ -385,7 +385,8 @@ reconcile:
   # off: only report them.
   # One of: off, auto.
   repair: auto
-  # Maximum repairs per pass. The rest wait for the next pass.
+  # Maximum repairs per pass. The rest wait for the next pass. At its default value, the
+  # limit does not apply to restoring what Redis has lost. Any other value limits all repairs.
   max_repairs: 1000
   # How long reports are kept in PostgreSQL and report_dir. After this, the daemon deletes
   # its own consistent quick reports, and a purge deletes the others. The newest finished

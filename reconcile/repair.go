@@ -31,6 +31,9 @@ type RepairOptions struct {
 	// OnlyEditsFollowed limits the Follower to the units that need no approval: those of the booked difference, and of
 	// orders that staff have moved to a version.
 	OnlyEditsFollowed bool
+	// UnlimitedRestores exempts from Max the repairs that restore what Redis has lost. While they wait, Redis sells
+	// what it must not.
+	UnlimitedRestores bool
 }
 
 type findingKey struct {
@@ -186,7 +189,13 @@ func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bo
 func (p *repairer) share(planned [][]*item) {
 	var groups [][]*item
 	total := 0
-	for _, step := range planned {
+	for turn, step := range planned {
+		if p.options.UnlimitedRestores && kind.Turn(turn).Restores() {
+			for _, it := range step {
+				it.finding.Repair.State = RepairStatePlanned
+			}
+			continue
+		}
 		at := map[skuName]int{}
 		for _, it := range step {
 			sku := skuName{it.finding.Scope.ActivityID, it.finding.Scope.SKUID}

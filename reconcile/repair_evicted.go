@@ -15,6 +15,10 @@ import (
 //
 // In doubt an order takes a unit. Either mistake shows in the next count, and this one does not oversell.
 func (p *repairer) findStillCounted(ctx context.Context, items []*item) {
+	findings := map[Scope][]*Finding{}
+	for i, f := range p.report.Findings {
+		findings[f.Scope] = append(findings[f.Scope], &p.report.Findings[i])
+	}
 	seen := map[reservation.Scope]bool{}
 	for _, i := range items {
 		scope := i.query.Scope
@@ -27,7 +31,7 @@ func (p *repairer) findStillCounted(ctx context.Context, items []*item) {
 		if err != nil {
 			continue
 		}
-		lost, masking := p.lostIn(scope)
+		lost, masking := p.lostIn(scope, findings[i.finding.Scope])
 		// A corrupt counter cannot vouch for more units than the bucket has. No recount could correct the result.
 		overstated := max(count.Stock.Reserved-count.Stock.Initial, 0)
 		lacking := -count.Lo + count.Unplaced.Orders + masking + overstated
@@ -45,13 +49,13 @@ func traceless(f Finding) bool { return f.Check == CheckLostReservation && f.Lac
 
 // lostIn lists all traceless orders of a scope, also those beyond this run's limit of repairs. masking counts the other
 // findings that may each stand for a reserved unit which the count does not see, and so hide a unit that is lacking.
-func (p *repairer) lostIn(scope reservation.Scope) (lost []MemberQuery, masking int64) {
-	for _, f := range p.report.Findings {
+func (p *repairer) lostIn(scope reservation.Scope, findings []*Finding) (lost []MemberQuery, masking int64) {
+	for _, f := range findings {
 		_, active := f.Evidence.UnitDeducted()
 		switch traits := kind.Of(f.Check); {
-		case f.Scope.Reservation() != scope || f.Subject == scope.Tag() || !f.Severity.Drift() || !f.Stands():
-		case traceless(f):
-			lost = append(lost, p.queries[keyOf(f)])
+		case f.Subject == scope.Tag() || !f.Severity.Drift() || !f.Stands():
+		case traceless(*f):
+			lost = append(lost, p.queries[keyOf(*f)])
 		case f.Check == CheckLostReservation && active, f.LacksUnit(), traits.ExplainsNoDrift, traits.Turn == kind.StatusTurn:
 		default:
 			masking++

@@ -174,8 +174,9 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 	}
 	var chosen []*item
 	var requests []RestoreRequest
+	afterRelease := p.afterRelease(ctx)
 	for _, i := range items {
-		waits, err := p.guard.AfterRelease(ctx, i.query.Ref)
+		waits, err := afterRelease(i.query.Ref)
 		switch {
 		case err != nil:
 			i.finding.skip("cannot tell whether it was released before: " + oneLine(err.Error()))
@@ -203,6 +204,30 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 		default:
 			f.failed("restore was refused: " + reply.Code)
 		}
+	}
+}
+
+// bucketGuard is a [Guard] that can answer AfterRelease for a whole bucket.
+type bucketGuard interface {
+	AfterReleaseIn(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error)
+}
+
+// afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket if possible.
+func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
+	guard, can := p.guard.(bucketGuard)
+	if !can {
+		return func(ref Ref) (bool, error) { return p.guard.AfterRelease(ctx, ref) }
+	}
+	byBucket := map[reservation.Scope]func(id string) bool{}
+	return func(ref Ref) (bool, error) {
+		if byBucket[ref.Scope] == nil {
+			concerns, err := guard.AfterReleaseIn(ctx, ref.Scope)
+			if err != nil {
+				return false, err
+			}
+			byBucket[ref.Scope] = concerns
+		}
+		return byBucket[ref.Scope](ref.ID), nil
 	}
 }
 

@@ -117,6 +117,20 @@ func TestMostRepairs(t *testing.T) {
 	wantStates(t, s.run(s.repairing(0)), reconcile.VerdictConsistent, map[string]int{"status_behind done": 3})
 }
 
+func TestRestoresCanBeExemptFromTheLimit(t *testing.T) {
+	s := one(t, 1)
+	all := settled(t, s)
+	for _, b := range all[:8] {
+		s.lose(b, true)
+	}
+	o := s.repairing(2)
+	wantStates(t, s.run(o), reconcile.VerdictDrift, map[string]int{"lost_reservation done": 2, "lost_reservation none": 6})
+
+	s.order(all[30:35]...)
+	o.Repair.UnlimitedRestores = true
+	wantStates(t, s.run(o), reconcile.VerdictDrift, map[string]int{"lost_reservation done": 6, "status_behind done": 2, "status_behind none": 3})
+}
+
 // slow is a PostgreSQL whose reads of claims advance a fake clock.
 type slow struct {
 	reconcile.Claims

@@ -483,7 +483,8 @@ type Reconcile struct {
 	// How to handle findings that are provably safe to repair. auto: repair them in act mode.
 	// off: only report them.
 	Repair string `yaml:"repair" oneof:"off auto"`
-	// Maximum repairs per pass. The rest wait for the next pass.
+	// Maximum repairs per pass. The rest wait for the next pass. At its default value, the
+	// limit does not apply to restoring what Redis has lost. Any other value limits all repairs.
 	MaxRepairs int `yaml:"max_repairs"`
 	// How long reports are kept in PostgreSQL and report_dir. After this, the daemon deletes
 	// its own consistent quick reports, and a purge deletes the others. The newest finished

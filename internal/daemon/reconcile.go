@@ -109,6 +109,8 @@ func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 	}
 	if c.Reconcile.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
 		q.Options.Repair = runs.RepairOptions(c, d.keeper(d.comparing), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
+		// Installed configuration files spell out the default, so only another value shows an operator's choice.
+		q.Options.Repair.UnlimitedRestores = c.Reconcile.MaxRepairs == config.Default().Reconcile.MaxRepairs
 	}
 	return q
 }

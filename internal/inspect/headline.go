@@ -261,12 +261,13 @@ type facts struct {
 	seen           pgstore.Observations
 	pauses         map[reservation.Scope]pgstore.Pauses
 	rolls          map[reservation.VersionID]unfinishedRoll
-	fenceErr       error              // why the order fence holds releases back
-	authorityErr   error              // why this PostgreSQL may not be the one that decides
-	compared       pgstore.RunSummary // the newest comparison of everything
-	comparedDeeply time.Time          // when the newest deep one that read everything began
-	drifts         []pgstore.Drift    // of the newest
-	withoutUnit    []pgstore.SaleHarm // active orders for which Redis holds no unit
+	fenceErr       error                      // why the order fence holds releases back
+	authorityErr   error                      // why this PostgreSQL may not be the one that decides
+	compared       pgstore.RunSummary         // the newest comparison of everything
+	comparedDeeply time.Time                  // when the newest deep one that read everything began
+	drifts         []pgstore.Drift            // of the newest
+	withoutUnit    []pgstore.SaleHarm         // active orders for which Redis holds no unit
+	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
 
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 	unsearched   bool                    // the search for those has failed
@@ -403,9 +404,11 @@ func (f *facts) readOrdersWithoutUnit(ctx context.Context) error {
 			f.withoutUnit = append(f.withoutUnit, h)
 		}
 	}
+	f.awaitingUnit = map[reservation.Scope]bool{}
 	for i, hash := range f.Redis.Held(ctx, refs) {
 		if hash.Err == nil && !hash.There {
 			add(pgstore.SaleHarm{Sale: refs[i].Scope.VersionID(), Units: 1, Lasted: waits[i].Lasted})
+			f.awaitingUnit[refs[i].Scope] = true
 		}
 	}
 	noted, waiting := slices.Clone(f.withoutUnit), map[reservation.Scope]bool{}

@@ -241,13 +241,15 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 		}
 		add(condition, pgstore.SaleHarm{Sale: b.Sale, Units: int64(b.Units), Lasted: b.Longest}, kindReturnsBlocked, texts.StockHeld, title, step)
 	}
+	restore := f.restoreAdvice()
 	for _, h := range f.withoutUnit {
-		add(OrdersWithoutStock, h, "orders_without_unit", texts.DoubleSale,
-			texts.Say("harm.without_unit", "n", h.Units), texts.Say("harm.without_unit_step", "flags", texts.VersionFlags(h.Sale)))
+		step := cmp.Or(restore[h.Sale], texts.Say("harm.without_unit_step", "flags", texts.VersionFlags(h.Sale)))
+		add(OrdersWithoutStock, h, "orders_without_unit", texts.DoubleSale, texts.Say("harm.without_unit", "n", h.Units), step)
 	}
 	for _, h := range stock.Lacking {
 		if s.status[h.Sale] == SaleSelling {
-			add(OrdersWithoutStock, h, "units_lacking", texts.BuyersWait, texts.Say("harm.lacking", "n", h.Units, "time", span(h.Lasted)), texts.Say("harm.doctor_step"))
+			step := cmp.Or(restore[h.Sale], texts.Say("harm.doctor_step"))
+			add(OrdersWithoutStock, h, "units_lacking", texts.BuyersWait, texts.Say("harm.lacking", "n", h.Units, "time", span(h.Lasted)), step)
 		}
 	}
 	for _, h := range stock.Unsold {
@@ -256,6 +258,24 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 		}
 	}
 	return all
+}
+
+// restoreAdvice names the repair for each sale whose orders it can help: none has found their bucket empty yet, or the
+// bucket has units again. Only the other sales are short of stock.
+func (f *facts) restoreAdvice() map[reservation.VersionID]texts.Text {
+	advice := map[reservation.VersionID]texts.Text{}
+	step := texts.Say("harm.restore_step")
+	for _, d := range f.drifts {
+		if d.WithoutUnit > 0 && !f.awaitingUnit[d.Scope] {
+			advice[d.Scope.VersionID()] = step
+		}
+	}
+	for i, s := range f.Scopes {
+		if f.awaitingUnit[s.Scope] && f.Snapshots[i].Available > 0 {
+			advice[s.Scope.VersionID()] = step
+		}
+	}
+	return advice
 }
 
 // mayHarmStock reports whether a cause can leave a sale's units or orders on the wrong side.

@@ -56,3 +56,26 @@ func TestStockHarms(t *testing.T) {
 		}
 	}
 }
+
+func TestOrdersAreCancelledOnlyIfNoRepairCanHelp(t *testing.T) {
+	for _, c := range []struct {
+		foundEmpty bool // by an earlier repair
+		available  int64
+		want       string
+	}{
+		{false, 5, "--repair"},
+		{false, 0, "--repair"},
+		{true, 5, "--repair"},
+		{true, 0, "cancel the order"},
+	} {
+		f := healthy()
+		scope := f.Scopes[0].Scope
+		f.withoutUnit = []pgstore.SaleHarm{{Sale: scope.VersionID(), Units: 3}}
+		f.drifts = []pgstore.Drift{{Scope: scope, WithoutUnit: 3}}
+		f.awaitingUnit = map[reservation.Scope]bool{scope: c.foundEmpty}
+		f.Snapshots[0].Available = c.available
+		if step := f.stockHarms(sales{})[0].Step.EN; !strings.Contains(step, c.want) {
+			t.Errorf("%+v: the advice is %q", c, step)
+		}
+	}
+}

@@ -102,6 +102,9 @@ const (
 	Turns // how many there are, with NotRepaired
 )
 
+// Restores reports whether the turn's repairs restore what Redis has lost.
+func (t Turn) Restores() bool { return t == RestoreTurn }
+
 // Need is what a check cannot be made without.
 type Need int
 

@@ -416,6 +416,11 @@ harm.without_unit_step:
     Such an order gets the next unit that becomes available. If none will, cancel the order, or add stock: `reconciler scope
     supply {flags} --add N --reason "why"`.
   zh: 这类订单会优先获得下一件释放的库存。如果不会再有库存释放，请取消订单，或追加库存：`reconciler scope supply {flags} --add N --reason "理由"`。
+harm.restore_step:
+  en: >-
+    The orders are valid, but Redis has lost their reservations and may sell their units again. Restore them in `act` mode:
+    `reconciler reconcile --deep --repair`.
+  zh: 这些订单有效，但 Redis 丢失了它们的预占，库存可能被再次售出。请在 `act` 模式下恢复预占：`reconciler reconcile --deep --repair`。
 harm.lacking:
   en: For {time}, Redis has offered {n} units that the shop does not have, so their buyers will be rejected
   one: For {time}, Redis has offered 1 unit that the shop does not have, so its buyer will be rejected
