@@ -50,8 +50,11 @@ CREATE TABLE seckill.audit_log (
 );
 CREATE INDEX audit_log_decisions ON seckill.audit_log USING btree (scope) WHERE action = ANY (ARRAY['repair_ended'::text, 'task_resolved'::text, 'task_rejected'::text, 'supply_begun'::text]);
 CREATE INDEX audit_log_purges ON seckill.audit_log USING btree (id) WHERE action = 'purge_ended'::text;
+CREATE INDEX audit_log_recreated ON seckill.audit_log USING btree (scope, at) WHERE action = 'repair_started'::text AND (detail ->> 'kind'::text) = 'order_created_without_order'::text AND (detail ->> 'action'::text) = 'resend'::text;
 CREATE INDEX audit_log_returns ON seckill.audit_log USING btree (scope, at) WHERE action = 'return'::text;
+CREATE INDEX audit_log_served ON seckill.audit_log USING btree (scope) WHERE action = 'order_got_unit'::text;
 CREATE INDEX audit_log_states ON seckill.audit_log USING btree (scope, id) WHERE action = 'scope_state'::text;
+CREATE INDEX audit_log_times ON seckill.audit_log USING btree (subject, at) WHERE action = 'version_times'::text;
 GRANT INSERT, SELECT ON seckill.audit_log TO seckill_daemon;
 GRANT INSERT, SELECT ON seckill.audit_log TO seckill_operator;
 

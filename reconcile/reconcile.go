@@ -156,7 +156,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	r.left.keep(ctx, o, found.positions, found.turns)
-	if o.Repair == nil || !r.repairs() || cancelled(ctx) || (len(found.queries) == 0 && found.report.Summary[CheckStuckTransfer]+found.report.Summary[CheckOffersTooMany] == 0) {
+	if o.Repair == nil || !r.repairs() || cancelled(ctx) || !found.mayNeedRepair() {
 		return r.recheck(ctx, o, found, found.queries), nil
 	}
 	p := &repairer{
@@ -165,6 +165,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 		counter: r.counter(), stillCounted: map[Ref]bool{},
 		keptNumbers: map[reservation.VersionID]bool{}, renumberAll: slices.Contains(o.Checks, CheckOrderRenumbered),
 	}
+	p.reapplier, _ = r.Mender.(reapplier)
 	if o.AwaitLatePayments {
 		p.paidLate = found.paidLate
 	}
@@ -209,6 +210,11 @@ type comparison struct {
 	positions map[skuName]position       // where walks ran out of time; nil if no set pass began
 	turns     map[skuName]turn           // nil if the run was stopped
 	paidLate  map[Ref]bool               // see [setPass]
+}
+
+func (c comparison) mayNeedRepair() bool {
+	summary := c.report.Summary
+	return len(c.queries)+summary[CheckStuckTransfer]+summary[CheckOffersTooMany] > 0 || slices.ContainsFunc(c.report.Findings, lostChange)
 }
 
 // compare compares first the numbers and then the members. A run that is stopped reports what it has found so far.

@@ -49,6 +49,7 @@ type repairer struct {
 	members      memberReader
 	queries      map[findingKey]MemberQuery
 	mender       Mender
+	reapplier    reapplier // nil if the mender is none
 	mover        Mover
 	books        *transfer.Reader
 	batch        int
@@ -108,12 +109,19 @@ func (p *repairer) repair(ctx context.Context) {
 				continue
 			}
 			p.tried = true
-			if turn == kind.TransferTurn {
-				p.finishTransfers(ctx, page)
-			} else {
-				p.page(ctx, page)
-			}
+			p.repairPage(ctx, turn, page)
 		}
+	}
+}
+
+func (p *repairer) repairPage(ctx context.Context, turn kind.Turn, page []*item) {
+	switch turn {
+	case kind.ReapplyTurn:
+		p.reapply(ctx, page)
+	case kind.TransferTurn:
+		p.finishTransfers(ctx, page)
+	default:
+		p.page(ctx, page)
 	}
 }
 
@@ -151,6 +159,7 @@ func (p *repairer) lock(ctx context.Context, planned [][]*item) (ours [][]*item,
 // plan finds what is to be repaired, for each [kind.Turn] and up to the limit.
 func (p *repairer) plan(ctx context.Context) [][]*item {
 	planned := make([][]*item, kind.Turns)
+	planned[kind.ReapplyTurn] = p.planReapply(ctx)
 	for i := range p.report.Findings {
 		f := &p.report.Findings[i]
 		query, known := p.repairable(*f)
@@ -284,7 +293,7 @@ func (p *repairer) merge(after *Report) *Report {
 		case still && f.Repair.State == RepairStateDone:
 			now.Repair = f.Repair
 			now.failed(f.Repair.Detail + ", but the finding is back")
-		case still && f.Repair.Kind == RepairAutomatic:
+		case still && (f.Repair.Kind == RepairAutomatic || lostChange(f)):
 			now.Repair = f.Repair
 		case !still && (f.Repair.State == RepairStateDone || after.unread(f)):
 			kept = append(kept, f)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
@@ -75,6 +76,7 @@ func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, e
 	}
 	d.gauges.Set(out.Report)
 	d.logFindings(c, out.Report)
+	d.logReapplied(out.Report)
 	d.placeOrders(limited, out.Report)
 	d.deleteRoutineReports(ctx)
 	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx))
@@ -164,6 +166,19 @@ func (d *Daemon) logFindings(c *comparison, r *reconcile.Report) {
 		return
 	}
 	d.log.Warn("Redis and PostgreSQL disagree", "job", c.name, "run_id", r.RunID, "findings", findings)
+}
+
+// logReapplied warns that a sale may have sold while it was meant to be stopped.
+func (d *Daemon) logReapplied(r *reconcile.Report) {
+	activities := map[string]bool{}
+	for _, f := range r.Findings {
+		if kind.Of(f.Check).Turn == kind.ReapplyTurn && !f.Stands() {
+			activities[f.Scope.ActivityID] = true
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(activities)) {
+		d.log.Warn("reapplied a pause, close or reschedule that Redis had lost: check for orders placed in between", "activity", id, "run_id", r.RunID)
+	}
 }
 
 // placeOrders saves in the claims the versions that only Redis knew. A failure does not affect the

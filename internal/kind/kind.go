@@ -84,12 +84,14 @@ const (
 	Always                // it may be the shop's will, or beyond anybody's repair
 )
 
-// Turn orders the automatic repairs of a run. Units are given back first, so that restores can take them.
+// Turn orders the automatic repairs of a run. Stopping a sale is the most urgent. Units are released before the
+// restores that can take them.
 type Turn int
 
 // The turns, in their order.
 const (
 	NotRepaired Turn = iota
+	ReapplyTurn
 	FenceTurn
 	StatusTurn
 	ReturnTurn
@@ -103,7 +105,7 @@ const (
 )
 
 // Restores reports whether the turn's repairs restore what Redis has lost.
-func (t Turn) Restores() bool { return t == RestoreTurn }
+func (t Turn) Restores() bool { return t == ReapplyTurn || t == RestoreTurn }
 
 // Need is what a check cannot be made without.
 type Need int

@@ -20,8 +20,8 @@ var table = map[string]Traits{
 	"config_missing":     {},
 	"environment":        {},
 	"retention_risk":     {OnlyReported: true},
-	"state_regressed":    {Needs: NeedsRegistry},
-	"times_changed":      {Accept: Always, Needs: NeedsRegistry},
+	"state_regressed":    {Turn: ReapplyTurn, Needs: NeedsRegistry},
+	"times_changed":      {Accept: Always, Turn: ReapplyTurn, Needs: NeedsRegistry},
 	"unregistered_scope": {Remedy: Import, SomeCauses: true},
 
 	// The stock in Redis.

@@ -33,7 +33,7 @@ func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Rec
 // Repairer is a [Reconciler] that can repair. Every unit that it frees or moves goes through the keeper.
 func Repairer(redis *redisstore.Store, postgres *pgstore.Store, mender reconcile.Mender, keeper *offer.Keeper) *reconcile.Reconciler {
 	reconciler := Reconciler(redis, postgres)
-	reconciler.Mender = handingOver{mender, keeper}
+	reconciler.Mender = fullMender{mender, reapplier{redis, postgres}, keeper}
 	reconciler.Mover = keeper.Filler()
 	return reconciler
 }
@@ -58,12 +58,14 @@ func RepairOptions(c config.Config, keeper *offer.Keeper, actor string, limit in
 	return o
 }
 
-type handingOver struct {
+// fullMender also reapplies lost changes, and hands freed units to the keeper.
+type fullMender struct {
 	reconcile.Mender
+	reapplier
 	keeper *offer.Keeper
 }
 
 // Apply is part of [reconcile.Mender].
-func (m handingOver) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+func (m fullMender) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	return m.keeper.Apply(ctx, chains)
 }

@@ -59,10 +59,11 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 	if err := m.callOffRolls(ctx, resumed); err != nil {
 		return err
 	}
-	for _, state := range slices.Sorted(maps.Keys(byState)) {
-		if err := m.setState(ctx, byState[state], state, target); err != nil {
-			return err
-		}
+	if target == lua.StateActive {
+		return m.Postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
+	}
+	if err := m.setStates(ctx, byState, target); err != nil {
+		return err
 	}
 	if target == lua.StatePaused {
 		return m.Postgres.Registry.PauseScopes(ctx, scopes, origin, actor, reason)
@@ -90,7 +91,7 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes []reservation.Scop
 	return resumed, nil
 }
 
-// movable groups the scopes that are not at the target by their state in Redis, or says
+// movable groups the scopes to write by the state that Redis is expected to have, or says
 // which of them cannot go there.
 func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, target lua.State) (map[lua.State][]reservation.Scope, error) {
 	byState := map[lua.State][]reservation.Scope{}
@@ -101,6 +102,8 @@ func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, targe
 			errs = append(errs, s.Err)
 		case s.State == "":
 			errs = append(errs, &ConfigMissingError{[]reservation.Scope{scopes[i]}})
+		case s.State == target && target == lua.StateActive: // a repair may reapply a lost pause before the resume has its lock
+			byState[lua.StatePaused] = append(byState[lua.StatePaused], scopes[i])
 		case s.State == target:
 		case s.State == lua.StatePrepared && target == lua.StatePaused:
 			errs = append(errs, &StateError{scopes[i], "is PREPARED and cannot become PAUSED. It sells nothing. If a failover took it back there, " +
@@ -112,6 +115,15 @@ func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, targe
 		}
 	}
 	return byState, errors.Join(errs...)
+}
+
+func (m *Manager) setStates(ctx context.Context, byState map[lua.State][]reservation.Scope, target lua.State) error {
+	for _, state := range slices.Sorted(maps.Keys(byState)) {
+		if err := m.setState(ctx, byState[state], state, target); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (m *Manager) setState(ctx context.Context, scopes []reservation.Scope, expected, target lua.State) error {

@@ -30,18 +30,20 @@ func (s Registry) SetScopeState(ctx context.Context, scopes []reservation.Scope,
 }
 
 func (s Registry) setScopeState(ctx context.Context, scopes []reservation.Scope, state string, entry AuditEntry) error {
+	return s.write(ctx, "note the state of scopes", func(tx pgx.Tx) error { return recordState(ctx, tx, scopes, state, entry) })
+}
+
+func recordState(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, state string, entry AuditEntry) error {
 	entry.Action = "scope_state"
-	return s.write(ctx, "note the state of scopes", func(tx pgx.Tx) error {
-		if state != reservation.ScopeClosed {
-			if err := lockUnclosed(ctx, tx, scopes); err != nil {
-				return err
-			}
-		}
-		if err := updateScopes(ctx, tx, scopes, `state = $6, owner_state = NULL`, state); err != nil {
+	if state != reservation.ScopeClosed {
+		if err := lockUnclosed(ctx, tx, scopes); err != nil {
 			return err
 		}
-		return auditScopes(ctx, tx, scopes, entry)
-	})
+	}
+	if err := updateScopes(ctx, tx, scopes, `state = $6, owner_state = NULL`, state); err != nil {
+		return err
+	}
+	return auditScopes(ctx, tx, scopes, entry)
 }
 
 // ErrClosed means that a scope is closed, which is final.
@@ -115,6 +117,9 @@ type MovedTimes struct{ Before, After reservation.Version }
 // Reschedule notes the new times of the versions, all or none, and audits them. The same times change nothing.
 func (s Registry) Reschedule(ctx context.Context, moves []MovedTimes, actor, reason string) error {
 	return s.write(ctx, "note the new times", func(tx pgx.Tx) error {
+		if err := lockIntents(ctx, tx, sharedLock); err != nil {
+			return err
+		}
 		var batch pgx.Batch
 		var entries []AuditEntry
 		for _, m := range moves {

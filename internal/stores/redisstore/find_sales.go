@@ -126,10 +126,7 @@ func (s *Store) OwnerChanges(ctx context.Context, versions []reservation.Importe
 	for _, v := range versions {
 		scopes = append(scopes, v.Scopes()...)
 	}
-	var metas []reservation.Meta
-	for page := range slices.Chunk(scopes, scopesAtOnce) {
-		metas = append(metas, s.metas(ctx, page)...)
-	}
+	metas := s.Metas(ctx, scopes)
 	changes, errs := make([]reservation.OwnerChange, len(versions)), make([]error, len(versions))
 	for i, v := range versions {
 		own := metas[:len(v.Buckets)]
@@ -141,7 +138,15 @@ func (s *Store) OwnerChanges(ctx context.Context, versions []reservation.Importe
 	return changes, errs
 }
 
-func (s *Store) metas(ctx context.Context, scopes []reservation.Scope) []reservation.Meta {
+// Metas reads the state and the times of each bucket.
+func (s *Store) Metas(ctx context.Context, scopes []reservation.Scope) (metas []reservation.Meta) {
+	for page := range slices.Chunk(scopes, scopesAtOnce) {
+		metas = append(metas, s.metaPage(ctx, page)...)
+	}
+	return metas
+}
+
+func (s *Store) metaPage(ctx context.Context, scopes []reservation.Scope) []reservation.Meta {
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.SliceCmd, len(scopes))
 	for i, scope := range scopes {

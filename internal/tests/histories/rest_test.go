@@ -99,8 +99,10 @@ func (w *world) needsOperator(t task) bool {
 		return column[bool](w, `
 			SELECT EXISTS (SELECT FROM seckill.scope JOIN seckill.scope_allocation USING (activity_id, sku_id, activity_version)
 			               WHERE state = 'ACTIVE' AND successor IS NOT NULL)`)[0]
+	case reconcile.CheckStateRegressed: // the daemon must reapply a lost pause or close
+		return t.Cause != "PAUSED>ACTIVE" && !strings.HasPrefix(t.Cause, "CLOSED>")
 	default:
-		return t.Kind == reconcile.CheckStateRegressed || t.Kind == orderWithoutVersion
+		return t.Kind == orderWithoutVersion
 	}
 }
 

@@ -9,11 +9,12 @@
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	count_test.go         whether the quick comparison can tell drift from returns
 //	restore_test.go       whether a lost order takes a unit, after a manual edit of the counter
+//	pause_test.go         a lost pause that is reapplied while an operator resumes
 //	transfers_test.go     units that move between two Redis nodes
 //	supplies_test.go      stock that is added or withdrawn, beside a roll and an older daemon's recount
 //	offer_test.go         how many units Redis offers, given the shop's stock
 //
-// The first seven visit every state that can be reached. In each they check what must always hold; then they let all
+// All but the last visit every state that can be reached. In each they check what must always hold; then they let all
 // actors crash, start again and work until nothing changes, and check what must hold at rest. The last has too many
 // states for that, and plays seeded histories.
 //
