@@ -35,7 +35,7 @@ func (b bench) repair(meanwhile ...func()) *reconcile.Report {
 	return out.Report
 }
 
-func (b bench) revertMeta(fields ...any) {
+func (b bench) writeMeta(fields ...any) {
 	for _, scope := range b.spec.Scopes() {
 		b.succeeds(b.redis.HSet(b.t.Context(), scope.MetaKey(), fields...).Err())
 	}
@@ -87,9 +87,9 @@ func TestLostStates(t *testing.T) {
 	} {
 		t.Logf("%+v", c)
 		b.exec(`UPDATE seckill.scope SET imported = false, held_at = NULL, held_by = NULL, held_reason = NULL`)
-		b.revertMeta("state", string(active))
+		b.writeMeta("state", string(active))
 		b.changeTo(c.registered)
-		b.revertMeta("state", string(c.inRedis))
+		b.writeMeta("state", string(c.inRedis))
 		b.exec(c.since)
 		b.wantObjection(b.repair(), c.objection)
 		if c.objection == "" {
@@ -126,7 +126,7 @@ func TestLostTimes(t *testing.T) {
 		times := sales.Times{Starts: &sales.Instant{At: at(c.registered.starts)}, Ends: &sales.Instant{At: at(c.registered.ends)}}
 		_, err := b.SetTimes(t.Context(), []reservation.VersionID{b.spec.Scopes()[0].VersionID()}, times, "ann", "")
 		b.succeeds(err)
-		b.revertMeta("starts_at_ms", at(c.inRedis.starts).UnixMilli(), "ends_at_ms", at(c.inRedis.ends).UnixMilli())
+		b.writeMeta("starts_at_ms", at(c.inRedis.starts).UnixMilli(), "ends_at_ms", at(c.inRedis.ends).UnixMilli())
 		b.exec(c.since)
 		b.wantObjection(b.repair(), c.objection)
 	}
@@ -138,7 +138,7 @@ func TestAResumeOutlastsARepair(t *testing.T) {
 	b.create()
 	losePause := func() {
 		b.changeTo(lua.StatePaused)
-		b.revertMeta("state", "ACTIVE")
+		b.writeMeta("state", "ACTIVE")
 	}
 
 	t.Log("the resume overtakes a planned repair")

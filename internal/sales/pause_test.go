@@ -90,3 +90,22 @@ func TestResumingAnActivityUndoesOnlyItsOwnPause(t *testing.T) {
 		t.Errorf("with every SKU paused by name it leaves out %v", left)
 	}
 }
+
+func TestResumingAnActivityKeepsTheShopsOwnPause(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	other := b.second()
+	b.succeeds(b.CreateAll(t.Context(), []sales.Spec{b.spec, other}, "test", nil))
+	b.exec(`UPDATE seckill.scope SET imported = true, owner_state = state`)
+	b.writeMeta("state", "PAUSED")
+	if followed, err := b.FollowOwners(t.Context(), b.spec.ActivityID, "", "reconciler"); followed != 1 || err != nil {
+		t.Fatalf("followed %d changes: %v", followed, err)
+	}
+
+	b.operate(lua.StatePaused, "bob")
+	if left := b.operate(lua.StateActive, "bob").LeftOut; len(left) != 1 || !strings.Contains(left[0].Why.EN, "the shop's own tool") {
+		t.Errorf("the resume leaves out %v", left)
+	}
+	b.wantState(b.spec, lua.StatePaused)
+	b.wantState(other, lua.StateActive)
+}
