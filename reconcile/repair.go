@@ -64,8 +64,9 @@ type repairer struct {
 	gaps         []Incomplete // of the audit trail
 	tried        bool
 
-	keptNumbers map[reservation.VersionID]bool // the guard's answers
-	renumberAll bool                           // a person has asked for that
+	keptNumbers map[reservation.VersionID]bool            // the guard's answers
+	recreated   map[reservation.VersionID]map[string]bool // likewise
+	renumberAll bool                                      // a person has asked for that
 }
 
 // item is a finding on its way to repair.
@@ -167,7 +168,7 @@ func (p *repairer) plan(ctx context.Context) [][]*item {
 		case !known || f.Repair.Kind != RepairAutomatic && !p.follows(*f) || turn == kind.NotRepaired:
 		case p.incomplete(*f):
 			f.skip("the evidence of the scope is incomplete")
-		case f.Check == CheckOrderRenumbered && p.keepsNumbers(ctx, query.Scope.VersionID()):
+		case f.Check == CheckOrderRenumbered && p.keepsNumbers(ctx, query.Scope.VersionID()) && !p.wasRecreated(ctx, query.Ref):
 			f.skip("most order numbers of this sale differ, or could not be sampled: run `reconciler doctor`")
 		default:
 			planned[turn] = append(planned[turn], &item{finding: f, query: query})
@@ -191,6 +192,21 @@ func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bo
 		p.keptNumbers[v] = differ || err != nil
 	}
 	return p.keptNumbers[v]
+}
+
+// recreationGuard is a [Guard] that knows the reservations whose lost order was recreated by an approved resend.
+type recreationGuard interface {
+	RecreatedOrders(ctx context.Context, v reservation.VersionID) (map[string]bool, error)
+}
+
+// wasRecreated reports whether the order number in Redis is known to be that of a lost order.
+func (p *repairer) wasRecreated(ctx context.Context, ref Ref) bool {
+	v := ref.Scope.VersionID()
+	guard, can := p.guard.(recreationGuard)
+	if _, asked := p.recreated[v]; can && !asked {
+		p.recreated[v], _ = guard.RecreatedOrders(ctx, v) // after an error the finding stands
+	}
+	return p.recreated[v][ref.ID]
 }
 
 // share applies the limit of repairs. Steps and SKUs take turns, so that a flood in one does not starve the

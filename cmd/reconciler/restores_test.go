@@ -23,3 +23,32 @@ func TestOnlyAChangedLimitDelaysRestores(t *testing.T) {
 	s.run(exitDone, "run --once")
 	s.wantStock(s.sale, "ACTIVE", 2009-lost, 1+lost)
 }
+
+func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	users := buyers(9)
+	s.sell(users...)
+	for _, user := range users { // the view has other numbers, so those in Redis are protected
+		s.inRedis("hset", s.sale.ReservationKey(user), "order_id", "old")
+	}
+	lost := users[:6]
+	s.loseOrders(lost...)
+	s.follow("order_created_without_order", "", skipped, typed)
+	for _, user := range lost {
+		s.order(user)
+	}
+
+	for range 2 { // in the second run, most numbers agree
+		s.run(exitDone, "run --once")
+		for i, user := range users {
+			want := "old"
+			if i < len(lost) {
+				want = "o-" + user
+			}
+			if got := s.redis.HGet(t.Context(), s.sale.ReservationKey(user), "order_id").Val(); got != want {
+				t.Errorf("%s has order %q in Redis, want %q", user, got, want)
+			}
+		}
+	}
+}

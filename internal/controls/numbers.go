@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -45,9 +46,15 @@ func CompareNumbers(sample []reservation.Reservation, records map[string]reserva
 	return n
 }
 
-// Numbers compares a sample of a version. It needs only Redis and Postgres.
+// Numbers compares a sample of a version. It needs only Redis and Postgres. Recreated orders are left out: they
+// differ before their repair and agree after it, whatever the view shows.
 func (c *Controls) Numbers(ctx context.Context, v reservation.VersionID) (Numbers, error) {
-	sample, err := c.sample(ctx, v, wanted{fits: func(r reservation.Reservation) bool { return r.OrderID != "" }, size: numbersSampled})
+	recreated, err := c.Postgres.RecreatedOrders(ctx, v)
+	if err != nil && !pgstore.LacksRight(err) { // a read-only login may run doctor, but not read the audit trail
+		return Numbers{}, err
+	}
+	fits := func(r reservation.Reservation) bool { return r.OrderID != "" && !recreated[r.ID] }
+	sample, err := c.sample(ctx, v, wanted{fits: fits, size: numbersSampled})
 	if err != nil || len(sample) == 0 {
 		return Numbers{}, err
 	}

@@ -79,13 +79,20 @@ func (r *Runner) undecided(ctx context.Context, reports []reservation.TaskReport
 	return slices.DeleteFunc(reports, func(t reservation.TaskReport) bool { return decided[[3]string{t.Kind, t.Scope, t.Cause}] }), err
 }
 
+// renumberWithin is how long after an approved resend quick runs look for the new order numbers, which no count shows.
+// An order that takes longer reopens its task.
+const renumberWithin = time.Hour
+
 // toRecheck lists the scopes whose open tasks the count cannot disprove. Otherwise such a task would stay until the
-// next deep run, long after a person has removed its cause.
+// next deep run, long after a person has removed its cause. It adds those with recreated orders.
 func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation.Scope) {
 	if !q.Tasks || q.Options.Deep {
 		return nil
 	}
 	// Without them the run is still right, and the next one asks again.
+	if q.Options.Repair != nil {
+		scopes, _ = r.Store.ScopesWithRecreatedOrders(ctx, renumberWithin)
+	}
 	open, _ := r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: reconcile.ReportKinds()})
 	for _, t := range open {
 		if s, err := reservation.ParseTag(t.Scope); err == nil && !workersOnly(t) && reconcile.NeedsMembers(t.Kind, t.Cause) {

@@ -73,6 +73,11 @@ func (g RepairGuard) NumbersMostlyDiffer(ctx context.Context, v reservation.Vers
 	return numbers.MostlyDiffer(), err
 }
 
+// RecreatedOrders names the exceptions to [RepairGuard.NumbersMostlyDiffer].
+func (g RepairGuard) RecreatedOrders(ctx context.Context, v reservation.VersionID) (map[string]bool, error) {
+	return g.Store.RecreatedOrders(ctx, v)
+}
+
 // Decides is part of [reconcile.Authority].
 func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
 	return authority.New(g.Store, g.Witness).MayCompare(ctx, scopes)
