@@ -3,7 +3,9 @@ package main
 import (
 	"testing"
 
+	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestOnlyAChangedLimitDelaysRestores(t *testing.T) {
@@ -51,4 +53,42 @@ func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTheSaleReportCountsEveryKindOfRestore(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	want := func(when string, restored account.Count) {
+		t.Helper()
+		var report account.Account
+		wantJSON(t, s.run(exitDone, "report sale $ACTIVITY --output json"), &report)
+		if got := report.Total.Daemon.Restored; got != restored {
+			t.Errorf("%s: %d restored, want %d", when, got, restored)
+		}
+	}
+	s.sell(buyers(9)...)
+
+	s.failOver(s.sale, "buyer0")
+	s.reserve(s.sale, "rita", reservation.StatusEnqueued, reservation.StatusRejected)
+	s.run(exitDone, "run --once")
+	want("with a released unit", 1)
+
+	s.failOver(s.sale, "buyer0", "buyer1")
+	s.run(exitDone, "reconcile --repair --yes")
+	want("by a repair, one of them for the second time", 2)
+
+	s.inRedis("del", s.sale.ReservationKey("buyer2"))
+	s.inRedis("zadd", s.sale.IndexKey(reservation.ReservationExpiry), 1, "buyer2")
+	s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('orphan_member', $1, 'hash_missing', 1)`, s.sale.Tag())
+	s.run(exitDone, "task approve --kind orphan_member $ACTIVITY --reason lost --yes")
+	want("by an approval", 3)
+
+	s.set("RETURNS_ENABLED=true")
+	s.cancel("zoe")
+	s.run(exitDone, "reconcile --deep --repair --yes")
+	s.wantStock(s.sale, "ACTIVE", 1, 9)
+	s.sql(`UPDATE shop.orders SET status = 'PAID'; UPDATE shop.stock SET sold = 10`)
+	s.run(exitDone, "reconcile --deep --repair --yes")
+	s.wantStock(s.sale, "ACTIVE", 0, 10)
+	want("after a late payment", 3)
 }

@@ -107,7 +107,7 @@ type Daemon struct {
 	SoldAgain Count `json:"units_sold_again"`
 	Repairs   Count `json:"repairs"`
 	Decided   Count `json:"decided_by_people"`
-	// Restored counts the repairs that rebuilt a lost reservation from its order. Reservations that Redis lost before
+	// Restored counts the lost reservations that were rebuilt from their orders. Reservations that Redis lost before
 	// they had an order left no record, so their buyers are in no figure.
 	Restored Count `json:"reservations_restored"`
 }

@@ -77,11 +77,15 @@ func (r *Reader) Account(ctx context.Context, q Query) (*Account, error) {
 		if err != nil {
 			return nil, err
 		}
+		restores, err := r.Postgres.Accounts.Restores(ctx, s.scopes())
+		if err != nil {
+			return nil, err
+		}
 		counters, err := s.shopCounters(ctx)
 		if err != nil {
 			return nil, err
 		}
-		sku, counted := s.sum(decisions, counters)
+		sku, counted := s.sum(decisions, restores, counters)
 		total.add(counted)
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
 	}

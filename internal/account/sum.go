@@ -89,9 +89,9 @@ func thinned(steps []Step) []Step {
 }
 
 // sum adds up the versions of a SKU.
-func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.VersionID]pgstore.ShopCounter) (SKU, tally) {
+func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores, counters map[reservation.VersionID]pgstore.ShopCounter) (SKU, tally) {
 	sku := SKU{SKUID: s.versions[0].SKUID, Supplies: s.listSupplies(), Decisions: []Decision{}}
-	var total tally
+	total := tally{Daemon: Daemon{Repairs: Count(restores.HandedOver), Restored: Count(restores.All)}}
 	neverTaken := map[int64]Count{} // by version: of the units that a roll gave it, those that nobody had reserved yet
 	for _, v := range s.versions {
 		c, b := v.counted, v.buckets[0]
@@ -125,7 +125,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 	}
 	for _, d := range decisions {
 		if d.Action == "repaired" {
-			total.Daemon.addRepairs(d)
+			total.Daemon.Repairs += Count(d.Count)
 		} else if !pgstore.ClosedByDaemon(d.Actor) {
 			d.Last = d.Last.UTC()
 			total.Daemon.Decided += Count(d.Count)
@@ -134,13 +134,6 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 	}
 	sku.Figures = total.figures()
 	return sku, total
-}
-
-func (d *Daemon) addRepairs(repairs pgstore.Decision) {
-	d.Repairs += Count(repairs.Count)
-	if repairs.Kind == reconcile.CheckLostReservation {
-		d.Restored += Count(repairs.Count)
-	}
 }
 
 // addStock notes what a version had to sell. Units that came from another version are not added: they were offered there.

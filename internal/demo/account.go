@@ -114,11 +114,17 @@ func (p *play) ownFigures(ctx context.Context, s *State) (account.Figures, error
 	f.Daemon.SoldAgain = min(f.Daemon.SoldAgain, f.Daemon.Released+f.Daemon.Returned)
 	f.Units.Unexplained = f.Units.Offered - f.Units.Sold - f.Units.Left - f.Units.HeldByCancelled - f.Units.HeldForWaiting
 	err = p.stage.owner.QueryRow(ctx, `
-		SELECT count(*) FILTER (WHERE detail ->> 'outcome' ^@ 'done'),
+		WITH restored AS (
+			SELECT bool_and(action = 'order_got_unit') AS handed_over
+			FROM seckill.audit_log AS entry, jsonb_array_elements_text(coalesce(detail -> 'reservations', jsonb_build_array(subject))) AS reservation
+			WHERE (action = 'order_got_unit' OR detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' ^@ 'done'
+			       OR detail ->> 'action' ^@ 'restore' AND detail ->> 'outcome' = 'applied')
+			  AND NOT EXISTS (SELECT FROM seckill.audit_log WHERE action = 'return' AND id < entry.id AND detail -> 'reservations' ? reservation)
+			GROUP BY reservation)
+		SELECT count(*) FILTER (WHERE detail ->> 'outcome' ^@ 'done') + (SELECT count(*) FROM restored WHERE handed_over),
 		       count(*) FILTER (WHERE actor <> 'reconciler' AND (detail ->> 'outcome' = 'applied' OR action ^@ 'task_')),
-		       count(*) FILTER (WHERE detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' ^@ 'done' AND NOT EXISTS (
-		           SELECT FROM seckill.audit_log WHERE action = 'return' AND id < entry.id AND detail -> 'reservations' ? entry.subject))
-		FROM seckill.audit_log AS entry WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided), (*int64)(&f.Daemon.Restored))
+		       (SELECT count(*) FROM restored)
+		FROM seckill.audit_log WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided), (*int64)(&f.Daemon.Restored))
 	return f, err
 }
 

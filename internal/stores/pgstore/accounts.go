@@ -246,7 +246,7 @@ func (s Accounts) UnorderedClaims(ctx context.Context, v reservation.VersionID) 
 // Decision counts alike entries of the audit trail: repairs that were carried out, and tasks that were ended.
 type Decision struct {
 	Action string // repaired, approved, resolved or rejected
-	Kind   string // of the task, or the check; late_payment for a restored reservation that a return had deleted
+	Kind   string // of the task, or the check
 	Actor  string
 	Reason string // empty for a repair
 	Count  int64
@@ -257,14 +257,38 @@ type Decision struct {
 func (s Accounts) Decisions(ctx context.Context, scopes []reservation.Scope) ([]Decision, error) {
 	return collect(ctx, s, "read the audit trail", pgx.RowToStructByPos[Decision], `
 		SELECT CASE WHEN action <> 'repair_ended' THEN substr(action, length('task_') + 1) WHEN detail ? 'task' THEN 'approved' ELSE 'repaired' END,
-		       CASE WHEN detail ->> 'check' = 'lost_reservation' AND EXISTS (
-		                SELECT FROM seckill.audit_log AS r WHERE r.action = 'return' AND r.scope = e.scope AND r.at <= e.at AND r.detail -> 'reservations' ? e.subject)
-		            THEN 'late_payment' ELSE coalesce(detail ->> 'kind', detail ->> 'check', '') END,
+		       coalesce(detail ->> 'kind', detail ->> 'check', ''),
 		       actor, CASE WHEN detail ? 'check' THEN '' ELSE reason END, count(*), max(at)
-		FROM seckill.audit_log AS e
+		FROM seckill.audit_log
 		WHERE scope = ANY ($1) AND action IN ('repair_ended', 'task_resolved', 'task_rejected')
 		  AND (action <> 'repair_ended' OR detail ->> 'outcome' = 'applied' OR detail ->> 'outcome' LIKE 'done:%')
 		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, splitScopes(scopes).tags)
+}
+
+// Restores counts the reservations that Redis had lost and that were restored from their orders.
+type Restores struct {
+	All        int64
+	HandedOver int64 // those that are in no [Decision], because a worker gave them a free unit
+}
+
+// Restores counts each reservation of the scopes once, however many entries name it. One that was returned first is a
+// late payment, not a loss.
+func (s Accounts) Restores(ctx context.Context, scopes []reservation.Scope) (r Restores, err error) {
+	err = s.pool.QueryRow(ctx, `
+		WITH entries (reservation, id, action) AS (
+			SELECT subject, id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'repair_ended' AND (
+				detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%'
+				OR detail ->> 'action' IN ('restore', 'restore_released') AND detail ->> 'outcome' = 'applied')
+			UNION ALL
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'order_got_unit'
+			UNION ALL
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'return'
+		)
+		SELECT count(*), count(*) FILTER (WHERE NOT repaired) FROM (
+			SELECT bool_or(action = 'repair_ended') AS repaired FROM entries
+			GROUP BY reservation HAVING min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
+		splitScopes(scopes).tags).Scan(&r.All, &r.HandedOver)
+	return r, failed("count the restored reservations", err)
 }
 
 // SKUStock is what the registry and the journal say of one SKU's stock, at one instant.
