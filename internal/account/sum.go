@@ -110,6 +110,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		} else if row, read := counters[v.VersionID]; read && v.ended() {
 			v.dropObsoleteWithholding(&c.Units, row)
 		}
+		s.dropIfReplaced(&sku, v, &c)
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Comparison.Verdict)
 		sku.Versions = append(sku.Versions, Version{

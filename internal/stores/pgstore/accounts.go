@@ -349,6 +349,15 @@ func (s Accounts) StockOfSKU(ctx context.Context, activityID, skuID string) (sto
 	return stock, failed("read the stock of SKU "+skuID, err)
 }
 
+// CurrentSince returns when each version of an activity first became its current one.
+func (s Accounts) CurrentSince(ctx context.Context, activityID string) (since map[int64]time.Time, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT jsonb_object_agg(activity_version, since) FROM (
+			SELECT activity_version, min(current_since) AS since FROM seckill.scope_allocation
+			WHERE activity_id = $1 AND current_since IS NOT NULL GROUP BY activity_version) AS versions`, activityID).Scan(&since)
+	return since, failed("read the versions of the activity", err)
+}
+
 // ReturnedAt is when the daemon last set about returning the unit of a reservation's cancelled order. It is zero if it never did.
 func (s Accounts) ReturnedAt(ctx context.Context, ref reservation.Ref) (time.Time, error) {
 	var at *time.Time
