@@ -29,6 +29,27 @@
   package: internal/counting
   test: TestMayBookUnasked
 
+- name: lift the shop's own pause when an activity resumes
+  file: internal/sales/pause.go
+  find: " pgstore.PauseOfOwner,"
+  replace: ""
+  package: internal/sales
+  test: TestResumingAnActivityKeepsTheShopsOwnPause
+
+- name: reapply a pause from before a PostgreSQL restore
+  file: internal/runs/reapply.go
+  find: "c.RestoredAt.After(madeAt)"
+  replace: "false"
+  package: internal/sales
+  test: TestLostStates
+
+- name: reapply a pause during a resume
+  file: internal/stores/pgstore/intents.go
+  find: "lockIntents(ctx, tx, exclusiveLock)"
+  replace: "lockIntents(ctx, tx, sharedLock)"
+  package: internal/sales
+  test: TestAResumeOutlastsARepair
+
 - name: believe a counter that is below the orders
   file: internal/counting/offer_change.go
   find: max(o.Sold, o.Active)
