@@ -83,6 +83,7 @@ func _() {
 	_ = reservation.CauseProbeDue
 	_ = reservation.CauseProbeSent
 	_ = reservation.CauseRedisLostIt
+	_ = reservation.CauseRejectedInRedis
 	_ = reservation.CauseRescheduleUndone
 	_ = reservation.CauseRetentionChanged
 	_ = reservation.CauseRetentionPassed
@@ -342,6 +343,7 @@ func _() {
 	var _ func(text string) (*reservation.Template, error) = reservation.ParseKey
 	var _ func(text string) (int64, error) = reservation.ParseNumber
 	var _ func(body []byte) (reservation.OrderMessage, error) = reservation.ParseOrderMessage
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseProperty
 	var _ func(value string) (reservation.RequestResult, error) = reservation.ParseRequestResult
 	var _ func(tag string) (reservation.Scope, error) = reservation.ParseTag
 	var _ func(from reservation.Status, to reservation.Status) []reservation.Status = reservation.Path
@@ -529,6 +531,7 @@ func _() {
 	_ = reservation.TaskOrderWithoutVersion
 	_ = reservation.TaskOrphanMember
 	_ = reservation.TaskPostgresChanged
+	_ = reservation.TaskRejectionStorm
 	_ = reservation.TaskReleaseStorm
 	var _ string = new(reservation.TaskReport).Kind
 	var _ string = new(reservation.TaskReport).Scope
@@ -1173,6 +1176,7 @@ func _() {
 	_ = client.KindConfigMissing
 	_ = client.KindInvariant
 	_ = client.KindNotRead
+	_ = client.KindOverloaded
 	_ = client.KindSKUStopped
 	_ = client.KindScopeUnknown
 	var _ int = new(client.Message).SchemaVersion
@@ -1200,6 +1204,8 @@ func _() {
 	var _ client.Querier = new(client.Options).Orders
 	var _ *slog.Logger = new(client.Options).Logger
 	var _ string = new(client.Options).KeyPrefix
+	var _ time.Duration = new(client.Options).QueueWait
+	var _ int = new(client.Options).MaxLookups
 	var _ map[client.Options]bool
 	var _ func(body []byte) (client.Message, error) = client.ParseMessage
 	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
@@ -1657,6 +1663,12 @@ func _() {
 	var _ compensator.NotReadyError
 	var _ func() string = new(compensator.NotReadyError).Error
 	var _ func() error = new(compensator.NotReadyError).Unwrap
+	var _ interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	} = *new(compensator.RejectionStore)
+	var _ compensator.RejectionStore = interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	}(nil)
 	var _ int64 = new(compensator.ReleaseUse).Fenced
 	var _ bool = new(compensator.ReleaseUse).Halted
 	var _ bool = new(compensator.ReleaseUse).ByLimit
@@ -1712,6 +1724,7 @@ func _() {
 	var _ fencer.Messages = new(fencer.Fencer).Messages
 	var _ fencer.Settler = new(fencer.Fencer).Settler
 	var _ fencer.Resender = new(fencer.Fencer).Resender
+	_ = new(fencer.Fencer).Silence
 	var _ fencer.Fencer
 	_ = new(fencer.Fencer).Controlled
 	_ = new(fencer.Fencer).Inputs
@@ -1822,6 +1835,7 @@ func _() {
 	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
 	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
 	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
+	_ = new(fencer.Seen).Unanswered
 	var _ fencer.Seen
 	_ = *new(fencer.Settler)
 	var _ interface {
@@ -2071,6 +2085,14 @@ func _() {
 	var _ func(n reconcile.RedisNode) []reconcile.EnvironmentIssue = reconcile.JudgeRedis
 	var _ func(id string) (reconcile.Check, bool) = reconcile.Kind
 	var _ func() []reconcile.Check = reconcile.Kinds
+	var _ interface {
+		NoteLatePayments(ctx context.Context, refs []reconcile.Ref, actor string) error
+		RecentLatePayments(ctx context.Context) ([]reconcile.Ref, error)
+	} = *new(reconcile.LatePayments)
+	var _ reconcile.LatePayments = interface {
+		NoteLatePayments(ctx context.Context, refs []reconcile.Ref, actor string) error
+		RecentLatePayments(ctx context.Context) ([]reconcile.Ref, error)
+	}(nil)
 	_ = reconcile.LevelDeep
 	_ = reconcile.LevelQuick
 	_ = reconcile.LevelSet
@@ -2170,6 +2192,8 @@ func _() {
 	var _ bool = new(reconcile.Options).RestEnded
 	var _ bool = new(reconcile.Options).NewVersions
 	var _ func(reservation.Reservation) bool = new(reconcile.Options).InProgress
+	var _ func(reservation.Scope) bool = new(reconcile.Options).Only
+	var _ bool = new(reconcile.Options).AwaitLatePayments
 	var _ []reservation.Scope = new(reconcile.Options).Recheck
 	var _ bool = new(reconcile.Options).Deep
 	var _ int = new(reconcile.Options).Rate
@@ -2391,6 +2415,7 @@ func _() {
 	var _ func(sales []reservation.VersionID, source string, reason string) = new(reconcile.Report).NoteLeftOut
 	var _ func(check string, why string) = new(reconcile.Report).NoteNotMade
 	var _ func(sales []reconcile.UnregisteredSale, unsearched error) = new(reconcile.Report).NoteUnregistered
+	var _ func(v reservation.VersionID) *reconcile.Report = new(reconcile.Report).OfVersion
 	var _ func() (over []reconcile.Acceptance) = new(reconcile.Report).Outdated
 	var _ func() (n int) = new(reconcile.Report).Overdue
 	var _ func(failure error) = new(reconcile.Report).RequireRegistered
