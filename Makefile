@@ -21,18 +21,25 @@ RECONCILER    := .bin/reconciler
 CLUSTER ?=
 PROXY   ?=
 BROKERS ?= 1
-# make test PKG=./internal/... TESTFLAGS='-run X -v'
+# make test PKG=./internal/... TESTFLAGS='-run X -v' TIMINGS=1
 PKG       ?= ./...
 TESTFLAGS ?=
+TIMINGS   ?=
 # make demo DEMOFLAGS='--users 3000 --units 1000'
 DEMOFLAGS ?=
 
 # Without paths in what is compiled, all checkouts of a machine share one build cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# go-redis makes the compiler generate over a thousand wrapper methods in each package that depends on it.
+# Without inlining and debug information these compile much faster. The targets below share one set of
+# flags, and so one build cache. `make build`, releases and benchmarks stay optimized.
+FAST_GOFLAGS := $(GOFLAGS) '-gcflags=github.com/seckill/reconciler/...=-l -dwarf=false'
+$(DEVSTACK) demo lint histories test test-race test-slow test-matrix test-browser: GOFLAGS := $(FAST_GOFLAGS)
 # Compiler, linter and tests are faster when they collect garbage less often.
 ROOMY := GOGC=400
 
-SUITE           := env $(ROOMY) $(GO) run ./internal/devstack/cmd/suite
+BUILD           := $(ROOMY) $(GO) build -o $(RECONCILER) ./cmd/reconciler
+SUITE           := env $(ROOMY) $(GO) run ./internal/devstack/cmd/suite $(if $(TIMINGS),-timings)
 WITH_TEST_STACK := $(DEVSTACK) with --dir .run/test --for-tests --
 # Benchmarks and long runs need servers that behave as in production.
 WITH_UNTUNED_STACK := DEVSTACK_TEST_DIR='$(CURDIR)/.run/untuned' $(DEVSTACK) with --dir .run/untuned --for-tests --untuned --
@@ -53,12 +60,13 @@ down: $(DEVSTACK) ## stop what `make up` started and remove its data
 	@$(DEVSTACK) down
 
 .PHONY: demo
-demo: build ## inject faults into a flash sale and watch it recover; writes .run/demo/report.md (DEMOFLAGS='--seed 7')
+demo: ## inject faults into a flash sale and watch it recover; writes .run/demo/report.md (DEMOFLAGS='--seed 7')
+	@$(BUILD)
 	@$(RECONCILER) demo $(DEMOFLAGS)
 
 .PHONY: build
 build: ## build the daemon, .bin/reconciler
-	@$(ROOMY) $(GO) build -o $(RECONCILER) ./cmd/reconciler
+	@$(BUILD)
 
 .PHONY: vectors
 vectors: ## regenerate contract/vectors.json from the Go code and a real Redis
@@ -89,7 +97,7 @@ build-macos: ## check that the program compiles for macOS
 	@CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(ROOMY) $(GO) build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/reconciler
 
 .PHONY: test
-test: $(DEVSTACK) ## test on real services (PKG=./lua/..., TESTFLAGS='-run X')
+test: $(DEVSTACK) ## test on real services (PKG=./lua/..., TESTFLAGS='-run X', TIMINGS=1)
 	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 # Nearly all of its time is the compiler's, so that does not optimize.

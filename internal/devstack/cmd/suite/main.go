@@ -1,10 +1,10 @@
 // Command suite runs `go test` for the Makefile's targets:
 //
-//	suite [-tier TAG [-with TAG]] PACKAGE… [-- FLAG OF GO TEST…]
+//	suite [-timings] [-tier TAG [-with TAG]] PACKAGE… [-- FLAG OF GO TEST…]
 //
 // A package that fails runs once more at the end, alone and with the same seed. If it passes
 // then, it is listed as flaky and the run is green. A data race, a failed property and a
-// failed build get no second run. The last lines tell how long each package took.
+// failed build get no second run. The last line is the verdict.
 package main
 
 import (
@@ -47,6 +47,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("suite", flag.ContinueOnError)
 	flags.StringVar(&tests.tier, "tier", "", "run only the tests behind this build tag, such as slow")
 	flags.StringVar(&tests.with, "with", "", "a build tag of files that the tier needs, whose tests are not run")
+	timings := flags.Bool("timings", false, "list the duration of each package, slowest first")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -73,6 +74,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			return err
 		}
 		first.second = again[0]
+	}
+	if *timings {
+		if err := printTimings(out, results); err != nil {
+			return err
+		}
 	}
 	return summarize(out, results, tests.seed)
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 )
 
-// summarize prints the last lines of a run and returns an error if it is red.
-func summarize(out io.Writer, results []*result, seed string) error {
+func printTimings(out io.Writer, results []*result) error {
 	slices.SortStableFunc(results, func(a, b *result) int { return cmp.Compare(b.seconds, a.seconds) })
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nSECONDS\tPACKAGE\tSLOWEST TEST")
@@ -23,10 +22,11 @@ func summarize(out io.Writer, results []*result, seed string) error {
 		}
 		fmt.Fprintf(table, "%7.1f\t%s\t%s (%.1f s)\n", r.seconds, r.name, r.slowest.Test, r.slowest.Seconds)
 	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
+	return table.Flush()
+}
 
+// summarize prints the last lines of a run and returns an error if it is red.
+func summarize(out io.Writer, results []*result, seed string) error {
 	passed, failed := 0, 0
 	for _, r := range results {
 		last := cmp.Or(r.second, r)
@@ -36,7 +36,7 @@ func summarize(out io.Writer, results []*result, seed string) error {
 			failed += max(1, len(last.failedTests))
 			fmt.Fprintf(out, "FAILED %s (%s): %s", r.name, cmp.Or(last.finalCause, "twice"), culprits(last))
 		case r.failed:
-			fmt.Fprintf(out, "FLAKY %s (passed the second time; mend it): %s", r.name, culprits(r))
+			fmt.Fprintf(out, "FLAKY %s (passed the second time; fix it): %s", r.name, culprits(r))
 		default:
 			continue
 		}

@@ -1,3 +1,5 @@
+//go:build slow
+
 package main
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 )
 
-func TestVerdicts(t *testing.T) {
+func TestSlowVerdicts(t *testing.T) {
 	const only = "./testdata/sample -- -rapid.nofailfile -run "
 	for _, c := range []struct {
 		name, args string
@@ -19,6 +21,7 @@ func TestVerdicts(t *testing.T) {
 		says       []string
 	}{
 		{"pass", only + "TestPasses", nil, 1, []string{"1 passed, 0 failed"}},
+		{"timings", "-timings " + only + "TestPasses", nil, 1, []string{"SLOWEST TEST", "1 passed, 0 failed"}},
 		{"flaky", only + "TestFailsOnce", nil, 2, []string{"too late", "FLAKY", "TestFailsOnce; repeat it with TEST_SEED="}},
 		{"second failure", only + "TestFailsAlways", errFailed, 2, []string{"wrong each time", "(twice): TestFailsAlways"}},
 		{"crash", only + "TestExits", errFailed, 2, []string{"last words", "0 passed, 1 failed"}},
@@ -48,17 +51,5 @@ func TestVerdicts(t *testing.T) {
 				t.Errorf("the runs drew %v, want %d runs with the same number", drawn, c.runs)
 			}
 		})
-	}
-}
-
-func TestSummaryBeginsWithTheSlowest(t *testing.T) {
-	var out strings.Builder
-	err := summarize(&out, []*result{
-		{name: "quick", seconds: 2, passed: 1},
-		{name: "slow", seconds: 11, passed: 2, slowest: event{Test: "TestLong", Seconds: 9}},
-	}, "7")
-	const want = "SECONDS PACKAGE SLOWEST TEST 11.0 slow TestLong (9.0 s) 2.0 quick 3 passed, 0 failed"
-	if got := strings.Join(strings.Fields(out.String()), " "); got != want || err != nil {
-		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
