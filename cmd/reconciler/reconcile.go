@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -216,23 +215,6 @@ func reportVerdict(r *reconcile.Report) error {
 	default:
 		return &verdict{exitIncomplete, nil}
 	}
-}
-
-func printChecks(cmd *cobra.Command, out *result) error {
-	if f := out.format.value; f != render.FormatTable && f != render.FormatJSON {
-		return usageError(cmd, fmt.Errorf("checks are listed as %s or %s, not as %s", render.FormatTable, render.FormatJSON, f))
-	}
-	checks := reconcile.Kinds()
-	rows := make([]table.Row, 0, len(checks))
-	for _, c := range checks {
-		rows = append(rows, table.Row{c.ID, c.Severity, c.Source, orDash(c.Level), c.Repair, c.Compares, orDash(c.Cost), c.Advice})
-	}
-	return out.print(struct {
-		Schema int               `json:"schema"`
-		Checks []reconcile.Check `json:"checks"`
-	}{1, checks}, func() error {
-		return out.table("no checks", table.Row{"CHECK", "SEVERITY", "SOURCE", "LEVEL", "REPAIR", "COMPARES", "READS", "ADVICE"}, rows)
-	})
 }
 
 // count is a number with its noun.

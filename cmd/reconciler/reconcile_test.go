@@ -166,12 +166,19 @@ func TestReconcileMistakes(t *testing.T) {
 // The list needs no service and no settings.
 func TestReconcileListChecks(t *testing.T) {
 	t.Setenv("RECONCILER_POSTGRES_URL", "postgres://"+stacktest.DeadAddr(t)+"/none")
+	t.Setenv("COLUMNS", "")
 	status, stdout, stderr := run(t, "reconcile", "--list-checks")
 	if status != exitDone || stderr != "" {
 		t.Fatalf("status %d: %s", status, stderr)
 	}
+	for line := range strings.SplitSeq(stdout, "\n") {
+		if len([]rune(line)) > 100 {
+			t.Errorf("wider than 100 columns: %s", line)
+		}
+	}
+	unwrapped := strings.Join(strings.Fields(stdout), " ")
 	for _, c := range reconcile.Kinds() {
-		if !strings.Contains(stdout, c.ID) || !strings.Contains(stdout, c.Compares) || !strings.Contains(stdout, c.Advice) {
+		if !strings.Contains(stdout, "\n"+c.ID+" ") || !strings.Contains(unwrapped, c.Compares) || !strings.Contains(unwrapped, c.Advice) {
 			t.Errorf("%s is not in the list:\n%s", c.ID, stdout)
 		}
 	}
