@@ -77,6 +77,9 @@ func (r *Report) erasedBuyers() int {
 
 func (r *Report) totals() (lines []string) {
 	addf := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	reserved, _ := r.outcomes(shop.AllFaults)
+	addf("BUYERS counts the %d of %d buyers who reserved a unit while faults were injected.", reserved, r.Users)
+	addf("The others were turned away, or bought a released or resold unit later.")
 	if failover := r.Rollback; failover.Reservations > 0 {
 		addf("A Redis failover erased %d reservations. The reconciler restored the %d that had an order.", failover.Reservations, failover.Orders)
 	}

@@ -26,7 +26,7 @@ func TestTheSummaryCountsEveryFaultAndNamesErasedBuyers(t *testing.T) {
 	if want := 1000 * len(shop.AllFaults); buyers != want {
 		t.Errorf("the rows add up to %d buyers, want %d:\n%s", buyers, want, summary)
 	}
-	for _, want := range []string{"got no order because of it: " + strconv.Itoa(2*len(shop.AllFaults)), "\nKEPT: "} {
+	for _, want := range []string{strconv.Itoa(buyers) + " of 300000 buyers", "got no order because of it: " + strconv.Itoa(2*len(shop.AllFaults)), "\nKEPT: "} {
 		if !strings.Contains(summary, want) {
 			t.Errorf("no %q in\n%s", want, summary)
 		}
