@@ -31,8 +31,7 @@ func (s *shop) withoutTrigger(statements func()) {
 }
 
 // seed writes the history of a shop with a sale every 18 hours, each an activity with an eighth of live as SKUs. The newest
-// is running. For those within their retention Redis gets only the numbers. No account is stored yet, as after an upgrade,
-// so the job `accounts` is at work all the time.
+// is running. For those within their retention Redis gets only the numbers.
 func (s *shop) seed(live int) {
 	must(s.db.Exec(s.ctx, `
 		WITH skus AS MATERIALIZED (
@@ -51,8 +50,19 @@ func (s *shop) seed(live int) {
 		live, pastForEachLive, ordersOfALiveScope, ordersOfAPastScope))
 	s.withoutTrigger(func() { s.seedOrders(live) })
 	s.seedRedis()
+	s.storeSaleReports(live - live/8)
 	must(s.db.Exec(s.ctx, `VACUUM ANALYZE`))
 	must(s.db.Exec(s.ctx, `CHECKPOINT`))
+}
+
+// storeSaleReports does what a daemon would have done as each sale ended. With that work pending, the shop would not be idle.
+func (s *shop) storeSaleReports(ended int) {
+	must(s.db.Exec(s.ctx, `ANALYZE`))
+	d := s.daemon()
+	defer d.Close(s.ctx)
+	if stored := must(d.Accounts().StoreDue(s.ctx, time.Hour)); stored != ended {
+		s.t.Fatalf("stored the reports of %d ended sales, want %d", stored, ended)
+	}
 }
 
 func (s *shop) seedOrders(live int) {

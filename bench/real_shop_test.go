@@ -172,8 +172,6 @@ func (s *realShop) measureIdle() {
 	s.add(result{
 		work: "Table growth per idle day, per bucket", unit: "KB", value: (s.number(size) - sizeBefore) / 1000 / each * 24 * 60, want: bound{atMost: 50},
 		does: "Extrapolated from two idle minutes. Old reports and samples are deleted later.",
-		limit: "The daemon is new to this shop, and is still storing the reports of its ended sales. " +
-			"Each takes about 1 KB, once, so the extrapolation overstates a day's growth.",
 	})
 	s.add(result{
 		work: "Registry rows scanned per idle minute, per bucket", value: (s.number(scanned) - rowsBefore) / each, want: bound{atMost: 100},
