@@ -302,7 +302,7 @@ func checkOf(id string) Check {
 	return advised()[slices.IndexFunc(registry, func(c Check) bool { return c.ID == id })]
 }
 
-// advice returns a check's steps, with the scope's values in the commands. TASK stays a placeholder, because tasks
+// advice returns a check's steps, with the scope's values in the commands. They select tasks by kind, because tasks
 // are opened after the report is made.
 func advice(check, tag string) string {
 	return texts.Sentences(texts.Kind(check, texts.About{Scope: tag}).Steps...).EN

@@ -111,7 +111,7 @@ type UnregisteredSale struct {
 	SKUID      string `json:"sku_id"`
 	Version    int64  `json:"activity_version"`
 	Buckets    int64  `json:"buckets"`            // 0: not counted
-	Ours       bool   `json:"ours"`               // this database has an order for one of its reservations
+	Ours       bool   `json:"ours"`               // this database has an order for one of its reservations, or Redis assigns the sale to it
 	NotOurs    string `json:"not_ours,omitempty"` // NoOrderHere or OtherPostgres
 }
 
@@ -145,7 +145,7 @@ func (r *Report) RequireRegistered(failure error) {
 		if sale.Ours {
 			r.Incomplete = append(r.Incomplete, Incomplete{
 				Source: SourcePostgres, Scope: new(jsonScope(sale.VersionID().Scope(0))), ofSKU: true,
-				Reason: "the sale has orders here and is not registered, so it was not compared: run `reconciler scope import --all`",
+				Reason: "the sale belongs to this database and is not registered, so it was not compared: run `reconciler scope import --all`",
 			})
 		}
 	}

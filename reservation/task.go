@@ -75,6 +75,9 @@ const (
 // CauseDiscovered is that of a [TaskUnregisteredScope] for a sale that has orders in this database.
 const CauseDiscovered = "discovered"
 
+// CauseRegistrationLost is that of a [TaskUnregisteredScope] for a sale that Redis assigns to this database.
+const CauseRegistrationLost = "registration_lost"
+
 // CauseNoOrderYet is that of a [TaskUnregisteredScope] for the next version of an imported sale, in which buyers wait
 // for its first order. Without an order, nothing shows that it is not another environment's.
 const CauseNoOrderYet = "no_order_yet"

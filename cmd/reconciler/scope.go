@@ -5,19 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
-	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -64,24 +61,27 @@ func selectorFlags(cmd *cobra.Command, oneVersion bool) *selector {
 
 // orWholeActivity requires only --activity.
 func (s *selector) orWholeActivity(cmd *cobra.Command) *selector {
-	s.flags.Lookup("sku").Usage += " (default: every SKU)"
+	s.flags.Lookup("sku").Usage += ", or several separated by commas (default: every SKU)"
+	s.flags.Lookup("sku").Annotations = map[string][]string{takesList: nil}
 	s.flags.Lookup("version").Usage += " (default: the current one)"
 	require(cmd, "activity")
 	return s
 }
 
 // exact reports whether one sale is named in full. Nothing of it is left out then.
-func (s *selector) exact() bool { return s.sku != "" && s.flags.Changed("version") }
+func (s *selector) exact() bool { return s.oneSKU() && s.flags.Changed("version") }
+
+func (s *selector) oneSKU() bool { return s.sku != "" && !strings.Contains(s.sku, ",") }
 
 // choose reads the selected sales.
 func (s *selector) choose(ctx context.Context, m *sales.Manager) (sales.Chosen, error) {
 	f := s.filter()
 	choice := sales.Choice{ActivityID: s.activity, Version: f.Version, Bucket: f.Bucket, ToPause: s.toPause}
 	if s.sku != "" {
-		choice.SKUs = []string{s.sku}
+		choice.SKUs = strings.Split(s.sku, ",")
 	}
 	chosen, err := m.Choose(ctx, choice)
-	if errors.Is(err, pgstore.ErrNotFound) {
+	if errors.Is(err, pgstore.ErrNotFound) && len(choice.SKUs) <= 1 {
 		err = cmp.Or(checkRegistered(ctx, m.Postgres, f.Selection), err)
 	} else if errors.Is(err, sales.ErrWhichVersion) {
 		err = fmt.Errorf("%w\nsee reconciler scope list --activity %s, and add --version", err, s.activity)
@@ -212,73 +212,4 @@ func scopeChange(a *app, cmd *cobra.Command,
 		})
 	}
 	return cmd
-}
-
-func newScopeImport(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "import",
-		Short: "Register an activity version that another tool created in Redis",
-		Long: `Reads the schedule, state and stock of the version's buckets from Redis and registers
-them. The daemon then manages the version and tracks the tool's changes. Redis is not
-modified.
-
-With --all it scans Redis and registers every sale that has an order in this database.
-Other sales are only listed, because they may belong to another environment.`,
-		Example: "  reconciler scope import --activity 10001 --sku 88001 --version 7\n  reconciler scope import --all",
-		Args:    args(),
-	}
-	chosen := selectorFlags(cmd, false)
-	var buckets int64
-	var all bool
-	cmd.Flags().Int64Var(&buckets, "buckets", 0, "require this `number` of stock buckets (default: detect)")
-	cmd.Flags().BoolVar(&all, "all", false, "find and register all sales that have orders in this database")
-	cmd.MarkFlagsRequiredTogether("activity", "sku", "version")
-	cmd.MarkFlagsOneRequired("all", "activity")
-	cmd.MarkFlagsMutuallyExclusive("all", "activity")
-	cmd.MarkFlagsMutuallyExclusive("all", "buckets")
-	by := actFlags(cmd)
-	out := outputFlag(a, cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if cmd.Flags().Changed("bucket") {
-			return usageError(cmd, errors.New("--bucket: a version is imported whole; say how many buckets it has by --buckets"))
-		}
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) (err error) {
-			switch id := (reservation.VersionID{ActivityID: chosen.activity, SKUID: chosen.sku, Version: chosen.version}); {
-			case all:
-				return a.importAll(ctx, m, out, by.actor)
-			case cmd.Flags().Changed("buckets"):
-				err = m.Import(ctx, id.ActivityID, id.SKUID, id.Version, buckets, by.actor)
-			default:
-				err = m.ImportCounted(ctx, id, by.actor)
-			}
-			if err != nil {
-				return err
-			}
-			return showScopes(ctx, m, out, chosen.filter())
-		})
-	}
-	return cmd
-}
-
-// importAll goes on after a sale that it has to refuse.
-func (a *app) importAll(ctx context.Context, m *sales.Manager, out *result, actor string) error {
-	found, err := m.Find(ctx, sales.FullSearch(time.Hour))
-	if err != nil {
-		return err
-	}
-	var imported []pgstore.ScopeFilter
-	var refused []error
-	for _, sale := range found.Sales {
-		if !sale.Ours {
-			a.sayf("%s", render.SaleText(sale.UnregisteredSale).In(a.language()))
-		} else if err := m.ImportFound(ctx, sale.VersionID(), actor); err != nil {
-			refused = append(refused, err)
-		} else {
-			imported = append(imported, pgstore.ScopeFilter{Selection: sale.VersionID().Selection()})
-		}
-	}
-	if found.NotScanned != nil {
-		a.sayf("%s", texts.Say("unregistered.unsearched", "why", found.NotScanned.Error()).In(a.language()))
-	}
-	return errors.Join(append(refused, showScopes(ctx, m, out, imported...))...)
 }

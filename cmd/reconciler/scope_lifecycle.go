@@ -39,9 +39,7 @@ func newScopeShow(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			filter := sel.filter()
-			filter.Version = &chosen.IDs()[0].Version
-			return showScopes(ctx, m, out, filter)
+			return showBuckets(ctx, m, out, chosen.Scopes())
 		})
 	}
 	return cmd
@@ -80,7 +78,7 @@ func newScopeClose(a *app) *cobra.Command {
 until the retention ends. If Redis has lost a bucket's meta or stock key, closing abandons
 that bucket: the daemon stops managing it and opens no more tasks for it.
 
-On a terminal it prompts before closing a running sale. Without --sku it always needs
+On a terminal it prompts before closing a running sale. For several SKUs it always needs
 confirmation, so scripts must pass --yes.`,
 		Example: `  reconciler scope close --activity 10001 --sku 88001 --version 7
   reconciler scope close --activity 10001 --dry-run
@@ -134,13 +132,13 @@ func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
 	if chosen, err = m.PlanChange(ctx, chosen, mv.target, mv.sel.exact()); err != nil {
 		return err
 	}
-	if mv.sel.sku == "" || mv.consent.dryRun {
+	if !mv.sel.oneSKU() || mv.consent.dryRun {
 		a.tellLifted(chosen)
 	}
 	leftOut := a.tellLeftOut(chosen)
 	if mv.target == lua.StateClosed {
 		err := a.confirm(ctx, mv.consent, question{
-			cutsShort: slices.ContainsFunc(chosen.Sales, sales.Sale.Selling), wholeActivity: mv.sel.sku == "",
+			cutsShort: slices.ContainsFunc(chosen.Sales, sales.Sale.Selling), wholeActivity: !mv.sel.oneSKU(),
 			show: func(out *result) error { return printClosing(out, chosen, false) },
 		})
 		if err != nil {
@@ -324,7 +322,7 @@ sale by an hour, while --ends +1h means an hour from now. The retention never ch
 a sale must end at least a day before it. You cannot postpone a sale that has buyers:
 pause it instead.
 
-On a terminal it prompts before shortening a sale. Without --sku it always needs
+On a terminal it prompts before shortening a sale. For several SKUs it always needs
 confirmation, so scripts must pass --yes. It then changes all SKUs or none, skipping those
 that are closed or lost, or that have ended while others are still on sale.
 
@@ -359,7 +357,7 @@ type rescheduling struct {
 }
 
 func (r *rescheduling) run(ctx context.Context, a *app, m *sales.Manager) error {
-	whole := r.sel.sku == ""
+	whole := !r.sel.oneSKU()
 	chosen, err := r.sel.choose(ctx, m)
 	if err == nil && whole {
 		chosen, err = chosen.ForTimes(r.times)

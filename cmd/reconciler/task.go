@@ -106,17 +106,31 @@ saved, so that approve does exactly what you saw. Nothing else is changed.`,
 			if err != nil {
 				return err
 			}
+			about, err := aboutItsActivity(ctx, store, t)
+			if err != nil {
+				return err
+			}
 			if err := approval.Check(t, *sel); err != nil {
-				return printTask(out, t, findings, approval.Plan{}, err)
+				return printTask(out, t, about, findings, approval.Plan{}, err)
 			}
 			plan, err := a.propose(cmd, t, *sel)
 			if t.LiftedByHand() && !sel.Many { // a halt can be read, and resolved, with PostgreSQL alone
-				return printTask(out, t, findings, plan, err)
+				return printTask(out, t, about, findings, plan, err)
 			}
-			return errors.Join(printTask(out, t, findings, plan, err), err)
+			return errors.Join(printTask(out, t, about, findings, plan, err), err)
 		})
 	}
 	return cmd
+}
+
+// aboutItsActivity makes the task's advice cover the open tasks like it in its activity.
+func aboutItsActivity(ctx context.Context, store *pgstore.Store, t pgstore.Task) (texts.About, error) {
+	activities := t.Activities()
+	if len(activities) != 1 {
+		return t.About(), nil
+	}
+	open, err := store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{t.Kind}, ActivityID: activities[0]})
+	return t.AboutAll(open), err
 }
 
 // propose looks for the reservations behind the task, and keeps what it proposes.
@@ -198,7 +212,7 @@ func endTask(a *app, cmd *cobra.Command, decision approval.Decision, end func(pg
 			if err != nil {
 				return err
 			}
-			return printTask(out, t, nil, approval.Plan{}, approval.Check(t, approval.Selection{}))
+			return printTask(out, t, t.About(), nil, approval.Plan{}, approval.Check(t, approval.Selection{}))
 		})
 	}
 }
@@ -260,11 +274,17 @@ func printTasks(out *result, tasks []pgstore.Task) error {
 }
 
 // printTask prints a task with its advice, its findings and its plan. noPlan is why there is no plan.
-func printTask(out *result, t pgstore.Task, findings []reconcile.Finding, plan approval.Plan, noPlan error) error {
-	return out.printSheet(view.OfProposed(t, plan, noPlan), func(sheet *tabular.Sheet) {
+func printTask(out *result, t pgstore.Task, about texts.About, findings []reconcile.Finding, plan approval.Plan, noPlan error) error {
+	entry, shown := texts.Kind(t.Kind, about), view.OfProposed(t, plan, noPlan)
+	shown.Advice = entry.In(texts.English)
+	return out.printSheet(shown, func(sheet *tabular.Sheet) {
 		open := slices.Contains(pgstore.Unresolved, t.State)
 		if open {
-			sheet.Entry(texts.Kind(t.Kind, t.About()))
+			sheet.Entry(entry)
+		}
+		if open && len(about.Alike) > 0 {
+			sheet.Line(texts.Say("task.alike", "n", len(about.Alike)+1, "task", t.ID))
+			sheet.Gap()
 		}
 		sheet.Table(nil, out.a.taskFacts(t, findings))
 		sheet.Gap()
@@ -331,6 +351,7 @@ func printReports(out *result, reports []approval.Report, dryRun bool) error {
 				addResults(sheet, r)
 			}
 		}
+		addStillPaused(sheet, reports)
 		addWarnings(sheet, plans...)
 	})
 }
@@ -379,8 +400,18 @@ func addResults(sheet *tabular.Sheet, r approval.Report) {
 	if r.Resolved {
 		sheet.Line(texts.Say("task.resolved"))
 	}
-	if r.StillPaused() {
-		sheet.Line(texts.Say("task.still_paused", "flags", texts.BucketFlags(r.Plan.Scope)))
+}
+
+// addStillPaused ends the output with the commands that resume the recounted buckets.
+func addStillPaused(sheet *tabular.Sheet, reports []approval.Report) {
+	var paused []reservation.Scope
+	for _, r := range reports {
+		if r.StillPaused() {
+			paused = append(paused, r.Plan.Scope)
+		}
+	}
+	for _, flags := range texts.SKUFlags(paused, true) {
+		sheet.Line(texts.Say("task.still_paused", "flags", flags))
 	}
 }
 

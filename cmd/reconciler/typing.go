@@ -76,7 +76,7 @@ func (g *guardedValue) spell(text string) (string, error) {
 	switch g.Type() {
 	case "string":
 		if text != "" && (g.flag.Name == "activity" || g.flag.Name == "sku") {
-			return text, reservation.ValidateSaleID(text)
+			return text, g.checkIDs(text)
 		}
 		return text, nil
 	case "duration":
@@ -92,6 +92,21 @@ func (g *guardedValue) spell(text string) (string, error) {
 		n, err := config.Int(text)
 		return strconv.FormatInt(n, 10), err
 	}
+}
+
+// takesList annotates a flag that accepts several ids, separated by commas.
+const takesList = "takes_list"
+
+func (g *guardedValue) checkIDs(text string) error {
+	if _, list := g.flag.Annotations[takesList]; !list {
+		return reservation.ValidateSaleID(text)
+	}
+	for id := range strings.SplitSeq(text, ",") {
+		if err := reservation.ValidateSaleID(id); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withList points from an id that was not found to the command that lists such ids.

@@ -61,7 +61,7 @@ var waysOutOfHalts = []wayOut{
 		s.sell(buyers(4)...)
 		s.loseOrders(buyers(4)...)
 		s.dueForRelease("ann")
-	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.follow("order_created_without_order", "", skipped, skipped, typed) })}},
+	}, steps: []step{typed, typedThen(func(s *troubledShop) { s.follow("order_created_without_order", "", skipped, typed) })}},
 	{kind: "control_failed", cause: "orders_unclaimed", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.pastTheTrigger(func() { s.sell("bob") })
 		s.dueForRelease("ann")

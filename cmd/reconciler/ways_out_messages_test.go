@@ -87,8 +87,8 @@ func (s *troubledShop) expire(user string, statuses ...reservation.Status) {
 	s.inRedis("zadd", s.sale.IndexKey(reservation.ReservationExpiry), now, user)
 }
 
-// send stores a user's message in a topic, as the gateway does. field names the reservation in its body.
-func (s *troubledShop) send(topic, field, user string) {
+// send stores the users' messages in a topic, as the gateway does. field names the reservation in the body.
+func (s *troubledShop) send(topic, field string, users ...string) {
 	s.t.Helper()
 	settings := config.Default().RocketMQ
 	settings.NameServers, settings.Topic = []string{s.stack.NameServer().Addr()}, topic
@@ -97,9 +97,16 @@ func (s *troubledShop) send(topic, field, user string) {
 		s.t.Fatal(err)
 	}
 	defer sender.Close(s.t.Context())
-	id := reservation.MessageID(user)
-	s.await(func() error {
-		return sender.Send(s.t.Context(), []rocketmq.Outgoing{{MessageID: id, Key: id, Body: fmt.Appendf(nil, `{%q:%q}`, field, user)}})[0].Err
+	messages := make([]rocketmq.Outgoing, len(users))
+	for i, user := range users {
+		id := reservation.MessageID(user)
+		messages[i] = rocketmq.Outgoing{MessageID: id, Key: id, Body: fmt.Appendf(nil, `{%q:%q}`, field, user)}
+	}
+	s.await(func() (err error) {
+		for _, sent := range sender.Send(s.t.Context(), messages) {
+			err = errors.Join(err, sent.Err)
+		}
+		return err
 	})
 }
 

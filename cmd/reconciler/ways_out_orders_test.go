@@ -44,15 +44,15 @@ var waysOutOfOrders = []wayOut{
 	{kind: "order_scope_mismatch", name: "corrected", stage: (*troubledShop).changeOwner, steps: []step{
 		typed, skipped, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.orders SET user_id = 'zoe'`) }),
 	}},
-	{kind: "order_created_without_order", name: "restored", stage: zoeLosesHerOrder, steps: []step{byHand(func(s *troubledShop) { s.order("zoe") })}},
-	{kind: "order_created_without_order", name: "resend", stage: zoeLosesHerOrder, steps: []step{skipped, typedThen(func(s *troubledShop) {
+	{kind: "order_created_without_order", name: "restored", stage: zoeLosesHerOrder, steps: []step{func(s *troubledShop, _ []string) { s.order("zoe") }}},
+	{kind: "order_created_without_order", name: "resend", stage: zoeLosesHerOrder, steps: []step{typedThen(func(s *troubledShop) {
 		s.startConsumer()
 		s.awaitOrder("zoe")
 	})}},
-	{kind: "order_created_without_order", name: "release", stage: zoeLosesHerOrder, steps: []step{skipped, skipped, typedThen(func(s *troubledShop) {
+	{kind: "order_created_without_order", name: "release", stage: zoeLosesHerOrder, steps: []step{skipped, typedThen(func(s *troubledShop) {
 		s.wantStock(s.sale, "ACTIVE", 10, 0)
 	})}},
-	{kind: "order_created_without_order", name: "accept", stage: zoeLosesHerOrder, steps: []step{skipped, skipped, skipped, typed}},
+	{kind: "order_created_without_order", name: "accept", stage: zoeLosesHerOrder, steps: []step{skipped, skipped, typed}},
 	{kind: "order_missing", name: "restored", stage: (*troubledShop).archive, steps: []step{
 		skipped, byHand(func(s *troubledShop) { s.sql(`INSERT INTO shop.orders TABLE shop.archive`) }),
 	}},

@@ -45,18 +45,25 @@ var briskSettings = []string{
 func newTroubledShop(t *testing.T, buckets int) *troubledShop {
 	t.Helper()
 	stack := stacktest.Shared(t)
+	s := newEmptyShop(t, stack, stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}})
+	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
+	s.sell("zoe")
+	return s
+}
+
+// newEmptyShop has no sale yet.
+func newEmptyShop(t *testing.T, stack *devstack.Stack, redis stacktest.RedisTarget) *troubledShop {
+	t.Helper()
 	s := &troubledShop{stack: stack, fill: map[string]string{"TABLE": "shop.orders", "N": "1"}, ownShop: &ownShop{reconciled: &reconciled{
-		t: t, scope: stacktest.Scope(t), redis: stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}.Client(t),
+		t: t, scope: stacktest.Scope(t), redis: redis.Client(t),
 		env: slices.Concat(os.Environ(), patientSettings),
 	}}}
 	s.sale, s.fill["ACTIVITY"], s.fill["SKU"] = s.at(1, 0), s.scope.ActivityID, s.scope.SKUID
 	s.set(briskSettings...)
-	s.set("REDIS_ADDRS="+stack.Redis().Addr(), "ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr())
+	s.set("REDIS_ADDRS="+strings.Join(redis.Addrs, ","), "ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr())
 	s.route = s.newRoute()
 	s.set(s.route.settings()...)
 	s.useNewDatabase()
-	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
-	s.sell("zoe")
 	return s
 }
 
@@ -207,17 +214,29 @@ func (s *troubledShop) take(advice []string, steps []step) {
 var (
 	placeholder = regexp.MustCompile(`\b[A-Z][A-Z_]*\b`)
 	// asksFirst matches the commands that a person confirms at the terminal.
-	asksFirst = regexp.MustCompile(`^task approve|^reconcile .*--repair`)
+	asksFirst = regexp.MustCompile(`^task approve|^task \w+ --kind .*--reason|^reconcile .*--repair|^scope (close|reschedule) .*--sku \S+,`)
 	// judges matches the commands whose status is a verdict on what they see.
 	judges = regexp.MustCompile(`^(reconcile|doctor|status|postgres show)`)
 )
+
+// argumentsOf splits a command line as a shell does, and adds --yes in place of the answer to a prompt.
+func argumentsOf(line string) []string {
+	args := words.FindAllString(line, -1)
+	for i := range args {
+		args[i] = strings.Trim(args[i], `"`)
+	}
+	if asksFirst.MatchString(line) {
+		args = append(args, "--yes")
+	}
+	return args
+}
 
 // typeIn runs a command of the advice, which must succeed.
 func (s *troubledShop) typeIn(command string) {
 	s.t.Helper()
 	command = placeholder.ReplaceAllStringFunc(command, func(word string) string { return cmp.Or(s.fill[word], word) })
 	line, ours := strings.CutPrefix(command, "reconciler ")
-	args := words.FindAllString(line, -1)
+	args := argumentsOf(line)
 	switch {
 	case args[0] == "PEXPIREAT":
 		s.inRedis(args[0], args[1], args[2])
@@ -225,14 +244,9 @@ func (s *troubledShop) typeIn(command string) {
 	case !ours:
 		s.sql(command)
 		return
-	case asksFirst.MatchString(line):
-		args = append(args, "--yes")
 	case args[0] == "migrate": // as the owner of the schema
 		s.set("POSTGRES_URL=" + s.db.Config().ConnString())
 		defer s.set("POSTGRES_URL=" + s.url)
-	}
-	for i := range args {
-		args[i] = strings.Trim(args[i], `"`)
 	}
 	status, stdout, stderr := s.program(args...)
 	if verdict := judges.MatchString(line) && stdout != ""; status != exitDone && !verdict {

@@ -80,6 +80,10 @@ var waysOutOfStock = []wayOut{
 		s.expire("ann")
 		s.startConsumer()
 	}, steps: []step{typedThen(func(s *troubledShop) { s.awaitOrder("ann") })}},
+	{kind: "unregistered_scope", cause: "registration_lost", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.run(exitDone, "run --once") // Redis learns which server decides
+		s.sql(`DELETE FROM seckill.scope; DELETE FROM seckill.scope_allocation`)
+	}, steps: []step{typed, typed}},
 	{kind: "unregistered_scope", cause: "on_sale", stage: func(s *troubledShop) {
 		saletest.Provision(s.t, saletest.Scripts(s.t, s.redis), s.at(2, 0), 10)
 		saletest.Stock(s.t, s.db, s.at(2, 0), 10)

@@ -281,7 +281,7 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 			sent[r.ID] = true
 		}
 	}
-	left, err := a.Propose(ctx, t, Selection{Max: len(sent) + 1, Many: sel.Many, Action: sel.Action})
+	left, err := a.findProposals(ctx, t, Selection{Max: len(sent) + 1, Many: sel.Many, Action: sel.Action})
 	if err != nil || left.Unclear > 0 || slices.ContainsFunc(left.Proposals, func(p Proposal) bool { return !sent[p.ID] }) {
 		return false, err
 	}

@@ -156,7 +156,7 @@ type Selection struct {
 }
 
 // DefaultMax bounds the reservations of one proposal.
-const DefaultMax = 100
+const DefaultMax = texts.DefaultMax
 
 // Plan is what is proposed for a task.
 type Plan struct {

@@ -49,7 +49,7 @@ type command struct {
 }
 
 // consoleFlags are the flags that a page can stand for. A command with any other stays a command.
-var consoleFlags = []string{"activity", "sku", "version", "bucket", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep", "ends"}
+var consoleFlags = []string{"activity", "sku", "version", "bucket", "scope", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep", "ends"}
 
 func parseCommand(code string) (c command, ok bool) {
 	call, ours := strings.CutPrefix(code, "reconciler ")
@@ -155,6 +155,8 @@ func (c command) saleButton(verb string) button {
 	page, query := activityPath(named.Get("activity")), c.query("sku", "version", "bucket")
 	version, err := strconv.ParseInt(named.Get("version"), 10, 64)
 	switch {
+	case strings.Contains(named.Get("sku"), ","):
+		query["sku"] = strings.Split(named.Get("sku"), ",")
 	case err == nil && named.Has("sku"):
 		page, query = versionPath(reservation.VersionID{ActivityID: named.Get("activity"), SKUID: named.Get("sku"), Version: version}), c.query("bucket")
 	case c.flags.Has("sku") && !named.Has("sku") || verb == "supply": // the person has to choose, so the button must not choose all

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
@@ -201,40 +200,19 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 
 func (c *Console) describeGroup(ctx context.Context, g pgstore.TaskGroup, filter taskFilter) groupData {
 	data := groupData{taskRow: rowOfGroup(g, filter.Activity), Filter: filter}
-	data.Entry = adviceForGroup(g, filter.Activity)
 	switch activities := g.Activities(); {
-	case !g.Tasks[0].HaltsByLimit():
+	case !g.Tasks[0].HaltsByLimit() && !g.Tasks[0].HaltsForMissingOrders():
 		data.Decisions = c.decisions(ctx, g.Tasks[0])
-	case len(activities) == 1:
+	case len(activities) != 1:
+		data.ChooseActivity = activities
+	case g.Tasks[0].HaltsForMissingOrders():
+		data.Filter.Activity = activities[0]
+		data.Decisions = []approval.Decision{approval.Resolve}
+	default:
 		data.Filter.Activity = activities[0]
 		data.Decisions = []approval.Decision{approval.Decision(approval.Resend), approval.Decision(approval.Release)}
-	default:
-		data.ChooseActivity = activities
 	}
 	return data
-}
-
-// adviceForGroup has commands, and thus buttons, that name the group in the place of one task, and its activity if it has only one.
-func adviceForGroup(g pgstore.TaskGroup, filtered string) texts.Entry {
-	about := g.About()
-	about.Task = "--kind " + g.Kind
-	if g.Cause != "" {
-		about.Task += fmt.Sprintf(" --cause %q", g.Cause)
-	}
-	if filtered != "" {
-		about.Task += " --activity " + filtered
-	}
-	if kind.Of(g.Kind).Halts() { // they are resolved one by one
-		about.Task = g.About().Task
-	}
-	entry := texts.Kind(g.Kind, about)
-	if activities := g.Activities(); len(activities) == 1 {
-		named := strings.NewReplacer("--activity ACTIVITY", "--activity "+activities[0])
-		for i, step := range entry.Steps {
-			entry.Steps[i] = texts.Text{EN: named.Replace(step.EN), ZH: named.Replace(step.ZH)}
-		}
-	}
-	return entry
 }
 
 // decisions lists what can be done with the tasks that are like t.

@@ -40,6 +40,7 @@ type Problem struct {
 	needsPause  bool       // its repair pauses the sale
 	reminder    string     // the key of its reminder, once that is due
 	finish      string     // the command that finishes its roll
+	advice      catalogued // zero unless Step is from the catalogue of kinds
 }
 
 // Kind names the sort of problem. For a task, it is the task's kind.
@@ -56,14 +57,18 @@ func (h Headline) Chores() (chores []Problem) {
 		key := alike{p.kind, p.cause, p.task != 0}
 		if at, met := first[key]; met && p.kind != "" && p.version != (reservation.VersionID{}) {
 			more[at]++
+			chores[at].advice.include(p.advice)
 			continue
 		}
 		first[key], chores = len(chores), append(chores, p)
 	}
 	for at, n := range more {
 		p := &chores[at]
+		if a := p.advice; a.kind != "" {
+			p.Step = ofKind(a.kind, a.about, a.paused).Step
+		}
 		if p.Title = texts.Say("problem.more_alike", "first", p.Title, "n", n); p.task != 0 {
-			p.Path, p.Command = "/tasks/group?"+url.Values{"kind": {p.kind}, "cause": {p.cause}}.Encode(), "reconciler task list --kind "+p.kind
+			p.Path = "/tasks/group?" + url.Values{"kind": {p.kind}, "cause": {p.cause}}.Encode()
 		}
 	}
 	return chores
@@ -282,10 +287,23 @@ func (f *facts) chosenIdleness() (all []Problem) {
 	return all
 }
 
+// catalogued holds the arguments of [ofKind], so that one step can be made for many sales.
+type catalogued struct {
+	kind   string
+	about  texts.About
+	paused bool
+}
+
+func (c *catalogued) include(other catalogued) {
+	c.about.Include(other.about)
+	c.paused = c.paused && other.paused
+}
+
 // ofKind takes a problem from the catalogue. It skips a first step that would pause an already paused sale.
 func ofKind(id string, about texts.About, paused bool) Problem {
 	e := texts.Kind(id, about)
 	p := Problem{Title: e.Title, Step: e.Steps[0], rank: rankOf(e.Risk), calls: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
+	p.advice = catalogued{id, about, paused}
 	if kind.Of(id).Halts() {
 		p.rank = min(p.rank, rankHalt)
 	}
@@ -416,7 +434,7 @@ type Trouble struct {
 }
 
 // Troubles returns the problems that call somebody, the most urgent first. Those of one kind count as one, unless each
-// halts a scope or stops a sale. The release limit's halts count as one for each activity.
+// halts a scope or stops a sale. Halts that are decided together count as one for each activity.
 func (h Headline) Troubles() (all []Trouble) {
 	byKey := map[string][]Problem{}
 	for _, p := range h.Todo {
@@ -424,9 +442,9 @@ func (h Headline) Troubles() (all []Trouble) {
 		switch {
 		case t.Outage:
 			t.Key = p.Title.EN
-		case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit():
+		case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit(), pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsForMissingOrders():
 			t.Key, t.Halt = p.kind+" a:"+p.version.ActivityID, p.task
-			t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{}).Title, "activity", p.version.ActivityID)
+			t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{Cause: p.cause}).Title, "activity", p.version.ActivityID)
 		case kind.Of(p.kind).Halts():
 			t.Key, t.Halt = strings.TrimSpace(p.kind+" "+p.scope), cmp.Or(p.task, -1)
 		case p.reminder != "":

@@ -103,9 +103,9 @@ func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation
 }
 
 // workersOnly reports whether only another job can see the task's cause: a script refused a hash that looks
-// right, a sale was found by its orders or its waiting buyers, or one is sold out.
+// right, a sale was found by its orders, its note or its waiting buyers, or one is sold out.
 func workersOnly(t pgstore.Task) bool {
-	return t.Cause == reservation.CauseDiscovered || t.Cause == reservation.CauseNoOrderYet || t.Cause == reservation.CauseSoldOut ||
+	return t.Cause == reservation.CauseDiscovered || t.Cause == reservation.CauseNoOrderYet || t.Cause == reservation.CauseRegistrationLost || t.Cause == reservation.CauseSoldOut ||
 		t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 

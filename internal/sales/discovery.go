@@ -20,6 +20,7 @@ type Discovery struct {
 	Actor  string
 
 	lastSearch time.Time
+	scannedFor time.Time // the change of PostgreSQL after which Redis was last scanned
 
 	mu      sync.Mutex
 	waiting map[reservation.VersionID]time.Time // the sales that the next pass looks at, and since when
@@ -44,7 +45,9 @@ func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID,
 		return nil, err
 	}
 	var tasks []reservation.TaskReport
+	var notScanned error
 	if d.Policy != config.DiscoverOff {
+		notScanned = d.scanAfterRestore(ctx)
 		if imported, tasks, err = d.discover(ctx); err != nil {
 			return nil, err
 		}
@@ -52,7 +55,7 @@ func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID,
 	if err := d.Postgres.ReportTasks(ctx, tasks); err != nil {
 		return imported, err
 	}
-	for _, cause := range []string{reservation.CauseDiscovered, reservation.CauseNoOrderYet} {
+	for _, cause := range []string{reservation.CauseDiscovered, reservation.CauseNoOrderYet, reservation.CauseRegistrationLost} {
 		open, err := d.tasksOfSales(ctx, cause)
 		if err == nil {
 			_, err = d.Postgres.Tasks.ResolveOver(ctx, slices.Collect(maps.Values(open)), began, d.Actor, "the sale is registered, is gone, or is no longer looked for")
@@ -61,7 +64,7 @@ func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID,
 			return imported, err
 		}
 	}
-	return imported, nil
+	return imported, notScanned
 }
 
 func (d *Discovery) discover(ctx context.Context) (imported []reservation.VersionID, tasks []reservation.TaskReport, err error) {
@@ -86,7 +89,7 @@ func (d *Discovery) discover(ctx context.Context) (imported []reservation.Versio
 	var unfinished []reservation.VersionID
 	for _, sale := range found.Sales {
 		id := sale.VersionID()
-		task := reservation.TaskReport{Kind: reservation.TaskUnregisteredScope, Scope: id.Scope(0).Tag(), Cause: reservation.CauseDiscovered, Count: 1}
+		task := reservation.TaskReport{Kind: reservation.TaskUnregisteredScope, Scope: id.Scope(0).Tag(), Cause: sale.Cause(), Count: 1}
 		if !sale.Ours {
 			if task.Cause, task.Count = reservation.CauseNoOrderYet, overdue[id]; task.Count > 0 && sale.NotOurs == reconcile.NoOrderHere {
 				tasks = append(tasks, task)
@@ -154,6 +157,7 @@ func (d *Discovery) AddTo(ctx context.Context, report *reconcile.Report) {
 	}
 	d.keepForNextPass(next, nil)
 	report.NoteUnregistered(all, errors.Join(err, found.NotScanned))
+	noteLost(report, found.Sales)
 	if d.Policy == config.DiscoverStrict {
 		report.RequireRegistered(err)
 	}

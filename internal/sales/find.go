@@ -40,11 +40,24 @@ type Found struct {
 	reconcile.UnregisteredSale
 	AfterImported bool // it succeeds an imported version of its SKU
 	HasTask       bool
+	Lost          bool // Redis assigns it to this database, so it was registered here before a restore
+	Elsewhere     bool // Redis assigns it to another database
+
+	ordered bool // this database has an order for one of its reservations
 }
 
-// ImportedUnder reports whether the daemon registers a sale of ours by itself under that scopes.discover.
+// ImportedUnder reports whether the daemon registers a sale of ours by itself under that scopes.discover. A lost sale
+// without an order needs an operator, because a copy of the database looks like a restored one.
 func (f Found) ImportedUnder(policy string) bool {
-	return policy == config.DiscoverImport || f.AfterImported
+	return f.ordered && (policy == config.DiscoverImport || f.AfterImported)
+}
+
+// Cause is that of the task for a sale of ours.
+func (f Found) Cause() string {
+	if f.Lost {
+		return reservation.CauseRegistrationLost
+	}
+	return reservation.CauseDiscovered
 }
 
 // Findings are the result of a [Search], our own sales first.
@@ -60,6 +73,7 @@ type lead struct {
 	reservations []string // of recent orders of its SKU
 	ordered      bool     // the SKU has orders here
 	proved       bool     // a task says that the version has
+	reportedLost bool     // a task says that its registration is lost
 }
 
 type leads map[reservation.VersionID]*lead
@@ -71,8 +85,8 @@ func (l leads) of(v reservation.VersionID) *lead {
 	return l[v]
 }
 
-// Find looks for unregistered sales, and changes nothing. Environments share Redis servers, so a sale is ours only if an
-// order of this database has one of its reservations, and no note names another PostgreSQL.
+// Find looks for unregistered sales, and changes nothing. Environments share Redis servers, so a sale is ours only if its
+// note names this database or an order here has one of its reservations, and no note names another PostgreSQL.
 func (m *Manager) Find(ctx context.Context, search Search) (f Findings, err error) {
 	all, err := m.leadsFromOrders(ctx, search)
 	if err != nil {
@@ -84,8 +98,11 @@ func (m *Manager) Find(ctx context.Context, search Search) (f Findings, err erro
 	if f.Sales, err = m.unregistered(ctx, all); err != nil {
 		return f, err
 	}
+	if err := m.readAssignments(ctx, f.Sales); err != nil {
+		return Findings{}, err
+	}
 	for i := range f.Sales {
-		sale := &f.Sales[i].UnregisteredSale
+		sale := &f.Sales[i]
 		err := m.determineOwner(ctx, sale, all[sale.VersionID()])
 		if err != nil && !redisstore.Damaged(err) { // one sale with broken keys must not hide the others
 			return Findings{}, err
@@ -107,7 +124,11 @@ func (m *Manager) leadsFromOrders(ctx context.Context, search Search) (leads, er
 	if err != nil {
 		return nil, err
 	}
-	named := slices.Concat(search.Also, slices.Collect(maps.Keys(tasks)))
+	lost, err := m.tasksOfSales(ctx, reservation.CauseRegistrationLost)
+	if err != nil {
+		return nil, err
+	}
+	named := slices.Concat(search.Also, slices.Collect(maps.Keys(tasks)), slices.Collect(maps.Keys(lost)))
 	reservations := map[reservation.VersionID][]string{}
 	for _, o := range ordered {
 		if reservation.ValidateSaleID(o.ActivityID) == nil && reservation.ValidateSaleID(o.SKUID) == nil {
@@ -120,6 +141,7 @@ func (m *Manager) leadsFromOrders(ctx context.Context, search Search) (leads, er
 		l, unnumbered := all.of(v), reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: -1}
 		l.reservations = slices.Concat(reservations[v], reservations[unnumbered])
 		_, l.proved = tasks[v]
+		_, l.reportedLost = lost[v]
 		l.ordered = l.proved || len(l.reservations) > 0
 	}
 	return all, err
@@ -166,7 +188,8 @@ func (m *Manager) unregistered(ctx context.Context, all leads) (sales []Found, e
 			continue
 		}
 		sale := reconcile.UnregisteredSale{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: v.Version, Buckets: all[v].buckets, NotOurs: reconcile.NoOrderHere}
-		if sales = append(sales, Found{sale, standings[i].AfterImported, all[v].proved}); !all[v].ordered {
+		sales = append(sales, Found{UnregisteredSale: sale, AfterImported: standings[i].AfterImported, HasTask: all[v].proved || all[v].reportedLost})
+		if !all[v].ordered {
 			unknown = append(unknown, v)
 		}
 	}
@@ -180,8 +203,8 @@ func (m *Manager) unregistered(ctx context.Context, all leads) (sales []Found, e
 	return sales, err
 }
 
-func (m *Manager) determineOwner(ctx context.Context, sale *reconcile.UnregisteredSale, l *lead) error {
-	if !l.ordered && l.buckets > 0 {
+func (m *Manager) determineOwner(ctx context.Context, sale *Found, l *lead) error {
+	if !l.ordered && !sale.Lost && l.buckets > 0 {
 		return nil
 	}
 	id := sale.VersionID()
@@ -202,14 +225,14 @@ func (m *Manager) determineOwner(ctx context.Context, sale *reconcile.Unregister
 		return err
 	}
 	if notes.Objection() != "" {
-		sale.NotOurs = reconcile.OtherPostgres
+		sale.NotOurs, sale.Lost = reconcile.OtherPostgres, false
 		return nil
 	}
-	ours := l.proved
-	if !ours && l.ordered {
-		ours, err = m.hasOrderHere(ctx, sold, l.reservations)
+	sale.ordered = l.proved
+	if !sale.ordered && l.ordered {
+		sale.ordered, err = m.hasOrderHere(ctx, sold, l.reservations)
 	}
-	if ours {
+	if sale.ordered || sale.Lost {
 		sale.Ours, sale.NotOurs = true, ""
 	}
 	return err

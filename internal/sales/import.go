@@ -108,6 +108,9 @@ func (m *Manager) register(ctx context.Context, id reservation.VersionID, keys [
 	if err := m.AcceptRetention(ctx, id, actor); err != nil { // a repeated import may meet new times
 		return err
 	}
+	if err := m.restoreReferenceStock(ctx, version); err != nil {
+		return err
+	}
 	return m.Postgres.Registry.ImportVersion(ctx, version, found, actor)
 }
 

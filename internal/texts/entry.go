@@ -44,7 +44,7 @@ type Entry struct {
 	ByCause bool   `yaml:"by_cause"`
 
 	PauseStep int  `yaml:"pause_step"` // which step pauses the sale, from 1; 0: none
-	NamesTask bool `yaml:"-"`          // a step has a command with the id of the task
+	NamesTask bool `yaml:"-"`          // a step has a command that needs an open task
 }
 
 // Advice is an entry in one language, as JSON and the webhook carry it.
@@ -72,6 +72,17 @@ type About struct {
 	Scope string // a tag
 	Task  string // an id
 	Past  bool   // the retention of the task's sale is over
+
+	Alike []string // the tags of the buckets with the same problem; commands cover them all where they can
+	Count int64    // the affected reservations in all of them
+}
+
+// Include adds another bucket with the same problem, unless only one of the two is past its retention.
+func (a *About) Include(other About) {
+	if other.Past == a.Past {
+		a.Alike = append(a.Alike, other.Scope)
+		a.Count = max(a.Count, 1) + max(other.Count, 1)
+	}
 }
 
 // Kind explains a kind of task or finding. A kind from a newer release gets a cautious general entry.
@@ -99,12 +110,10 @@ func Kind(kind string, about About) Entry {
 		e.PauseStep += len(first)
 	}
 	if about.Past { // the usual steps need the sale in Redis
-		e.Steps, e.PauseStep = []Text{Say("past.step", "task", about.Task)}, 0
-		e.NamesTask = true
+		e.Steps, e.PauseStep = []Text{Say("past.step", "task", "{task}")}, 0
 	}
-	for i, step := range e.Steps {
-		e.Steps[i], e.NamesTask = about.Fill(step), e.NamesTask || strings.Contains(step.EN, "{task}")
-	}
+	e.NamesTask = slices.ContainsFunc(e.Steps, func(step Text) bool { return strings.Contains(step.EN, "{task}") })
+	e.Steps = newCoverage(kind, about).steps(e.Steps)
 	return e
 }
 

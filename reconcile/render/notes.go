@@ -49,13 +49,21 @@ const otherSalesNamed = 5
 
 // UnregisteredTexts says which sales were not compared because nobody has registered them.
 func UnregisteredTexts(r *reconcile.Report) (lines []texts.Text) {
-	others := 0
+	others, ours := 0, map[string]int{}
+	for _, sale := range ourUnregistered(r) {
+		ours[sale.ActivityID]++
+	}
 	for _, sale := range r.Unregistered {
-		if !sale.Ours {
-			others++
-		}
-		if others <= otherSalesNamed {
+		switch n := ours[sale.ActivityID]; {
+		case !sale.Ours:
+			if others++; others <= otherSalesNamed {
+				lines = append(lines, SaleText(sale))
+			}
+		case n == 1:
 			lines = append(lines, SaleText(sale))
+		case n > 1:
+			lines = append(lines, texts.Say("unregistered.activity", "n", n, "activity", sale.ActivityID))
+			delete(ours, sale.ActivityID)
 		}
 	}
 	if more := max(others-otherSalesNamed, 0) + r.UnregisteredOmitted; more > 0 {

@@ -155,9 +155,22 @@ func (c Group) Scope() string {
 	return c.Findings[0].Scope.Reservation().Tag()
 }
 
-// Entry explains the check. Its commands name the scope if all findings share one.
+// Entry explains the check. Its commands cover the scopes of the unrepaired findings.
 func (c Group) Entry() texts.Entry {
-	return texts.Kind(c.ID, texts.About{Scope: c.Scope()})
+	about := texts.About{Scope: c.Scope(), Count: int64(c.Open)}
+	causes := map[string]bool{}
+	for _, f := range c.Findings {
+		if f.Stands() {
+			about.Alike = append(about.Alike, f.Scope.Reservation().Tag())
+			about.Scope, about.Cause = about.Alike[0], f.Cause()
+			causes[f.Cause()] = true
+		}
+	}
+	// A stored report has no causes. So that it reads the same, only checks whose repair depends on the cause use it.
+	if len(causes) > 1 || !texts.Kind(c.ID, texts.About{}).ByCause {
+		about.Cause = ""
+	}
+	return texts.Kind(c.ID, about)
 }
 
 func (c Group) ofSettings() bool { return c.ID == reconcile.CheckEnvironment }

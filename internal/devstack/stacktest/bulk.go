@@ -5,8 +5,11 @@ import "os"
 // Bulk is the input size of a bulk test: a tenth of full, unless TEST_FULL_SIZE is set, as by `make release-check`.
 // The tenth must still cross the page and batch limits that the test is about.
 func Bulk(full int) int {
-	if os.Getenv("TEST_FULL_SIZE") != "" {
+	if FullSize() {
 		return full
 	}
 	return full / 10
 }
+
+// FullSize reports whether tests use their largest inputs.
+func FullSize() bool { return os.Getenv("TEST_FULL_SIZE") != "" }

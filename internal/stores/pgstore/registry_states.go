@@ -253,8 +253,8 @@ func (s Registry) ImportVersion(ctx context.Context, v reservation.Version, buck
 		_, err = tx.Exec(ctx, `
 			WITH marked AS (UPDATE seckill.scope SET imported = true, owner_state = state WHERE `+ofVersion+`)
 			UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $4, decision = 'the sale was imported'
-			WHERE (kind, scope, cause) = ($5, $6, $7) AND state = 'open'`,
-			v.ActivityID, v.SKUID, v.Version, storable(actor), reservation.TaskUnregisteredScope, v.Scope(0).Tag(), reservation.CauseDiscovered)
+			WHERE (kind, scope) = ($5, $6) AND cause IN ($7, $8) AND state = 'open'`,
+			v.ActivityID, v.SKUID, v.Version, storable(actor), reservation.TaskUnregisteredScope, v.Scope(0).Tag(), reservation.CauseDiscovered, reservation.CauseRegistrationLost)
 		return err
 	})
 }

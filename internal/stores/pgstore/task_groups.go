@@ -59,12 +59,18 @@ func GroupTasks(tasks []Task) (groups []TaskGroup) {
 	return groups
 }
 
-// About names the group for the catalogue of texts. Only a group of one task has a scope and an id.
-func (g TaskGroup) About() texts.About {
-	if len(g.Tasks) == 1 {
-		return g.Tasks[0].About()
+// About names the group for the catalogue of texts. Commands without a bulk form name its first task.
+func (g TaskGroup) About() texts.About { return g.Tasks[0].AboutAll(g.Tasks) }
+
+// AboutAll is [Task.About] for advice that also covers those of the tasks that have the same kind and cause.
+func (t Task) AboutAll(tasks []Task) texts.About {
+	about := t.About()
+	for _, other := range tasks {
+		if other.ID != t.ID && other.Kind == t.Kind && other.Cause == t.Cause {
+			about.Include(other.About())
+		}
 	}
-	return texts.About{Cause: g.Cause}
+	return about
 }
 
 // Activities lists those that the group's tasks name, in order.

@@ -61,7 +61,7 @@ type Task struct {
 
 // About names the task for the catalogue of texts.
 func (t Task) About() texts.About {
-	return texts.About{Cause: t.Cause, Scope: t.Scope, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself()}
+	return texts.About{Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself()}
 }
 
 // LiftedByHand reports whether the task is a halt that a person lifts by resolving it.

@@ -542,6 +542,9 @@ on_sale:
 discovered:
   en: the sale has orders in this database
   zh: 该秒杀在本库有订单
+registration_lost:
+  en: Redis assigns the sale to this database, which has no record of it
+  zh: Redis 记录该秒杀归本库管理，本库却没有登记
 no_order_yet:
   en: the version has waiting buyers but no orders yet
   zh: 该版本有用户在等待，且尚无订单

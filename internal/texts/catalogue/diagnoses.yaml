@@ -178,7 +178,8 @@ more buckets for the next version: 下一个版本请增加库存桶
 'no order of this sale was found here, so it was not compared. If it is yours, name it with --activity. If it is not, name yours': '本库没有找到这个秒杀的订单，因此未作比对。如果是自己的秒杀，请用 --activity 指定它；如果不是，请指定自己的秒杀'
 'Redis holds this older version too, and it was not compared: name it with --version': 'Redis 中还有这个较早的版本，未作比对：请用 --version 指定它'
 'its retention is over and its keys are still there, so it was not compared: delete them, or name the other sales with --activity and --version': '保留期已过，但它的键还在，因此未作比对：请删除这些键，或用 --activity 和 --version 指定其他秒杀'
-'{sale} has orders here and is not registered: its stuck reservations are not recovered and its stock is not reconciled': '{sale} 在本库有订单但尚未登记：无人处理其卡住的预占，也未比对库存'
+this database has lost the sale's registration, so it was not compared: 本库丢失了该秒杀的登记，因此未作比对
+'{sale} belongs to this database and is not registered: its stuck reservations are not recovered and its stock is not reconciled': '{sale} 属于本库但尚未登记：无人处理其卡住的预占，也未比对库存'
 'run `reconciler scope import {flags}`, or set scopes.discover: import': '请执行 `reconciler scope import {flags}`，或配置 scopes.discover: import'
 every sale in Redis is registered: Redis 中的秒杀均已登记
 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.': Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。

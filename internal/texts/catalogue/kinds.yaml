@@ -9,7 +9,7 @@
 #   by_cause  the steps of the cause (causes.yaml) come first
 #
 # KIND/CAUSE replaces parts of KIND for one cause. {task}, {activity} and {sku} are ids. {version} and {bucket} are
-# the flags that select the version or the bucket.
+# the flags that select the version or the bucket. Write commands for one task: commands.go turns them into bulk commands.
 # The English title of a halt is a log message, so it must not change.
 
 release_storm:
@@ -199,20 +199,20 @@ control_failed/no_orders_here:
     zh: 当前数据库没有该秒杀的订单，释放已暂停
   means:
     en: >-
-      Redis shows orders for five or more reservations, but none of those orders is in this database. The daemon may be
-      connected to another environment's Redis, or the view may omit the orders. In either case, it would release sold
-      units.
-    zh: Redis 显示至少五条预占已成单，但当前数据库中一条也查不到。守护进程可能连到了其他环境的 Redis，或者视图漏掉了这些订单。此时释放会把已售出的库存放回去。
+      Redis shows orders for five or more reservations, but none of those orders is in this database. PostgreSQL may have
+      been restored to before the sale's first order. But if the daemon is connected to another environment, or the view
+      omits the orders, it would release sold units. Resends are halted too.
+    zh: Redis 显示至少五条预占已成单，但当前数据库中一条也查不到。可能是 PostgreSQL 恢复到了首单之前；但如果守护进程连到了其他环境，或者视图漏掉了这些订单，释放就会把已售出的库存放回去。重发也已暂停。
   steps:
     - en: >-
-        Check that `redis.addrs` and `postgres.url` point to the same environment, and that the `seckill.order_evidence`
-        view returns the sale's orders with their reservation ids.
-      zh: 确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图能查到该秒杀的订单及其预占 ID。
+        First confirm that this database is production, and not a copy: `reconciler postgres show`. Check that `redis.addrs`
+        and `postgres.url` point to the same environment, and that the `seckill.order_evidence` view hides no orders.
+      zh: 先确认当前数据库是生产库而非副本：`reconciler postgres show`。确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图没有漏掉订单。
     - en: >-
-        Override the check for this version only if this is the right database and those orders are permanently gone:
-        `reconciler task resolve {task} --reason "what you found"`. Otherwise, the task closes automatically once the
-        check passes.
-      zh: 仅当确认数据库无误、且这些订单确已不存在时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
+        Only if it is, and those orders are permanently gone, override the check: `reconciler task resolve --kind
+        control_failed --cause no_orders_here --activity {activity} --reason "what you found"`. Then repeat any approval that
+        was refused. Otherwise, the task closes automatically once the check passes.
+      zh: 仅当确认是生产库、且这些订单确已不存在时，才跳过此项校验：`reconciler task resolve --kind control_failed --cause no_orders_here --activity {activity} --reason "排查结论"`，然后重新执行被拒绝的审批。否则校验通过后任务自动关闭。
 
 control_failed/orders_unclaimed:
   risk: oversell
@@ -616,6 +616,29 @@ unregistered_scope:
   wait:
     en: Safe if that sale is over. After a PostgreSQL restore, all releases are blocked until it is imported.
     zh: 秒杀已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
+
+unregistered_scope/registration_lost:
+  risk: order_in_doubt
+  title:
+    en: PostgreSQL has lost a whole sale
+    zh: PostgreSQL 丢失了整场秒杀
+  means:
+    en: >-
+      Redis assigns this sale to this database, which has no record of it. PostgreSQL was probably restored to before the
+      sale was created. Its buyers may have paid for orders that no longer exist, and its released units are not fenced.
+    zh: Redis 记录该秒杀归本库管理，本库却没有它的登记，很可能是 PostgreSQL 恢复到了秒杀创建之前。用户可能已为不存在的订单付款，已释放的预占也没有禁单标记。
+  steps:
+    - en: >-
+        Confirm that this database is production, and not a copy. If you have your own stock table, add the lost rows to it.
+        Then register what was lost: `reconciler scope import {version}`.
+      zh: 确认当前数据库是生产库而非副本。如果使用自己的库存表，先补回丢失的库存行。然后重新登记：`reconciler scope import {version}`。
+    - en: 'Find the lost orders, and follow the steps of their tasks: `reconciler reconcile {version} --deep --repair`.'
+      zh: 查找丢失的订单，并按对应任务的步骤处理：`reconciler reconcile {version} --deep --repair`。
+    - en: If this database is a copy, do not import. Correct `postgres.url`, or give this daemon its own Redis.
+      zh: 如果当前数据库是副本，请勿登记。请修正 `postgres.url`，或让该守护进程使用独立的 Redis。
+  wait:
+    en: Do not wait. Keep the consumers stopped until the sale is registered and re-fenced.
+    zh: 不能等。重新登记并补设禁单标记之前，请保持消费者停止。
 
 unregistered_scope/no_order_yet:
   risk: buyers_wait
@@ -1163,12 +1186,11 @@ order_created_without_order:
       failover or restore.
     zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。
   steps:
-    - en: Check the payment records. If the orders are in a backup, restore them. The task then closes automatically.
-      zh: 核对支付流水。如果备份中有这些订单，请恢复，任务随后自动结束。
     - en: >-
+        Check the payment records. If the orders are in a backup, restore them, and the task closes automatically.
         Otherwise, have the consumer recreate them as new orders: `reconciler task approve {task} --action resend
         --reason "why"`.
-      zh: 否则让消费者重新出单：`reconciler task approve {task} --action resend --reason "理由"`。
+      zh: 核对支付流水。如果备份中有这些订单，请恢复，任务随后自动结束。否则让消费者重新出单：`reconciler task approve {task} --action resend --reason "理由"`。
     - en: >-
         If the buyers have not paid and should not get an order, release the units: `reconciler task approve {task}
         --action release --reason "why"`.

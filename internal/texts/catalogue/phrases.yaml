@@ -23,6 +23,9 @@ entry.steps:
 entry.wait:
   en: Can it wait?
   zh: 能否暂缓？
+entry.repeat:
+  en: '{n} buckets are affected. Repeat any step that covers only some of them: `reconciler task list --kind {kind}`.'
+  zh: 共 {n} 个库存桶受影响。只覆盖其中一部分的步骤，请对其余的重复执行：`reconciler task list --kind {kind}`。
 unknown.title:
   en: Unknown kind `{kind}`
   zh: 未知类型 `{kind}`
@@ -752,8 +755,8 @@ approval.halted:
   en: 'release_storm: the bucket''s releases are halted; see that task first'
   zh: 该桶的释放已熔断：请先处理 `release_storm` 任务
 approval.control_failed:
-  en: 'control_failed: releases are halted, since the daemon may be looking in the wrong place; see that task first'
-  zh: 守护进程可能查错了地方，释放已暂停：请先处理 `control_failed` 任务
+  en: 'control_failed: releases and resends are halted, since the daemon may be looking in the wrong place; see `reconciler status`'
+  zh: 守护进程可能查错了地方，释放和重发已暂停（`control_failed`）：请查看 `reconciler status`
 approval.fence_unknown:
   en: 'a consumer may be working on it: approve again'
   zh: 消费者可能正在处理：请再批准一次
@@ -1184,6 +1187,9 @@ task.confirm:
 task.still_paused:
   en: 'The sale is still paused. To sell again: `reconciler scope resume {flags}`'
   zh: 秒杀仍处于暂停状态。恢复秒杀：`reconciler scope resume {flags}`
+task.alike:
+  en: This activity has {n} such tasks, and the steps cover them all. To decide only this one, pass {task} instead of `--kind` and its filters.
+  zh: 该活动共有 {n} 个同类任务，以上步骤针对全部任务。只处理本任务时，请用 {task} 代替 `--kind` 及其筛选条件。
 task.needs_answer:
   en: '{question} Give the answer with `--reason`. {wait}'
   zh: '{question}请用 `--reason` 填写。{wait}'
@@ -1886,9 +1892,14 @@ report.unread:
   zh: 所有库存桶都无法读取
 unregistered.ours:
   en: >-
-    Sale {sale} has orders here and is not registered, so it is not being recovered or reconciled. Register it: `reconciler
-    scope import {flags}`.
-  zh: 秒杀 {sale} 在本库有订单但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
+    Sale {sale} belongs to this database and is not registered, so it is not being recovered or reconciled. Register it:
+    `reconciler scope import {flags}`.
+  zh: 秒杀 {sale} 属于本库但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
+unregistered.activity:
+  en: >-
+    {n} sales of activity {activity} belong to this database and are not registered, so they are not being recovered or
+    reconciled. Register them: `reconciler scope import --activity {activity}`.
+  zh: 活动 {activity} 有 {n} 场秒杀属于本库但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import --activity {activity}`。
 unregistered.no_order:
   en: 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.'
   zh: 提示：Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
@@ -2289,8 +2300,8 @@ report.more:
   en: 'and {n} more: see --output json'
   zh: 另有 {n} 条：参见 `--output json`
 report.tasks:
-  en: '`reconciler task list` shows the number for `TASK`. The daemon opens these tasks, and so does `--repair`.'
-  zh: '`TASK` 是任务号，可用 `reconciler task list` 查看。任务由守护进程或 `--repair` 生成。'
+  en: The `task` commands need open tasks. The daemon opens them, and so does `--repair`.
+  zh: '`task` 命令需要已有任务。任务由守护进程或 `--repair` 生成。'
 report.summary:
   en: '{verdict}: {scopes}, {findings}, {incomplete} incomplete ({took})'
   zh: '{verdict}：{scopes}，{findings}，{incomplete} 处未读全（耗时 {took}）'
