@@ -161,11 +161,10 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	p := &repairer{
 		members: found.members, queries: found.queries, report: found.report, options: *o.Repair, batch: o.Batch,
-		mender: r.Mender, mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[Ref]bool{},
+		mender: r.Mender, reapplier: reapplierOf(r.Mender), mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[Ref]bool{},
 		counter: r.counter(), stillCounted: map[Ref]bool{}, recreated: map[reservation.VersionID]map[string]bool{},
 		keptNumbers: map[reservation.VersionID]bool{}, renumberAll: slices.Contains(o.Checks, CheckOrderRenumbered),
 	}
-	p.reapplier, _ = r.Mender.(reapplier)
 	if o.AwaitLatePayments {
 		p.paidLate = found.paidLate
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -49,7 +50,7 @@ type repairer struct {
 	members      memberReader
 	queries      map[findingKey]MemberQuery
 	mender       Mender
-	reapplier    reapplier // nil if the mender is none
+	reapplier    pass.Reapplier // nil if the mender is none
 	mover        Mover
 	books        *transfer.Reader
 	batch        int
@@ -194,15 +195,10 @@ func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bo
 	return p.keptNumbers[v]
 }
 
-// recreationGuard is a [Guard] that knows the reservations whose lost order was recreated by an approved resend.
-type recreationGuard interface {
-	RecreatedOrders(ctx context.Context, v reservation.VersionID) (map[string]bool, error)
-}
-
 // wasRecreated reports whether the order number in Redis is known to be that of a lost order.
 func (p *repairer) wasRecreated(ctx context.Context, ref Ref) bool {
 	v := ref.Scope.VersionID()
-	guard, can := p.guard.(recreationGuard)
+	guard, can := p.guard.(pass.RecoveryGuard)
 	if _, asked := p.recreated[v]; can && !asked {
 		p.recreated[v], _ = guard.RecreatedOrders(ctx, v) // after an error the finding stands
 	}

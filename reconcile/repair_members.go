@@ -207,14 +207,9 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 	}
 }
 
-// bucketGuard is a [Guard] that can answer AfterRelease for a whole bucket.
-type bucketGuard interface {
-	AfterReleaseIn(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error)
-}
-
 // afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket if possible.
 func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
-	guard, can := p.guard.(bucketGuard)
+	guard, can := p.guard.(pass.RecoveryGuard)
 	if !can {
 		return func(ref Ref) (bool, error) { return p.guard.AfterRelease(ctx, ref) }
 	}

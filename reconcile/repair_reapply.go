@@ -2,19 +2,17 @@ package reconcile
 
 import (
 	"context"
-	"time"
 
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// reapplier is a [Mender] that can repeat a pause, close or reschedule that Redis has lost. Both methods return one
-// error or nil per finding. began is the start of the run, whose findings say nothing about a later change.
-type reapplier interface {
-	MayReapply(ctx context.Context, findings []Finding, began time.Time) []error
-	Reapply(ctx context.Context, findings []Finding, began time.Time) []error
+func reapplierOf(m Mender) pass.Reapplier {
+	reapplier, _ := m.(pass.Reapplier)
+	return reapplier
 }
 
-// lostChange reports whether Redis may have lost a change that a [reapplier] can repeat. Such a finding is still a
+// lostChange reports whether Redis may have lost a change that a [pass.Reapplier] can repeat. Such a finding is still a
 // manual one, so that it opens a task unless it is repaired.
 func lostChange(f Finding) bool {
 	return f.Check == CheckStateRegressed || f.Check == CheckTimesChanged && f.cause == reservation.CauseRescheduleUndone
@@ -31,7 +29,7 @@ func (p *repairer) planReapply(ctx context.Context) (planned []*item) {
 	if p.reapplier == nil || len(lost) == 0 {
 		return nil
 	}
-	for i, objection := range p.reapplier.MayReapply(ctx, findingsOf(lost), p.report.StartedAt) {
+	for i, objection := range p.reapplier.MayReapply(ctx, metaFindings(lost), p.report.StartedAt) {
 		if objection != nil {
 			lost[i].finding.skip(oneLine(objection.Error()))
 			continue
@@ -46,7 +44,7 @@ func (p *repairer) reapply(ctx context.Context, items []*item) {
 		i.finding.Repair.Before = i.finding.Evidence.Redis
 	}
 	p.audited(ctx, items, func(ctx context.Context) {
-		for i, err := range p.reapplier.Reapply(ctx, findingsOf(items), p.report.StartedAt) {
+		for i, err := range p.reapplier.Reapply(ctx, metaFindings(items), p.report.StartedAt) {
 			f := items[i].finding
 			if err != nil {
 				f.failed(err.Error())
@@ -58,10 +56,10 @@ func (p *repairer) reapply(ctx context.Context, items []*item) {
 	})
 }
 
-func findingsOf(items []*item) []Finding {
-	findings := make([]Finding, len(items))
+func metaFindings(items []*item) []pass.MetaFinding {
+	findings := make([]pass.MetaFinding, len(items))
 	for i, it := range items {
-		findings[i] = *it.finding
+		findings[i] = pass.MetaFinding{Scope: it.finding.Scope.Reservation(), OfTimes: it.finding.Check == CheckTimesChanged}
 	}
 	return findings
 }

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -34,7 +34,7 @@ var (
 )
 
 // MayReapply returns the objection to repairing each finding, or nil. It changes nothing.
-func (r reapplier) MayReapply(ctx context.Context, findings []reconcile.Finding, began time.Time) []error {
+func (r reapplier) MayReapply(ctx context.Context, findings []pass.MetaFinding, began time.Time) []error {
 	elapsed := time.Since(began)
 	intents, err := r.postgres.Registry.Intents(ctx, versionsOf(findings))
 	if err != nil {
@@ -45,10 +45,10 @@ func (r reapplier) MayReapply(ctx context.Context, findings []reconcile.Finding,
 }
 
 // Reapply checks the findings again and repairs them, while no sale can be resumed or rescheduled.
-func (r reapplier) Reapply(ctx context.Context, findings []reconcile.Finding, began time.Time) (errs []error) {
+func (r reapplier) Reapply(ctx context.Context, findings []pass.MetaFinding, began time.Time) (errs []error) {
 	scopes := make([]reservation.Scope, len(findings))
 	for i, f := range findings {
-		scopes[i] = f.Scope.Reservation()
+		scopes[i] = f.Scope
 	}
 	// This also records a PostgreSQL restore that no job has noticed yet.
 	if _, err := authority.New(r.postgres, r.redis).Check(ctx, scopes); err != nil {
@@ -68,10 +68,10 @@ func (r reapplier) Reapply(ctx context.Context, findings []reconcile.Finding, be
 	return errs
 }
 
-func versionsOf(findings []reconcile.Finding) []reservation.VersionID {
+func versionsOf(findings []pass.MetaFinding) []reservation.VersionID {
 	versions := map[reservation.VersionID]bool{}
 	for _, f := range findings {
-		versions[f.Scope.Reservation().VersionID()] = true
+		versions[f.Scope.VersionID()] = true
 	}
 	return slices.Collect(maps.Keys(versions))
 }
@@ -85,7 +85,7 @@ type lostChange struct {
 }
 
 // plan returns the changes to write, and the objection to each finding.
-func (r reapplier) plan(ctx context.Context, findings []reconcile.Finding, intents []pgstore.Intent, elapsed time.Duration) ([]lostChange, []error) {
+func (r reapplier) plan(ctx context.Context, findings []pass.MetaFinding, intents []pgstore.Intent, elapsed time.Duration) ([]lostChange, []error) {
 	changes := changesOf(findings, intents)
 	scopes := make([]reservation.Scope, len(changes))
 	for i, c := range changes {
@@ -101,14 +101,14 @@ func (r reapplier) plan(ctx context.Context, findings []reconcile.Finding, inten
 }
 
 // changesOf lists the buckets of each finding. A finding about times covers all open buckets of its version.
-func changesOf(findings []reconcile.Finding, intents []pgstore.Intent) (changes []lostChange) {
+func changesOf(findings []pass.MetaFinding, intents []pgstore.Intent) (changes []lostChange) {
 	states := map[reservation.Scope]int{}
 	times := map[reservation.VersionID]int{}
 	for i, f := range findings {
-		if scope := f.Scope.Reservation(); f.Check == reconcile.CheckTimesChanged {
-			times[scope.VersionID()] = i
+		if f.OfTimes {
+			times[f.Scope.VersionID()] = i
 		} else {
-			states[scope] = i
+			states[f.Scope] = i
 		}
 	}
 	for _, intent := range intents {

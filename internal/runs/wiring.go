@@ -6,6 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/offer"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -64,6 +65,8 @@ type fullMender struct {
 	reapplier
 	keeper *offer.Keeper
 }
+
+var _ pass.Reapplier = fullMender{}
 
 // Apply is part of [reconcile.Mender].
 func (m fullMender) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {

@@ -73,7 +73,7 @@ func (g RepairGuard) NumbersMostlyDiffer(ctx context.Context, v reservation.Vers
 	return numbers.MostlyDiffer(), err
 }
 
-// RecreatedOrders names the exceptions to [RepairGuard.NumbersMostlyDiffer].
+// RecreatedOrders returns the exceptions to [RepairGuard.NumbersMostlyDiffer].
 func (g RepairGuard) RecreatedOrders(ctx context.Context, v reservation.VersionID) (map[string]bool, error) {
 	return g.Store.RecreatedOrders(ctx, v)
 }

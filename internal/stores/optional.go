@@ -5,6 +5,7 @@ import (
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -26,6 +27,7 @@ var (
 	_ reconcile.LatePayments    = RepairGuard{}
 	_ reconcile.DeficitRecorder = RepairGuard{}
 	_ reconcile.ClaimCorrector  = RepairGuard{}
+	_ pass.RecoveryGuard        = RepairGuard{}
 	_ reconcile.NumberGuard     = RepairGuard{}
 
 	_ reconcile.ImportRegistry = RetainedRegistry{}
