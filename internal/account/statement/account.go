@@ -73,6 +73,7 @@ func (s *Statement) completeness(a *account.Account) (books texts.Text, mood str
 		}
 		moving = moving || slices.ContainsFunc(sku.Versions, func(v account.Version) bool { return v.InMotion })
 	}
+	loss := s.lostReservations(a)
 	books, mood = texts.Say("account.lead_clear"), "good"
 	switch {
 	case units+buyers > 0:
@@ -81,16 +82,29 @@ func (s *Statement) completeness(a *account.Account) (books texts.Text, mood str
 		books, mood = texts.Say("account.lead_unknown"), "warn"
 	case len(a.Unread) > 0:
 		books, mood = texts.Say("account.lead_unread"), "warn"
-	case a.Total.Daemon.Restored > 0:
+	case !loss.IsZero():
 		books, mood = texts.Say("account.lead_units_clear"), "warn"
 	}
-	if restored := a.Total.Daemon.Restored; restored > 0 {
-		books = texts.Sentences(books, texts.Say("account.lead_restored", "n", s.number(restored)))
+	if !loss.IsZero() {
+		books = texts.Sentences(books, loss)
 	}
 	if moving {
 		books, mood = texts.Sentences(books, texts.Say("account.lead_moving")), "warn"
 	}
 	return books, mood
+}
+
+// lostReservations warns of buyers who left no record. A sale that was lost before its first order has no restores.
+func (s *Statement) lostReservations(a *account.Account) texts.Text {
+	if restored := a.Total.Daemon.Restored; restored > 0 {
+		return texts.Say("account.lead_restored", "n", s.number(restored))
+	}
+	for _, sku := range a.SKUs {
+		if slices.ContainsFunc(sku.Decisions, func(d account.Decision) bool { return d.Kind == reconcile.CheckConfigMissing }) {
+			return texts.Say("account.lead_lost")
+		}
+	}
+	return texts.Text{}
 }
 
 // standing says as of when the account is, and whether it can still change.

@@ -138,6 +138,9 @@ func TestTheLeadPromisesOnlyWhatIsKnown(t *testing.T) {
 		"Units: 6.":        func(a *account.Account) { a.SKUs[0].Units.Unexplained, a.SKUs[1].Units.Unexplained = 3, -3 },
 		"shown as unknown": func(a *account.Account) { a.Total.Units.Unexplained = account.Unknown },
 		"Every unit is accounted for. Redis lost reservations, and 7 were restored": func(a *account.Account) { a.Total.Daemon.Restored = 7 },
+		"Every unit is accounted for. Redis lost data of this sale": func(a *account.Account) {
+			a.SKUs[0].Decisions = []account.Decision{{Action: "resolved", Kind: "config_missing"}}
+		},
 
 		"may be incomplete": func(a *account.Account) { a.Unread = []account.Unread{{Source: "redis"}} },
 	} {

@@ -1255,6 +1255,9 @@ account.lead_restored:
   en: Redis lost reservations, and {n} were restored from their orders. Other buyers may have been told "queued" and got no order. They left no record and are not counted here.
   one: Redis lost reservations, and 1 was restored from its order. Other buyers may have been told "queued" and got no order. They left no record and are not counted here.
   zh: Redis 曾丢失预占，其中 {n} 条已按订单恢复。可能另有用户收到“排队中”却未成单，他们没有留下记录，未计入本账单。
+account.lead_lost:
+  en: Redis lost data of this sale. Buyers who were told "queued" and got no order may be missing here.
+  zh: Redis 曾丢失该秒杀的数据。收到“排队中”却未成单的用户可能未计入本账单。
 account.lead_unexplained:
   en: 'The records do not explain everything. Units: {units}. Buyers: {buyers}.'
   zh: 有记录无法解释的差额：库存 {units} 件，用户 {buyers} 人次。
