@@ -270,7 +270,7 @@ fencer:
   backoff_max: 5m
   # Circuit breaker for releases that the daemon infers. If they exceed this limit, or
   # silent reservations would exceed it on expiry, the bucket's releases halt and a
-  # release_storm task opens.
+  # release_storm task opens. Silent reservations are also summed over each activity.
   max_release:
     # Percentage of the bucket's reserved units at the start of the window. Above 50, it is
     # also the share of an activity's reservations that may be silent.

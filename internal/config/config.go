@@ -370,7 +370,7 @@ type Fencer struct {
 	BackoffMax time.Duration `yaml:"backoff_max" reload:"yes"`
 	// Circuit breaker for releases that the daemon infers. If they exceed this limit, or
 	// silent reservations would exceed it on expiry, the bucket's releases halt and a
-	// release_storm task opens.
+	// release_storm task opens. Silent reservations are also summed over each activity.
 	MaxRelease MaxRelease `yaml:"max_release"`
 }
 

@@ -154,11 +154,12 @@ func TestWhenSilentReservationsHalt(t *testing.T) {
 		ordered, halts  int
 	}{
 		"a few":                           {silent: [3]int{1, 1}, age: older},
-		"half of the activity":            {silent: [3]int{2, 2}, age: older, ordered: 4, orderedAge: old},
-		"more than half":                  {silent: [3]int{2, 2}, age: older, ordered: 3, orderedAge: old, halts: 2},
+		"half of the activity":            {percent: 50, silent: [3]int{2, 2}, age: older, ordered: 4, orderedAge: old},
+		"above the limit together":        {silent: [3]int{2, 1}, age: older, ordered: 6, orderedAge: old, halts: 2},
+		"more than half":                  {percent: 50, silent: [3]int{2, 2}, age: older, ordered: 3, orderedAge: old, halts: 2},
 		"a raised share":                  {percent: 60, silent: [3]int{2, 2}, age: older, ordered: 3, orderedAge: old},
-		"late orders of earlier buyers":   {silent: [3]int{2, 2}, age: older, ordered: 10, orderedAge: oldest, halts: 2},
-		"one bucket would pass its limit": {silent: [3]int{3, 1}, age: older, ordered: 10, orderedAge: old, halts: 1},
+		"late orders of earlier buyers":   {percent: 50, silent: [3]int{2, 2}, age: older, ordered: 10, orderedAge: oldest, halts: 2},
+		"one bucket would pass its limit": {percent: 50, silent: [3]int{3, 1}, age: older, ordered: 10, orderedAge: old, halts: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -9,8 +9,8 @@ import (
 // CauseConsumed is the cause of a release by row 14: the message is consumed, and there is no claim.
 const CauseConsumed = "consumed_without_claim"
 
-// silentAfter allows for a consumer that acknowledges a message before it commits the order.
-const silentAfter = time.Minute
+// SilentAfter allows for a consumer that acknowledges a message before it commits the order.
+const SilentAfter = time.Minute
 
 // Unanswered is a reservation with neither an order nor a rejection.
 type Unanswered struct {
@@ -38,6 +38,6 @@ func UnansweredOf(in *reservation.Input) Unanswered {
 		Queued:   in.Messages.State == reservation.MessagePending,
 		Unread:   in.Messages.Unread(),
 		Resent:   r.SendCount > 0,
-		Overdue:  age > silentAfter || in.NowMS >= r.ExpiresAtMS && age >= in.Policy.Settle,
+		Overdue:  age > SilentAfter || in.NowMS >= r.ExpiresAtMS && age >= in.Policy.Settle,
 	}
 }

@@ -86,8 +86,8 @@ func (a *activity) scanAndHalt(ctx context.Context) error {
 	for _, s := range occupied {
 		indexed += int(a.stock[s].Expiry)
 	}
-	if a.alwaysAllowed(indexed) {
-		return nil
+	if err := a.readReleases(ctx); err != nil || a.limit.alwaysAllows(indexed+len(a.released)) {
+		return err
 	}
 	// If time runs out, the oldest reservations of each bucket stand for the rest.
 	limits := a.Fencer.Limits
@@ -157,10 +157,8 @@ type checked struct {
 func (c checked) stale() bool { return time.Since(c.at) > 30*time.Second }
 
 func (d *Detector) remember(a *activity) {
-	c := checked{ids: map[string]bool{}, at: time.Now()}
-	for _, id := range a.unanswered.where(func(s reservation.Scope, u pass.Unanswered) bool { return u.Silent() && a.unreachable[s] == nil }).ids() {
-		c.ids[id] = true
-	}
+	counted := a.unanswered.where(func(s reservation.Scope, u pass.Unanswered) bool { return u.Silent() && a.unreachable[s] == nil })
+	c := checked{ids: counted.idSet(), at: time.Now()}
 	if len(c.ids) == 0 {
 		return
 	}

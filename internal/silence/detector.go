@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
@@ -60,6 +61,25 @@ func (b buckets) ids() (ids []string) {
 	return ids
 }
 
+func (b buckets) idSet() map[string]bool {
+	set := map[string]bool{}
+	for _, id := range b.ids() {
+		set[id] = true
+	}
+	return set
+}
+
+// reservedBetween returns when the oldest and the newest reservation were made.
+func (b buckets) reservedBetween() (oldestMS, newestMS int64) {
+	oldestMS = math.MaxInt64
+	for _, all := range b {
+		for _, u := range all {
+			oldestMS, newestMS = min(oldestMS, u.ReservedAtMS), max(newestMS, u.ReservedAtMS)
+		}
+	}
+	return oldestMS, newestMS
+}
+
 func (b buckets) count() (n int) {
 	for _, all := range b {
 		n += len(all)
@@ -88,10 +108,8 @@ func (d *Detector) Review(ctx context.Context, seen fencer.Seen) error {
 	for _, id := range slices.Sorted(maps.Keys(activities)) {
 		a := d.activity(id, activities[id], tasks[id])
 		conclusive, err := a.haltIfSilent(ctx)
-		if err == nil && seen.Complete {
-			if conclusive {
-				d.remember(a)
-			}
+		if err == nil && seen.Complete && conclusive {
+			d.remember(a)
 			err = a.closeRecovered(ctx)
 		}
 		if err != nil {
@@ -119,9 +137,11 @@ type activity struct {
 	*Detector
 
 	id         string
-	limit      compensator.MaxRelease
+	limit      limit
 	unanswered buckets
 	halts      map[reservation.Scope]pgstore.Task
+
+	released []pgstore.RecentClaim // set by readReleases
 
 	// Set by readStock.
 	scopes      []reservation.Scope
@@ -130,7 +150,7 @@ type activity struct {
 }
 
 func (d *Detector) activity(id string, unanswered buckets, tasks []pgstore.Task) *activity {
-	a := &activity{Detector: d, id: id, limit: d.Limit(), unanswered: unanswered, halts: map[reservation.Scope]pgstore.Task{}}
+	a := &activity{Detector: d, id: id, limit: limit{d.Limit()}, unanswered: unanswered, halts: map[reservation.Scope]pgstore.Task{}}
 	for _, t := range tasks {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.HaltsByLimit() {
 			a.halts[scope] = t
@@ -141,20 +161,24 @@ func (d *Detector) activity(id string, unanswered buckets, tasks []pgstore.Task)
 
 func (a *activity) halted(scope reservation.Scope) bool { return a.halts[scope].ID != 0 }
 
+func (a *activity) registered(ctx context.Context) (scopes []reservation.Scope, _ error) {
+	all, err := a.Scopes.Registered(ctx)
+	for i := range all {
+		if all[i].Scope.ActivityID == a.id {
+			scopes = append(scopes, all[i].Scope)
+		}
+	}
+	return scopes, err
+}
+
 // readStock reads the activity's buckets once. It leaves out unreadable ones, so that they block no others.
 func (a *activity) readStock(ctx context.Context) error {
 	if a.stock != nil {
 		return nil
 	}
-	registered, err := a.Scopes.Registered(ctx)
+	scopes, err := a.registered(ctx)
 	if err != nil {
 		return err
-	}
-	var scopes []reservation.Scope
-	for i := range registered {
-		if registered[i].Scope.ActivityID == a.id {
-			scopes = append(scopes, registered[i].Scope)
-		}
 	}
 	a.stock = map[reservation.Scope]redisstore.Snapshot{}
 	a.unreachable = map[reservation.Scope]error{}

@@ -2,6 +2,7 @@ package silence
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/pass"
@@ -20,8 +21,11 @@ func mayBeSilent(_ reservation.Scope, u pass.Unanswered) bool {
 // haltIfSilent opens the halts that are due. It is not conclusive if unreadable messages could call for more.
 func (a *activity) haltIfSilent(ctx context.Context) (conclusive bool, _ error) {
 	candidates := a.unanswered.where(func(_ reservation.Scope, u pass.Unanswered) bool { return u.Consumed || u.Unread })
-	if len(candidates.where(isSilent)) == 0 || a.alwaysAllowed(candidates.count()) {
+	if len(candidates.where(isSilent)) == 0 || a.limit.disabled() {
 		return true, nil
+	}
+	if err := a.readReleases(ctx); err != nil || a.limit.alwaysAllows(candidates.count()+len(a.released)) {
+		return err == nil, err
 	}
 	candidates, err := a.undecided(ctx, candidates)
 	if err != nil {
@@ -41,7 +45,7 @@ func (a *activity) haltIfSilent(ctx context.Context) (conclusive bool, _ error) 
 	if err != nil {
 		return false, err
 	}
-	if err := a.Postgres.ReportTasks(ctx, haltReports(over, running)); err != nil {
+	if err := a.openHalts(ctx, haltReports(over, running), silent); err != nil {
 		return false, err
 	}
 	if possible.count() == silent.count() {
@@ -49,6 +53,18 @@ func (a *activity) haltIfSilent(ctx context.Context) (conclusive bool, _ error) 
 	}
 	atWorst, err := a.overLimit(ctx, possible)
 	return len(haltReports(atWorst, running)) <= len(haltReports(over, running)), err
+}
+
+// openHalts opens them even if their advice cannot be worked out.
+func (a *activity) openHalts(ctx context.Context, reports []reservation.TaskReport, silent buckets) error {
+	if len(reports) == 0 {
+		return nil
+	}
+	recurrence, err := a.recurrence(ctx, silent)
+	for i := range reports {
+		reports[i].Detail = recurrence.Detail()
+	}
+	return errors.Join(err, a.Postgres.ReportTasks(ctx, reports))
 }
 
 func (a *activity) raiseCounts(ctx context.Context, consumed buckets) error {

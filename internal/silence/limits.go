@@ -1,134 +1,117 @@
 package silence
 
 import (
-	"context"
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// alwaysAllowed reports whether so many reservations can exceed neither a bucket's limit nor the activity's share.
-func (a *activity) alwaysAllowed(n int) bool {
-	return int64(n) <= a.limit.Min || a.limit.Percent >= 100
+// limit holds the rules that follow from fencer.max_release. They are pure functions.
+type limit struct{ compensator.MaxRelease }
+
+// load is what the limit judges of one bucket, or of the sum of several. Times are relative to now.
+type load struct {
+	reserved int64
+	released []time.Duration // when silent reservations were released, within the last window
+	expiries []time.Duration // of those that still wait
 }
 
-// overLimit returns the buckets to halt if these reservations are silent: all, if they exceed the activity's share.
-func (a *activity) overLimit(ctx context.Context, silent buckets) ([]reservation.Scope, error) {
-	if a.alwaysAllowed(silent.count()) {
-		return nil, nil
-	}
-	oldestMS := int64(math.MaxInt64)
-	for _, all := range silent {
-		for _, u := range all {
-			oldestMS = min(oldestMS, u.ReservedAtMS)
+func (l limit) disabled() bool { return l.Percent >= 100 }
+
+// alwaysAllows reports whether so many reservations can break no rule.
+func (l limit) alwaysAllows(n int) bool { return int64(n) <= l.Min || l.disabled() }
+
+// exceededIn returns the buckets of an activity to halt. recent counts its reservations since the oldest silent one.
+func (l limit) exceededIn(loads map[reservation.Scope]load, recent int) []reservation.Scope {
+	var sum load
+	var over []reservation.Scope
+	for scope, one := range loads {
+		sum.reserved += one.reserved
+		sum.released = append(sum.released, one.released...)
+		sum.expiries = append(sum.expiries, one.expiries...)
+		if l.exceededBy(one) {
+			over = append(over, scope)
 		}
 	}
-	if exceeded, err := a.exceedsShare(ctx, silent.count(), oldestMS); exceeded || err != nil {
-		return a.scopes, err
+	if l.exceededBy(sum) || l.exceedsShare(len(sum.expiries), recent) {
+		return slices.Collect(maps.Keys(loads))
 	}
-	large := slices.DeleteFunc(slices.Clone(a.scopes), func(s reservation.Scope) bool { return a.alwaysAllowed(len(silent[s])) })
-	if len(large) == 0 {
-		return nil, nil
-	}
-	fenced, err := a.Postgres.DaemonFences(ctx, large, a.limit.Window)
-	return slices.DeleteFunc(large, func(s reservation.Scope) bool {
-		return peakExpiries(silent[s], a.stock[s].TimeMS, a.limit.Window) <= a.limit.Allows(a.stock[s].Reserved, fenced[s])
-	}), err
+	return over
 }
 
-// peakExpiries is the largest number of the reservations that fall due within one window. Expired ones are due now.
-func peakExpiries(all []pass.Unanswered, nowMS int64, window time.Duration) int64 {
-	due := make([]int64, len(all))
-	for i, u := range all {
-		due[i] = max(u.ExpiresAtMS, nowMS)
+// exceededBy reports whether releasing each reservation at its expiry would exceed the budget of some window.
+func (l limit) exceededBy(b load) bool {
+	if l.disabled() {
+		return false
 	}
-	slices.Sort(due)
-	peak := 0
-	for first, atMS := range due {
-		end, _ := slices.BinarySearch(due, atMS+window.Milliseconds())
-		peak = max(peak, end-first)
+	releases := slices.Clone(b.released)
+	for _, expiry := range b.expiries {
+		releases = append(releases, max(expiry, 0))
 	}
-	return int64(peak)
+	slices.Sort(releases)
+	budget := int(l.Allows(b.reserved, int64(len(b.released))))
+	for i := max(budget, len(b.released)); i < len(releases); i++ {
+		if releases[i]-releases[i-budget] < l.Window {
+			return true
+		}
+	}
+	return false
 }
 
-// exceedsShare reports whether n is more than the allowed share of the activity's reservations since that time.
-//
-// Redis has no index of decided reservations, so they are found through their claims. Only the hash tells when one was
-// made: a consumer with a backlog claims reservations that are much older. The count stops once it has found enough.
-func (a *activity) exceedsShare(ctx context.Context, n int, sinceMS int64) (bool, error) {
-	enough := int(math.Ceil(float64(n) * 100 / max(a.limit.Percent, 50)))
-	var ever, nowMS int64
-	for _, snapshot := range a.stock {
-		ever += snapshot.Purchases()
-		nowMS = max(nowMS, snapshot.TimeMS)
-	}
-	if ever < int64(enough) {
-		return true, nil
-	}
-	found := a.unanswered.where(func(_ reservation.Scope, u pass.Unanswered) bool { return u.ReservedAtMS >= sinceMS }).count()
+// exceedsShare reports whether n are too many among the total: over half, or over a higher max_release.percent.
+func (l limit) exceedsShare(n, total int) bool { return !l.alwaysAllows(n) && total < l.leastTotal(n) }
+
+// leastTotal is the smallest total of which n is an allowed share.
+func (l limit) leastTotal(n int) int { return int(math.Ceil(float64(n) * 100 / max(l.Percent, 50))) }
+
+// suggestedPercent is a higher max_release.percent that suits a shop which silently declines that percentage of its
+// buyers. The margin is wide because the rules judge samples as small as max_release.min.
+func (l limit) suggestedPercent(declined float64) int {
+	const widestMargin, step = 30, 5
+	base := max(declined, l.Percent)
+	return min(step*int(math.Ceil((base+min(1.5*base, widestMargin))/step)), 100)
+}
+
+// attempt is one reservation of a buyer.
+type attempt struct {
+	reservation.Ref
+
+	userID       string // empty if unknown; never stored or logged
+	reservedAtMS int64
+	rejected     bool // only in Redis
+}
+
+func newestFirst(a, b attempt) int {
+	return cmp.Or(cmp.Compare(b.reservedAtMS, a.reservedAtMS), cmp.Compare(a.ID, b.ID))
+}
+
+// latestByBuyer keeps each buyer's latest attempt, newest first.
+func latestByBuyer(attempts []attempt) (latest []attempt) {
 	met := map[string]bool{}
-	for _, id := range a.unanswered.ids() { // some may have been claimed since
-		met[id] = true
-	}
-	period := time.Duration(nowMS-sinceMS)*time.Millisecond + readingLag
-	for limit := enough; found < enough; limit *= 4 {
-		claims, err := a.Postgres.RecentClaims(ctx, a.id, period, limit)
-		if err != nil {
-			return false, err
-		}
-		exhausted := len(claims) < limit
-		claims = slices.DeleteFunc(claims, func(c pgstore.RecentClaim) bool { return met[c.ID] })
-		reservedAt, err := a.reservationTimes(ctx, claims)
-		if err != nil {
-			return false, err
-		}
-		for _, c := range claims {
-			met[c.ID] = true
-			if atMS, known := reservedAt[c.ID]; !known || atMS >= sinceMS {
-				found++
-			}
-		}
-		if exhausted {
-			break
+	for _, one := range slices.SortedFunc(slices.Values(attempts), newestFirst) {
+		if buyer := cmp.Or(one.userID, one.ID); !met[buyer] {
+			met[buyer] = true
+			latest = append(latest, one)
 		}
 	}
-	return found < enough, nil
+	return latest
 }
 
-const (
-	readingLag = 10 * time.Second // allows for the time between reading Redis's clock and asking PostgreSQL
-	hashBatch  = 500
-)
+// lastBuyers is how many buyers rejection_storm judges. It grows with max_release.min, which it could not exceed otherwise.
+func (l limit) lastBuyers() int { return max(100, 2*int(l.Min)) }
 
-// reservationTimes reads when the claims' reservations were made. It omits those that name no SKU, or whose hash is gone.
-func (a *activity) reservationTimes(ctx context.Context, claims []pgstore.RecentClaim) (map[string]int64, error) {
-	bySKU := map[string][]reservation.Scope{}
-	for _, s := range a.scopes {
-		bySKU[s.SKUID] = append(bySKU[s.SKUID], s)
+// rejectionStorm returns the rejections among the last distinct buyers, if they are too many.
+func (l limit) rejectionStorm(attempts []attempt) []attempt {
+	latest := latestByBuyer(attempts)
+	buyers := min(len(latest), l.lastBuyers())
+	rejected := slices.DeleteFunc(latest[:buyers], func(one attempt) bool { return !one.rejected })
+	if !l.exceedsShare(len(rejected), buyers) {
+		return nil
 	}
-	var refs []reservation.Ref
-	for _, c := range claims {
-		for _, s := range bySKU[c.SKUID] {
-			if (c.Version < 0 || c.Version == s.Version) && (c.Bucket < 0 || c.Bucket == s.Bucket) {
-				refs = append(refs, reservation.Ref{Scope: s, ID: c.ID})
-			}
-		}
-	}
-	times := make(map[string]int64, len(claims))
-	for batch := range slices.Chunk(refs, hashBatch) {
-		for _, reply := range a.Redis.Members(ctx, batch) {
-			if reply.Err != nil && !redisstore.Damaged(reply.Err) {
-				return nil, reply.Err
-			}
-			if atMS := reply.Reservation.ReservedAtMS; atMS > 0 {
-				times[reply.ID] = atMS
-			}
-		}
-	}
-	return times, nil
+	return rejected
 }

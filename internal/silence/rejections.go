@@ -5,7 +5,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -18,8 +20,8 @@ func (d *Detector) reviewRejections(ctx context.Context, unanswered map[string]b
 	if err != nil {
 		return err
 	}
-	limit := d.Limit()
-	many, err := d.Postgres.CountRedisRejections(ctx, active, limit.Window, limit.Min)
+	settings := d.Limit()
+	many, err := d.Postgres.CountRedisRejections(ctx, active, settings.Window, settings.Min)
 	if err != nil {
 		return err
 	}
@@ -49,9 +51,9 @@ func rejectionReport(tag string, count int, sample []string) []reservation.TaskR
 	return []reservation.TaskReport{{Kind: rejectionTask.Kind, Cause: rejectionTask.Cause, Scope: tag, Count: count, Sample: sample}}
 }
 
-// reportRejections opens the task if so many exceed the activity's share, unless an operator has closed one in this window.
+// reportRejections opens the task if most of the last buyers were rejected, unless an operator has closed one in this window.
 func (a *activity) reportRejections(ctx context.Context, count int) error {
-	if a.alwaysAllowed(count) {
+	if a.limit.alwaysAllows(count) {
 		return nil
 	}
 	if err := a.readStock(ctx); err != nil {
@@ -66,18 +68,62 @@ func (a *activity) reportRejections(ctx context.Context, count int) error {
 			return nil
 		}
 	}
-	oldest, err := a.Postgres.OldestRedisRejections(ctx, a.id, a.limit.Window, hashBatch)
+	rejected, err := a.rejectedInStorm(ctx)
+	if err != nil || len(rejected) == 0 {
+		return err
+	}
+	ids := make([]string, len(rejected))
+	for i, r := range rejected {
+		ids[i] = r.ID
+	}
+	return a.Postgres.ReportTasks(ctx, rejectionReport(rejected[0].Scope.Tag(), count, ids))
+}
+
+// rejectedInStorm clears a healthy shop with a short read. Retries can fill that with a few buyers, and a lagging
+// queue with old orders, so a longer one settles all other cases.
+func (a *activity) rejectedInStorm(ctx context.Context) ([]attempt, error) {
+	buyers := a.limit.lastBuyers()
+	attempts, err := a.recentAttempts(ctx, 2*buyers)
+	retries := len(attempts) - len(latestByBuyer(attempts))
+	if err != nil || retries < buyers && len(a.limit.rejectionStorm(attempts)) == 0 {
+		return nil, err
+	}
+	attempts, err = a.recentAttempts(ctx, 20*buyers)
+	return a.limit.rejectionStorm(attempts), err
+}
+
+// recentAttempts reads up to so many rejections, and as many other answers. They are read apart because rejections are
+// fenced in batches, later than the orders of their time.
+func (a *activity) recentAttempts(ctx context.Context, most int) ([]attempt, error) {
+	fences, err := a.Postgres.RecentRedisRejections(ctx, a.id, a.limit.Window, most)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	reservedAt, err := a.reservationTimes(ctx, oldest)
-	if err != nil || len(reservedAt) == 0 {
-		return err
+	fences = slices.DeleteFunc(fences, func(c pgstore.RecentClaim) bool { return !a.readable(c.Scope(a.id)) })
+	rejected, err := a.attemptsOf(ctx, fences)
+	if err != nil || len(rejected) == 0 {
+		return nil, err
 	}
-	exceeded, err := a.exceedsShare(ctx, count, slices.Min(slices.Collect(maps.Values(reservedAt))))
-	if err != nil || !exceeded {
-		return err
+	for i := range rejected {
+		rejected[i].rejected = true
 	}
-	first := reservation.Scope{ActivityID: a.id, SKUID: oldest[0].SKUID, Version: oldest[0].Version, Bucket: oldest[0].Bucket}
-	return a.Postgres.ReportTasks(ctx, rejectionReport(first.Tag(), count, slices.Sorted(maps.Keys(reservedAt))))
+	slices.SortFunc(rejected, newestFirst)
+	// The window ends at the last rejection. Otherwise the orders would leave it first, and only rejections remain.
+	newestMS := rejected[0].reservedAtMS
+	fromMS := min(rejected[len(rejected)-1].reservedAtMS, newestMS-a.limit.Window.Milliseconds())
+	answers, err := a.Postgres.RecentAnswers(ctx, a.id, time.Duration(a.nowMS()-fromMS)*time.Millisecond, most)
+	if err != nil {
+		return nil, err
+	}
+	others, err := a.attemptsOf(ctx, answers)
+	// A consumer may reject at once, and write its orders later.
+	pending := a.unanswered.where(func(_ reservation.Scope, u pass.Unanswered) bool {
+		return !u.Queued && u.ReservedAtMS >= fromMS && u.ReservedAtMS <= newestMS
+	})
+	for scope, all := range pending {
+		for _, u := range all {
+			others = append(others, attempt{Ref: reservation.Ref{Scope: scope, ID: u.ID}, reservedAtMS: u.ReservedAtMS})
+		}
+	}
+	return slices.Concat(rejected, others), err
 }

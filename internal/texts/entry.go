@@ -73,6 +73,8 @@ type About struct {
 	Task  string // an id
 	Past  bool   // the retention of the task's sale is over
 
+	FirstStep Text // advice for this case alone, which precedes the kind's steps
+
 	Alike []string // the tags of the buckets with the same problem; commands cover them all where they can
 	Count int64    // the affected reservations in all of them
 }
@@ -102,8 +104,11 @@ func Kind(kind string, about About) Entry {
 		e.Steps, e.PauseStep = special.Steps, special.PauseStep
 	}
 	var first []Text
+	if !about.FirstStep.IsZero() {
+		first = append(first, about.FirstStep)
+	}
 	if e.ByCause {
-		first = Remedy(about.Cause)
+		first = append(first, Remedy(about.Cause)...)
 	}
 	e.Steps = slices.Concat(first, e.Steps)
 	if e.PauseStep > 0 {

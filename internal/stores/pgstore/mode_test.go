@@ -171,8 +171,8 @@ var free = []string{
 	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
 	// The release limit. An approved release still goes through Fence.
-	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "OldestRedisRejections", "RaiseCounts", "RecentClaims",
-	"RecordRejections", "RecordedRejections",
+	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims",
+	"RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
 
 	// Runs of comparisons, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",

@@ -50,8 +50,8 @@ func (s *Store) CountRedisRejections(ctx context.Context, activityIDs []string, 
 		`SELECT activity_id, count(*)`+redisRejections+`AND activity_id = ANY ($1) GROUP BY 1 HAVING count(*) > $3 ORDER BY 1`, activityIDs, period, allowed)
 }
 
-// OldestRedisRejections lists the first of those rejections.
-func (s *Store) OldestRedisRejections(ctx context.Context, activityID string, period time.Duration, limit int) ([]RecentClaim, error) {
+// RecentRedisRejections lists those rejections, newest first.
+func (s *Store) RecentRedisRejections(ctx context.Context, activityID string, period time.Duration, limit int) ([]RecentClaim, error) {
 	return collect(ctx, s, "list recent rejections", pgx.RowToStructByPos[RecentClaim],
-		`SELECT `+recentClaimColumns+redisRejections+`AND activity_id = $1 ORDER BY claimed_at LIMIT $3`, activityID, period, limit)
+		`SELECT `+recentClaimColumns+redisRejections+`AND activity_id = $1`+newestClaimsFirst, activityID, period, limit)
 }

@@ -57,11 +57,15 @@ type Task struct {
 	Decision    string
 	Detail      string // what a server last said about it
 	Past        bool   // its sale's retention is over, so nothing is left to compare or repair
+	Recurrence  Recurrence
 }
 
 // About names the task for the catalogue of texts.
 func (t Task) About() texts.About {
-	return texts.About{Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself()}
+	return texts.About{
+		Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself(),
+		FirstStep: t.recurrenceAdvice(),
+	}
 }
 
 // LiftedByHand reports whether the task is a halt that a person lifts by resolving it.
@@ -145,6 +149,7 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	if len(t.Scopes) == 0 {
 		t.Scopes = nil
 	}
+	t.parseRecurrence()
 	return t, err
 }
 

@@ -883,6 +883,27 @@
   package: internal/daemon
   test: TestOneResendSavesTheSilentBuyersOfSmallSKUs
 
+- name: lift a halt after an incomplete check
+  file: internal/silence/detector.go
+  find: " && seen.Complete"
+  replace: ""
+  package: internal/daemon
+  test: TestAnIncompleteCheckLiftsNoHalt
+
+- name: apply the release limit only to single buckets
+  file: internal/silence/limits.go
+  find: "l.exceededBy(sum) || "
+  replace: ""
+  package: internal/daemon
+  test: TestATrickleOfSilentBuyersReachesTheActivitysLimit
+
+- name: lift a halt for other buyers' orders
+  file: internal/silence/recovery.go
+  find: "2*answered > named"
+  replace: "answered <= named"
+  package: internal/daemon
+  test: TestOtherBuyersOrdersLiftNoHalt
+
 - name: release lost messages with the declined ones
   file: internal/approval/remedy_declined.go
   find: " || !consumed"

@@ -111,6 +111,7 @@ func (c *campaign) mishandle(r *purchase, fault shop.Fault) {
 
 // declineFew leaves two buyers without an order or a claim. Their units must come back without an operator.
 func (c *campaign) declineFew(s step) {
+	c.pass(time.Until(c.limitUsedUntil))
 	buyers := c.crowd(s.with("expiry", "90s"), 2)
 	for _, r := range buyers[:min(len(buyers), 2)] {
 		c.mishandle(r, shop.Fault(s.option("fault")))
@@ -132,6 +133,11 @@ func (c *campaign) skipMany(s step) {
 	for _, r := range buyers {
 		c.mishandle(r, shop.Dropped)
 	}
+	c.resendAfterCall(s)
+}
+
+// resendAfterCall expects a notification about the activity's halts, and follows its advice.
+func (c *campaign) resendAfterCall(s step) {
 	c.awaitCall(tooLong, warning, s.option("activity"))
 	for _, t := range c.tasks() {
 		c.notef("resend: %s", c.approveTask(strconv.FormatInt(t.ID, 10), "resend", true))

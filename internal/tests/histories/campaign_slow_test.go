@@ -31,6 +31,7 @@ type campaign struct {
 	paidAt         time.Time          // of the last late payment
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
+	limitUsedUntil time.Time // when the releases after a faulty consumer leave the window
 }
 
 // An article is one SKU, with its own ledger.
@@ -57,6 +58,7 @@ var campaignEvents = map[string]func(*campaign, step){
 	"end":     (*campaign).endActivity,
 	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
 	"skip":    (*campaign).skipMany,
+	"drop":    (*campaign).failQueues, // faulty=1 queues=3 buyers=24 waves=4
 }
 
 func TestSlowRandomCampaigns(t *testing.T) {
@@ -99,6 +101,7 @@ func (d *dice) campaignSteps(sku int) history {
 		fmt.Sprintf("restart after=%s killed=%d", pick(d, "1s", "1s", "2h"), d.IntN(3)),
 		switches.String(), "pause"+one+"\n"+switches.String(), decline,
 		pick(d, "skip"+whole, fmt.Sprintf("outage first=a%d then=a%d", sku%2, 1-sku%2)),
+		fmt.Sprint("drop", whole, pick(d, " faulty=1 queues=3", " faulty=3 queues=8", " faulty=1 queues=16"), pick(d, " buyers=72 waves=1", " buyers=24 waves=4")),
 	))
 }
 

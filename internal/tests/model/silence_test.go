@@ -2,7 +2,10 @@
 
 package model
 
-import "testing"
+import (
+	"strconv"
+	"testing"
+)
 
 // A consumer has dropped the messages of a small activity, with one buyer in each bucket, so that no bucket's limit is
 // reached. The model of reservations shows that any release is safe. This one is about who loses a purchase.
@@ -93,4 +96,143 @@ func (silenceRules) violation(a silentActivity) string {
 		}
 	}
 	return ""
+}
+
+// A consumer answers some buyers and drops others, one in each bucket. Without an operator, no more of them may lose
+// their purchase than one bucket's limit allows, and a halt must last exactly as long as it protects somebody.
+func TestSilenceLimit(t *testing.T) {
+	t.Parallel()
+	type m = limitRules
+	check[partlySilent](t, map[string]configuration[m]{
+		"the rules in force":               {model: m{}},
+		"only a majority halts":            {breaks: "more than the limit", model: m{noSum: true}},
+		"earlier releases do not count":    {breaks: "more than the limit", model: m{forgetsReleases: true}},
+		"answers alone close a halt":       {breaks: "all-clear", model: m{ignoresTheRest: true}},
+		"an incomplete check closes halts": {breaks: "all-clear", model: m{trustsIncomplete: true}},
+		"only claims end a wait":           {breaks: "nobody is left", model: m{needsClaims: true}},
+		"closed halts name nobody":         {breaks: "most were answered", model: m{forgetsClosed: true}},
+	})
+}
+
+type limitRules struct {
+	noSum, forgetsReleases, ignoresTheRest, trustsIncomplete, needsClaims, forgetsClosed bool // planted faults
+}
+
+const silentLimit = 1
+
+type buyerFate uint8
+
+const (
+	fateQueued buyerFate = iota
+	fateSilent
+	fateAnswered
+	fateFenced
+	fateCleanedUp // released by the shop's own job, without a claim
+)
+
+type partlySilent struct {
+	fates         [5]buyerFate
+	halted, named [5]bool // named by a halt of the current incident
+	falseAllClear bool
+}
+
+func (a *partlySilent) count(fate buyerFate) (n int8) {
+	for _, f := range a.fates {
+		n += oneIf(f == fate)
+	}
+	return n
+}
+
+func (a *partlySilent) mostlyAnswered(among [5]bool) bool {
+	var all, answered int8
+	for i, f := range a.fates {
+		all += oneIf(among[i])
+		answered += oneIf(among[i] && f == fateAnswered)
+	}
+	return 2*answered > all
+}
+
+func (a *partlySilent) aboveLimit() bool {
+	return a.count(fateSilent) > 0 && a.count(fateSilent)+a.count(fateFenced) > silentLimit
+}
+
+func (limitRules) start() partlySilent { return partlySilent{} }
+
+func (m limitRules) exceeded(a *partlySilent) bool {
+	switch {
+	case m.noSum:
+		return 2*int(a.count(fateSilent)) > len(a.fates)
+	case m.forgetsReleases:
+		return a.count(fateSilent) > silentLimit
+	default:
+		return a.aboveLimit()
+	}
+}
+
+func (m limitRules) halt(a *partlySilent) {
+	for i, f := range a.fates {
+		if f == fateSilent && m.exceeded(a) {
+			a.halted[i], a.named[i] = true, true
+		}
+	}
+}
+
+func (m limitRules) closeHalts(a *partlySilent, seemsExceeded bool) {
+	among := a.named
+	if m.forgetsClosed {
+		among = a.halted
+	}
+	recovered := a.mostlyAnswered(among) && (!seemsExceeded || m.ignoresTheRest)
+	for i, f := range a.fates {
+		if recovered || f == fateAnswered || f == fateCleanedUp && !m.needsClaims {
+			a.halted[i] = false
+		}
+	}
+	if none := [5]bool{}; a.halted == none && a.named != none {
+		a.named, a.falseAllClear = none, m.exceeded(a)
+	}
+}
+
+func (m limitRules) review(a *partlySilent) {
+	m.halt(a)
+	m.closeHalts(a, m.exceeded(a))
+}
+
+func (m limitRules) next(s *steps[partlySilent]) {
+	s.try("early check", "", m.review)
+	if m.trustsIncomplete {
+		s.try("early check that sees nobody", "", func(a *partlySilent) { m.closeHalts(a, false) })
+	}
+	for i, f := range s.from.fates {
+		buyer := strconv.Itoa(i)
+		if f == fateQueued || f == fateSilent {
+			s.try("drop", buyer, func(a *partlySilent) { a.fates[i] = fateSilent })
+			s.try("order", buyer, func(a *partlySilent) { a.fates[i] = fateAnswered })
+		}
+		if f == fateSilent {
+			s.try("clean up", buyer, func(a *partlySilent) { a.fates[i] = fateCleanedUp })
+			s.try("row 14", buyer, func(a *partlySilent) {
+				if m.halt(a); !a.halted[i] {
+					a.fates[i] = fateFenced
+				}
+			})
+		}
+	}
+}
+
+func (m limitRules) violation(a partlySilent) string {
+	if a.falseAllClear {
+		return "an all-clear while too many buyers are unanswered"
+	}
+	m.review(&a)
+	switch halted := a.halted != [5]bool{}; {
+	case a.count(fateFenced) > silentLimit:
+		return "more than the limit lose their purchase"
+	case halted && a.count(fateSilent) == 0:
+		return "a halt stays although nobody is left"
+	case halted && a.mostlyAnswered(a.named) && !a.aboveLimit():
+		return "a halt stays although most were answered"
+	default:
+		return ""
+	}
 }

@@ -96,7 +96,11 @@ func TestTheSilenceCheckReadsOnlyRecentClaims(t *testing.T) {
 	s.exec(`ANALYZE seckill.reservation_claim`)
 	ctx, store := t.Context(), s.onlySession()
 	for name, work := range map[string]func() error{
-		"claims":     func() error { return errOf(store.RecentClaims(ctx, "new", time.Hour, 2000)) },
+		"claims":  func() error { return errOf(store.RecentClaims(ctx, "new", time.Hour, 2000)) },
+		"answers": func() error { return errOf(store.RecentAnswers(ctx, "new", time.Hour, 2000)) },
+		"releases": func() error {
+			return errOf(store.SilentReleases(ctx, []reservation.Scope{{ActivityID: "new"}}, time.Hour))
+		},
 		"rejections": func() error { return errOf(store.CountRedisRejections(ctx, []string{"new"}, time.Hour, 20)) },
 	} {
 		if rows := s.rowsReadOf("reservation_claim%", store, work); rows >= 30 {

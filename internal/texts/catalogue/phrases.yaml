@@ -680,6 +680,15 @@ approval.ordered:
 approval.resend_silent:
   en: resend the order message under the same id; a buyer who was declined deliberately gets another try
   zh: 用原消息 ID 重发下单消息；被有意拒绝的用户也会再获得一次下单机会
+halt.recurs:
+  en: >-
+    This halt has recurred after an approved release: the consumer has left {share}% of the buyers in activity {activity} unanswered.
+    If it declines them deliberately, have it call `seckill.reject_reservation`, or raise `fencer.max_release.percent` to
+    {percent} and reload the daemon. Then approve the release of those who are still waiting. Otherwise, fix the consumer and resend.
+  zh: 批准释放后熔断再次出现：活动 {activity} 有 {share}% 的用户未得到消费者的答复。如果是有意拒单，请让消费者调用 `seckill.reject_reservation`，或将 `fencer.max_release.percent` 调高到 {percent} 并重新加载守护进程配置，然后批准释放仍在等待的预占。否则请修复消费者后重发。
+halt.limit_off:
+  en: A limit of 100 no longer detects a faulty consumer, so prefer explicit rejections.
+  zh: 上限设为 100 后将无法再发现消费者故障，建议优先采用明确拒单。
 approval.resend_differs:
   en: >-
     The daemon's message differs from the gateway's: {differences}. If the consumer depends on that, these buyers get no

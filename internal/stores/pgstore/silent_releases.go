@@ -1,0 +1,44 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// SilentReleases lists the unapproved fences of silent reservations in one activity's buckets, within the window. As in
+// [Store.DaemonFences], an operator's decision on a halt resets the count: here that of all the buckets.
+func (s *Store) SilentReleases(ctx context.Context, scopes []reservation.Scope, window time.Duration) ([]RecentClaim, error) {
+	if len(scopes) == 0 {
+		return nil, nil
+	}
+	return collect(ctx, s, "list the releases of silent reservations", pgx.RowToStructByPos[RecentClaim], `
+		SELECT `+recentClaimColumns+` FROM seckill.reservation_claim AS c
+		WHERE outcome = 'FENCED' AND activity_id = $1 AND reason = $3
+		  AND claimed_at > (SELECT greatest(statement_timestamp() - $2::interval, max(decided_at)) FROM seckill.manual_task
+		      WHERE scope = ANY ($4) AND kind = $5 AND cause = $6 AND state IN ('rejected', 'resolved')
+		        AND decided_at <= statement_timestamp() AND decided_by IS DISTINCT FROM $7)
+		  AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id)`,
+		scopes[0].ActivityID, window, pass.CauseConsumed, splitScopes(scopes).tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
+}
+
+// CountSilentReleases counts all fences of an activity's silent reservations by bucket, including approved ones.
+func (s *Store) CountSilentReleases(ctx context.Context, activityID string) (map[reservation.Scope]int, error) {
+	counts := map[reservation.Scope]int{}
+	rows, err := s.pool.Query(ctx, `
+		SELECT sku_id, activity_version, bucket_id, count(*) FROM seckill.reservation_claim
+		WHERE outcome = 'FENCED' AND activity_id = $1 AND reason = $2 GROUP BY 1, 2, 3`, activityID, pass.CauseConsumed)
+	if err == nil {
+		scope := reservation.Scope{ActivityID: activityID}
+		var n int
+		_, err = pgx.ForEachRow(rows, []any{&scope.SKUID, &scope.Version, &scope.Bucket, &n}, func() error {
+			counts[scope] = n
+			return nil
+		})
+	}
+	return counts, failed("count the releases of silent reservations", err)
+}
