@@ -50,8 +50,8 @@ type ProvisionReply struct {
 	Code ProvisionCode
 }
 
-// Provision creates a scope's meta and stock if both are missing. Call it only for a scope that was never
-// confirmed: refilling a scope that has lost its keys would sell its stock twice.
+// Provision creates a scope's meta and stock if both are missing. A scope that has lost its keys must not sell
+// until its orders are restored, or its stock would be sold twice.
 func (b *Batch) Provision(scope reservation.Scope, a ProvisionArgs) *Result[ProvisionReply] {
 	keys := []string{b.keys.Meta(scope), b.keys.Stock(scope)}
 	argv := []any{

@@ -430,6 +430,7 @@ CREATE TABLE seckill.scope (
     owner_state text,
     rescheduled boolean NOT NULL DEFAULT false,
     dropped boolean NOT NULL DEFAULT false,
+    rebuild_transfers text[],
     CONSTRAINT scope_pkey PRIMARY KEY (activity_id, sku_id, activity_version, bucket_id),
     CONSTRAINT scope_activity_id_sku_id_activity_version_fkey FOREIGN KEY (activity_id, sku_id, activity_version) REFERENCES seckill.scope_allocation(activity_id, sku_id, activity_version),
     CONSTRAINT scope_added_check CHECK (added >= 0),
@@ -444,6 +445,7 @@ CREATE TABLE seckill.scope (
 CREATE INDEX scope_dropped ON seckill.scope USING btree (retention_until) WHERE dropped AND bucket_id = 0;
 CREATE INDEX scope_followed ON seckill.scope USING btree (activity_id, sku_id) WHERE imported AND NOT dropped;
 CREATE INDEX scope_held ON seckill.scope USING btree (held_at) WHERE held_at IS NOT NULL;
+CREATE INDEX scope_rebuilding ON seckill.scope USING btree (activity_id) WHERE rebuild_transfers IS NOT NULL;
 CREATE INDEX scope_retention ON seckill.scope USING btree (retention_until);
 CREATE INDEX scope_supplied ON seckill.scope USING btree (retention_until) WHERE added > 0 OR withdrawn > 0;
 GRANT INSERT, SELECT, UPDATE ON seckill.scope TO seckill_daemon;

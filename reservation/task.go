@@ -42,7 +42,7 @@ const (
 
 // Kinds of tasks about scopes and their stock.
 const (
-	TaskConfigMissing     = "config_missing"     // Redis lost meta or stock; they are never filled in again
+	TaskConfigMissing     = "config_missing"     // Redis lost meta or stock; an approval rebuilds them
 	TaskUnregisteredScope = "unregistered_scope" // orders or Redis name a scope that the registry lacks
 	TaskInvariantBroken   = "invariant_broken"   // the stock does not add up
 	TaskTransferConflict  = "transfer_conflict"  // markers or stock contradict the journal

@@ -374,6 +374,12 @@ func addHeading(sheet *tabular.Sheet, t pgstore.Task) {
 }
 
 func addResults(sheet *tabular.Sheet, r approval.Report) {
+	if plan := r.Plan.Rebuild; plan != nil {
+		if !plan.Approvable() { // otherwise it is still the preview, and the error says why
+			addRebuild(sheet, plan)
+		}
+		return
+	}
 	rows := make([]table.Row, len(r.Results))
 	for i, one := range r.Results {
 		if one.Expected.Recount != nil && one.After.Recount == nil { // not recounted, so not read again
@@ -416,6 +422,10 @@ func addStillPaused(sheet *tabular.Sheet, reports []approval.Report) {
 }
 
 func addPlan(sheet *tabular.Sheet, plan approval.Plan) {
+	if plan.Rebuild != nil {
+		addRebuild(sheet, plan.Rebuild)
+		return
+	}
 	rows := make([]table.Row, len(plan.Proposals))
 	for i, p := range plan.Proposals {
 		rows[i] = table.Row{p.ID, actionText(p.Action), statusOf(p.Expected), orDash(string(p.Expected.Orders)), orDash(p.Expected.OrderID), cmp.Or(p.Why, p.Does)}

@@ -63,6 +63,10 @@ give a count with --max.
 for each reservation's expiry. --action resend covers all buyers unless you set --max, and the
 tasks close automatically when the orders arrive.
 
+Approving config_missing rebuilds all lost buckets of the task's activity from PostgreSQL,
+regardless of --max and --scope. It first waits up to two minutes for the consumer to handle
+the queued buyers. Approve again to continue an interrupted rebuild.
+
 It prompts for confirmation unless you pass --yes. It only prints the plan with --dry-run,
 with the setting mode: observe, or with neither a terminal nor --yes. It is refused while
 the mode is switched to observe.
@@ -72,6 +76,7 @@ was skipped; 3 a dependency is unreachable.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
   reconciler task approve 13 --action resend --max 5000 --reason "the consumer is mended"
   reconciler task approve --kind release_storm --activity 10001 --action resend --reason "wrong tag"
+  reconciler task approve --kind config_missing --activity 10001 --reason "Redis restarted empty"
   reconciler task approve 14 --action accept --reason "support changed the size"
   reconciler task approve 15 --reservation uekb4ncu7j4dst4xyjqugyamc3 --reason "consumer is gone" --yes
   reconciler task approve --kind orphan_member --activity 10001 --max 5000 --reason "failover"
@@ -113,12 +118,13 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if err := d.Refusal(ctx); err != nil && !f.dryRun {
 		return err
 	}
-	tasks, err := a.tasksToApprove(ctx, d.Postgres, f, id)
+	tasks, err := a.tasksToApprove(ctx, d, f, id)
 	if err != nil {
 		return err
 	}
 	approver := d.Approver().WaitingOnce(tasks)
-	plans, unplanned := a.plansFor(ctx, approver.Together(tasks), tasks, f)
+	approver.Rebuilder.Progress = a.rebuildProgress()
+	plans, unplanned := a.plansFor(ctx, approver.Together(tasks), approval.OneRebuildPerActivity(tasks), f)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
 	}
@@ -165,7 +171,13 @@ func onlyPlanned(observes error, agreed bool) string {
 }
 
 // tasksToApprove returns the task with the id, or else those that --kind and --scope select.
-func (a *app) tasksToApprove(ctx context.Context, store *pgstore.Store, f approveFlags, id int64) ([]pgstore.Task, error) {
+func (a *app) tasksToApprove(ctx context.Context, d *daemon.Daemon, f approveFlags, id int64) ([]pgstore.Task, error) {
+	store := d.Postgres
+	if f.kind == reservation.TaskConfigMissing && f.filter.ActivityID != "" {
+		if err := d.Approver().Rebuilder.OpenTasks(ctx, f.filter.ActivityID); err != nil {
+			return nil, err
+		}
+	}
 	if f.kind == "" {
 		t, err := store.Tasks.Get(ctx, id)
 		return []pgstore.Task{t}, err
@@ -208,7 +220,9 @@ func (a *app) plansFor(ctx context.Context, approver *approval.Approver, tasks [
 			errs = append(errs, fmt.Errorf("task %d: %w", t.ID, err))
 			continue
 		}
-		sel.Max -= len(plan.Proposals)
+		if plan.Rebuild == nil {
+			sel.Max -= len(plan.Proposals)
+		}
 		plans = append(plans, plan)
 	}
 	approval.ShareMax(plans, f.sel.Max)

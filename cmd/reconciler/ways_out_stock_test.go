@@ -6,13 +6,14 @@ import (
 )
 
 var waysOutOfStock = []wayOut{
+	{kind: "config_missing", name: "rebuilt", buckets: 2, raisedBy: theDaemon, stage: (*troubledShop).loseActivity, steps: []step{typed, typed}},
 	{kind: "config_missing", name: "restored", stage: func(s *troubledShop) {
 		s.inRedis("rename", s.sale.StockKey(), s.sale.StockKey()+":backup")
-	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("rename", s.sale.StockKey()+":backup", s.sale.StockKey()) })}},
+	}, steps: []step{skipped, typed, byHand(func(s *troubledShop) { s.inRedis("rename", s.sale.StockKey()+":backup", s.sale.StockKey()) })}},
 	{kind: "config_missing", name: "given up", stage: func(s *troubledShop) {
 		s.inRedis("del", s.sale.StockKey(), s.sale.MetaKey())
 		s.run(exitIncomplete, "scope show $SKU --version 1")
-	}, steps: []step{typed, skipped, typedThen(func(s *troubledShop) {
+	}, steps: []step{skipped, typed, skipped, typedThen(func(s *troubledShop) {
 		s.run(exitDone, "scope show $SKU --version 1")
 		s.sql(`UPDATE shop.stock SET total = sold`)
 		s.run(exitDone, "scope create $SKU --version 2 --total 9 --starts now --ends +1h")

@@ -42,7 +42,7 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 		apply = (*Approver).applyPages
 	}
 	err := apply(a, ctx, &report, by)
-	if err == nil {
+	if err == nil && plan.Rebuild == nil {
 		report.Resolved, err = a.resolve(ctx, report, by)
 	}
 	return report, err

@@ -651,7 +651,7 @@ func TestSelectionIsBounded(t *testing.T) {
 func TestKindsWithoutAnAction(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	for _, kind := range []string{reservation.TaskReleaseStorm, "oversold", "send_blocked", "state_regressed", "sold_mismatch", "config_missing"} {
+	for _, kind := range []string{reservation.TaskReleaseStorm, "oversold", "send_blocked", "state_regressed", "sold_mismatch"} {
 		var none *approval.NoActionError
 		if _, err := s.approve(s.task(kind), all); !errors.As(err, &none) {
 			t.Errorf("%s: %v", kind, err)

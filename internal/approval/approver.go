@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -40,6 +41,8 @@ type Approver struct {
 	Settle time.Duration
 	// Config decides who gets the units that an approval frees.
 	Config config.Config
+	// Rebuilder handles config_missing.
+	Rebuilder *rebuild.Rebuilder
 
 	actor string // set by [Approver.Apply]
 

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -57,6 +58,8 @@ const (
 	Book Action = "book"
 	// Import registers a version that the shop's own tool has made. Nothing changes in Redis.
 	Import Action = "import"
+	// Rebuild recreates a lost bucket from PostgreSQL. Its ID is the bucket's tag.
+	Rebuild Action = "rebuild"
 )
 
 func (p Proposal) text(r remedy) texts.Text {
@@ -171,6 +174,8 @@ type Plan struct {
 	InFlight []InFlight
 	// Warning says why the action may not help.
 	Warning texts.Text
+	// Rebuild summarizes the proposals of a rebuild by version. They cover the whole activity, whatever the selection.
+	Rebuild *rebuild.Plan
 }
 
 // Act is who approves, and why.

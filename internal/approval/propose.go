@@ -1,6 +1,7 @@
 package approval
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
 	plan, err := a.findProposals(ctx, t, sel)
 	if err == nil {
-		plan.Warning = a.resendWarning(ctx, plan)
+		plan.Warning = cmp.Or(plan.Warning, a.resendWarning(ctx, plan))
 	}
 	return plan, err
 }

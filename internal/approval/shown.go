@@ -82,7 +82,7 @@ func isScope(id string) bool {
 func (a *Approver) Keep(ctx context.Context, plan Plan) error {
 	var kept []pgstore.Proposal
 	for _, p := range plan.Proposals {
-		if p.Action == None {
+		if p.Action == None || p.Action == Rebuild { // neither rests on evidence that was shown
 			continue
 		}
 		expected, err := json.Marshal(p.Expected)

@@ -85,6 +85,8 @@ func buttonFor(code, taskKind string) button {
 	switch {
 	case !ok, c.flags.Has("ends") && verb != "reschedule":
 		return button{}
+	case c.name == "task approve" && c.flags.Get("kind") == reservation.TaskConfigMissing && c.query("activity").Has("activity"):
+		return button{"rebuild", rebuildPath(c.flags.Get("activity")), true}
 	case group == "task":
 		return c.taskButton(verb, taskKind)
 	case group == "scope":

@@ -43,6 +43,7 @@ type Console struct {
 	assets http.Handler
 
 	accountTurn chan struct{} // held while a page reads a whole sale
+	rebuilds    rebuilds
 }
 
 // New prepares a console; [Console.Register] puts it on a server.
@@ -89,6 +90,7 @@ func (c *Console) Register(s Server) {
 	read("GET /{$}", c.overview)
 	read("GET /scopes/{activity}/{sku}/{version}", c.version)
 	read("GET /activities/{activity}", c.activity)
+	read("GET /activities/{activity}/rebuild", c.rebuildPage)
 	read("GET /reservations", c.searchByLink)
 	read("POST /reservations", c.searchByForm)
 	read("GET /tasks", c.tasks)
@@ -124,6 +126,7 @@ func (c *Console) Register(s Server) {
 	change("GET /scopes/new", c.create)
 	change("POST /scopes/new", c.create)
 	change("POST /activities/{activity}", c.changeActivity)
+	change("POST /activities/{activity}/rebuild", c.rebuildActivity)
 	change("POST /account/released", c.releasedBuyers)
 	change("POST /tasks/group", c.decideGroup)
 	change("POST /tasks/{id}", c.decideTask)

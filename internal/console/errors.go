@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/stores/mode"
@@ -96,6 +97,8 @@ var refusals = []refusal{
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
 	{isA[*sales.StateError], http.StatusConflict, "state", false},
 	{isA[*sales.ConfigMissingError], http.StatusConflict, "lost", false},
+	{one(pgstore.ErrRebuilding), http.StatusConflict, "rebuilding", true},
+	{isA[*rebuild.RefusedError], http.StatusConflict, "state", false},
 
 	{one(admin.ErrTooLarge), http.StatusRequestEntityTooLarge, "large", true},
 	{away, http.StatusServiceUnavailable, "away", false},

@@ -186,7 +186,12 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 	for _, t := range shown {
 		data.Tasks = append(data.Tasks, rowOfTask(t))
 	}
-	if action := r.FormValue("action"); action != "" {
+	if activities := g.Activities(); asksForRebuild(g.Tasks[0], r) {
+		if len(activities) == 1 {
+			return c.seeOther(w, r, rebuildPath(activities[0]), "")
+		}
+		data.Chosen, data.ChooseActivity = approval.Approve, activities
+	} else if action := r.FormValue("action"); action != "" {
 		if data.Chosen, err = decisionOf(action); err != nil {
 			return err
 		}

@@ -202,6 +202,9 @@ func (c *Console) readTask(ctx context.Context, number string) (pgstore.Task, er
 
 // decideTask approves, rejects or resolves a task and shows what came of it.
 func (c *Console) decideTask(w http.ResponseWriter, r *http.Request) error {
+	if t, err := c.readTask(r.Context(), r.PathValue("id")); err == nil && asksForRebuild(t, r) && len(t.Activities()) == 1 {
+		return c.startRebuild(w, r, t.Activities()[0])
+	}
 	t, report, err := c.decide(r)
 	switch {
 	case report == nil && err != nil:

@@ -22,6 +22,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
@@ -191,8 +192,10 @@ func (d *Daemon) Inspector() *inspect.Inspector {
 func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
 	checks, _ := d.fencer.Controls.(approval.Controls) // nil after [Daemon.Intercept]
+	consumers, _ := d.messages.(rebuild.Consumers)
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.messages, Policy: c.Policy(), Settle: c.Reconcile.Settle,
 		Gate: d.gate, Controls: checks, Resender: d.dispatch, Config: c,
+		Rebuilder: &rebuild.Rebuilder{Redis: d.Redis, Postgres: d.Postgres, Consumers: consumers, Config: c},
 	}
 }

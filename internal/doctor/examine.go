@@ -39,7 +39,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 				popSeen[i], _, _ = store.Brokers.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
 			}
 			keys = examineKeys(ctx, c.Redis, store)
-			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store))
+			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store), examineRebuild(ctx, store))
 			if c.Returns.Enabled {
 				keys = append(keys, examineReturns(ctx, store)...)
 			}

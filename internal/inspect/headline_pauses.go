@@ -150,7 +150,11 @@ func (f *facts) awaitsRoll(b stores.LiveBucket, roll unfinishedRoll) bool {
 // pauseOf explains a paused bucket. A pause that no operator has recorded is an incident.
 func (f *facts) pauseOf(b stores.LiveBucket) Problem {
 	flags := texts.VersionFlags(b.Scope.VersionID())
-	pauses := f.pauses[b.Scope].WithoutRolls()
+	if b.Imported && f.pauses[b.Scope].OnlyRebuild() {
+		step := salesfinder.ResumeImportedStep(b.Scope.VersionID())
+		return Problem{Title: texts.Say("problem.rebuilt_imported"), Step: step, rank: rankSale, kind: kindPaused}
+	}
+	pauses := f.pauses[b.Scope].WithoutRolls().WithoutRebuilds()
 	pause, named := pauses.Newest(pgstore.PauseOfSKU)
 	if _, unknown := pauses.Newest(pgstore.PauseUnknown); len(pauses) == 0 || unknown && !named {
 		return Problem{Title: texts.Say("problem.paused"), Step: texts.Say("problem.paused_step", "flags", flags), rank: rankSale, kind: kindPaused}

@@ -150,6 +150,11 @@ func (s *sales) stop(id reservation.VersionID, p Problem) {
 
 // faultOf explains the availability of a bucket that is meant to be selling. It is zero if nothing is wrong.
 func (f *facts) faultOf(b stores.LiveBucket) Problem {
+	if b.Rebuilding && b.Availability() == stores.Paused {
+		p := ofKind(reservation.TaskConfigMissing, texts.About{Scope: b.Scope.Tag()}, true)
+		p.Title = texts.Say("problem.rebuilding")
+		return p
+	}
 	if p := f.stoppedByRoll(b); !p.Title.IsZero() {
 		return p
 	}

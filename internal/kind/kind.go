@@ -68,6 +68,7 @@ const (
 	LateOrder  Remedy = "late_order"
 	Leak       Remedy = "leak"
 	Orphan     Remedy = "orphan"
+	Rebuild    Remedy = "rebuild"
 	Recount    Remedy = "recount"
 	ShopStock  Remedy = "shop_stock"
 	Stuck      Remedy = "stuck"

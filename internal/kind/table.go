@@ -17,7 +17,7 @@ var table = map[string]Traits{
 	"send_refused":    {EndsWhenQuiet: true, Remedy: Unsent, SomeCauses: true},
 
 	// Sales, and the servers.
-	"config_missing":     {},
+	"config_missing":     {Remedy: Rebuild},
 	"environment":        {},
 	"retention_risk":     {OnlyReported: true},
 	"state_regressed":    {Turn: ReapplyTurn, Needs: NeedsRegistry},

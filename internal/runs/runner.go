@@ -296,14 +296,14 @@ func (r *Runner) lock(ctx context.Context, q Request) (*pgstore.RunLocks, error)
 			names["deep:"+sku.ActivityID] = true
 		}
 		if repairs {
-			names["repair:"+sku.ActivityID] = true
+			names[pgstore.RepairLock(sku.ActivityID)] = true
 		}
 	}
 	return r.take(ctx, slices.Collect(maps.Keys(names)), q.Wait)
 }
 
 func (r *Runner) lockRepairs(ctx context.Context, activityID string) (func(), error) {
-	locks, err := r.take(ctx, []string{"repair:" + activityID}, 0)
+	locks, err := r.take(ctx, []string{pgstore.RepairLock(activityID)}, 0)
 	if err != nil {
 		return nil, err
 	}

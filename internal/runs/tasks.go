@@ -52,6 +52,12 @@ func (r *Runner) toOpen(ctx context.Context, q Request, began time.Time, report 
 	if err != nil {
 		return nil, err
 	}
+	// The keys of these buckets are back, but only another approval finishes an interrupted rebuild.
+	rebuilding, err := r.Store.Registry.Rebuilding(ctx)
+	if err != nil {
+		return nil, err
+	}
+	reports = append(reports, pgstore.LostBucketTasks(rebuilding)...)
 	var unresolved []pgstore.Task
 	if report.Drift() {
 		if unresolved, err = r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {

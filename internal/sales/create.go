@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -157,7 +158,8 @@ func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
 type ConfigMissingError struct{ Scopes []reservation.Scope }
 
 func (e *ConfigMissingError) Error() string {
-	return fmt.Sprintf("config_missing: Redis has lost meta or stock of %v, which were confirmed before; they are never refilled: see `reconciler reconcile`", e.Scopes)
+	return fmt.Sprintf("config_missing: Redis has lost meta or stock of %v, which were confirmed before; `%s` rebuilds them",
+		e.Scopes, texts.RebuildCommand(e.Scopes[0].ActivityID))
 }
 
 // provision writes meta and stock of the buckets that were never confirmed,
@@ -176,10 +178,7 @@ func (m *Manager) provision(ctx context.Context, versions ...reservation.Version
 			continue
 		}
 		fresh = append(fresh, r.Scope)
-		results[r.Scope] = batch.Provision(r.Scope, lua.ProvisionArgs{
-			State: lua.StatePrepared, StartsAtMS: r.StartsAt.UnixMilli(), EndsAtMS: r.EndsAt.UnixMilli(),
-			RetentionUntilMS: r.RetentionUntil.UnixMilli(), SchemaVersion: schemaVersion, Initial: r.Initial,
-		})
+		results[r.Scope] = batch.Provision(r.Scope, provisionArgs(r, lua.StatePrepared))
 	}
 	if err := m.stillThere(ctx, confirmed); err != nil || len(fresh) == 0 {
 		return err
@@ -199,6 +198,13 @@ func (m *Manager) provision(ctx context.Context, versions ...reservation.Version
 		return err
 	}
 	return m.Postgres.Registry.ConfirmScopes(ctx, fresh)
+}
+
+func provisionArgs(r pgstore.RegisteredScope, state lua.State) lua.ProvisionArgs {
+	return lua.ProvisionArgs{
+		State: state, StartsAtMS: r.StartsAt.UnixMilli(), EndsAtMS: r.EndsAt.UnixMilli(),
+		RetentionUntilMS: r.RetentionUntil.UnixMilli(), SchemaVersion: schemaVersion, Initial: r.Initial,
+	}
 }
 
 func (m *Manager) registered(ctx context.Context, versions ...reservation.VersionID) ([]pgstore.RegisteredScope, error) {

@@ -60,7 +60,9 @@ func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, ex
 	}
 	if !c.named {
 		wasPaused, err := m.Postgres.Registry.EverPausedAsActivity(ctx, all)
-		if err != nil || wasPaused {
+		// A rebuild leaves imported sales paused, and that counts as a pause of the activity.
+		rebuilt := slices.ContainsFunc(all, func(s reservation.Scope) bool { return pauses[s].OnlyRebuild() })
+		if err != nil || wasPaused || rebuilt {
 			return c.withoutSKUPauses(pauses), err
 		}
 	}

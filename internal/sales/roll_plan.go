@@ -28,6 +28,9 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 	if p.registered, err = m.Postgres.Registry.RecentScopes(ctx, r.ActivityID, time.Now()); err != nil {
 		return p, err
 	}
+	if err := refuseRebuilding(p.registered); err != nil {
+		return p, err
+	}
 	if r.To, err = m.nextVersion(ctx, *r, p.registered); err != nil {
 		return p, err
 	}

@@ -84,6 +84,9 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes []reservation.Scop
 			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was permanently closed and cannot become %s. Redis has lost that, and may sell units "+
 				"that belong to a newer version: run `reconciler scope close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
 		}
+		if err := refuseRebuilding(chosen); err != nil && target == lua.StateActive {
+			return nil, err
+		}
 		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(reservation.ScopePaused)) {
 			resumed = append(resumed, buckets)
 		}

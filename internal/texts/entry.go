@@ -148,6 +148,11 @@ func RollCommand(activityID string, version int64, flags string) string {
 	return strings.TrimSpace("reconciler scope roll --activity " + activityID + " " + flags)
 }
 
+// RebuildCommand starts or continues the rebuild of an activity's lost buckets.
+func RebuildCommand(activityID string) string {
+	return fmt.Sprintf(`reconciler task approve --kind %s --activity %s --reason "why"`, reservation.TaskConfigMissing, activityID)
+}
+
 // BucketFlags select a bucket on the command line.
 func BucketFlags(s reservation.Scope) string {
 	return fmt.Sprintf("%s --bucket %d", VersionFlags(s.VersionID()), s.Bucket)

@@ -65,6 +65,10 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"Accept": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.Accept(ctx, []reconcile.Acceptance{{Check: reconcile.CheckOversold, Scope: scope, Subject: scope.Tag(), By: "ann", Reason: "test"}})
 	},
+	"BeginRebuild": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		_, err := s.Registry.BeginRebuild(ctx, []reservation.Scope{scope}, "ann", "test")
+		return err
+	},
 	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
 	},
@@ -129,6 +133,9 @@ var free = []string{
 
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
+
+	// Rebuilds, apart from their start.
+	"AwaitRepairLock", "ClaimsWithoutOrder", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OrderedReservations", "Rebuilding",
 
 	// History that the daemon trims itself.
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept",

@@ -18,6 +18,7 @@ const (
 	PauseOfSKU      PauseOrigin = "sku"      // an operator named the SKU
 	PauseOfActivity PauseOrigin = "activity" // an operator paused the whole activity
 	PauseOfRoll     PauseOrigin = "roll"
+	PauseOfRebuild  PauseOrigin = "rebuild"
 	PauseOfOwner    PauseOrigin = "owner"   // found in Redis, in an imported sale
 	PauseUnknown    PauseOrigin = "unknown" // found in Redis by a pause of the activity
 )
@@ -46,6 +47,14 @@ func (all Pauses) Newest(origins ...PauseOrigin) (_ Pause, found bool) {
 func (all Pauses) WithoutRolls() Pauses {
 	return slices.DeleteFunc(slices.Clone(all), func(p Pause) bool { return p.Origin == PauseOfRoll })
 }
+
+// WithoutRebuilds returns the requests that no rebuild has made.
+func (all Pauses) WithoutRebuilds() Pauses {
+	return slices.DeleteFunc(slices.Clone(all), func(p Pause) bool { return p.Origin == PauseOfRebuild })
+}
+
+// OnlyRebuild reports whether a rebuild has paused the bucket, and nothing else has.
+func (all Pauses) OnlyRebuild() bool { return len(all) > 0 && len(all.WithoutRebuilds()) == 0 }
 
 // PauseScopes is [Registry.SetScopeState] for a pause.
 func (s Registry) PauseScopes(ctx context.Context, scopes []reservation.Scope, origin PauseOrigin, actor, reason string) error {

@@ -14,7 +14,7 @@ import (
 )
 
 // ConfirmScopes notes that Redis holds the buckets: from now on missing keys
-// are config_missing and are never filled again. A scope that is
+// are config_missing and only a rebuild creates them again. A scope that is
 // not registered is [ErrNotFound], and none is confirmed.
 func (s Registry) ConfirmScopes(ctx context.Context, scopes []reservation.Scope) error {
 	return s.write(ctx, "confirm scopes", func(tx pgx.Tx) error {

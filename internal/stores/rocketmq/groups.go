@@ -34,9 +34,31 @@ func (e *RoutedEvidence) GroupOf(activityID string) int {
 	return slices.Index(e.readers, e.routes[e.settings.RouteOf(activityID)].reader)
 }
 
+// Backlog is [Evidence.Group] for an activity's route. It is also unread if a broker that was seen before has left the
+// route, because that broker's messages may still be delivered.
+func (e *RoutedEvidence) Backlog(ctx context.Context, activityID string) workers.Group {
+	reader := e.readers[e.GroupOf(activityID)]
+	r := reader.readGroup(ctx)
+	if r.Unread != "" && !r.Absent {
+		return r.Group
+	}
+	expected, err := reader.registry.Expected(ctx, r.Topic)
+	if err != nil {
+		r.Unread, r.Absent = UnknownRegistry, false
+	}
+	for _, want := range expected {
+		if _, read := r.unpassed[queueKey{broker: want.Broker, topic: r.Topic}]; !read {
+			r.Unread, r.Absent = UnknownBrokerMissing, false
+		}
+	}
+	return r.Group
+}
+
 // Group reads how far the consumer group has got. That costs a few requests for each queue, however long the backlog
 // is. It proves nothing about a single message, and does not wait for a running pass.
-func (e *Evidence) Group(ctx context.Context) workers.Group {
+func (e *Evidence) Group(ctx context.Context) workers.Group { return e.readGroup(ctx).Group }
+
+func (e *Evidence) readGroup(ctx context.Context) *groupReading {
 	r := &groupReading{
 		e: e, cfg: e.cfg, unpassed: map[queueKey]remoting.QueueRange{},
 		Group: workers.Group{Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.knownAsOpaque(ctx)},
@@ -48,7 +70,7 @@ func (e *Evidence) Group(ctx context.Context) workers.Group {
 	if r.Online == 0 && (r.Opaque && !r.proxied || r.unlisted) { // the clients of a proxy are known only to it
 		r.Online = -1
 	}
-	return r.Group
+	return r
 }
 
 // knownAsOpaque reports whether the settings, or a sign of POP that was noted, say that an offset is no acknowledgement.

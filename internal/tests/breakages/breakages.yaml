@@ -918,6 +918,20 @@
   package: internal/daemon
   test: TestASoldOutSaleOfPOPConsumersHasOneTask
 
+- name: forget the finished transfers when a rebuild is interrupted
+  file: internal/rebuild/transfers.go
+  find: moved := setOf(r.moved)
+  replace: moved := map[string]bool{}
+  package: internal/rebuild
+  test: TestAnInterruptedRebuildContinues
+
+- name: lift an operator's pause after a rebuild
+  file: internal/sales/rebuild.go
+  find: "!pauses[b.Scope].OnlyRebuild()"
+  replace: len(pauses[b.Scope]) == 0
+  package: internal/rebuild
+  test: TestPausesAndClosesStay
+
 - name: take waiting buyers for proof that a version is ours
   file: internal/sales/find.go
   find: m.tasksOfSales(ctx, reservation.CauseDiscovered)

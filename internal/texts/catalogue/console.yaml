@@ -180,6 +180,12 @@ audited_return:
 audited_return_skipped:
   en: Return skipped
   zh: 已跳过库存退回
+audited_rebuild_started:
+  en: Rebuild started
+  zh: 开始重建
+audited_rebuild_ended:
+  en: Rebuild finished
+  zh: 重建结束
 audited_scope_hold:
   en: Bucket put on hold
   zh: 暂停库存桶的自动修复
@@ -1126,6 +1132,28 @@ refused_list:
 refused_long:
   en: The text is longer than 10,000 characters, so nothing was changed. Shorten it.
   zh: 文字超过 10,000 个字符，未做任何更改。请缩短后重试。
+rebuild:
+  en: Rebuild from PostgreSQL
+  zh: 根据 PostgreSQL 重建
+do_rebuild:
+  en: Rebuild the sale…
+  zh: 重建秒杀…
+apply_rebuild:
+  en: Rebuild {n} buckets
+  one: Rebuild 1 bucket
+  zh: 重建 {n} 个库存桶
+rebuild_running:
+  en: The rebuild continues if you leave this page.
+  zh: 离开本页不会中断重建。
+rebuild_refresh:
+  en: Refresh
+  zh: 刷新
+off_sale:
+  en: Off sale
+  zh: 不再售卖
+refused_rebuilding:
+  en: Another rebuild of this activity is running. Wait for it to finish.
+  zh: 该活动的另一次重建正在进行，请等待其结束。
 refused_lost:
   en: Redis has lost this bucket. Its task says what to do.
   zh: Redis 已丢失该库存桶，处理办法见对应任务。

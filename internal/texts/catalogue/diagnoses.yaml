@@ -25,6 +25,12 @@ renew the certificate: 请更新证书
 it hangs: 作业卡住
 fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
 
+# Rebuilding a lost sale
+there is no order yet to show whether a lost sale could be rebuilt: 尚无订单，无法判断丢失的秒杀能否重建
+the newest orders have what the rebuild of a lost sale needs ({n} sampled): 最新的订单具备重建秒杀所需的字段（抽样 {n} 个）
+'{n} of {all} sampled orders have no valid {column}, such as that of reservation {id}: if Redis loses their sale, it cannot be rebuilt': 抽样的 {all} 个订单中有 {n} 个没有有效的 {column}，例如预占 {id} 的订单：一旦 Redis 丢失其秒杀，将无法重建
+store {column} with each order, and return it in the view seckill.order_evidence: 请在每个订单中保存 {column}，并在视图 seckill.order_evidence 中返回
+
 # Everywhere
 'could not be read: {error}': 无法读取：{error}
 'on': 已开启

@@ -432,23 +432,26 @@ config_missing:
     zh: Redis 中的库存数据丢失
   means:
     en: >-
-      Nobody can buy from this bucket. Its keys are never recreated automatically, because every unit could then be sold
-      a second time.
-    zh: 该库存桶无法下单。系统不会自动重建这些键，否则已售库存可能被再卖一遍。
+      Nobody can buy from this bucket. An approval rebuilds all lost buckets of the activity from PostgreSQL: queued buyers
+      get their orders, earlier buyers cannot buy again, and pauses stay. Reservations whose messages were never sent are
+      lost. Do not recreate the keys manually, because sold units would go on sale again.
+    zh: 该库存桶无法下单。批准后，系统会根据 PostgreSQL 重建该活动所有丢失的库存桶：排队中的用户照常出单，已购用户不能再次购买，原有的暂停保持不变。消息尚未发出的预占无法找回。不要手工重建这些键，否则已售库存会被再卖一遍。
   steps:
     - en: >-
-        Check whether Redis restarted without its data or evicted keys: `reconciler doctor`. Do not recreate the keys
-        manually.
-      zh: 排查 Redis 是否重启丢数据或淘汰了键：`reconciler doctor`。不要手工重建这些键。
+        Confirm that this PostgreSQL has all orders and that the gateways use this Redis. Keep the consumer running, and run
+        `reconciler task approve --kind config_missing --activity {activity} --reason "why"`.
+      zh: 确认当前 PostgreSQL 包含全部订单，且网关使用的正是当前 Redis。保持消费者运行，然后执行 `reconciler task approve --kind config_missing --activity {activity} --reason "理由"`。
+    - en: 'Find out whether Redis restarted without its data or evicted keys: `reconciler doctor`.'
+      zh: 排查 Redis 是否重启丢数据或淘汰了键：`reconciler doctor`。
     - en: >-
-        If you can restore Redis, stop the gateways, restore it, and run `reconciler reconcile {version} --deep --repair`.
-        Keep the gateways stopped until it reports consistent.
-      zh: 如能恢复 Redis 数据，先停止网关再恢复，然后执行 `reconciler reconcile {version} --deep --repair`。对账结果一致之前，不要启动网关。
+        If you restore Redis from a backup instead, stop the gateways first, and keep them stopped until
+        `reconciler reconcile --activity {activity} --deep --repair` reports consistent.
+      zh: 如果改用备份恢复 Redis，请先停止网关，直到 `reconciler reconcile --activity {activity} --deep --repair` 的对账结果一致后再启动。
     - en: >-
-        Otherwise, run `reconciler scope close {version} --reason "why"`. In the shop, cap the version's total at the
+        To end the sale instead, run `reconciler scope close {version} --reason "why"`. In the shop, cap the version's total at the
         number of units sold, then open the next version for the remaining stock with `scope create`. To close all of
         the activity's lost buckets at once, omit `--sku` and add `--lost`.
-      zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，再用 `scope create` 为剩余库存新建下一个版本。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
+      zh: 如果改为结束该秒杀，执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，再用 `scope create` 为剩余库存新建下一个版本。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
   wait:
     en: Nothing is oversold, but nobody can buy from this bucket until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。

@@ -54,6 +54,8 @@ ORDERS: 订单证据
 ORDER: 订单号
 WHAT IT DOES: 说明
 ACTION: 操作
+SOLD: 已售
+OFF SALE: 不再售卖
 OUTCOME: 结果
 BEFORE: 之前
 AFTER: 之后

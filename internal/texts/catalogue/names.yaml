@@ -49,6 +49,9 @@ action.accept:
 action.follow:
   en: follow the shop's stock
   zh: 跟随商城库存
+action.rebuild:
+  en: rebuild the sale
+  zh: 重建秒杀
 action.import:
   en: register the version
   zh: 登记该版本
@@ -71,6 +74,9 @@ effect.adopt:
 effect.confirm:
   en: mark it as ordered; no stock moves
   zh: 标记为已成单，库存不变
+effect.rebuild:
+  en: recreate the bucket in Redis from the registry, the transfers and the orders
+  zh: 根据登记信息、调拨记录和订单，在 Redis 中重建该库存桶
 effect.import:
   en: register the version as yours, so that the daemon manages it; nothing changes in Redis
   zh: 将该版本登记为本环境所有，守护进程随即接手；Redis 不做任何修改

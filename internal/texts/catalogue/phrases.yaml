@@ -314,6 +314,12 @@ problem.damaged:
 problem.paused:
   en: The sale is paused
   zh: 秒杀已暂停
+problem.rebuilding:
+  en: The sale's rebuild is running or was interrupted
+  zh: 秒杀正在重建，或重建已中断
+problem.rebuilt_imported:
+  en: The sale was rebuilt, and waits for the shop to resume it
+  zh: 秒杀已重建，等待商城恢复
 problem.paused_unrecorded:
   en: The sale was paused in Redis, and there is no record of who did it
   zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
@@ -846,6 +852,138 @@ recount.right:
   en: the stock is already correct
   zh: 库存已经是正确的
 
+# Rebuilding a lost sale
+rebuild.confirm:
+  en: >-
+    Approve only if PostgreSQL `{postgres}` has all orders, and the gateways use Redis `{redis}`. The daemon cannot check
+    either. An old Redis must never serve buyers at the same time.
+  zh: 仅当 PostgreSQL `{postgres}` 包含全部订单，且网关使用的是 Redis `{redis}` 时才可批准，守护进程无法核实这两点。旧的 Redis 绝不能同时对用户提供服务。
+rebuild.nothing:
+  en: Activity {activity} has no lost bucket to rebuild.
+  zh: 活动 {activity} 没有需要重建的库存桶。
+rebuild.refused:
+  en: No sale of activity {activity} can be rebuilt yet.
+  zh: 活动 {activity} 暂时没有可以重建的秒杀。
+rebuild.planned:
+  en: >-
+    {count} of {n} sales of activity {activity} can be rebuilt. Queued buyers get their orders first, so fewer units may be
+    available.
+  one: >-
+    {count} of {n} sale of activity {activity} can be rebuilt. Queued buyers get their orders first, so fewer units may be
+    available.
+  zh: 活动 {activity} 的 {n} 个秒杀中有 {count} 个可以重建。排队中的用户会先出单，因此可售库存可能更少。
+rebuild.done:
+  en: Rebuilt and verified {count} of {n} sales of activity {activity}.
+  one: Rebuilt and verified {count} of {n} sale of activity {activity}.
+  zh: 活动 {activity} 的 {n} 个秒杀中，{count} 个已重建并通过校验。
+rebuild.numbers:
+  en: of the {units} units in the version's rebuilt buckets, {sold} are sold and {left} available
+  zh: 该版本重建的库存桶共 {units} 件，已售 {sold} 件，可售 {left} 件
+rebuild.open:
+  en: open
+  zh: 开放
+rebuild.stays:
+  en: bucket {bucket} stays `{state}`
+  zh: 库存桶 {bucket} 保持 `{state}`
+rebuild.imported:
+  en: paused until the shop resumes it, because it is imported
+  zh: 该秒杀为导入，保持暂停，等待商城恢复
+rebuild.imported_step:
+  en: >-
+    Restore the activity's `current_version` key, and any fields that your own tool adds to `meta`. Do not write `stock`.
+    Then resume with that tool, or run `reconciler scope resume {flags}`.
+  zh: 请恢复该活动的 `current_version` 键，以及商城工具写入 `meta` 的自有字段，不要改写 `stock`。然后用该工具恢复秒杀，或执行 `reconciler scope resume {flags}`。
+rebuild.orders_missing:
+  en: '{n} orders were deleted or archived, and their units stay off sale (`order_missing`)'
+  one: '{n} order was deleted or archived, and its unit stays off sale (`order_missing`)'
+  zh: '{n} 个订单已被删除或归档，其库存不再售卖（`order_missing`）'
+rebuild.blocked:
+  en: >-
+    Rebuilt, but left paused: {why}. Run `reconciler reconcile {flags} --deep --repair` and follow its advice. Then run
+    `reconciler scope resume {flags}`.
+  zh: 已重建，但保持暂停：{why}。请执行 `reconciler reconcile {flags} --deep --repair` 并按提示处理，然后执行 `reconciler scope resume {flags}`。
+rebuild.unreadable:
+  en: 'Part of the sale cannot be read: {error}. Find the cause with `reconciler doctor`, then approve again.'
+  zh: 无法读取该秒杀的部分数据：{error}。请用 `reconciler doctor` 排查原因，然后再次批准。
+rebuild.expired:
+  en: >-
+    The sale's retention has ended, so its keys cannot be created again. Sell the remaining stock under a new version.
+  zh: 该秒杀的保留期已结束，无法重建其键。剩余库存请在新版本中售卖。
+rebuild.held:
+  en: An operator holds the sale. Run `reconciler scope unhold {flags} --reason "why"`, then approve again.
+  zh: 该秒杀已暂停自动修复。请执行 `reconciler scope unhold {flags} --reason "理由"`，然后再次批准。
+rebuild.partly_lost:
+  en: >-
+    Redis has lost only some of the keys `{keys}`, and new stock beside the others would offer sold units. Restore Redis or
+    close the sale. To rebuild it anyway, stop any key eviction, delete all those keys and approve again. Buyers whose
+    messages were never sent then get no order.
+  zh: Redis 只丢失了 `{keys}` 中的部分键，此时重建库存会把已售库存再卖一遍。请恢复 Redis 数据或关闭该秒杀。如仍要重建，请先关闭键淘汰，删除上述全部键后再次批准；消息尚未发出的用户将无法出单。
+rebuild.no_column:
+  en: >-
+    The order of reservation `{example}` has no valid `{column}`, so it cannot be restored. Make the view
+    `seckill.order_evidence` return one for every order, then approve again.
+  zh: 预占 `{example}` 的订单没有有效的 `{column}`，无法恢复。请让视图 `seckill.order_evidence` 为每个订单返回该字段，然后再次批准。
+rebuild.no_version:
+  en: >-
+    Orders with an unknown version: {n}, such as that of reservation `{example}`. Record their version with
+    `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)`, or add `activity_version` to the view
+    `seckill.order_evidence`. Then approve again.
+  zh: 有 {n} 个订单的版本未知，例如预占 `{example}` 的订单。请用 `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)` 记录其版本，或在视图 `seckill.order_evidence` 中提供 `activity_version`，然后再次批准。
+rebuild.queue_unreadable:
+  en: >-
+    Nothing was rebuilt, because RocketMQ cannot show whether buyers are still queued: {cause}. Find the cause with
+    `reconciler doctor`, then approve again.
+  zh: 未做任何重建，因为无法从 RocketMQ 得知是否仍有用户排队：{cause}。请用 `reconciler doctor` 排查原因，然后再次批准。
+rebuild.backlog:
+  en: >-
+    Nothing was rebuilt, because new buyers could take the units of queued ones: consumer group `{group}` still has a
+    backlog of {n}. Start or scale up the consumer, then approve again.
+  zh: 未做任何重建，否则新用户可能抢走排队用户的库存：消费者组 `{group}` 仍积压 {n} 条消息。请启动或扩容消费者，然后再次批准。
+rebuild.still_ordering:
+  en: >-
+    Nothing was rebuilt, because purchases keep arriving for the lost buckets. The gateways may use another Redis than
+    `{redis}`: if so, correct `redis.addrs`, `redis.db` and `redis.key_prefix`. Otherwise, approve again once the consumer
+    has finished its retries.
+  zh: 未做任何重建，因为丢失的库存桶仍不断有新的购买。网关使用的 Redis 可能不是 `{redis}`：如是，请更正 `redis.addrs`、`redis.db` 和 `redis.key_prefix`；否则请等消费者重试完毕后再次批准。
+rebuild.lost_meanwhile:
+  en: >-
+    Nothing was rebuilt, because bucket `{scope}` changed during the wait, and its buyers may still be queued. Approve
+    again.
+  zh: 未做任何重建，因为库存桶 `{scope}` 在等待期间发生了变化，其用户可能仍在排队。请再次批准。
+rebuild.step:
+  en: Step {step} of {steps}, {what}
+  zh: 第 {step} 步（共 {steps} 步），{what}
+rebuild.step_wait:
+  en: waiting for the consumer
+  zh: 等待消费者
+rebuild.step_start:
+  en: waiting for other repairs and recording the start
+  zh: 等待其他修复结束并记录开始
+rebuild.step_keys:
+  en: creating the keys
+  zh: 创建键
+rebuild.step_transfers:
+  en: replaying transfers and stock adjustments
+  zh: 重放调拨和库存调整
+rebuild.step_orders:
+  en: restoring orders
+  zh: 恢复订单的预占
+rebuild.step_verify:
+  en: verifying
+  zh: 校验
+rebuild.step_reopen:
+  en: reopening
+  zh: 重新开放
+rebuild.queued:
+  en: backlog {n}
+  zh: 积压 {n} 条
+rebuild.settling:
+  en: until no order has arrived for {settle}
+  zh: 直到 {settle} 内没有新订单
+rebuild.count:
+  en: '{done} of {total}'
+  zh: '{done} / {total}'
+
 # The commands
 status.details:
   en: 'Details: `{command}`'
@@ -1129,8 +1267,8 @@ left_out.ended:
   en: It has ended. To sell it again, name this SKU.
   zh: 已结束。如需重新售卖，请单独指定该 SKU。
 left_out.lost:
-  en: Redis has lost one of its buckets, which cannot sell. Restore Redis, or abandon the bucket by closing it.
-  zh: Redis 已丢失其库存桶，该桶无法售卖。请恢复 Redis，或关闭该桶以放弃它。
+  en: Redis has lost one of its buckets, which cannot sell. Approve its `config_missing` task to rebuild it, or abandon it by closing it.
+  zh: Redis 已丢失其库存桶，该桶无法售卖。请批准其 `config_missing` 任务以重建，或关闭该桶以放弃它。
 left_out.unopened:
   en: Its creation or roll is unfinished, so it does not sell yet. Run that command again.
   zh: 其创建或版本切换尚未完成，还未开始售卖。请重新运行该命令。

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+const rebuildCommand = "task approve --kind config_missing $ACTIVITY --reason flushed"
+
+// loseActivity deletes the keys of all the activity's sales.
+func (s *troubledShop) loseActivity() {
+	s.redis.Del(s.t.Context(), s.redis.Keys(s.t.Context(), "*:"+s.sale.ActivityID+":*").Val()...)
+}
+
+func TestOneCommandRebuildsAnActivity(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 2)
+	s.run(exitDone, "scope create $ACTIVITY --sku other --version 1 --total 10 --starts now --ends +1h")
+	s.reserve(s.sale, "ann", reservation.StatusEnqueued)
+	s.send(s.route.topic, "reservation_id", "ann")
+	s.loseActivity()
+	s.run(exitDone, rebuildCommand, "2 of 2 sales", s.stack.Redis().Addr())
+	if s.redis.Exists(t.Context(), s.sale.MetaKey()).Val() != 0 {
+		t.Fatal("the preview has created keys")
+	}
+
+	s.sql(`INSERT INTO seckill.expected_queue (broker, topic, queues) VALUES ('gone', $1, 1)`, s.route.topic)
+	s.run(exitFailed, rebuildCommand+" --yes", "broker_missing")
+	s.sql(`DELETE FROM seckill.expected_queue`)
+
+	s.consumes = func([]byte) { s.order("ann") }
+	s.await(func() error {
+		return s.db.QueryRow(t.Context(), `SELECT FROM shop.orders WHERE user_id = 'ann'`).Scan()
+	})
+	t.Log(s.run(exitDone, rebuildCommand+" --yes --max 1", "Step 7 of 7", "Rebuilt and verified 2 of 2 sales"))
+	s.wantStock(s.sale, "ACTIVE", 8, 2)
+	if current := s.redis.Get(t.Context(), reservation.CurrentVersionKey(s.sale.ActivityID)).Val(); current != "1" || len(s.openTasks()) > 0 {
+		t.Errorf("the current version is %q, and the open tasks are %v", current, s.openTasks())
+	}
+	t.Log(s.run(exitDone, "report sale $ACTIVITY", "2 of 30 units are sold"))
+}
+
+func TestDoctorWarnsOfOrdersThatPreventARebuild(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	s.sql(`UPDATE shop.orders SET request_id = ''`)
+	var report struct {
+		Rows []struct{ Check, State, Why string }
+	}
+	_, stdout, _ := s.program("doctor", "--output", "json")
+	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
+		t.Fatal(err)
+	}
+	warned := false
+	for _, row := range report.Rows {
+		warned = warned || row.Check == "rebuild" && row.State == "warning" && strings.Contains(row.Why, "no valid request_id")
+	}
+	if !warned {
+		t.Errorf("doctor does not warn: %+v", report.Rows)
+	}
+	s.loseActivity()
+	t.Log(s.run(exitFailed, rebuildCommand+" --yes", "no valid `request_id`"))
+}

@@ -1,0 +1,82 @@
+package approval
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// Redis has lost a bucket. Its task's plan covers all lost buckets of the activity, so that they share the waits.
+func init() {
+	remedies[kind.Rebuild] = remedy{find: (*Approver).previewRebuild, apply: (*Approver).rebuild}
+}
+
+// OneRebuildPerActivity drops the tasks that another one's rebuild covers.
+func OneRebuildPerActivity(tasks []pgstore.Task) []pgstore.Task {
+	covered := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(tasks), func(t pgstore.Task) bool {
+		activities := t.Activities()
+		if kind.Of(t.Kind).Remedy != kind.Rebuild || len(activities) != 1 || t.Past {
+			return false
+		}
+		repeated := covered[activities[0]]
+		covered[activities[0]] = true
+		return repeated
+	})
+}
+
+func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
+	if t := plan.Task; t.Past {
+		return &NoActionError{t.Kind, advice(t)}
+	}
+	if plan.Rebuild, err = a.Rebuilder.Preview(ctx, plan.Scope.ActivityID); err != nil {
+		return err
+	}
+	for _, r := range rebuildResults(plan.Rebuild) {
+		plan.Proposals = append(plan.Proposals, r.Proposal)
+	}
+	if plan.Rebuild.Approvable() {
+		plan.Warning = plan.Rebuild.Confirmation()
+	}
+	return nil
+}
+
+// rebuild replaces the report's plan with the one that was carried out, since queued buyers get their orders meanwhile.
+// The rebuild writes the audit trail and resolves the tasks itself.
+func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) error {
+	done, err := a.Rebuilder.Run(ctx, report.Plan.Scope.ActivityID, by.Actor, by.Reason)
+	if err != nil {
+		return err
+	}
+	plan := &report.Plan
+	plan.Rebuild, plan.Proposals, plan.Warning = done, nil, texts.Text{}
+	report.Results = rebuildResults(done)
+	for _, r := range report.Results {
+		plan.Proposals = append(plan.Proposals, r.Proposal)
+	}
+	t, err := a.Postgres.Tasks.Get(ctx, plan.Task.ID)
+	report.Resolved = t.State == pgstore.TaskResolved
+	return err
+}
+
+var rebuildOutcomes = map[rebuild.Outcome]Outcome{
+	rebuild.Refused: Refused, rebuild.Unverified: Failed, rebuild.Blocked: Failed, rebuild.Rebuilt: Applied,
+}
+
+// rebuildResults has one result per bucket. It expects no evidence: the orders may change until the rebuild starts.
+func rebuildResults(plan *rebuild.Plan) (results []Result) {
+	for _, v := range plan.Versions {
+		for _, scope := range v.Scopes {
+			p := Proposal{Scope: scope, ID: scope.Tag(), Action: Rebuild, Does: texts.Clauses(texts.Effect(string(Rebuild)), v.Numbers(), v.Detail)}
+			if v.Outcome == rebuild.Refused {
+				p.Action, p.Does, p.Why = None, texts.Effect(string(None)), v.Detail
+			}
+			results = append(results, Result{Proposal: p, Outcome: rebuildOutcomes[v.Outcome], Detail: texts.Clauses(v.Detail, texts.Sentences(plan.Notes...))})
+		}
+	}
+	return results
+}

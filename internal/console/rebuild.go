@@ -1,0 +1,136 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	// rebuildLimit ends a rebuild that hangs. Approving again continues it.
+	rebuildLimit = time.Hour
+	// rebuildKept is how long the result of a rebuild is shown.
+	rebuildKept = time.Hour
+)
+
+// rebuildData is the preview, the progress or the result of a rebuild.
+type rebuildData struct {
+	Activity string
+	Plan     *rebuild.Plan
+
+	Started, Running bool
+	Progress         rebuild.Progress
+	Refusal          texts.Text
+	Failure          *pageError
+	endedAt          time.Time
+}
+
+// Path is the address of the preview.
+func (d rebuildData) Path() string { return rebuildPath(d.Activity) }
+
+// ProgressPath is the address of the progress and the result.
+func (d rebuildData) ProgressPath() string { return d.Path() + "?progress=1" }
+
+func rebuildPath(activityID string) string { return activityPath(activityID) + "/rebuild" }
+
+// asksForRebuild reports whether the request approves an open config_missing task.
+func asksForRebuild(t pgstore.Task, r *http.Request) bool {
+	return t.Kind == reservation.TaskConfigMissing && t.State == pgstore.TaskOpen && r.FormValue("action") == string(approval.Approve)
+}
+
+// rebuilds are those that this process has started, by activity. They outlast their requests.
+type rebuilds struct {
+	mu  sync.Mutex
+	all map[string]rebuildData
+}
+
+func (b *rebuilds) get(activityID string) rebuildData {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.all[activityID]
+}
+
+func (b *rebuilds) set(d rebuildData) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.all[d.Activity] = d
+}
+
+// begin reports false if the activity's rebuild is already running. It also forgets old results.
+func (b *rebuilds) begin(d rebuildData) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.all[d.Activity].Running {
+		return false
+	}
+	kept := map[string]rebuildData{}
+	for id, old := range b.all {
+		if old.Running || time.Since(old.endedAt) < rebuildKept {
+			kept[id] = old
+		}
+	}
+	kept[d.Activity] = d
+	b.all = kept
+	return true
+}
+
+func (c *Console) rebuildPage(w http.ResponseWriter, r *http.Request) (err error) {
+	activityID := r.PathValue("activity")
+	data := c.rebuilds.get(activityID)
+	switch followed := r.FormValue("progress") != ""; {
+	case data.Running && !followed:
+		return c.seeOther(w, r, data.ProgressPath(), "")
+	case !data.Started || !followed:
+		data = rebuildData{Activity: activityID}
+		if data.Plan, err = c.Daemon.Approver().Rebuilder.Preview(r.Context(), activityID); err != nil {
+			return err
+		}
+	}
+	c.render(w, r, http.StatusOK, "rebuild", data)
+	return nil
+}
+
+func (c *Console) rebuildActivity(w http.ResponseWriter, r *http.Request) error {
+	return c.startRebuild(w, r, r.PathValue("activity"))
+}
+
+// startRebuild runs the rebuild in the background, and redirects to its progress.
+func (c *Console) startRebuild(w http.ResponseWriter, r *http.Request, activityID string) error {
+	reason, err := reasonOf(r)
+	if err = cmp.Or(err, reservation.ValidateSaleID(activityID), c.Daemon.MayChange(r.Context())); err != nil {
+		return err
+	}
+	data := rebuildData{Activity: activityID, Started: true, Running: true, Progress: rebuild.Progress{Step: rebuild.Wait}}
+	if c.rebuilds.begin(data) {
+		go c.runRebuild(context.WithoutCancel(r.Context()), data, actorOf(r), reason)
+	}
+	return c.seeOther(w, r, data.ProgressPath(), "")
+}
+
+func (c *Console) runRebuild(ctx context.Context, data rebuildData, actor, reason string) {
+	ctx, cancel := context.WithTimeout(ctx, rebuildLimit)
+	defer cancel()
+	rebuilder := c.Daemon.Approver().Rebuilder
+	rebuilder.Progress = func(p rebuild.Progress) {
+		data.Progress = p
+		c.rebuilds.set(data)
+	}
+	plan, err := rebuilder.Run(ctx, data.Activity, actor, reason)
+	if refused, is := errors.AsType[*rebuild.RefusedError](err); is {
+		data.Refusal = refused.Why
+	} else if err != nil {
+		c.Log.Warn("a rebuild has failed", "activity", data.Activity, "error", err)
+		data.Failure = new(describeError(err))
+	}
+	data.Plan, data.Running, data.endedAt = plan, false, time.Now()
+	c.rebuilds.set(data)
+}

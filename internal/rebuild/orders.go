@@ -1,0 +1,233 @@
+package rebuild
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/offer"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	pageSize = 500
+	// clockMargin is how much older than its sale a claim may seem, because Redis and PostgreSQL have different clocks.
+	clockMargin = 10 * time.Minute
+)
+
+// holderKind says why a reservation holds a unit. If units run out, the earlier kinds get them.
+type holderKind int
+
+const (
+	activeOrder    holderKind = iota // or one with an unknown status
+	missingOrder                     // an ORDER claim whose order was deleted or archived
+	cancelledOrder                   // holds a unit only while reselling is off
+	holderKinds
+)
+
+// holder is a reservation to restore. It is all that a rebuild keeps in memory for an order.
+type holder struct {
+	id     string
+	bucket int64
+}
+
+// purchaseOf returns an order as it was reserved: staff may have edited it since, and its unit stays with its reservation.
+func purchaseOf(record reservation.Record) (_ reservation.Order, _ holderKind, ordered bool) {
+	claim := record.Claim
+	claimed := claim != nil && claim.Outcome == reservation.OutcomeOrder
+	o, kind := reservation.Order{Version: -1, Bucket: -1}, missingOrder
+	switch i := slices.IndexFunc(record.Orders, func(o reservation.Order) bool { return o.Active || !o.StatusKnown }); {
+	case i >= 0:
+		o, kind = record.Orders[i], activeOrder
+	case len(record.Orders) > 0:
+		o, kind = record.Orders[0], cancelledOrder
+	case claimed:
+		o.OrderID, o.CreatedAt = claim.OrderID, claim.ClaimedAt
+	default:
+		return o, kind, false
+	}
+	if claimed {
+		o.ActivityID = cmp.Or(claim.ActivityID, o.ActivityID)
+		o.SKUID = cmp.Or(claim.SKUID, o.SKUID)
+		o.UserID = cmp.Or(claim.UserID, o.UserID)
+		o.Version = knownOr(claim.Version, o.Version)
+		o.Bucket = knownOr(claim.Bucket, o.Bucket)
+	}
+	if home, edited := record.EditedFrom(); edited {
+		o.ActivityID, o.SKUID, o.Version, o.Bucket = home.ActivityID, home.SKUID, home.Version, home.Bucket
+	}
+	return o, kind, true
+}
+
+func knownOr(number, fallback int64) int64 {
+	if number < 0 {
+		return fallback
+	}
+	return number
+}
+
+// missingColumn names the column of seckill.order_evidence without which the order cannot be restored, or is "".
+func missingColumn(o reservation.Order) string {
+	switch {
+	case reservation.ValidateBuyerID(o.UserID) != nil:
+		return "user_id"
+	case reservation.ValidateBuyerID(o.RequestID) != nil:
+		return "request_id"
+	default:
+		return ""
+	}
+}
+
+// skuOrders assigns the orders of one SKU to its planned versions.
+type skuOrders struct {
+	*Rebuilder
+
+	reading  *counting.SKUReading
+	versions map[int64]*Version
+}
+
+func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
+	planned := map[string]map[int64]*Version{}
+	since := time.Now()
+	for _, v := range p.with(Planned) {
+		if planned[v.SKUID] == nil {
+			planned[v.SKUID] = map[int64]*Version{}
+		}
+		planned[v.SKUID][v.Version] = v
+		since = slices.MinFunc([]time.Time{since, v.buckets[0].StartsAt, v.buckets[0].CreatedAt}, time.Time.Compare)
+	}
+	skus, err := b.Postgres.Registry.SKUs(ctx, p.ActivityID, "")
+	if err != nil {
+		return err
+	}
+	withoutOrder, err := b.Postgres.ClaimsWithoutOrder(ctx, p.ActivityID, since.Add(-clockMargin))
+	if err != nil {
+		return err
+	}
+	for _, sku := range skus {
+		if planned[sku.SKUID] == nil {
+			continue
+		}
+		s := skuOrders{Rebuilder: b, reading: counting.NewReading(sku), versions: planned[sku.SKUID]}
+		if err := s.read(ctx, withoutOrder[sku.SKUID]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read takes the SKU's orders, and further reservations that its orders do not name.
+func (s skuOrders) read(ctx context.Context, ids []string) error {
+	sku := s.reading.SKU
+	var numbers []int64
+	for number, v := range s.versions {
+		numbers = append(numbers, number)
+		for _, scope := range v.Scopes {
+			s.reading.Add(&counting.ScopeReading{Scope: scope})
+		}
+	}
+	for _, accepted := range sku.Accepted {
+		if accepted.IsEdit() {
+			ids = append(ids, accepted.Subject)
+		}
+	}
+	ordered, err := s.Postgres.OrderedReservations(ctx, sku.ActivityID, sku.SKUID, numbers)
+	if err != nil {
+		return err
+	}
+	ids = append(ids, ordered...)
+	slices.Sort(ids)
+	for page := range slices.Chunk(slices.Compact(ids), pageSize) {
+		if err := s.readPage(ctx, page); err != nil {
+			return err
+		}
+	}
+	for _, bucket := range s.reading.Scopes {
+		if u := bucket.Unplaced; u.Orders > 0 {
+			s.versions[bucket.Scope.Version].stop(Refused,
+				texts.Say("rebuild.no_version", "n", u.Orders, "example", u.Example, "activity", sku.ActivityID, "sku", sku.SKUID))
+		}
+	}
+	return nil
+}
+
+func (s skuOrders) readPage(ctx context.Context, ids []string) error {
+	records, err := s.Postgres.Records(ctx, ids)
+	if err != nil {
+		return err
+	}
+	orders := s.holding(ids, records)
+	if err := offer.NewReader(s.Redis, s.Postgres).Counter().FindVersions(ctx, s.reading, orders); err != nil {
+		return err
+	}
+	var lost []counting.MemberQuery
+	for _, o := range orders {
+		owner, placed := s.reading.OwnerOf(o)
+		if !placed {
+			s.reading.NoteUnplaced(o, s.unplacedIn)
+		}
+		if owner == nil {
+			continue
+		}
+		v := s.versions[owner.Scope.Version]
+		v.add(holder{o.ReservationID, owner.Scope.Bucket}, records[o.ReservationID])
+		if slices.Contains(v.lost, owner.Scope) {
+			lost = append(lost, counting.MemberQuery{Ref: reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
+		}
+	}
+	return s.refuseSurvivors(ctx, lost)
+}
+
+// holding returns the orders that hold a unit of the SKU. One with an invalid id is left to the verification.
+func (s skuOrders) holding(ids []string, records map[string]reservation.Record) (orders []counting.Order) {
+	for _, id := range ids {
+		o, kind, ordered := purchaseOf(records[id])
+		ours := o.ActivityID == s.reading.SKU.ActivityID && o.SKUID == s.reading.SKU.SKUID
+		if !ordered || !ours || kind == cancelledOrder && s.Config.Returns.Enabled || reservation.ValidateID(id) != nil {
+			continue
+		}
+		order := counting.Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Version: o.Version, Bucket: o.Bucket}
+		if claim := records[id].Claim; claim != nil {
+			order.ClaimedAt = claim.ClaimedAt
+		}
+		orders = append(orders, order)
+	}
+	return orders
+}
+
+func (s skuOrders) unplacedIn(scope reservation.Scope) *counting.Unplaced {
+	if bucket := s.reading.ByName[scope]; bucket != nil {
+		return &bucket.Unplaced
+	}
+	return nil
+}
+
+func (v *Version) add(h holder, record reservation.Record) {
+	_, kind, _ := purchaseOf(record)
+	v.holders[kind] = append(v.holders[kind], h)
+	v.Left = max(v.Left-1, 0)
+	if kind == activeOrder {
+		v.Sold++
+	}
+	for _, o := range record.Orders {
+		if column := missingColumn(o); column != "" && v.Outcome == Planned {
+			v.stop(Refused, texts.Say("rebuild.no_column", "example", h.id, "column", column))
+		}
+	}
+}
+
+// refuseSurvivors finds reservations that have outlived their bucket's stock. restore.lua would take no unit for them.
+func (s skuOrders) refuseSurvivors(ctx context.Context, queries []counting.MemberQuery) error {
+	for i, state := range s.Redis.MemberStates(ctx, queries) {
+		if state.Err != nil {
+			return state.Err
+		}
+		if scope := queries[i].Scope; !state.Missing || state.Marker != "" || state.Request != "" {
+			s.versions[scope.Version].stop(Refused, s.partlyLostText(scope))
+		}
+	}
+	return nil
+}

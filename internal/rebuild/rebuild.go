@@ -1,0 +1,202 @@
+// Package rebuild recreates the buckets that Redis has lost from PostgreSQL (docs/operate/disaster-recovery.md).
+//
+// New keys look like a replica that has missed every purchase. A rebuild keeps them paused until the transfers are
+// replayed, the orders are restored and a deep reconciliation agrees. Every step is idempotent, so running it again
+// continues an interrupted rebuild. internal/tests/model has the protocol.
+package rebuild
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/offer"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// Consumers reads the backlog of an activity's consumer group.
+type Consumers interface {
+	Backlog(ctx context.Context, activityID string) pass.Group
+}
+
+var _ Consumers = (*rocketmq.RoutedEvidence)(nil)
+
+// Rebuilder previews and runs rebuilds. Its stores must be guarded by the mode.
+type Rebuilder struct {
+	Redis     *redisstore.Store
+	Postgres  *pgstore.Store
+	Consumers Consumers
+	Config    config.Config
+
+	// Patience limits the wait for the consumer. 0 means two minutes, or half of the context's time if that is less.
+	Patience time.Duration
+	// Progress, if set, is called when a step begins or advances.
+	Progress func(Progress)
+}
+
+// Step is a stage of a rebuild.
+type Step int
+
+// The steps, in order.
+const (
+	Wait Step = iota + 1
+	RecordStart
+	CreateKeys
+	ReplayTransfers
+	RestoreOrders
+	Verify
+	Reopen
+)
+
+// Progress says what a rebuild is doing.
+type Progress struct {
+	Step   Step
+	Detail texts.Text
+}
+
+// RefusedError means that a rebuild did not start. Why includes the remedy.
+type RefusedError struct{ Why texts.Text }
+
+func (e *RefusedError) Error() string { return e.Why.EN }
+
+// run is one attempt.
+type run struct {
+	*Rebuilder
+
+	id, actor, reason string
+	plan              *Plan
+	sales             *sales.Manager
+	keeper            *offer.Keeper
+	guard             *authority.Guard
+
+	moved    []string // see [pgstore.Registry.BeginRebuild]
+	restored int
+}
+
+// Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
+// version does not stop the others. Errors: [*RefusedError], [pgstore.ErrRebuilding], and those of the mode and the guard.
+func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (*Plan, error) {
+	if err := b.Postgres.MayChange(ctx); err != nil {
+		return nil, err
+	}
+	unlock, err := b.Postgres.LockRebuild(ctx, activityID)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	r := &run{
+		Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, guard: authority.New(b.Postgres, b.Redis),
+		sales: &sales.Manager{Redis: b.Redis, Postgres: b.Postgres}, keeper: offer.New(b.Redis, b.Postgres, b.Config, actor),
+	}
+	if r.plan, err = b.Preview(ctx, activityID); err != nil || !r.plan.Approvable() {
+		return r.plan, err
+	}
+	if err := r.mayStart(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.awaitConsumer(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.write(ctx); err != nil {
+		if _, refused := errors.AsType[*RefusedError](err); !refused {
+			err = fmt.Errorf("%w. The rebuild is unfinished: continue it with `%s`", cmp.Or(context.Cause(ctx), err), texts.RebuildCommand(activityID))
+		}
+		return nil, err
+	}
+	return r.plan, nil
+}
+
+// mayStart also consults the authority records of other sales, because the lost buckets have none.
+func (r *run) mayStart(ctx context.Context) error {
+	if err := r.guard.MayChange(ctx); err != nil {
+		return err
+	}
+	return r.guard.MayMoveStock(ctx, r.plan.scopes())
+}
+
+func (r *run) write(ctx context.Context) error {
+	r.report(RecordStart, texts.Text{})
+	unlock, err := r.Postgres.AwaitRepairLock(ctx, r.plan.ActivityID)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if err := r.replan(ctx); err != nil || !r.plan.Approvable() {
+		return err
+	}
+	if r.moved, err = r.Postgres.Registry.BeginRebuild(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
+		return err
+	}
+	for _, step := range []struct {
+		name Step
+		run  func(context.Context) error
+	}{
+		{CreateKeys, r.createKeys},
+		{ReplayTransfers, r.replayTransfers},
+		{RestoreOrders, r.restoreOrders},
+		{Verify, r.verify},
+		{Reopen, r.reopen},
+	} {
+		r.report(step.name, texts.Text{})
+		if err := r.mayWrite(ctx); err != nil {
+			return err
+		}
+		if err := step.run(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replan reads the orders that were created during the wait. The wait does not cover a bucket that was lost meanwhile.
+func (r *run) replan(ctx context.Context) (err error) {
+	awaited := setOf(r.plan.lost())
+	if r.plan, err = r.Preview(ctx, r.plan.ActivityID); err != nil {
+		return err
+	}
+	for _, scope := range r.plan.lost() {
+		if !awaited[scope] {
+			return &RefusedError{texts.Say("rebuild.lost_meanwhile", "scope", scope)}
+		}
+	}
+	return r.mayStart(ctx)
+}
+
+// mayWrite lets an operator stop a running rebuild with observe mode or a hold.
+func (r *run) mayWrite(ctx context.Context) error {
+	held, err := r.Postgres.Registry.HeldScopes(ctx)
+	for _, scope := range held {
+		if v := r.plan.version(scope.VersionID()); v != nil && v.Outcome == Planned {
+			return &RefusedError{heldText(scope)}
+		}
+	}
+	return cmp.Or(err, r.Postgres.MayChange(ctx))
+}
+
+func (r *run) createKeys(ctx context.Context) error {
+	return r.sales.Recreate(ctx, r.plan.scopes(), setOf(r.plan.lost()))
+}
+
+func (r *run) report(step Step, detail texts.Text) {
+	if r.Progress != nil {
+		r.Progress(Progress{step, detail})
+	}
+}
+
+func setOf[T comparable](items []T) map[T]bool {
+	set := make(map[T]bool, len(items))
+	for _, item := range items {
+		set[item] = true
+	}
+	return set
+}

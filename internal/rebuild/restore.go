@@ -1,0 +1,147 @@
+package rebuild
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// pageLimit is the time that a page of restores gets for its scripts and audit entries, even after an interruption.
+const pageLimit = 30 * time.Second
+
+// restoreOrders works page by page. A deep repair would keep a finding in memory for every order, and wait to confirm
+// that each is lost. It is needed only to fetch units from other buckets.
+func (r *run) restoreOrders(ctx context.Context) error {
+	short, err := r.restoreAll(ctx, activeOrder)
+	if err != nil {
+		return err
+	}
+	if err := r.finishTransfers(ctx); err != nil {
+		return err
+	}
+	if short {
+		if _, err := r.repair(ctx, r.plan.with(Planned)); err != nil {
+			return err
+		}
+	}
+	if _, err := r.restoreAll(ctx, missingOrder); err != nil {
+		return err
+	}
+	_, err = r.restoreAll(ctx, cancelledOrder)
+	return err
+}
+
+// restoreAll reports whether a bucket has run out of units.
+func (r *run) restoreAll(ctx context.Context, kind holderKind) (short bool, _ error) {
+	var refs []reservation.Ref
+	total := 0
+	for _, v := range r.plan.with(Planned) {
+		for _, h := range v.holders[kind] {
+			refs = append(refs, reservation.Ref{Scope: v.Scope(h.bucket), ID: h.id})
+		}
+		for _, holders := range v.holders {
+			total += len(holders)
+		}
+	}
+	for page := range slices.Chunk(refs, pageSize) {
+		requests, err := r.requests(ctx, page, kind)
+		if err != nil {
+			return false, err
+		}
+		deficits, err := r.restore(ctx, requests)
+		if err != nil {
+			return false, err
+		}
+		short = short || deficits > 0
+		r.restored += len(page)
+		r.report(RestoreOrders, texts.Say("rebuild.count", "done", r.restored, "total", total))
+	}
+	return short, nil
+}
+
+// requests rereads the orders. Each takes a unit, even if it was cancelled meanwhile: reselling returns that as usual.
+func (r *run) requests(ctx context.Context, refs []reservation.Ref, kind holderKind) ([]reservation.RestoreRequest, error) {
+	ids := make([]string, len(refs))
+	for i, ref := range refs {
+		ids[i] = ref.ID
+	}
+	records, err := r.Postgres.Records(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	var requests []reservation.RestoreRequest
+	for _, ref := range refs {
+		o, now, ordered := purchaseOf(records[ref.ID])
+		if now == missingOrder { // the reservation id stands in for what only the order knew
+			o.RequestID = ref.ID
+			if reservation.ValidateBuyerID(o.UserID) != nil {
+				o.UserID = ref.ID
+			}
+		}
+		if o.Active = true; ordered {
+			requests = append(requests, reservation.RestoreRequest{Ref: ref, Order: o})
+		}
+	}
+	if kind == activeOrder {
+		return requests, nil
+	}
+	return r.withoutRepeatBuyers(ctx, requests)
+}
+
+// withoutRepeatBuyers leaves out buyers who already hold a unit. They could buy again only because their earlier unit was returned.
+func (r *run) withoutRepeatBuyers(ctx context.Context, requests []reservation.RestoreRequest) (kept []reservation.RestoreRequest, _ error) {
+	queries := make([]reconcile.MemberQuery, len(requests))
+	for i, request := range requests {
+		queries[i] = reconcile.MemberQuery{Ref: request.Ref, UserID: request.Order.UserID}
+	}
+	seen := map[string]bool{}
+	for i, state := range r.Redis.MemberStates(ctx, queries) {
+		if state.Err != nil {
+			return nil, state.Err
+		}
+		userKey := r.Redis.Keys().User(queries[i].Scope, queries[i].UserID)
+		if state.Missing && state.Marker == "" && !seen[userKey] {
+			kept = append(kept, requests[i])
+		}
+		seen[userKey] = true
+	}
+	return kept, nil
+}
+
+// restore leaves a reservation that the script refuses to the verification.
+func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest) (deficits int, err error) {
+	var scopes []reservation.Scope
+	for _, request := range requests {
+		if !slices.Contains(scopes, request.Scope) {
+			scopes = append(scopes, request.Scope)
+		}
+	}
+	if err := cmp.Or(r.mayWrite(ctx), r.guard.MayMoveStock(ctx, scopes)); err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
+	defer cancel()
+	var notes []reconcile.RepairNote
+	for i, reply := range (redisstore.Mender{Mendable: r.Redis}).Restore(ctx, requests) {
+		switch request := requests[i]; {
+		case reply.Err != nil:
+			err = fmt.Errorf("restore reservation %s: %w", request.ID, reply.Err)
+		case reply.Code == lua.RestoreDeficit:
+			deficits++
+		case reply.Code == lua.RestoreWithUnit, reply.Code == lua.RestoreHashOnly:
+			notes = append(notes, reconcile.RepairNote{
+				Stage: reconcile.RepairEnded, Actor: r.actor, RunID: r.id, Check: reconcile.CheckLostReservation, Scope: request.Scope, Subject: request.ID,
+				Why: "its bucket is being rebuilt", Outcome: fmt.Sprintf("%s: restore: %s, %d available", reconcile.RepairStateDone, reply.Code, reply.Available),
+			})
+		}
+	}
+	return deficits, cmp.Or(err, r.Postgres.NoteRepairs(ctx, notes))
+}

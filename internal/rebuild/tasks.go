@@ -1,0 +1,64 @@
+package rebuild
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// OpenTasks reports an activity's lost buckets as the daemon does, which may not be running or not have noticed them yet.
+func (b *Rebuilder) OpenTasks(ctx context.Context, activityID string) error {
+	p, err := b.findLost(ctx, activityID)
+	if err != nil {
+		return err
+	}
+	var scopes []reservation.Scope
+	for _, v := range p.Versions {
+		scopes = append(scopes, v.unclosed()...)
+	}
+	return b.Postgres.ReportTasks(ctx, pgstore.LostBucketTasks(scopes))
+}
+
+// unclosed lists the buckets that call for a task.
+func (v *Version) unclosed() (scopes []reservation.Scope) {
+	for _, b := range v.buckets {
+		if b.State != reservation.ScopeClosed && (b.Rebuilding || slices.Contains(v.lost, b.Scope)) {
+			scopes = append(scopes, b.Scope)
+		}
+	}
+	return scopes
+}
+
+// tasks returns the activity's open config_missing tasks by their bucket's tag.
+func (b *Rebuilder) tasks(ctx context.Context, activityID string) (map[string]pgstore.Task, error) {
+	tasks, err := b.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
+		States: pgstore.Unresolved, Kinds: []string{reservation.TaskConfigMissing}, ActivityID: activityID,
+	})
+	byTag := map[string]pgstore.Task{}
+	for _, t := range tasks {
+		byTag[t.Scope] = t
+	}
+	return byTag, err
+}
+
+func (r *run) resolveTasks(ctx context.Context, scopes []reservation.Scope) error {
+	tasks, err := r.tasks(ctx, r.plan.ActivityID)
+	if err != nil {
+		return err
+	}
+	var ids []int64
+	for _, scope := range scopes {
+		if t, open := tasks[scope.Tag()]; open {
+			ids = append(ids, t.ID)
+		}
+	}
+	now, err := r.Postgres.ServerTime(ctx)
+	if err != nil {
+		return err
+	}
+	r.Postgres.Jobs.RequestFollowUp(ctx, r.actor) // first, because the open tasks are its reason
+	_, err = r.Postgres.Tasks.ResolveOver(ctx, ids, now, r.actor, r.reason)
+	return err
+}

@@ -1,0 +1,144 @@
+package rebuild
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func (r *run) repairOptions() *reconcile.RepairOptions {
+	return runs.RepairOptions(r.Config, r.keeper, r.actor, 0, func(int) bool { return true })
+}
+
+// repair makes one unlimited deep repair of the versions. It skips the checks that say nothing about stock, because
+// confirming a finding keeps buyers waiting for reconcile.settle.
+func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Report, error) {
+	wanted := idsOf(versions)
+	o := runs.Options(r.Config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
+	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
+	o.Repair, o.AwaitLatePayments = r.repairOptions(), false
+	for _, check := range reconcile.Checks() {
+		if check.Severity.Drift() && check.ID != reconcile.CheckOrderRenumbered {
+			o.Checks = append(o.Checks, check.ID)
+		}
+	}
+	report, err := runs.Repairer(r.Redis, r.Postgres, redisstore.Mender{Mendable: r.Redis}, r.keeper).Run(ctx, o)
+	return report, errors.Join(err, context.Cause(ctx))
+}
+
+// verify stops the versions that must not reopen. It repeats the repair for those in which it has made progress.
+func (r *run) verify(ctx context.Context) error {
+	for pending := r.plan.with(Planned); len(pending) > 0; {
+		report, err := r.repair(ctx, pending)
+		if err != nil {
+			return err
+		}
+		if err := r.finishTransfers(ctx); err != nil { // surviving buckets may have begun new ones
+			return err
+		}
+		books, err := r.readBooks(ctx, r.plan)
+		if err != nil {
+			return err
+		}
+		pending = slices.DeleteFunc(pending, func(v *Version) bool {
+			own := report.OfVersion(v.VersionID)
+			outcome, why := judge(own, books[v.VersionID])
+			if outcome == Blocked && restoredSome(own) {
+				return false
+			}
+			if outcome != Unverified {
+				v.takeNumbers(own, books[v.VersionID])
+			}
+			v.stop(outcome, why)
+			return true
+		})
+	}
+	return nil
+}
+
+// takeNumbers replaces the estimates with what was verified.
+func (v *Version) takeNumbers(report *reconcile.Report, books transfer.Books) {
+	v.Units, v.Sold, v.Left = 0, 0, 0
+	for _, s := range report.Scopes {
+		if slices.Contains(v.Scopes, s.Reservation()) && s.Postgres != nil {
+			v.Units += books.Buckets[s.Bucket].Initial
+			v.Left += books.Buckets[s.Bucket].Available
+			v.Sold += s.Postgres.Active
+		}
+	}
+}
+
+func restoredSome(report *reconcile.Report) bool {
+	return slices.ContainsFunc(report.Findings, func(f reconcile.Finding) bool { return f.Check == reconcile.CheckLostReservation && !f.Stands() })
+}
+
+// judge returns [Planned] if the version may reopen.
+func judge(report *reconcile.Report, books transfer.Books) (Outcome, texts.Text) {
+	if report == nil {
+		return Unverified, texts.Say("rebuild.expired")
+	}
+	if err := books.Check(); err != nil && !errors.Is(err, transfer.ErrContradictory) {
+		return Unverified, texts.Say("rebuild.unreadable", "error", err)
+	}
+	for _, gap := range report.Incomplete {
+		if gap.Source != reconcile.SourceRounds {
+			return Unverified, texts.Say("rebuild.unreadable", "error", texts.Translate(gap.Reason))
+		}
+	}
+	switch check := blockingCheck(report); {
+	case check != "":
+		return Blocked, kindText(check)
+	case books.Check() != nil:
+		return Blocked, kindText(reconcile.CheckTransferConflict)
+	case len(books.Unequal()) > 0: // the reconciliation reports it only after transfer.stuck_after
+		return Blocked, kindText(reconcile.CheckStuckTransfer)
+	case len(report.Incomplete) > 0:
+		return Blocked, texts.Translate(report.Incomplete[0].Reason)
+	default:
+		return Planned, texts.Text{}
+	}
+}
+
+// blockingCheck names a finding by which the version's stock is wrong, or is "".
+func blockingCheck(report *reconcile.Report) string {
+	soldOut := !slices.ContainsFunc(report.Scopes, func(s reconcile.ScopeReport) bool {
+		return s.Redis == nil || s.Redis.Available == nil || *s.Redis.Available > 0
+	})
+	explained := map[reconcile.Scope]int64{} // the deviation that harmless findings account for
+	var drifting []reconcile.Scope
+	for _, f := range report.Findings {
+		if !f.Stands() || !f.Severity.Drift() {
+			continue
+		}
+		switch f.Check {
+		case reconcile.CheckLostReservation, reconcile.CheckAllocationMismatch, reconcile.CheckOffersTooMany, reconcile.CheckInvariantBroken:
+			return f.Check
+		case reconcile.CheckDeficit:
+			if !soldOut {
+				return f.Check
+			}
+			explained[f.Scope]--
+		case reconcile.CheckOrderMissing:
+			explained[f.Scope]++
+		case reconcile.CheckCountDrift:
+			drifting = append(drifting, f.Scope)
+		}
+	}
+	return unexplainedDrift(report, drifting, explained)
+}
+
+func unexplainedDrift(report *reconcile.Report, drifting []reconcile.Scope, explained map[reconcile.Scope]int64) string {
+	for _, s := range report.Scopes {
+		if slices.Contains(drifting, s.Scope) && (s.Deviation == nil || *s.Deviation != explained[s.Scope]) {
+			return reconcile.CheckCountDrift
+		}
+	}
+	return ""
+}
