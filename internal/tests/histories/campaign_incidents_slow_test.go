@@ -62,7 +62,9 @@ func (c *campaign) awaitCall(limit time.Duration, level, about string) {
 // unanswered lists the buyers who have no order and still hold a unit.
 func (c *campaign) unanswered() []*purchase {
 	verdicts := c.verdicts()
-	return slices.DeleteFunc(slices.Clone(c.purchases), func(r *purchase) bool { return verdicts[r.id].ordered() || c.redis.status(r) == "RELEASED" })
+	return slices.DeleteFunc(slices.Clone(c.purchases), func(r *purchase) bool {
+		return verdicts[r.id].ordered() || c.redis.status(r) == "RELEASED" || c.forgotten[r]
+	})
 }
 
 func (c *campaign) awaitAnswers() {

@@ -28,6 +28,7 @@ type campaign struct {
 	articles       []*article
 	ended          map[string]bool    // by activity
 	declined       map[*purchase]bool // by the consumer, for good
+	forgotten      map[*purchase]bool // lost by Redis, and not restored by a rebuild
 	paidAt         time.Time          // of the last late payment
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
@@ -58,7 +59,8 @@ var campaignEvents = map[string]func(*campaign, step){
 	"end":     (*campaign).endActivity,
 	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
 	"skip":    (*campaign).skipMany,
-	"drop":    (*campaign).failQueues, // faulty=1 queues=3 buyers=24 waves=4
+	"drop":    (*campaign).failQueues,  // faulty=1 queues=3 buyers=24 waves=4
+	"lose":    (*campaign).loseBuckets, // [bucket=0] [queued=8] [after=70s] [interrupted=4 | killed=5]
 }
 
 func TestSlowRandomCampaigns(t *testing.T) {
@@ -100,13 +102,15 @@ func (d *dice) campaignSteps(sku int) history {
 		"end"+whole+pick(d, "", "\npay"),
 		fmt.Sprintf("restart after=%s killed=%d", pick(d, "1s", "1s", "2h"), d.IntN(3)),
 		switches.String(), "pause"+one+"\n"+switches.String(), decline,
+		fmt.Sprint("lose", whole, pick(d, "", " bucket=0"), pick(d, "", " queued=8"), pick(d, "", " after=70s"),
+			pick(d, fmt.Sprint(" interrupted=", d.IntN(8)), fmt.Sprint(" killed=", d.IntN(12)))),
 		pick(d, "skip"+whole, fmt.Sprintf("outage first=a%d then=a%d", sku%2, 1-sku%2)),
 		fmt.Sprint("drop", whole, pick(d, " faulty=1 queues=3", " faulty=3 queues=8", " faulty=1 queues=16"), pick(d, " buyers=72 waves=1", " buyers=24 waves=4")),
 	))
 }
 
 func playCampaign(d *day, h history) {
-	c := &campaign{day: d, ended: map[string]bool{}, declined: map[*purchase]bool{}}
+	c := &campaign{day: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
 	c.open(h[0])
 	d.startDaemon()
 	defer func() { d.stopDaemon() }()
@@ -334,11 +338,11 @@ func (c *campaign) judgeAtRest() {
 	verdicts, sold := c.verdicts(), map[string]int64{}
 	for _, r := range c.purchases {
 		v, status := verdicts[r.id], c.redis.status(r)
-		c.expectf(v.ordered() || status == "RELEASED", "stock: a reservation stays undecided: %s is %s", r.name, status)
+		c.expectf(v.ordered() || status == "RELEASED" || c.forgotten[r], "stock: a reservation stays undecided: %s is %s", r.name, status)
 		c.expectf(v.ordered() || c.declined[r], "queue: a queued buyer loses the purchase: %s in %s", r.name, r.scope)
 		if v.active() {
 			sold[r.scope.SKUID]++
-			c.expectf(status == "ORDER_CREATED", "stock: an order has no unit: %s in %s", r.name, r.scope)
+			c.expectf(status == "ORDER_CREATED" || c.forgotten[r], "stock: an order has no unit: %s in %s", r.name, r.scope)
 		}
 	}
 	for _, a := range c.articles {

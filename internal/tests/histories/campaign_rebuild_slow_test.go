@@ -1,0 +1,93 @@
+//go:build slow
+
+package histories
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func (q queue) Backlog(ctx context.Context, _ string) pass.Group { return q.Groups(ctx)[0] }
+
+// loseBuckets deletes an activity's buckets, or only those with one number, and rebuilds them. The first attempt may
+// be interrupted before one of its steps, or be killed before one of its writes.
+func (c *campaign) loseBuckets(s step) {
+	c.judgeQuiet()
+	if queued := s.number("queued"); queued > 0 {
+		c.crowd(s, int(queued))
+	}
+	c.deleteBuckets(s)
+	c.pass(c.span(cmp.Or(s.option("after"), "1s")))
+	if s.number("interrupted")+s.number("killed") > 0 {
+		c.notef("first attempt: %s", c.attempt(s, c.rebuilding(s)))
+		c.judgeOffers(s)
+		c.pass(c.span(cmp.Or(s.option("after"), "1s")))
+		c.judgeOffers(s)
+	}
+	s = s.with("killed", "").with("interrupted", "")
+	c.command(s, c.rebuilding(s))
+	c.judgeOffers(s)
+	c.judgeStates()
+	c.pass(time.Minute) // a reconciliation that has seen the loss may still be running
+	c.awaitRecovery(reservation.TaskConfigMissing)
+	c.callsJudged = len(c.phone.heard())
+}
+
+// deleteBuckets also notes the records that no rebuild brings back: those of declined buyers and of closed versions.
+func (c *campaign) deleteBuckets(s step) {
+	pattern := fmt.Sprintf("seckill:{a:%s:*:b:%s}:*", s.option("activity"), cmp.Or(s.option("bucket"), "*"))
+	c.must(c.redis.Del(c.ctx, c.redis.Keys(c.ctx, pattern).Val()...).Err())
+	for _, a := range c.chosen(s) {
+		current := c.current(a)
+		for _, r := range c.purchases {
+			if r.scope.SKUID == a.sku && c.redis.status(r) == "" && (c.declined[r] || r.scope.VersionID() != current) {
+				c.forgotten[r] = true
+			}
+		}
+	}
+}
+
+func (c *campaign) rebuilding(s step) operation {
+	return func(ctx context.Context, _ *sales.Manager) error {
+		ctx, interrupt := context.WithCancel(ctx)
+		defer interrupt()
+		rebuilder := c.processes[person].daemon.Approver().Rebuilder
+		rebuilder.Progress = func(p rebuild.Progress) {
+			if c.setClocks(); int64(p.Step) == s.number("interrupted") {
+				interrupt()
+			}
+		}
+		plan, err := rebuilder.Run(ctx, s.option("activity"), person, reason)
+		if err != nil {
+			return err
+		}
+		for _, v := range plan.Versions {
+			if v.Outcome != rebuild.Rebuilt {
+				return fmt.Errorf("%s: %s", v.VersionID, v.Detail)
+			}
+		}
+		return nil
+	}
+}
+
+// judgeOffers checks that no open bucket offers the unit of an order or of a queued buyer.
+func (c *campaign) judgeOffers(s step) {
+	verdicts := c.verdicts()
+	for _, r := range c.purchases {
+		lost := r.scope.ActivityID == s.option("activity") && slices.Contains([]string{"", fmt.Sprint(r.scope.Bucket)}, s.option("bucket"))
+		if !lost || !verdicts[r.id].active() && !r.queued() || c.redis.status(r) != "" {
+			continue
+		}
+		available, _ := c.redis.HGet(c.ctx, r.scope.StockKey(), "available").Int64()
+		open := c.redis.HGet(c.ctx, r.scope.MetaKey(), "state").Val() == "ACTIVE"
+		c.expectf(!open || available == 0, "rebuild: a sold or queued unit is on sale: %s in %s", r.name, r.scope)
+	}
+}
