@@ -82,6 +82,7 @@ func Decide(in Input) Action {
 	case in.Orders.State == OrderContradictory:
 		return in.wait(2, in.Orders.Cause, &Task{in.Orders.Cause, in.Orders.Cause})
 	case !in.Orders.State.read():
+		in.Policy = in.Policy.DuringOutage()
 		return in.wait(2, cmp.Or(in.Orders.Cause, "orders_not_read"), in.stuckTask("orders_unknown"))
 	case r.Status.Releasing():
 		return in.decideReleasing()
@@ -222,6 +223,9 @@ func (in Input) decideSettled(unsent bool) Action {
 	case MessageRetrying:
 		return waits("message_retrying")
 	case MessageUnknown:
+		if m.outage() {
+			in.Policy = in.Policy.DuringOutage()
+		}
 		return waits(cmp.Or(m.Cause, "messages_not_read"))
 	default: // never gathered
 		return waits("messages_not_read")

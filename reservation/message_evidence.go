@@ -119,3 +119,14 @@ func (r Reservation) MessageQuery() MessageQuery {
 		Sends: 1 + r.SendCount + r.ResendCount, Position: r.Position, Of: r,
 	}
 }
+
+// outage reports whether the evidence is missing because a service is unavailable. Other causes persist, and
+// searching for the message more often would only load the brokers.
+func (e MessageEvidence) outage() bool {
+	switch e.Cause {
+	case "name_servers_down", "route_absent", "broker_unreachable", "broker_missing", "master_missing", "broker_protocol", "registry_unreadable":
+		return true
+	default:
+		return false
+	}
+}

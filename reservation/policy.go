@@ -116,3 +116,13 @@ func (p Policy) Backoff(id string, attempt int64) time.Duration {
 	}
 	return wait - half + time.Duration(h.Sum64()%uint64(half+1)) //nolint:gosec // half is positive and the remainder below it
 }
+
+// maxOutageBackoff bounds how long buyers keep waiting after an outage has ended.
+const maxOutageBackoff = 30 * time.Second
+
+// DuringOutage is the policy for a wait that an unavailable service has caused. It backs off for at most 30 seconds,
+// or for BackoffMin if that is longer.
+func (p Policy) DuringOutage() Policy {
+	p.BackoffMax = min(p.BackoffMax, max(maxOutageBackoff, p.BackoffMin))
+	return p
+}

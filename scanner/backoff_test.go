@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
@@ -33,15 +34,33 @@ func (w *slowWorld) Apply(_ context.Context, chains [][]reservation.Effect) [][]
 	return applied
 }
 
-func TestAMessageThatNoBrokerTookIsTriedAgainSoon(t *testing.T) {
+func TestSendingResumesSoonAfterAnOutageOfAnyLength(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := &slowWorld{outcome: reservation.SendUnavailable}
-		d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &pass.Actor{Effects: w}}
-		tried := reservation.Member{ID: "r", Reservation: reservation.Reservation{RetryCount: 20}}
-		d.Send(t.Context(), []pass.Case{{Input: reservation.Input{Member: tried, Policy: reservation.DefaultPolicy()}}}, pass.NewTally())
-		if pause := w.dueMS - 60_000; pause < 15_000 || pause > 30_000 {
-			t.Errorf("it is due %d ms after the send ended", pause)
+		for attempts := int64(10); attempts < 100; attempts++ {
+			in := reservation.Input{Policy: reservation.DefaultPolicy(), Member: reservation.Member{
+				ID: "r", Reservation: reservation.Reservation{Status: reservation.StatusReserved, RetryCount: attempts, SendCount: attempts},
+			}}
+			pauses := map[string]int64{"PostgreSQL": reservation.Decide(in).DeferMS}
+			for _, outcome := range []reservation.SendOutcome{reservation.SendUnavailable, reservation.SendUnknown} {
+				w := &slowWorld{outcome: outcome}
+				d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &pass.Actor{Effects: w}}
+				d.Send(t.Context(), []pass.Case{{Input: in}}, pass.NewTally())
+				pauses[string(outcome)] = w.dueMS - 60_000
+			}
+			in.Member.Reservation.Status, in.Orders.State = reservation.StatusEnqueued, reservation.OrderNone
+			for _, cause := range []string{
+				rocketmq.UnknownNameServers, rocketmq.UnknownNoRoute, rocketmq.UnknownBroker, rocketmq.UnknownBrokerMissing,
+				rocketmq.UnknownMasterMissing, rocketmq.UnknownProtocol, rocketmq.UnknownRegistry,
+			} {
+				in.Messages = reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: cause}
+				pauses[cause] = reservation.Decide(in).DeferMS
+			}
+			for outage, pause := range pauses {
+				if pause < 15_000 || pause > 30_000 {
+					t.Fatalf("%s, attempt %d: the next is due after %d ms", outage, attempts, pause)
+				}
+			}
 		}
 	})
 }

@@ -110,6 +110,7 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 		case reservation.SendWithheld:
 		default:
 			transition.To, transition.ErrorCode = reservation.StatusSendUnknown, s.Cause
+			s.Input.Policy = s.Input.Policy.DuringOutage() // a hung broker gives unknown outcomes
 			transition.AtMS = retryAt(s.Input, m.Reservation.SendCount, tally)
 			chains = append(chains, []reservation.Effect{transition})
 		}
@@ -267,17 +268,13 @@ func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, t
 	}
 }
 
-// longestWhileAway bounds the backoff of a message that no broker has taken. Otherwise its buyer would wait for
-// minutes after the outage has ended.
-const longestWhileAway = 30 * time.Second
-
 // wait defers the cases with backoff.
 func (d *Dispatcher) wait(ctx context.Context, sends []sent, tally *pass.Tally) {
 	cases := make([]pass.Case, len(sends))
 	for i, s := range sends {
 		in := s.Input
 		if s.Outcome == reservation.SendUnavailable {
-			in.Policy.BackoffMax = min(in.Policy.BackoffMax, max(longestWhileAway, in.Policy.BackoffMin))
+			in.Policy = in.Policy.DuringOutage()
 		}
 		cases[i] = s.Case
 		cases[i].Action.DeferMS = retryAt(in, in.Member.Reservation.RetryCount, tally)
