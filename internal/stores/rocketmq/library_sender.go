@@ -26,20 +26,22 @@ type librarySender struct {
 	end      context.CancelFunc
 	sessions sync.WaitGroup
 
-	mu       sync.Mutex
-	current  *producerSession
-	fallback *remoting.Peer // set if no producer can start
+	cannotStart sync.Once // logs that only once
+
+	mu      sync.Mutex
+	current *producerSession
 }
 
 // producerSession is the time for which one producer is used.
 type producerSession struct {
-	producer  *libraryProducer
 	secretKey string
+	peer      *remoting.Peer // checks the port, and sends if there is no producer
 	sends     sync.WaitGroup
-	retired   chan struct{}   // closed when it takes no more sends
-	checked   chan struct{}   // closed when [librarySender.checkPort] has ended
-	usable    context.Context //nolint:containedctx // its end interrupts the sends
-	abort     context.CancelCauseFunc
+	retired   chan struct{} // closed when it takes no more sends
+
+	ready    chan struct{} // closed when the fields below are set
+	producer *libraryProducer
+	portErr  error // why nothing can be sent to this address
 }
 
 // connect uses the official client, except with TLS: that client accepts any certificate, and can present none.
@@ -69,12 +71,13 @@ func (s *librarySender) Send(ctx context.Context, m remoting.Message) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	if session == nil {
-		return s.fallback.Send(ctx, m)
-	}
 	defer session.sends.Done()
 	ctx, span := remoting.StartSpan(ctx, remoting.RequestSendMessage, s.to.addr)
 	defer span.End()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(s.lifetime, cancel)
+	defer stop()
 	reply, err := session.send(ctx, m)
 	if err == nil {
 		return reply, nil
@@ -87,29 +90,26 @@ func (s *librarySender) Send(ctx context.Context, m remoting.Message) (map[strin
 }
 
 func (p *producerSession) send(ctx context.Context, m remoting.Message) (map[string]string, error) {
-	if err := ctx.Err(); err != nil { // a late write would make the library close the connection under the other sends
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stop := context.AfterFunc(p.usable, cancel)
-	defer stop()
-	reply, err := p.producer.send(ctx, m)
-	if err == nil || isRefusal(err) {
-		return reply, err
-	}
 	select {
-	case <-p.checked:
+	case <-p.ready:
 	case <-ctx.Done():
 	}
-	// A dial error means "not sent", which only the producer's own dial can prove.
-	if why := context.Cause(p.usable); errors.Is(why, remoting.ErrProtocol) || isDialError(why) && isDialError(err) {
-		return nil, why
+	switch {
+	case ctx.Err() != nil: // a late write would make the library close the connection under the other sends
+		return nil, asDialError(ctx.Err())
+	case p.portErr != nil:
+		return nil, p.portErr
+	case p.producer == nil:
+		return p.peer.Send(ctx, m)
+	default:
+		return p.producer.send(ctx, m)
 	}
-	return nil, err
 }
 
-// join counts a send in the current session, which it starts if need be. It returns nil if the fallback must send.
+// asDialError marks an error as a dial error, which proves to [classifyError] that no broker has the message.
+func asDialError(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
+
+// join counts a send in the current session, which it starts if need be.
 func (s *librarySender) join() (*producerSession, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,51 +117,52 @@ func (s *librarySender) join() (*producerSession, error) {
 		return nil, remoting.ErrClosed
 	}
 	secretKey := s.cfg.currentSecretKey()
-	if s.current != nil && (s.current.secretKey != secretKey || s.current.usable.Err() != nil) {
+	if s.current != nil && s.current.secretKey != secretKey {
 		s.retireCurrent()
 	}
-	if s.current == nil && s.fallback == nil {
-		s.startSession(secretKey)
+	if s.current == nil {
+		session := &producerSession{secretKey: secretKey, peer: s.cfg.sendPeer(s.to), retired: make(chan struct{}), ready: make(chan struct{})}
+		s.current = session
+		s.sessions.Go(func() { s.runSession(session) })
 	}
-	if s.current != nil {
-		s.current.sends.Add(1)
-	}
+	s.current.sends.Add(1)
 	return s.current, nil
 }
 
-func (s *librarySender) startSession(secretKey string) {
-	producer, err := s.start(s.cfg, s.to, secretKey)
-	if err != nil { // a sandbox may forbid loopback ports
-		slog.Info("the official RocketMQ client cannot start, so the built-in client sends to this broker", "broker", s.to.name, "error", err)
-		s.fallback = s.cfg.sendPeer(s.to)
-		return
+func (s *librarySender) runSession(session *producerSession) {
+	defer session.peer.Close()
+	s.prepare(session)
+	close(session.ready)
+	select {
+	case <-session.retired:
+	case <-s.lifetime.Done():
+	case <-time.After(s.maxAge):
 	}
-	session := &producerSession{producer: producer, secretKey: secretKey, retired: make(chan struct{}), checked: make(chan struct{})}
-	session.usable, session.abort = context.WithCancelCause(s.lifetime)
-	s.current = session
-	s.sessions.Go(func() { s.checkPort(session) })
-	s.sessions.Go(func() {
-		select {
-		case <-session.retired:
-		case <-session.usable.Done():
-		case <-time.After(s.maxAge):
-		}
-		s.retire(session)
-		session.sends.Wait()
-		session.abort(nil)
-		producer.close()
-	})
+	s.retire(session)
+	session.sends.Wait()
+	if session.producer != nil {
+		session.producer.close()
+	}
 }
 
-// checkPort makes one read beside a session's first send. The library would wait out the send timeout at a port that
-// speaks another protocol, such as that of a proxy in local mode, and it has no dial timeout per producer.
-func (s *librarySender) checkPort(session *producerSession) {
-	defer close(session.checked)
-	peer := s.cfg.sendPeer(s.to)
-	defer peer.Close()
-	_, err := peer.Call(session.usable, remoting.RequestMaxOffset, map[string]string{"topic": s.cfg.Topic, "queueId": "0"}, nil)
-	if errors.Is(err, remoting.ErrProtocol) || isDialError(err) {
-		session.abort(err)
+// prepare starts a producer only if the port answers a read in RocketMQ's protocol. The library takes the first four
+// bytes of any reply as a frame length, and allocates 1.2 GB for "HTTP". A port that gives no answer may be a busy
+// broker, so most of the send timeout is left for the built-in client, which limits frames.
+func (s *librarySender) prepare(session *producerSession) {
+	ctx, cancel := context.WithTimeout(s.lifetime, s.cfg.SendTimeout/3)
+	defer cancel()
+	_, err := session.peer.Call(ctx, remoting.RequestMaxOffset, map[string]string{"topic": s.cfg.Topic, "queueId": "0"}, nil)
+	switch {
+	case errors.Is(err, remoting.ErrProtocol):
+		session.portErr = asDialError(err)
+	case isDialError(err) && ctx.Err() == nil:
+		session.portErr = err
+	case err == nil:
+		if session.producer, err = s.start(s.cfg, s.to, session.secretKey); err != nil { // a sandbox may forbid loopback ports
+			s.cannotStart.Do(func() {
+				slog.Info("the official RocketMQ client cannot start, so the built-in client sends to this broker", "broker", s.to.name, "error", err)
+			})
+		}
 	}
 }
 
@@ -184,7 +185,4 @@ func (s *librarySender) Close() {
 	s.end()
 	s.mu.Unlock()
 	s.sessions.Wait()
-	if s.fallback != nil {
-		s.fallback.Close()
-	}
 }

@@ -182,8 +182,13 @@ func TestLibraryProducersAreReplacedWithoutLossOrLeak(t *testing.T) {
 		}
 		sending.Wait()
 	})
-	if len(b.sends) != 80 || s.fallback != nil {
-		t.Errorf("%d sends arrived, want 80 from the library", len(b.sends))
+	if len(b.sends) != 80 {
+		t.Errorf("%d sends arrived, want 80", len(b.sends))
+	}
+	for range len(b.sends) {
+		if !(<-b.sends).byLibrary() {
+			t.Fatal("the built-in client sent a message")
+		}
 	}
 	stacktest.Eventually(t, func() error {
 		var profile bytes.Buffer
@@ -199,4 +204,38 @@ func TestLibraryProducersAreReplacedWithoutLossOrLeak(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestLibraryNeverConnectsToAnotherProtocol(t *testing.T) {
+	t.Parallel()
+	for reply, want := range map[string]Outcome{
+		"HTTP/1.1 400 Bad Request\r\n\r\n": Unavailable,
+		"SSH-2.0-OpenSSH_9.2\r\n":          Unavailable,
+		"-ERR unknown command\r\n":         Unavailable,
+		"\x15\x03\x03\x00\x02\x02\x46":     Unknown, // a TLS alert is shorter than a frame header
+		"":                                 Unknown,
+	} {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { listener.Close() })
+		go func() {
+			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+				remoting.ReadFrame(conn, remoting.DefaultMaxFrame)
+				conn.Write([]byte(reply))
+				conn.Close()
+			}
+		}()
+		s, _ := onWire(t, config.RocketMQ{})
+		s.to.addr = listener.Addr().String()
+		s.start = func(setup, brokerAt, string) (*libraryProducer, error) {
+			t.Errorf("%q: a producer was started", reply)
+			return nil, os.ErrPermission
+		}
+		err = sendBody(t.Context(), s, "{}")
+		if got, _ := classifyError(err); err == nil || got != want {
+			t.Errorf("%q: %s (%v), want %s", reply, got, err, want)
+		}
+	}
 }
