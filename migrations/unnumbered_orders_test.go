@@ -1,6 +1,7 @@
 package migrations_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -33,4 +34,43 @@ func TestAnOrderWithoutANumberIsKnownByItsKey(t *testing.T) {
 	}
 	exec(t, a.owner, `ALTER TABLE adopter.orders RENAME no TO number`)
 	refused(t, a.consumer, "42703", insert, 3, "other")
+}
+
+func TestAnUnnumberedOrderAdmitsNoDuplicate(t *testing.T) {
+	t.Parallel()
+	a := newAdopter(t)
+	const partitioned = `, PRIMARY KEY (id)) PARTITION BY RANGE (id); CREATE TABLE adopter.NAME_rest PARTITION OF adopter.NAME DEFAULT`
+	for name, definition := range map[string]string{
+		"plain":           `no text NOT NULL DEFAULT '', PRIMARY KEY (id))`,
+		"padded":          `no char(8) DEFAULT '', PRIMARY KEY (id))`,
+		"keyless":         `no text DEFAULT '')`,
+		"partitioned":     `no text DEFAULT ''` + partitioned,
+		"generated_empty": `no text GENERATED ALWAYS AS (coalesce(serial, '')) STORED` + partitioned,
+		"generated_null":  `no text GENERATED ALWAYS AS (serial) STORED` + partitioned,
+	} {
+		sql := strings.NewReplacer("NAME", name).Replace
+		exec(t, a.owner, sql(`CREATE TABLE adopter.NAME (id int, hold text, paid boolean, serial text, `+definition))
+		insert := sql(`INSERT INTO adopter.NAME (id, hold) VALUES ($1, 'NAME-' || $2)`)
+		exec(t, a.consumer, insert, 1, "existing")
+		exec(t, a.owner, sql(`SELECT seckill.install_order_fence('adopter.NAME', 'hold', 'no')`))
+		exec(t, a.owner, sql(`CALL seckill.backfill_order_fence('adopter.NAME')`))
+		exec(t, a.consumer, insert, 2, "new")
+		if got := get[string](t, a.super, sql(`SELECT order_id FROM seckill.claim_reservation('NAME-claimed', '')`)); got != "" {
+			t.Errorf("%s: claim_reservation returns the number %q", name, got)
+		}
+		exec(t, a.consumer, insert, 3, "claimed")
+		for range 2 {
+			for _, hold := range []string{"existing", "new", "claimed"} {
+				refused(t, a.consumer, "SK002", insert, 4, hold)
+			}
+			exec(t, a.consumer, sql(`UPDATE adopter.NAME SET paid = true`))
+		}
+	}
+	for _, number := range []string{"SO1", ""} {
+		exec(t, a.consumer, `UPDATE adopter.plain SET no = $1 WHERE id = 2`, number)
+		if got := a.claims(t)["plain-new"]; got != "ORDER:"+number {
+			t.Errorf("the claim is %q after the number became %q", got, number)
+		}
+		refused(t, a.consumer, "SK002", `INSERT INTO adopter.plain (id, hold) VALUES (4, 'plain-new')`)
+	}
 }
