@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 // pg_dump writes nothing unless it may read every table and sequence of the database. So each
@@ -92,7 +94,7 @@ const backupWarningsSQL = `WITH ` + dumpedSQL + `,
 // BackupWarnings names each login that could dump the database if it were not for our tables,
 // with the grants that mend it. Any role may call it.
 func BackupWarnings(ctx context.Context, url string) (warnings []string, err error) {
-	err = withDB(ctx, url, func(db *sql.DB) error {
+	err = withDB(ctx, url, pgsession.Activity{}, func(db *sql.DB) error {
 		warnings, err = texts(ctx, db, backupWarningsSQL)
 		return err
 	})

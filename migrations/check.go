@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler"
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 // SchemaTooOldError says that migrations are missing: run "reconciler migrate up".
@@ -72,9 +73,10 @@ func checkAt(ctx context.Context, url string) error {
 	if err != nil {
 		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
-	conn, err := pgx.ConnectConfig(ctx, config)
+	conn, local, err := pgsession.Connect(ctx, config, sessionLimits)
 	if err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
-	return errors.Join(Check(ctx, conn), conn.Close(ctx))
+	defer conn.Close(context.WithoutCancel(ctx))
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: local + "BEGIN"}, func(tx pgx.Tx) error { return Check(ctx, tx) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 // evidenceColumns are the columns of order_evidence.
@@ -67,21 +68,20 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
-	conn, err := pgx.ConnectConfig(ctx, config)
+	stopWatching := pgsession.WatchWaits(ctx, config, pgsession.Activity{Step: pgsession.Step("migrate evidence")})
+	defer stopWatching()
+	conn, local, err := pgsession.Connect(ctx, config, sessionLimits)
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	if err := Check(ctx, conn); err != nil {
-		return EvidenceResult{}, err
-	}
-	if err := limitSession(ctx, conn); err != nil {
-		return EvidenceResult{}, err
-	}
 	var result EvidenceResult
 	err = untilUnlocked(ctx, func() error {
 		// The statements read only the catalog, but hold locks on the tables of the view meanwhile.
-		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: `BEGIN; SET LOCAL statement_timeout = '30s'`}, func(tx pgx.Tx) error {
+		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: local + `BEGIN; SET LOCAL statement_timeout = '30s'`}, func(tx pgx.Tx) error {
+			if err := Check(ctx, tx); err != nil {
+				return err
+			}
 			if err := change(tx); err != nil {
 				return err
 			}

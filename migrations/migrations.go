@@ -26,11 +26,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
-	"github.com/pressly/goose/v3/lock"
 
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 //go:embed sql/*.sql reference/*.sql
@@ -83,7 +82,7 @@ func Latest() int64 {
 // every role that could read all earlier ones; see also [BackupWarnings].
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
-	err := withDB(ctx, url, func(db *sql.DB) (err error) {
+	err := withDB(ctx, url, migrating(o.nextStep), func(db *sql.DB) (err error) {
 		if err := createSchema(ctx, db); err != nil {
 			return err
 		}
@@ -116,7 +115,7 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 // drop claims or orders, and the fence while an order table carries it.
 func Down(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var rolledBack []Migration
-	err := withDB(ctx, url, func(db *sql.DB) error {
+	err := withDB(ctx, url, migrating(pgsession.Step("migrate down")), func(db *sql.DB) error {
 		sets := o.sets()
 		s := sets[len(sets)-1]
 		results, err := s.run(ctx, db, func(p *goose.Provider, ctx context.Context) ([]*goose.MigrationResult, error) {
@@ -136,7 +135,7 @@ func Down(ctx context.Context, url string, o Options) ([]Migration, error) {
 // It changes nothing.
 func Status(ctx context.Context, url string) ([]Migration, error) {
 	var all []Migration
-	err := withDB(ctx, url, func(db *sql.DB) error {
+	err := withDB(ctx, url, pgsession.Activity{}, func(db *sql.DB) error {
 		all = nil
 		for _, s := range []set{schemaSet, referenceSet} {
 			known, err := s.status(ctx, db)
@@ -157,13 +156,36 @@ func (o Options) sets() []set {
 	return []set{schemaSet}
 }
 
+func migrating(step func(context.Context, pgx.Tx) string) pgsession.Activity {
+	return pgsession.Activity{Step: step, AdvisoryLocks: []int64{schemaSet.lockID, referenceSet.lockID}}
+}
+
+// nextStep names the first step that is not applied, which is the one that Up is working on.
+func (o Options) nextStep(ctx context.Context, tx pgx.Tx) string {
+	for _, s := range o.sets() {
+		var applied []int64
+		if tx.QueryRow(ctx, `SELECT array_agg(version_id) FROM `+s.table+` WHERE is_applied`).Scan(&applied) != nil {
+			break // the version table is missing or locked
+		}
+		entries, _ := files.ReadDir(s.dir) // Up reports an error
+		for _, entry := range entries {
+			if version, _ := goose.NumericComponent(entry.Name()); !slices.Contains(applied, version) {
+				return entry.Name()
+			}
+		}
+	}
+	return "migrate up"
+}
+
 // withDB calls do, and again while it fails for a busy table.
-func withDB(ctx context.Context, url string, do func(*sql.DB) error) (err error) {
+func withDB(ctx context.Context, url string, activity pgsession.Activity, do func(*sql.DB) error) (err error) {
 	config, err := connstring.Conn(url)
 	if err != nil {
 		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
-	db := stdlib.OpenDB(*config, stdlib.OptionAfterConnect(limitSession))
+	stopWatching := pgsession.WatchWaits(ctx, config, activity)
+	defer stopWatching()
+	db := sql.OpenDB(newConnector(config))
 	defer func() { err = errors.Join(err, db.Close()) }()
 	return untilUnlocked(ctx, func() error { return do(db) })
 }
@@ -185,8 +207,7 @@ func (s set) provider(db *sql.DB) (*goose.Provider, error) {
 	if err != nil {
 		return nil, err
 	}
-	// goose asks once a second for the lock, for at most five minutes.
-	locker, err := lock.NewPostgresSessionLocker(lock.WithLockID(s.lockID), lock.WithLockTimeout(1, 300))
+	locker, err := newLocker(db, s.lockID)
 	if err != nil {
 		return nil, fmt.Errorf("prepare the migration lock: %w", err)
 	}
@@ -284,17 +305,9 @@ func (s set) steps() ([]int64, error) {
 	return versions, nil
 }
 
-// limitSession keeps a change of the schema from holding up a sale. Orders queue behind a wait for a lock, so the wait
+// sessionLimits keep a change of the schema from holding up a sale. Orders queue behind a wait for a lock, so the wait
 // is short. They also queue behind a lock that is held, so the server ends the session if this process falls silent.
-// A role's transaction_timeout (PostgreSQL 17) would end a long step that does no harm.
-func limitSession(ctx context.Context, conn *pgx.Conn) error {
-	_, err := conn.Exec(ctx, `SELECT set_config('lock_timeout', '400ms', false), set_config('idle_in_transaction_session_timeout', '10s', false),
-		CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', false) END`)
-	if err != nil {
-		return fmt.Errorf("prepare the PostgreSQL session: %w", err)
-	}
-	return nil
-}
+var sessionLimits = pgsession.Settings{"lock_timeout": "400ms", "idle_in_transaction_session_timeout": "10s"}
 
 const (
 	// lockPatience is how long a change is tried again while a table is busy.

@@ -708,7 +708,7 @@ END $$;
 -- consumer needs none on schema seckill. TG_ARGV: the reservation and the order
 -- column; the columns of activity, SKU, version, bucket and user, '' where there
 -- is none; the placeholder, if the table has one.
--- In force since 00370_unnumbered_orders.sql.
+-- In force since 00441_empty_order_numbers.sql.
 CREATE OR REPLACE FUNCTION seckill.order_fence() RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -741,9 +741,9 @@ BEGIN
         IF (TG_WHEN = 'AFTER' AND new_ids <> old_ids) OR pg_partition_root(TG_RELID) IS NOT NULL THEN
             IF new_ids[2] IS NOT NULL THEN
                 PERFORM renumber_claim(reservation, new_ids[2]);
-            ELSIF TG_WHEN = 'BEFORE' AND EXISTS (SELECT FROM pg_attribute
-                                                 WHERE attrelid = TG_RELID AND attname = TG_ARGV[1] AND attgenerated = 's') THEN
-                PERFORM renumber_claim(reservation, NULL); -- not computed yet: the AFTER trigger fills it in
+            ELSIF EXISTS (SELECT FROM pg_attribute WHERE attrelid = TG_RELID AND attname = TG_ARGV[1] AND attgenerated = 's') THEN
+                -- A BEFORE trigger cannot see a generated number. The AFTER trigger fills it in, and must not leave NULL.
+                PERFORM renumber_claim(reservation, CASE WHEN TG_WHEN = 'AFTER' THEN reservation END);
             END IF;
         END IF;
         RETURN NEW;
@@ -754,7 +754,7 @@ BEGIN
 
     claim.reservation_id := reservation;
     claim.outcome := 'ORDER';
-    claim.order_id := mapped[2];
+    claim.order_id := nullif(mapped[2], '');
     IF claim.order_id IS NULL THEN
         claim.order_id := order_fence_key(NEW, TG_RELID, TG_ARGV[1], reservation);
     END IF;
@@ -995,10 +995,10 @@ BEGIN
          ARRAY[changed, wide_before, rebooked]);
 END $$;
 
--- What the claim names until the order has a number: its primary key. With NULL, two such orders would pass as one.
+-- What the claim names until the order has a number: its primary key. Otherwise two such orders would pass as one.
 -- The prefix keeps one order's key apart from another's number.
--- In force since 00370_unnumbered_orders.sql.
-CREATE FUNCTION seckill.order_fence_key(order_row anyelement, relation oid, order_column text, reservation text) RETURNS text
+-- In force since 00441_empty_order_numbers.sql.
+CREATE OR REPLACE FUNCTION seckill.order_fence_key(order_row anyelement, relation oid, order_column text, reservation text) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
     key_columns CONSTANT text[] := ARRAY(
@@ -1007,6 +1007,9 @@ DECLARE
     -- The number comes first, so that this fails if its column is gone.
     texts CONSTANT text[] := column_texts(order_row, order_column || key_columns);
 BEGIN
+    IF cardinality(key_columns) = 0 AND texts[1] = '' THEN
+        RETURN 'row-' || gen_random_uuid(); -- earlier releases accept this order, so it must not fail
+    END IF;
     IF cardinality(key_columns) = 0 THEN
         RAISE EXCEPTION 'the order of reservation % has no %, and its table has no primary key', reservation, order_column
             USING ERRCODE = 'not_null_violation',
@@ -2005,9 +2008,9 @@ LANGUAGE sql IMMUTABLE RETURN
 
 -- ======== Claims ========
 
--- What a claim decided never changes. What it left open may be completed, and
+-- A claim's outcome is immutable. Its empty columns may be filled in, its user id may be cleared, and
 -- its order number follows the order through renumber_claim().
--- In force since 00016_order_trigger.sql.
+-- In force since 00440_erasable_user_id.sql.
 CREATE OR REPLACE FUNCTION seckill.guard_claim() RETURNS trigger
 LANGUAGE plpgsql SET search_path = seckill, pg_temp AS $$
 BEGIN
@@ -2033,7 +2036,7 @@ BEGIN
        OR NEW.sku_id IS DISTINCT FROM coalesce(OLD.sku_id, NEW.sku_id)
        OR NEW.activity_version IS DISTINCT FROM coalesce(OLD.activity_version, NEW.activity_version)
        OR NEW.bucket_id IS DISTINCT FROM coalesce(OLD.bucket_id, NEW.bucket_id)
-       OR NEW.user_id IS DISTINCT FROM coalesce(OLD.user_id, NEW.user_id) THEN
+       OR coalesce(NEW.user_id <> OLD.user_id, false) THEN
         RAISE EXCEPTION 'the claim of reservation % is final', OLD.reservation_id
             USING ERRCODE = 'restrict_violation';
     END IF;
@@ -2104,17 +2107,17 @@ BEGIN
     END IF;
 END $$;
 
--- The three below are what programs call. claim_reservation is written in SQL
--- because PL/pgSQL refuses an argument and a result column of one name.
--- In force since 00001_claims.sql.
-CREATE FUNCTION seckill.claim_reservation(
+-- An empty order number means "none yet", so that the order trigger can complete the claim. The caller gets it back unchanged.
+-- The function is written in SQL because PL/pgSQL refuses an argument and a result column with the same name.
+-- In force since 00441_empty_order_numbers.sql.
+CREATE OR REPLACE FUNCTION seckill.claim_reservation(
     reservation_id text, order_id text DEFAULT NULL, scope text DEFAULT NULL, user_id text DEFAULT NULL)
 RETURNS TABLE (outcome text, order_id text, won boolean)
 LANGUAGE sql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off AS $$
-    SELECT c.outcome, c.order_id, c.won
+    SELECT c.outcome, coalesce(c.order_id, CASE WHEN $2 = '' AND c.outcome = 'ORDER' THEN '' END), c.won
     FROM seckill.parse_scope($3) AS s,
          LATERAL seckill.claim_once(ROW($1, 'ORDER', s.activity_id, s.sku_id, s.activity_version, s.bucket_id,
-                                        $4, $2, NULL, NULL, NULL)::seckill.reservation_claim) AS c
+                                        $4, nullif($2, ''), NULL, NULL, NULL)::seckill.reservation_claim) AS c
 $$;
 
 -- In force since 00001_claims.sql.

@@ -26,7 +26,8 @@ func newDoctor(a *app) *cobra.Command {
 Each item is reported as ok, a risk (warning) or broken, with the reason and the fix. It
 loads the scripts on each master and runs a read-only one; no data is changed. It scans
 Redis for up to ten seconds to find unregistered sales. A feature that a managed service
-does not offer is reported as a note and counts as ok.
+does not offer is reported as a note and counts as ok. A check that times out is reported
+as not checked.
 
 Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.`,
 		Example: "  reconciler doctor\n  reconciler doctor --all --output json",
@@ -71,6 +72,9 @@ func printExamination(out *result, report doctor.Report, all bool) error {
 			state := paint(r.State, say(stateWord(r.State)), coloured)
 			if r.Note {
 				state = styled(say(texts.Say("doctor.note")))
+			}
+			if r.TimedOut {
+				state = paint(doctor.Warning, say(texts.Say("doctor.not_checked")), coloured)
 			}
 			if r.State != doctor.OK || r.Note || all {
 				rows = append(rows, table.Row{state, r.Area, orDash(r.Subject), r.Check, wrapped(say(texts.Translate(r.Why))), wrapped(orDash(say(texts.Translate(r.Remedy))))})

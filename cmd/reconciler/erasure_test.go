@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // tablesContaining searches every column of every table in schema seckill.
@@ -31,7 +32,7 @@ func TestTheDocumentedErasureLeavesNoUserID(t *testing.T) {
 	scope := s.at(1, 0)
 	for id, user := range map[string]string{"r1": "customer-4711", "r2": "customer-4712"} {
 		batch := saletest.Scripts(t, s.redis).Batch()
-		batch.Reserve(scope, lua.ReserveArgs{RequestID: id, ReservationID: id, UserID: user, TTLMS: 900_000, SchemaVersion: 1, MessageID: id})
+		batch.Reserve(scope, lua.ReserveArgs{RequestID: id, ReservationID: id, UserID: user, TTLMS: 900_000, SchemaVersion: 1, MessageID: reservation.MessageID(id)})
 		if err := batch.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -11,8 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -103,7 +105,7 @@ func migrateSteps(a *app, cmd *cobra.Command, none string, run migrateFunc) *cob
 		if err != nil {
 			return err
 		}
-		steps, err := run(cmd.Context(), url, opts)
+		steps, err := run(a.reportingWaits(cmd.Context()), url, opts)
 		if err != nil && len(steps) == 0 {
 			return err
 		}
@@ -182,17 +184,18 @@ suspended, orders are accepted as usual, but nothing is released.`,
 			return err
 		}
 		var evidence migrations.EvidenceResult
+		ctx := a.reportingWaits(cmd.Context())
 		state := "installed"
 		switch {
 		case suspend:
 			state = "suspended"
-			evidence, err = migrations.SuspendEvidence(cmd.Context(), url)
+			evidence, err = migrations.SuspendEvidence(ctx, url)
 		case resume:
-			evidence, err = migrations.ResumeEvidence(cmd.Context(), url)
+			evidence, err = migrations.ResumeEvidence(ctx, url)
 		default:
 			var query string
 			if query, err = readArgument(a.stdin, args[0]); err == nil {
-				evidence, err = migrations.InstallEvidence(cmd.Context(), url, query)
+				evidence, err = migrations.InstallEvidence(ctx, url, query)
 			}
 		}
 		if err != nil {
@@ -239,4 +242,11 @@ func (a *app) migrateURL(cmd *cobra.Command) (string, error) {
 		return "", err
 	}
 	return loaded.Config.Postgres.MigrateString(), nil
+}
+
+// reportingWaits makes a schema change say on stderr which session it waits for.
+func (a *app) reportingWaits(ctx context.Context) context.Context {
+	return pgsession.WithWaitReporter(ctx, func(step, session string) {
+		a.printLines(a.stderr, texts.Say("migrate.waiting", "step", step, "session", session))
+	})
 }

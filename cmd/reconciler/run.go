@@ -56,9 +56,14 @@ changes nothing.`,
 				"count", dropped)
 		}}
 		if !once {
-			return a.serve(cmd, daemon.Options{DryRun: dryRun, Metrics: metrics})
+			return a.serve(cmd, daemon.Options{DryRun: dryRun, Metrics: metrics, NeedsLease: true})
 		}
-		return a.withDaemon(cmd, dryRun, func(ctx context.Context, d *daemon.Daemon) error { return runOnce(ctx, d, out) })
+		loaded, err := a.settings(cmd)
+		if err != nil {
+			return err
+		}
+		o := daemon.Options{Config: loaded.Config, DryRun: dryRun, NeedsLease: true}
+		return openDaemon(cmd.Context(), o, func(ctx context.Context, d *daemon.Daemon) error { return runOnce(ctx, d, out) })
 	}
 	return cmd
 }

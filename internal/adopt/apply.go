@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/migrations"
 )
 
@@ -51,7 +52,9 @@ func Apply(ctx context.Context, dir, url string, begins func(step string)) error
 	}
 	settings.RuntimeParams["application_name"] = "reconciler adopt"
 	a := &applying{dir: dir, url: url}
-	if a.conn, err = pgx.ConnectConfig(ctx, settings); err != nil {
+	stopWatching := pgsession.WatchWaits(ctx, settings, pgsession.Activity{Step: pgsession.Step(SetupFile)})
+	defer stopWatching()
+	if a.conn, err = pgsession.ConnectDedicated(ctx, settings, nil); err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer a.conn.Close(context.WithoutCancel(ctx))

@@ -85,9 +85,8 @@ func useEverywhere(t *testing.T, text string, primary *pgx.Conn) {
 	must(t, "pool", err)
 	defer store.Close()
 	must(t, "write through the pool", store.Registry.NoteCurrent(ctx, "a", 1))
-	examined := store.Examine(ctx, p.URL, p.ConnectTimeout)
+	examined := store.Examine(ctx)
 	must(t, "doctor", examined.Err)
-	must(t, "doctor's own connection", examined.PoolerErr)
 
 	lease, err := pgstore.AcquireLease(ctx, pgstore.LeaseOptions{URL: p.URL, Name: t.Name(), Holder: "test", ConnectTimeout: p.ConnectTimeout, TTL: stacktest.Patience})
 	must(t, "lease", err)

@@ -43,6 +43,8 @@ type Options struct {
 	Supervisor Supervisor
 	// Pages, if set, adds pages to the admin server before it starts.
 	Pages func(*Daemon, *admin.Server) error
+	// NeedsLease refuses a transaction pooler before anything is written.
+	NeedsLease bool
 }
 
 // Daemon is the reconciler with its connections. Close it when done.
@@ -98,7 +100,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		cfg: o.Config, live: o.Config, log: o.Logger, metrics: o.Metrics, pages: o.Pages, helplessLimit: helplessLimit, dryRun: o.DryRun,
 		supervisor: cmp.Or[Supervisor](o.Supervisor, unsupervised{}),
 	}
-	if d.Stores, err = stores.Open(ctx, o.Config, stores.Options{Log: o.Logger, DryRun: o.DryRun}); err != nil {
+	if d.Stores, err = stores.Open(ctx, o.Config, stores.Options{Log: o.Logger, DryRun: o.DryRun, NeedsLease: o.NeedsLease}); err != nil {
 		return nil, err
 	}
 	d.Stores.Mode.Changed = d.modeChanged

@@ -118,7 +118,7 @@ func (in *Installer) keepFromBoot(ctx context.Context, packages []string) error 
 	}
 	var units []string
 	for _, pkg := range packages {
-		if slices.Contains([]string{"redis-server", "postgresql", "nginx", "prometheus-alertmanager"}, pkg) {
+		if slices.Contains([]string{"redis-server", "postgresql", "nginx", "pgbouncer", "prometheus-alertmanager"}, pkg) {
 			units = append(units, pkg+".service")
 		}
 	}

@@ -1,7 +1,7 @@
 // Package doctor judges the set-up of Redis, PostgreSQL and RocketMQ. [Examine] runs the probes that it relies on.
 //
 // Broken means that the daemon stops, waits for ever or cannot keep a promise. Anything unreadable counts as
-// broken. A warning is a risk that an installation may accept, such as having no replica.
+// broken, unless a table lock explains it. A warning is a risk that an installation may accept, such as having no replica.
 package doctor
 
 import (
@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -34,15 +36,16 @@ const (
 
 // Row is one check of one subject.
 type Row struct {
-	Area    string `json:"area"`
-	Subject string `json:"subject"` // a server, a broker or a scope; "" for the area as a whole
-	Check   string `json:"check"`
-	State   State  `json:"state"`
-	Why     string `json:"why"`
-	Remedy  string `json:"remedy"`            // "" for what is ok
-	Unread  bool   `json:"unread"`            // it could not be read, so nothing is known
-	Note    bool   `json:"note,omitempty"`    // ok, but the service does not offer what the check needs
-	Details string `json:"details,omitempty"` // lines that must not be wrapped, such as messages and templates
+	Area     string `json:"area"`
+	Subject  string `json:"subject"` // a server, a broker or a scope; "" for the area as a whole
+	Check    string `json:"check"`
+	State    State  `json:"state"`
+	Why      string `json:"why"`
+	Remedy   string `json:"remedy"`              // "" for what is ok
+	Unread   bool   `json:"unread"`              // it could not be read, so nothing is known
+	TimedOut bool   `json:"timed_out,omitempty"` // time ran out, which says nothing about the subject
+	Note     bool   `json:"note,omitempty"`      // ok, but the service does not offer what the check needs
+	Details  string `json:"details,omitempty"`   // lines that must not be wrapped, such as messages and templates
 }
 
 // Report holds all rows.
@@ -88,14 +91,39 @@ func (r *rows) note(check, why string) {
 	r.list = append(r.list, Row{Area: r.area, Subject: r.subject, Check: check, State: OK, Why: why, Note: true})
 }
 
+// unread records a check that could not read its subject. The remedy does not apply to a timeout.
 func (r *rows) unread(check string, err error, remedy string) {
+	if !timedOut(err) {
+		r.unreadable(check, err, remedy)
+		return
+	}
+	r.list = append(r.list, Row{
+		Area: r.area, Subject: r.subject, Check: check, State: Broken, Unread: true, TimedOut: true,
+		Why: "not checked, because it timed out: " + err.Error(), Remedy: "run doctor again when the server is less busy, or with a longer --limit",
+	})
+}
+
+func (r *rows) unreadable(check string, err error, remedy string) {
 	r.list = append(r.list, Row{
 		Area: r.area, Subject: r.subject, Check: check, State: Broken, Why: "could not be read: " + err.Error(), Remedy: remedy, Unread: true,
 	})
 }
 
+// skipped records an optional check that failed to run. Unlike unread, it leaves the exit status alone.
+func (r *rows) skipped(check string, err error, remedy string) {
+	if !timedOut(err) {
+		r.add(check, Warning, "not checked: "+err.Error(), remedy)
+		return
+	}
+	r.unread(check, err, remedy)
+	row := &r.list[len(r.list)-1]
+	row.State, row.Unread = Warning, false
+}
+
+func timedOut(err error) bool { return pgstore.Cause(err) == probe.CauseSlow }
+
 // silent records a server that could not be asked, with the remedy for that cause.
-func (r *rows) silent(err error, cause string) { r.unread("answers", err, remedy(cause)) }
+func (r *rows) silent(err error, cause string) { r.unreadable("answers", err, remedy(cause)) }
 
 func remedy(cause string) string { return texts.Remedy(cause)[0].EN }
 

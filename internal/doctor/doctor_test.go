@@ -213,7 +213,6 @@ func TestPostgres(t *testing.T) {
 		"standby":         {func(p *probe.Postgres) { p.Settings.InRecovery, p.FenceErr = true, errors.New("standby") }, map[string]string{"|recovery": "ok>broken", "|order-fence": "ok>broken"}},
 		"fsync":           {func(p *probe.Postgres) { p.Settings.Fsync = "off" }, map[string]string{"|fsync": "ok>warning"}},
 		"pooler":          {func(p *probe.Postgres) { p.TransactionPooler = true }, map[string]string{"|pooler": "ok>broken"}},
-		"pooler unknown":  {func(p *probe.Postgres) { p.PoolerErr = errors.New("x") }, map[string]string{"|pooler": "ok>unread"}},
 		"no schema":       {func(p *probe.Postgres) { p.SchemaErr = errors.New("at version 0") }, map[string]string{"|schema": "ok>broken", "|order-fence": "ok>", "|order-reservations": "ok>", "|evidence-indexes": "ok>", "|backups": "ok>", "|rights": "ok>"}},
 		"a backup fails":  {func(p *probe.Postgres) { p.BackupWarnings = []string{"x"} }, map[string]string{"|backups": "ok>warning"}},
 		"a right lacks":   {func(p *probe.Postgres) { p.LackedRights = []string{"x"} }, map[string]string{"|rights": "ok>warning"}},

@@ -68,6 +68,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 		}
 	}
 	report.Rows = append(report.Rows, unexplained(controlRows, report.Rows)...)
+	attributeToLocks(report.Rows, postgres.Locks)
 	report.FinishedAt = time.Now().UTC()
 	report.Complete()
 	return report
@@ -83,10 +84,9 @@ const (
 // examineKeys measures the keys of the live scopes, twice.
 func examineKeys(ctx context.Context, c config.Redis, registry *pgstore.Store) []Row {
 	unread := func(err error) []Row {
-		return []Row{{
-			Area: AreaKeys, Check: "scopes", State: Broken, Why: "could not be read: " + err.Error(), Unread: true,
-			Remedy: "see the Redis and PostgreSQL rows",
-		}}
+		r := &rows{area: AreaKeys}
+		r.unread("scopes", err, "see the Redis and PostgreSQL rows")
+		return r.list
 	}
 	registered, err := registry.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {

@@ -21,6 +21,7 @@ func Postgres(p probe.Postgres) []Row {
 	if p.DiskErr != nil {
 		r.add("disk", Broken, "its disk is full, so no order can be made: "+p.DiskErr.Error(), remedy(probe.CauseDiskFull))
 	}
+	r.locks(p)
 	r.serverSettings(p)
 	if r.schema(p) {
 		r.fence(p)
@@ -30,14 +31,8 @@ func Postgres(p probe.Postgres) []Row {
 		r.backups(p)
 		r.postgresRights(p)
 	}
-	switch {
-	case p.TransactionPooler:
-		r.add("pooler", Broken, "the URL leads to a transaction-mode pooler: a lease cannot be held over it", "use the server's address, or a pooler in session mode")
-	case p.PoolerErr != nil:
-		r.unread("pooler", p.PoolerErr, "check that the server accepts new connections")
-	default:
-		r.ok("pooler", "a dedicated session")
-	}
+	r.judge("pooler", !p.TransactionPooler, "a dedicated session", Broken,
+		"the URL leads to a transaction-mode pooler: a lease cannot be held over it", "use the server's address, or a pooler in session mode")
 	return r.list
 }
 
@@ -71,6 +66,10 @@ func (r *rows) serverSettings(p probe.Postgres) {
 
 // schema reports whether the schema is usable. The other checks need it.
 func (r *rows) schema(p probe.Postgres) bool {
+	if timedOut(p.SchemaErr) || pgstore.Cause(p.SchemaErr) == probe.CauseDropped {
+		r.unread("schema", p.SchemaErr, "run doctor again")
+		return false
+	}
 	r.judge("schema", p.SchemaErr == nil, "up to date", Broken, fmt.Sprint(p.SchemaErr),
 		"run `reconciler migrate up`, or use the release that belongs to the schema")
 	return p.SchemaErr == nil
@@ -98,8 +97,8 @@ func (r *rows) fence(p probe.Postgres) {
 func (r *rows) unreserved(p probe.Postgres) {
 	const name = "order-reservations"
 	if p.UnreservedErr != nil {
-		r.add(name, Warning, p.UnreservedErr.Error(),
-			"index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually")
+		r.skipped(name, p.UnreservedErr,
+			"if this recurs, index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually")
 		return
 	}
 	var orders, unknown []string
@@ -140,7 +139,7 @@ func (r *rows) plans(p probe.Postgres) {
 
 func (r *rows) backups(p probe.Postgres) {
 	if p.BackupErr != nil {
-		r.add("backups", Warning, p.BackupErr.Error(), "run doctor again, or try the shop's pg_dump")
+		r.skipped("backups", p.BackupErr, "run doctor again, or try the shop's pg_dump")
 		return
 	}
 	r.judge("backups", len(p.BackupWarnings) == 0, "every login that may dump the shop's tables may dump ours", Warning,
@@ -149,7 +148,7 @@ func (r *rows) backups(p probe.Postgres) {
 
 func (r *rows) postgresRights(p probe.Postgres) {
 	if p.RightsErr != nil {
-		r.add("rights", Warning, p.RightsErr.Error(), "run doctor again")
+		r.skipped("rights", p.RightsErr, "run doctor again")
 		return
 	}
 	r.judge("rights", len(p.LackedRights) == 0, "the login has the permissions that the daemon and the commands need", Warning,

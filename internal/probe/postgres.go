@@ -45,14 +45,26 @@ type Postgres struct {
 	// LackedRights are those that the daemon and the commands need, and this login lacks.
 	LackedRights []string
 	RightsErr    error
-	// PoolerErr says why a lease cannot be held over this URL, or why that could
-	// not be found out.
-	PoolerErr         error
+	// TransactionPooler means that a lease cannot be held over this URL.
 	TransactionPooler bool
+	// Locks block reads or writes of the tables that the daemon uses.
+	Locks    []TableLock
+	LocksErr error
 	// Brokers are those that were ever seen and not forgotten, by topic.
 	Brokers    map[string][]string
 	BrokersErr error
 }
+
+// TableLock is a lock that one session holds or awaits on one or more tables.
+type TableLock struct {
+	Tables   []string
+	Mode     string // as in pg_locks
+	Session  string
+	WaitsFor []string // the sessions in its way; empty if the lock is granted
+}
+
+// BlocksReads reports whether even a SELECT waits for the lock.
+func (l TableLock) BlocksReads() bool { return l.Mode == "AccessExclusiveLock" }
 
 // UnreservedOrders counts a table's orders of live activities that have no reservation id.
 type UnreservedOrders struct {

@@ -145,7 +145,7 @@ func (b bench) wantSumFindings(want ...string) {
 
 func (b bench) wantDoctor(state doctor.State, says string) {
 	b.t.Helper()
-	rows := doctor.Postgres(b.Postgres.Examine(b.t.Context(), b.owner.Config().ConnString(), stacktest.Patience))
+	rows := doctor.Postgres(b.Postgres.Examine(b.t.Context()))
 	if !slices.ContainsFunc(rows, func(r doctor.Row) bool { return r.State == state && strings.Contains(fmt.Sprint(r), says) }) {
 		b.t.Errorf("want %v with %q, got %+v", state, says, rows)
 	}

@@ -36,19 +36,22 @@ func ExamineScripts(ctx context.Context, c config.Redis) ([]probe.Scripts, error
 // ExaminePostgres asks the server how it is set up. If the server answers and the
 // schema fits, it also calls more with the open store.
 func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.Store, probe.Postgres)) probe.Postgres {
-	store, err := pgstore.Open(ctx, c.Postgres, pgstore.Named("reconciler-doctor"))
+	store, err := pgstore.Open(ctx, c.Postgres, pgstore.Named("reconciler-doctor"), pgstore.ShortLockWaits)
 	if err != nil {
 		return probe.Postgres{Err: err}
 	}
 	defer store.Close()
-	found := store.Examine(ctx, c.Postgres.URL, c.Postgres.ConnectTimeout)
+	found := store.Examine(ctx)
 	if found.Err != nil {
 		return found
 	}
-	if found.SchemaErr = migrations.Check(ctx, store.Pool()); found.SchemaErr == nil {
+	if found.SchemaErr == nil {
 		found.BackupWarnings, found.BackupErr = migrations.BackupWarnings(ctx, c.Postgres.URL)
 		found.LackedRights, found.RightsErr = store.LackedRights(ctx)
 		more(store, found)
+	}
+	if len(found.Locks) == 0 { // one may have been taken since
+		found.Locks, _ = store.LastingLocks(ctx)
 	}
 	return found
 }

@@ -26,6 +26,8 @@ import (
 type Options struct {
 	Log    *slog.Logger // nil: the default logger
 	DryRun bool         // change nothing, whatever the mode
+	// NeedsLease refuses a transaction pooler before anything is written.
+	NeedsLease bool
 }
 
 // Stores are the guarded connections of one process.
@@ -91,6 +93,9 @@ func open(ctx context.Context, c config.Config, o Options, connect func(context.
 	}
 	s.Mode = mode.New(s.Postgres, c, o.DryRun, s.log)
 	err := connect(ctx, s)
+	if err == nil && o.NeedsLease && s.Postgres.Pool().Shared() {
+		err = pgstore.ErrTransactionPooler
+	}
 	if err == nil {
 		err = s.openRocketMQ()
 	}

@@ -14,20 +14,23 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Examine reads how PostgreSQL is set up, for doctor. url is the lease's.
-func (s *Store) Examine(ctx context.Context, url string, connectTimeout time.Duration) probe.Postgres {
+// Examine reads how PostgreSQL is set up, for doctor.
+func (s *Store) Examine(ctx context.Context) probe.Postgres {
 	var p probe.Postgres
 	if p.Err = s.pool.QueryRow(ctx, `SHOW server_version`).Scan(&p.Version); p.Err != nil {
 		p.Err = failed("reach PostgreSQL", p.Err)
 		return p
 	}
+	p.TransactionPooler = s.pool.Shared()
+	p.Locks, p.LocksErr = s.LastingLocks(ctx)
+	p.SchemaErr = migrations.Check(ctx, s.pool)
 	p.Settings, p.SettingsErr = s.Server(ctx)
 	p.Certificates, p.DiskErr = s.tryDisk(ctx)
 	began := time.Now()
@@ -43,11 +46,6 @@ func (s *Store) Examine(ctx context.Context, url string, connectTimeout time.Dur
 	p.Scans, p.ScansErr = s.tableScans(ctx)
 	p.Supplies, p.SuppliesErr = s.shopTotals(ctx)
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
-	err = checkPooler(ctx, url, connectTimeout)
-	p.TransactionPooler = errors.Is(err, ErrTransactionPooler)
-	if !p.TransactionPooler {
-		p.PoolerErr = err
-	}
 	p.Brokers, p.BrokersErr = s.knownBrokers(ctx)
 	return p
 }
@@ -96,23 +94,6 @@ func (s *Store) shopTotals(ctx context.Context) ([]probe.ShopTotal, error) {
 		totals[i] = probe.ShopTotal{SuppliedVersion: v, Visible: stock.Visible, InShop: stock.Total}
 	}
 	return totals, err
-}
-
-// checkPooler finds out whether the URL leads to a session of its own.
-func checkPooler(ctx context.Context, url string, connectTimeout time.Duration) error {
-	const action = "look for a pooler"
-	config, err := connstring.Conn(url)
-	if err != nil {
-		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
-	}
-	config.ConnectTimeout = connectTimeout
-	config.RuntimeParams["application_name"] = "reconciler-doctor"
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return failed(action, err)
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }() // nothing was written
-	return failed(action, refuseTransactionPooler(ctx, conn, config))
 }
 
 // examined are the queries whose plans doctor checks.

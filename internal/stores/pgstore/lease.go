@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 // LeaseDaemon is the lease of the one daemon that works on a database.
@@ -43,7 +44,7 @@ func (e *LeaseHeldError) Is(target error) bool { return target == ErrLeaseHeld }
 
 // ErrTransactionPooler means that the URL leads to a pooler that gives each
 // transaction another server session: an advisory lock would not stay ours.
-var ErrTransactionPooler = errors.New("the URL leads to a transaction-mode pooler: a lease needs a server session of its own. Use the server's address, or a pooler in session mode")
+var ErrTransactionPooler = pgsession.ErrTransactionPooler
 
 // LeaseOptions says which lease is wanted.
 type LeaseOptions struct {
@@ -121,12 +122,16 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	config.ConnectTimeout = o.ConnectTimeout
 	config.DialFunc = withReadTimeout(config.DialFunc, o.replyTimeout())
 	config.RuntimeParams["application_name"] = "reconciler-lease " + o.Holder
-	conn, err := pgx.ConnectConfig(ctx, config)
+	// The role's timeouts must not end a session that waits or is idle. A heartbeat need not survive a crash of the
+	// server, since its lock does not.
+	conn, err := pgsession.ConnectDedicated(ctx, config, pgsession.Settings{
+		"statement_timeout": "0", "lock_timeout": "0", "idle_session_timeout": "0", "synchronous_commit": "off",
+	})
 	if err != nil {
 		return nil, failed(action, err)
 	}
 	l := &Lease{options: o, conn: conn, started: time.Now(), lost: make(chan struct{}), done: make(chan struct{})}
-	if err := tellStandby(ctx, conn, l.acquire(ctx, config)); err != nil {
+	if err := tellStandby(ctx, conn, l.acquire(ctx)); err != nil {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		return nil, errors.Join(failed(action, err), conn.Close(closing))
@@ -137,16 +142,7 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	return l, nil
 }
 
-func (l *Lease) acquire(ctx context.Context, config *pgx.ConnConfig) error {
-	// The role's time-outs must not end a session that waits or is idle. A heartbeat need not survive a crash of the
-	// server, since its lock does not.
-	if _, err := l.conn.Exec(ctx, `SELECT set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false),
-		set_config('idle_session_timeout', '0', false), set_config('synchronous_commit', 'off', false), `+noTransactionTimeout); err != nil {
-		return err
-	}
-	if err := refuseTransactionPooler(ctx, l.conn, config); err != nil {
-		return err
-	}
+func (l *Lease) acquire(ctx context.Context) error {
 	var got bool
 	if err := l.conn.QueryRow(ctx, `SELECT pg_try_advisory_lock($1, $2)`, leaseClass, lockKey(l.options.Name)).Scan(&got); err != nil {
 		return err
@@ -258,37 +254,6 @@ func (l *Lease) awaitPredecessor(ctx context.Context) error {
 }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-
-// refuseTransactionPooler opens a transaction on a second connection. A transaction-mode pooler
-// then gives that one our session, or gives us a different one afterwards.
-func refuseTransactionPooler(ctx context.Context, conn *pgx.Conn, config *pgx.ConnConfig) error {
-	const pidSQL = `SELECT pg_backend_pid()`
-	simple := pgx.QueryExecModeSimpleProtocol // a pooler may not know prepared statements
-	var ours, theirs, oursNow int
-	if err := conn.QueryRow(ctx, pidSQL, simple).Scan(&ours); err != nil {
-		return err
-	}
-	other, err := pgx.ConnectConfig(ctx, config.Copy())
-	if err != nil {
-		return err
-	}
-	defer func() { _ = other.Close(context.WithoutCancel(ctx)) }() // nothing was written
-	tx, err := other.Begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback(ctx) }() // the connection is closed in any case
-	if err := tx.QueryRow(ctx, pidSQL, simple).Scan(&theirs); err != nil {
-		return err
-	}
-	if err := conn.QueryRow(ctx, pidSQL, simple).Scan(&oursNow); err != nil {
-		return err
-	}
-	if ours == theirs || ours != oursNow {
-		return ErrTransactionPooler
-	}
-	return nil
-}
 
 // keep sends heartbeats until the lease is released or lost. Between them it
 // listens, so that the end of the connection is noticed at once.

@@ -3,15 +3,11 @@ package pgstore_test
 import (
 	"context"
 	"errors"
-	"net"
 	"net/url"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -408,20 +404,6 @@ func TestLeaseWhileTheClockCatchesUp(t *testing.T) {
 	}
 }
 
-func TestLeaseThroughATransactionPooler(t *testing.T) {
-	t.Parallel()
-	db := newDatabase(t)
-	pooled := startTransactionPooler(t, db.as(t, "seckill_daemon"))
-	lease, err := ask(t.Context(), pgstore.LeaseOptions{URL: pooled})
-	if !errors.Is(err, pgstore.ErrTransactionPooler) {
-		t.Errorf("%v, want ErrTransactionPooler", err)
-	}
-	if err == nil {
-		_ = lease.Release(t.Context()) // the pooler waits for its clients
-	}
-	acquire(t, pgstore.LeaseOptions{URL: db.as(t, "seckill_daemon")}) // nothing is left behind
-}
-
 func startProxy(t *testing.T, raw string) (*faultproxy.Proxy, string) {
 	t.Helper()
 	u, err := url.Parse(raw)
@@ -435,130 +417,4 @@ func startProxy(t *testing.T, raw string) (*faultproxy.Proxy, string) {
 	t.Cleanup(proxy.Close)
 	u.Host = proxy.Addr()
 	return proxy, u.String()
-}
-
-// transactionPooler imitates a pooler in transaction mode. Each transaction gets the free server
-// session that was used last.
-type transactionPooler struct {
-	mu       sync.Mutex
-	sessions []*pgconn.HijackedConn
-}
-
-func startTransactionPooler(t *testing.T, raw string) string {
-	t.Helper()
-	p := &transactionPooler{}
-	for range 3 {
-		conn, err := pgconn.Connect(t.Context(), raw)
-		if err != nil {
-			t.Fatal(err)
-		}
-		session, err := conn.Hijack()
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.sessions = append(p.sessions, session)
-		t.Cleanup(func() { _ = session.Conn.Close() })
-	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var clients sync.WaitGroup
-	clients.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			clients.Go(func() {
-				defer client.Close()
-				p.serve(client)
-			})
-		}
-	})
-	t.Cleanup(func() {
-		_ = listener.Close()
-		clients.Wait()
-	})
-	u, err := url.Parse(raw)
-	if err != nil {
-		t.Fatal(err)
-	}
-	u.Host = listener.Addr().String()
-	return u.String()
-}
-
-func (p *transactionPooler) serve(client net.Conn) {
-	backend := pgproto3.NewBackend(client, client)
-	if _, err := backend.ReceiveStartupMessage(); err != nil {
-		return
-	}
-	backend.Send(&pgproto3.AuthenticationOk{})
-	backend.Send(&pgproto3.ParameterStatus{Name: "standard_conforming_strings", Value: "on"})
-	backend.Send(&pgproto3.ParameterStatus{Name: "client_encoding", Value: "UTF8"})
-	backend.Send(&pgproto3.BackendKeyData{ProcessID: 1, SecretKey: []byte{0, 0, 0, 1}})
-	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
-	if backend.Flush() != nil {
-		return
-	}
-	for {
-		message, err := backend.Receive()
-		if err != nil {
-			return
-		}
-		if _, over := message.(*pgproto3.Terminate); over {
-			return
-		}
-		if !p.transaction(backend, message) {
-			return
-		}
-	}
-}
-
-// transaction forwards the given message and those after it, until the session is idle.
-func (p *transactionPooler) transaction(backend *pgproto3.Backend, message pgproto3.FrontendMessage) bool {
-	p.mu.Lock()
-	session := p.sessions[len(p.sessions)-1]
-	p.sessions = p.sessions[:len(p.sessions)-1]
-	p.mu.Unlock()
-	giveBack := sync.OnceFunc(func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.sessions = append(p.sessions, session)
-	})
-	defer giveBack()
-	for {
-		session.Frontend.Send(message)
-		_, query := message.(*pgproto3.Query)
-		_, sync := message.(*pgproto3.Sync)
-		if query || sync {
-			if session.Frontend.Flush() != nil {
-				return false
-			}
-			for ready := false; !ready; {
-				reply, err := session.Frontend.Receive()
-				if err != nil {
-					return false
-				}
-				backend.Send(reply)
-				if status, ok := reply.(*pgproto3.ReadyForQuery); ok {
-					over := status.TxStatus == 'I'
-					if over {
-						giveBack() // before the reply, so that any client's next statement finds it free
-					}
-					if backend.Flush() != nil {
-						return false
-					}
-					if over {
-						return true
-					}
-					ready = true
-				}
-			}
-		}
-		var err error
-		if message, err = backend.Receive(); err != nil {
-			return false
-		}
-	}
 }

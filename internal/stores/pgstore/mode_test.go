@@ -155,7 +155,7 @@ var free = []string{
 	"ConsumerGroup", "NewestConsumerClaims", "NoteGroupProgress", "NotePOP",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
-	"CompareIdentity", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
+	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
 
 	// What Redis should offer.
 	"Differences", "Leftovers", "Owed", "ShopCounters",

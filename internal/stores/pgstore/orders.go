@@ -231,7 +231,7 @@ func (s *Store) OrdersWithoutReservation(ctx context.Context) ([]probe.Unreserve
 		return err
 	})
 	if sqlState(err) == "57014" { // query_canceled
-		return nil, fmt.Errorf("%s: not done within %s: no index serves it", action, unreservedLimit)
+		return nil, fmt.Errorf("%s: timed out after %s", action, unreservedLimit)
 	}
 	return found, failed(action, err)
 }

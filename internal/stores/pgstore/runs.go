@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -351,24 +352,18 @@ func LockRuns(ctx context.Context, o RunLockOptions) (*RunLocks, error) {
 	config.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnectTimeout)
 	config.DialFunc = withReadTimeout(config.DialFunc, max(o.Wait, 0)+config.ConnectTimeout) // the server answers after the wait at the latest
 	config.RuntimeParams["application_name"] = "reconciler-lock " + o.Holder
-	conn, err := pgx.ConnectConfig(ctx, config)
+	conn, err := pgsession.ConnectDedicated(ctx, config, pgsession.Settings{"statement_timeout": "0", "idle_session_timeout": "0"})
 	if err != nil {
 		return nil, failed(action, err)
 	}
 	l := &RunLocks{conn}
-	if err := l.take(ctx, config, o); err != nil {
+	if err := l.take(ctx, o); err != nil {
 		return nil, errors.Join(failed(action, err), l.Release())
 	}
 	return l, nil
 }
 
-func (l *RunLocks) take(ctx context.Context, config *pgx.ConnConfig, o RunLockOptions) error {
-	if _, err := l.conn.Exec(ctx, `SELECT set_config('statement_timeout', '0', false), set_config('idle_session_timeout', '0', false), `+noTransactionTimeout); err != nil {
-		return err
-	}
-	if err := refuseTransactionPooler(ctx, l.conn, config); err != nil {
-		return err
-	}
+func (l *RunLocks) take(ctx context.Context, o RunLockOptions) error {
 	until := time.Now().Add(o.Wait)
 	for _, name := range slices.Sorted(slices.Values(o.Names)) { // in one order: two runs do not wait for each other
 		if err := l.takeOne(ctx, name, time.Until(until)); err != nil {

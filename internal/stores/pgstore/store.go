@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/exaring/otelpgx"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
@@ -39,7 +37,7 @@ func Traced(c *pgx.ConnConfig) {
 
 // database is what a [Store] and its parts share.
 type database struct {
-	pool   *pgxpool.Pool
+	pool   *Pool
 	permit func(context.Context) error // nil: everything may be changed
 }
 
@@ -129,10 +127,7 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 		option(config.ConnConfig)
 	}
 	config.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error { return renewLogin(next, c.CurrentURL()) }
-	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		return prepareSession(ctx, conn, c.StatementTimeout)
-	}
-	pool, err := pgxpool.NewWithConfig(ctx, config)
+	pool, err := newPool(ctx, config, c.StatementTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("prepare the PostgreSQL pool: %w", err)
 	}
@@ -156,7 +151,7 @@ func renewLogin(next *pgx.ConnConfig, url string) error {
 func (s *Store) Close() { s.pool.Close() }
 
 // Pool is for the schema check and the health check.
-func (s *Store) Pool() *pgxpool.Pool { return s.pool }
+func (s *Store) Pool() *Pool { return s.pool }
 
 // Concurrency is how many SKUs one operation may work on at a time. It leaves half of the pool to others.
 func (s *Store) Concurrency() int { return min(max(s.settings.MaxConns/2, 1), 4) }
@@ -180,9 +175,9 @@ func (s database) change(ctx context.Context, action string, do func(pgx.Tx) err
 }
 
 // pooled is a [Store] or one of its parts.
-type pooled interface{ connections() *pgxpool.Pool }
+type pooled interface{ connections() *Pool }
 
-func (s database) connections() *pgxpool.Pool { return s.pool }
+func (s database) connections() *Pool { return s.pool }
 
 // collect is query on the pool, with the action in its error.
 func collect[T any](ctx context.Context, s pooled, action string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
@@ -254,7 +249,7 @@ func forEach[S, T any](
 }
 
 func (s database) runBatch(ctx context.Context, batch *pgx.Batch) error {
-	return s.pool.SendBatch(ctx, batch).Close()
+	return s.pool.runBatch(ctx, batch)
 }
 
 // querier is a pool, a connection or a transaction.
@@ -318,32 +313,6 @@ func (c *readTimeoutConn) SetReadDeadline(t time.Time) error {
 	defer c.mu.Unlock()
 	c.deadline = t
 	return c.Conn.SetReadDeadline(t)
-}
-
-// noTransactionTimeout is an item of a SELECT. From PostgreSQL 17 on, a role's transaction_timeout would end a long
-// snapshot or a wait for a lock. Older servers lack the setting.
-const noTransactionTimeout = `CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', false) END`
-
-// prepareSession overrides defaults of the role and the database. Without row_security, a policy
-// gives an error instead of an empty answer. Without enable_seqscan, a plan made for small tables
-// does not read them whole later. That inflates costs, so jit is off too. An idle transaction is
-// ended, because its locks would block the shop's changes of its tables, and the instance that takes
-// over. So is a session whose client stops reading: no other time-out ends a server's wait to write.
-func prepareSession(ctx context.Context, conn *pgx.Conn, statementTimeout time.Duration) error {
-	_, err := conn.Exec(ctx, `SELECT set_config('row_security', 'off', false),
-		set_config('enable_seqscan', 'off', false), set_config('jit', 'off', false),
-		set_config('timezone', 'UTC', false),
-		set_config('default_transaction_isolation', 'read committed', false),
-		set_config('statement_timeout', $1, false),
-		set_config('idle_in_transaction_session_timeout', $1, false),
-		set_config('tcp_user_timeout', $1, false), `+noTransactionTimeout+`,
-		CASE WHEN current_setting('synchronous_commit') NOT IN ('on', 'remote_apply')
-		     THEN set_config('synchronous_commit', 'on', false) END`,
-		strconv.FormatInt(max(statementTimeout.Milliseconds(), 1), 10))
-	if err != nil {
-		return fmt.Errorf("prepare the PostgreSQL session: %w", err)
-	}
-	return nil
 }
 
 // text reads a nullable column, with an empty string for NULL.

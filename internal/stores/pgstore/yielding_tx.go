@@ -24,7 +24,8 @@ type yieldingTx struct {
 	watched   chan struct{} // closed when watch has returned
 	others    querier       // other connections, for the question while this one is in use
 	conn      *pgconn.PgConn
-	cancelled atomic.Bool // a statement was cancelled to give way
+	pid       atomic.Uint32 // of the server process; known from the first statement on
+	cancelled atomic.Bool   // a statement was cancelled to give way
 
 	mu    sync.Mutex // held while the connection is in use
 	tx    pgx.Tx
@@ -79,7 +80,7 @@ func (y *yieldingTx) cancelIfInTheWay(ctx context.Context, patience time.Duratio
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var blocking bool
-	if y.others.QueryRow(ctx, blocksSQL, int64(y.conn.PID())).Scan(&blocking) == nil && blocking {
+	if y.others.QueryRow(ctx, blocksSQL, int64(y.pid.Load())).Scan(&blocking) == nil && blocking {
 		y.cancelled.Store(true)
 		_ = y.conn.CancelRequest(ctx)
 	}
@@ -106,8 +107,13 @@ func (y *yieldingTx) inTheWay(ctx context.Context) error {
 }
 
 // use takes the connection. Unless it fails, the caller unlocks mu.
-func (y *yieldingTx) use() error {
+func (y *yieldingTx) use(ctx context.Context) error {
 	y.mu.Lock()
+	if !y.read && y.ended == nil {
+		var pid uint32
+		pid, y.ended = backendPID(ctx, y.tx)
+		y.pid.Store(pid)
+	}
 	y.read = true
 	if err := y.ended; err != nil {
 		y.mu.Unlock()
@@ -118,7 +124,7 @@ func (y *yieldingTx) use() error {
 
 // Exec is that of [pgx.Tx].
 func (y *yieldingTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	if err := y.use(); err != nil {
+	if err := y.use(ctx); err != nil {
 		return pgconn.CommandTag{}, err
 	}
 	defer y.mu.Unlock()
@@ -127,7 +133,7 @@ func (y *yieldingTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.
 
 // Query is that of [pgx.Tx]. The rows must be closed.
 func (y *yieldingTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	if err := y.use(); err != nil {
+	if err := y.use(ctx); err != nil {
 		return nil, err
 	}
 	rows, err := y.tx.Query(ctx, sql, args...)
@@ -150,7 +156,7 @@ func (r heldRows) Close() {
 
 // runBatch sends a batch, whose callbacks take the results.
 func (y *yieldingTx) runBatch(ctx context.Context, batch *pgx.Batch) error {
-	if err := y.use(); err != nil {
+	if err := y.use(ctx); err != nil {
 		return err
 	}
 	defer y.mu.Unlock()
@@ -160,7 +166,7 @@ func (y *yieldingTx) runBatch(ctx context.Context, batch *pgx.Batch) error {
 // QueryRow is that of [pgx.Tx], but runs the query when the row is scanned.
 func (y *yieldingTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return scanFunc(func(dest ...any) error {
-		if err := y.use(); err != nil {
+		if err := y.use(ctx); err != nil {
 			return err
 		}
 		defer y.mu.Unlock()

@@ -59,6 +59,11 @@ func TestASnapshotGivesWayToTheShop(t *testing.T) {
 // The comparison is in the middle of a statement that would take an hour.
 func TestASlowReadingGivesWayToTheShop(t *testing.T) {
 	t.Parallel()
+	slowReadingGivesWay(t, func(url string) string { return url })
+}
+
+func slowReadingGivesWay(t *testing.T, through func(url string) string) {
+	t.Helper()
 	db := newDatabase(t)
 	shop := connect(t, db.url)
 	if err := order(t.Context(), shop, db.scope, "r1"); err != nil {
@@ -67,7 +72,7 @@ func TestASlowReadingGivesWayToTheShop(t *testing.T) {
 	//nolint:unqueryvet // the view keeps all its columns
 	exec(t, shop, `DO $$ BEGIN EXECUTE format('CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT * FROM (%s) AS o WHERE pg_sleep(3600) IS NOT NULL',
 		rtrim(pg_get_viewdef('seckill.order_evidence'), ';')); END $$`)
-	view, err := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), StatementTimeout: time.Hour}).Freeze(t.Context())
+	view, err := open(t, config.Postgres{URL: through(db.as(t, "seckill_daemon")), StatementTimeout: time.Hour}).Freeze(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

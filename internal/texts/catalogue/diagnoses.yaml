@@ -32,6 +32,15 @@ the newest orders have what the rebuild of a lost sale needs ({n} sampled): 最�
 store {column} with each order, and return it in the view seckill.order_evidence: 请在每个订单中保存 {column}，并在视图 seckill.order_evidence 中返回
 
 # Everywhere
+'not checked: {error}': 未检查：{error}
+'not checked, because it timed out: {error}': 因超时而未检查：{error}
+run doctor again when the server is less busy, or with a longer --limit: 请在服务器负载较低时重新运行 doctor，或加大 --limit
+run doctor again after the lock is released: 请在锁释放后重新运行 doctor
+'{session} holds {mode} on {tables}': '{session} 持有 {tables} 上的 {mode}'
+'{session} is queued for {mode} on {tables}, behind {others}': '{session} 正在排队等待 {tables} 上的 {mode}，被 {others} 阻塞'
+'writes are blocked, so buyers may be waiting: {lock}': 写入被阻塞，买家可能正在等待：{lock}
+'reads and writes are blocked, so buyers may be waiting: {lock}': 读写均被阻塞，买家可能正在等待：{lock}
+let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically: 请等该事务结束，或用 `SELECT pg_terminate_backend(PID)` 终止它。之后守护进程会自动恢复
 'could not be read: {error}': 无法读取：{error}
 'on': 已开启
 set: 已设置
@@ -196,7 +205,6 @@ every sale in Redis is registered: Redis 中的秒杀均已登记
 # PostgreSQL
 'the URL leads to a transaction-mode pooler: a lease cannot be held over it': 该地址指向事务模式的连接池：无法通过它持有租约
 use the server's address, or a pooler in session mode: 请使用数据库本身的地址，或会话模式的连接池
-check that the server accepts new connections: 请确认服务器还能接受新连接
 a dedicated session: 独占会话
 see whether the login may connect: 请确认该账号可以连接
 it is the primary: 这是主库
@@ -209,7 +217,7 @@ releases continue, but {warnings}: 释放照常，但是：{warnings}
 installed, enabled and backfilled on every order table: 每张订单表都已安装、启用并完成回填
 'no view over the orders is installed: run "reconciler migrate evidence FILE"': 尚未安装订单视图：请执行 `reconciler migrate evidence FILE`
 'the view seckill.order_evidence is missing: run "reconciler migrate evidence FILE"': 视图 seckill.order_evidence 不存在：请执行 `reconciler migrate evidence FILE`
-index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually: 请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
+if this recurs, index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually: 如果反复出现，请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
 at least {n}: 至少 {n}
 '{table} has {n} orders of live activities without a reservation id: fences cannot block them, and reconciliation cannot see them': '{table} 中有 {n} 笔保留期内活动的订单没有预占 ID：禁单标记拦不住它们，对账也看不到'
 let the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）

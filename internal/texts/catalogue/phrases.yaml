@@ -1367,12 +1367,18 @@ doctor.broken:
 doctor.note:
   en: note
   zh: 提示
+doctor.not_checked:
+  en: not checked
+  zh: 未检查
+migrate.waiting:
+  en: '{step} is waiting for the PostgreSQL session with {session}. Let that session finish, or end it with pg_terminate_backend. You can also interrupt this command and rerun it later.'
+  zh: '{step} 正在等待 PostgreSQL 会话 {session}。请等该会话结束，或用 pg_terminate_backend 终止它。也可以中断本命令，稍后重新运行。'
 doctor.fine:
   en: nothing is broken, and there are no warnings
   zh: 没有故障，也没有警告
 doctor.summary:
-  en: '{ok} ok, {warnings} warnings, {broken} broken ({unread} of them could not be read)'
-  zh: 正常 {ok} 项，警告 {warnings} 项，故障 {broken} 项（其中 {unread} 项无法读取）
+  en: '{ok} ok, {warnings} warnings, {broken} broken ({unread} could not be checked)'
+  zh: 正常 {ok} 项，警告 {warnings} 项，故障 {broken} 项（{unread} 项无法检查）
 account.title:
   en: Sale report for activity {activity}
   zh: 活动 {activity} 的秒杀账单

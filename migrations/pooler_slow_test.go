@@ -1,0 +1,77 @@
+//go:build slow
+
+package migrations_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgsession"
+	"github.com/seckill/reconciler/migrations"
+)
+
+func TestSlowEveryStepRunsThroughATransactionPooler(t *testing.T) {
+	t.Parallel()
+	const poolSize, owner = 3, "pg_database_owner"
+	stack := stacktest.Shared(t)
+	reference, direct := connect(t, stacktest.Database(t, stack)), stacktest.EmptyDatabase(t, stack)
+	db := connect(t, direct)
+	exec(t, db, `CREATE SCHEMA seckill AUTHORIZATION `+owner)
+	pooled := stacktest.PgBouncer(t, direct, "pool_mode=transaction", "default_pool_size=3", "server_round_robin=1")
+	var migrating sync.WaitGroup
+	for range 2 {
+		migrating.Go(func() {
+			if _, err := migrations.Up(t.Context(), connstring.WithRole(pooled, owner), migrations.Options{}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	migrating.Wait()
+
+	const steps = `SELECT concat(version_id, ' ', oldest_program) FROM seckill.schema_version ORDER BY version_id`
+	if diff := cmp.Diff(all(t, reference, steps), all(t, db, steps)); diff != "" {
+		t.Errorf("steps (-direct +pooled):\n%s", diff)
+	}
+	if owners := all(t, db, `SELECT relowner::regrole::text FROM pg_class WHERE relnamespace = 'seckill'::regnamespace
+		UNION SELECT proowner::regrole::text FROM pg_proc WHERE pronamespace = 'seckill'::regnamespace`); len(owners) != 1 || owners[0] != owner {
+		t.Errorf("the objects belong to %v", owners)
+	}
+	const state = `SELECT concat(current_user, current_setting('lock_timeout'), current_setting('seckill.oldest_program', true), count(*))
+		FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()`
+	for range poolSize {
+		shop := connect(t, pooled)
+		exec(t, shop, `BEGIN`)
+		if got, want := get[string](t, shop, state), get[string](t, db, state); got != want {
+			t.Errorf("a pooled session has %q, want %q", got, want)
+		}
+	}
+}
+
+func TestSlowAnIndexBuildBehindAPoolerReportsItsWait(t *testing.T) {
+	t.Parallel()
+	direct := stacktest.Database(t, stacktest.Shared(t))
+	pooled, backup := stacktest.PgBouncer(t, direct, "pool_mode=transaction"), connect(t, direct)
+	for get[int64](t, backup, `SELECT max(version_id) FROM seckill.schema_version`) >= 340 {
+		if _, err := migrations.Down(t.Context(), pooled, migrations.Options{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	exec(t, backup, `BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE shop.orders`)
+	ctx, cancel := context.WithTimeout(t.Context(), stacktest.Patience)
+	defer cancel()
+	ctx = pgsession.WithWaitReporter(ctx, func(step, session string) {
+		if step == "00340_state_history.sql" && strings.HasPrefix(session, fmt.Sprintf("pid %d ", backup.PgConn().PID())) {
+			_ = backup.Close(t.Context())
+		}
+	})
+	if _, err := migrations.Up(ctx, pooled, migrations.Options{}); err != nil || !backup.IsClosed() {
+		t.Errorf("the backup was not reported: %v", err)
+	}
+}
