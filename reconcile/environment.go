@@ -67,37 +67,37 @@ func JudgeRedis(n RedisNode) []EnvironmentIssue {
 		j.redisInfo(n)
 	}
 	if n.User == "default" && n.AllRights {
-		j.issue("acl-user", n.User, "the daemon logs in as the user default, which may run every command on every key",
-			"make a user of its own with the rights that deploy/redis/README.md lists, and set redis.username")
+		j.issue("acl-user", n.User, "the daemon logs in as the default user, which can run any command on any key",
+			"create a dedicated user with the permissions listed in deploy/redis/README.md, and set redis.username")
 	}
 	return j.issues
 }
 
 func (j *issueList) redisInfo(n RedisNode) {
 	if n.Role != "master" {
-		j.issue("role", n.Role, "it is a replica: what it shows may be old, and it takes no writes",
-			"name the master in redis.addrs, or the sentinels and redis.sentinel.master")
+		j.issue("role", n.Role, "it is a replica: its data may be stale, and it rejects writes",
+			"point redis.addrs at the master, or at the sentinels and set redis.sentinel.master")
 		return
 	}
 	if n.EvictionPolicy != "noeviction" {
-		j.issue("maxmemory-policy", n.EvictionPolicy, "when memory is full it removes keys: reservations and stock are lost without an error",
+		j.issue("maxmemory-policy", n.EvictionPolicy, "it evicts keys when memory is full, which silently loses reservations and stock",
 			"CONFIG SET maxmemory-policy noeviction, and the same in redis.conf")
 	}
 	if n.MaxMemory == 0 {
-		j.issue("maxmemory", n.MaxMemory, "memory has no limit: the system ends the server when it runs out, instead of one refused write",
+		j.issue("maxmemory", n.MaxMemory, "there is no memory limit: the OS kills the server if memory runs out",
 			"CONFIG SET maxmemory to about 70 % of the machine's memory, and the same in redis.conf")
 	}
 	switch {
 	case n.Replicas == 0:
-		j.issue("replicas", n.Replicas, "no replica is connected: what this server holds is lost with it",
+		j.issue("replicas", n.Replicas, "no replica is connected: if this server is lost, so is its data",
 			"add a replica in another failure domain")
 	case !n.MinReplicas:
-		j.issue("min-replicas-to-write", 0, "a master that is cut off from its replicas goes on taking writes, which a failover then undoes",
+		j.issue("min-replicas-to-write", 0, "a master that is cut off from its replicas keeps accepting writes, which are lost in a failover",
 			"CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 2, and the same in redis.conf")
 	}
 	switch {
 	case !n.AppendOnly:
-		j.issue("appendonly", "no", "the append-only file is off: a restart goes back to the last snapshot, or to nothing",
+		j.issue("appendonly", "no", "the append-only file is off: a restart loses all writes since the last snapshot",
 			"CONFIG SET appendonly yes (appendfsync everysec), and the same in redis.conf")
 	case !n.LastAOFWriteOK:
 		j.issue("aof-write", "err", "the last write of the append-only file failed", "see the server's log: the disk is full or broken")
@@ -108,17 +108,17 @@ func (j *issueList) redisInfo(n RedisNode) {
 func JudgePostgres(p PostgresServer) []EnvironmentIssue {
 	j := issueList{source: SourcePostgres, server: "postgres"}
 	if p.InRecovery {
-		j.issue("recovery", true, "it is a standby: it takes no claims, and what it shows may be old", "name the primary in postgres.url")
+		j.issue("recovery", true, "it is a standby: it cannot store claims, and its data may be stale", "point postgres.url at the primary")
 	}
 	if p.SynchronousCommit == "off" {
-		j.issue("synchronous_commit", p.SynchronousCommit, "orders that were confirmed are lost when the server crashes",
+		j.issue("synchronous_commit", p.SynchronousCommit, "committed orders can be lost if the server crashes",
 			"ALTER SYSTEM SET synchronous_commit = on, and look for ALTER ROLE or ALTER DATABASE that lower it")
 	}
 	if p.Fsync == "off" {
-		j.issue("fsync", p.Fsync, "a crash of the machine may destroy the whole database", "set fsync = on in postgresql.conf and restart")
+		j.issue("fsync", p.Fsync, "an OS crash or power failure can corrupt the whole database", "set fsync = on in postgresql.conf and restart")
 	}
 	if p.FullPageWrites == "off" {
-		j.issue("full_page_writes", p.FullPageWrites, "a crash of the machine may leave torn pages", "set full_page_writes = on in postgresql.conf")
+		j.issue("full_page_writes", p.FullPageWrites, "an OS crash or power failure can leave partially written pages", "set full_page_writes = on in postgresql.conf")
 	}
 	return j.issues
 }
@@ -137,8 +137,8 @@ func (j *issueList) issue(setting string, value any, message, remedy string) {
 // unread reports settings that could not be read, so that they are not taken to be right.
 func (j *issueList) unread(group, why string) {
 	j.issues = append(j.issues, EnvironmentIssue{
-		Subject: j.server + " " + group, Message: fmt.Sprintf("%s: %s could not be read, so that its settings are not known: %s", j.server, group, oneLine(why)),
-		Remedy: "give the daemon's login the right to run it, or see that the server answers", Unread: true, Source: j.source,
+		Subject: j.server + " " + group, Message: fmt.Sprintf("%s: %s could not be read, so its settings are unknown: %s", j.server, group, oneLine(why)),
+		Remedy: "grant the daemon's login permission to run it, or check that the server is reachable", Unread: true, Source: j.source,
 	})
 }
 

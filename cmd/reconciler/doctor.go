@@ -55,9 +55,9 @@ Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.
 func examinationVerdict(report doctor.Report) error {
 	switch {
 	case report.Unread > 0:
-		return &verdict{exitIncomplete, fmt.Errorf("%d things could not be read", report.Unread)}
+		return &verdict{exitIncomplete, fmt.Errorf("%d of the checks could not be completed", report.Unread)}
 	case report.Summary[doctor.Broken] > 0:
-		return &verdict{exitFailed, fmt.Errorf("%d things are broken", report.Summary[doctor.Broken])}
+		return &verdict{exitFailed, fmt.Errorf("%d of the checks failed", report.Summary[doctor.Broken])}
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 			if status == exitIncomplete || !slices.Equal(notes, tt.notes) {
 				t.Errorf("status %d with notes %v, want notes %v\n%s", status, notes, tt.notes, stderr)
 			}
-			if _, table, _ := r.program("doctor", "--limit", "5m"); !strings.Contains(table, "does not offer MEMORY USAGE") {
+			if _, table, _ := r.program("doctor", "--limit", "5m"); !strings.Contains(table, "MEMORY USAGE is unavailable") {
 				t.Errorf("the table shows no note:\n%s", table)
 			}
 			if status, stdout, stderr := r.exec("--deep"); status != exitDone || strings.Contains(stdout, "could not be read") {

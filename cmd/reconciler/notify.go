@@ -46,7 +46,7 @@ use a new channel.`,
 		}
 		answers := notify.Test(cmd.Context(), c)
 		if len(answers) == 0 {
-			return errors.New("no channel is set, so nobody is called: set the url of notify.dingtalk, notify.feishu, notify.wecom, " +
+			return errors.New("no channel is configured, so no notifications are sent: set the url of notify.dingtalk, notify.feishu, notify.wecom, " +
 				"notify.slack, notify.alertmanager or notify.webhook (docs/operate/calls.md)")
 		}
 		return printAnswers(out, answers)
@@ -77,9 +77,9 @@ func printAnswers(out *result, answers []notify.Answer) error {
 	case err != nil:
 		return err
 	case results[notify.Refused]:
-		return errors.New("a channel refused the message, so its calls reach nobody: compare its url and secret with what the service shows (docs/operate/calls.md)")
+		return errors.New("a channel refused the message, so it will deliver no notifications: check its url and secret against the service's settings (docs/operate/calls.md)")
 	case results[notify.Failed]:
-		return &verdict{exitIncomplete, errors.New("a channel cannot be reached, so its calls reach nobody: check its url, and the way there from this machine")}
+		return &verdict{exitIncomplete, errors.New("a channel cannot be reached, so it will deliver no notifications: check its url and the network connection from this host")}
 	default:
 		return nil
 	}

@@ -28,7 +28,7 @@ func TestNotifyTestShowsEachAnswer(t *testing.T) {
 		channels, shown string
 		status          int
 	}{
-		{"every: 5s", "no channel is set", exitFailed},
+		{"every: 5s", "no channel is configured", exitFailed},
 		{slack, "slack delivered 200 ok", exitDone},
 		{slack + ", wecom: {url: '" + server.URL + "/send?key=hunter2hunter2'}", `wecom refused 200 {"errcode":93000`, exitFailed},
 		{slack + ", feishu: {url: 'http://" + stacktest.DeadAddr(t) + "/hunter2hunter2'}", "feishu failed", exitIncomplete},

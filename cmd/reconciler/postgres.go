@@ -36,7 +36,7 @@ Exit status: 0 this server is authoritative, 3 it is not, or a bucket could not 
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
-			return showAuthority(ctx, m, out, "This server decides.")
+			return showAuthority(ctx, m, out, "This server is authoritative.")
 		})
 	}
 	return cmd
@@ -64,7 +64,7 @@ repeat.`,
 			if err := m.Postgres.Designate(ctx, m.Redis, args[0], by.actor, by.reason); err != nil {
 				return err
 			}
-			return showAuthority(ctx, m, out, "This server decides. Releases go on once the daemon, or `reconciler run --once`, has fenced the released reservations again.")
+			return showAuthority(ctx, m, out, "This server is authoritative. Releases resume once the daemon, or `reconciler run --once`, has re-fenced the released reservations.")
 		})
 	}
 	return cmd
@@ -108,10 +108,10 @@ func showAuthority(ctx context.Context, m *sales.Manager, out *result, conclusio
 		v.Scopes, rows = append(v.Scopes, scope), append(rows, table.Row{scope.Scope, names})
 	}
 	err = out.print(v, func() error {
-		if err := out.line("postgres.url leads to %s (%s)\n", st.Name, st.Server); err != nil {
+		if err := out.line("postgres.url points at %s (%s)\n", st.Name, st.Server); err != nil {
 			return err
 		}
-		if err := out.table("no live scope is registered here", table.Row{"SCOPE", "REDIS NAMES"}, rows); err != nil || !v.Decides {
+		if err := out.table("no live bucket is registered here", table.Row{"SCOPE", "AUTHORITATIVE SERVER"}, rows); err != nil || !v.Decides {
 			return err
 		}
 		return out.line("\n%s", conclusion)

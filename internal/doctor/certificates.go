@@ -75,7 +75,7 @@ func Certificates(area, subject string, chain []*x509.Certificate, now time.Time
 	case left < 0:
 		r.add("certificate", Broken, valid+": it has expired", "renew the certificate")
 	case left < renewWithin:
-		r.add("certificate", Warning, valid+": from then on no new connection can be made", "renew the certificate")
+		r.add("certificate", Warning, valid+": after that, new connections will fail", "renew the certificate")
 	default:
 		r.ok("certificate", valid)
 	}

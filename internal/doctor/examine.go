@@ -140,7 +140,7 @@ func examineAuthority(ctx context.Context, c config.Redis, postgres *pgstore.Sto
 // skewWarning is how far a clock may differ from PostgreSQL's.
 const skewWarning = 500 * time.Millisecond
 
-const syncClock = "synchronise the clocks of the machines (NTP)"
+const syncClock = "synchronize the hosts' clocks with NTP"
 
 // Clocks compares the clocks of Redis servers and brokers with PostgreSQL's, allowing for round trips.
 func Clocks(nodes []probe.RedisNode, p probe.Postgres, m probe.RocketMQ, sweepMargin time.Duration) []Row {
@@ -160,7 +160,7 @@ func Clocks(nodes []probe.RedisNode, p probe.Postgres, m probe.RocketMQ, sweepMa
 		switch {
 		case b.Err != nil, b.Proxied: // its own row says so
 		case b.ClockErr != nil:
-			r.unread("clock", b.ClockErr, "see the broker's access control")
+			r.unread("clock", b.ClockErr, "check the broker's ACL")
 		default:
 			r.clock(b.Clock-p.Clock, b.ClockError+p.ClockError, sweepMargin/2)
 		}
@@ -191,7 +191,7 @@ func examineDaemon(ctx context.Context, c config.Config, store *pgstore.Store) (
 	stale := inspect.StaleJobs(c, lease, jobs)
 	for _, j := range jobs {
 		if r := (&rows{area: AreaDaemon, subject: j.Name}); slices.Contains(stale, j.Name) {
-			r.add("job", Warning, "no run has succeeded for over a minute: "+cmp.Or(j.LastError, "it hangs"), "fix the cause, or restart the daemon")
+			r.add("job", Warning, "no run has succeeded for over a minute: "+cmp.Or(j.LastError, "the job is stuck"), "fix the cause, or restart the daemon")
 			list = append(list, r.list...)
 		}
 	}

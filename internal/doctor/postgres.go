@@ -19,7 +19,7 @@ func Postgres(p probe.Postgres) []Row {
 	}
 	r.ok("answers", "version "+p.Version)
 	if p.DiskErr != nil {
-		r.add("disk", Broken, "its disk is full, so no order can be made: "+p.DiskErr.Error(), remedy(probe.CauseDiskFull))
+		r.add("disk", Broken, "its disk is full, so no order can be created: "+p.DiskErr.Error(), remedy(probe.CauseDiskFull))
 	}
 	r.locks(p)
 	r.serverSettings(p)
@@ -32,7 +32,7 @@ func Postgres(p probe.Postgres) []Row {
 		r.postgresRights(p)
 	}
 	r.judge("pooler", !p.TransactionPooler, "a dedicated session", Broken,
-		"the URL leads to a transaction-mode pooler: a lease cannot be held over it", "use the server's address, or a pooler in session mode")
+		"postgres.url points at a transaction-mode pooler: the daemon cannot run through it", "connect directly to PostgreSQL, or through a pooler in session mode")
 	return r.list
 }
 
@@ -44,7 +44,7 @@ var serverChecks = []struct {
 
 func (r *rows) serverSettings(p probe.Postgres) {
 	if p.SettingsErr != nil {
-		r.unread("settings", p.SettingsErr, "see whether the login may connect")
+		r.unread("settings", p.SettingsErr, "check that the login can connect")
 		return
 	}
 	issues := map[string]reconcile.EnvironmentIssue{}
@@ -71,15 +71,15 @@ func (r *rows) schema(p probe.Postgres) bool {
 		return false
 	}
 	r.judge("schema", p.SchemaErr == nil, "up to date", Broken, fmt.Sprint(p.SchemaErr),
-		"run `reconciler migrate up`, or use the release that belongs to the schema")
+		"run `reconciler migrate up`, or use the release that matches the schema")
 	return p.SchemaErr == nil
 }
 
 func (r *rows) fence(p probe.Postgres) {
-	const remedy = "run the commands that are named, the SQL as the table's owner (docs/adopt/adopting.md)"
+	const remedy = "run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
-		r.add("order-fence", Broken, "cannot be checked on a standby", "name the primary in postgres.url")
+		r.add("order-fence", Broken, "cannot be checked on a standby", "point postgres.url at the primary")
 	case p.FenceErr != nil:
 		r.unread("order-fence", p.FenceErr, "see `reconciler migrate status`")
 	case len(p.FenceProblems) > 0:
@@ -116,7 +116,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 	}
 	switch {
 	case len(orders) > 0:
-		r.add(name, Warning, strings.Join(append(orders, unknown...), "; "), "let the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md)")
+		r.add(name, Warning, strings.Join(append(orders, unknown...), "; "), "have the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md)")
 	case len(unknown) > 0:
 		r.ok(name, "not counted: "+strings.Join(unknown, "; "))
 	default:
@@ -126,15 +126,15 @@ func (r *rows) unreserved(p probe.Postgres) {
 
 func (r *rows) plans(p probe.Postgres) {
 	if p.ScansErr != nil {
-		r.unread("evidence-indexes", p.ScansErr, "see that the login may read seckill.order_evidence (docs/adopt/adopting.md)")
+		r.unread("evidence-indexes", p.ScansErr, "check that the login can read seckill.order_evidence (docs/adopt/adopting.md)")
 		return
 	}
 	var parts []string
 	for _, s := range p.Scans {
-		parts = append(parts, fmt.Sprintf("the query for %s reads %s whole", s.Query, s.Table))
+		parts = append(parts, fmt.Sprintf("the query for %s scans all of %s", s.Query, s.Table))
 	}
 	r.judge("evidence-indexes", len(parts) == 0, "every evidence query has its index", Warning, strings.Join(parts, "; "),
-		"make an index on the reservation id, and one that begins with activity and SKU")
+		"create an index on the reservation id, and one that begins with activity and SKU")
 }
 
 func (r *rows) backups(p probe.Postgres) {
@@ -142,7 +142,7 @@ func (r *rows) backups(p probe.Postgres) {
 		r.skipped("backups", p.BackupErr, "run doctor again, or try the shop's pg_dump")
 		return
 	}
-	r.judge("backups", len(p.BackupWarnings) == 0, "every login that may dump the shop's tables may dump ours", Warning,
+	r.judge("backups", len(p.BackupWarnings) == 0, "every login that can dump the shop's tables can also dump schema seckill", Warning,
 		strings.Join(p.BackupWarnings, " Also, "), "run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md)")
 }
 
@@ -161,10 +161,10 @@ func Authority(a probe.Authority) []Row {
 	const decides = "decides"
 	r := &rows{area: AreaPostgres}
 	if a.Err != nil {
-		r.unread(decides, a.Err, "see the other rows, and that the login has seckill_daemon or seckill_operator")
+		r.unread(decides, a.Err, "see the other rows, and check that the login has seckill_daemon or seckill_operator")
 		return r.list
 	}
-	r.judge("writable", !a.ReadOnly, "it takes writes", Broken,
+	r.judge("writable", !a.ReadOnly, "it accepts writes", Broken,
 		"it is the primary, but read-only: nothing can be fenced, so no unit is released", remedy(probe.CauseReadOnly))
 	r.judge("wal-functions", a.WALRefusal == "", "timeline and WAL position can be read", Warning,
 		"the server refuses them ("+a.WALRefusal+"): a counter detects restores instead, but cannot distinguish a clone from its original",
@@ -176,9 +176,9 @@ func Authority(a probe.Authority) []Row {
 		r.unread(decides, a.NotesErr, "see the Redis rows")
 	case a.Unfenced:
 		r.add(decides, Warning, "claims of released reservations may be missing: a late message could still become an order, and releases wait",
-			"let the daemon fence them again in mode act, or run `reconciler run --once`")
+			"let the daemon re-fence them in act mode, or run `reconciler run --once`")
 	default:
-		r.ok(decides, "Redis names no other server for any live bucket")
+		r.ok(decides, "this server is authoritative for every live bucket")
 	}
 	return r.list
 }

@@ -41,7 +41,7 @@ func Redis(nodes []probe.RedisNode, now time.Time) []Row {
 	if masters == 0 {
 		all.unread("masters", errors.New("no master answered"), "see the row of each server, and check redis.addrs and redis.mode")
 	} else {
-		all.ok("masters", fmt.Sprintf("%d of %d servers take writes", masters, len(nodes)))
+		all.ok("masters", fmt.Sprintf("%d of %d servers accept writes", masters, len(nodes)))
 	}
 	list := all.list
 	for _, n := range nodes {
@@ -73,13 +73,13 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 	if n.Role == probe.RoleMaster {
 		r.replication(n)
 	} else {
-		r.judge("replica-link", n.LinkUp, "connected to its master", Broken, "it is disconnected from its master and falling behind", "see its log and the network between the two")
+		r.judge("replica-link", n.LinkUp, "connected to its master", Broken, "it is disconnected from its master and falling behind", "check its log and its network connection to the master")
 	}
 	if n.ClusterEnabled {
 		r.cluster(n)
 	}
 	if slices.Contains(n.NotOffered, "CONFIG GET") {
-		r.note("config", "the server does not offer CONFIG GET: see slowlog-log-slower-than and latency-monitor-threshold at its provider")
+		r.note("config", "the server does not support CONFIG GET: check slowlog-log-slower-than and latency-monitor-threshold with your provider")
 	}
 	r.slowLog(n, now)
 	r.latency(n, now)
@@ -93,7 +93,7 @@ var settingChecks = []struct {
 	fine   string
 	master bool // of masters only
 }{
-	{"role", true, "takes writes", true},
+	{"role", true, "accepts writes", true},
 	{"maxmemory-policy", true, "noeviction", false},
 	{"maxmemory", false, "limited", false},
 	{"replicas", false, "connected", true},
@@ -156,12 +156,12 @@ func (r *rows) aclUser(n probe.RedisNode) {
 		return
 	}
 	if n.Settings.NoACL {
-		r.note("acl-user", "the server does not offer ACL commands: check the permissions of the daemon's login with your provider")
+		r.note("acl-user", "the server does not support ACL commands: check the permissions of the daemon's login with your provider")
 		return
 	}
 	why := n.Settings.User + " with limited permissions"
 	if n.Refused["CONFIG GET"] != nil {
-		why += "; slowlog-log-slower-than and latency-monitor-threshold are not shown to it"
+		why += "; slowlog-log-slower-than and latency-monitor-threshold are not readable with this login"
 	}
 	r.ok("acl-user", why)
 }
@@ -177,7 +177,7 @@ func (r *rows) redisRights(n probe.RedisNode) {
 	}
 	lacked, harm := strings.Join(n.LackedRights, " "), "a job or command fails once it needs one of them, and reservations wait"
 	if lacked == "+scan" {
-		harm = "a recount that puts units on sale is refused, and all else works"
+		harm = "a recount that puts units on sale is refused, but everything else works"
 	}
 	r.judge("rights", lacked == "", "the login has the permissions that the daemon needs", Warning, "the login is missing "+lacked+": "+harm,
 		fmt.Sprintf("if the daemon uses this login, run `ACL SETUSER %s %s` on every server, and save it (deploy/redis/README.md)", cmp.Or(n.Settings.User, "NAME"), lacked))
@@ -195,7 +195,7 @@ func (r *rows) memory(n probe.RedisNode) {
 	if used >= memoryBroken {
 		state = Broken
 	}
-	r.judge("memory-use", used < memoryWarning, why, state, why+": when it is full, reserving stops", "raise maxmemory if the machine has spare memory, or add masters; closing a version frees nothing, since its keys expire only when its retention ends")
+	r.judge("memory-use", used < memoryWarning, why, state, why+": when it is full, new reservations fail", "raise maxmemory if the machine has spare memory, or add masters; closing a version frees nothing, since its keys expire only when its retention ends")
 }
 
 func (r *rows) persistence(n probe.RedisNode) {
@@ -204,7 +204,7 @@ func (r *rows) persistence(n probe.RedisNode) {
 	}
 	r.judge("snapshot", n.SnapshotOK, "the last snapshot succeeded", Warning, "the last snapshot failed", "check the server's log: it is low on disk space or memory")
 	r.judge("fork-time", n.ForkSeconds < forkLimit, fmt.Sprintf("%.1f ms", n.ForkSeconds*1000), Warning,
-		fmt.Sprintf("the last fork stopped the server for %.0f ms", n.ForkSeconds*1000), "use smaller servers, or turn transparent huge pages off")
+		fmt.Sprintf("the last fork blocked the server for %.0f ms", n.ForkSeconds*1000), "use smaller servers, or turn transparent huge pages off")
 }
 
 func (r *rows) replication(n probe.RedisNode) {
@@ -214,8 +214,8 @@ func (r *rows) replication(n probe.RedisNode) {
 			needed = wanted
 		}
 		r.judge("good-replicas", n.GoodReplicas >= needed, fmt.Sprintf("%d in sync for min-replicas-to-write", n.GoodReplicas), Broken,
-			fmt.Sprintf("min-replicas-to-write wants %d replicas, and %d are in sync: every write is refused (NOREPLICAS)", needed, n.GoodReplicas),
-			"start the replicas, or see why they lag")
+			fmt.Sprintf("min-replicas-to-write requires %d replicas, and %d are in sync: every write is refused (NOREPLICAS)", needed, n.GoodReplicas),
+			"start the replicas, or find out why they lag")
 	}
 	for _, replica := range n.Replicas {
 		check := "lag " + replica.Addr
@@ -224,7 +224,7 @@ func (r *rows) replication(n probe.RedisNode) {
 		case !replica.Online:
 			r.add(check, Warning, "the replica is still loading", "wait; a failover now would lose the data that is not yet replicated")
 		case replica.AckSeconds > lagSeconds || replica.BehindBytes > lagBytes:
-			r.add(check, Warning, why+": a failover now would lose that much", "see the replica's load, its disk and the network")
+			r.add(check, Warning, why+": a failover now would lose that much", "check the replica's load, its disk and the network")
 		default:
 			r.ok(check, why)
 		}
@@ -233,7 +233,7 @@ func (r *rows) replication(n probe.RedisNode) {
 
 func (r *rows) cluster(n probe.RedisNode) {
 	if slices.Contains(n.NotOffered, "CLUSTER INFO") {
-		r.note("cluster-state", "the server does not offer CLUSTER INFO: see the state of the cluster at its provider")
+		r.note("cluster-state", "the server does not support CLUSTER INFO: check the cluster state with your provider")
 		return
 	}
 	if err := n.Refused["CLUSTER INFO"]; err != nil {
@@ -242,7 +242,7 @@ func (r *rows) cluster(n probe.RedisNode) {
 	}
 	switch {
 	case !n.Cluster.OK:
-		r.add("cluster-state", Broken, "the node counts the cluster as failed: some slots have no master", "see `redis-cli --cluster check`")
+		r.add("cluster-state", Broken, "the node reports that the cluster is down: some slots have no master", "run `redis-cli --cluster check`")
 	case n.Cluster.SlotsFail > 0:
 		r.add("cluster-state", Warning, fmt.Sprintf("%d slots are, or may be, without a master", n.Cluster.SlotsFail), "check which node is down")
 	default:
@@ -252,7 +252,7 @@ func (r *rows) cluster(n probe.RedisNode) {
 
 func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 	if slices.Contains(n.NotOffered, "SLOWLOG GET") {
-		r.note("slow-log", "the server does not offer SLOWLOG GET: see slow commands at its provider")
+		r.note("slow-log", "the server does not support SLOWLOG GET: check slow commands with your provider")
 		return
 	}
 	if err := n.Refused["SLOWLOG GET"]; err != nil {
@@ -272,7 +272,7 @@ func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 	if threshold, known := n.Config["slowlog-log-slower-than"]; known {
 		micros, err := strconv.ParseInt(threshold, 10, 64)
 		r.judge("slowlog-log-slower-than", err == nil && micros >= 0 && micros <= 10_000, threshold+" µs", Warning,
-			"it is "+threshold+": commands that hold up the sale are not in the slow log", "CONFIG SET slowlog-log-slower-than 2000")
+			"it is "+threshold+": the slow log misses commands that delay the sale", "CONFIG SET slowlog-log-slower-than 2000")
 	}
 	r.judge("slow-log", count == 0, fmt.Sprintf("nothing in the last 10 minutes, %d since the start", n.SlowTotal), Warning,
 		fmt.Sprintf("%d or more slow commands in the last 10 minutes, the slowest %s with %s", count, slowest.Command, slowest.Took),
@@ -281,7 +281,7 @@ func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 
 func (r *rows) latency(n probe.RedisNode, now time.Time) {
 	if slices.Contains(n.NotOffered, "LATENCY LATEST") {
-		r.note("latency", "the server does not offer LATENCY LATEST: see its latency at its provider")
+		r.note("latency", "the server does not support LATENCY LATEST: check latency with your provider")
 		return
 	}
 	if err := n.Refused["LATENCY LATEST"]; err != nil {
@@ -297,14 +297,14 @@ func (r *rows) latency(n probe.RedisNode, now time.Time) {
 			worst = e
 		}
 	}
-	r.judge("latency", worst.Latest < latencyWarning, fmt.Sprintf("%d kinds of events, none of 100 ms in the last hour", len(n.Latency)), Warning,
-		fmt.Sprintf("%s took %s", worst.Event, worst.Latest), "see LATENCY DOCTOR on the server")
+	r.judge("latency", worst.Latest < latencyWarning, fmt.Sprintf("%d event types, none reached 100 ms in the last hour", len(n.Latency)), Warning,
+		fmt.Sprintf("%s took %s", worst.Event, worst.Latest), "run LATENCY DOCTOR on the server")
 }
 
 const (
 	scriptsCheck  = "scripts"
 	scriptRights  = "allow SCRIPT LOAD, EVALSHA and EVALSHA_RO to the daemon's user, and the commands and keys of deploy/redis/users.acl"
-	scriptsHarm   = ", so buyers or repairs fail: "
+	scriptsHarm   = ", so purchases or repairs will fail: "
 	scriptProxies = "on Alibaba Cloud set the instance's parameter script_check_enable to 0; " +
 		"or give gateways, consumers and redis.addrs the direct address instead of the proxy's"
 )
@@ -329,17 +329,17 @@ func (r *rows) scripts(m probe.Scripts) {
 		r.ok(scriptsCheck, fmt.Sprintf("all %d are loaded, and a read-only script ran", m.Total))
 		return
 	}
-	why := "a script that only reads fails" + scriptsHarm + failure.Error()
+	why := "a read-only script failed" + scriptsHarm + failure.Error()
 	if m.LoadErr != nil {
 		why = fmt.Sprintf("%d of %d scripts are refused, such as %s.lua%s%v", len(m.Refused), m.Total, m.Refused[0], scriptsHarm, failure)
 	}
 	switch {
 	case errors.Is(m.RunErr, lua.ErrStandaloneClient):
-		r.add(scriptsCheck, Broken, "it is a node of a cluster, but is used as a single server: sales on the other nodes are not repaired",
+		r.add(scriptsCheck, Broken, "it is a cluster node, but is configured as a standalone server: sales on the other nodes are not repaired",
 			"set redis.mode to auto or cluster")
 	case lacksRight(m.LoadErr, "script") && lacksRight(m.RunErr, "evalsha"):
 		r.add(scriptsCheck, Warning, "this login has no permission to run scripts, so they were not tested, and the daemon cannot repair anything with it",
-			"if it is meant only for reading, run this again with the daemon's login; else "+scriptRights)
+			"if this is a read-only login, run doctor again with the daemon's login; otherwise "+scriptRights)
 	case lacksRight(failure, "") || errors.Is(m.RunErr, lua.ErrScriptFailed):
 		r.add(scriptsCheck, Broken, why, scriptRights)
 	case passing(m.RunErr) || !m.Answered:
@@ -378,7 +378,7 @@ func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 	all := &rows{area: AreaKeys}
 	all.ok("scopes", fmt.Sprintf("%d live buckets measured, without SCAN or MONITOR", len(sizes)))
 	if slices.ContainsFunc(sizes, func(k probe.KeySizes) bool { return k.BytesUnknown }) {
-		all.note("memory", "the server does not offer MEMORY USAGE to this login: keys are judged by their number of entries alone")
+		all.note("memory", "MEMORY USAGE is unavailable to this login, so only the number of entries per key is checked")
 	}
 	list := all.list
 	for i, k := range sizes {
@@ -407,8 +407,8 @@ func scopeKeys(k probe.KeySizes, rate float64) []Row {
 	r.judge("indexes", members < bigIndex && max(k.PendingBytes, k.ExpiryBytes) < bigKeyBytes,
 		fmt.Sprintf("%d to send, %d to check", k.Pending, k.Expiry), Warning,
 		fmt.Sprintf("%d to send, %d to check: more than a sale has units", k.Pending, k.Expiry), "run `reconciler status` to see what they are waiting for")
-	r.judge("heat", rate < hotRate, fmt.Sprintf("%.0f new requests a second", rate), Warning,
-		fmt.Sprintf("%.0f new requests a second on one slot: close to the limit of one server", rate), "more buckets for the next version")
+	r.judge("heat", rate < hotRate, fmt.Sprintf("%.0f new requests per second", rate), Warning,
+		fmt.Sprintf("%.0f new requests per second on one slot: close to the limit of one server", rate), "use more buckets for the next version")
 	return r.list
 }
 

@@ -43,17 +43,17 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 			r.add("answers", Broken, "this is a proxy's gRPC port, through which the daemon can neither send nor read",
 				"set rocketmq.name_servers to the proxy's remoting port: its remotingListenPort, by default 8080")
 		case remoting.IsDenied(err):
-			r.add("answers", Broken, "the proxy refuses the account, so nothing is sent or settled: "+err.Error(),
+			r.add("answers", Broken, "the proxy rejects the credentials, so no message is sent or checked: "+err.Error(),
 				"correct rocketmq.access_key and rocketmq.secret_key, and grant the permissions in docs/adopt/rocketmq.md")
 		case m.Answers():
-			r.add("answers", Warning, "the name server does not answer, others do: "+err.Error(), remedy(rocketmq.Cause(err)))
+			r.add("answers", Warning, "this name server is unreachable, but others respond: "+err.Error(), remedy(rocketmq.Cause(err)))
 		default:
 			r.silent(err, rocketmq.Cause(err))
 		}
 		list = append(list, r.list...)
 	}
 	if !m.Answers() {
-		all.unread("topic", errors.New("no name server gave its route"), "see the row of each name server")
+		all.unread("topic", errors.New("no name server returned the topic's route"), "see the row of each name server")
 		return append(all.list, list...)
 	}
 	if !m.TopicExists {
@@ -96,7 +96,7 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 	var first *probe.Consumers
 	for i, b := range m.Brokers {
 		if b.Err == nil && b.ConsumersErr != nil {
-			r.unread("consumers", b.ConsumersErr, "see the broker's access control")
+			r.unread("consumers", b.ConsumersErr, "check the broker's ACL")
 			if m.Proxied() {
 				r.protocol(m, nil, c)
 			}
@@ -112,14 +112,14 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 	sign, _ := popSign(m)
 	switch {
 	case first == nil && !m.Proxied() && cmp.Or(sign, c.PopSeen) != "":
-		r.note("consumers", "not known: brokers do not list the clients of a proxy")
+		r.note("consumers", "unknown: brokers do not list the clients of a proxy")
 	case first == nil:
 		r.add("consumers", Warning, "no consumer of the group is online: messages wait", "start the order consumer")
 	default:
 		r.ok("consumers", fmt.Sprintf("%d online", len(online)))
 		r.subscription(*first, c)
 		r.judge("message-model", first.Model == "CLUSTERING", "clustering", Broken,
-			"the consumers are in mode "+first.Model+": the brokers do not know what they have handled", "use clustering")
+			"the consumers are in mode "+first.Model+": the brokers do not know what they have handled", "switch the consumers to clustering mode")
 	}
 	r.protocol(m, first, c)
 }
@@ -143,7 +143,7 @@ func (r *rows) protocol(m probe.RocketMQ, first *probe.Consumers, c Messaging) {
 	case sign != "" || c.Protocol == config.ProtocolProbe:
 		r.note(check, cmp.Or(sign, "as configured")+": an expired reservation's message is sent again as a probe, and its unit is released "+probedUntil(c))
 	case err != nil:
-		r.add(check, Warning, "POP consumers could go unnoticed, and their users lose their units: "+err.Error(),
+		r.add(check, Warning, "POP consumers could go unnoticed, and buyers could lose their units: "+err.Error(),
 			"grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: probe if they use it")
 	default:
 		r.ok(check, "as configured")
@@ -187,7 +187,7 @@ func (r *rows) subscription(online probe.Consumers, c Messaging) {
 		r.add("subscription", Warning, fmt.Sprintf("the consumers select by %s: whether that matches messages with %s is not known here", s.Type, tag), "compare it with rocketmq.tag")
 	case !takes:
 		r.add("subscription", Broken, fmt.Sprintf("the consumers subscribe to %q, and order messages carry %s: they are skipped, and count as consumed", s.Expression, tag),
-			"make gateway, consumer and rocketmq.tag agree")
+			"use the same tag in the gateway, the consumer and rocketmq.tag")
 	default:
 		r.ok("subscription", fmt.Sprintf("%q matches messages with %s", s.Expression, tag))
 	}
@@ -204,7 +204,7 @@ func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
 		}
 	}
 	slices.Sort(missing)
-	r.judge("known-brokers", len(missing) == 0, "all in the route", Broken, fmt.Sprintf("%v had the topic and are out of the route: expired reservations wait, since their messages may be there", missing),
+	r.judge("known-brokers", len(missing) == 0, "all in the route", Broken, fmt.Sprintf("%v hosted the topic but are missing from its route: expired reservations wait, since their messages may be there", missing),
 		"start them; if one was removed permanently, run `reconciler broker forget NAME`")
 }
 
@@ -219,7 +219,7 @@ func broker(b probe.Broker, c Messaging) []Row {
 			"set rocketmq.name_servers to the name servers (by default port 9876), or run the proxy in cluster mode")
 		return r.list
 	case b.Err != nil && b.Proxied:
-		r.unread("answers", b.Err, "see the proxy's log, and whether the broker runs; expired reservations wait until then")
+		r.unread("answers", b.Err, "check the proxy's log and that the broker is running; expired reservations wait until then")
 		return r.list
 	case b.Err != nil:
 		r.silent(b.Err, rocketmq.Cause(b.Err))
@@ -236,7 +236,7 @@ func broker(b probe.Broker, c Messaging) []Row {
 		r.probeReads(b, c)
 	}
 	if b.SettingsErr != nil {
-		r.unread("retention", b.SettingsErr, "see the broker's access control")
+		r.unread("retention", b.SettingsErr, "check the broker's ACL")
 		return r.list
 	}
 	r.retention(b, c)
@@ -265,10 +265,10 @@ func (r *rows) probeReads(b probe.Broker, c Messaging) {
 			lost = append(lost, step)
 		}
 	}
-	r.add("probe-reads", Broken, fmt.Sprintf("%s cannot be read (%v). The daemon cannot see %s. It still sends messages again and confirms orders, "+
+	r.add("probe-reads", Broken, fmt.Sprintf("%s cannot be read (%v). The daemon cannot see %s. It still resends messages and confirms orders, "+
 		"but does not release expired reservations automatically", strings.Join(refused, ", "), b.FailedReads[0].Err, strings.Join(lost, ", or ")),
 		"grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. "+
-			"Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck")
+			"Where the service forbids a request, have the consumer call reject_reservation, or approve the task evidence_stuck")
 }
 
 // writes judges whether the broker keeps the messages that it has, and takes more.
@@ -293,7 +293,7 @@ func (r *rows) reads(b probe.Broker) {
 	const harm = ": expired reservations wait and keep their units"
 	switch {
 	case b.ReadsErr != nil:
-		r.unread("read-rights", b.ReadsErr, "see the broker's log")
+		r.unread("read-rights", b.ReadsErr, "check the broker's log")
 	case len(b.DeniedTopics) > 0:
 		r.add("read-rights", Broken, fmt.Sprintf("the account may not read %s%s (%v)", strings.Join(b.DeniedTopics, ", "), harm, b.Denial),
 			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/adopt/rocketmq.md")
@@ -308,14 +308,14 @@ func (r *rows) reads(b probe.Broker) {
 	}
 	if len(b.OffsetsBeyondEnd) > 0 {
 		r.add("offsets", Broken, "the group's offset lies beyond the end of "+strings.Join(b.OffsetsBeyondEnd, ", ")+": the consumer may skip orders, and their reservations wait",
-			"set the group's offsets back to before the sale: `mqadmin resetOffsetByTime`")
+			"reset the group's offsets to before the sale: `mqadmin resetOffsetByTime`")
 	}
 }
 
 func (r *rows) delayLevels(b probe.Broker) {
 	r.judge("delay-levels", b.UnreadableLevels == 0, "all can be read", Warning,
 		fmt.Sprintf("the last %d of the delay levels cannot be read: while any message waits there, expired reservations wait too", b.UnreadableLevels),
-		"keep the broker's messageDelayLevel to 18 values, or leave the further ones unused")
+		"keep the broker's messageDelayLevel to 18 values, or leave the extra levels unused")
 }
 
 func (r *rows) retention(b probe.Broker, c Messaging) {
@@ -324,7 +324,7 @@ func (r *rows) retention(b probe.Broker, c Messaging) {
 		r.add("retention", Broken, fmt.Sprintf("messages are kept for %s, claims for %s: purge cannot honour that, and if claims are deleted by age alone (an older daemon, seckill.purge_claims) a late message could create an order for a released unit", b.Retention, c.ClaimsAfter),
 			"raise purge.claims_after, or lower the broker's fileReservedTime")
 	case b.Retention <= c.DeadLetterAfter:
-		r.add("retention", Warning, fmt.Sprintf("messages are kept for %s, dead letters are held for %s: they vanish before they are decided", b.Retention, c.DeadLetterAfter),
+		r.add("retention", Warning, fmt.Sprintf("messages are kept for %s, dead letters are held for %s: the broker deletes them before they are resolved", b.Retention, c.DeadLetterAfter),
 			"raise the broker's fileReservedTime, or lower fencer.dead_letter_after")
 	default:
 		r.ok("retention", fmt.Sprintf("messages %s, claims %s, dead letters held for %s", b.Retention, kept(c.ClaimsAfter), c.DeadLetterAfter))

@@ -73,7 +73,7 @@ func examineReturns(ctx context.Context, store *pgstore.Store) []Row {
 func (r *rows) supplies(p probe.Postgres) {
 	const name = "supplies"
 	if p.SuppliesErr != nil {
-		r.unread(name, p.SuppliesErr, "see whether the login may read seckill.stock_evidence")
+		r.unread(name, p.SuppliesErr, "check that the login can read seckill.stock_evidence")
 		return
 	}
 	for _, v := range p.Supplies {
@@ -81,7 +81,7 @@ func (r *rows) supplies(p probe.Postgres) {
 		switch {
 		case v.Unfinished > 0:
 			r.add(name, Warning, has+", but a stock adjustment is unfinished, so Redis offers a different quantity",
-				"see `reconciler transfer list --open`; the daemon finishes it in mode act")
+				"see `reconciler transfer list --open`; the daemon finishes it in act mode")
 		case !v.Visible:
 			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")
 		case v.InShop < v.Total:

@@ -594,7 +594,7 @@ func TestSalesComeFirstAndSettingsLast(t *testing.T) {
 	settle(r)
 	markup := regexp.MustCompile(`(?s)<style>.*</style>|(<[^>]*>|[|\s])+`)
 	for language, inOrder := range map[string][]string{
-		"en":      {"0 findings", "Redis and the orders agree 115 45 ", "Nothing.", "Deviation", "destroy the whole database"},
+		"en":      {"0 findings", "Redis and the orders agree 115 45 ", "Nothing.", "Deviation", "corrupt the whole database"},
 		"zh-Hans": {"对账结论：一致", "Redis 与订单一致 115 45 ", "无需处理。", "偏差", "损毁整个数据库", "并重启"},
 	} {
 		for _, format := range []string{render.FormatMarkdown, render.FormatHTML} {

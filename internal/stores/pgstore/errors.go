@@ -23,7 +23,7 @@ var (
 	ErrUnavailable = errors.New("PostgreSQL is unavailable")
 	// ErrInRecovery: the server is a standby. Nothing can be fenced on it, and
 	// its evidence may be old.
-	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary; name the primary in postgres.url")
+	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary; point postgres.url at the primary")
 	// ErrReadOnly: the server refused a write. Managed servers do so when their
 	// disk is full, so this does not mean a standby.
 	ErrReadOnly = errors.New("PostgreSQL is read-only, so no unit is released: see whether its disk is full, and run `reconciler doctor`")

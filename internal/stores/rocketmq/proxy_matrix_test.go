@@ -67,7 +67,7 @@ func TestMatrixProxy(t *testing.T) {
 		b.sender, b.evidence = b.newSender(b.cfg), b.newEvidence(b.cfg)
 		b.wantNoPermission("check signature failed")
 		b.want(reservation.MessageUnknown, rocketmq.UnknownRefused, b.neverSent())
-		b.wantDoctor("answers", doctor.Broken, "refuses the account")
+		b.wantDoctor("answers", doctor.Broken, "rejects the credentials")
 	})
 	t.Run("no right on the retry topics", func(t *testing.T) {
 		b := open(t, "NORMAL", func(r *devstack.Rights) { r.Groups = []string{r.Groups[0], r.Groups[3]} })

@@ -9,7 +9,7 @@ its list of buyers who got no order was deleted, as by purge.buyers_after; the a
 see the row of each server, and check redis.addrs and redis.mode: 请查看各服务器的检查结果，并核对 redis.addrs 和 redis.mode
 see the row of each broker: 请查看各 Broker 的检查结果
 'it rejects writes, so nobody can buy: {error}': 不接受写入，用户无法下单：{error}
-'its disk is full, so no order can be made: {error}': 磁盘已满，无法创建订单：{error}
+'its disk is full, so no order can be created: {error}': 磁盘已满，无法创建订单：{error}
 the broker or its order topic is read-only and rejects messages: 该 Broker 或其下单 Topic 为只读，不接收消息
 set the permission of both to 6, unless the broker is being drained: 除非正在下线该 Broker，否则请把两者的权限设为 6
 no broker accepts order messages, so no buyer gets an order: 没有 Broker 接收下单消息，用户无法出单
@@ -19,10 +19,10 @@ its disk is {n} % full: 磁盘已用 {n}%
 'its disk is {n} % full: above 85 % it deletes unread messages': 磁盘已用 {n}%：超过 85% 时会删除未消费的消息
 '{name} is valid until {time}': '{name} 有效期至 {time}'
 '{name} is valid until {time}: it has expired': '{name} 有效期至 {time}：已过期'
-'{name} is valid until {time}: from then on no new connection can be made': '{name} 有效期至 {time}：之后将无法建立新连接'
+'{name} is valid until {time}: after that, new connections will fail': '{name} 有效期至 {time}：之后将无法建立新连接'
 renew the certificate: 请更新证书
 'no run has succeeded for over a minute: {error}': 已超过一分钟没有成功运行：{error}
-it hangs: 作业卡住
+the job is stuck: 作业卡住
 fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
 
 # Rebuilding a lost sale
@@ -60,6 +60,34 @@ see the Redis and PostgreSQL rows: 参见 Redis 和 PostgreSQL 各行
 # The servers' settings
 'redis {addr}: {message}': Redis {addr}：{message}
 'postgres: {message}': PostgreSQL：{message}
+'{group} could not be read, so its settings are unknown: {error}': '{group} 无法读取，相关配置未知：{error}'
+grant the daemon's login permission to run it, or check that the server is reachable: 请授予守护进程账号执行权限，或确认服务器有响应
+the daemon logs in as the default user, which can run any command on any key: 守护进程以 default 用户登录，该用户可对任意键执行任意命令
+create a dedicated user with the permissions listed in deploy/redis/README.md, and set redis.username: 请按 deploy/redis/README.md 列出的权限单独建一个用户，并配置 redis.username
+'it is a replica: its data may be stale, and it rejects writes': 这是从节点：数据可能滞后，且不接受写入
+point redis.addrs at the master, or at the sentinels and set redis.sentinel.master: 请在 redis.addrs 中填写主节点，或填写哨兵地址和 redis.sentinel.master
+'it evicts keys when memory is full, which silently loses reservations and stock': 内存写满时会淘汰键：预占和库存会无声丢失
+CONFIG SET maxmemory to about 70 % of the machine's memory, and the same in redis.conf: 用 CONFIG SET 把 maxmemory 设为机器内存的 70% 左右，并同步修改 redis.conf
+CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 2, and the same in redis.conf: 用 CONFIG SET 设置 min-replicas-to-write 1 和 min-replicas-max-lag 2，并同步修改 redis.conf
+CONFIG SET maxmemory-policy noeviction, and the same in redis.conf: 执行 CONFIG SET maxmemory-policy noeviction，并同步修改 redis.conf
+CONFIG SET appendonly yes (appendfsync everysec), and the same in redis.conf: 执行 CONFIG SET appendonly yes（appendfsync everysec），并同步修改 redis.conf
+'there is no memory limit: the OS kills the server if memory runs out': 内存没有上限：耗尽时系统会直接终止服务器，而不是仅拒绝一次写入
+'no replica is connected: if this server is lost, so is its data': 没有从节点：这台服务器故障时数据随之丢失
+add a replica in another failure domain: 请在另一个故障域增加从节点
+a master that is cut off from its replicas keeps accepting writes, which are lost in a failover: 主节点与从节点断开后仍会接受写入，这些写入会在主从切换时丢失
+'the append-only file is off: a restart loses all writes since the last snapshot': 未开启 AOF：重启后会回到上一次快照，或丢失全部数据
+the last write of the append-only file failed: 最近一次 AOF 写入失败
+'see the server''s log: the disk is full or broken': 请查看服务器日志：磁盘已满或损坏
+'it is a standby: it cannot store claims, and its data may be stale': 这是备库：无法写入裁决，数据也可能滞后
+point postgres.url at the primary: 请在 postgres.url 中填写主库
+committed orders can be lost if the server crashes: 服务器崩溃时，已确认的订单会丢失
+ALTER SYSTEM SET synchronous_commit = on, and look for ALTER ROLE or ALTER DATABASE that lower it: 执行 ALTER SYSTEM SET synchronous_commit = on，并检查是否有 ALTER ROLE 或 ALTER DATABASE 调低了它
+an OS crash or power failure can corrupt the whole database: 机器崩溃可能损毁整个数据库
+set fsync = on in postgresql.conf and restart: 请在 postgresql.conf 中设置 fsync = on 并重启
+an OS crash or power failure can leave partially written pages: 机器崩溃可能留下残缺的数据页
+set full_page_writes = on in postgresql.conf: 请在 postgresql.conf 中设置 full_page_writes = on
+
+# The same findings, as reports stored by releases up to 0.5.0 word them
 '{group} could not be read, so that its settings are not known: {error}': '{group} 无法读取，相关配置未知：{error}'
 give the daemon's login the right to run it, or see that the server answers: 请授予守护进程账号执行权限，或确认服务器有响应
 the daemon logs in as the user default, which may run every command on every key: 守护进程以 default 用户登录，该用户可对任意键执行任意命令
@@ -67,25 +95,15 @@ make a user of its own with the rights that deploy/redis/README.md lists, and se
 'it is a replica: what it shows may be old, and it takes no writes': 这是从节点：数据可能滞后，且不接受写入
 name the master in redis.addrs, or the sentinels and redis.sentinel.master: 请在 redis.addrs 中填写主节点，或填写哨兵地址和 redis.sentinel.master
 'when memory is full it removes keys: reservations and stock are lost without an error': 内存写满时会淘汰键：预占和库存会无声丢失
-CONFIG SET maxmemory to about 70 % of the machine's memory, and the same in redis.conf: 用 CONFIG SET 把 maxmemory 设为机器内存的 70% 左右，并同步修改 redis.conf
-CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 2, and the same in redis.conf: 用 CONFIG SET 设置 min-replicas-to-write 1 和 min-replicas-max-lag 2，并同步修改 redis.conf
-CONFIG SET maxmemory-policy noeviction, and the same in redis.conf: 执行 CONFIG SET maxmemory-policy noeviction，并同步修改 redis.conf
-CONFIG SET appendonly yes (appendfsync everysec), and the same in redis.conf: 执行 CONFIG SET appendonly yes（appendfsync everysec），并同步修改 redis.conf
 'memory has no limit: the system ends the server when it runs out, instead of one refused write': 内存没有上限：耗尽时系统会直接终止服务器，而不是仅拒绝一次写入
 'no replica is connected: what this server holds is lost with it': 没有从节点：这台服务器故障时数据随之丢失
-add a replica in another failure domain: 请在另一个故障域增加从节点
 a master that is cut off from its replicas goes on taking writes, which a failover then undoes: 主节点与从节点断开后仍会接受写入，这些写入会在主从切换时丢失
 'the append-only file is off: a restart goes back to the last snapshot, or to nothing': 未开启 AOF：重启后会回到上一次快照，或丢失全部数据
-the last write of the append-only file failed: 最近一次 AOF 写入失败
-'see the server''s log: the disk is full or broken': 请查看服务器日志：磁盘已满或损坏
 'it is a standby: it takes no claims, and what it shows may be old': 这是备库：无法写入裁决，数据也可能滞后
 name the primary in postgres.url: 请在 postgres.url 中填写主库
 orders that were confirmed are lost when the server crashes: 服务器崩溃时，已确认的订单会丢失
-ALTER SYSTEM SET synchronous_commit = on, and look for ALTER ROLE or ALTER DATABASE that lower it: 执行 ALTER SYSTEM SET synchronous_commit = on，并检查是否有 ALTER ROLE 或 ALTER DATABASE 调低了它
 a crash of the machine may destroy the whole database: 机器崩溃可能损毁整个数据库
-set fsync = on in postgresql.conf and restart: 请在 postgresql.conf 中设置 fsync = on 并重启
 a crash of the machine may leave torn pages: 机器崩溃可能留下残缺的数据页
-set full_page_writes = on in postgresql.conf: 请在 postgresql.conf 中设置 full_page_writes = on
 
 # Order numbers
 the view has the order numbers that Redis has: 视图中的订单号与 Redis 中的一致
@@ -101,81 +119,81 @@ master: 主节点
 replica: 从节点
 sentinel: 哨兵
 no master answered: 没有主节点响应
-'{n} of {all} servers take writes': '{all} 台服务器中有 {n} 台接受写入'
+'{n} of {all} servers accept writes': '{all} 台服务器中有 {n} 台接受写入'
 version {version} is older than 7.0: 版本 {version} 低于 7.0
 upgrade it: 请升级
 connected to its master: 已连接主节点
 it is disconnected from its master and falling behind: 已与主节点断开，数据正在落后
-see its log and the network between the two: 请查看它的日志和主从之间的网络
-'the server does not offer CONFIG GET: see slowlog-log-slower-than and latency-monitor-threshold at its provider': 服务器不提供 CONFIG GET：请在云厂商处查看 slowlog-log-slower-than 和 latency-monitor-threshold
-takes writes: 接受写入
+check its log and its network connection to the master: 请查看它的日志和主从之间的网络
+'the server does not support CONFIG GET: check slowlog-log-slower-than and latency-monitor-threshold with your provider': 服务器不提供 CONFIG GET：请在云厂商处查看 slowlog-log-slower-than 和 latency-monitor-threshold
+accepts writes: 接受写入
 the last write succeeded: 最近一次写入成功
 a user with limited permissions: 权限受限的用户
-'the server does not offer ACL commands: check the permissions of the daemon''s login with your provider': 服务器不提供 ACL 命令：请在云厂商处查看守护进程账号的权限
+'the server does not support ACL commands: check the permissions of the daemon''s login with your provider': 服务器不提供 ACL 命令：请在云厂商处查看守护进程账号的权限
 '{user} with limited permissions': '{user}，权限受限'
-'{user} with limited permissions; slowlog-log-slower-than and latency-monitor-threshold are not shown to it': '{user}，权限受限；看不到 slowlog-log-slower-than 和 latency-monitor-threshold'
+'{user} with limited permissions; slowlog-log-slower-than and latency-monitor-threshold are not readable with this login': '{user}，权限受限；看不到 slowlog-log-slower-than 和 latency-monitor-threshold'
 'the server does not report the login''s permissions: compare them with deploy/redis/users.acl ({error})': 服务器未告知该账号的权限：请与 deploy/redis/users.acl 核对（{error}）
 the login has the permissions that the daemon needs: 账号具备守护进程所需的权限
 'the login is missing {rights}: a job or command fails once it needs one of them, and reservations wait': 账号缺少 {rights}：作业或命令用到时会失败，预占将无人处理
-'the login is missing {rights}: a recount that puts units on sale is refused, and all else works': 账号缺少 {rights}：会回补库存的盘点将被拒绝，其余不受影响
+'the login is missing {rights}: a recount that puts units on sale is refused, but everything else works': 账号缺少 {rights}：会回补库存的盘点将被拒绝，其余不受影响
 if the daemon uses this login, run `ACL SETUSER {user}` on every server, and save it (deploy/redis/README.md): 如果守护进程使用该账号，请在每台服务器上执行 `ACL SETUSER {user}` 并保存（deploy/redis/README.md）
 '{n} keys were evicted since the server started: reservations or stock are lost': 服务器启动以来淘汰了 {n} 个键：预占或库存已有丢失
 set maxmemory-policy noeviction, then run `reconciler reconcile --deep`: 请设置 maxmemory-policy noeviction，再执行 `reconciler reconcile --deep`
 '{n} % of maxmemory': 已用 maxmemory 的 {n}%
-'{used}: when it is full, reserving stops': '{used}：写满后将无法预占'
+'{used}: when it is full, new reservations fail': '{used}：写满后将无法预占'
 raise maxmemory if the machine has spare memory, or add masters; closing a version frees nothing, since its keys expire only when its retention ends: 机器内存够用就调大 maxmemory，否则增加主节点；关闭版本不会释放内存，键要到保留期结束才删除
 the last rewrite succeeded: 最近一次重写成功
 'the last rewrite of the append-only file failed: the file will keep growing': 最近一次 AOF 重写失败：文件会不断增大
 'check the server''s log: it is low on disk space or memory': 请查看服务器日志：磁盘或内存不足
 the last snapshot succeeded: 最近一次快照成功
 the last snapshot failed: 最近一次快照失败
-the last fork stopped the server for {n} ms: 最近一次 fork 使服务器停顿了 {n} 毫秒
+the last fork blocked the server for {n} ms: 最近一次 fork 使服务器停顿了 {n} 毫秒
 use smaller servers, or turn transparent huge pages off: 请使用更小的实例，或关闭透明大页
 '{n} in sync for min-replicas-to-write': '{n} 个从节点已同步，满足 min-replicas-to-write'
-'min-replicas-to-write wants {needed} replicas, and {n} are in sync: every write is refused (NOREPLICAS)': min-replicas-to-write 要求 {needed} 个从节点，已同步的只有 {n} 个：所有写入都被拒绝（NOREPLICAS）
-start the replicas, or see why they lag: 请启动从节点，或排查其延迟的原因
+'min-replicas-to-write requires {needed} replicas, and {n} are in sync: every write is refused (NOREPLICAS)': min-replicas-to-write 要求 {needed} 个从节点，已同步的只有 {n} 个：所有写入都被拒绝（NOREPLICAS）
+start the replicas, or find out why they lag: 请启动从节点，或排查其延迟的原因
 '{n} bytes, last acknowledged {seconds} s ago': 落后 {n} 字节，{seconds} 秒前最后一次确认
 the replica is still loading: 从节点仍在加载数据
 wait; a failover now would lose the data that is not yet replicated: 请等待；此时切换会丢失它尚未同步的数据
 '{lag}: a failover now would lose that much': '{lag}：此时切换会丢失这些数据'
-see the replica's load, its disk and the network: 请查看从节点的负载、磁盘和网络
-'the server does not offer CLUSTER INFO: see the state of the cluster at its provider': 服务器不提供 CLUSTER INFO：请在云厂商处查看集群状态
+check the replica's load, its disk and the network: 请查看从节点的负载、磁盘和网络
+'the server does not support CLUSTER INFO: check the cluster state with your provider': 服务器不提供 CLUSTER INFO：请在云厂商处查看集群状态
 allow CLUSTER INFO to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 CLUSTER INFO（deploy/redis/users.acl）
-'the node counts the cluster as failed: some slots have no master': 该节点认为集群已故障：部分槽位没有主节点
-see `redis-cli --cluster check`: 参见 `redis-cli --cluster check`
+'the node reports that the cluster is down: some slots have no master': 该节点认为集群已故障：部分槽位没有主节点
+run `redis-cli --cluster check`: 参见 `redis-cli --cluster check`
 '{n} slots are, or may be, without a master': '{n} 个槽位没有或可能没有主节点'
 check which node is down: 请查看哪个节点掉线
 ok, {n} nodes: 正常，{n} 个节点
-'the server does not offer SLOWLOG GET: see slow commands at its provider': 服务器不提供 SLOWLOG GET：请在云厂商处查看慢命令
+'the server does not support SLOWLOG GET: check slow commands with your provider': 服务器不提供 SLOWLOG GET：请在云厂商处查看慢命令
 allow SLOWLOG GET to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 SLOWLOG GET（deploy/redis/users.acl）
-'it is {threshold}: commands that hold up the sale are not in the slow log': 当前为 {threshold}：拖慢秒杀的命令不会进入慢日志
+'it is {threshold}: the slow log misses commands that delay the sale': 当前为 {threshold}：拖慢秒杀的命令不会进入慢日志
 CONFIG SET slowlog-log-slower-than 2000: 执行 CONFIG SET slowlog-log-slower-than 2000
 nothing in the last 10 minutes, {n} since the start: 最近 10 分钟没有，启动以来共 {n} 条
 '{n} or more slow commands in the last 10 minutes, the slowest {command} with {time}': 最近 10 分钟至少有 {n} 条慢命令，最慢的是 {command}，耗时 {time}
 'run SLOWLOG GET on the server to find the client, and check whether the command is one of the data contract''s scripts': 请在服务器上查看 SLOWLOG GET：是谁执行的，是不是数据约定中的脚本？
-'the server does not offer LATENCY LATEST: see its latency at its provider': 服务器不提供 LATENCY LATEST：请在云厂商处查看延迟
+'the server does not support LATENCY LATEST: check latency with your provider': 服务器不提供 LATENCY LATEST：请在云厂商处查看延迟
 allow LATENCY LATEST to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 LATENCY LATEST（deploy/redis/users.acl）
 latency events are not recorded: 未记录延迟事件
 CONFIG SET latency-monitor-threshold 5: 执行 CONFIG SET latency-monitor-threshold 5
-'{n} kinds of events, none of 100 ms in the last hour': '{n} 类事件，最近一小时均未达到 100 毫秒'
+'{n} event types, none reached 100 ms in the last hour': '{n} 类事件，最近一小时均未达到 100 毫秒'
 '{event} took {time}ms': '{event} 耗时 {time} 毫秒'
-see LATENCY DOCTOR on the server: 请在服务器上查看 LATENCY DOCTOR
+run LATENCY DOCTOR on the server: 请在服务器上查看 LATENCY DOCTOR
 
 # Scripts
 all {n} are loaded, and a read-only script ran: '{n} 个脚本均已加载，只读脚本执行正常'
-'a script that only reads fails, so buyers or repairs fail: {error}': 只读脚本执行失败，抢购或修复也会失败：{error}
-'{n} of {all} scripts are refused, such as {name}.lua, so buyers or repairs fail: {error}': '{all} 个脚本中有 {n} 个被拒绝，如 {name}.lua，抢购或修复会失败：{error}'
+'a read-only script failed, so purchases or repairs will fail: {error}': 只读脚本执行失败，抢购或修复也会失败：{error}
+'{n} of {all} scripts are refused, such as {name}.lua, so purchases or repairs will fail: {error}': '{all} 个脚本中有 {n} 个被拒绝，如 {name}.lua，抢购或修复会失败：{error}'
 allow SCRIPT LOAD, EVALSHA and EVALSHA_RO to the daemon's user, and the commands and keys of deploy/redis/users.acl: 请允许守护进程的用户执行 SCRIPT LOAD、EVALSHA 和 EVALSHA_RO，以及 deploy/redis/users.acl 中的命令和键
 on Alibaba Cloud set the instance's parameter script_check_enable to 0; or give gateways, consumers and redis.addrs the direct address instead of the proxy's: 阿里云请把实例参数 script_check_enable 设为 0；或者让网关、消费者和 redis.addrs 使用直连地址，不走代理
-'it is a node of a cluster, but is used as a single server: sales on the other nodes are not repaired': 这是集群节点，却被当作单机使用：其他节点上的秒杀得不到修复
+'it is a cluster node, but is configured as a standalone server: sales on the other nodes are not repaired': 这是集群节点，却被当作单机使用：其他节点上的秒杀得不到修复
 set redis.mode to auto or cluster: 请把 redis.mode 设为 auto 或 cluster
 this login has no permission to run scripts, so they were not tested, and the daemon cannot repair anything with it: 该账号不能执行脚本，因此未作测试；守护进程用它也无法修复任何数据
-if it is meant only for reading, run this again with the daemon's login; else {remedy}: 如果它本就是只读账号，请改用守护进程的账号重试；否则{remedy}
+if this is a read-only login, run doctor again with the daemon's login; otherwise {remedy}: 如果它本就是只读账号，请改用守护进程的账号重试；否则{remedy}
 see the other rows of this server, then try again: 请参见该服务器的其他各行，然后重试
 
 # Keys and sales
 '{n} live buckets measured, without SCAN or MONITOR': 已测量 {n} 个保留期内的库存桶，未使用 SCAN 和 MONITOR
-'the server does not offer MEMORY USAGE to this login: keys are judged by their number of entries alone': 该账号不能使用 MEMORY USAGE：仅按条目数评估键
+'MEMORY USAGE is unavailable to this login, so only the number of entries per key is checked': 该账号不能使用 MEMORY USAGE：仅按条目数评估键
 see the rows of the server that holds the bucket: 参见该库存桶所在服务器的各行
 an unknown size: 大小未知
 '{n} requests, at most {most} in a shard of {size}': '{n} 个请求，单个分片最多 {most} 个（{size}）'
@@ -187,9 +205,9 @@ the biggest shard has {n} times the average: 最大的分片是平均值的 {n} 
 '{pending} to send, {undecided} to check': 待发送 {pending} 条，待判定 {undecided} 条
 '{pending} to send, {undecided} to check: more than a sale has units': 待发送 {pending} 条，待判定 {undecided} 条：超过了一场秒杀通常的库存量
 'run `reconciler status` to see what they are waiting for': 请用 `reconciler status` 查看它们在等什么
-'{n} new requests a second': 每秒 {n} 个新请求
-'{n} new requests a second on one slot: close to the limit of one server': 单个槽位每秒 {n} 个新请求：接近单台服务器的上限
-more buckets for the next version: 下一个版本请增加库存桶
+'{n} new requests per second': 每秒 {n} 个新请求
+'{n} new requests per second on one slot: close to the limit of one server': 单个槽位每秒 {n} 个新请求：接近单台服务器的上限
+use more buckets for the next version: 下一个版本请增加库存桶
 'no order of this sale was found here, so it was not compared. If it is yours, name it with --activity. If it is not, name yours': '本库没有找到这个秒杀的订单，因此未作比对。如果是自己的秒杀，请用 --activity 指定它；如果不是，请指定自己的秒杀'
 'Redis holds this older version too, and it was not compared: name it with --version': 'Redis 中还有这个较早的版本，未作比对：请用 --version 指定它'
 'its retention is over and its keys are still there, so it was not compared: delete them, or name the other sales with --activity and --version': '保留期已过，但它的键还在，因此未作比对：请删除这些键，或用 --activity 和 --version 指定其他秒杀'
@@ -203,13 +221,13 @@ every sale in Redis is registered: Redis 中的秒杀均已登记
 'Note: unregistered sales without recent orders may have been missed: {why}': 近期没有订单的未登记秒杀可能被遗漏：{why}
 
 # PostgreSQL
-'the URL leads to a transaction-mode pooler: a lease cannot be held over it': 该地址指向事务模式的连接池：无法通过它持有租约
-use the server's address, or a pooler in session mode: 请使用数据库本身的地址，或会话模式的连接池
+'postgres.url points at a transaction-mode pooler: the daemon cannot run through it': 该地址指向事务模式的连接池：无法通过它持有租约
+connect directly to PostgreSQL, or through a pooler in session mode: 请使用数据库本身的地址，或会话模式的连接池
 a dedicated session: 独占会话
-see whether the login may connect: 请确认该账号可以连接
+check that the login can connect: 请确认该账号可以连接
 it is the primary: 这是主库
-run `reconciler migrate up`, or use the release that belongs to the schema: 请执行 `reconciler migrate up`，或使用与表结构匹配的程序版本
-run the commands that are named, the SQL as the table's owner (docs/adopt/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopt/adopting.md）
+run `reconciler migrate up`, or use the release that matches the schema: 请执行 `reconciler migrate up`，或使用与表结构匹配的程序版本
+run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopt/adopting.md）
 cannot be checked on a standby: 无法在备库上检查
 see `reconciler migrate status`: 参见 `reconciler migrate status`
 'nothing is released: {problems}': 所有释放已暂停：{problems}
@@ -220,43 +238,43 @@ installed, enabled and backfilled on every order table: 每张订单表都已安
 if this recurs, index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually: 如果反复出现，请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
 at least {n}: 至少 {n}
 '{table} has {n} orders of live activities without a reservation id: fences cannot block them, and reconciliation cannot see them': '{table} 中有 {n} 笔保留期内活动的订单没有预占 ID：禁单标记拦不住它们，对账也看不到'
-let the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
+have the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
 'not counted: {why}': 未统计：{why}
 every order of a live activity has a reservation id: 保留期内活动的订单都有预占 ID
-see that the login may read seckill.order_evidence (docs/adopt/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopt/adopting.md）
-the query for {query} reads {table} whole: 查询 {query} 会全表扫描 {table}
+check that the login can read seckill.order_evidence (docs/adopt/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopt/adopting.md）
+the query for {query} scans all of {table}: 查询 {query} 会全表扫描 {table}
 every evidence query has its index: 所有订单查询都有索引
-make an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
+create an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
 run doctor again, or try the shop's pg_dump: 请重新执行 `reconciler doctor`，或试运行商城的 pg_dump
-every login that may dump the shop's tables may dump ours: 能备份商城表的账号也都能备份本程序的表
+every login that can dump the shop's tables can also dump schema seckill: 能备份商城表的账号也都能备份本程序的表
 run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
 the login has the permissions that the daemon and the commands need: 账号具备守护进程和命令所需的权限
 'the login is missing {rights}: a job or command fails once it needs one of them': 账号缺少 {rights}：作业或命令用到时会失败
 'grant the role seckill_daemon to the daemon''s login, and seckill_operator to operators'' logins: upgrades keep these roles up to date (docs/adopt/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopt/adopting.md）
-see the other rows, and that the login has seckill_daemon or seckill_operator: 请参见其他各行，并确认账号具有 seckill_daemon 或 seckill_operator 角色
-it takes writes: 接受写入
+see the other rows, and check that the login has seckill_daemon or seckill_operator: 请参见其他各行，并确认账号具有 seckill_daemon 或 seckill_operator 角色
+it accepts writes: 接受写入
 'it is the primary, but read-only: nothing can be fenced, so no unit is released': 这是主库，但处于只读状态：无法设置禁单标记，因此不会释放库存
 timeline and WAL position can be read: 可以读取时间线和 WAL 位置
 'the server refuses them ({error}): a counter detects restores instead, but cannot distinguish a clone from its original': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库
 run `reconciler postgres designate` after every move to a clone or a restored snapshot: 每次切到克隆库或恢复的快照之后，请执行 `reconciler postgres designate`
 '{objection}: orders may be missing here, so nothing is released or compared': '{objection}：本库可能缺少订单，因此不作释放，也不作比对'
 'claims of released reservations may be missing: a late message could still become an order, and releases wait': 已释放预占的裁决可能缺失：迟到的消息仍可能成单，释放暂停中
-let the daemon fence them again in mode act, or run `reconciler run --once`: 请让守护进程在 act 模式下补设禁单标记，或执行 `reconciler run --once`
+let the daemon re-fence them in act mode, or run `reconciler run --once`: 请让守护进程在 act 模式下补设禁单标记，或执行 `reconciler run --once`
 its claims arrive by logical replication, and a fence made here stops no order on the publisher: 本库的裁决来自逻辑复制，在这里设置禁单标记拦不住发布端的订单
 Redis names {other} for scope {scope}, and this is {server}: Redis 为库存桶 {scope} 记录的数据库是 {other}，而本库是 {server}
 Redis has named another server, and nobody has designated this one since: Redis 曾指向另一台数据库，此后没有人指定以本库为准
 name the publisher in postgres.url, or finish the switch and drop the subscription (docs/operate/postgres.md): 请在 postgres.url 中填写发布端，或完成切换并删除订阅（docs/operate/postgres.md）
 correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate {name}`: 请修正 postgres.url；只有商城现在确实把订单写到本库时，才执行 `reconciler postgres designate {name}`
 'this PostgreSQL is not the one that decides: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
-Redis names no other server for any live bucket: 保留期内的库存桶在 Redis 中都没有指向其他数据库
+this server is authoritative for every live bucket: 保留期内的库存桶在 Redis 中都没有指向其他数据库
 grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 对 seckill.stock_evidence 的 SELECT 权限
 seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.stock_evidence 确认商城是否已退回库存
 cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
 create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）
-see whether the login may read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
+check that the login can read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 '{sale} has {n} units ({added} added, {withdrawn} withdrawn)': '{sale} 共 {n} 件（追加 {added}，撤回 {withdrawn}）'
 '{units}, but a stock adjustment is unfinished, so Redis offers a different quantity': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
-see `reconciler transfer list --open`; the daemon finishes it in mode act: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它
+see `reconciler transfer list --open`; the daemon finishes it in act mode: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它
 '{units}; your stock table cannot be compared without seckill.stock_evidence': '{units}；没有 seckill.stock_evidence 就无法比对商城的库存表'
 '{units}, but the shop''s total is {n}: the last buyers will be queued and then refused': '{units}，但商城的总量是 {n}：最后几位用户会先排队再被拒单'
 if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`: 确实有货就调高商城的总量；否则请执行 `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`
@@ -264,23 +282,23 @@ if the goods exist, raise the shop's total; if not, run `reconciler scope supply
 lower the total in your stock table to {n}: 请把库存表中的总量调低到 {n}
 
 # Clocks
-synchronise the clocks of the machines (NTP): 请同步各机器的时钟（NTP）
+synchronize the hosts' clocks with NTP: 请同步各机器的时钟（NTP）
 '{offset} off PostgreSQL''s, ± {error}': 与 PostgreSQL 相差 {offset}，误差 ± {error}
 '{offset} off PostgreSQL''s, ± {error}: the state of messages cannot be determined': 与 PostgreSQL 相差 {offset}，误差 ± {error}：无法判定消息的去向
 
 # RocketMQ
 name server: NameServer
 proxy: Proxy
-'the name server does not answer, others do: {error}': 该 NameServer 无响应，其他的正常：{error}
+'this name server is unreachable, but others respond: {error}': 该 NameServer 无响应，其他的正常：{error}
 no name server answered: 没有 NameServer 响应
 start a name server, or correct rocketmq.name_servers: 请启动 NameServer，或修正 rocketmq.name_servers
-no name server gave its route: 没有 NameServer 返回它的路由
+no name server returned the topic's route: 没有 NameServer 返回它的路由
 see the row of each name server: 参见各 NameServer 所在行
 the proxy runs in local mode, in which the daemon can neither send nor read through it: Proxy 以 Local 模式运行，守护进程无法通过它发送或读取
 set rocketmq.name_servers to the name servers (by default port 9876), or run the proxy in cluster mode: 请把 rocketmq.name_servers 指向 NameServer（默认端口 9876），或以 Cluster 模式运行 Proxy
 this is a proxy's gRPC port, through which the daemon can neither send nor read: 这是 Proxy 的 gRPC 端口，守护进程无法通过它发送或读取
 'set rocketmq.name_servers to the proxy''s remoting port: its remotingListenPort, by default 8080': 请把 rocketmq.name_servers 设为 Proxy 的 Remoting 端口，即 remotingListenPort，默认 8080
-'the proxy refuses the account, so nothing is sent or settled: {error}': Proxy 拒绝了该账号，无法发送消息，也无法了结预占：{error}
+'the proxy rejects the credentials, so no message is sent or checked: {error}': Proxy 拒绝了该账号，无法发送消息，也无法了结预占：{error}
 correct rocketmq.access_key and rocketmq.secret_key, and grant the permissions in docs/adopt/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/adopt/rocketmq.md 授权
 the name servers have no route for topic {topic}: NameServer 上没有 Topic {topic} 的路由
 create the topic, or correct {setting}: 请创建该 Topic，或修正 {setting}
@@ -294,17 +312,17 @@ the tag in rocketmq.routes: rocketmq.routes 中的 tag
 'no broker knows the consumer group {group}: every message looks unread': 所有 Broker 上都没有消费组 {group}：每条消息看起来都未被消费
 start the order consumer, or correct rocketmq.consumer_group: 请启动订单消费者，或修正 rocketmq.consumer_group
 start the order consumer, or correct {setting}: 请启动订单消费者，或修正 {setting}
-see the broker's access control: 请检查 Broker 的访问控制
+check the broker's ACL: 请检查 Broker 的访问控制
 'no consumer of the group is online: messages wait': 消费组没有在线的消费者：消息在积压
 start the order consumer: 请启动订单消费者
-'not known: brokers do not list the clients of a proxy': 未知：Broker 不会列出 Proxy 的客户端
+'unknown: brokers do not list the clients of a proxy': 未知：Broker 不会列出 Proxy 的客户端
 '{n} online': '{n} 个在线'
 clustering: 集群消费
 'the consumers are in mode {mode}: the brokers do not know what they have handled': 消费者处于 {mode} 模式：Broker 不知道它们处理过哪些消息
-use clustering: 请使用集群消费模式
+switch the consumers to clustering mode: 请使用集群消费模式
 '{sign}: a passed offset does not mean that a message was handled': '{sign}：位点越过某条消息并不代表它已被处理'
 'set rocketmq.consumer_protocol: pop': '请配置 rocketmq.consumer_protocol: pop'
-'POP consumers could go unnoticed, and their users lose their units: {error}': 可能发现不了 POP 消费者，导致用户丢单：{error}
+'POP consumers could go unnoticed, and buyers could lose their units: {error}': 可能发现不了 POP 消费者，导致用户丢单：{error}
 'grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: {value} if they use it': '请授予该账号对集群和消费组的 Get 权限；如果消费者使用 POP，请配置 rocketmq.consumer_protocol: {value}'
 'rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: reservations may wait needlessly': rocketmq.consumer_protocol 为 pop，但没有 Broker 见到消费者使用它：预占可能白白等待
 'if they do not, set rocketmq.consumer_protocol: remoting': '如果确实没有使用，请配置 rocketmq.consumer_protocol: remoting'
@@ -320,37 +338,37 @@ no tag: 空 Tag
 'the consumers select by {type}: whether that matches messages with {tag} is not known here': 消费者按 {type} 过滤：无法确认是否会接收带 {tag} 的消息
 compare it with rocketmq.tag: 请与 rocketmq.tag 核对
 'the consumers subscribe to {expression}, and order messages carry {tag}: they are skipped, and count as consumed': 消费者订阅的是 {expression}，而订单消息带的是 {tag}：这些消息会被跳过并视为已消费
-make gateway, consumer and rocketmq.tag agree: 请让网关、消费者和 rocketmq.tag 保持一致
+use the same tag in the gateway, the consumer and rocketmq.tag: 请让网关、消费者和 rocketmq.tag 保持一致
 '{expression} matches messages with {tag}': '{expression} 会接收带 {tag} 的消息'
 all in the route: 均在路由中
-'{brokers} had the topic and are out of the route: expired reservations wait, since their messages may be there': '{brokers} 曾有该 Topic，现已不在路由中：消息可能在上面，因此过期预占只能等待'
+'{brokers} hosted the topic but are missing from its route: expired reservations wait, since their messages may be there': '{brokers} 曾有该 Topic，现已不在路由中：消息可能在上面，因此过期预占只能等待'
 'start them; if one was removed permanently, run `reconciler broker forget NAME`': 请启动它们；已永久下线的请执行 `reconciler broker forget NAME`
 grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md; expired reservations wait until then: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权；在此之前过期预占只能等待
-see the proxy's log, and whether the broker runs; expired reservations wait until then: 请查看 Proxy 的日志，并确认 Broker 在运行；在此之前过期预占只能等待
+check the proxy's log and that the broker is running; expired reservations wait until then: 请查看 Proxy 的日志，并确认 Broker 在运行；在此之前过期预占只能等待
 '{version}, {n} queues': '{version}，{n} 个队列'
 behind a proxy, which hides its version, retention and clock; {n} queues: 位于 Proxy 之后，看不到版本、保留时间和时钟；{n} 个队列
 offsets, order messages, retries and dead letters can be read: 位点、订单消息、重试消息和死信均可读取
 whether a message has failed: 消息是否消费失败
 whether the group has caught up and passed a probe: 消费组是否已追上进度并越过探测消息
 whether a probe was stored: 探测消息是否已存储
-'{reads} cannot be read ({error}). The daemon cannot see {what}. It still sends messages again and confirms orders, but does not release expired reservations automatically': 无法读取 {reads}（{error}）。守护进程无法得知{what}。它仍会重发消息、确认订单，但不会自行释放过期预占
-grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
-see the broker's log: 请查看 Broker 的日志
+'{reads} cannot be read ({error}). The daemon cannot see {what}. It still resends messages and confirms orders, but does not release expired reservations automatically': 无法读取 {reads}（{error}）。守护进程无法得知{what}。它仍会重发消息、确认订单，但不会自行释放过期预占
+grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, have the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
+check the broker's log: 请查看 Broker 的日志
 'the account may not read {topics}: expired reservations wait and keep their units ({error})': 该账号无权读取 {topics}：过期预占会一直等待并占用库存（{error}）
 'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 TOOLS_CONSUMER 组的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
 'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 rocketmq.reader_group（TOOLS_CONSUMER）的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
 'nobody may read the write-only {topics}: expired reservations wait and keep their units': '{topics} 是只写的，无法读取：过期预占会一直等待并占用库存'
 the order, retry, delay and dead-letter topics can be read: 订单、重试、延迟和死信 Topic 均可读取
 'the group''s offset lies beyond the end of {queues}: the consumer may skip orders, and their reservations wait': 消费组的位点超出了 {queues} 的末尾：消费者可能漏单，相应的预占只能等待
-'set the group''s offsets back to before the sale: `mqadmin resetOffsetByTime`': 请把位点重置到秒杀开始之前：`mqadmin resetOffsetByTime`
+'reset the group''s offsets to before the sale: `mqadmin resetOffsetByTime`': 请把位点重置到秒杀开始之前：`mqadmin resetOffsetByTime`
 'retries wait in the timer wheel, which cannot be read: expired reservations wait and keep their units': 重试消息在时间轮中，无法读取：过期预占会一直等待并占用库存
 set the broker's timerInterceptDelayLevel=false: 请为 Broker 配置 timerInterceptDelayLevel=false
 'the last {n} of the delay levels cannot be read: while any message waits there, expired reservations wait too': 最后 {n} 个延迟级别无法读取：只要其中有任何消息，过期预占就只能等待
-keep the broker's messageDelayLevel to 18 values, or leave the further ones unused: 请把 Broker 的 messageDelayLevel 限制在 18 级以内，或不使用多出的级别
+keep the broker's messageDelayLevel to 18 values, or leave the extra levels unused: 请把 Broker 的 messageDelayLevel 限制在 18 级以内，或不使用多出的级别
 all can be read: 均可读取
 'messages are kept for {messages}, claims for {claims}: purge cannot honour that, and if claims are deleted by age alone (an older daemon, seckill.purge_claims) a late message could create an order for a released unit': 消息保留 {messages}，裁决只保留 {claims}：清理无法按此执行；如果仅按时间删除裁决（旧版守护进程、seckill.purge_claims），迟到的消息可能为已回补的库存成单
 raise purge.claims_after, or lower the broker's fileReservedTime: 请调大 purge.claims_after，或调小 Broker 的 fileReservedTime
-'messages are kept for {messages}, dead letters are held for {held}: they vanish before they are decided': 消息保留 {messages}，死信却要等待 {held}：判定之前死信就已被删除
+'messages are kept for {messages}, dead letters are held for {held}: the broker deletes them before they are resolved': 消息保留 {messages}，死信却要等待 {held}：判定之前死信就已被删除
 raise the broker's fileReservedTime, or lower fencer.dead_letter_after: 请调大 Broker 的 fileReservedTime，或调小 fencer.dead_letter_after
 messages {messages}, claims {claims}, dead letters held for {held}: 消息保留 {messages}，裁决保留 {claims}，死信等待 {held}
 
