@@ -190,6 +190,8 @@ func (d *Daemon) Inspector() *inspect.Inspector {
 	return &inspect.Inspector{Stores: d.Stores, Config: d.Config(), Sends: d.dispatch}
 }
 
+var _ approval.Controls = (*controls.Controls)(nil)
+
 // Approver carries out approvals through the workers' gate, so that they share its budget and halts.
 func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
