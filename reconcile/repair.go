@@ -120,6 +120,8 @@ func (p *repairer) repairPage(ctx context.Context, turn kind.Turn, page []*item)
 	switch turn {
 	case kind.ReapplyTurn:
 		p.reapply(ctx, page)
+	case kind.RestoreTurn:
+		p.restorePage(ctx, page)
 	case kind.TransferTurn:
 		p.finishTransfers(ctx, page)
 	default:
@@ -481,9 +483,6 @@ func (p *repairer) markers(ctx context.Context, donor reservation.Scope) map[str
 // tries again.
 func (p *repairer) restoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply {
 	replies := p.mender.RestoreOrders(ctx, requests)
-	if p.mover == nil || !p.options.FillDeficit {
-		return replies
-	}
 	short := map[reservation.Scope][]int{}
 	for i, reply := range replies {
 		if reply.Err == nil && reply.Deficit {
@@ -491,7 +490,7 @@ func (p *repairer) restoreOrders(ctx context.Context, requests []RestoreRequest)
 		}
 	}
 	for scope, at := range short {
-		came, err := p.mover.FillDeficit(ctx, scope, int64(len(at)))
+		came, err := p.fillDeficit(ctx, scope, len(at))
 		if err != nil {
 			for _, i := range at {
 				replies[i].Err = err

@@ -14,7 +14,11 @@ import (
 
 // page repairs some findings of one step. It reads them again first, and skips those that are gone or held.
 func (p *repairer) page(ctx context.Context, items []*item) {
-	items = p.readAgain(ctx, p.skipHeld(ctx, items))
+	p.attempt(ctx, p.readAgain(ctx, p.skipHeld(ctx, items)))
+}
+
+// attempt carries out the repairs and audits them.
+func (p *repairer) attempt(ctx context.Context, items []*item) {
 	if len(items) == 0 {
 		return
 	}
@@ -165,15 +169,16 @@ func noteResults(items []*item, results [][]reservation.Applied) {
 	}
 }
 
-// restore rebuilds lost reservations. One that was once released is left to a person. While PostgreSQL has
+// mayRestore skips the reservations that were once released, which are left to an operator. While PostgreSQL has
 // changed, it is unknown which those are, so nothing is restored.
-func (p *repairer) restore(ctx context.Context, items []*item) {
+func (p *repairer) mayRestore(ctx context.Context, items []*item) (chosen []*item) {
+	if len(items) == 0 {
+		return nil
+	}
 	if err := p.mayMoveStock(ctx, items); err != nil {
 		skipAll(items, "no stock is moved: ", err)
-		return
+		return nil
 	}
-	var chosen []*item
-	var requests []RestoreRequest
 	afterRelease := p.afterRelease(ctx)
 	for _, i := range items {
 		waits, err := afterRelease(i.query.Ref)
@@ -183,28 +188,33 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 		case waits:
 			i.finding.skip("an order_after_release task stands for it")
 		default:
-			chosen, requests = append(chosen, i), append(requests, RestoreRequest{Ref: i.query.Ref, Order: i.before.record.Orders[0], Counted: p.stillCounted[i.query.Ref]})
+			chosen = append(chosen, i)
 		}
 	}
-	if len(requests) == 0 {
-		return
+	return chosen
+}
+
+// restore rebuilds the lost reservations that [repairer.mayRestore] has chosen.
+func (p *repairer) restore(ctx context.Context, items []*item) {
+	requests := make([]RestoreRequest, len(items))
+	for k, i := range items {
+		requests[k] = RestoreRequest{Ref: i.query.Ref, Order: i.before.record.Orders[0], Counted: p.stillCounted[i.query.Ref]}
 	}
-	replies := p.restoreOrders(ctx, requests)
-	short := "no unit is left for it: " + p.noteDeficits(ctx, requests, replies)
-	for k, reply := range replies {
-		f := chosen[k].finding
+	var deficits []*item
+	for k, reply := range p.restoreOrders(ctx, requests) {
+		f := items[k].finding
 		switch {
 		case reply.Err != nil:
 			f.failed(reply.Err.Error())
 		case reply.Deficit:
-			p.deficit[chosen[k].query.Ref] = true
-			f.failed(short)
+			deficits = append(deficits, items[k])
 		case reply.Done:
 			f.done(fmt.Sprintf("restore: %s, %d available", reply.Code, reply.Available))
 		default:
 			f.failed("restore was refused: " + reply.Code)
 		}
 	}
+	p.failAsDeficits(ctx, deficits)
 }
 
 // afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket if possible.
@@ -224,31 +234,6 @@ func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
 		}
 		return byBucket[ref.Scope](ref.ID), nil
 	}
-}
-
-// noteDeficits has the orders that found no unit come first when one is freed. It returns what they can expect.
-func (p *repairer) noteDeficits(ctx context.Context, requests []RestoreRequest, replies []RestoreReply) string {
-	const again = "it is tried again in every pass"
-	var refs []Ref
-	for k, reply := range replies {
-		if reply.Err == nil && reply.Deficit {
-			refs = append(refs, requests[k].Ref)
-		}
-	}
-	notes, can := p.guard.(DeficitRecorder)
-	if !can || len(refs) == 0 {
-		return again
-	}
-	late := slices.DeleteFunc(slices.Clone(refs), func(ref Ref) bool { return !p.paidLate[ref] })
-	if payments, can := p.guard.(LatePayments); can && len(late) > 0 {
-		if err := payments.NoteLatePayments(ctx, late, p.options.Actor); err != nil {
-			return again + "; " + err.Error()
-		}
-	}
-	if err := notes.NoteOrdersWithoutUnit(ctx, refs, p.options.Actor); err != nil {
-		return again + "; " + err.Error()
-	}
-	return "it gets the next one that comes free"
 }
 
 // mark sets users' markers. A marker of another reservation is replaced only if this one outranks it.
