@@ -64,13 +64,13 @@ func (r *Reader) Account(ctx context.Context, q Query) (*Account, error) {
 	if err := comparer.judge(ctx, versions); err != nil {
 		return nil, err
 	}
-	current, err := r.Postgres.Accounts.CurrentSince(ctx, q.ActivityID)
+	history, err := r.readTimeline(ctx, q.ActivityID)
 	if err != nil {
 		return nil, err
 	}
 	var total tally
 	for _, s := range readings {
-		s.current = current
+		s.timeline = history
 		for _, v := range s.versions {
 			a.Unread = append(append(a.Unread, v.unread...), v.counted.Unread...)
 			a.Final = a.Final && v.final()
@@ -163,9 +163,9 @@ type skuReading struct {
 	versions     []*version       // the oldest first
 	supplies     []pgstore.Supply // of the same instant as the versions' buckets
 	kept         []pgstore.KeptUnits
-	current      currentSince // also of the versions that lack this SKU
-	everyRequest bool         // read the request results, even if the counters say that no reservation is missing
-	turnedAway   bool         // show how many requests got no reservation
+	timeline     timeline // also of the versions that lack this SKU
+	everyRequest bool     // read the request results, even if the counters say that no reservation is missing
+	turnedAway   bool     // show how many requests got no reservation
 
 	hasPaid bool
 	ordered map[string]bool // the reservations that have an order, in the versions that Redis holds

@@ -6,6 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAReplacedVersionThatNeverSoldIsNotOffered(t *testing.T) {
@@ -38,7 +39,7 @@ func TestAReplacedVersionThatNeverSoldIsNotOffered(t *testing.T) {
 		{"closed before the start", -30, 10, 20, "CLOSED", true, 40, 0},
 		{"superseded before the start", -30, 10, 20, "ACTIVE", true, 40, 0},
 		{"the second is only prepared", -30, 10, 20, "ACTIVE", false, 440, 7},
-		{"closed for the prepared one", -30, 10, 20, "CLOSED", false, 40, 7},
+		{"closed for the prepared one", -30, 10, 20, "CLOSED", false, 40, 0},
 		{"created with a past date", -5, -20, -10, "ACTIVE", true, 40, 0},
 		{"on sale until its end", -30, -20, -10, "CLOSED", true, 440, 7},
 		{"corrected after the start", -30, -20, 20, "CLOSED", true, 40, 7},
@@ -56,4 +57,28 @@ func TestAReplacedVersionThatNeverSoldIsNotOffered(t *testing.T) {
 	s.buy("ann", "CANCELLED", time.Second)
 	s.returnUnit("ann")
 	want("with an order", kept.SKUID, 440)
+}
+
+func TestASKUClosedBeforeItsStartIsNotOffered(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 300)
+	registry := s.readerAs("seckill_operator").Postgres.Registry
+	closeSKU := func() {
+		s.must(registry.SetScopeState(t.Context(), []reservation.Scope{s.scope}, reservation.ScopeClosed, "ann", "not in the list"))
+	}
+	want := func(when string, units account.Count) {
+		t.Helper()
+		report, err := s.reader.Account(t.Context(), account.Query{ActivityID: s.scope.ActivityID, CompareFor: time.Nanosecond})
+		s.must(err)
+		if u := report.Total.Units; u.Offered != units || u.Left != units || u.Unexplained != 0 {
+			t.Errorf("%s: %+v, want %d units", when, u, units)
+		}
+	}
+
+	closeSKU()
+	want("closed after the start", 300)
+	s.sql(`UPDATE seckill.scope SET starts_at = clock_timestamp()`)
+	want("closed before the start", 0)
+	closeSKU()
+	want("closed again with the whole activity", 0)
 }

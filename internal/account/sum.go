@@ -110,7 +110,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		} else if row, read := counters[v.VersionID]; read && v.ended() {
 			v.dropObsoleteWithholding(&c.Units, row)
 		}
-		s.dropIfReplaced(&sku, v, &c)
+		s.dropIfRetracted(&sku, v, &c)
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Comparison.Verdict)
 		sku.Versions = append(sku.Versions, Version{
@@ -230,7 +230,7 @@ func (s *skuReading) sellsUntil(v *version) time.Time {
 	first := v.buckets[0]
 	stops := []time.Time{first.EndsAt}
 	if !slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed }) {
-		stops = append(stops, slices.MaxFunc(v.buckets, func(a, b pgstore.RegisteredScope) int { return a.UpdatedAt.Compare(b.UpdatedAt) }).UpdatedAt)
+		stops = append(stops, s.timeline.closedAt(v))
 	}
 	for _, later := range s.versions {
 		if since := later.buckets[0].CurrentSince; later.Version > v.Version && !since.IsZero() {

@@ -358,6 +358,17 @@ func (s Accounts) CurrentSince(ctx context.Context, activityID string) (since ma
 	return since, failed("read the versions of the activity", err)
 }
 
+// FirstClosed returns when each bucket of an activity was first closed, by tag, as far as the audit trail shows.
+func (s Accounts) FirstClosed(ctx context.Context, activityID string) (closed map[string]time.Time, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT jsonb_object_agg(tag, first.at) FROM seckill.scope,
+			format('a:%s:s:%s:v:%s:b:%s', activity_id, sku_id, activity_version, bucket_id) AS tag,
+			LATERAL (SELECT at FROM seckill.audit_log AS entry
+			         WHERE action = 'scope_state' AND entry.scope = tag AND detail ->> 'state' = 'CLOSED' ORDER BY id LIMIT 1) AS first
+		WHERE activity_id = $1 AND state = 'CLOSED'`, activityID).Scan(&closed)
+	return closed, failed("read when the buckets were closed", err)
+}
+
 // ReturnedAt is when the daemon last set about returning the unit of a reservation's cancelled order. It is zero if it never did.
 func (s Accounts) ReturnedAt(ctx context.Context, ref reservation.Ref) (time.Time, error) {
 	var at *time.Time
