@@ -32,6 +32,7 @@ type stockWatch struct {
 	named      []pgstore.SaleHarm             // those of them that the search before had found too
 
 	mu      sync.Mutex                      // other jobs write these:
+	stored  pgstore.StockHarms              // the last measurement
 	expired map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
 	blocked map[reservation.VersionID]int64 // cancelled orders whose return has long been blocked
 	swept   time.Time                       // when the job returns last dealt with the cancelled orders
@@ -140,6 +141,9 @@ func (m *Monitor) noteStock(ctx context.Context, registered []pgstore.Registered
 	if harms.Unsold, err = m.unsoldUnits(ctx, sales); err != nil {
 		return err
 	}
+	m.harms.mu.Lock()
+	m.harms.stored = harms
+	m.harms.mu.Unlock()
 	return m.stores.Postgres.NoteStockHarms(ctx, harms)
 }
 

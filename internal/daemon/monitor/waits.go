@@ -42,10 +42,7 @@ func (m *Monitor) Looked(ctx context.Context, began time.Time, seen fencer.Seen,
 	}
 	seen.Groups = m.inherited.continueGroups(seen.Groups, time.Now())
 	m.metrics.SetWaits(seen.Waits, seen.Ended)
-	m.harms.mu.Lock()
-	m.harms.expired = seen.Unreleased
-	m.harms.mu.Unlock()
-	err := m.noteWaits(ctx, seen.Waits)
+	err := errors.Join(m.noteUnreleased(ctx, seen), m.noteWaits(ctx, seen.Waits))
 	if !seen.Complete {
 		return err
 	}

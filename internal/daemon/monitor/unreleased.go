@@ -1,0 +1,37 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// noteUnreleased takes an early check's count of expired, declined reservations. If it has fallen, the stored unsold
+// units are corrected at once: they would otherwise outlast the halt that explained them, and notify.
+func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
+	w := &m.harms
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	unsold := stillUnsold(w.stored.Unsold, w.expired, seen.Unreleased)
+	w.expired = seen.Unreleased
+	if !seen.Complete || slices.Equal(unsold, w.stored.Unsold) {
+		return nil
+	}
+	w.stored.Unsold = unsold
+	return m.stores.Postgres.NoteStockHarms(ctx, w.stored)
+}
+
+func stillUnsold(measured []pgstore.SaleHarm, before, now map[reservation.VersionID]int64) (unsold []pgstore.SaleHarm) {
+	for _, h := range measured {
+		gone := min(max(before[h.Sale]-now[h.Sale], 0), h.Expired)
+		h.Units -= gone
+		h.Expired -= gone
+		if h.Units > 0 {
+			unsold = append(unsold, h)
+		}
+	}
+	return unsold
+}
