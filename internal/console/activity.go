@@ -20,7 +20,21 @@ type activityRow struct {
 	Sales            []*versionRow
 	Sum              *versionRow // of all their buckets
 	Statuses         []statusCount
-	StartsAt, EndsAt time.Time // the first and the last
+	StartsAt, EndsAt time.Time     // the first and the last
+	OtherVersions    []activityRow // set on the overview, which has no rows for them
+}
+
+// Troubled counts the SKUs with problems.
+func (a activityRow) Troubled() int { return len(only(a.Sales, (*versionRow).troubled)) }
+
+// Level is that of the worst SKU.
+func (a activityRow) Level() string {
+	for _, level := range []string{inspect.Bad, inspect.Warn} {
+		if slices.ContainsFunc(a.Sales, func(v *versionRow) bool { return v.Level() == level }) {
+			return level
+		}
+	}
+	return inspect.Good
 }
 
 type statusCount struct {
@@ -80,7 +94,9 @@ func campaignsOf(sales []*versionRow) (campaigns []activityRow) {
 		if len(alike) == 1 {
 			continue
 		}
-		if a := versionsOf(alike)[0]; len(a.Sales) > 1 {
+		versions := versionsOf(alike)
+		if a := versions[0]; len(a.Sales) > 1 {
+			a.OtherVersions = versions[1:]
 			campaigns = append(campaigns, a)
 		}
 	}

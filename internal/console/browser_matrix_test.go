@@ -782,7 +782,7 @@ func (s *staged) phone(b *tab) {
 		b.visit("/")
 		if !evaluate[bool](b, `document.querySelector("#headline > :first-child").matches(".bad")
 			&& document.querySelector("#headline").getBoundingClientRect().bottom <= innerHeight
-			&& document.querySelector("tr.stopped").getBoundingClientRect().right <= innerWidth`) {
+			&& document.querySelector("tr.level-bad").getBoundingClientRect().right <= innerWidth`) {
 			b.t.Errorf("in %s, the verdict is not in sight", language)
 		}
 	}

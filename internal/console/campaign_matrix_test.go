@@ -56,6 +56,7 @@ func TestMatrixConsoleCampaign(t *testing.T) {
 			c.create()
 			c.extend()
 			c.surviveOutage()
+			c.surviveHalt()
 			c.decideGroup()
 			c.end()
 			c.readAccount()
@@ -94,7 +95,7 @@ func (c *campaign) sees(name string, parts ...string) {
 	if strings.Contains(text, "UTC") {
 		c.t.Errorf("%s has a time in UTC:\n%s", name, text)
 	}
-	if height := evaluate[int](c.b, `document.documentElement.scrollHeight`); height > 5000 {
+	if height := evaluate[int](c.b, `document.documentElement.scrollHeight`); height > 5500 {
 		c.t.Errorf("%s is %d pixels long", name, height)
 	}
 	c.picture(c.b, "campaign-"+name+"-"+c.language+".png")
@@ -212,7 +213,7 @@ func (c *campaign) decideGroup() {
 func (c *campaign) end() {
 	c.b.visit("/activities/" + c.activity)
 	c.follow(`button[formaction$="/close"]`)
-	c.sees("close", c.word("close_warning"), "19\u202f856")
+	c.sees("close", c.word("close_warning"), "19\u202f737")
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow("#reason", "the evening is over")
 	c.wantInRedis(lua.StateClosed, campaignSKUs)

@@ -35,7 +35,7 @@ func (c *campaign) surviveOutage() {
 	defer lease.Release(context.WithoutCancel(c.t.Context()))
 	c.pullSKU()
 	c.purchase("early", earlyBuyers, 0)
-	stopConsumer := c.startConsumer()
+	stopConsumer := c.startConsumer(nil)
 	c.awaitOrders(earlyBuyers)
 	stopConsumer()
 
@@ -53,7 +53,7 @@ func (c *campaign) surviveOutage() {
 	c.sees("paused", c.word("sale_paused")+" 200")
 	c.awaitNextStep(group) // a pause does not outrank the outage
 
-	stopRestarted := c.startConsumer()
+	stopRestarted := c.startConsumer(nil)
 	defer stopRestarted()
 	c.awaitOrders(earlyBuyers + lateBuyers)
 	c.awaitNextStep("alice")
@@ -107,11 +107,11 @@ func (c *campaign) purchase(prefix string, buyers int, age time.Duration) {
 	})
 }
 
-func (c *campaign) startConsumer() (stop func()) {
+func (c *campaign) startConsumer(faultOf func(id string) demoshop.Fault) (stop func()) {
 	mq := c.daemon.Config().RocketMQ
 	subscriber, err := demoshop.Subscribe(
 		demoshop.Subscription{NameServers: mq.NameServers, Topic: mq.Topic, Group: mq.ConsumerGroup, Logger: slog.New(slog.DiscardHandler)},
-		&demoshop.Consumer{Kind: demoshop.Claiming, DB: c.db, Redis: c.redis, Timeout: stacktest.Patience})
+		&demoshop.Consumer{Kind: demoshop.Claiming, DB: c.db, Redis: c.redis, FaultOf: faultOf, Timeout: stacktest.Patience})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -117,7 +117,7 @@ func TestTaskThatHalts(t *testing.T) {
 	s := newShop(t)
 	_, body, _ := s.browser(changeToken).get(fmt.Sprintf("/tasks/%d", s.ask(s.spec.Scopes()[0], "release_storm", "max_release")))
 	for text, want := range map[string]bool{
-		"Resolving this task lifts the halt": true, "It is safe to stay halted": true, "What did you find": true, "What to do": true,
+		"Lifting the halt resolves this task": true, "It is safe to stay halted": true, "What did you find": true, "What to do": true,
 		`value="resolve"`: true, `value="reject"`: false, `value="approve"`: false,
 	} {
 		if strings.Contains(body, text) != want {
@@ -169,7 +169,7 @@ func TestVerdicts(t *testing.T) {
 	later := s.sell(stacktest.Scope(t), 1, 20, 1)
 	v := s.browser(readToken)
 	v.header.Set("Accept-Language", "en")
-	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling drift", later.ActivityID+" / sku · v1 selling not reconciled", "Last reconciliation drift")
+	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling open task drift", later.ActivityID+" / sku · v1 selling not reconciled", "Last reconciliation drift")
 	reads(t, v.page("/reports"), "checks=oversold consistent")
 	if _, page, _ := v.get(s.versionPath()); !strings.Contains(page, "<code>orphan_member</code>") {
 		t.Errorf("the findings of the version are not those of the comparison that looked at it:\n%s", page)

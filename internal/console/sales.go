@@ -24,6 +24,7 @@ type versionRow struct {
 
 	Status           string
 	Stopped          *inspect.Stopped  // why it cannot sell
+	Task             *inspect.SaleTask // the worst that is open
 	Verdict          reconcile.Verdict // empty if it was not compared
 	Held             bool
 	StartsAt, EndsAt time.Time
@@ -69,6 +70,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 	}
 	for _, v := range rows {
 		v.Status = h.Sales[v.VersionID]
+		v.Task = h.Tasks[v.VersionID]
 	}
 	return rows, h
 }
@@ -146,12 +148,35 @@ func (v *versionRow) WaitsLong() bool { return v.OldestWait >= pass.LongWait }
 // troubles are the reasons to look at a sale, the worst first. Each needs a badge in the sale's row.
 func (v *versionRow) troubles() []bool {
 	return []bool{
-		v.Stopped != nil && !v.Stopped.Deliberate, v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
+		v.Stopped != nil && !v.Stopped.Deliberate, v.hasBadTask(), v.Task != nil,
+		v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
 		v.WaitsLong(), v.Held, v.Stopped != nil,
 	}
 }
 
 func (v *versionRow) troubled() bool { return slices.Contains(v.troubles(), true) }
+
+func (v *versionRow) hasBadTask() bool { return v.Task != nil && v.Task.Level() == inspect.Bad }
+
+// Level is the colour of the sale's row.
+func (v *versionRow) Level() string {
+	switch {
+	case v.Stopped != nil && !v.Stopped.Deliberate, v.hasBadTask(), v.Verdict == reconcile.VerdictDrift:
+		return inspect.Bad
+	case v.troubled():
+		return inspect.Warn
+	default:
+		return inspect.Good
+	}
+}
+
+// Tone is the colour of a badge in the row. A sale with problems shows nothing green.
+func (v *versionRow) Tone(name any) string {
+	if v.troubled() && tone(name) == inspect.Good {
+		return "plain"
+	}
+	return tone(name)
+}
 
 func (v *versionRow) busy() bool {
 	return v.Undecided > 0 || v.Status == inspect.SaleSelling && v.Reserved > 0

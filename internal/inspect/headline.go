@@ -42,8 +42,9 @@ type Headline struct {
 
 	PostgresAway bool `json:"-"` // so tasks and halts are unknown
 
-	Sales map[reservation.VersionID]string `json:"-"` // the status of each version, such as SaleSelling
-	Waits map[string]time.Duration         `json:"-"` // the longest wait of a buyer, by the tag of the scope
+	Sales map[reservation.VersionID]string    `json:"-"` // the status of each version, such as SaleSelling
+	Tasks map[reservation.VersionID]*SaleTask `json:"-"` // the worst of each version
+	Waits map[string]time.Duration            `json:"-"` // the longest wait of a buyer, by the tag of the scope
 }
 
 // Line is one answer.
@@ -78,6 +79,8 @@ func (f *facts) headline() Headline {
 	symptoms := slices.Concat(stuckBuyers(waits), f.stockHarms(sales), f.doubts(sales))
 	h := Headline{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.withWaits(f.selling(sales), waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
+	h.Selling = f.withHalts(h.Selling)
+	h.Tasks = f.worstTasks()
 	h.PostgresAway = f.postgresAway
 	h.Notices = f.unsoldNotices()
 	if f.seen.Waits != nil {
@@ -133,14 +136,14 @@ func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 	for _, w := range all {
 		buyers, known = buyers+w.Buyers, known && w.Cause != pass.WaitUnknown
 	}
-	worst := all[max(slices.IndexFunc(all, func(w waiting) bool { return !w.draining }), 0)]
+	worst := all[max(slices.IndexFunc(all, func(w waiting) bool { return !w.harmless }), 0)]
 	line.Short = texts.Sentences(line.Short, sentence(waited(buyers, all[0].Longest, known)))
 	if line.Level != Bad { // the buyers come before a deliberate pause
 		line.Detail = texts.Sentences(sentence(worst.reason), line.Detail)
 	} else if f.RocketMQErr == nil {
 		line.Detail = texts.Sentences(line.Detail, sentence(worst.reason))
 	}
-	if line.Level != Bad && !worst.draining {
+	if line.Level != Bad && !worst.harmless {
 		line.Level, line.Path, line.Command = Bad, salePath(worst.Sale), "reconciler doctor"
 	}
 	return line

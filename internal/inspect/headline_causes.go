@@ -467,6 +467,7 @@ func (h Headline) Troubles() (all []Trouble) {
 		all[i].Affected = affectedBy(byKey[all[i].Key])
 		for _, p := range byKey[all[i].Key] {
 			if all[i].Halt > 0 {
+				all[i].Halt = min(all[i].Halt, cmp.Or(p.task, all[i].Halt)) // not the most urgent, which changes as buyers wait
 				all[i].LastHalt = max(all[i].LastHalt, p.task)
 			}
 		}

@@ -60,7 +60,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 		if sym.harms != "" {
 			cause.harmed = cause.harmed.plus(sym.affected())
 		}
-		if sym.harms == BuyersStuck {
+		if sym.harms == BuyersStuck && sym.kind != "buyers_"+pass.WaitHalted { // a halt stays behind what may have caused it
 			cause.rank = min(cause.rank, rankBuyers)
 		}
 	}
@@ -106,7 +106,7 @@ func stopsWork(c Problem) bool {
 type waiting struct {
 	pass.Wait
 
-	draining     bool // their queue moves, and will be worked off before they expire
+	harmless     bool // the wait costs no purchase: their queue drains in time, or they were declined anyway
 	reason, step texts.Text
 	kinds        []string // of the causes that stand for the same trouble
 	buyers       byActivity
@@ -114,13 +114,13 @@ type waiting struct {
 
 // waiting sums up the long waits of the sales, the longest first.
 func (f *facts) waiting() (all []waiting) {
-	for _, w := range cmp.Or(f.seen.Waits, &pass.Waits{}).Waits {
+	for _, w := range f.currentWaits() {
 		if w.Longest < pass.LongWait || !f.covers(w.Sale) {
 			continue
 		}
 		one := f.explain(w)
 		one.buyers = byActivity{w.Sale.ActivityID: int64(w.Buyers)}
-		if i := slices.IndexFunc(all, func(known waiting) bool { return known.reason == one.reason && known.draining == one.draining }); i >= 0 {
+		if i := slices.IndexFunc(all, one.sameIncident); i >= 0 {
 			all[i].Buyers += w.Buyers
 			all[i].buyers = all[i].buyers.plus(one.buyers)
 		} else {
@@ -128,6 +128,11 @@ func (f *facts) waiting() (all []waiting) {
 		}
 	}
 	return all
+}
+
+// sameIncident keeps the halts of two activities apart, because each has its own notification.
+func (w waiting) sameIncident(other waiting) bool {
+	return w.reason == other.reason && w.harmless == other.harmless && (!heldByLimit(w.Wait) || w.Sale.ActivityID == other.Sale.ActivityID)
 }
 
 func (f *facts) explain(w pass.Wait) waiting {
@@ -138,13 +143,17 @@ func (f *facts) explain(w pass.Wait) waiting {
 		one.reason, one.step, one.kinds = texts.Say("wait.unsent"), texts.Say("wait.unsent_step"), sends
 	case w.Cause == pass.WaitLost:
 		one.reason, one.step, one.kinds = texts.Say("wait.lost"), texts.Say("wait.lost_step"), slices.Concat(sends, []string{reservation.TaskControlFailed, reservation.TaskReleaseStorm})
+	case heldByLimit(w):
+		one.reason, one.kinds = texts.Say("wait.silent"), []string{reservation.TaskReleaseStorm}
+	case w.Cause == pass.WaitHalted:
+		one.reason, one.harmless = texts.Say("wait.halted"), true
 	case w.Cause == pass.WaitRetrying:
 		one.reason, one.step = texts.Say("wait.retrying"), remedy("message_retrying")
 	case w.Cause == pass.WaitDead:
 		one.reason, one.step, one.kinds = texts.Say("wait.dead"), texts.Say("wait.dead_step"), []string{reservation.TaskDeadLetter}
 	case w.Cause == pass.WaitQueued && w.Group >= 0 && w.Group < len(groups):
 		one.reason, one.step = explainGroup(groups[w.Group])
-		one.draining = groups[w.Group].Drains(w.Left)
+		one.harmless = groups[w.Group].Drains(w.Left)
 	case w.Cause == pass.WaitQueued:
 		one.reason, one.step = texts.Say("wait.queued"), remedy("message_pending")
 	default:
@@ -203,7 +212,7 @@ func waited(buyers int, longest time.Duration, known bool) texts.Text {
 }
 
 func stuckBuyers(waits []waiting) (all []symptom) {
-	for _, w := range slices.DeleteFunc(slices.Clone(waits), func(w waiting) bool { return w.draining }) {
+	for _, w := range slices.DeleteFunc(slices.Clone(waits), func(w waiting) bool { return w.harmless }) {
 		daemonSends := w.Cause == pass.WaitUnsent || w.Cause == pass.WaitLost
 		all = append(all, symptom{
 			Problem: Problem{

@@ -43,7 +43,7 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 		{"a backlog that outlasts its reservations", Bad, "6000 messages behind with 2 consumers online, which will take about 10 minutes", 1, queued(pass.Group{Online: 2, Lag: 6000, PerSecond: 10})},
 		{"a short wait", Good, "Nothing needs you.", 0, func(f *facts) { f.addWait(pass.WaitLost, "", 45*time.Second, pass.Group{}) }},
 		{"declined", Good, "created no order for 15 buyers; their units come back", 0, func(f *facts) { f.seen.Waits = &pass.Waits{Declined: 15} }},
-		{"no promise during a halt", Warn, "created no order for 15 buyers. ", 1, func(f *facts) {
+		{"no promise during a halt", Bad, "created no order for 15 buyers. ", 1, func(f *facts) {
 			f.seen.Waits = &pass.Waits{Declined: 15}
 			f.addTask("release_storm", "max_release", 20)
 		}},

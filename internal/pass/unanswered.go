@@ -16,6 +16,7 @@ const SilentAfter = time.Minute
 type Unanswered struct {
 	ID                                  string
 	ReservedAtMS, SentAtMS, ExpiresAtMS int64
+	SeenAtMS                            int64 // on the same clock
 
 	Consumed bool // the consumer group has passed its message
 	Queued   bool // its message is in the group's backlog
@@ -33,7 +34,7 @@ func UnansweredOf(in *reservation.Input) Unanswered {
 	r := &in.Member.Reservation
 	age := time.Duration(in.NowMS-r.LastAttemptMS()) * time.Millisecond
 	return Unanswered{
-		ID: in.Member.ID, ReservedAtMS: r.ReservedAtMS, SentAtMS: r.LastAttemptMS(), ExpiresAtMS: r.ExpiresAtMS,
+		ID: in.Member.ID, ReservedAtMS: r.ReservedAtMS, SentAtMS: r.LastAttemptMS(), ExpiresAtMS: r.ExpiresAtMS, SeenAtMS: in.NowMS,
 		Consumed: in.Messages.State == reservation.MessageConsumed,
 		Queued:   in.Messages.State == reservation.MessagePending,
 		Unread:   in.Messages.Unread(),

@@ -14,11 +14,12 @@ const (
 	WaitRetrying = "retrying"
 	WaitDead     = "dead_letter"
 	WaitUnknown  = "unknown" // RocketMQ does not tell where the message is
+	WaitHalted   = "halted"  // consumed without an answer, and a halt keeps the reservation undecided
 )
 
 // WaitCauses lists the causes of a [Wait].
 func WaitCauses() []string {
-	return []string{WaitUnsent, WaitLost, WaitQueued, WaitRetrying, WaitDead, WaitUnknown}
+	return []string{WaitUnsent, WaitLost, WaitQueued, WaitRetrying, WaitDead, WaitUnknown, WaitHalted}
 }
 
 // FirstLookEvery is the pause between two looks at all undecided reservations.
@@ -42,7 +43,7 @@ type Waits struct {
 // Wait is the buyers of one sale who wait for one cause.
 type Wait struct {
 	Cause   string                `json:"cause"`
-	Why     string                `json:"why"`   // of WaitUnknown: the cause of the evidence
+	Why     string                `json:"why"`   // of WaitUnknown: the cause of the evidence; of WaitHalted: the cause of the task
 	Group   int                   `json:"group"` // of WaitQueued: an index of Groups, or -1
 	Buyers  int                   `json:"buyers"`
 	Longest time.Duration         `json:"longest"`

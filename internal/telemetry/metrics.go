@@ -232,7 +232,7 @@ var waitMetrics = []metric{
 	{name: "condition", help: "1 for the status that each customer impact condition has, and 0 for the other two.", labels: []string{"type", "status"}},
 	{name: "buyers_waiting", help: "Buyers who have had no answer for half a minute, by what they wait for.", labels: []string{"cause"}},
 	{name: "buyer_longest_wait_seconds", help: "The longest time since their reservation among the buyers who have had no answer for half a minute.", labels: []string{"cause"}},
-	{name: "buyers_unanswered", help: "Buyers whose message has reached the consumer and led to neither order nor rejection. They do not count as waiting."},
+	{name: "buyers_unanswered", help: "Buyers whose message has reached the consumer and led to neither order nor rejection. They count as waiting only during a halt."},
 	{name: "consumers_online", help: "Order consumers of the group that the brokers list; absent where the brokers may not see them.", labels: []string{"group", "topic"}},
 	{name: "consumer_lag_messages", help: "Messages of the order topic that lie beyond the consumer group's offsets.", labels: []string{"group", "topic"}},
 }
@@ -259,7 +259,7 @@ func (m *Metrics) SetWaits(now pass.Waits, ended []time.Duration) {
 		s.set("buyers_waiting", float64(buyers[cause]), cause)
 		s.set("buyer_longest_wait_seconds", longest[cause].Seconds(), cause)
 	}
-	s.set("buyers_unanswered", float64(now.Declined+now.Delivered))
+	s.set("buyers_unanswered", float64(now.Declined+now.Delivered+buyers[pass.WaitHalted]))
 	for _, g := range now.Groups {
 		if g.Unread != "" {
 			continue

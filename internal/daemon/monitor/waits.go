@@ -33,6 +33,10 @@ type lastWaits struct {
 // Looked exports and stores what a look at the buyers has seen, and ends the tasks whose cause has gone.
 // A look that missed some buyers may say that others wait, but never that nobody does.
 func (m *Monitor) Looked(ctx context.Context, began time.Time, seen fencer.Seen, policy reservation.Policy) error {
+	if err := m.countHalted(ctx, &seen); err != nil {
+		m.metrics.WaitsUnknown()
+		return err
+	}
 	if !seen.Complete && len(seen.Waits.Waits) == 0 {
 		m.metrics.WaitsUnknown()
 		return nil

@@ -85,6 +85,10 @@ selling.stopped:
   en: '{n} sales cannot sell.'
   one: 1 sale cannot sell.
   zh: '{n} 场秒杀无法下单。'
+selling.halted:
+  en: Releasing is halted in {n} sales.
+  one: Releasing is halted in 1 sale.
+  zh: '{n} 个秒杀的释放已熔断。'
 selling.paused:
   en: '{n} sales are paused.'
   one: 1 sale is paused.
@@ -207,6 +211,12 @@ wait.dead:
 wait.dead_step:
   en: Fix the error in the consumer's log. Once the reservations have expired, a task `dead_letter` offers to send the messages again.
   zh: 先修复消费者日志中的错误。预占过期后，会有 `dead_letter` 任务供你重新发送这些消息。
+wait.silent:
+  en: The consumer took their messages but created no orders
+  zh: 消费者已取走他们的消息，但没有建单
+wait.halted:
+  en: Their reservations have expired, but releasing is halted
+  zh: 他们的预占已过期，但释放已熔断
 wait.unknown:
   en: 'Their messages cannot be located: {why}'
   zh: 无法确定这些消息的去向：{why}

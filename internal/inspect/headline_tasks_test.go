@@ -1,0 +1,42 @@
+package inspect
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Neither the count of the buyers nor the order of their waits may look like a new incident.
+func TestHaltedBuyersWaitWithoutASecondNotification(t *testing.T) {
+	sales := []reservation.VersionID{{ActivityID: "a", SKUID: "1"}, {ActivityID: "a", SKUID: "2"}, {ActivityID: "b", SKUID: "1"}}
+	f := healthy()
+	for i, id := range sales {
+		f.addTask(reservation.TaskReleaseStorm, pgstore.CauseMaxRelease, 20)
+		f.tasks[i].Scope = id.Scope(0).Tag()
+	}
+	uncounted := f.headline()
+	for longest := range sales {
+		f.seen.Waits = &pass.Waits{}
+		for i := range sales {
+			f.seen.Waits.Waits = append(f.seen.Waits.Waits, pass.Wait{
+				Cause: pass.WaitHalted, Why: pgstore.CauseMaxRelease, Buyers: 20, Longest: 8 * time.Minute, Sale: sales[(longest+i)%len(sales)],
+			})
+		}
+		h := f.headline()
+		if !strings.Contains(h.Summary().EN, "60 buyers have waited up to 8 minutes") || h.Conditions[1].Count != 60 {
+			t.Errorf("%s %+v", h.Summary(), h.Conditions)
+		}
+		if h.Level != Bad || uncounted.Level != Bad || !reflect.DeepEqual(h.Troubles(), uncounted.Troubles()) {
+			t.Errorf("%s %+v became %s %+v", uncounted.Level, uncounted.Troubles(), h.Level, h.Troubles())
+		}
+	}
+	f.tasks = nil
+	if h := f.headline(); h.Level != Good {
+		t.Errorf("after the halts are lifted: %s", h.Summary())
+	}
+}
