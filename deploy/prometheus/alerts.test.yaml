@@ -67,6 +67,35 @@ tests:
       - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
         eval_time: 55m
         exp_samples: [{labels: '{env="production"}', value: 1}]
+  - name: A restart of another installation with the same instance label hides no outage
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '1x29 stale'}
+      - {series: 'seckill_lease_held{instance="a",env="staging"}', values: '1x24 stale _x10 1x30'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 55m
+        exp_samples: [{labels: '{env="production"}', value: 1}]
+  - name: Nor does its first start
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '1x29 stale'}
+      - {series: 'up{instance="a",env="production"}', values: '1x29 0x30'}
+      - {series: 'seckill_lease_held{instance="a",env="staging"}', values: '_x32 1x30'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 55m
+        exp_samples: [{labels: '{env="production"}', value: 1}]
+  - name: One of two installations with the same instance label is relabeled
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a",env="prod"}', values: '1x29 stale'}
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '_x30 1x30'}
+      - {series: 'seckill_lease_held{instance="a",env="staging"}', values: '1x60'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 55m
+        exp_samples: []
   - name: SeckillNobodyWorks
     interval: 1m
     input_series:
