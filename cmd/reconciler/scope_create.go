@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -45,8 +46,9 @@ With --file it creates every version in a YAML file, whose keys are the flag nam
 
 With --file and --activity, the file is a SKU list exported from a spreadsheet: CSV or
 tab-separated, up to 1 MiB. It provides the SKUs and their units, and the flags set the
-rest. --total is the default for rows without units. More than two columns require a
-header, such as SKU,name,units. If any row is invalid or ambiguous, nothing is created.
+rest. --total is the default for rows without units. Choose the columns with --sku-column
+and --units-column, or name them SKU and Units. If a row is invalid or the columns are
+ambiguous, nothing is created. Loading a list again never removes a SKU.
 
 Use one bucket unless measurements show that a single Redis slot is the bottleneck.`,
 		Example: `  reconciler scope create --activity 10001 --sku 88001 --version 7 --total 10000 --starts now --ends +1h
@@ -58,10 +60,10 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 	}
 	var spec sales.Spec
 	var starts, ends sales.Instant
-	var file string
+	var from source
 	agreed := consentFlags(cmd, forceUsage)
 	f := cmd.Flags()
-	f.StringVar(&file, "file", "", "YAML `file` of versions, or CSV file of SKUs (- for standard input)")
+	from.addFlags(cmd)
 	f.StringVar(&spec.ActivityID, "activity", "", "activity `id`")
 	f.StringVar(&spec.SKUID, "sku", "", "SKU `id`")
 	f.Int64Var(&spec.Version, "version", 0, "activity `version`")
@@ -77,24 +79,21 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		spec.StartsAt, spec.EndsAt, spec.StartsRelative, spec.EndsRelative = starts.At, ends.At, starts.Relative, ends.Relative
-		specs := []sales.Spec{spec}
-		if file != "" {
-			var err error
-			if specs, err = a.readVersions(cmd, file, spec); err != nil {
-				return err
-			}
+		specs, err := a.readVersions(cmd, &from, spec)
+		if err != nil {
+			return err
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 			if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
-			if err := a.checkCreation(ctx, m, out, specs, agreed); err != nil || agreed.dryRun {
+			if err := a.checkCreation(ctx, m, out, specs, from, agreed); err != nil || agreed.dryRun {
 				return err
 			}
 			if err := a.createScopes(ctx, m, c.Redis, specs, by.actor); err != nil {
 				return err
 			}
-			return showScopes(ctx, m, out, filtersOf(specs)...)
+			return showCreated(ctx, m, out, specs, from.list)
 		})
 	}
 	return cmd
@@ -120,6 +119,14 @@ func (a *app) createScopes(ctx context.Context, m *sales.Manager, c config.Redis
 	return nil
 }
 
+func showCreated(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, list skulist.List) error {
+	err := showScopesOfList(ctx, m, out, view.OfSKUList(list), filtersOf(specs))
+	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
+		fmt.Fprintln(out.a.stderr, summary.In(out.a.language()))
+	}
+	return err
+}
+
 func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 	filters := make([]pgstore.ScopeFilter, len(specs))
 	for i, s := range specs {
@@ -131,10 +138,10 @@ func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 const forceUsage = "proceed even if the dates or version number look mistyped, or the current sale belongs to another database"
 
 // checkCreation makes every check that comes before a creation. A dry run also prints the preview.
-func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, c *consent) error {
+func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, from source, c *consent) error {
 	preview, err := m.Preview(ctx, specs)
 	if err == nil && c.dryRun {
-		err = printPreview(out, preview, true)
+		err = printPreview(out, preview, from.list, true)
 	}
 	if err != nil {
 		return err
@@ -142,13 +149,26 @@ func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, 
 	if err := a.refuseMistakes(preview.Mistakes, c.force); err != nil {
 		return err
 	}
-	replaces := slices.ContainsFunc(preview.Offers, sales.Offer.IsCutShort)
-	show := func(out *result) error { return printPreview(out, preview, false) }
-	if err := a.confirm(ctx, c, question{slips: preview.Slips, cutsShort: replaces, show: show}); err != nil {
+	if err := a.warnOfCreation(ctx, m, specs, from); err != nil {
 		return err
 	}
+	slips := preview.Slips
+	if doubt := from.list.Doubt; !doubt.IsZero() {
+		slips = append(slips, texts.Sentences(from.list.Summary(), doubt).In(a.language())+" (--units-column)")
+	}
+	replaces := slices.ContainsFunc(preview.Offers, sales.Offer.IsCutShort)
+	show := func(out *result) error { return printPreview(out, preview, from.list, false) }
+	return a.confirm(ctx, c, question{slips: slips, cutsShort: replaces, show: show})
+}
+
+func (a *app) warnOfCreation(ctx context.Context, m *sales.Manager, specs []sales.Spec, from source) error {
 	warnings, err := m.Warnings(ctx, specs)
 	a.warn(warnings...)
+	if err != nil || from.file == "" {
+		return err
+	}
+	omitted, err := m.OmittedBy(ctx, specs)
+	a.warn(omitted.Warnings()...)
 	return err
 }
 
@@ -161,16 +181,18 @@ func (a *app) refuseMistakes(mistakes []string, force bool) error {
 	return errors.New(strings.Join(mistakes, "\n") + "\nNothing was changed. If you do mean it, add --force")
 }
 
-func printPreview(out *result, p sales.Preview, dryRun bool) error {
+func printPreview(out *result, p sales.Preview, list skulist.List, dryRun bool) error {
 	var rows []table.Row
 	for _, o := range p.Offers {
 		v := o.Version
 		rows = append(rows, table.Row{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, out.a.stamp(v.StartsAt), out.a.stamp(v.EndsAt), orDash(o.Before.Words()), buyersWouldSee(o)})
 	}
-	return out.printSheet(view.OfCreation(p, true), func(sheet *tabular.Sheet) {
+	return out.printSheet(view.OfCreation(p, list, true), func(sheet *tabular.Sheet) {
 		header := table.Row{"ACTIVITY", "SKU", "VERSION", "UNITS", "BUCKETS", "STARTS", "ENDS", "NOW", "BUYERS WOULD SEE"}
 		addCapped(sheet, header, rows, dryRun, "--dry-run")
-		if sheet.Gap(); slices.ContainsFunc(p.Offers, sales.Offer.IsCutShort) {
+		sheet.Gap()
+		sheet.Line(list.Summary())
+		if slices.ContainsFunc(p.Offers, sales.Offer.IsCutShort) {
 			sheet.Line(texts.Say("ask.replace"))
 		}
 		if dryRun {

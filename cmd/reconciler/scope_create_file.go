@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,13 +15,29 @@ import (
 	"github.com/seckill/reconciler/internal/sales/skulist"
 )
 
+// source is the file that describes a creation, if there is one.
+type source struct {
+	file    string
+	columns skulist.Choice
+	list    skulist.List // set once a SKU list is read
+}
+
+func (s *source) addFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&s.file, "file", "", "YAML `file` of versions, or CSV file of SKUs (- for standard input)")
+	f.StringVar(&s.columns.SKU, "sku-column", "", "`column` of the CSV file that holds the SKUs: its header, or its position from 1")
+	f.StringVar(&s.columns.Units, "units-column", "", "`column` that holds the units to sell, or none to give every SKU --total")
+}
+
 // requireCreationFlags adds the flag rules that depend on the source of the SKUs: flags, a SKU list, or YAML.
 func requireCreationFlags(cmd *cobra.Command, _ []string) error {
 	flags := cmd.Flags()
-	values := []string{"activity", "version", "starts", "ends", "total", "buckets", "retention", "allow-small"}
+	values := []string{"activity", "version", "starts", "ends", "total", "buckets", "retention", "allow-small", "sku-column", "units-column"}
 	switch extension := strings.ToLower(filepath.Ext(flags.Lookup("file").Value.String())); {
 	case !flags.Changed("file"):
 		cmd.MarkFlagsRequiredTogether("activity", "sku", "version", "total", "starts", "ends")
+		cmd.MarkFlagsMutuallyExclusive("sku", "sku-column")
+		cmd.MarkFlagsMutuallyExclusive("sku", "units-column")
 	case extension == ".yaml" || extension == ".yml":
 		for _, name := range values {
 			cmd.MarkFlagsMutuallyExclusive("file", name)
@@ -32,7 +49,11 @@ func requireCreationFlags(cmd *cobra.Command, _ []string) error {
 }
 
 // readVersions reads a SKU list if the flags describe the sale, and YAML otherwise.
-func (a *app) readVersions(cmd *cobra.Command, name string, common sales.Spec) (specs []sales.Spec, err error) {
+func (a *app) readVersions(cmd *cobra.Command, from *source, common sales.Spec) (specs []sales.Spec, err error) {
+	name := from.file
+	if name == "" {
+		return []sales.Spec{common}, nil
+	}
 	in := a.stdin
 	if name != "-" {
 		file, err := os.Open(name)
@@ -42,8 +63,8 @@ func (a *app) readVersions(cmd *cobra.Command, name string, common sales.Spec) (
 		defer func() { _ = file.Close() }() // it was only read
 		in = file
 	}
-	if cmd.Flags().Changed("activity") {
-		specs, err = a.readSKUList(in, common, cmd.Flags().Changed("total"))
+	if cmd.Flags().Changed("activity") || strings.EqualFold(filepath.Ext(name), ".xlsx") { // only the list reader explains a workbook
+		specs, err = a.readSKUList(in, from, common, cmd.Flags().Changed("total"))
 	} else {
 		specs, err = sales.ReadFile(in)
 	}
@@ -53,8 +74,11 @@ func (a *app) readVersions(cmd *cobra.Command, name string, common sales.Spec) (
 	return specs, nil
 }
 
-func (a *app) readSKUList(in io.Reader, common sales.Spec, hasTotal bool) ([]sales.Spec, error) {
-	list, err := skulist.Read(in)
+func (a *app) readSKUList(in io.Reader, from *source, common sales.Spec, hasTotal bool) ([]sales.Spec, error) {
+	list, err := skulist.Read(in, from.columns)
+	if refused, ok := errors.AsType[*skulist.Error](err); ok && (refused.NeedsChoice || len(list.Columns) > 2 && from.columns == skulist.Choice{}) {
+		return nil, fmt.Errorf("%w\nTo choose columns, pass a header or a position to --sku-column and --units-column. With --units-column none, every SKU gets --total", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -65,8 +89,9 @@ func (a *app) readSKUList(in io.Reader, common sales.Spec, hasTotal bool) ([]sal
 	if err := list.FillUnits(fallback); err != nil {
 		return nil, err
 	}
-	for _, note := range list.Notes {
+	for _, note := range slices.Concat(list.Notes, list.Warnings) {
 		a.warn(note.EN)
 	}
+	from.list = list
 	return sales.SpecsOfList(list, common)
 }

@@ -272,6 +272,11 @@ func (a *app) moveScopes(ctx context.Context, m *sales.Manager, chosen sales.Cho
 // showScopes prints the selected scopes with their live numbers. A scope that
 // cannot be read is shown as such, and makes the command fail unless it is given up.
 func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...pgstore.ScopeFilter) error {
+	return showScopesOfList(ctx, m, out, nil, filters)
+}
+
+// showScopesOfList adds the SKU list that the scopes were created from, if any, to the JSON.
+func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *view.SKUList, filters []pgstore.ScopeFilter) error {
 	registered, err := m.Postgres.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
 		return err
@@ -295,7 +300,8 @@ func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...p
 	err = out.print(struct {
 		Schema int              `json:"schema"`
 		Scopes []view.LiveScope `json:"scopes"`
-	}{1, view.NonNil(live)}, func() error {
+		List   *view.SKUList    `json:"list,omitempty"`
+	}{1, view.NonNil(live), list}, func() error {
 		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printSupplySums(out, registered), printReturned(out, scopes, live))
 	})
 	if err == nil && incomplete {

@@ -136,6 +136,8 @@ func (c *Console) saleRoutes() []route {
 			serve: c.apiCreate, answer: view.Creation{}, body: []field{
 				required("activity", "The activity's id."), required("sku", "The SKU's id. For several, one in each line, optionally with its units, or the text of a CSV file."), required("version", "The version's number."),
 				optional("total", "The units to sell, for each SKU that has none of its own."), required("starts", "The start: "+aTime+"."), required("ends", "The end: "+aTime+"."),
+				optional("sku_column", "The CSV column that holds the SKUs: its header, or its position from 1."),
+				optional("units_column", "The CSV column that holds the units to sell, or `none` to give every SKU the total."),
 				optional("buckets", "The number of stock buckets, by default 1."), optional("retention", "How long keys are kept after the end, by default 168h."),
 				optional("allow_small", "Permit fewer than 10 units in a bucket.", "true", "false"),
 				optional("force", "Go ahead although it would stop a running sale, or looks mistyped.", "true", "false"), dryRunField,

@@ -143,7 +143,9 @@ func (c *campaign) create() {
 	c.sees("wrong", "Asia/Shanghai", "#N/A", c.scope(0).SKUID)
 	c.upload("100")
 	c.sees("create", c.word("skus", "n", campaignSKUs), "20\u202f000", c.local(starts), c.local(c.ends))
+	c.pickColumns()
 	c.follow(`button[value="create"]`)
+	c.sees("created", `"Variant ID"`, `"Promo quota"`, "20000")
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow(`main a.button[href^="/activities/"]`)
 	c.sees("activity", c.word("sale_selling")+" 200", c.local(c.ends), "+150")
@@ -166,12 +168,38 @@ func (c *campaign) upload(firstUnits string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	c.previewFile(content)
+}
+
+// pickColumns uploads a product export of 40 columns, in which both the id and the units are ambiguous.
+func (c *campaign) pickColumns() {
+	var export strings.Builder
+	export.WriteString("Product ID,Title,Variant ID,Price,Stock,Promo quota")
+	const attributes = 34
+	for i := range attributes {
+		fmt.Fprint(&export, ",Attribute ", i+1)
+	}
+	for i := range campaignSKUs {
+		fmt.Fprintf(&export, "\r\n%d,\"<p>Tee,\nred</p>\",%s,9.90,5000,100%s", 1000+i, c.scope(i).SKUID, strings.Repeat(",cotton", attributes))
+	}
+	c.previewFile(export.String())
+	c.b.heard() // discard the browser's own complaint about the HTTP status
+	c.sees("columns", `"Product ID", "Variant ID"`, `"Stock", "Promo quota"`, "88000 | 88001 | 88002")
+	c.b.do(chromedp.SendKeys(chromedp.CSS("#sku_column"), "3."), chromedp.SendKeys(chromedp.CSS("#units_column"), "5."))
+	c.follow(`.columns button`)
+	c.b.do(chromedp.SendKeys(chromedp.CSS("#units_column"), "6."))
+	c.b.until(`document.querySelector("#confirm button").disabled`) // it would sell the warehouse's stock
+	c.follow(`.columns button`)
+	c.sees("columns-chosen", "20\u202f000")
+}
+
+func (c *campaign) previewFile(content string) {
 	file := filepath.Join(c.t.TempDir(), "skus.csv")
 	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 		c.t.Fatal(err)
 	}
 	c.b.do(chromedp.SetUploadFiles(chromedp.CSS("#file"), []string{file}))
-	c.follow(`button[name="dry_run"]`)
+	c.follow(`#describe button[name="dry_run"]`)
 }
 
 func (c *campaign) extend() {
@@ -213,7 +241,7 @@ func (c *campaign) decideGroup() {
 func (c *campaign) end() {
 	c.b.visit("/activities/" + c.activity)
 	c.follow(`button[formaction$="/close"]`)
-	c.sees("close", c.word("close_warning"), "19\u202f737")
+	c.sees("close", c.word("close_warning"), "19\u202f706")
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow("#reason", "the evening is over")
 	c.wantInRedis(lua.StateClosed, campaignSKUs)

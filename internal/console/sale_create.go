@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -25,7 +22,8 @@ type creation struct {
 	Specs    []sales.Spec // one for each SKU
 	Force    bool
 	Warnings []string
-	Notes    []texts.Text // how the SKU list was read
+	List     skulist.List
+	Omitted  sales.Omitted
 }
 
 // Doubts are what needs a second confirmation.
@@ -61,9 +59,9 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 	if err := c.applyCreation(r, &data); err != nil {
 		return err
 	}
-	answer := view.OfCreation(data.Preview, data.DryRun)
-	answer.Warnings = data.Warnings
-	for _, note := range data.Notes {
+	answer := view.OfCreation(data.Preview, data.List, data.DryRun)
+	answer.Warnings = slices.Concat(data.Warnings, data.Omitted.Warnings())
+	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings()) {
 		answer.Warnings = append(answer.Warnings, note.EN)
 	}
 	writeJSON(w, http.StatusOK, answer)
@@ -85,6 +83,11 @@ func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 	}
 	if d.Preview, err = m.Preview(ctx, specs); err != nil {
 		return err
+	}
+	if len(d.List.Columns) > 0 { // a single id is meant as an addition
+		if d.Omitted, err = m.OmittedBy(ctx, specs); err != nil {
+			return err
+		}
 	}
 	if d.Warnings, err = m.Warnings(ctx, specs); err != nil || d.DryRun {
 		return err
@@ -115,16 +118,16 @@ func (d *creation) read(f *form) error {
 	}
 	starts, ends := neededInstant(f, "starts"), neededInstant(f, "ends")
 	common.StartsAt, common.StartsRelative, common.EndsAt, common.EndsRelative = starts.At, starts.Relative, ends.At, ends.Relative
-	list := readSKUs(f)
+	d.List = readSKUs(f)
 	if f.err != nil {
 		return f.err
 	}
-	specs, err := sales.SpecsOfList(list, common)
+	specs, err := sales.SpecsOfList(d.List, common)
 	if wrong, is := errors.AsType[*sales.SpecError](err); is {
 		return fieldError{wrong.Field, &problem{http.StatusBadRequest, err}}
 	}
 	f.check("version", nil, err) // the ids are checked already
-	d.Specs, d.Notes = specs, list.Notes
+	d.Specs = specs
 	return f.err
 }
 
@@ -135,28 +138,4 @@ func neededInstant(f *form, name string) sales.Instant {
 		return sales.Instant{}
 	}
 	return *at
-}
-
-// readSKUs reads the uploaded file, or else the pasted text. SKUs without units get those of the field "total".
-func readSKUs(f *form) skulist.List {
-	field := "sku"
-	var in io.Reader = strings.NewReader(f.r.FormValue(field)) // untrimmed: an outer tab is an empty cell
-	if upload, _, err := f.r.FormFile("file"); err == nil {
-		defer func() { _ = upload.Close() }() // it was only read
-		field, in = "file", upload
-	}
-	list, err := skulist.Read(in)
-	if len(list.Items) > mostSKUsAtOnce {
-		err = fmt.Errorf("name 1 to %d SKUs; `reconciler scope create --file` takes more", mostSKUsAtOnce)
-	}
-	f.check(field, nil, err)
-	if err == nil && field == "file" { // a page cannot send a file again, so its forms carry the list as text
-		f.r.Form.Set("sku", list.Text())
-	}
-	var fallback *int64
-	if f.text("total") != "" && slices.ContainsFunc(list.Items, func(item skulist.Item) bool { return !item.HasUnits }) {
-		fallback = new(f.number("total", ""))
-	}
-	f.check("total", nil, list.FillUnits(fallback))
-	return list
 }

@@ -46,3 +46,26 @@ func TestSKUsAreUploaded(t *testing.T) {
 		t.Error("the stock differs from the preview")
 	}
 }
+
+func TestColumnsAreChosenAndCorrectionsNamed(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, asOperator(t))
+	const sheet = "商品编号,<b>,库存,限量\na,x,5000,100\nb.5,y,3000,50\n"
+	v, api := s.browser(changeToken), s.program(changeToken)
+	_, page := v.upload(newSale(s, "", "7"), sheet)
+	reads(t, page, `Candidates: "库存", "限量"`, "2. <b> (x | y)", "4. 限量 (100 | 50)")
+	_, page = v.upload(newSale(s, "", "7").with("units_column", "限量"), sheet)
+	page = v.press(page, "create", "")
+	reads(t, page, "Change applied", `2 SKUs from column "商品编号", with a total of 150 units from column "限量"`, "stays in the sale: sku", "cannot sell SKU b.5")
+
+	api.answers("/scopes", newSale(s, sheet, "7"), http.StatusBadRequest, "units_column")
+	api.answers("/scopes", newSale(s, sheet, "7").with("units_column", "4"), http.StatusOK, "total_units:150", "units_column:限量", "--sku sku --version 7")
+	api.answers("/scopes", newSale(s, "SKU,Qty,Points\na,100,3", "7"), http.StatusOK, `could also be in "Points"`)
+
+	reads(t, v.press(v.press(page, "close", ""), "close", "removed"), "The sale is closed")
+	if s.count(`seckill.scope WHERE (state = 'CLOSED') <> (sku_id = 'sku')`) > 0 {
+		t.Error("the button has not closed exactly the omitted SKU")
+	}
+	_, page = v.upload(newSale(s, "", "7").with("units_column", "限量"), sheet)
+	reads(t, page, "!in the sale:")
+}

@@ -1,10 +1,12 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -30,11 +32,27 @@ type Creation struct {
 	Versions []Offer  `json:"versions"`
 	Mistakes []string `json:"mistakes"`
 	Warnings []string `json:"warnings,omitempty"` // the command prints them to standard error
+	List     *SKUList `json:"list,omitempty"`
+}
+
+// SKUList says how a SKU list was read. A column is named by its header, or else by its position.
+type SKUList struct {
+	SKUColumn   string `json:"sku_column"`
+	UnitsColumn string `json:"units_column"` // "none" if all SKUs have the default
+	Units       int64  `json:"total_units"`
+}
+
+// OfSKUList is nil unless the SKUs came from a list.
+func OfSKUList(l skulist.List) *SKUList {
+	if len(l.Columns) == 0 {
+		return nil
+	}
+	return &SKUList{l.SKUColumn.Selector, cmp.Or(l.UnitsColumn.Selector, skulist.NoUnits), l.Units()}
 }
 
 // OfCreation converts a preview.
-func OfCreation(p sales.Preview, dryRun bool) Creation {
-	c := Creation{Schema: 1, DryRun: dryRun, Mistakes: NonNil(slices.Concat(p.Mistakes, p.Slips))}
+func OfCreation(p sales.Preview, list skulist.List, dryRun bool) Creation {
+	c := Creation{Schema: 1, DryRun: dryRun, Mistakes: NonNil(slices.Concat(p.Mistakes, p.Slips)), List: OfSKUList(list)}
 	for _, o := range p.Offers {
 		v := o.Version
 		c.Versions = append(c.Versions, Offer{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, v.StartsAt.UTC(), v.EndsAt.UTC(), o.Before, o.After})

@@ -34,6 +34,13 @@
     if (target.matches(".picked [type=datetime-local]") && target.value) target.parentElement.querySelector("input").value = target.value.replace("T", " ");
   });
 
+  // A preview cannot be confirmed once its columns or values have changed. A file replaces the text, which may be large.
+  document.addEventListener("change", ({ target }) => {
+    if (target.form?.id !== "describe") return;
+    document.querySelector("#confirm button")?.setAttribute("disabled", "");
+    if (target.files?.length) target.form.elements.sku.value = "";
+  });
+
   document.addEventListener("keydown", (event) => {
     const search = document.querySelector("#search");
     if (!search || event.key !== "/" || event.ctrlKey || event.metaKey || event.target.matches("input,textarea")) return;

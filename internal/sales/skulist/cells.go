@@ -14,8 +14,7 @@ var (
 	leadingDigit = regexp.MustCompile(`^[+-]?\p{Nd}`)
 	threeDigits  = regexp.MustCompile(`^\d{3}$`)
 	scientific   = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$|^\d\.\d+[eE]\d\d$`)
-	// converted matches valid ids that an export may have made from a number or from an empty cell.
-	converted = regexp.MustCompile(`(?i)^(\d+\.00?|nan|null|none)$`)
+	plainNumber  = regexp.MustCompile(`^\d+([.,]\d+)?$`)
 	// zeroFraction leaves out three zeros, which may be a group of thousands.
 	zeroFraction = regexp.MustCompile(`[.,](00?|0{4,})$`)
 	spaceGrouped = regexp.MustCompile(`^[1-9]\d{0,2}([ '’]\d{3})+$`)

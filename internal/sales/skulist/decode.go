@@ -23,8 +23,12 @@ func decode(r io.Reader) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case bytes.HasPrefix(data, []byte(zipMagic)), bytes.HasPrefix(data, []byte(oleMagic)):
-		return "", refuse(texts.Say("list.not_text"))
+	case bytes.HasPrefix(data, []byte(zipMagic)) && bytes.Contains(data, []byte("opendocument")):
+		return "", refuse(texts.Say("list.workbook", "format", ".ods"))
+	case bytes.HasPrefix(data, []byte(zipMagic)):
+		return "", refuse(texts.Say("list.workbook", "format", ".xlsx"))
+	case bytes.HasPrefix(data, []byte(oleMagic)):
+		return "", refuse(texts.Say("list.workbook", "format", ".xls"))
 	case len(data) > MaxBytes:
 		return "", refuse(texts.Say("list.too_large", "mib", MaxBytes>>20))
 	}

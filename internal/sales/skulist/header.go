@@ -7,8 +7,6 @@ import (
 	"unicode"
 
 	"golang.org/x/text/width"
-
-	"github.com/seckill/reconciler/internal/texts"
 )
 
 // names maps normalized names to their rank. A column of a higher rank wins over one of a lower rank.
@@ -38,12 +36,6 @@ var (
 	)
 	totalLabels = ranked("total totals sum subtotal grandtotal totalunits totalqty 合计 总计 小计 共计 汇总 总数 总和 总共")
 
-	// notUnits matches the numeric columns that are known not to hold units.
-	notUnits = regexp.MustCompile(`price|cost|name|date|^(no|id)$|价|名称|日期|时间|序号`)
-	// likeUnits and likeSKU match unknown names that may be the right column, such as "Promo qty" next to "Stock".
-	likeUnits     = regexp.MustCompile(`qty|quantity|units|stock|quota|allocat|库存|数量|件数|配额|名额`)
-	likeSKU       = regexp.MustCompile(`sku|^id$|编号`)
-	purchaseLimit = regexp.MustCompile(`limit|peruser|perbuyer|限购`)
 	// remark leaves out "(万)" and "(boxes)", which change the meaning of the numbers.
 	remark = regexp.MustCompile(`\((pcs|units|required|件|个|台|必填)\)`)
 )
@@ -62,44 +54,57 @@ func normalize(cell string) string {
 	}, remark.ReplaceAllString(strings.ToLower(width.Fold.String(cell)), ""))
 }
 
-// column returns the header's column of the highest rank, or -1. A tie is an error, and so is a generic name
-// next to a rival.
-func (n names) column(header row, rival func(normalized string) bool) (int, error) {
-	ranks := make([]int, len(header.cells))
-	for i, cell := range header.cells {
-		ranks[i] = n.rank(cell)
-	}
-	highest := slices.Max(ranks)
-	if highest == 0 {
-		return -1, nil
-	}
-	first := slices.Index(ranks, highest)
-	for i, cell := range header.cells {
-		if i != first && (ranks[i] == highest || highest == 1 && rival(normalize(cell))) {
-			return -1, refuse(texts.Say("list.two_columns", "line", header.line, "first", quote(header.cells[first]), "second", quote(cell)))
-		}
-	}
-	return first, nil
-}
-
-func suggestsUnits(normalized string) bool {
-	return likeUnits.MatchString(normalized) && !purchaseLimit.MatchString(normalized)
-}
-
 // headerWithin is the number of rows that are searched for a header.
 const headerWithin = 20
 
-// findHeader returns the first row that names both SKUs and units (score 2), or else only SKUs (1), or else -1 (0).
-func findHeader(rows []row) (index, score int) {
+// How clearly a row is the header.
+const (
+	noHeader = iota
+	shapedLikeHeader
+	namesSKUs
+	namesBoth
+	namesChosen // added for each chosen name that the row has
+)
+
+// findHeader returns the first of the rows that are most clearly a header, or -1.
+func findHeader(rows []row, choice Choice) (index, score int) {
+	rows = rows[:min(len(rows), headerWithin)]
+	shaped := headerByShape(rows)
 	index = -1
-	for i, r := range rows[:min(len(rows), headerWithin)] {
+	for i, r := range rows {
+		clarity := noHeader
+		hasNumbers, hasSKUs := slices.ContainsFunc(r.cells, numeric), slices.ContainsFunc(r.cells, skuNames.has)
 		switch {
-		case !slices.ContainsFunc(r.cells, skuNames.has):
-		case slices.ContainsFunc(r.cells, unitsNames.has):
-			return i, 2
-		case index < 0 && !slices.ContainsFunc(r.cells, numeric):
-			index, score = i, 1
+		case shaped >= 0 && shaped < i && isDataBelow(rows[shaped], r):
+		case hasSKUs && slices.ContainsFunc(r.cells, unitsNames.has):
+			clarity = namesBoth
+		case hasSKUs && !hasNumbers:
+			clarity = namesSKUs
+		case i == shaped:
+			clarity = shapedLikeHeader
+		}
+		clarity += namesChosen * choice.namedIn(r)
+		if clarity > score {
+			index, score = i, clarity
 		}
 	}
 	return index, score
+}
+
+// headerByShape returns the first row that spans most of the table, unless it has a number. Otherwise it returns -1.
+func headerByShape(rows []row) int {
+	widest := 0
+	for _, r := range rows {
+		widest = max(widest, len(r.filled()))
+	}
+	i := slices.IndexFunc(rows, func(r row) bool { return len(r.filled()) > max(widest*2/3, 1) })
+	if i < 0 || slices.ContainsFunc(rows[i].cells, numeric) {
+		return -1
+	}
+	return i
+}
+
+// isDataBelow recognizes a row whose values resemble column names, such as the type "product" and the unit "Units".
+func isDataBelow(header, r row) bool {
+	return len(r.filled()) <= len(header.filled()) && slices.ContainsFunc(r.cells, plainNumber.MatchString)
 }

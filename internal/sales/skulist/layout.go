@@ -17,37 +17,16 @@ type layout interface {
 	entry(r row) (e entry, problem texts.Text)
 }
 
-// namedColumns is the layout of a list with a header.
+// namedColumns is the layout of a list with a header, or with chosen columns.
 type namedColumns struct {
 	header     row
-	sku, units int
-	mayBeUnits []bool // by column, if none is known to hold the units
-}
-
-func newNamedColumns(header row) (c namedColumns, err error) {
-	c.header = header
-	if c.sku, err = skuNames.column(header, likeSKU.MatchString); err != nil {
-		return c, err
-	}
-	if c.units, err = unitsNames.column(header, suggestsUnits); err != nil {
-		return c, err
-	}
-	for i, name := range header.cells {
-		known := skuNames.has(name) || notUnits.MatchString(normalize(name)) && !suggestsUnits(normalize(name))
-		c.mayBeUnits = append(c.mayBeUnits, c.units < 0 && i != c.sku && !known)
-	}
-	return c, nil
+	sku, units int // indexes; -1 for none
 }
 
 func (c namedColumns) entry(r row) (entry, texts.Text) {
 	e := entry{r.cell(c.sku), r.cell(c.units)}
-	for i, cell := range r.cells {
-		switch {
-		case i < len(c.header.cells):
-			if c.mayBeUnits[i] && numeric(cell) {
-				return e, texts.Say("list.unknown_column", "column", quote(c.header.cells[i]))
-			}
-		case cell != "", threeDigits.MatchString(r.cell(c.units + 1)): // an unquoted 1,000 shifts the cells
+	if width := len(c.header.cells); width > 0 && len(r.cells) > width {
+		if strings.Join(r.cells[width:], "") != "" || threeDigits.MatchString(r.cell(c.units+1)) { // an unquoted 1,000 shifts the cells
 			return e, texts.Say("list.too_many_cells")
 		}
 	}

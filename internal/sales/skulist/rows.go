@@ -15,16 +15,38 @@ type collector struct {
 	list      List
 	lineOf    map[string]int // by SKU
 	skipped   []string       // line numbers
+	blank     []string       // those of the rows with neither a SKU nor units
 	problems  []texts.Text
 
 	total, subtotal int64 // the units of all items, and of those since the last total row
 }
 
-func (t table) list() (List, error) {
-	c := &collector{delimiter: t.delimiter, lineOf: map[string]int{}}
-	columns, err := c.readHeader(t)
+func (t table) list(choice Choice) (List, error) {
+	c := &collector{delimiter: t.delimiter, lineOf: map[string]int{}, list: List{Columns: t.columns()}}
+	if err := c.collect(t, choice); err != nil {
+		return List{Columns: c.list.Columns, SKUColumn: c.list.SKUColumn, UnitsColumn: c.list.UnitsColumn}, err
+	}
+	l := c.list
+	if len(c.skipped) > 0 {
+		l.Notes = append(l.Notes, texts.Say("list.skipped", "lines", enumerate(c.skipped)))
+	}
+	if len(c.blank) > 0 {
+		l.Warnings = append(l.Warnings, texts.Say("list.blank", "lines", enumerate(c.blank)))
+	}
+	if t.header < 0 && startsWithHeading(l.Items) {
+		l.Warnings = append(l.Warnings, rowProblem(l.Items[0].Line, l.Items[0].SKU, texts.Say("list.maybe_heading")))
+	}
+	l.Warnings = append(l.Warnings, damagedIDs(l.Items)...)
+	return l, nil
+}
+
+func (c *collector) collect(t table, choice Choice) error {
+	if len(t.rows) == 0 {
+		return refuse(texts.Say("list.empty"))
+	}
+	columns, err := c.readHeader(t, choice)
 	if err != nil {
-		return List{}, err
+		return err
 	}
 	body := t.rows[t.header+1:]
 	for i, r := range body {
@@ -44,30 +66,29 @@ func (t table) list() (List, error) {
 	}
 	switch {
 	case len(c.problems) > 0:
-		return List{}, refuse(c.problems...)
+		return refuse(c.problems...)
 	case len(c.list.Items) == 0:
-		return List{}, refuse(texts.Say("list.empty"))
-	case len(c.skipped) > 0:
-		c.list.Notes = append(c.list.Notes, texts.Say("list.skipped", "lines", enumerate(c.skipped)))
+		return refuse(texts.Say("list.empty"))
+	default:
+		return nil
 	}
-	if i := slices.IndexFunc(c.list.Items, func(item Item) bool { return converted.MatchString(item.SKU) }); i >= 0 {
-		c.list.Notes = append(c.list.Notes, rowProblem(c.list.Items[i].Line, c.list.Items[i].SKU, texts.Say("list.converted")))
-	}
-	return c.list, nil
 }
 
-func (c *collector) readHeader(t table) (layout, error) {
-	if t.header < 0 {
-		if startsWithDatedTitle(t.rows) {
-			return nil, refuse(rowProblem(t.rows[0].line, t.rows[0].filled()[0], texts.Say("list.dated_title")))
-		}
+func (c *collector) readHeader(t table, choice Choice) (layout, error) {
+	if t.header < 0 && startsWithDatedTitle(t.rows) {
+		return nil, refuse(rowProblem(t.rows[0].line, t.rows[0].filled()[0], texts.Say("list.dated_title")))
+	}
+	if t.header < 0 && choice == (Choice{}) {
+		firstTwo := make([]Column, 2)
+		copy(firstTwo, c.list.Columns)
+		c.list.SKUColumn, c.list.UnitsColumn = firstTwo[0], firstTwo[1]
 		return newPlainColumns(t.rows), c.checkFirstRow(t.rows)
 	}
-	columns, err := newNamedColumns(t.rows[t.header])
-	if err != nil {
+	if err := c.list.chooseColumns(choice, t.delimiter); err != nil {
 		return nil, err
 	}
-	for _, r := range t.rows[:t.header] {
+	columns := namedColumns{t.headerRow(), c.list.SKUColumn.Position - 1, c.list.UnitsColumn.Position - 1}
+	for _, r := range t.rows[:max(t.header, 0)] {
 		if !columns.isTitle(r) {
 			return nil, refuse(rowProblem(r.line, r.cell(columns.sku), texts.Say("list.above_header", "line", columns.header.line)))
 		}
@@ -89,9 +110,6 @@ func startsWithDatedTitle(rows []row) bool {
 
 // checkFirstRow looks for a title in a list without a header: a first row whose shape differs from all others.
 func (c *collector) checkFirstRow(rows []row) error {
-	if len(rows) == 0 {
-		return nil
-	}
 	first, others := rows[0], rows[1:]
 	cells := first.filled()
 	if len(others) == 0 && c.delimiter != '\t' && len(cells) == 2 && numeric(cells[0]) { // "88001,88002" may be two SKUs
@@ -105,7 +123,7 @@ func (c *collector) checkFirstRow(rows []row) error {
 	if !slices.ContainsFunc(others, func(r row) bool { return !numeric(r.filled()[0]) && !totalLabels.has(r.filled()[0]) }) {
 		return refuse(doubt)
 	}
-	c.list.Notes = append(c.list.Notes, doubt) // among other names, it may well be a SKU
+	c.list.Warnings = append(c.list.Warnings, doubt) // among other names, it may well be a SKU
 	return nil
 }
 
@@ -130,6 +148,9 @@ func (c *collector) addRow(r row, e entry, last bool) (problem texts.Text) {
 		return c.addTotal(r, units, valid)
 	case strings.Trim(e.sku, "-") != "":
 		return c.addItem(Item{r.line, e.sku, units, valid})
+	case e == entry{} && c.list.UnitsColumn.Position > 0: // exports have such rows for a product's further images or attributes
+		c.blank = append(c.blank, strconv.Itoa(r.line))
+		return texts.Text{}
 	case last && valid && c.isBareSum(r, units):
 		return c.addTotal(r, units, valid)
 	default:
@@ -162,6 +183,8 @@ func (c *collector) addItem(item Item) (problem texts.Text) {
 	switch {
 	case scientific.MatchString(item.SKU):
 		return texts.Say("list.scientific")
+	case !validSKU(item.SKU) && date.MatchString(item.SKU):
+		return texts.Say("list.date")
 	case !validSKU(item.SKU):
 		return texts.Say("list.bad_sku")
 	case !item.HasUnits && skuNames.has(item.SKU):

@@ -26,12 +26,41 @@ type Item struct {
 
 // List is the SKUs in their original order.
 type List struct {
-	Items []Item
-	Notes []texts.Text // what was skipped or filled in
+	Items    []Item
+	Notes    []texts.Text // what was skipped or filled in
+	Warnings []texts.Text // rows that are probably wrong
+	Doubt    texts.Text   // set if another column may hold the units
+
+	Source                 string   // the input as UTF-8
+	Columns                []Column // empty for a single id
+	SKUColumn, UnitsColumn Column
+}
+
+// Units adds up the items.
+func (l *List) Units() (total int64) {
+	for _, item := range l.Items {
+		total += item.Units
+	}
+	return total
+}
+
+// Summary names the columns used and the total. It is zero for a single id.
+func (l *List) Summary() texts.Text {
+	switch {
+	case len(l.Columns) == 0:
+		return texts.Text{}
+	case l.UnitsColumn.Position == 0:
+		return texts.Say("list.summary_default", "n", len(l.Items), "skus", l.SKUColumn, "total", l.Units())
+	default:
+		return texts.Say("list.summary", "n", len(l.Items), "skus", l.SKUColumn, "total", l.Units(), "units", l.UnitsColumn)
+	}
 }
 
 // Error lists the first problems of a list.
-type Error struct{ Problems []texts.Text }
+type Error struct {
+	Problems    []texts.Text
+	NeedsChoice bool // a [Choice] solves them
+}
 
 func (e *Error) Error() string {
 	lines := make([]string, len(e.Problems))
@@ -41,7 +70,7 @@ func (e *Error) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-func refuse(problems ...texts.Text) error { return &Error{problems} }
+func refuse(problems ...texts.Text) error { return &Error{Problems: problems} }
 
 func rowProblem(line int, sku string, why texts.Text) texts.Text {
 	return texts.Say("list.row", "line", line, "sku", quote(sku), "why", why)
@@ -50,21 +79,23 @@ func rowProblem(line int, sku string, why texts.Text) texts.Text {
 // quote shortens a cell and escapes its control characters.
 func quote(cell string) string { return fmt.Sprintf("%.60q", cell) }
 
-// Read parses a list of at least one SKU. Invalid content gives an [*Error].
-func Read(r io.Reader) (List, error) {
+// Read parses a list of at least one SKU. Invalid content gives an [*Error], and a list with only its source and the columns to choose from.
+func Read(r io.Reader, choice Choice) (List, error) {
 	text, err := decode(r)
 	if err != nil {
 		return List{}, err
 	}
 	// A single id is literal, so that API clients can create a SKU named "sku" or "total".
 	if id := strings.Trim(text, " "); validSKU(id) {
-		return List{Items: []Item{{Line: 1, SKU: id}}}, nil
+		return List{Items: []Item{{Line: 1, SKU: id}}, Source: text}, nil
 	}
-	t, err := parseTable(text)
+	t, err := parseTable(text, choice)
 	if err != nil {
 		return List{}, err
 	}
-	return t.list()
+	list, err := t.list(choice)
+	list.Source = text
+	return list, err
 }
 
 // FillUnits gives the default to the SKUs without units. If there is such a SKU and the default is nil, it fails.

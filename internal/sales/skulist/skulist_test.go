@@ -16,8 +16,10 @@ import (
 )
 
 // read returns "SKU=units" for each item, with a default of 50 units.
-func read(text string) (string, error) {
-	list, err := skulist.Read(strings.NewReader(text))
+func read(text string) (string, error) { return readColumns(text, skulist.Choice{}) }
+
+func readColumns(text string, choice skulist.Choice) (string, error) {
+	list, err := skulist.Read(strings.NewReader(text), choice)
 	if err == nil {
 		err = list.FillUnits(new(int64(50)))
 	}
@@ -47,6 +49,12 @@ var accepted = []struct{ name, text, want string }{
 	{"empty columns", "\ta\t1\t\n\tb\t\t\n", "a=1 b=50"},
 	{"tabs that protect long numbers", "SKU,qty\n\t6901234567890,1", "6901234567890=1"},
 	{"an inch mark", "SKU\tName\tQty\na\t27\" monitor\t1", "a=1"},
+	{"a row for another image", "Handle,SKU,Qty,Image\ntee,'007,1,a.png\ntee,,,b.png", "007=1"},
+	{"a quota that equals the stock", "SKU,库存,限量\na,9,9", "a=9"},
+	{"a small limit next to the quota", "SKU,秒杀库存,限量\na,90,1", "a=90"},
+	{"no variants", "Product ID,Variant ID,Qty\na,,9", "a=9"},
+	{"a known quota beats Units", "SKU,Units,Sale qty\na,900,9", "a=9"},
+	{"a small limit is per buyer", "SKU,stock,seckill_limit\na,9,2", "a=9"},
 	{"bare sum", "a\t100\nb\t20\n\t120\n", "a=100 b=20"},
 	{"subtotals", "a,1\nSubtotal,1\nb,2\nSubtotal,2\nGrand total:,3", "a=1 b=2"},
 	{"repeated header", "SKU,qty\na,1\nSKU,qty\nb,2", "a=1 b=2"},
@@ -69,9 +77,9 @@ var refused = []struct{ name, text, want string }{
 	{"unquoted thousands", "SKU,qty,note\na,1,000,", "more cells"},
 	{"three columns", "a,99,5", "header row"},
 	{"three sparse columns", "a,99,\nb,,5", "header row"},
-	{"two units columns", "SKU,Qty,Stock\na,1,2", `"Qty" and "Stock"`},
-	{"warehouse stock", "SKU,Stock,Flash sale qty\na,5000,100", `"Stock" and "Flash sale qty"`},
-	{"product names", "ID,Product,Qty\n88001,Tee,5", `"Product" and "ID"`},
+	{"two units columns", "SKU,Qty,Stock\na,1,2", `"Qty", "Stock"`},
+	{"warehouse stock", "SKU,Stock,Flash sale qty\na,5000,100", `"Stock", "Flash sale qty"`},
+	{"product names", "ID,Product,Qty\n88001,Tee,5", `"ID", "Product"`},
 	{"units named like a price", "SKU,特价库存\na,1", `"特价库存"`},
 	{"dated title without a header", "Autumn 2026\n88001\t5", "may be a title"},
 	{"dated title above names", "Autumn 2026\ntee\t5\ncap\t6", "may be a title"},
@@ -84,7 +92,7 @@ var refused = []struct{ name, text, want string }{
 	{"unclosed quote", "SKU,qty,name\na,1,5\" disk\nb,2,\"x\nc,3,y", "line 3"},
 	{"line after a multiline cell", "SKU,name,qty\na,\"x\ny\",1\nb,z,#N/A", `line 4, SKU "b"`},
 	{"many problems", strings.Repeat("?\n", 99), "from line 11 on"},
-	{"workbook", "PK\x03\x04", "Save it as CSV"},
+	{"workbook", "PK\x03\x04", ".xlsx workbook. Save it as CSV"},
 }
 
 func TestRead(t *testing.T) {
@@ -133,7 +141,7 @@ func TestSizeLimit(t *testing.T) {
 
 func TestNotesAndMissingUnits(t *testing.T) {
 	t.Parallel()
-	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\n88001.0,20:00,1\nb,21:00,\nTotal,,1"))
+	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\n88001.0,20:00,1\nb,21:00,\nTotal,,1"), skulist.Choice{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +152,7 @@ func TestNotesAndMissingUnits(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{`"starts"`, "1, 5", `"88001.0"`, "default of 9"} {
-		if notes := texts.Sentences(list.Notes...).EN; !strings.Contains(notes, want) {
+		if notes := texts.Sentences(append(list.Notes, list.Warnings...)...).EN; !strings.Contains(notes, want) {
 			t.Errorf("%q lacks %q", notes, want)
 		}
 	}
@@ -156,7 +164,7 @@ func FuzzRead(f *testing.F) {
 		f.Add(c.text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		list, err := skulist.Read(strings.NewReader(text))
+		list, err := skulist.Read(strings.NewReader(text), skulist.Choice{})
 		if err != nil {
 			if _, explained := errors.AsType[*skulist.Error](err); !explained || err.Error() == "" {
 				t.Fatalf("unexplained error: %v", err)

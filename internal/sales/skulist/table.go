@@ -35,13 +35,21 @@ type table struct {
 	header    int // an index of rows, or -1
 }
 
+// headerRow is empty if there is no header.
+func (t table) headerRow() row {
+	if t.header < 0 {
+		return row{}
+	}
+	return t.rows[t.header]
+}
+
 var delimiters = []rune{'\t', ';', ','}
 
 // separatorHint is the first line that some programs write for Excel.
 var separatorHint = regexp.MustCompile(`^"?sep=[\t;,]"?\n`)
 
 // parseTable uses the delimiter that reveals the clearest header. Without a header, it uses the first that occurs.
-func parseTable(text string) (table, error) {
+func parseTable(text string, choice Choice) (table, error) {
 	text = separatorHint.ReplaceAllString(text, "\n")
 	candidates := slices.DeleteFunc(slices.Clone(delimiters), func(d rune) bool { return !strings.ContainsRune(text, d) })
 	if len(candidates) == 0 {
@@ -52,7 +60,9 @@ func parseTable(text string) (table, error) {
 	bestScore := -1
 	for _, delimiter := range candidates {
 		rows, err := readRows(text, delimiter)
-		if header, score := findHeader(rows); score > bestScore {
+		header, score := findHeader(rows, choice)
+		wider := score == shapedLikeHeader && score == bestScore && len(rows[header].cells) > len(best.headerRow().cells)
+		if score > bestScore || wider {
 			best, bestErr = table{delimiter, rows, header}, err
 			bestScore = score
 		}
@@ -102,11 +112,14 @@ func readCSV(text string, delimiter rune, lazyQuotes bool) (rows []row, _ error)
 	}
 }
 
-// cleanCell also unwraps ="0017", which exports use to keep leading zeros.
+// cleanCell also unwraps ="0017" and '0017, which exports use to keep leading zeros.
 func cleanCell(cell string) string {
 	cell = strings.TrimSpace(cell)
 	if inner, ok := strings.CutPrefix(cell, `="`); ok {
 		return strings.TrimSuffix(inner, `"`)
+	}
+	if inner, ok := strings.CutPrefix(cell, "'"); ok && numeric(inner) {
+		return inner
 	}
 	return cell
 }

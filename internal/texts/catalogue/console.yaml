@@ -225,6 +225,9 @@ audited_version_times:
 audited_withdrawal_booked:
   en: Withdrawal recorded
   zh: 库存撤回已入账
+automatic:
+  en: Automatic
+  zh: 自动识别
 available_after:
   en: Available afterwards
   zh: 调整后可用
@@ -336,6 +339,10 @@ clear_filter:
 close_lost:
   en: Close lost buckets…
   zh: 结束已丢失的库存桶…
+close_omitted:
+  en: End these {n} SKUs permanently…
+  one: End this SKU permanently…
+  zh: 永久结束这 {n} 个 SKU…
 close_undecided:
   en: Reservations that will still be processed
   zh: 仍会继续处理的预占
@@ -732,6 +739,9 @@ label_reason:
 label_sku:
   en: 'SKUs: one per line, optionally with units, or cells pasted from a spreadsheet'
   zh: SKU：每行一个，可带数量；也可直接粘贴表格中的单元格
+label_sku_column:
+  en: Column with the SKUs
+  zh: SKU 所在的列
 label_starts:
   en: Starts
   zh: 开始时间
@@ -741,6 +751,9 @@ label_total:
 label_units:
   en: Units
   zh: 件数
+label_units_column:
+  en: Column with the units to sell
+  zh: 秒杀数量所在的列
 label_version:
   en: Version
   zh: 版本
@@ -892,6 +905,9 @@ no_tasks:
 no_tokens:
   en: No token is configured, so nobody can sign in. Generate one with
   zh: 尚未配置令牌，因此无人能登录。请先生成：
+no_units_column:
+  en: 'None: every SKU gets the default'
+  zh: 不使用：所有 SKU 均取默认数量
 nobody:
   en: none
   zh: 无
@@ -973,6 +989,10 @@ older:
 older_runs:
   en: 'Older reports:'
   zh: 更早的对账：
+omitted:
+  en: '{n} SKUs are not in this list, but stay in the sale:'
+  one: '1 SKU is not in this list, but stays in the sale:'
+  zh: 有 {n} 个 SKU 不在此清单中，但仍会参与秒杀：
 only_lost:
   en: only the buckets that Redis has lost
   zh: 仅限 Redis 已丢失的库存桶
@@ -1051,9 +1071,15 @@ pause_sale:
 pick:
   en: Pick…
   zh: 选择…
+pick_column:
+  en: Choose a column
+  zh: 请选择一列
 preview:
   en: Preview
   zh: 预览
+preview_columns:
+  en: Preview with these columns
+  zh: 按所选列预览
 product:
   en: Seckill reconciler
   zh: 秒杀对账
@@ -1133,8 +1159,8 @@ refused_lifted:
   en: Only the daemon can lift this halt. The task's steps say whether you need to act first.
   zh: 此熔断只能由守护进程解除。是否需要先人工介入，见任务中的处理步骤。
 refused_list:
-  en: The SKU list contains an error. Nothing was created.
-  zh: SKU 清单需要更正，未创建任何秒杀。
+  en: The SKU list cannot be used yet. Nothing was created.
+  zh: SKU 清单暂时无法使用，未创建任何秒杀。
 refused_long:
   en: The text is longer than 10,000 characters, so nothing was changed. Shorten it.
   zh: 文字超过 10,000 个字符，未做任何更改。请缩短后重试。

@@ -1118,12 +1118,9 @@ list.row_without_sku:
 list.quotes:
   en: 'line {line} ({text}): a quotation mark is not closed or is misplaced. Remove it, or save the sheet as CSV again.'
   zh: 第 {line} 行（{text}）：引号未闭合或位置有误。请删除该引号，或重新另存为 CSV。
-list.two_columns:
-  en: 'line {line}: the columns {first} and {second} may mean the same. Delete or rename the one that does not apply.'
-  zh: 第 {line} 行：{first} 与 {second} 两列含义可能相同。请删除或重命名不需要的一列。
 list.not_text:
-  en: The file is a workbook or another binary file. Save it as CSV.
-  zh: 该文件是工作簿或其他二进制文件。请另存为 CSV。
+  en: The file is not text. Save it as CSV.
+  zh: 该文件不是文本文件。请另存为 CSV。
 list.too_large:
   en: The list is larger than {mib} MiB. Delete all columns except SKU and units, or split it.
   zh: 清单超过 {mib} MiB。请只保留 SKU 和数量两列，或拆分清单。
@@ -1140,8 +1137,8 @@ list.no_sku:
   en: the SKU is missing. Give each SKU one row without merged cells, or delete the row.
   zh: 缺少 SKU。每个 SKU 请单独占一行且不要合并单元格，或删除该行。
 list.bad_units:
-  en: cannot read {units} as units. Write a whole number in plain digits, such as 1000. A header must name the columns "SKU" and "units".
-  zh: 无法把 {units} 识别为数量。请只用数字填写整数，如 1000。表头的列名应为“SKU”和“数量”。
+  en: cannot read {units} as units. Write a whole number in plain digits, such as 1000, or choose another column.
+  zh: 无法把 {units} 识别为数量。请只用数字填写整数，如 1000，或改选其他列。
 list.bad_sku:
   en: a SKU has only ASCII letters, digits, ".", "_" and "-", at most 128. Correct it, or delete the row if it is a title or a note.
   zh: SKU 只能包含英文字母、数字、“.”、“_”和“-”，最多 128 个字符。请更正；若是标题或备注，请删除该行。
@@ -1170,17 +1167,58 @@ list.above_header:
   en: it is above the header in line {line}. Move it below the header, or delete it if it is a title.
   zh: 位于第 {line} 行的表头之上。请移到表头之下；若是标题，请删除。
 list.needs_header:
-  en: it is unclear which cells are SKUs and units. Add a header row that names the columns "SKU" and "units".
-  zh: 无法确定哪些是 SKU、哪些是数量。请添加表头，标明“SKU”列和“数量”列。
+  en: it is unclear which cells are SKUs and units. Choose both columns, or add a header row that names them "SKU" and "Units".
+  zh: 无法确定哪些是 SKU、哪些是数量。请选择这两列，或添加表头，标明“SKU”列和“数量”列。
 list.too_many_cells:
   en: the row has more cells than the header. Name every column, and put values that contain the delimiter in quotes.
   zh: 该行的单元格比表头多。请为每一列命名，并给含分隔符的值加上引号。
-list.unknown_column:
-  en: the column {column} may hold the units. Rename it to "units" if so, or delete it.
-  zh: '{column} 列可能是数量。若是，请改名为“数量”；否则请删除该列。'
 list.ignored_columns:
   en: 'Ignored columns: {columns}.'
   zh: 已忽略的列：{columns}。
+list.workbook:
+  en: The file looks like an {format} workbook. Save it as CSV.
+  zh: 该文件像是 {format} 工作簿。请另存为 CSV。
+list.choose_sku:
+  en: 'Choose the column that holds the SKUs. Candidates: {columns}.'
+  zh: 请选择 SKU 所在的列。候选列：{columns}。
+list.choose_units:
+  en: 'Choose the column that holds the units to sell. Candidates: {columns}.'
+  zh: 请选择秒杀数量所在的列。候选列：{columns}。
+list.no_such_column:
+  en: There is no column {column}. The columns are {columns}.
+  zh: 没有 {column} 这一列。现有的列：{columns}。
+list.same_name:
+  en: 'Several columns are named {column}. Choose one by its position: {columns}.'
+  zh: 有多列名为 {column}。请按列号选择：{columns}。
+list.same_column:
+  en: Column {column} cannot hold both the SKUs and the units. Choose two different columns.
+  zh: 列 {column} 不能同时作为 SKU 和数量。请选择不同的两列。
+list.other_numbers:
+  en: The units are read from column {column}, but the sale's quota could also be in {columns}. Choose the units column to confirm it.
+  zh: 数量取自列 {column}，但秒杀数量也可能在 {columns} 中。请选择数量列以确认。
+list.summary:
+  en: '{n} SKUs from column {skus}, with a total of {total} units from column {units}.'
+  one: 1 SKU from column {skus}, with a total of {total} units from column {units}.
+  zh: '{n} 个 SKU 取自列 {skus}；数量取自列 {units}，共 {total} 件。'
+list.summary_default:
+  en: '{n} SKUs from column {skus}, with a total of {total} units. No units column is used.'
+  one: 1 SKU from column {skus}, with a total of {total} units. No units column is used.
+  zh: '{n} 个 SKU 取自列 {skus}，共 {total} 件。未使用数量列。'
+list.blank:
+  en: 'Lines skipped because they have neither a SKU nor units: {lines}.'
+  zh: 因既无 SKU 也无数量而跳过的行：{lines}。
+list.rounded:
+  en: a spreadsheet may have rounded this long number to zeros. If so, format the column as text and enter the SKU again.
+  zh: 这个长数字的末几位可能已被表格软件改成 0。若是，请把该列设为文本格式，并重新填写 SKU。
+list.date:
+  en: a spreadsheet may have turned this SKU into a date. If so, format the column as text and enter the SKU again.
+  zh: 该 SKU 可能已被表格软件改成日期。若是，请把该列设为文本格式，并重新填写 SKU。
+list.likewise:
+  en: The same applies to {skus}.
+  zh: 同样的情况还有：{skus}。
+list.maybe_heading:
+  en: this looks like a heading above numeric ids, but is read as a SKU. If it is a heading, rename it to "SKU".
+  zh: 该行像是数字编号上方的表头，但会被当作 SKU。若是表头，请改名为“SKU”。
 list.skipped:
   en: 'Lines skipped as a title, total or repeated header: {lines}.'
   zh: 作为标题、合计或重复表头而跳过的行：{lines}。

@@ -1,0 +1,105 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/sales/skulist"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// mostCarried is the size of a list that fits into a request together with the form's other fields.
+const mostCarried = skulist.MaxBytes - 16<<10
+
+// readSKUs reads the uploaded file, or else the pasted text. SKUs without units get those of the field "total".
+func readSKUs(f *form) skulist.List {
+	field := "sku"
+	var in io.Reader = strings.NewReader(f.r.FormValue(field)) // untrimmed: an outer tab is an empty cell
+	if upload, _, err := f.r.FormFile("file"); err == nil {
+		defer func() { _ = upload.Close() }() // it was only read
+		field, in = "file", upload
+	}
+	list, err := skulist.Read(in, skulist.Choice{SKU: f.text("sku_column"), Units: f.text("units_column")})
+	if len(list.Items) > mostSKUsAtOnce {
+		err = fmt.Errorf("name 1 to %d SKUs; `reconciler scope create --file` takes more", mostSKUsAtOnce)
+	}
+	if field == "file" {
+		carryUpload(f, list)
+	}
+	if refused, ok := errors.AsType[*skulist.Error](err); ok && refused.NeedsChoice {
+		field = "sku_column, units_column"
+	}
+	f.check(field, nil, err)
+	var fallback *int64
+	if f.text("total") != "" && slices.ContainsFunc(list.Items, func(item skulist.Item) bool { return !item.HasUnits }) {
+		fallback = new(f.number("total", ""))
+	}
+	f.check("total", nil, list.FillUnits(fallback))
+	return list
+}
+
+// carryUpload puts a file into the page's forms as text, since a page cannot send it again. Of a file near the size
+// limit, only the two columns fit.
+func carryUpload(f *form, list skulist.List) {
+	switch text := list.Source; {
+	case len(text)+strings.Count(text, "\n") <= mostCarried: // browsers send CRLF
+		f.r.Form.Set("sku", text)
+	case len(list.Items) > 0:
+		f.r.Form.Set("sku", list.Text())
+		f.r.Form.Del("sku_column")
+		f.r.Form.Del("units_column")
+	default:
+		f.r.Form.Del("sku")
+	}
+}
+
+// ListWarnings are the reasons to check the SKU list.
+func (d *creation) ListWarnings() []texts.Text {
+	return slices.DeleteFunc(append([]texts.Text{d.List.Doubt}, d.List.Warnings...), texts.Text.IsZero)
+}
+
+// columnPicker is a drop-down list of columns. Its name selects the word label_NAME.
+type columnPicker struct {
+	Name     string
+	Detected string // the column that is used without a choice, if known
+	Wrong    bool
+	Options  []columnOption
+}
+
+type columnOption struct {
+	Value, Label string
+	Selected     bool
+}
+
+// ColumnPickers returns the two drop-down lists, if there is anything to choose.
+func (d *creation) ColumnPickers() []columnPicker {
+	if len(d.List.Columns) < 2 || d.Done() {
+		return nil
+	}
+	return []columnPicker{d.columnPicker("sku_column", d.List.SKUColumn), d.columnPicker("units_column", d.List.UnitsColumn)}
+}
+
+func (d *creation) columnPicker(name string, used skulist.Column) columnPicker {
+	chosen := d.Typed(name)
+	p := columnPicker{Name: name}
+	p.Wrong = d.Problem != nil && strings.Contains(d.Problem.Field, name) && used.Position == 0 && chosen != skulist.NoUnits
+	if chosen == "" && used.Position > 0 {
+		p.Detected = columnLabel(used)
+	}
+	for _, c := range d.List.Columns {
+		p.Options = append(p.Options, columnOption{c.Selector, columnLabel(c), chosen != "" && c.Position == used.Position})
+	}
+	return p
+}
+
+func columnLabel(c skulist.Column) string {
+	var values []string
+	for _, value := range c.FirstValues() {
+		values = append(values, fmt.Sprintf("%.20s", value))
+	}
+	return fmt.Sprintf("%d. %.40s (%s)", c.Position, c.Name, cmp.Or(strings.Join(values, " | "), dash))
+}

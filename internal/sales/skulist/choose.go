@@ -1,0 +1,111 @@
+package skulist
+
+import (
+	"slices"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// The ranks of [skuNames] and [unitsNames] that the rules refer to.
+const (
+	genericName = 1
+	skuName     = 3
+)
+
+// chooseColumns applies the user's choice and detects the rest. One error names everything that is left to choose.
+func (l *List) chooseColumns(choice Choice, delimiter rune) error {
+	all := columnSet(l.Columns)
+	var skuProblem, unitsProblem texts.Text
+	l.SKUColumn, skuProblem = all.find(choice.SKU)
+	if choice.Units != NoUnits {
+		l.UnitsColumn, unitsProblem = all.find(choice.Units)
+	}
+	if choice.SKU == "" {
+		l.SKUColumn, skuProblem = detectSKUs(all.without(l.UnitsColumn))
+	}
+	if choice.Units == "" {
+		l.UnitsColumn, unitsProblem = detectUnits(all.without(l.SKUColumn))
+	}
+	if problems := slices.DeleteFunc([]texts.Text{skuProblem, unitsProblem}, texts.Text.IsZero); len(problems) > 0 {
+		return &Error{Problems: problems, NeedsChoice: true}
+	}
+	if l.SKUColumn.Position == l.UnitsColumn.Position {
+		return &Error{Problems: []texts.Text{texts.Say("list.same_column", "column", l.SKUColumn)}, NeedsChoice: true}
+	}
+	if choice.Units == "" {
+		l.Doubt = doubtUnits(l.UnitsColumn, all.without(l.SKUColumn), delimiter)
+	}
+	return nil
+}
+
+// best returns the first column of the highest rank. The rank is 0 if no name is known.
+func (s columnSet) best(known names) (best Column, rank int) {
+	for _, c := range s {
+		if known.rank(c.Name) > rank {
+			best, rank = c, known.rank(c.Name)
+		}
+	}
+	return best, rank
+}
+
+func detectSKUs(all columnSet) (_ Column, problem texts.Text) {
+	if exact := all.named("SKU"); len(exact) == 1 {
+		return exact[0], texts.Text{}
+	}
+	best, rank := all.best(skuNames)
+	candidates := all.where(func(c Column) bool { // without a known name, all are tied
+		return skuNames.rank(c.Name) == rank || rank == genericName && c.is(likeSKU) || namesVariantOf(c, best)
+	})
+	if len(candidates) != 1 {
+		return Column{}, texts.Say("list.choose_sku", "columns", candidates)
+	}
+	return candidates[0], texts.Text{}
+}
+
+// namesVariantOf reports whether c may identify what is sold, and the other column only its product.
+func namesVariantOf(c, other Column) bool {
+	finer := c.is(variantID) && !other.is(variantID) || c.is(skuSuffix) && skuNames.rank(other.Name) < skuName
+	return finer && !c.is(parentID) && c.differsFrom(other)
+}
+
+func detectUnits(all columnSet) (_ Column, problem texts.Text) {
+	best, rank := all.best(unitsNames)
+	exact := all.named("Units")
+	var competes func(Column) bool
+	plausibleQuota := Column.hasNumbers
+	switch {
+	case rank == 0:
+		competes = Column.mayHoldUnits
+	case rank > genericName:
+		competes = func(c Column) bool { return unitsNames.rank(c.Name) == rank }
+		plausibleQuota = Column.exceedsBuyerLimit // the sheet has a quota already
+	case len(exact) == 1:
+		best = exact[0]
+		competes = func(Column) bool { return false }
+	default:
+		competes = func(c Column) bool { return c.suggestsStock() && (c.hasNumbers() || c.suggestsQuota()) }
+	}
+	candidates := all.where(func(c Column) bool {
+		return c.Position == best.Position || competes(c) || c.suggestsQuota() && plausibleQuota(c) && c.differsFrom(best)
+	})
+	if len(candidates.without(best)) > 0 {
+		return Column{}, texts.Say("list.choose_units", "columns", candidates)
+	}
+	return best, texts.Text{}
+}
+
+// doubtUnits names the unknown columns of whole numbers, and quotas that were left empty.
+func doubtUnits(used Column, all columnSet, delimiter rune) texts.Text {
+	fractional := func(cell string) bool {
+		_, whole := parseUnits(cell, delimiter)
+		return numeric(cell) && !whole
+	}
+	others := all.without(used).where(func(c Column) bool {
+		unknown := c.mayHoldUnits() && !unitsNames.has(c.Name) && !c.is(warehouse) && !slices.ContainsFunc(c.values, fractional)
+		return unknown && c.differsFrom(used) || c.suggestsQuota() && len(c.values) == 0
+	})
+	if used.Position == 0 || len(others) == 0 {
+		return texts.Text{}
+	}
+	return texts.Say("list.other_numbers", "column", used, "columns", others)
+}
