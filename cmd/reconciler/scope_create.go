@@ -164,11 +164,13 @@ func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, 
 func (a *app) warnOfCreation(ctx context.Context, m *sales.Manager, specs []sales.Spec, from source) error {
 	warnings, err := m.Warnings(ctx, specs)
 	a.warn(warnings...)
-	if err != nil || from.file == "" {
-		return err
+	var omitted sales.Omitted
+	if err == nil && from.file != "" {
+		omitted, err = m.OmittedBy(ctx, specs)
 	}
-	omitted, err := m.OmittedBy(ctx, specs)
-	a.warn(omitted.Warnings()...)
+	for _, warning := range slices.Concat(sales.DottedIDs(specs), omitted.Warnings()) {
+		a.warn(warning.In(a.language()))
+	}
 	return err
 }
 

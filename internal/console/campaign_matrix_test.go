@@ -95,7 +95,7 @@ func (c *campaign) sees(name string, parts ...string) {
 	if strings.Contains(text, "UTC") {
 		c.t.Errorf("%s has a time in UTC:\n%s", name, text)
 	}
-	if height := evaluate[int](c.b, `document.documentElement.scrollHeight`); height > 5500 {
+	if height := evaluate[int](c.b, `document.documentElement.scrollHeight`); height > 5000 {
 		c.t.Errorf("%s is %d pixels long", name, height)
 	}
 	c.picture(c.b, "campaign-"+name+"-"+c.language+".png")

@@ -169,7 +169,7 @@ func TestVerdicts(t *testing.T) {
 	later := s.sell(stacktest.Scope(t), 1, 20, 1)
 	v := s.browser(readToken)
 	v.header.Set("Accept-Language", "en")
-	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling open task drift", later.ActivityID+" / sku · v1 selling not reconciled", "Last reconciliation drift")
+	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling needs action drift", later.ActivityID+" / sku · v1 selling not reconciled", "Last reconciliation drift")
 	reads(t, v.page("/reports"), "checks=oversold consistent")
 	if _, page, _ := v.get(s.versionPath()); !strings.Contains(page, "<code>orphan_member</code>") {
 		t.Errorf("the findings of the version are not those of the comparison that looked at it:\n%s", page)

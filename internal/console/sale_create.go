@@ -60,8 +60,8 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	answer := view.OfCreation(data.Preview, data.List, data.DryRun)
-	answer.Warnings = slices.Concat(data.Warnings, data.Omitted.Warnings())
-	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings()) {
+	answer.Warnings = data.Warnings
+	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings(), data.Omitted.Warnings()) {
 		answer.Warnings = append(answer.Warnings, note.EN)
 	}
 	writeJSON(w, http.StatusOK, answer)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -59,7 +60,7 @@ func carryUpload(f *form, list skulist.List) {
 
 // ListWarnings are the reasons to check the SKU list.
 func (d *creation) ListWarnings() []texts.Text {
-	return slices.DeleteFunc(append([]texts.Text{d.List.Doubt}, d.List.Warnings...), texts.Text.IsZero)
+	return slices.DeleteFunc(slices.Concat([]texts.Text{d.List.Doubt}, d.List.Warnings, sales.DottedIDs(d.Specs)), texts.Text.IsZero)
 }
 
 // columnPicker is a drop-down list of columns. Its name selects the word label_NAME.

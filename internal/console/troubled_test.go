@@ -18,7 +18,7 @@ func TestSKUsWithTasksHaveProblems(t *testing.T) {
 	s.ask(scopes[3], "release_storm", "max_release")
 	v := s.browser(readToken)
 	reads(t, v.page("/"), "With problems 3 selling 5")
-	reads(t, v.page(s.activityPath()+"?show=trouble"), "x-halted selling halted "+texts.Kind("release_storm", texts.About{}).Title.EN, "unsold selling open task", "!harmless selling")
+	reads(t, v.page(s.activityPath()+"?show=trouble"), "x-halted selling needs action "+texts.Kind("release_storm", texts.About{}).Title.EN, "unsold selling needs action", "!harmless selling")
 	var order string
 	for _, row := range elements(v.page(s.activityPath()), "tr") {
 		if class := attribute(row, "class"); class != "" {

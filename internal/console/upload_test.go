@@ -56,7 +56,7 @@ func TestColumnsAreChosenAndCorrectionsNamed(t *testing.T) {
 	reads(t, page, `Candidates: "库存", "限量"`, "2. <b> (x | y)", "4. 限量 (100 | 50)")
 	_, page = v.upload(newSale(s, "", "7").with("units_column", "限量"), sheet)
 	page = v.press(page, "create", "")
-	reads(t, page, "Change applied", `2 SKUs from column "商品编号", with a total of 150 units from column "限量"`, "stays in the sale: sku", "cannot sell SKU b.5")
+	reads(t, page, "Change applied", `2 SKUs from column "商品编号", with a total of 150 units from column "限量"`, "cannot sell b.5", "stays in the sale: sku")
 
 	api.answers("/scopes", newSale(s, sheet, "7"), http.StatusBadRequest, "units_column")
 	api.answers("/scopes", newSale(s, sheet, "7").with("units_column", "4"), http.StatusOK, "total_units:150", "units_column:限量", "--sku sku --version 7")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -16,7 +15,6 @@ type SaleTask struct {
 	ID    int64
 	Title texts.Text
 	Risk  texts.Risk
-	Halts bool
 }
 
 // Level is bad unless the task merely keeps units unsold.
@@ -37,7 +35,7 @@ func (f *facts) worstTasks() map[reservation.VersionID]*SaleTask {
 		}
 		for _, id := range salesOf(t) {
 			if worst[id] == nil || entry.Risk.Rank() < worst[id].Risk.Rank() {
-				worst[id] = &SaleTask{t.ID, entry.Title, entry.Risk, kind.Of(t.Kind).Halts()}
+				worst[id] = &SaleTask{t.ID, entry.Title, entry.Risk}
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package sales
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -44,29 +43,38 @@ func (o Omitted) SKUs() (ids []string) {
 	return ids
 }
 
-// Warnings names each SKU with the command that closes it.
-func (o Omitted) Warnings() (warnings []string) {
-	for _, id := range o {
-		warnings = append(warnings, fmt.Sprintf("SKU %s is not in this list, but stays in the sale. To remove it permanently: `reconciler scope close %s --reason \"removed from the list\"`",
-			id.SKUID, texts.VersionFlags(id)))
+// Warnings names each version's SKUs with the command that closes them.
+func (o Omitted) Warnings() (warnings []texts.Text) {
+	first := 0
+	for i, id := range o {
+		if i+1 < len(o) && o[i+1].ActivityID == id.ActivityID && o[i+1].Version == id.Version {
+			continue
+		}
+		skus := o[first : i+1].SKUs()
+		id.SKUID = strings.Join(skus, ",")
+		flags := texts.VersionFlags(id)
+		if len(skus) > 1 {
+			flags += " --yes"
+		}
+		warnings = append(warnings, texts.Say("list.omitted", "n", len(skus), "skus", strings.Join(skus, ", "), "flags", flags))
+		first = i + 1
 	}
 	return warnings
 }
 
-// dottedIDs warns of an activity's ids that the data contract allows, but reserve.lua and the clients reject.
-func dottedIDs(specs []Spec) []string {
+// DottedIDs warns of the ids that the data contract allows, but reserve.lua and the clients reject.
+func DottedIDs(specs []Spec) []texts.Text {
 	var dotted []string
-	if id := specs[0].ActivityID; reservation.ValidateID(id) != nil {
-		dotted = append(dotted, "activity "+id)
-	}
 	for _, s := range specs {
-		if reservation.ValidateID(s.SKUID) != nil {
-			dotted = append(dotted, "SKU "+s.SKUID)
+		for _, id := range []string{s.ActivityID, s.SKUID} {
+			if reservation.ValidateID(id) != nil {
+				dotted = append(dotted, id)
+			}
 		}
 	}
 	if len(dotted) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the bundled gateways (reserve.lua and the clients) reject ids with a dot, so they cannot sell %s: "+
-		"replace the dot with - or _, unless your gateway has its own script", strings.Join(slices.Compact(dotted), ", "))}
+	slices.Sort(dotted)
+	return []texts.Text{texts.Say("list.dotted", "ids", strings.Join(slices.Compact(dotted), ", "))}
 }

@@ -186,9 +186,6 @@ const (
 // Warnings lists what is allowed but probably a mistake. It reads only the registry.
 func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) {
 	var warnings []string
-	for _, group := range byActivity(specs) {
-		warnings = append(warnings, dottedIDs(group)...)
-	}
 	for _, s := range specs {
 		for _, w := range s.warnings(time.Now()) {
 			warnings = append(warnings, fmt.Sprintf("%s: %s", s, w))

@@ -597,12 +597,9 @@ group_open:
 halt_note:
   en: Lifting the halt resolves this task. If in doubt, leave it open.
   zh: 解除熔断后，此任务即标记为已解决。没有把握时，请保持待处理。
-halted:
-  en: halted
-  zh: 已熔断
 has_task:
-  en: open task
-  zh: 有待处理任务
+  en: needs action
+  zh: 需要处理
 hash_gone:
   en: The record no longer exists or could not be read.
   zh: 记录已不存在，或无法读取。

@@ -1216,6 +1216,13 @@ list.date:
 list.likewise:
   en: The same applies to {skus}.
   zh: 同样的情况还有：{skus}。
+list.omitted:
+  en: '{n} SKUs are not in this list, but stay in the sale: {skus}. To end them permanently, run `reconciler scope close {flags} --reason "removed from the list"`.'
+  one: SKU {skus} is not in this list, but stays in the sale. To end it permanently, run `reconciler scope close {flags} --reason "removed from the list"`.
+  zh: 有 {n} 个 SKU 不在此清单中，但仍会参与秒杀：{skus}。如需永久结束，请执行 `reconciler scope close {flags} --reason "已从清单删除"`。
+list.dotted:
+  en: The bundled gateways (reserve.lua and the clients) reject ids with a dot, so they cannot sell {ids}. Use "-" or "_" instead, unless your gateway has its own script.
+  zh: 自带的网关（reserve.lua 及各客户端）不接受含“.”的编号，因此无法售卖 {ids}。除非网关使用自己的脚本，否则请改用“-”或“_”。
 list.maybe_heading:
   en: this looks like a heading above numeric ids, but is read as a SKU. If it is a heading, rename it to "SKU".
   zh: 该行像是数字编号上方的表头，但会被当作 SKU。若是表头，请改名为“SKU”。
