@@ -2,7 +2,7 @@ package inspect
 
 import (
 	"cmp"
-	"slices"
+	"math"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -66,13 +66,20 @@ func heldByLimit(w pass.Wait) bool {
 	return w.Cause == pass.WaitHalted && w.Why == pgstore.CauseMaxRelease
 }
 
-// currentWaits drops the waits behind a halt that was lifted after they were measured.
-func (f *facts) currentWaits() []pass.Wait {
+// currentWaits drops the waits behind a halt that was lifted after they were measured. A halted sale's buyers lose
+// nothing at their expiry, so a moving backlog of resent messages is no new incident.
+func (f *facts) currentWaits() (waits []pass.Wait) {
 	halted := f.haltedByLimit()
 	halted[reservation.VersionID{}] = len(halted) > 0 // the sum of the sales beyond those stored
-	return slices.DeleteFunc(slices.Clone(cmp.Or(f.seen.Waits, &pass.Waits{}).Waits), func(w pass.Wait) bool {
-		return heldByLimit(w) && !halted[w.Sale]
-	})
+	for _, w := range cmp.Or(f.seen.Waits, &pass.Waits{}).Waits {
+		if halted[w.Sale] {
+			w.Left = math.MaxInt64
+		} else if heldByLimit(w) {
+			continue
+		}
+		waits = append(waits, w)
+	}
+	return waits
 }
 
 // withHalts makes the line bad for as long as the release limit halts a sale. Its buyers are counted a moment after the

@@ -40,3 +40,14 @@ func TestHaltedBuyersWaitWithoutASecondNotification(t *testing.T) {
 		t.Errorf("after the halts are lifted: %s", h.Summary())
 	}
 }
+
+func TestABacklogBehindAHaltNotifiesOnlyIfItStandsStill(t *testing.T) {
+	for want, group := range map[int]pass.Group{1: {Online: 1, Lag: 80, PerSecond: 2}, 2: {Lag: 80}} {
+		f := healthy()
+		f.addTask(reservation.TaskReleaseStorm, pgstore.CauseMaxRelease, 80)
+		f.addWait(pass.WaitQueued, "", time.Hour, group)
+		if got := f.headline().Troubles(); len(got) != want {
+			t.Errorf("%+v: %+v, want %d", group, got, want)
+		}
+	}
+}

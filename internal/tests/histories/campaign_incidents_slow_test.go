@@ -140,7 +140,7 @@ func (c *campaign) skipMany(s step) {
 
 // resendAfterCall expects a notification about the activity's halts, and follows its advice.
 func (c *campaign) resendAfterCall(s step) {
-	c.awaitCall(tooLong, warning, s.option("activity"))
+	c.awaitCall(tooLong, critical, s.option("activity"))
 	for _, t := range c.tasks() {
 		c.notef("resend: %s", c.approveTask(strconv.FormatInt(t.ID, 10), "resend", true))
 	}
