@@ -82,7 +82,7 @@ apply_confirm:
 apply_recount:
   en: Recount {n} buckets
   one: Recount 1 bucket
-  zh: 重新盘点 {n} 个分桶
+  zh: 重新盘点 {n} 个桶
 apply_release:
   en: Release {n} units
   one: Release 1 unit

@@ -88,7 +88,7 @@ selling.stopped:
 selling.halted:
   en: Releasing is halted in {n} sales.
   one: Releasing is halted in 1 sale.
-  zh: '{n} 个秒杀的释放已熔断。'
+  zh: '{n} 场秒杀的释放已熔断。'
 selling.paused:
   en: '{n} sales are paused.'
   one: 1 sale is paused.
