@@ -68,8 +68,9 @@ type sales struct {
 	first         int64 // the oldest of the versions
 }
 
-// oversoldVersions finds versions with more active orders than units. Versions that rolls have joined also count as
-// one, since an order that is paid after a roll needs a unit that its successor was given.
+// oversoldVersions finds versions with more active orders than units. Versions that rolls have joined count as one,
+// since an order that is paid after a roll needs a unit that its successor was given. The finding goes to the last of
+// them that was counted, where stock can still be added.
 func oversoldVersions(k *skuReading) (out []contradiction) {
 	before := map[int64]sales{} // by the version that was rolled to
 	for _, v := range k.SKU.Versions {
@@ -78,22 +79,36 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 			continue
 		}
 		joined, rolled := before[v.Number]
-		if !rolled {
-			joined.first = v.Number
+		// An earlier version's spare units excuse nothing: their orders may be archived.
+		if !rolled || own.active > own.units && joined.active < joined.units {
+			joined = sales{first: v.Number}
 		}
 		joined.active += own.active
-		if v.Kept != nil {
-			before[v.Successor] = sales{joined.active, joined.units + *v.Kept, joined.first}
+		if v.Kept != nil && k.hasCounted(v.Successor) {
+			joined.units += *v.Kept
+			before[v.Successor] = joined
+			continue
 		}
 		joined.units += own.units
 		switch {
-		case rolled && v.Kept == nil && joined.active > joined.units && joined.active-joined.units >= own.active-own.units:
+		case joined.active <= joined.units:
+		case joined.first == v.Number:
+			out = append(out, joined.oversold(at, fmt.Sprintf("version %d, which has", v.Number)))
+		default:
 			out = append(out, joined.oversold(at, fmt.Sprintf("versions %d to %d, which rolls have joined and which have", joined.first, v.Number)))
-		case own.active > own.units:
-			out = append(out, own.oversold(at, fmt.Sprintf("version %d, which has", v.Number)))
 		}
 	}
 	return out
+}
+
+func (k *skuReading) hasCounted(version int64) bool {
+	for _, v := range k.SKU.Versions {
+		if v.Number == version {
+			_, at := k.salesOf(v)
+			return at != nil
+		}
+	}
+	return false
 }
 
 // salesOf also returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is given up.

@@ -161,9 +161,13 @@ func (r *run) walksAll() bool {
 // many were presumed.
 func presumeArchived(k *skuReading) {
 	for _, s := range k.Scopes {
-		if s.Closed() {
-			s.Presumed, s.Lo, s.Hi = max(s.Lo, 0), min(s.Lo, 0), min(s.Hi, 0)
-		}
+		presumeArchivedIn(s)
+	}
+}
+
+func presumeArchivedIn(s *scopeReading) {
+	if s.Closed() {
+		s.Presumed, s.Lo, s.Hi = max(s.Lo, 0), min(s.Lo, 0), min(s.Hi, 0)
 	}
 }
 

@@ -46,13 +46,19 @@ func (r *Reconciler) recheck(ctx context.Context, o Options, last comparison, no
 	report.unconfirmed = map[Scope]bool{}
 	gone := map[Scope]bool{}
 	for i, row := range report.Scopes {
-		if report.members[row.Scope] && row.Verdict == VerdictDrift && row.Deviation != nil && !report.closed[row.Scope] {
+		if report.members[row.Scope] && row.Verdict == VerdictDrift && row.Deviation != nil && (!report.closed[row.Scope] || mayBePaidLate(row, late[row.Scope])) {
 			gone[row.Scope] = r.recount(ctx, report, &report.Scopes[i], drifting[row.Scope], late[row.Scope])
 		}
 	}
 	report.Findings = slices.DeleteFunc(report.Findings, func(f Finding) bool { return f.Check == CheckCountDrift && gone[f.Scope] })
 	report.finish(time.Now())
 	return report
+}
+
+// mayBePaidLate reports whether late payments can explain a closed bucket's count. They make it short, unless archived
+// orders hide that. A surplus is not counted again, because only the members tell it from archived orders.
+func mayBePaidLate(row ScopeReport, late lateOrders) bool {
+	return *row.Deviation < 0 && row.Redis.ReturnedTotal > 0 || *row.Deviation == 0 && late.seen > 0
 }
 
 // lateOrders counts the late payments of one bucket that are not overdue.
@@ -83,7 +89,7 @@ func (c comparison) recheckLatePayments(ctx context.Context, payments LatePaymen
 		switch {
 		case v.err == nil && len(judge(v)) == 0:
 			served[keyOf(*f)] = true
-		case v.paidLate() && !v.closed && (recent[ref] || !beforeRepairs):
+		case v.paidLate() && (recent[ref] || !beforeRepairs):
 			f.markInProgress()
 		default:
 			delete(onTime, ref)
@@ -130,6 +136,7 @@ func (r *Reconciler) recount(ctx context.Context, report *Report, row *ScopeRepo
 			report.unconfirmed[row.Scope] = true
 			return false
 		}
+		presumeArchivedIn(again)
 		report.unconfirmed[row.Scope] = !confirms(again, *row, e)
 		if _, drifts := deviation(again); !drifts && (before < again.Lo || before > again.Hi) {
 			*row = rowOf(again, true)
@@ -147,7 +154,7 @@ func (r *Reconciler) recount(ctx context.Context, report *Report, row *ScopeRepo
 // confirms reports whether a second count differs from the members in the same direction as the first.
 func confirms(again *scopeReading, first ScopeReport, e explanation) bool {
 	if *first.Deviation > e.deviation() {
-		return again.Lo > e.deviation()
+		return again.Lo > e.deviation() && !again.Closed() // there the surplus may be archived orders
 	}
 	// With each return, one late payment may have been served and another may have taken its place.
 	return again.Hi+max(again.Stock.ReturnedTotal-first.Redis.ReturnedTotal, 0) < e.deviation()

@@ -279,13 +279,13 @@ func (r *run) planNextRound() bool {
 	return len(r.retry)+len(r.retrySKU) > 0
 }
 
-// retryOthers picks the other scopes that a check adds up: the buckets of the version, or also the earlier versions.
+// retryOthers picks the other scopes that a check adds up: the buckets of the version, or also those of the SKU's other versions.
 func (r *run) retryOthers(key checkIn) {
 	if !slices.Contains([]string{CheckOversold, CheckOffersTooMany, CheckOffersTooFew}, key.check) {
 		return
 	}
-	for s, reading := range r.latest {
-		joined := key.check == CheckOversold && reading.Version.Kept != nil
+	joined := key.check == CheckOversold
+	for s := range r.latest {
 		if s.ActivityID == key.scope.ActivityID && s.SKUID == key.scope.SKUID && (s.Version == key.scope.Version || joined) {
 			r.retry[s] = true
 		}

@@ -19,6 +19,7 @@ import (
 type Offer struct {
 	Units  int64 // the allocation, with all supplies
 	Booked Booked
+	Kept   *int64 // the units that have not moved to a later version; nil unless it was rolled
 
 	HasRow, LacksRow bool  // in seckill.stock_evidence; both are false without that view
 	Total, Sold      int64 // of the row
@@ -51,6 +52,19 @@ func (o Offer) Difference() int64 { return o.Sold - o.Active }
 // Grant is what people have given the version: its units, with those that were taken out to follow the shop.
 func (o Offer) Grant() int64 { return o.Units + o.Booked.Withheld + o.Booked.Followed }
 
+// Excess is how many more units are sold than the shop's row, or a roll, has left to the version. The counter includes
+// archived orders, so those free no unit.
+func (o Offer) Excess() (units int64) {
+	sold := max(o.Sold, o.Active)
+	if o.HasRow {
+		units = sold - o.Total
+	}
+	if o.Kept != nil {
+		units = max(units, sold-*o.Kept)
+	}
+	return max(units, 0)
+}
+
 // ErrNoOffer means that a version cannot be set against the shop's row.
 var ErrNoOffer = errors.New("the version cannot be compared with the shop's stock")
 
@@ -74,7 +88,7 @@ func (o Offer) Check() error {
 func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 	sold, hasRow := k.Sold[v.Number]
 	o := Offer{
-		Units: units, Booked: v.Booked, HasRow: hasRow, LacksRow: !hasRow && k.StockView,
+		Units: units, Booked: v.Booked, Kept: v.Kept, HasRow: hasRow, LacksRow: !hasRow && k.StockView,
 		Total: sold.Counter.Total, Sold: sold.Counter.Sold, Buckets: map[int64]BucketCount{}, Records: k.Records,
 	}
 	if int64(len(v.Buckets)) != v.Count {

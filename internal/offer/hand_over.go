@@ -25,14 +25,23 @@ func (k *Keeper) ApplyForOrders(ctx context.Context, chains [][]reservation.Effe
 	return h.results
 }
 
-// NeededByOrders returns the indexes of a version's chains that [Keeper.ApplyForOrders] would run now.
-func (k *Keeper) NeededByOrders(ctx context.Context, v reservation.VersionID, chains [][]reservation.Effect) (needed []int, _ error) {
+// NeededByOrders returns the indexes of a version's chains that [Keeper.ApplyForOrders] would run now. It leaves
+// excess orders waiting: Redis still shows the units that have moved to a later version.
+func (k *Keeper) NeededByOrders(ctx context.Context, v reservation.VersionID, chains [][]reservation.Effect, excess int64) (needed []int, _ error) {
 	queues, err := k.readQueues(ctx, []reservation.VersionID{v})
 	if err != nil || queues[v] == nil {
 		return nil, err
 	}
+	var waiting int64
+	for _, t := range queues[v].takers {
+		if t.isOrder() {
+			waiting++
+		}
+	}
 	for _, p := range k.newHandOver(chains, true).pair(v, queues[v]) {
-		needed = append(needed, p.chain)
+		if int64(len(needed)) < waiting-excess {
+			needed = append(needed, p.chain)
+		}
 	}
 	return needed, nil
 }

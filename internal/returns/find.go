@@ -18,13 +18,18 @@ const pageSize = 500
 // onSale are the states in which somebody can still buy a returned unit.
 var onSale = []string{reservation.ScopeActive, reservation.ScopePaused}
 
-// version is a version that is not closed.
+// opened adds the state in which only a waiting order can get one.
+var opened = []string{reservation.ScopeActive, reservation.ScopePaused, reservation.ScopeClosed}
+
+// version is a version that is on sale, or is watched for late payments.
 type version struct {
 	reservation.VersionID
 	buckets   int64
 	ended     bool                // its units are returned only to waiting orders
-	selling   []reservation.Scope // its scopes that are on sale
-	scopes    []reservation.Scope // those of them that have cancelled orders
+	selling   []reservation.Scope // its scopes that are not closed
+	closed    []reservation.Scope // its closed scopes, whose units are returned only to waiting orders
+	scopes    []reservation.Scope // those of both whose cancelled orders may give up a unit
+	excess    int64               // see [counting.Offer.Excess]
 	cancelled map[reservation.Scope][]reservation.Ref
 	lines     []pgstore.OrderRef // the inactive lines of its orders
 	proven    bool               // the shop's counter equals the active orders, but for a difference that needs no approval
@@ -48,12 +53,12 @@ func (v *version) scopeOf(o pgstore.OrderRef) reservation.Scope {
 	return v.Scope(o.Bucket)
 }
 
-// versionsOnSale asks only PostgreSQL, so versions without cancelled orders cost Redis nothing.
-func (s *sweep) versionsOnSale(ctx context.Context) (versions []*version, err error) {
+// watchedVersions asks only PostgreSQL, so versions without cancelled orders cost Redis nothing.
+func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err error) {
 	if s.began, err = s.Postgres.ServerTime(ctx); err != nil {
 		return nil, err
 	}
-	registered, err := s.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: s.in, States: onSale, Live: true})
+	registered, err := s.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: s.in, States: opened, Live: true})
 	if err == nil {
 		registered, err = s.withoutPast(ctx, registered)
 	}
@@ -63,10 +68,16 @@ func (s *sweep) versionsOnSale(ctx context.Context) (versions []*version, err er
 	var ids []reservation.VersionID
 	for _, r := range registered { // sorted by version
 		if id := r.Scope.VersionID(); len(ids) == 0 || ids[len(ids)-1] != id {
-			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: s.hasEnded(r)})
+			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true})
 		}
 		v := versions[len(versions)-1]
-		v.selling = append(v.selling, r.Scope)
+		v.ended = v.ended && s.hasEnded(r)
+		if r.State == reservation.ScopeClosed {
+			v.closed = append(v.closed, r.Scope)
+			s.closed[r.Scope] = true
+		} else {
+			v.selling = append(v.selling, r.Scope)
+		}
 	}
 	lines, err := s.Postgres.CancelledLines(ctx, ids)
 	if err != nil {
@@ -75,7 +86,9 @@ func (s *sweep) versionsOnSale(ctx context.Context) (versions []*version, err er
 	for _, v := range versions {
 		v.lines = lines[v.VersionID]
 		v.cancelled = v.locate(v.lines)
-		v.scopes = slices.DeleteFunc(slices.Clone(v.selling), func(scope reservation.Scope) bool { return len(v.cancelled[scope]) == 0 })
+		v.scopes = slices.DeleteFunc(slices.Concat(v.closed, v.selling), func(scope reservation.Scope) bool {
+			return len(v.cancelled[scope]) == 0 || s.onlyForOrders(v, scope) && !slices.Contains(s.awaited, v.VersionID)
+		})
 	}
 	return versions, nil
 }
@@ -134,7 +147,8 @@ func (s *sweep) readHolders(ctx context.Context, versions []*version) map[reserv
 	return holders
 }
 
-// mayHold lists the cancelled orders that are not known to be settled, in the scopes that Redis has on sale.
+// mayHold lists the cancelled orders that are not known to be settled, in the scopes that Redis has on sale
+// and the closed ones that it has not lost.
 func (s *sweep) mayHold(ctx context.Context, versions []*version) (refs []reservation.Ref) {
 	var scopes []reservation.Scope
 	var cancelled [][]reservation.Ref
@@ -144,7 +158,7 @@ func (s *sweep) mayHold(ctx context.Context, versions []*version) (refs []reserv
 		}
 	}
 	for i, stock := range s.Redis.Snapshots(ctx, scopes) {
-		if s.fail(stock.Err); stock.Err == nil && slices.Contains(onSale, string(stock.State)) {
+		if s.fail(stock.Err); stock.Err == nil && (slices.Contains(onSale, string(stock.State)) || s.closed[scopes[i]] && stock.Configured()) {
 			refs = append(refs, s.unsettled(scopes[i], stock.ReturnedTotal, cancelled[i])...)
 		}
 	}

@@ -21,6 +21,7 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 	if err == nil && r.Unknown == 0 && r.Unread != nil && counting.SourceOf(r.Unread) == counting.SourcePostgres {
 		err = r.Unread
 	}
+	v.excess = r.Excess()
 	if err != nil || !r.HasRow {
 		return &r, err
 	}
@@ -72,12 +73,27 @@ func (s *sweep) obstacleIn(scope reservation.Scope, r *offer.Reading) obstacle {
 		return obstacle{reason: ReasonUnknownStatus}
 	case unread:
 		return obstacle{reason: ReasonUnreadable}
+	case s.closed[scope]:
+		return obstacleInClosed(scope, r)
 	case unbooked && r.Unplaced > 0:
 		return obstacle{reason: ReasonNoVersion}
 	case unbooked:
 		return obstacleOfCounter(r.Sold, r.Difference(), r.Booked.Difference)
 	default:
 		return obstacleInRedis(scope, r)
+	}
+}
+
+// obstacleInClosed does not compare the counter with the orders, which may be archived. The unit never goes on sale, and
+// [sweep.dropUnneeded] holds both against the version's stock.
+func obstacleInClosed(scope reservation.Scope, r *offer.Reading) obstacle {
+	switch {
+	case r.Unplaced > 0:
+		return obstacle{reason: ReasonNoVersion}
+	case slices.Contains(r.Short, scope.Bucket):
+		return obstacle{reason: ReasonShort}
+	default:
+		return obstacle{}
 	}
 }
 

@@ -115,7 +115,7 @@ func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Sc
 		return err
 	}
 	apply := s.keeper.Apply
-	if v.ended {
+	if s.onlyForOrders(v, scope) {
 		apply = s.keeper.ApplyForOrders
 	}
 	var failure error

@@ -2,6 +2,7 @@ package returns
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) erro
 	if err != nil {
 		return err
 	}
-	if err := s.keeper.Note(ctx, append(suspects, missed...)); err != nil {
+	if err := s.keeper.Note(ctx, s.withoutAbandoned(ctx, append(suspects, missed...))); err != nil {
 		return err // the next pass finds them again
 	}
 	s.cancelledLines = now
@@ -50,6 +51,7 @@ func (s *sweep) paidUnwatched(ctx context.Context, versions []*version, cancelle
 	for _, v := range versions {
 		if s.cancelledLines[v.VersionID] == nil {
 			scopes = append(scopes, v.selling...)
+			scopes = append(scopes, v.closed...)
 		}
 	}
 	if len(scopes) == 0 {
@@ -59,41 +61,79 @@ func (s *sweep) paidUnwatched(ctx context.Context, versions []*version, cancelle
 	return slices.DeleteFunc(returned, func(ref reservation.Ref) bool { return cancelled[ref.Scope.VersionID()][ref] > 0 }), err
 }
 
+// withoutAbandoned drops the orders of closed buckets that Redis has lost. None of those has a hash, or can get one.
+func (s *sweep) withoutAbandoned(ctx context.Context, refs []reservation.Ref) []reservation.Ref {
+	lost := map[reservation.Scope]bool{}
+	for _, ref := range refs {
+		if s.closed[ref.Scope] {
+			lost[ref.Scope] = false
+		}
+	}
+	if len(lost) == 0 {
+		return refs
+	}
+	closed := slices.Collect(maps.Keys(lost))
+	for i, stock := range s.Redis.Snapshots(ctx, closed) {
+		lost[closed[i]] = stock.Err == nil && !stock.Configured()
+	}
+	return slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return lost[ref.Scope] })
+}
+
 // watchedAfterEnd is how long each pass still looks for late payments. Later ones are left to reconciliation, so that
 // past sales do not slow down the running ones.
 const watchedAfterEnd = time.Hour
 
-// withoutPast drops the scopes of ended sales, except those in which an order waits for a unit or may soon do so.
+// withoutPast drops the scopes of ended and closed sales, except those in which an order waits for a unit or may soon do so.
 func (s *sweep) withoutPast(ctx context.Context, registered []pgstore.RegisteredScope) (_ []pgstore.RegisteredScope, err error) {
 	if !s.act || !slices.ContainsFunc(registered, s.hasEnded) {
 		return slices.DeleteFunc(registered, s.hasEnded), nil
 	}
 	s.awaited, err = s.Postgres.VersionsWithWaitingOrders(ctx)
 	return slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool {
-		return s.began.Sub(r.EndsAt) > watchedAfterEnd && !slices.Contains(s.awaited, r.Scope.VersionID())
+		return s.began.Sub(stoppedAt(r)) > watchedAfterEnd && !slices.Contains(s.awaited, r.Scope.VersionID())
 	}), err
 }
 
-func (s *sweep) hasEnded(r pgstore.RegisteredScope) bool { return !r.EndsAt.After(s.began) }
+func (s *sweep) hasEnded(r pgstore.RegisteredScope) bool {
+	return r.State == reservation.ScopeClosed || !r.EndsAt.After(s.began)
+}
 
-// neededByOrders keeps the due units that waiting orders can take. After the end of a sale no others are returned.
-func (s *sweep) neededByOrders(ctx context.Context, v *version, due map[reservation.Scope][]reservation.Member) map[reservation.Scope][]reservation.Member {
-	var all []reservation.Member
+// stoppedAt is when the scope stops selling, by its end or its close.
+func stoppedAt(r pgstore.RegisteredScope) time.Time {
+	if r.State == reservation.ScopeClosed && r.UpdatedAt.Before(r.EndsAt) {
+		return r.UpdatedAt
+	}
+	return r.EndsAt
+}
+
+// onlyForOrders reports whether nobody can buy the scope's units any more.
+func (s *sweep) onlyForOrders(v *version, scope reservation.Scope) bool {
+	return v.ended || s.closed[scope]
+}
+
+// dropUnneeded removes the due units that neither a buyer nor a waiting order can take.
+func (s *sweep) dropUnneeded(ctx context.Context, v *version, due map[reservation.Scope][]reservation.Member) error {
+	var spare []reservation.Member
 	for _, scope := range v.scopes {
+		if !s.onlyForOrders(v, scope) {
+			continue
+		}
 		// A unit that cannot move must not be chosen over one that can.
 		reason, detail, err := s.halt(ctx, scope)
 		s.fail(err)
 		if reason != "" {
 			s.wait(reason, detail, due[scope]...)
 		} else {
-			all = append(all, due[scope]...)
+			spare = append(spare, due[scope]...)
 		}
+		delete(due, scope)
 	}
-	places, err := s.keeper.NeededByOrders(ctx, v.VersionID, returnsOf(all))
-	s.fail(err)
-	needed := map[reservation.Scope][]reservation.Member{}
+	if len(spare) == 0 {
+		return nil
+	}
+	places, err := s.keeper.NeededByOrders(ctx, v.VersionID, returnsOf(spare), v.excess)
 	for _, i := range places {
-		needed[all[i].Scope] = append(needed[all[i].Scope], all[i])
+		due[spare[i].Scope] = append(due[spare[i].Scope], spare[i])
 	}
-	return needed
+	return err
 }

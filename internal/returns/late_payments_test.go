@@ -26,9 +26,10 @@ func (s *sale) routineRepair() *reconcile.Report {
 
 func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
 	for name, c := range map[string]struct{ ago, state, pass, ann string }{
-		"just ended": {"1 second", "ACTIVE", "returned=1", "ORDER_CREATED"},
-		"long ago":   {"1 day", "ACTIVE", "returned=1", "ORDER_CREATED"},
-		"closed":     {"1 second", "CLOSED", "", ""},
+		"just ended":      {"1 second", "ACTIVE", "returned=1", "ORDER_CREATED"},
+		"long ago":        {"1 day", "ACTIVE", "returned=1", "ORDER_CREATED"},
+		"closed":          {"-1 hour", "CLOSED", "returned=1", "ORDER_CREATED"},
+		"closed long ago": {"1 day", "CLOSED", "returned=1", "ORDER_CREATED"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := resold(t)
@@ -37,7 +38,7 @@ func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
 			s.want(s.twice(), "", 0)
 			s.pay("ann")
 			s.sweep()
-			if name != "just ended" {
+			if c.ago == "1 day" {
 				s.routineRepair()
 			}
 			s.want(s.twice(), c.pass, 0)

@@ -184,6 +184,7 @@ type sweep struct {
 	stillSettled   map[reservation.Scope]settledOrders
 	stillStanding  map[reservation.VersionID]standing
 	awaited        []reservation.VersionID // with orders that wait for a unit; read only if a sale has ended
+	closed         map[reservation.Scope]bool
 	unbooked       []unbooked
 	out            Outcome
 }
@@ -191,7 +192,8 @@ type sweep struct {
 func (s *sweep) run(ctx context.Context) {
 	s.stillCancelled, s.stillSettled = map[hashVersion]time.Time{}, map[reservation.Scope]settledOrders{}
 	s.stillStanding = map[reservation.VersionID]standing{}
-	versions, err := s.versionsOnSale(ctx)
+	s.closed = map[reservation.Scope]bool{}
+	versions, err := s.watchedVersions(ctx)
 	if s.fail(err); err == nil && s.whole {
 		s.fail(s.serveLatePayments(ctx, versions))
 		running := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return v.ended })
@@ -200,9 +202,7 @@ func (s *sweep) run(ctx context.Context) {
 			s.fail(s.carryLeftovers(ctx, running))
 		}
 	}
-	versions = slices.DeleteFunc(versions, func(v *version) bool {
-		return len(v.scopes) == 0 || v.ended && !slices.Contains(s.awaited, v.VersionID)
-	})
+	versions = slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 })
 	for some := range slices.Chunk(versions, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
@@ -212,9 +212,7 @@ func (s *sweep) run(ctx context.Context) {
 			if s.fail(err); len(due) == 0 {
 				continue
 			}
-			if v.ended {
-				due = s.neededByOrders(ctx, v, due)
-			}
+			s.fail(s.dropUnneeded(ctx, v, due))
 			for _, scope := range v.scopes {
 				s.fail(s.giveBack(ctx, v, scope, due[scope]))
 			}
@@ -289,6 +287,9 @@ func (o Outcome) Count(reasons ...Reason) (n int) {
 
 func (s *sweep) wait(reason Reason, detail string, members ...reservation.Member) {
 	for _, m := range members {
+		if s.closed[m.Scope] && reason != ReasonGrace && reason != ReasonStatusLags {
+			continue // no buyer misses this unit, and an order that does is reported as a deficit
+		}
 		at := slices.IndexFunc(s.out.Waiting, func(w Wait) bool { return w.Scope == m.Scope && w.Reason == reason && w.Detail == detail })
 		if at < 0 {
 			at, s.out.Waiting = len(s.out.Waiting), append(s.out.Waiting, Wait{Scope: m.Scope, Reason: reason, Detail: detail})

@@ -116,7 +116,7 @@ func workersOnly(t pgstore.Task) bool {
 }
 
 // escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter, or at once
-// in a closed bucket, to which no stock can be added.
+// in a closed bucket, to which no stock can be added. A late payment that has just begun to wait is no drift yet.
 func (r *Runner) escalated(ctx context.Context, q Request, report *reconcile.Report) ([]reservation.TaskReport, error) {
 	deficits := report.Deficits()
 	if len(deficits) == 0 {
@@ -130,7 +130,7 @@ func (r *Runner) escalated(ctx context.Context, q Request, report *reconcile.Rep
 	overdue := map[string]bool{}
 	for _, f := range report.Findings {
 		at, known := first[f.Subject]
-		if f.Check == reconcile.CheckDeficit && (report.Closed(f.Scope) || known && report.FinishedAt.Sub(at) >= q.EscalateAfter) {
+		if f.Check == reconcile.CheckDeficit && (report.Closed(f.Scope) && f.Severity.Drift() || known && report.FinishedAt.Sub(at) >= q.EscalateAfter) {
 			overdue[f.Subject] = true
 		}
 	}

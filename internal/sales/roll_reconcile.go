@@ -57,9 +57,10 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 	if len(scopes) == 0 {
 		return nil
 	}
+	guard := stores.RepairGuard{Store: m.Postgres, Witness: m.Redis}
 	reconciler := &reconcile.Reconciler{
-		Authority: stores.RepairGuard{Store: m.Postgres, Witness: m.Redis},
-		Registry:  m.Postgres.Registry, Stocks: m.Redis, Orders: m.Postgres, Members: m.Redis, Claims: m.Postgres,
+		Authority: guard, Guard: guard,
+		Registry: m.Postgres.Registry, Stocks: m.Redis, Orders: m.Postgres, Members: m.Redis, Claims: m.Postgres,
 	}
 	if wholeVersions { // the sum of the buckets must allow for a withdrawal that still waits
 		reconciler.Transfers = &transfer.Reader{Journal: m.Postgres, Stocks: m.Redis}
@@ -70,6 +71,7 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 		// A whole version includes the buckets that only an order names.
 		Only:   func(s reservation.Scope) bool { return wanted[s] || wholeVersions && wanted[s.VersionID().Scope(0)] },
 		Checks: driftChecks(), Settle: r.Reconcile.Settle, Batch: r.Reconcile.Batch, Deep: true,
+		AwaitLatePayments: true, // [closing.unheld] keeps their units in the old version
 	}
 	if selling {
 		o.Rate = r.Reconcile.Rate
