@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
@@ -31,13 +32,15 @@ every SKU unless you set --sku. To change only the times, use "scope reschedule"
 needs no new version.
 
 With the reference schema, one transaction caps the old version at the units sold. If
-buyers are queued, the roll first pauses the sale and lets the queue drain. If any remain,
-it asks on a terminal whether to drop them; in a script it warns.
+buyers are queued, the roll first pauses the sale and lets the queue drain. It does not wait
+for buyers whose message was consumed without an answer, unless releases are halted. Before
+it drops any buyer, it asks on a terminal; in a script it warns.
 With your own stock table:
   1. Roll. While the sale continues, it waits for reservations older than 30 seconds and
      reconciles the old version. Then it pauses the sale, waits for the other
      reservations, reconciles again, closes the old version and prepares the new one. If
-     it fails after the pause, the sale stays paused: roll again, or resume it with
+     a reservation outlasts a minute's pause, it resumes the sale, waits and starts over.
+     If it fails after the pause, the sale stays paused: roll again, or resume it with
      --abort.
   2. In one transaction, set the old version's total to the units sold, and add the new
      version's row.
@@ -75,12 +78,16 @@ the plan and prompts for confirmation.`,
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 			if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
 			if *abort {
 				return abortRoll(ctx, m, out, r.ActivityID, by)
+			}
+			if messages, err := stores.OpenMessageSearch(c.RocketMQ, m.Postgres, m.Redis); err == nil { // a roll also works without RocketMQ
+				defer messages.Close()
+				r.Messages = messages
 			}
 			if err := a.checkRoll(ctx, m, out, r, agreed); err != nil || agreed.dryRun {
 				return err
@@ -161,18 +168,22 @@ type plannedView struct {
 func printPlannedRoll(out *result, r sales.Roll, planned []sales.PlannedSKU, dryRun bool) error {
 	var views []plannedView
 	var rows []table.Row
-	var queued, stragglers int
+	var queued, silent, stragglers int
 	for _, p := range planned {
 		queued += p.Queued
+		silent += p.Silent
 		stragglers += p.Stragglers
 		n := p.Next
-		views = append(views, plannedView{n.SKUID, p.From, n.Version, n.Total, n.Buckets, n.StartsAt.UTC(), n.EndsAt.UTC(), p.Queued})
+		views = append(views, plannedView{n.SKUID, p.From, n.Version, n.Total, n.Buckets, n.StartsAt.UTC(), n.EndsAt.UTC(), p.Queued + p.Silent})
 		rows = append(rows, table.Row{n.SKUID, p.From, n.Version, n.Total, n.Buckets, out.a.stamp(n.StartsAt), out.a.stamp(n.EndsAt)})
 	}
 	next := planned[0].Next
 	effect := texts.Say("ask.roll", "n", len(rows), "version", next.Version)
 	if queued > 0 {
 		effect = texts.Sentences(effect, texts.Say("ask.roll_queued", "n", queued, "time", r.DrainLimit().String()))
+	}
+	if silent > 0 {
+		effect = texts.Sentences(effect, texts.Say("roll.drops_silent", "n", silent))
 	}
 	if stragglers > 0 {
 		effect = texts.Sentences(effect, texts.Say("roll.waits_selling", "n", stragglers))

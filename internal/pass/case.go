@@ -89,7 +89,7 @@ func RestsOnUnknown(in reservation.Input, a reservation.Action) bool {
 
 // Split separates the cases that match from the others. Cases are large and usually all alike,
 // and then nothing is copied.
-func Split(cases []Case, matches func(*Case) bool) (matching, others []Case) {
+func Split[T any](cases []T, matches func(*T) bool) (matching, others []T) {
 	n := 0
 	for i := range cases {
 		if matches(&cases[i]) {
@@ -102,7 +102,7 @@ func Split(cases []Case, matches func(*Case) bool) (matching, others []Case) {
 	case len(cases):
 		return slices.Clip(cases), nil
 	}
-	matching, others = make([]Case, 0, n), make([]Case, 0, len(cases)-n)
+	matching, others = make([]T, 0, n), make([]T, 0, len(cases)-n)
 	for i := range cases {
 		if matches(&cases[i]) {
 			matching = append(matching, cases[i])

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -41,14 +41,18 @@ type Roll struct {
 	Reconcile config.Reconcile
 	// Permit returns an error if no supply may be finished now, as in mode observe. It may be nil.
 	Permit func(context.Context) error
-	// MayDrop is asked whether buyers who are still queued after the wait may lose their purchase. nil means yes.
+	// Messages tells silent reservations from those in the consumer's backlog. If it is nil, the roll waits for both.
+	Messages fencer.Messages
+	// MayDrop is asked whether buyers who are silent, or still queued after the wait, may lose their purchase. nil means yes.
 	MayDrop func(buyers int) bool
 	// Waiting is told at each poll what the roll waits for; it may be nil.
 	Waiting func(texts.Text)
 	// Note receives warnings; it may be nil.
 	Note func(text string)
 
-	actor string // set by [Manager.Roll]
+	actor        string          // set by [Manager.Roll]
+	noted        map[string]bool // the warnings so far, which later attempts do not repeat
+	longestPause time.Duration   // 0: [longestPause]
 }
 
 // RolledSKU is what became of one SKU.
@@ -74,39 +78,48 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 // proved.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
 	r.actor = actor
+	r.noted = map[string]bool{}
+	deadline := time.Now().Add(r.Wait)
+	for waits := 0; ; waits++ {
+		rolled, err := m.attemptRoll(ctx, &r, actor, reason)
+		stragglers, mustWait := errors.AsType[*stragglersError](err)
+		if !mustWait {
+			return rolled, err
+		}
+		if waits > 0 {
+			r.notef("%s", texts.Say("roll.waits_again"))
+		}
+		// The wait holds no lock: it can take minutes, in which stock and times must stay adjustable.
+		if err := m.awaitStragglers(ctx, r.until(deadline), stragglers.refs); err != nil {
+			return nil, err
+		}
+		r = r.until(deadline)
+	}
+}
+
+// until shortens [Roll].Wait, if it is set, to the time that is left.
+func (r Roll) until(deadline time.Time) Roll {
+	if r.Wait > 0 {
+		r.Wait = max(time.Until(deadline), time.Nanosecond)
+	}
+	return r
+}
+
+// attemptRoll sets r.To, so that a later attempt does not roll once more after somebody else's roll.
+func (m *Manager) attemptRoll(ctx context.Context, r *Roll, actor, reason string) ([]RolledSKU, error) {
 	unlock, err := m.lockRoll(ctx, r.ActivityID) // first, so that another roll cannot change what is read next
 	if err != nil {
 		return nil, err
 	}
-	unlock = sync.OnceFunc(unlock)
 	defer unlock()
-	plan, err := m.readPlan(ctx, &r)
+	plan, err := m.readPlan(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	stragglers, err := m.stragglers(ctx, plan.old)
-	if err != nil {
+	if err := m.yieldToStragglers(ctx, *r, plan.old); err != nil {
 		return nil, err
 	}
-	if len(stragglers) == 0 {
-		return m.rollAsPlanned(ctx, r, plan, actor, reason)
-	}
-	unlock() // the wait can take minutes, in which stock and times must stay adjustable
-	began := time.Now()
-	if err := m.awaitStragglers(ctx, r, stragglers); err != nil {
-		return nil, err
-	}
-	if r.Wait > 0 {
-		r.Wait = max(r.Wait-time.Since(began), time.Nanosecond)
-	}
-	if unlock, err = m.lockRoll(ctx, r.ActivityID); err != nil {
-		return nil, err
-	}
-	defer unlock()
-	if plan, err = m.readPlan(ctx, &r); err != nil {
-		return nil, err
-	}
-	return m.rollAsPlanned(ctx, r, plan, actor, reason)
+	return m.rollAsPlanned(ctx, *r, plan, actor, reason)
 }
 
 func (m *Manager) lockRoll(ctx context.Context, activityID string) (unlock func(), _ error) {
@@ -138,15 +151,21 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	if err := m.compareWhileSelling(ctx, r, old); err != nil {
 		return nil, err
 	}
+	if err := m.yieldToStragglers(ctx, r, old); err != nil { // the reconciliation may have taken minutes
+		return nil, err
+	}
 	if err := m.noteSuccessors(ctx, r, old, steps, actor); err != nil {
 		return nil, err
 	}
 	c := closing{Manager: m, roll: r, actor: actor, reason: reason, pausesBefore: plan.pauses}
+	if err := c.refuseNewPause(ctx, old); err != nil {
+		return nil, err
+	}
 	rolled, err := c.moveStock(ctx, old, steps)
 	if err != nil {
 		return nil, c.withWayOut(ctx, err)
 	}
-	if r.Prepare, err = m.mustPrepare(ctx, r, plan.registered, old); err != nil {
+	if r.Prepare, err = m.mustPrepare(ctx, r, plan); err != nil {
 		return nil, err
 	}
 	begun, err := m.begin(ctx, r, old, rolled, actor)
@@ -191,32 +210,45 @@ func (r Roll) after(old []ending) []reservation.VersionID {
 }
 
 func (r Roll) notef(format string, args ...any) {
-	if r.Note != nil {
-		r.Note(fmt.Sprintf(format, args...))
+	text := fmt.Sprintf(format, args...)
+	if r.Note != nil && !r.noted[text] {
+		r.Note(text)
+	}
+	if r.noted != nil {
+		r.noted[text] = true
 	}
 }
 
 // mustPrepare reports whether the new version must stay closed. With an adopter's stock table, a
 // late message could still make an order of the old version. So only a second call opens the new
 // one, and only once the old row is capped.
-func (m *Manager) mustPrepare(ctx context.Context, r Roll, before []pgstore.RegisteredScope, old []ending) (bool, error) {
+func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (bool, error) {
 	ours, err := m.Postgres.HasReferenceStock(ctx)
 	if err != nil || ours || r.Prepare {
 		return r.Prepare, err
 	}
-	if !slices.ContainsFunc(before, func(s pgstore.RegisteredScope) bool { return s.Scope.Version == r.To }) {
+	next := slices.DeleteFunc(slices.Clone(before.registered), func(s pgstore.RegisteredScope) bool { return s.Scope.Version != r.To })
+	if len(next) == 0 {
 		return true, nil
 	}
+	err = m.refuseUncapped(ctx, r, before.old)
+	if errors.Is(err, ErrNotCapped) && slices.ContainsFunc(next, func(s pgstore.RegisteredScope) bool { return s.ConfirmedAt.IsZero() }) {
+		return true, nil // the first call was interrupted before it could print the units to move
+	}
+	return false, err
+}
+
+func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) error {
 	for _, v := range old {
 		capped, known, err := m.Postgres.StockCapped(ctx, v.last.VersionID)
 		switch {
 		case err != nil:
-			return true, err
+			return err
 		case known && !capped, !known && !r.OldCapped:
-			return true, fmt.Errorf("%w: SKU %s, version %d", ErrNotCapped, v.last.SKUID, v.last.Version)
+			return fmt.Errorf("%w: SKU %s, version %d", ErrNotCapped, v.last.SKUID, v.last.Version)
 		}
 	}
-	return false, nil
+	return nil
 }
 
 // ErrNotCapped means that an adopter's stock table could still sell units of the

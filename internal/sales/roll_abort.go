@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -37,23 +36,9 @@ func (m *Manager) abortRoll(ctx context.Context, activityID, actor, reason strin
 	if len(rolling) == 0 {
 		return nil, fmt.Errorf("activity %s: %w", activityID, ErrNoRoll)
 	}
-	pauses, err := m.Postgres.Registry.Pauses(ctx, rolling)
+	resumed, closed, err := m.resumable(ctx, rolling)
 	if err != nil {
 		return nil, err
-	}
-	scopes := pgstore.ScopesOf(rolling)
-	var resumed []reservation.Scope
-	closed := !notAllClosed(rolling)
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
-		switch {
-		case s.Err != nil:
-			return nil, s.Err
-		case rolling[i].State == reservation.ScopeClosed:
-		case s.State == lua.StateClosed:
-			closed = true
-		case s.State == lua.StatePaused && len(pauses[scopes[i]].WithoutRolls()) == 0:
-			resumed = append(resumed, scopes[i])
-		}
 	}
 	if closed {
 		return nil, fmt.Errorf("the old version is closed permanently, so the roll can only be finished: `%s`", rolling[0].RollCommand())
@@ -61,7 +46,27 @@ func (m *Manager) abortRoll(ctx context.Context, activityID, actor, reason strin
 	if err := m.Change(ctx, resumed, lua.StateActive, actor, reason); err != nil {
 		return nil, err
 	}
+	scopes := pgstore.ScopesOf(rolling)
 	return scopes, m.Postgres.Registry.CallOffRolls(ctx, versionIDs(scopes))
+}
+
+// resumable lists the buckets that only the roll has paused, or was about to. It lists none once the roll has begun to close them.
+func (m *Manager) resumable(ctx context.Context, rolling []pgstore.RegisteredScope) (scopes []reservation.Scope, closed bool, _ error) {
+	states, err := m.readStates(ctx, rolling)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, b := range rolling {
+		switch s := states.inRedis[b.Scope]; {
+		case s.Err != nil:
+			return nil, false, s.Err
+		case s.State == lua.StateClosed:
+			return nil, true, nil
+		case (s.State == lua.StatePaused || s.State == lua.StateActive) && onlyOfRolls(states.pauses[b.Scope]):
+			scopes = append(scopes, b.Scope)
+		}
+	}
+	return scopes, !notAllClosed(rolling), nil
 }
 
 // rollingBuckets are those of each SKU's newest version, if a roll of it has begun.
@@ -82,30 +87,23 @@ func (m *Manager) rollingBuckets(ctx context.Context, activityID string) (rollin
 	return rolling, err
 }
 
-// backOut resumes the sale that this roll has paused, even after Ctrl-C, and returns why.
-func (c closing) backOut(ctx context.Context, why error) error {
+// resume calls off this roll and resumes what it has paused, even after Ctrl-C.
+func (c closing) resume(ctx context.Context, reason string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
-	_, err := c.abortRoll(ctx, c.roll.ActivityID, c.actor, "the roll was aborted")
-	if err != nil && !errors.Is(err, ErrNoRoll) {
+	_, err := c.abortRoll(ctx, c.roll.ActivityID, c.actor, reason)
+	return err
+}
+
+// backOut resumes the sale, and returns why.
+func (c closing) backOut(ctx context.Context, why error) error {
+	switch err := c.resume(ctx, "the roll was aborted"); {
+	case errors.Is(err, ErrNoRoll):
+		return why
+	case err != nil:
 		return errors.Join(why, err)
 	}
 	return fmt.Errorf("%w. The roll is aborted, and what it had paused is selling again", why)
-}
-
-// refuseNewPause aborts the roll if an operator has paused a SKU since it began. The new version would sell that SKU.
-func (c closing) refuseNewPause(ctx context.Context, versions []ending) error {
-	buckets, err := c.registered(ctx, versionIDs(scopesOf(versions))...)
-	if err != nil {
-		return err
-	}
-	pauses, err := c.Postgres.Registry.Pauses(ctx, buckets)
-	for _, b := range buckets {
-		if now := pauses[b.Scope].WithoutRolls(); len(now) > len(c.pausesBefore[b.Scope].WithoutRolls()) {
-			return c.backOut(ctx, fmt.Errorf("SKU %s was paused during the roll, and the new version would sell it. %s", b.Scope.SKUID, PausedBy(now[0])))
-		}
-	}
-	return err
 }
 
 // withWayOut adds to the error of a roll in what state it leaves the sale, and the commands that end that state.
@@ -137,26 +135,4 @@ func (m *Manager) previewInterrupted(ctx context.Context, r Roll, p *Preview) er
 		p.slip(fmt.Sprintf("the interrupted roll had flags that this one lacks: `%s`", rolling[0].RollCommand()))
 	}
 	return nil
-}
-
-// refusePausedSince keeps an interrupted roll from reopening a SKU that an operator has paused since.
-func (r Roll) refusePausedSince(plan rollPlan) error {
-	var skus []string
-	for _, v := range plan.old {
-		reopened := slices.Contains(slices.Concat(r.Reopen, reopenedBy(v.buckets[0].RollFlags)), v.last.SKUID)
-		wouldSell := slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool {
-			return b.State != reservation.ScopeClosed && len(plan.pauses[b.Scope].WithoutRolls()) == 0
-		})
-		if v.begun && notAllClosed(v.buckets) && !wouldSell && !reopened {
-			skus = append(skus, v.last.SKUID)
-		}
-	}
-	return refusePaused(skus)
-}
-
-func refusePaused(skus []string) error {
-	if len(skus) == 0 {
-		return nil
-	}
-	return fmt.Errorf("SKU %s is paused, and the new version would sell it: resume or close it first, or add --reopen %s", strings.Join(skus, ", "), strings.Join(skus, ","))
 }

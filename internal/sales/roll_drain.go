@@ -20,15 +20,19 @@ func (r Roll) DrainLimit() time.Duration { return cmp.Or(r.Wait, defaultDrain) }
 // ErrBuyersQueued means that the operator chose not to drop queued buyers.
 var ErrBuyersQueued = errors.New("buyers are still queued")
 
-// drainAndClose lets queued buyers get their orders before shop.stock is capped, which refuses them.
+// draining is the part of a roll that lets queued buyers get their orders before shop.stock is capped, which refuses them.
+type draining struct {
+	closing
+	versions []ending
+	queue    *queue
+	deadline time.Time // zero until the first wait
+	agreed   int       // how many buyers the operator has agreed to drop
+}
+
 func (c closing) drainAndClose(ctx context.Context, versions []ending) error {
-	queued, err := c.queuedBuyers(ctx, versions)
-	if err != nil {
-		return err
-	}
-	deadline := time.Now().Add(c.roll.DrainLimit())
-	if len(queued) > 0 && !slices.ContainsFunc(versions, ending.closedByRoll) {
-		if err := c.drainPaused(ctx, versions, deadline); err != nil {
+	d := &draining{closing: c, versions: versions, queue: c.newQueue(c.roll)}
+	if !slices.ContainsFunc(versions, ending.closedByRoll) {
+		if err := d.beforeClose(ctx); err != nil {
 			return c.backOut(ctx, err)
 		}
 	}
@@ -36,43 +40,78 @@ func (c closing) drainAndClose(ctx context.Context, versions []ending) error {
 		return err
 	}
 	// Buyers may have come since the first check, or an interrupted roll may have left some.
-	dropped, err := c.drain(ctx, versions, deadline)
-	if dropped > 0 {
-		c.roll.notef("%s", texts.Say("roll.drops", "n", dropped))
+	if err := d.drain(ctx); err != nil {
+		return err
 	}
-	return err
+	if n := len(d.queue.awaited); n > 0 {
+		c.roll.notef("%s", texts.Say("roll.drops", "n", n))
+	}
+	if n := len(d.queue.silent); n > 0 {
+		c.roll.notef("%s", texts.Say("roll.drops_silent", "n", n))
+	}
+	return nil
 }
 
-// drainPaused drains the queue while the sale can still be resumed.
-func (c closing) drainPaused(ctx context.Context, versions []ending, deadline time.Time) error {
-	if _, err := c.stop(ctx, versions); err != nil {
+// beforeClose drains the queue while the sale can still be resumed. It pauses only for buyers who can expect an answer.
+func (d *draining) beforeClose(ctx context.Context) error {
+	if err := d.queue.read(ctx, d.versions); err != nil {
 		return err
 	}
-	left, err := c.drain(ctx, versions, deadline)
-	if err != nil {
-		return err
+	if silent := len(d.queue.silent); silent > 0 {
+		if err := d.confirmDrop(silent); err != nil {
+			return err
+		}
+		if err := d.queue.read(ctx, d.versions); err != nil { // the sale went on during the prompt
+			return err
+		}
 	}
-	if left > 0 && c.roll.MayDrop != nil && !c.roll.MayDrop(left) {
-		return fmt.Errorf("%d %w", left, ErrBuyersQueued)
+	if len(d.queue.awaited) > 0 {
+		if err := d.drainPaused(ctx); err != nil {
+			return err
+		}
 	}
-	for _, v := range versions { // a sale may have ended meanwhile
-		if err := c.roll.successor(v.last, 0).Validate(); err != nil && !v.moved {
+	for _, v := range d.versions { // a sale may have ended meanwhile
+		if err := d.roll.successor(v.last, 0).Validate(); err != nil && !v.moved {
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
-	_, err = c.stop(ctx, versions) // fails if somebody has resumed the sale
+	return nil
+}
+
+func (d *draining) drainPaused(ctx context.Context) error {
+	if _, err := d.stop(ctx, d.versions); err != nil {
+		return err
+	}
+	if err := d.drain(ctx); err != nil {
+		return err
+	}
+	if err := d.confirmDrop(len(d.queue.awaited) + len(d.queue.silent)); err != nil {
+		return err
+	}
+	_, err := d.stop(ctx, d.versions) // fails if somebody has resumed the sale
 	return err
 }
 
-// drain returns how many buyers of the stopped versions are still queued at the deadline.
-func (c closing) drain(ctx context.Context, versions []ending, deadline time.Time) (int, error) {
-	queued, err := c.queuedBuyers(ctx, versions)
-	for err == nil && len(queued) > 0 && time.Now().Before(deadline) {
-		c.roll.waiting(texts.Say("roll.drains", "n", len(queued)))
-		if _, err := nextPoll(ctx, time.After(time.Until(deadline))); err != nil {
-			return 0, err
-		}
-		queued, err = c.unanswered(ctx, queued)
+func (d *draining) confirmDrop(buyers int) error {
+	if buyers > d.agreed && d.roll.MayDrop != nil && !d.roll.MayDrop(buyers) {
+		return fmt.Errorf("%d %w", buyers, ErrBuyersQueued)
 	}
-	return len(queued), err
+	d.agreed = buyers
+	return nil
+}
+
+// drain waits for the buyers of the stopped versions. All its calls share one deadline.
+func (d *draining) drain(ctx context.Context) error {
+	if d.deadline.IsZero() {
+		d.deadline = time.Now().Add(d.roll.DrainLimit())
+	}
+	err := d.queue.read(ctx, d.versions)
+	for err == nil && len(d.queue.awaited) > 0 && time.Now().Before(d.deadline) {
+		d.roll.waiting(texts.Say("roll.drains", "n", len(d.queue.awaited)))
+		if _, err := nextPoll(ctx, time.After(time.Until(d.deadline))); err != nil {
+			return err
+		}
+		err = d.queue.refresh(ctx)
+	}
+	return err
 }

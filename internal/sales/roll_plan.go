@@ -1,7 +1,6 @@
 package sales
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -34,7 +33,12 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 	if r.To, err = m.nextVersion(ctx, *r, p.registered); err != nil {
 		return p, err
 	}
-	if p.old, err = r.ending(p.registered); err != nil {
+	states, err := m.readStates(ctx, p.registered)
+	if err != nil {
+		return p, err
+	}
+	p.pauses = states.pauses
+	if p.old, err = r.ending(states.buckets, p.pauses); err != nil {
 		return p, err
 	}
 	if p.present, p.left, err = m.presentBuckets(ctx, *r, p.old); err != nil {
@@ -45,8 +49,7 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 			return p, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
-	p.pauses, err = m.Postgres.Registry.Pauses(ctx, p.registered)
-	return p, cmp.Or(err, r.refusePausedSince(p))
+	return p, r.refusePausedSince(p)
 }
 
 // PlannedSKU is what a roll would do with one SKU.
@@ -55,6 +58,7 @@ type PlannedSKU struct {
 	Next       Spec // its Total is what Redis has available now
 	Selling    bool // the old version still sells, or is only paused
 	Queued     int  // buyers whom a roll of shop.stock waits for, and may drop
+	Silent     int  // buyers whom it drops without waiting
 	Stragglers int  // old reservations that any other roll waits for before it pauses
 }
 
@@ -64,27 +68,27 @@ func (m *Manager) PlanRoll(ctx context.Context, r Roll) ([]PlannedSKU, error) {
 	if err != nil {
 		return nil, err
 	}
-	stragglers, err := m.stragglers(ctx, plan.old)
+	stragglers, err := m.stragglers(ctx, r, plan.old)
 	if err != nil {
 		return nil, err
 	}
 	if err := m.refuseHeld(ctx, r, stragglers); err != nil {
 		r.notef("the roll would be refused: %v", err)
 	}
-	var queued []reservation.Ref
+	q := m.newQueue(r)
 	ours, err := m.Postgres.HasReferenceStock(ctx)
 	if ours {
-		queued, err = m.queuedBuyers(ctx, plan.old)
+		err = q.read(ctx, plan.old)
 	}
 	if err != nil {
 		return nil, err
 	}
-	queuedOf, stragglersOf := countBySKU(queued), countBySKU(stragglers)
+	queuedOf, silentOf, stragglersOf := countBySKU(refsOf(q.awaited)), countBySKU(refsOf(q.silent)), countBySKU(stragglers)
 	planned := make([]PlannedSKU, len(plan.old))
 	for i, v := range plan.old {
 		planned[i] = PlannedSKU{
 			From: v.last.Version, Next: r.successor(v.last, plan.left[i]), Selling: notAllClosed(v.buckets) && v.last.EndsAt.After(time.Now()),
-			Queued: queuedOf[v.last.SKUID], Stragglers: stragglersOf[v.last.SKUID],
+			Queued: queuedOf[v.last.SKUID], Silent: silentOf[v.last.SKUID], Stragglers: stragglersOf[v.last.SKUID],
 		}
 	}
 	return planned, nil
@@ -129,6 +133,8 @@ type ending struct {
 	buckets []pgstore.RegisteredScope
 	begun   bool // a roll has noted it, and may have paused or closed it
 	moved   bool // its successor has the units
+
+	pausedByRoll bool // in some bucket, and by nobody else
 }
 
 func (v ending) closedByRoll() bool { return v.begun && !v.moved && !notAllClosed(v.buckets) }
@@ -152,7 +158,7 @@ func lastVersions(registered []pgstore.RegisteredScope, to int64) map[string]*en
 
 // ending returns the versions that the roll ends. It refuses if an older version is still open, or
 // if another one has followed.
-func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
+func (r Roll) ending(registered []pgstore.RegisteredScope, pauses map[reservation.Scope]pgstore.Pauses) ([]ending, error) {
 	last := lastVersions(registered, r.To)
 	if len(last) == 0 {
 		return nil, fmt.Errorf("no SKU has a version before %d", r.To)
@@ -172,7 +178,7 @@ func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
 	if err := r.checkNamed(last); err != nil {
 		return nil, err
 	}
-	return r.continuing(last)
+	return r.continuing(last, pauses)
 }
 
 func (r Roll) checkNamed(last map[string]*ending) error {
@@ -186,11 +192,14 @@ func (r Roll) checkNamed(last map[string]*ending) error {
 
 // continuing leaves out SKUs whose sale a person stopped, so that a roll meant for other SKUs does
 // not reopen them.
-func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
+func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]pgstore.Pauses) ([]ending, error) {
 	var versions []ending
 	var paused []string
 	for _, sku := range slices.Sorted(maps.Keys(last)) { // the order in which rows are locked
 		v := last[sku]
+		v.pausedByRoll = slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool {
+			return b.State == reservation.ScopePaused && onlyOfRolls(pauses[b.Scope])
+		})
 		var stopped string
 		has := func(state string) bool { return slices.ContainsFunc(v.buckets, inState(state)) }
 		switch {
@@ -198,7 +207,7 @@ func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
 		case !v.last.EndsAt.After(time.Now()):
 			stopped = "has ended"
 		case has(reservation.ScopeActive), has(reservation.ScopePrepared):
-		case v.begun: // the roll paused or closed it
+		case v.begun, v.pausedByRoll: // an interrupted roll, or its abort, has left it paused or closed
 		case has(reservation.ScopePaused):
 			paused = append(paused, sku)
 		default:

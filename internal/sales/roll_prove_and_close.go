@@ -3,6 +3,7 @@ package sales
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -92,9 +93,9 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 // and only then closes them. A paused version can be recounted and resumed, a closed one
 // cannot. It returns numbers that were the same before the proof and after the close.
 func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, error) {
-	timeUp := c.roll.timeUp()
+	timeUp, pauseOver := c.roll.timeUp(), time.After(cmp.Or(c.roll.longestPause, longestPause))
 	for range maxProofs {
-		before, err := c.awaitDecided(ctx, versions, timeUp)
+		before, err := c.awaitDecided(ctx, versions, timeUp, pauseOver)
 		if err != nil {
 			return proof{}, err
 		}
@@ -118,12 +119,19 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 	return proof{}, fmt.Errorf("%w: its stock changed during each of %d reconciliations; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
 }
 
-// awaitDecided keeps the versions stopped until none of their reservations is undecided.
-func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-chan time.Time) (numbers, error) {
+// awaitDecided keeps the versions stopped until none of their reservations is undecided, or the pause is over.
+func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp, pauseOver <-chan time.Time) (numbers, error) {
 	for {
 		now, err := c.stop(ctx, versions)
 		if err != nil || now.undecided() == 0 {
 			return now, err
+		}
+		select {
+		case <-pauseOver:
+			if err := c.resumeForStragglers(ctx, versions); err != nil {
+				return nil, err
+			}
+		default:
 		}
 		c.roll.waiting(texts.Say("roll.waits_paused", "n", now.undecided()))
 		if inTime, err := nextPoll(ctx, timeUp); !inTime {
@@ -168,19 +176,26 @@ func (c closing) stopBuckets(ctx context.Context, versions []ending, scopes []re
 		}
 		registered[b.Scope] = lua.State(b.State)
 	}
-	changes := map[lua.State][]reservation.Scope{}
+	var toPause, toClose, pausedByShop []reservation.Scope
 	for i, s := range snapshots {
-		if s.Err != nil {
+		switch target, due := stoppedState(s.State, registered[scopes[i]]); {
+		case s.Err != nil:
 			return s.Err
-		}
-		if target, due := stoppedState(s.State, registered[scopes[i]]); due {
-			changes[target] = append(changes[target], scopes[i])
+		case !due:
+		case target == lua.StateClosed:
+			toClose = append(toClose, scopes[i])
+		case s.State == lua.StatePaused && !onlyOfRolls(c.pausesBefore[scopes[i]]):
+			pausedByShop = append(pausedByShop, scopes[i])
+		default:
+			toPause = append(toPause, scopes[i])
 		}
 	}
-	for target, group := range changes {
-		if err := c.change(ctx, group, target, pgstore.PauseOfRoll, c.actor, c.reason); err != nil {
-			return fmt.Errorf("stop the old version: %w", err)
-		}
+	err = errors.Join(
+		c.change(ctx, pausedByShop, lua.StatePaused, pgstore.PauseUnknown, c.actor, "found paused in Redis"),
+		c.Change(ctx, toClose, lua.StateClosed, c.actor, c.reason),
+		c.pause(ctx, toPause))
+	if err != nil {
+		return fmt.Errorf("stop the old version: %w", err)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []en
 		return err
 	}
 	present, _, err := m.presentBuckets(ctx, r, versions)
-	if err != nil || !slices.ContainsFunc(versions, ending.sells) {
+	if err != nil || !stillSelling(versions) {
 		return err
 	}
 	if err := m.proveConsistent(ctx, r, versions, present, true); err != nil {
@@ -75,6 +75,7 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 	}
 	if selling {
 		o.Rate = r.Reconcile.Rate
+		o.Checks = slices.DeleteFunc(o.Checks, func(id string) bool { return id == reconcile.CheckStateRegressed }) // the pause aligns the states
 	}
 	report, err := reconciler.Run(ctx, o)
 	if err != nil {

@@ -7,28 +7,76 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// stragglerAge is the age from which a reservation may stay undecided until it expires.
-const stragglerAge = 30 * time.Second
+const (
+	// stragglerAge is the age from which an unanswered reservation may stay undecided until it expires.
+	stragglerAge = 30 * time.Second
+	// longestPause is how long a roll of an adopter's stock table locks buyers out for undecided reservations.
+	longestPause = time.Minute
+)
 
-// stragglers lists the old undecided reservations for which a roll of an adopter's stock table would keep a running
-// sale paused.
-func (m *Manager) stragglers(ctx context.Context, versions []ending) (old []reservation.Ref, _ error) {
+// stragglersError ends an attempt to roll. The sale is open, and the next attempt follows once these are decided.
+type stragglersError struct{ refs []reservation.Ref }
+
+func (e *stragglersError) Error() string { return fmt.Sprint(len(e.refs), " ", ErrUndecided) }
+
+// stillSelling reports whether a roll has yet to lock the versions' buyers out.
+func stillSelling(versions []ending) bool {
+	return slices.ContainsFunc(versions, ending.sells) && !slices.ContainsFunc(versions, func(v ending) bool { return v.pausedByRoll })
+}
+
+// stragglers lists the reservations for which a roll of an adopter's stock table would probably pause a running sale in vain.
+// Those that only wait for the consumer's backlog or the early check get more time, because a busy sale always has some.
+func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
 	ours, err := m.Postgres.HasReferenceStock(ctx)
-	if err != nil || ours || !slices.ContainsFunc(versions, ending.sells) {
+	if err != nil || ours || !stillSelling(versions) {
 		return nil, err
 	}
 	all, err := m.readUndecided(ctx, versions)
-	for _, u := range all {
-		if u.age > stragglerAge {
-			old = append(old, u.Ref)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return old, err
+	all = slices.DeleteFunc(all, func(u undecided) bool { return !u.olderThan(stragglerAge) })
+	old, doubtful := pass.Split(all, func(u *undecided) bool { return u.olderThan(longestPause) })
+	messages := r.searchMessages(ctx, doubtful)
+	doubtful = slices.DeleteFunc(doubtful, func(u undecided) bool { return messages[u.record.MessageID].State == reservation.MessagePending })
+	doubtful, err = m.unanswered(ctx, doubtful)
+	return refsOf(slices.Concat(old, doubtful)), err
+}
+
+// yieldToStragglers returns a [stragglersError] if there are any.
+func (m *Manager) yieldToStragglers(ctx context.Context, r Roll, versions []ending) error {
+	refs, err := m.stragglers(ctx, r, versions)
+	if err != nil || len(refs) == 0 {
+		return err
+	}
+	return &stragglersError{refs}
+}
+
+// resumeForStragglers ends a pause that reservations have outlasted, and returns a [stragglersError]. It returns nil
+// if the roll has nothing to resume.
+func (c closing) resumeForStragglers(ctx context.Context, versions []ending) error {
+	left, err := c.readUndecided(ctx, versions)
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	rolling, err := c.rollingBuckets(ctx, c.roll.ActivityID)
+	if err != nil {
+		return err
+	}
+	if paused, _, err := c.resumable(ctx, rolling); err != nil || len(paused) == 0 {
+		return err
+	}
+	if err := c.resume(ctx, "the roll waits for undecided reservations"); err != nil {
+		return err
+	}
+	c.roll.notef("%s", texts.Say("roll.resumed", "n", len(left)))
+	return &stragglersError{refsOf(left)}
 }
 
 // awaitStragglers waits until the reservations are decided, while the sale goes on.
@@ -47,7 +95,7 @@ func (m *Manager) awaitStragglers(ctx context.Context, r Roll, left []reservatio
 			return err
 		}
 		if !inTime && len(left) > 0 {
-			return fmt.Errorf("%w: %d of them are older than %s, and `reconciler status` says what they wait for. Nothing was paused. Try again later: `%s`",
+			return fmt.Errorf("%w: %d of them are older than %s, and `reconciler status` says what they wait for. The sale stays open. Try again later: `%s`",
 				ErrUndecided, len(left), stragglerAge, r.command())
 		}
 	}
@@ -84,11 +132,11 @@ func (m *Manager) refuseHeld(ctx context.Context, r Roll, refs []reservation.Ref
 	}
 	for scope, ids := range byScope {
 		if slices.Contains(held, scope) {
-			return fmt.Errorf("%w, and SKU %s is on hold. Nothing was paused. Run `reconciler scope unhold %s`, then `%s`",
+			return fmt.Errorf("%w, and SKU %s is on hold. The sale stays open. Run `reconciler scope unhold %s`, then `%s`",
 				ErrUndecided, scope.SKUID, texts.BucketFlags(scope), r.command())
 		}
 		if i := slices.IndexFunc(tasks, func(t pgstore.Task) bool { return holds(t, scope, ids) }); i >= 0 {
-			return fmt.Errorf("%w, and task %d (%s) holds some of SKU %s. Nothing was paused. Follow `reconciler task show %[2]d`, then run `%[5]s`",
+			return fmt.Errorf("%w, and task %d (%s) holds some of SKU %s. The sale stays open. Follow `reconciler task show %[2]d`, then run `%[5]s`",
 				ErrUndecided, tasks[i].ID, tasks[i].Kind, scope.SKUID, r.command())
 		}
 	}

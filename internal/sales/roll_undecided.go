@@ -3,10 +3,10 @@ package sales
 import (
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -15,40 +15,65 @@ import (
 // pageSize is how many reservations one round trip reads.
 const pageSize = 1000
 
+// searchLimit bounds a search in RocketMQ. Without its result, a roll only waits longer.
+const searchLimit = 5 * time.Second
+
 // undecided is a reservation in the expiry index.
 type undecided struct {
 	reservation.Ref
-	age          time.Duration // the maximum if its record is lost or malformed
-	expectsOrder bool
+	record reservation.Reservation // zero if it is lost or malformed, which makes it count as old
+	skewMS int64                   // its Redis node's clock minus ours
+}
+
+func (u *undecided) nowMS() int64 { return time.Now().UnixMilli() + u.skewMS }
+
+func (u *undecided) olderThan(age time.Duration) bool {
+	return u.nowMS()-u.record.ReservedAtMS > age.Milliseconds()
+}
+
+func (u *undecided) expectsOrder() bool {
+	return u.record.Status.Unsent() || u.record.Status == reservation.StatusEnqueued
+}
+
+// overdue reports whether the reservation is silent once its message is consumed.
+func (u *undecided) overdue() bool {
+	return pass.UnansweredOf(&reservation.Input{Member: reservation.Member{Reservation: u.record}, NowMS: u.nowMS()}).Overdue
+}
+
+func refsOf(all []undecided) []reservation.Ref {
+	refs := make([]reservation.Ref, len(all))
+	for i := range all {
+		refs[i] = all[i].Ref
+	}
+	return refs
 }
 
 // readUndecided lists the undecided reservations of the versions whose units have not moved.
 func (m *Manager) readUndecided(ctx context.Context, versions []ending) (all []undecided, _ error) {
 	scopes := scopesOf(slices.DeleteFunc(slices.Clone(versions), func(v ending) bool { return v.moved }))
-	nowMS := map[reservation.Scope]int64{}
+	skewMS := map[reservation.Scope]int64{}
 	for i, s := range m.Redis.Snapshots(ctx, scopes) {
 		if s.Err != nil {
 			return nil, s.Err
 		}
 		if s.Configured() && s.Expiry > 0 {
-			nowMS[scopes[i]] = s.TimeMS
+			skewMS[scopes[i]] = s.TimeMS - time.Now().UnixMilli()
 		}
 	}
-	refs, err := m.expiryMembers(ctx, slices.Collect(maps.Keys(nowMS)))
+	refs, err := m.expiryMembers(ctx, slices.Collect(maps.Keys(skewMS)))
 	if err != nil {
 		return nil, err
 	}
 	for page := range slices.Chunk(refs, pageSize) {
 		for i, reply := range m.Redis.Members(ctx, page) {
-			switch r := reply.Reservation; {
-			case reply.Err != nil:
+			if reply.Err != nil {
 				return nil, reply.Err
-			case reply.Missing || reply.Malformed != nil:
-				all = append(all, undecided{Ref: page[i], age: math.MaxInt64})
-			default:
-				age := time.Duration(nowMS[page[i].Scope]-r.ReservedAtMS) * time.Millisecond
-				all = append(all, undecided{page[i], age, r.Status.Unsent() || r.Status == reservation.StatusEnqueued})
 			}
+			u := undecided{Ref: page[i], skewMS: skewMS[page[i].Scope]}
+			if !reply.Missing && reply.Malformed == nil {
+				u.record = reply.InScope()
+			}
+			all = append(all, u)
 		}
 	}
 	return all, nil
@@ -79,35 +104,34 @@ func (m *Manager) expiryMembers(ctx context.Context, scopes []reservation.Scope)
 	return slices.Collect(maps.Keys(members)), nil
 }
 
-// queuedBuyers lists the reservations that still wait for the consumer.
-func (m *Manager) queuedBuyers(ctx context.Context, versions []ending) ([]reservation.Ref, error) {
-	all, err := m.readUndecided(ctx, versions)
-	if err != nil {
-		return nil, err
+// searchMessages returns the state of the reservations' messages by message id, as far as RocketMQ tells in time.
+func (r Roll) searchMessages(ctx context.Context, of []undecided) map[string]reservation.MessageEvidence {
+	if r.Messages == nil || len(of) == 0 {
+		return nil
 	}
-	var refs []reservation.Ref
-	for _, u := range all {
-		if u.expectsOrder {
-			refs = append(refs, u.Ref)
-		}
+	queries := make([]reservation.MessageQuery, len(of))
+	for i := range of {
+		queries[i] = of[i].record.MessageQuery()
 	}
-	return m.unanswered(ctx, refs)
+	ctx, cancel := context.WithTimeout(ctx, searchLimit)
+	defer cancel()
+	return r.Messages.Gather(ctx, of[0].nowMS(), queries)
 }
 
 // unanswered keeps the reservations without an order or a claim. Redis cannot tell: a consumer need not mark its orders there.
-func (m *Manager) unanswered(ctx context.Context, refs []reservation.Ref) (left []reservation.Ref, _ error) {
-	for page := range slices.Chunk(refs, pageSize) {
+func (m *Manager) unanswered(ctx context.Context, all []undecided) (left []undecided, _ error) {
+	for page := range slices.Chunk(all, pageSize) {
 		ids := make([]string, len(page))
-		for i, ref := range page {
-			ids[i] = ref.ID
+		for i, u := range page {
+			ids[i] = u.ID
 		}
 		records, err := m.Postgres.Records(ctx, ids)
 		if err != nil {
 			return nil, err
 		}
-		for _, ref := range page {
-			if r := records[ref.ID]; r.Claim == nil && len(r.Orders) == 0 {
-				left = append(left, ref)
+		for _, u := range page {
+			if r := records[u.ID]; r.Claim == nil && len(r.Orders) == 0 {
+				left = append(left, u)
 			}
 		}
 	}

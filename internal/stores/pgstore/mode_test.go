@@ -129,7 +129,7 @@ var free = []string{
 	// The registry of activities and scopes, which a person changes.
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
-	"EverPausedAsActivity", "PauseScopes", "RollRunning",
+	"AnnounceRollPause", "PausesWithAnnounced", "PurchaseLimits", "EverPausedAsActivity", "PauseScopes", "RollRunning",
 
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",

@@ -1289,6 +1289,19 @@ roll.drops:
   en: '{n} queued buyers lose their purchase and must buy again. Check the consumer, and allow a longer --wait next time.'
   one: 1 queued buyer loses the purchase and must buy again. Check the consumer, and allow a longer --wait next time.
   zh: '{n} 位排队用户购买失败，需要重新下单。请检查消费者，下次可调大 --wait。'
+roll.drops_silent:
+  en: '{n} queued buyers lose their purchase: the consumer took their messages and gave no answer. Unless it declined them on purpose, check its log.'
+  one: '1 queued buyer loses the purchase: the consumer took the message and gave no answer. Unless it declined the buyer on purpose, check its log.'
+  zh: '{n} 位排队用户将购买失败：消费者已消费其消息，但既未成单也未拒单。如非有意拒单，请检查消费者日志。'
+roll.resumed:
+  en: '{n} reservations are still undecided after a one-minute pause. The sale is open again, and the roll continues once they are decided.'
+  one: 1 reservation is still undecided after a one-minute pause. The sale is open again, and the roll continues once it is decided.
+  zh: 暂停一分钟后仍有 {n} 条预占待判定。秒杀已恢复售卖，判定完成后将继续切换版本。
+roll.waits_again:
+  en: >-
+    More undecided reservations delay the roll. A buyer whom the consumer declines silently holds it up until the reservation
+    expires, so have the consumer reject explicitly, with `seckill.reject_reservation`. `reconciler status` shows other causes, such as a backlog.
+  zh: 又有待判定的预占拖延了版本切换。消费者静默拒绝的用户会使切换一直等到预占过期，请让消费者通过 `seckill.reject_reservation` 显式拒单。消息积压等其他原因见 `reconciler status`。
 roll.waits_selling:
   en: >-
     The sale stays open while the roll waits for the daemon to decide {n} older reservations. That can take until they

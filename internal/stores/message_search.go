@@ -1,0 +1,16 @@
+package stores
+
+import (
+	"log/slog"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+)
+
+// OpenMessageSearch lets a command search for order messages without recording anything. It connects on first use, so
+// an error means wrong settings.
+func OpenMessageSearch(c config.RocketMQ, postgres *pgstore.Store, redis *redisstore.Store) (*rocketmq.RoutedEvidence, error) {
+	return rocketmq.NewRoutedEvidence(c, readOnlyRegistry{registry{postgres, redis}}, slog.Default())
+}
