@@ -125,7 +125,18 @@ func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 	if err := m.previewInterrupted(ctx, r, &p); err != nil {
 		return p, err
 	}
+	m.previewPurchaseLimit(ctx, &p)
 	return p, m.previewUnits(ctx, a, &p)
+}
+
+// previewPurchaseLimit notes that the new version's Redis keys know nothing of earlier buyers, where no index does either.
+func (m *Manager) previewPurchaseLimit(ctx context.Context, p *Preview) {
+	limits, _ := m.Postgres.PurchaseLimits(ctx) // a hint must not block the roll, and doctor reports the error
+	for _, l := range limits {
+		if l.Missing() {
+			p.Notes = append(p.Notes, l.WhyMissing())
+		}
+	}
 }
 
 // previewUnits notes a slip where shop.stock has more units than the version was given, since the roll hands on all.

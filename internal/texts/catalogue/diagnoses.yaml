@@ -272,6 +272,12 @@ seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.s
 cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
 create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）
 check that the login can read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
+use a unique index on activity, SKU and user that leaves out cancelled orders (docs/adopt/adopting.md#one-order-per-buyer): 请在活动、SKU 和用户上建立不含已取消订单的唯一索引（docs/adopt/adopting.md#one-order-per-buyer）
+'the unique index {index} includes cancelled orders: a buyer who cancels and buys again is queued and gets no order': 唯一索引 {index} 包含已取消的订单：用户取消后再次抢购，会进入排队却无法成单
+the unique index {index} includes the version or bucket, so earlier buyers can order again after a roll unless your consumer refuses them (docs/adopt/adopting.md#one-order-per-buyer): 唯一索引 {index} 包含版本或库存桶，除非消费者自行拒单，已购用户在版本切换后可以再次下单（docs/adopt/adopting.md#one-order-per-buyer）
+'{table} has no unique index on activity, SKU and user, so earlier buyers can order again after a roll unless your consumer refuses them (docs/adopt/adopting.md#one-order-per-buyer)': '{table} 没有活动、SKU 和用户上的唯一索引，除非消费者自行拒单，已购用户在版本切换后可以再次下单（docs/adopt/adopting.md#one-order-per-buyer）'
+cannot tell from the indexes of {table} whether earlier buyers are refused after a roll (docs/adopt/adopting.md#one-order-per-buyer): 无法根据 {table} 的索引判断版本切换后是否会拒绝已购用户（docs/adopt/adopting.md#one-order-per-buyer）
+'{index} refuses earlier buyers after a roll': '{index} 会在版本切换后拒绝已购用户'
 '{sale} has {n} units ({added} added, {withdrawn} withdrawn)': '{sale} 共 {n} 件（追加 {added}，撤回 {withdrawn}）'
 '{units}, but a stock adjustment is unfinished, so Redis offers a different quantity': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
 see `reconciler transfer list --open`; the daemon finishes it in act mode: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它

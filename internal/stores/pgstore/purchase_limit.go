@@ -1,0 +1,104 @@
+package pgstore
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// PurchaseLimit is what an order table's unique indexes show of the rule "one active order per activity, SKU and user".
+// The shop may also enforce that rule in its code, which cannot be seen.
+type PurchaseLimit struct {
+	Table         string
+	KnowsUser     bool     // the table's user column is known
+	Enforced      []string // indexes that refuse a second order in any version
+	PerVersion    []string // indexes that include the version or bucket, and so allow one after a roll
+	Unclear       []string // indexes with the user whose effect depends on other columns, expressions or partitions
+	WithCancelled []string // indexes that also refuse a buyer whose order is cancelled
+}
+
+// Missing reports whether no index refuses an earlier buyer after a roll.
+func (l PurchaseLimit) Missing() bool { return l.KnowsUser && len(l.Enforced)+len(l.Unclear) == 0 }
+
+// uniqueIndex lists its columns by their names in seckill.order_evidence, and those of unknown meaning as "".
+type uniqueIndex struct {
+	Name        string   `json:"name"`
+	Keys        []string `json:"keys"`
+	Others      []string `json:"others"` // in its predicate and expressions
+	Expressions bool     `json:"expressions"`
+	OfPartition bool     `json:"of_partition"`
+}
+
+// uniqueIndexesSQL takes a column's meaning from the order trigger's mapping, or else from its name. The mapping has
+// neither the request id nor the creation time.
+const uniqueIndexesSQL = `
+	WITH known AS (
+		SELECT t.relation, a.attname, coalesce(
+			(SELECT min(key) FROM jsonb_each_text(t.columns) WHERE value = a.attname),
+			CASE WHEN a.attname = t.reservation_column THEN 'reservation_id'
+			     WHEN a.attname = t.order_column THEN 'order_id'
+			     WHEN a.attname ~* '^request(_?(id|no))?$' THEN 'request_id'
+			     WHEN a.attname IN ('activity_id', 'sku_id', 'user_id', 'activity_version', 'bucket_id', 'created_at')
+			          AND NOT t.columns ? a.attname::text THEN a.attname::text END, '') AS meaning
+		FROM seckill.order_table AS t JOIN pg_attribute AS a ON a.attrelid = t.relation AND a.attnum > 0 AND NOT a.attisdropped)
+	SELECT t.relation::text, bool_or(t.meaning = 'user_id'), (
+		SELECT coalesce(jsonb_agg(jsonb_build_object(
+			'name', i.indexrelid::regclass::text, 'keys', c.keys, 'others', c.others,
+			'expressions', i.indexprs IS NOT NULL, 'of_partition', i.indrelid <> t.relation) ORDER BY i.indexrelid), '[]')
+		FROM pg_index AS i JOIN pg_class AS x ON x.oid = i.indexrelid CROSS JOIN LATERAL (
+			SELECT array_agg(k.meaning) FILTER (WHERE a.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])) AS keys,
+			       array_agg(k.meaning) FILTER (WHERE concat(i.indpred, i.indexprs) LIKE '%:varattno ' || a.attnum || ' %') AS others
+			FROM pg_attribute AS a JOIN known AS k ON (k.relation, k.attname) = (t.relation, a.attname) WHERE a.attrelid = i.indrelid) AS c
+		WHERE i.indisunique AND i.indisvalid AND NOT x.relispartition AND t.relation IN (i.indrelid, pg_partition_root(i.indrelid)))
+	FROM known AS t GROUP BY t.relation ORDER BY 1`
+
+// PurchaseLimits reads the unique indexes of every order table. It reads only the catalog, and locks no order table.
+func (s *Store) PurchaseLimits(ctx context.Context) ([]PurchaseLimit, error) {
+	return collect(ctx, s, "read the order tables' unique indexes", func(row pgx.CollectableRow) (l PurchaseLimit, err error) {
+		var indexes []uniqueIndex
+		err = row.Scan(&l.Table, &l.KnowsUser, &indexes)
+		for _, index := range indexes {
+			l.add(index)
+		}
+		return l, err
+	}, uniqueIndexesSQL)
+}
+
+func (i uniqueIndex) hasKey(anyOf ...string) bool {
+	return slices.ContainsFunc(i.Keys, func(column string) bool { return slices.Contains(anyOf, column) })
+}
+
+// limitsUsers is false if the index lacks the user, or has a column that differs in each order.
+func (i uniqueIndex) limitsUsers() bool {
+	hasUser := i.hasKey("user_id") || i.Expressions && slices.Contains(i.Others, "user_id")
+	return hasUser && !i.hasKey("reservation_id", "order_id", "request_id", "created_at")
+}
+
+func (l *PurchaseLimit) add(i uniqueIndex) {
+	if !i.limitsUsers() {
+		return
+	}
+	understood := !i.Expressions && !i.hasKey("")
+	switch {
+	case i.hasKey("activity_version", "bucket_id"):
+		l.PerVersion = append(l.PerVersion, i.Name)
+	case understood && !i.OfPartition:
+		l.Enforced = append(l.Enforced, i.Name)
+	default:
+		l.Unclear = append(l.Unclear, i.Name)
+	}
+	if understood && !slices.Contains(i.Others, "") { // any unknown column may be the order's status
+		l.WithCancelled = append(l.WithCancelled, i.Name)
+	}
+}
+
+// WhyMissing explains a limit that is [PurchaseLimit.Missing].
+func (l PurchaseLimit) WhyMissing() string {
+	const effect = ", so earlier buyers can order again after a roll unless your consumer refuses them (docs/adopt/adopting.md#one-order-per-buyer)"
+	if len(l.PerVersion) > 0 {
+		return "the unique index " + strings.Join(l.PerVersion, ", ") + " includes the version or bucket" + effect
+	}
+	return l.Table + " has no unique index on activity, SKU and user" + effect
+}
