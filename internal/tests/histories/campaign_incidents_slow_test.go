@@ -119,9 +119,6 @@ func (c *campaign) declineFew(s step) {
 		c.mishandle(r, shop.Fault(s.option("fault")))
 		c.declined[r] = true
 	}
-	if c.has("table", "own") { // a roll would stay paused for a younger reservation, as docs/operate/scopes.md says
-		c.pass(31 * time.Second)
-	}
 }
 
 // skipMany acknowledges the messages of more buyers than the release limit allows. One resend must save them all.

@@ -16,25 +16,40 @@ const (
 	rollOverhead = 10 * time.Second
 	// drainLimit is how long a roll of shop.stock waits for a buyer who gets no answer.
 	drainLimit = 30 * time.Second
+	// silentAfter is the age from which it waits no longer, if the buyer's message is consumed.
+	silentAfter = time.Minute
+	// stragglerAge is the age from which a roll of an own table waits for such a buyer without pausing.
+	stragglerAge = 30 * time.Second
+	// longestPause is how long it pauses for a younger one.
+	longestPause = time.Minute
 	// earlyCheck is how long the daemon takes to confirm an order that the consumer did not mark in Redis.
 	earlyCheck = 30 * time.Second
 )
+
+// drawRoll draws a roll of the activity, and what it has to cope with.
+func (d *dice) drawRoll(activity, decline string) string {
+	const resell = "cancel\nwait 25s\nrush\nwait 5s"
+	before := pick(d, "", "cancel", decline, decline+"\nwait 31s", decline+"\nwait 61s", resell, resell+"\npay")
+	return before + "\nroll" + activity + pick(d, "", " queued=8") + pick(d, "", " paid=1", " pulled=1")
+}
 
 func (c *campaign) rollActivity(s step) {
 	if c.ended[s.option("activity")] {
 		return
 	}
 	roll := func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile}, person, reason)
+		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile, Messages: c.processes[person]}, person, reason)
 		return err
 	}
-	c.pass(backOnSale - time.Since(c.paidAt)) // an order that still waits for a unit when its version closes needs an operator
 	if slices.ContainsFunc(c.chosen(s), func(a *article) bool { return a.byName }) {
 		outcome := c.attempt(s.with("killed", ""), roll)
 		c.expectf(strings.Contains(outcome, "--reopen "), "pause: a roll does not refuse a paused SKU: %s", outcome)
 		c.judgeStates()
 	}
 	c.resumeAll(s)
+	if s.option("pulled") != "" {
+		c.rollBesideShopsPause(s, roll)
+	}
 	if queued := s.number("queued"); queued > 0 {
 		c.crowd(s, int(queued))
 	}
@@ -49,44 +64,103 @@ func (c *campaign) rollActivity(s step) {
 	}
 	for _, a := range c.chosen(s) {
 		a.pauses = pauses{}
+		if s.option("paid") != "" {
+			c.payLateInOldVersion(a)
+		}
 	}
+}
+
+// rollBesideShopsPause pauses a SKU only in Redis, and for too short a time to be an incident.
+func (c *campaign) rollBesideShopsPause(s step, roll operation) {
+	v := c.current(c.chosen(s)[0])
+	_, buckets := c.available(v)
+	set := func(state string) {
+		for bucket := range buckets {
+			c.must(c.redis.HSet(c.ctx, v.Scope(bucket).MetaKey(), "state", state).Err())
+		}
+	}
+	set("PAUSED")
+	outcome := c.invoke(s.with("killed", ""), roll)
+	c.expectf(strings.Contains(outcome, "--reopen "), "pause: a roll does not refuse a SKU that is paused in Redis: %s", outcome)
+	set("ACTIVE")
+}
+
+// payLateInOldVersion cancels an order of the rolled version, and gives its stock to one that was cancelled before.
+func (c *campaign) payLateInOldVersion(a *article) {
+	c.exec(`
+		SELECT shop.cancel_order(other), shop.pay_order(late) FROM (
+			SELECT min(order_id) FILTER (WHERE status = 'CREATED') AS other, min(order_id) FILTER (WHERE status = 'CANCELLED') AS late
+			FROM shop.orders WHERE sku_id = $1 AND activity_version = $2) AS pair
+		WHERE other IS NOT NULL AND late IS NOT NULL`, a.sku, c.current(a).Version-1)
 }
 
 // timeRoll runs one step of a roll. Before it pauses the sale, it may wait for declined buyers and confirm findings once.
 func (c *campaign) timeRoll(s step, roll operation) {
-	allowed, awaitsExpiry := c.allowedLockout(), c.hasDeclined()
+	forDeclined, awaitsExpiry := c.lockoutForDeclined(s)
+	confirming := c.timeToConfirmLatePayments()
+	allowed := rollOverhead + c.lockoutForQueue() + forDeclined + confirming
 	began := time.Now()
 	c.lockout = 0
 	c.command(s, roll)
 	took := time.Since(began)
+	c.notef("locked out for %s of %s", c.lockout, took)
 	c.expectf(c.lockout <= allowed, "roll: buyers are locked out too long: %s instead of %s", c.lockout, allowed)
-	c.expectf(awaitsExpiry || took <= allowed+c.settings.Reconcile.Settle, "roll: it takes too long: %s", took)
+	c.expectf(awaitsExpiry || took <= allowed+max(confirming, c.settings.Reconcile.Settle), "roll: it takes too long: %s", took)
 }
 
-func (c *campaign) hasDeclined() bool {
-	return slices.ContainsFunc(c.unanswered(), func(r *purchase) bool { return c.declined[r] })
-}
-
-func (c *campaign) allowedLockout() time.Duration {
-	if !c.has("table", "own") && c.hasDeclined() {
-		return rollOverhead + drainLimit
+func (c *campaign) lockoutForDeclined(s step) (lockout time.Duration, awaitsExpiry bool) {
+	for _, r := range c.unanswered() {
+		if !c.declined[r] || r.scope.ActivityID != s.option("activity") {
+			continue
+		}
+		reservedMS, err := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "reserved_at_ms").Int64()
+		c.must(err)
+		awaitsExpiry = c.has("table", "own")
+		switch age := time.Since(time.UnixMilli(reservedMS)); {
+		case !awaitsExpiry:
+			lockout = max(lockout, min(drainLimit, silentAfter-age))
+		case age <= stragglerAge:
+			lockout = longestPause
+		}
 	}
+	return lockout, awaitsExpiry
+}
+
+func (c *campaign) lockoutForQueue() time.Duration {
 	queue := time.Duration(int64(len(c.backlog()))/c.sale.number("pace")) * time.Second
 	unmarked := func(r *purchase) bool { return !c.declined[r] && c.redis.status(r) == "ENQUEUED" }
 	if c.has("table", "own") && c.has("consumer", "unchanged") && slices.ContainsFunc(c.purchases, unmarked) {
-		queue = max(queue, earlyCheck)
+		return max(queue, earlyCheck)
 	}
-	return rollOverhead + queue
+	return queue
 }
 
-// moveStockRow is the shop's part of a roll. Units that cancelled orders still hold stay with the old version.
+// timeToConfirmLatePayments is what an order without a unit adds to a roll's reconciliation: it reads counts and members twice.
+func (c *campaign) timeToConfirmLatePayments() time.Duration {
+	verdicts := c.verdicts()
+	waits := func(r *purchase) bool { return verdicts[r.id].active() && c.redis.status(r) == "" }
+	if c.has("table", "own") && slices.ContainsFunc(c.purchases, waits) {
+		return 2 * c.settings.Reconcile.Settle
+	}
+	return 0
+}
+
+// moveStockRow is the shop's part of a roll. Units that cancelled orders still hold stay with the old version, where
+// only a late payment can get them.
 func (c *campaign) moveStockRow(a *article, _ step) {
 	old, verdicts := c.current(a), c.verdicts()
+	var held, waiting int64
 	for _, r := range c.purchases {
-		if r.scope.VersionID() == old && verdicts[r.id].cancelled() && c.redis.status(r) != "" {
-			a.granted--
+		switch v := verdicts[r.id]; {
+		case r.scope.VersionID() != old:
+		case v.cancelled() && c.redis.status(r) != "":
+			held++
+		case v.active() && c.redis.status(r) == "":
+			waiting++
 		}
 	}
+	available, _ := c.available(old)
+	a.granted -= held - max(waiting-available, 0)
 	c.exec(`
 		WITH capped AS (UPDATE shop.stock SET total = sold WHERE sku_id = $1 AND activity_version = $2)
 		INSERT INTO shop.stock SELECT activity_id, sku_id, $2 + 1, total - sold FROM shop.stock WHERE sku_id = $1 AND activity_version = $2`,

@@ -29,7 +29,6 @@ type campaign struct {
 	ended          map[string]bool    // by activity
 	declined       map[*purchase]bool // by the consumer, for good
 	forgotten      map[*purchase]bool // lost by Redis, and not restored by a rebuild
-	paidAt         time.Time          // of the last late payment
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
 	limitUsedUntil time.Time // when the releases after a faulty consumer leave the window
@@ -55,7 +54,7 @@ var campaignEvents = map[string]func(*campaign, step){
 	// These need the option activity.
 	"pause":   (*campaign).pause,
 	"resume":  (*campaign).resume,
-	"roll":    (*campaign).rollActivity, // [queued=8] [killed=3] [abandoned=1]
+	"roll":    (*campaign).rollActivity, // [queued=8] [killed=3] [abandoned=1] [paid=1] [pulled=1]
 	"end":     (*campaign).endActivity,
 	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
 	"skip":    (*campaign).skipMany,
@@ -90,7 +89,7 @@ func (d *dice) campaignSteps(sku int) history {
 	whole := fmt.Sprint(" activity=a", sku%2)
 	one := fmt.Sprint(whole, " sku=s", sku)
 	decline := "decline" + whole + " fault=" + pick(d, "dropped_by_consumer", "reject_without_claim")
-	roll := pick(d, "", "cancel", decline) + "\nroll" + whole + pick(d, "", " queued=8")
+	roll := d.drawRoll(whole, decline)
 	var switches strings.Builder
 	for range 2 + d.IntN(5) {
 		switches.WriteString(pick(d, "pause", "resume") + pick(d, one, whole) + "\n")
@@ -271,7 +270,6 @@ func (c *campaign) cancelOne(a *article) bool { return c.changeOne(a, "cancel_or
 func (c *campaign) payLate(a *article, _ step) {
 	if c.cancelOne(a) {
 		c.changeOne(a, "pay_order", "CANCELLED")
-		c.paidAt = time.Now()
 	}
 }
 
