@@ -43,6 +43,8 @@ func Examine(ctx context.Context, c config.Config) Report {
 			if c.Returns.Enabled {
 				keys = append(keys, examineReturns(ctx, store)...)
 			}
+			limits, err := store.PurchaseLimits(ctx)
+			keys = append(keys, PurchaseLimits(limits, err, c.Returns.Enabled)...)
 			if !found.Settings.InRecovery {
 				keys = append(keys, Authority(examineAuthority(ctx, c.Redis, store))...)
 			}
