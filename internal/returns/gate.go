@@ -85,16 +85,15 @@ func (s *sweep) obstacleIn(scope reservation.Scope, r *offer.Reading) obstacle {
 }
 
 // obstacleInClosed does not compare the counter with the orders, which may be archived. The unit never goes on sale, and
-// [sweep.dropUnneeded] holds both against the version's stock.
+// [sweep.dropUnneeded] compares both with the version's stock.
 func obstacleInClosed(scope reservation.Scope, r *offer.Reading) obstacle {
-	switch {
-	case r.Unplaced > 0:
+	if r.Unplaced > 0 {
 		return obstacle{reason: ReasonNoVersion}
-	case slices.Contains(r.Short, scope.Bucket):
-		return obstacle{reason: ReasonShort}
-	default:
-		return obstacle{}
 	}
+	if slices.Contains(r.Short, scope.Bucket) {
+		return obstacle{reason: ReasonShort}
+	}
+	return obstacle{}
 }
 
 func obstacleInRedis(scope reservation.Scope, r *offer.Reading) obstacle {

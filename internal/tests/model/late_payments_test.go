@@ -81,7 +81,7 @@ func (m latePaymentRules) mayHandOver(w *rolledSale) bool {
 	if m.archives && !m.countsOrdersOnly {
 		taken = max(taken, w.sold)
 	}
-	return !(m.stopsAtClose && w.closed) && (m.ignoresMoves || waiting > max(taken-w.kept(), 0))
+	return (!m.stopsAtClose || !w.closed) && (m.ignoresMoves || waiting > max(taken-w.kept(), 0))
 }
 
 func (m latePaymentRules) next(s *steps[rolledSale]) {
