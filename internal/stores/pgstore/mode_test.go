@@ -69,6 +69,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		_, err := s.Registry.BeginRebuild(ctx, []reservation.Scope{scope}, "ann", "test")
 		return err
 	},
+	"WithLockedIntents": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.Registry.WithLockedIntents(ctx, []reservation.VersionID{scope.VersionID()}, func([]pgstore.Intent) {})
+	},
 	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
 	},
@@ -137,6 +140,9 @@ var free = []string{
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsWithoutOrder", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OrderedReservations", "Rebuilding",
 
+	// Repairs after a data loss.
+	"Intents", "RecreatedOrders", "ResumeScopes", "ScopesWithRecreatedOrders",
+
 	// History that the daemon trims itself.
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept",
 
@@ -144,7 +150,7 @@ var free = []string{
 	"EndSession", "SessionEnded", "SessionSecret",
 	// The accounts of sales.
 	"Accounts.Due", "Accounts.NoteLookedAt", "Accounts.OrderMarks", "Accounts.StockOfSKU", "Samples.DeleteAccounted", "Accounts.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
-	"ReturnedAt", "Accounts.Save", "Accounts.List", "UnorderedClaims",
+	"ReturnedAt", "Accounts.Save", "Accounts.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the headline.
 	"NoteBlockedReturns", "NoteWaits", "Observations", "LastObservations",
