@@ -110,7 +110,7 @@ func TestHeadline(t *testing.T) {
 		{"an incomplete comparison proves nothing", Warn, "cannot be checked", "report show r1", func(f *facts) {
 			f.compared.Verdict = reconcile.VerdictIncomplete
 		}},
-		{"a lost sale is why the comparison is incomplete", Bad, "1 thing needs you.", "doctor", func(f *facts) {
+		{"a lost sale is why the comparison is incomplete", Bad, "1 thing needs you.", "task approve --kind config_missing", func(f *facts) {
 			f.Snapshots[0].State, f.compared.Verdict = "", reconcile.VerdictIncomplete
 		}},
 		{"a known risk survives an outage", Bad, "1 sale may be unable to sell. 1 order may be a double sale.", "Redis: it is unreachable", func(f *facts) {
