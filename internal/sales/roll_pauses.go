@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -58,6 +59,19 @@ func (c closing) pause(ctx context.Context, scopes []reservation.Scope) error {
 		return err
 	}
 	return c.change(ctx, scopes, lua.StatePaused, pgstore.PauseOfRoll, c.actor, c.reason)
+}
+
+// pausedBefore is how long an interrupted roll has already locked the versions' buyers out.
+func (c closing) pausedBefore(ctx context.Context, versions []ending) (longest time.Duration, _ error) {
+	now, err := c.Postgres.ServerTime(ctx)
+	for _, v := range versions {
+		for _, b := range v.buckets {
+			if pauses := c.pausesBefore[b.Scope]; b.State == reservation.ScopePaused && onlyOfRolls(pauses) {
+				longest = max(longest, now.Sub(pauses[0].At))
+			}
+		}
+	}
+	return longest, err
 }
 
 // refuseNewPause aborts the roll if somebody has paused a SKU since it began. The new version would sell that SKU.

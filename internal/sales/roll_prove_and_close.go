@@ -93,7 +93,11 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 // and only then closes them. A paused version can be recounted and resumed, a closed one
 // cannot. It returns numbers that were the same before the proof and after the close.
 func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, error) {
-	timeUp, pauseOver := c.roll.timeUp(), time.After(cmp.Or(c.roll.longestPause, longestPause))
+	paused, err := c.pausedBefore(ctx, versions)
+	if err != nil {
+		return proof{}, err
+	}
+	timeUp, pauseOver := c.roll.timeUp(), time.After(cmp.Or(c.roll.longestPause, longestPause)-paused)
 	for range maxProofs {
 		before, err := c.awaitDecided(ctx, versions, timeUp, pauseOver)
 		if err != nil {

@@ -75,7 +75,7 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 	}
 	if selling {
 		o.Rate = r.Reconcile.Rate
-		o.Checks = slices.DeleteFunc(o.Checks, func(id string) bool { return id == reconcile.CheckStateRegressed }) // the pause aligns the states
+		o.Checks = slices.DeleteFunc(o.Checks, endsWithPause)
 	}
 	report, err := reconciler.Run(ctx, o)
 	if err != nil {
@@ -111,6 +111,12 @@ func driftChecks() (ids []string) {
 	return ids
 }
 
+// endsWithPause names the checks that are skipped while a version sells. A lagging status would also keep a late
+// payment from explaining its bucket's count.
+func endsWithPause(check string) bool {
+	return check == reconcile.CheckStateRegressed || kind.Of(check).Turn == kind.StatusTurn
+}
+
 func setOf[T comparable](items []T) map[T]bool {
 	set := make(map[T]bool, len(items))
 	for _, item := range items {
@@ -124,7 +130,7 @@ func beyondLag(r *reconcile.Report) bool {
 	busy := slices.ContainsFunc(r.Scopes, func(s reconcile.ScopeReport) bool { return s.InMotion })
 	return len(r.Incomplete) > 0 || slices.ContainsFunc(r.Findings, func(f reconcile.Finding) bool {
 		switch kind.Of(f.Check).Turn {
-		case kind.StatusTurn, kind.TransferTurn, kind.FollowTurn: // the workers settle these, and a rolled version offers nothing
+		case kind.TransferTurn, kind.FollowTurn: // the workers settle these, and a rolled version offers nothing
 			return false
 		default: // a shop may count a sale before or after it writes the order
 			return f.Severity.Drift() && (!busy || f.Check != reconcile.CheckSoldMismatch)

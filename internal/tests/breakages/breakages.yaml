@@ -745,8 +745,8 @@
 
 - name: refuse a roll for a status that only lags
   file: internal/sales/roll_reconcile.go
-  find: "case kind.StatusTurn, kind.TransferTurn,"
-  replace: "case kind.TransferTurn,"
+  find: "kind.Of(check).Turn == kind.StatusTurn"
+  replace: "false"
   package: internal/tests/histories
   test: TestSlowDays/operator_commands
 
