@@ -89,7 +89,7 @@ func (d *Discovery) discover(ctx context.Context) (imported []reservation.Versio
 	var unfinished []reservation.VersionID
 	for _, sale := range found.Sales {
 		id := sale.VersionID()
-		task := reservation.TaskReport{Kind: reservation.TaskUnregisteredScope, Scope: id.Scope(0).Tag(), Cause: sale.Cause(), Count: 1}
+		task := sale.task()
 		if !sale.Ours {
 			if task.Cause, task.Count = reservation.CauseNoOrderYet, overdue[id]; task.Count > 0 && sale.NotOurs == reconcile.NoOrderHere {
 				tasks = append(tasks, task)

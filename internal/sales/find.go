@@ -43,7 +43,8 @@ type Found struct {
 	Lost          bool // Redis assigns it to this database, so it was registered here before a restore
 	Elsewhere     bool // Redis assigns it to another database
 
-	ordered bool // this database has an order for one of its reservations
+	ordered  bool  // this database has an order for one of its reservations
+	reserved int64 // units that its buyers hold
 }
 
 // ImportedUnder reports whether the daemon registers a sale of ours by itself under that scopes.discover. A lost sale
@@ -52,12 +53,13 @@ func (f Found) ImportedUnder(policy string) bool {
 	return f.ordered && (policy == config.DiscoverImport || f.AfterImported)
 }
 
-// Cause is that of the task for a sale of ours.
-func (f Found) Cause() string {
+// task asks for the sale to be registered. That of a lost sale counts its buyers.
+func (f Found) task() reservation.TaskReport {
+	task := reservation.TaskReport{Kind: reservation.TaskUnregisteredScope, Scope: f.VersionID().Scope(0).Tag(), Cause: reservation.CauseDiscovered, Count: 1}
 	if f.Lost {
-		return reservation.CauseRegistrationLost
+		task.Cause, task.Count = reservation.CauseRegistrationLost, int(max(f.reserved, 1))
 	}
-	return reservation.CauseDiscovered
+	return task
 }
 
 // Findings are the result of a [Search], our own sales first.
@@ -216,6 +218,9 @@ func (m *Manager) determineOwner(ctx context.Context, sale *Found, l *lead) erro
 	var scopes, sold []reservation.Scope
 	for i, b := range buckets {
 		scopes = append(scopes, id.Scope(int64(i)))
+		if reserved, err := reservation.ParseNumber(b.Stock["reserved"]); err == nil {
+			sale.reserved += reserved
+		}
 		if cmp.Or(b.Stock["reserved"], "0") != "0" || cmp.Or(b.Stock["released_total"], "0") != "0" {
 			sold = append(sold, scopes[i])
 		}
