@@ -294,16 +294,21 @@ type catalogued struct {
 	paused bool
 }
 
+// include prefers the sales that still have to be paused, since one command may not reach them all.
 func (c *catalogued) include(other catalogued) {
-	c.about.Include(other.about)
-	c.paused = c.paused && other.paused
+	switch {
+	case c.paused == other.paused:
+		c.about.Include(other.about)
+	case c.paused:
+		*c = other
+	}
 }
 
 // ofKind takes a problem from the catalogue. It skips a first step that would pause an already paused sale.
 func ofKind(id string, about texts.About, paused bool) Problem {
 	e := texts.Kind(id, about)
 	p := Problem{Title: e.Title, Step: e.Steps[0], rank: rankOf(e.Risk), calls: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
-	p.advice = catalogued{id, about, paused}
+	p.advice = catalogued{id, about, paused && e.PauseStep == 1}
 	if kind.Of(id).Halts() {
 		p.rank = min(p.rank, rankHalt)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -24,6 +23,14 @@ var (
 	bareCause     = regexp.MustCompile(`^\w[\w/.-]*$`)
 	quotableCause = regexp.MustCompile(`^\w[\w/.<>: ]*$`)
 )
+
+// exampleCommands fills in the commands that only show one of the affected items.
+func exampleCommands(example string) *strings.Replacer {
+	if reservation.ValidateID(example) != nil || example[0] == '-' {
+		return strings.NewReplacer()
+	}
+	return strings.NewReplacer("show reservation RESERVATION", "show reservation "+example, "transfer show TRANSFER", "transfer show "+example)
+}
 
 // coverage rewrites the commands of an entry, which the catalogue writes for one task, to cover every affected bucket.
 type coverage struct {
@@ -48,13 +55,14 @@ func newCoverage(kind string, about About) *coverage {
 
 // steps returns the rewritten steps. If a command has no bulk form, a last step says so.
 func (c *coverage) steps(steps []Text) (rewritten []Text) {
+	examples := exampleCommands(c.Example)
 	for _, step := range steps {
 		if strings.Contains(step.EN, "{activity}") && len(c.scopes) > 1 && c.activityFlag() == "" {
 			c.partial = true
 		}
 		rewritten = append(rewritten, c.Fill(Text{
-			EN: selectingCommand.ReplaceAllStringFunc(step.EN, c.command),
-			ZH: selectingCommand.ReplaceAllStringFunc(step.ZH, c.command),
+			EN: selectingCommand.ReplaceAllStringFunc(examples.Replace(step.EN), c.command),
+			ZH: selectingCommand.ReplaceAllStringFunc(examples.Replace(step.ZH), c.command),
 		}))
 	}
 	if c.partial && len(c.scopes) > 1 {
@@ -93,7 +101,7 @@ func (c *coverage) taskCommand(name, flags string) string {
 func (c *coverage) groupCommand(name, flags string) string {
 	group := " --kind " + c.kind
 	switch {
-	case kind.Of(c.kind).Halts(), c.Past:
+	case c.OneByOne:
 		c.partial = true
 		return ""
 	case c.Task == "" || c.Cause == "": // the cause of a finding need not be that of its task

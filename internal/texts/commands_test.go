@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -26,7 +25,7 @@ func TestAdviceCoversEverySKU(t *testing.T) {
 		id, cause, _ := strings.Cut(name, "/")
 		steps := texts.Sentences(texts.Kind(id, texts.About{Cause: cause, Scope: tags[0], Task: "12", Alike: tags}).Steps...)
 		for _, c := range matches(command, steps.EN+steps.ZH) {
-			if unfilled.MatchString(c) || forOne.MatchString(c) && !noBulkForm.MatchString(c) && !kind.Of(id).Halts() {
+			if unfilled.MatchString(c) || forOne.MatchString(c) && !noBulkForm.MatchString(c) {
 				t.Errorf("%s: %s", name, c)
 			}
 		}
@@ -53,7 +52,10 @@ func TestBulkCommands(t *testing.T) {
 		{"count_drift", texts.About{Alike: skuTags(1000)}, repeat, "s999"},
 		{"count_drift", texts.About{Alike: []string{"a:7:s:s1:v:3:b:0"}}, repeat, "s0,s1"},
 		{"state_regressed", texts.About{Alike: []string{"a:7:s:s1:v:2:b:1"}}, "scope close --activity 7 --sku s0 --version 2 --bucket 0`", "close --activity 7 --sku s0,"},
-		{"return_storm", texts.About{Task: "12", Alike: two}, repeat, "resolve --kind"},
+		{"return_storm", texts.About{Task: "12", Alike: two, OneByOne: true}, repeat, "resolve --kind"},
+		{"oversold", texts.About{Task: "12", Alike: two, Past: true}, "resolve --kind oversold --activity 7", repeat},
+		{"malformed_reservation", texts.About{Example: "r1"}, "show reservation r1`", "RESERVATION"},
+		{"malformed_reservation", texts.About{Example: "r1; date"}, "show reservation RESERVATION", "date"},
 	} {
 		c.about.Scope = two[0]
 		if got := texts.Sentences(texts.Kind(c.kind, c.about).Steps...).EN; !strings.Contains(got, c.want) || strings.Contains(got, c.never) {

@@ -77,6 +77,9 @@ type About struct {
 
 	Alike []string // the tags of the buckets with the same problem; commands cover them all where they can
 	Count int64    // the affected reservations in all of them
+
+	OneByOne bool   // their tasks must not be decided together
+	Example  string // the id of an affected reservation or transfer
 }
 
 // Include adds another bucket with the same problem, unless only one of the two is past its retention.
@@ -84,6 +87,8 @@ func (a *About) Include(other About) {
 	if other.Past == a.Past {
 		a.Alike = append(a.Alike, other.Scope)
 		a.Count = max(a.Count, 1) + max(other.Count, 1)
+	} else if a.Past { // resolving the group would also end tasks that can still be repaired
+		a.OneByOne = true
 	}
 }
 

@@ -163,6 +163,7 @@ func (c Group) Entry() texts.Entry {
 		if f.Stands() {
 			about.Alike = append(about.Alike, f.Scope.Reservation().Tag())
 			about.Scope, about.Cause = about.Alike[0], f.Cause()
+			about.Example = cmp.Or(about.Example, f.Subject)
 			causes[f.Cause()] = true
 		}
 	}

@@ -62,10 +62,14 @@ type Task struct {
 
 // About names the task for the catalogue of texts.
 func (t Task) About() texts.About {
-	return texts.About{
+	about := texts.About{
 		Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself(),
-		FirstStep: t.recurrenceAdvice(),
+		FirstStep: t.recurrenceAdvice(), OneByOne: kind.Of(t.Kind).Halts(),
 	}
+	if len(t.Sample) > 0 {
+		about.Example = t.Sample[0]
+	}
+	return about
 }
 
 // LiftedByHand reports whether the task is a halt that a person lifts by resolving it.

@@ -1567,8 +1567,8 @@ cancelled_order_holds_stock:
         If `returns.enabled` is on, the daemon puts the unit back on sale. `reconciler status` shows what it is waiting
         for.
       zh: 开启 `returns.enabled` 后，守护进程会将其退回可售；用 `reconciler status` 查看它在等什么。
-    - en: 'Otherwise, resell these units under a new version: `reconciler scope roll`.'
-      zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll`。
+    - en: 'Otherwise, resell these units under a new version: `reconciler scope roll --activity {activity}`.'
+      zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll --activity {activity}`。
     - en: If the version has already been rolled, `reconciler status` shows the command to resell them.
       zh: 如果该版本已经切换过，`reconciler status` 会给出继续售卖这些库存的命令。
   wait:
