@@ -1,0 +1,181 @@
+//go:build slow
+
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const drillUnits = 200
+
+// drillShop is the reference shop with one activity, whose units and buyers are spread evenly over its SKUs.
+type drillShop struct {
+	*troubledShop
+	scripts   *lua.Runner
+	sales     []reservation.Scope
+	purchases map[string]saletest.Purchase // by reservation
+	rejected  int                          // all others must end with an order
+	spared    int                          // SKUs that the disaster did not hit
+}
+
+func newDrillShop(t *testing.T, breaks devstack.Options, skus int) *drillShop {
+	t.Helper()
+	stack := stacktest.Shared(t)
+	if breaks.Redis || breaks.Cluster || breaks.Postgres {
+		stack = stacktest.PartlyOwn(t, breaks)
+	}
+	target := stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}
+	if breaks.Cluster {
+		target = stacktest.RedisTarget{Addrs: stack.Cluster().Addrs(), Cluster: true}
+	}
+	s := &drillShop{troubledShop: newEmptyShop(t, stack, target), purchases: map[string]saletest.Purchase{}}
+	for i := range skus {
+		s.sale.SKUID = fmt.Sprint(88001 + i)
+		s.sales = append(s.sales, s.sale)
+	}
+	s.scripts, s.consumes = saletest.Scripts(t, s.redis), s.createOrder
+	s.set("RECONCILE_SETTLE="+drillSettle.String(), "FENCER_SETTLE="+drillSettle.String(), "RECONCILE_QUICK=@every 3s", "LEASE_TTL=15s",
+		"FENCER_EVERY=1s", "FENCER_RECHECK=5s", "FENCER_BACKOFF_MAX=30s", "TRANSFER_EVERY=2s", `ROCKETMQ_BODY={"reservation_id":"${reservation_id}"}`)
+	return s
+}
+
+func (s *drillShop) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *drillShop) create() {
+	rows := []string{"SKU,Units"}
+	for _, sale := range s.sales {
+		rows = append(rows, fmt.Sprint(sale.SKUID, ",", drillUnits/len(s.sales)))
+	}
+	file := filepath.Join(s.t.TempDir(), "skus.csv")
+	s.must(os.WriteFile(file, []byte(strings.Join(rows, "\n")), 0o600))
+	s.run(exitDone, "scope create $ACTIVITY --version 1 --starts now --ends +1h --file "+file)
+}
+
+// watch creates the sales, and returns once a daemon has written their authority records.
+func (s *drillShop) watch() {
+	s.create()
+	s.keepDaemonRunning()
+	for _, sale := range s.sales {
+		s.await(func() error { return s.redis.Get(s.t.Context(), "seckill:{"+sale.Tag()+"}:postgres").Err() })
+	}
+}
+
+// admit reserves a unit for each of n new buyers.
+func (s *drillShop) admit(n int, ttl time.Duration, statuses ...reservation.Status) (admitted []saletest.Purchase) {
+	for i := range n {
+		user := fmt.Sprint("buyer", len(s.purchases))
+		p := saletest.NewPurchase(s.sales[i%len(s.sales)], user, user)
+		s.purchases[p.Reserve(s.t, s.scripts, ttl, statuses...)] = p
+		admitted = append(admitted, p)
+	}
+	return admitted
+}
+
+func (s *drillShop) enqueue(topic string, purchases []saletest.Purchase) {
+	ids := make([]string, len(purchases))
+	for i, p := range purchases {
+		ids[i] = p.ID
+	}
+	s.send(topic, "reservation_id", ids...)
+}
+
+func (s *drillShop) sellTo(buyers int) {
+	s.enqueue(s.route.topic, s.admit(buyers, time.Hour, reservation.StatusEnqueued))
+	s.await(s.stockIsExact)
+}
+
+// createOrder is the consumer. It marks the order in Redis, if Redis still has the reservation.
+func (s *drillShop) createOrder(body []byte) {
+	var message map[string]string
+	s.must(json.Unmarshal(body, &message))
+	p := s.purchases[message["reservation_id"]]
+	if s.has("seckill.reservation_claim", p.ID) {
+		return
+	}
+	s.must(p.Sell(s.t.Context(), s.db))
+	batch := s.scripts.Batch()
+	batch.Transition(p.Scope, lua.TransitionArgs{ReservationID: p.ID, Target: reservation.StatusOrderCreated})
+	_ = batch.Run(s.t.Context())
+}
+
+// sellUnattended ends a sale in which purchases got stuck at every stage.
+func (s *drillShop) sellUnattended() {
+	const expired = time.Millisecond
+	s.create()
+	s.sellTo(100)
+	s.admit(20, expired)                             // never sent
+	s.admit(20, expired, reservation.StatusEnqueued) // lost by the broker
+	unmarked := s.admit(20, expired, reservation.StatusEnqueued)
+	for _, p := range unmarked {
+		s.must(p.Sell(s.t.Context(), s.db))
+	}
+	s.enqueue(s.route.topic, unmarked)
+	for _, p := range s.admit(20, expired, reservation.StatusEnqueued) {
+		s.sql(`SELECT seckill.reject_reservation($1, 'risk', $2)`, p.ID, p.Scope.Tag())
+		s.rejected++
+	}
+	s.must(s.stack.CreateTopic(s.t.Context(), "%DLQ%"+s.route.group, 1))
+	s.enqueue("%DLQ%"+s.route.group, s.admit(20, expired, reservation.StatusEnqueued))
+	s.run(exitDone, "scope reschedule $ACTIVITY --ends now --yes")
+}
+
+// postgresLoses restores a backup from before the changes.
+func (s *drillShop) postgresLoses(changes func()) {
+	backup, err := s.stack.BackupPostgres(s.t.Context())
+	s.must(err)
+	changes()
+	s.must(backup.Restore(s.t.Context()))
+	s.db.Reset()
+}
+
+// stockIsExact compares each SKU's orders, stock row, Redis counters and schedule with what the buyers were told.
+func (s *drillShop) stockIsExact() error {
+	ctx, units, sold := s.t.Context(), drillUnits/len(s.sales), (len(s.purchases)-s.rejected)/len(s.sales)
+	for _, sale := range s.sales {
+		var shop []int
+		var endsAt time.Time
+		err := s.db.QueryRow(ctx, `
+			SELECT ARRAY[total, sold, (SELECT count(*) FROM shop.orders WHERE sku_id = $1)], ends_at
+			FROM shop.stock JOIN seckill.scope USING (sku_id) WHERE sku_id = $1`, sale.SKUID).Scan(&shop, &endsAt)
+		got := fmt.Sprint(shop, s.redis.HMGet(ctx, sale.StockKey(), "available", "reserved").Val(),
+			s.redis.HMGet(ctx, sale.MetaKey(), "state", "ends_at_ms").Val(), s.redis.ZCard(ctx, sale.IndexKey(reservation.ReservationExpiry)).Val())
+		want := fmt.Sprint([]int{units, sold, sold}, []int{units - sold, sold}, []any{"ACTIVE", endsAt.UnixMilli()}, 0)
+		if got != want {
+			return errors.Join(fmt.Errorf("%s: got %s, want %s; tasks: %v", sale, got, want, s.openTasks()), err)
+		}
+	}
+	return nil
+}
+
+func (s *drillShop) wantTrueReport() {
+	type figures struct {
+		Units  struct{ Offered, Sold, Left, Unexplained int }
+		Buyers struct{ Queued, Ordered, Refused, Released, Waiting, Unexplained int }
+	}
+	var want figures
+	sold := len(s.purchases) - s.rejected
+	want.Units.Offered, want.Units.Sold, want.Units.Left = drillUnits, sold, drillUnits-sold
+	want.Buyers.Queued, want.Buyers.Ordered, want.Buyers.Refused = len(s.purchases), sold, s.rejected
+	var report struct{ Total figures }
+	if wantJSON(s.t, s.run(exitDone, "report sale $ACTIVITY --output json"), &report); report.Total != want {
+		s.t.Errorf("the sale report has %+v, want %+v", report.Total, want)
+	}
+}

@@ -1,0 +1,255 @@
+//go:build slow
+
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A drill stages a disaster, and recovers with commands that the program prints. It cannot see how many SKUs there
+// are, so it runs the same number of commands for any.
+type drill struct {
+	name    string
+	breaks  devstack.Options
+	inCI    bool // the others run in the release check
+	stage   func(*drillShop)
+	recover func(*drillShop)
+}
+
+const (
+	lostOrders = "order_created_without_order"
+	resendAll  = "task approve .*--action resend"
+)
+
+var drills = []drill{
+	{name: "Redis is empty", breaks: devstack.Options{Redis: true}, inCI: true, stage: func(s *drillShop) {
+		s.watch()
+		s.sellTo(120)
+		s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
+		s.must(s.stack.Redis().Restart(s.t.Context()))
+	}, recover: func(s *drillShop) {
+		s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
+	}},
+	{name: "one Cluster master is empty", breaks: devstack.Options{Cluster: true}, stage: func(s *drillShop) {
+		s.watch()
+		s.sellTo(120)
+		s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
+		master, err := s.stack.Cluster().Owner(s.t.Context(), s.sale.StockKey())
+		s.must(err)
+		s.must(stacktest.RedisTarget{Addrs: []string{master.Addr()}}.Client(s.t).FlushAll(s.t.Context()).Err())
+		for _, sale := range s.sales {
+			s.spared += int(s.redis.Exists(s.t.Context(), sale.StockKey()).Val())
+		}
+	}, recover: func(s *drillShop) {
+		s.obey("config_missing", "task approve", fromReconcile, fromStatus, fromTask)
+	}},
+	{name: "Redis is restored", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
+		s.watch()
+		s.sellTo(40)
+		s.inRedis("save")
+		s.run(exitDone, "scope reschedule $ACTIVITY --longer-by 1h --yes")
+		s.sellTo(120)
+		s.must(s.stack.Redis().Restart(s.t.Context()))
+	}, recover: func(*drillShop) {}},
+	{name: "Redis is restored to before an ended sale was extended", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
+		s.watch()
+		s.sellTo(40)
+		s.run(exitDone, "scope reschedule $ACTIVITY --ends now --yes")
+		s.inRedis("save")
+		s.run(exitDone, "scope reschedule $ACTIVITY --ends +1h --yes")
+		s.sellTo(120)
+		s.must(s.stack.Redis().Restart(s.t.Context()))
+	}, recover: func(s *drillShop) {
+		s.obey("times_changed", "scope reschedule", fromStatus, fromReconcile, fromTask)
+	}},
+	{name: "PostgreSQL is restored to the middle of the sale", breaks: devstack.Options{Postgres: true}, stage: func(s *drillShop) {
+		s.watch()
+		s.sellTo(40)
+		s.postgresLoses(func() { s.sellTo(120) })
+	}, recover: func(s *drillShop) {
+		s.obey(lostOrders, resendAll, fromReconcile, fromStatus, fromTask)
+	}},
+	{name: "PostgreSQL is restored to before the first order", breaks: devstack.Options{Postgres: true}, stage: func(s *drillShop) {
+		s.watch()
+		s.postgresLoses(func() { s.sellTo(120) })
+	}, recover: (*drillShop).recreateEveryOrder},
+	{name: "PostgreSQL is restored to before the sale", breaks: devstack.Options{Postgres: true, Redis: true}, inCI: true, stage: func(s *drillShop) {
+		s.postgresLoses(func() {
+			s.watch()
+			s.sellTo(120)
+		})
+	}, recover: func(s *drillShop) {
+		importAll := s.advised("unregistered_scope", "scope import", fromStatus, fromReconcile, fromTask)
+		s.run(exitDone, "status", "120 orders may be lost")
+		s.enter(exitDone, importAll)
+		s.recreateEveryOrder()
+	}},
+	{name: "the daemon was off", stage: (*drillShop).sellUnattended, recover: func(s *drillShop) {
+		s.run(exitDone, "status", "`reconciler run`")
+		s.keepDaemonRunning()
+		s.obey("dead_letter", resendAll, fromStatus, fromTask)
+	}},
+	{name: "the stock was edited", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
+		s.create()
+		s.sellTo(120)
+		for _, sale := range s.sales {
+			s.inRedis("hincrby", sale.StockKey(), "available", 1)
+		}
+		s.keepDaemonRunning()
+	}, recover: func(s *drillShop) {
+		s.obey("invariant_broken", "scope pause", fromStatus, fromReconcile, fromTask)
+		approved := s.obey("invariant_broken", "task approve", fromStatus, fromReconcile, fromTask)
+		s.enter(exitDone, s.commandIn(approved, "scope resume"))
+	}},
+}
+
+// recreateEveryOrder passes the sanity check that fails when a database has no order of a sale.
+func (s *drillShop) recreateEveryOrder() {
+	s.enter(exitFailed, s.advised(lostOrders, resendAll, fromStatus, fromReconcile))
+	s.obey("control_failed", "task resolve", fromTask)
+	s.obey(lostOrders, resendAll, fromTask)
+}
+
+const (
+	manySKUs = 20
+	// drillSettle is long enough that a wait for each SKU stands out from the noise of a slow machine.
+	drillSettle = 4 * time.Second
+)
+
+// TestSlowDrills spreads the same buyers over one SKU and over many. Recovery must take the same commands, and its waits
+// must not add up.
+func TestSlowDrills(t *testing.T) {
+	t.Parallel()
+	for _, d := range drills {
+		if !d.inCI && !stacktest.FullSize() {
+			continue
+		}
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			var one, many time.Duration
+			var playing sync.WaitGroup
+			playing.Go(func() { t.Run("one SKU", func(t *testing.T) { one = d.play(t, 1) }) })
+			playing.Go(func() { t.Run("many SKUs", func(t *testing.T) { many = d.play(t, manySKUs) }) })
+			playing.Wait()
+			if extraWaits := (many - one) / drillSettle; one > 0 && extraWaits >= manySKUs*3/4 && many > 2*one { // a slow machine stretches both
+				t.Errorf("recovery took %s for one SKU and %s for %d", one, many, manySKUs)
+			}
+		})
+	}
+}
+
+// play returns the time from the disaster until every buyer has an answer and the stock is exact.
+func (d drill) play(t *testing.T, skus int) time.Duration {
+	t.Helper()
+	s := newDrillShop(t, d.breaks, skus)
+	d.stage(s)
+	began := time.Now()
+	d.recover(s)
+	s.await(s.stockIsExact)
+	took := time.Since(began)
+	t.Logf("recovered in %s", took.Round(time.Second))
+	s.awaitSlowly(s.allIsWell)
+	s.run(exitDone, "reconcile --deep --wait 1m")
+	s.wantTrueReport()
+	return took
+}
+
+// A source prints advice.
+type source func(*drillShop) string
+
+func fromStatus(s *drillShop) string { return s.output("status") }
+
+func fromReconcile(s *drillShop) string { return s.output("reconcile --deep --no-store --settle 20ms") }
+
+// fromTask shows the task that the status points to.
+func fromTask(s *drillShop) string {
+	if show := s.commandIn(fromStatus(s), "task show"); show != "" {
+		return s.output(show)
+	}
+	return ""
+}
+
+func (s *drillShop) output(command string) string {
+	_, stdout, _ := s.program(strings.Fields(command)...)
+	return stdout
+}
+
+// obey runs the advised command, which must succeed, and returns its output.
+func (s *drillShop) obey(kind, pattern string, sources ...source) string {
+	s.t.Helper()
+	return s.enter(exitDone, s.advised(kind, pattern, sources...))
+}
+
+// advised waits for the tasks of the kind, and until every source prints a matching command. It returns that of the first.
+func (s *drillShop) advised(kind, pattern string, sources ...source) (command string) {
+	s.t.Helper()
+	s.await(func() error {
+		tasks := s.openTasks()
+		open := len(slices.DeleteFunc(slices.Clone(tasks), func(t openTask) bool { return t.Kind != kind }))
+		if open < len(s.sales)-s.spared {
+			return fmt.Errorf("%d tasks %s among %v", open, kind, tasks)
+		}
+		return nil
+	})
+	for _, read := range slices.Backward(sources) {
+		s.awaitSlowly(func() error {
+			printed := read(s)
+			if command = s.commandIn(printed, pattern); command == "" {
+				return fmt.Errorf("no command %q in:\n%s", pattern, printed)
+			}
+			return nil
+		})
+	}
+	return command
+}
+
+// awaitSlowly is for checks that start the program.
+func (s *drillShop) awaitSlowly(check func() error) {
+	s.t.Helper()
+	s.await(func() error {
+		err := check()
+		if err != nil {
+			time.Sleep(time.Second)
+		}
+		return err
+	})
+}
+
+var unfilled = regexp.MustCompile(`\b(TASK|ACTIVITY|SKU|VERSION|BUCKET)\b`)
+
+// commandIn returns the first printed command that matches, without the program's name. All must be complete.
+func (s *drillShop) commandIn(printed, pattern string) (first string) {
+	s.t.Helper()
+	wanted := regexp.MustCompile("^reconciler " + pattern)
+	for _, command := range commandsOf(printed) {
+		if unfilled.MatchString(command) {
+			s.t.Fatalf("`%s` is incomplete:\n%s", command, printed)
+		}
+		if first == "" && wanted.MatchString(command) {
+			first = strings.TrimPrefix(command, "reconciler ")
+		}
+	}
+	return first
+}
+
+// enter runs a command as printed, and answers its prompt with yes.
+func (s *drillShop) enter(want int, command string) string {
+	s.t.Helper()
+	began := time.Now()
+	status, stdout, stderr := s.program(argumentsOf(command)...)
+	s.t.Logf("reconciler %s (%s)", command, time.Since(began).Round(time.Second))
+	if status != want {
+		s.t.Fatalf("status %d, want %d\n%s%s", status, want, stdout, stderr)
+	}
+	return stdout
+}
