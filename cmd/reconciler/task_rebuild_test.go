@@ -43,6 +43,28 @@ func TestOneCommandRebuildsAnActivity(t *testing.T) {
 	t.Log(s.run(exitDone, "report sale $ACTIVITY", "2 of 30 units are sold"))
 }
 
+func TestStatusFollowsTheRebuildOfAnImportedSale(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	statusSays := func(want string) {
+		t.Helper()
+		if _, stdout, _ := s.program("status", "--output", "json"); !strings.Contains(stdout, want) {
+			t.Errorf("the status does not say %q:\n%s", want, stdout)
+		}
+	}
+	s.sql(`UPDATE seckill.scope SET imported = true, owner_state = state`)
+	s.loseActivity()
+	s.sql(`ALTER TABLE seckill.audit_log ADD CONSTRAINT interrupt CHECK (action <> 'rebuild_ended')`)
+	s.run(exitFailed, rebuildCommand+" --yes", "The rebuild is unfinished")
+	statusSays("rebuild is running or was interrupted")
+
+	s.sql(`ALTER TABLE seckill.audit_log DROP CONSTRAINT interrupt`)
+	s.run(exitDone, rebuildCommand+" --yes", "current_version")
+	statusSays("waits for the shop to resume it")
+	s.run(exitDone, "scope resume $ACTIVITY --version 1")
+	s.wantStock(s.sale, "ACTIVE", 9, 1)
+}
+
 func TestDoctorWarnsOfOrdersThatPreventARebuild(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
