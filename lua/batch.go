@@ -3,6 +3,7 @@ package lua
 import (
 	"errors"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
@@ -53,7 +54,16 @@ type call struct {
 
 	invalid error // the caller's mistake: it is never sent
 	settled bool  // owned by Run's own goroutine
+
+	progress atomic.Uint32
+	writing  func() // may be nil
 }
+
+// Bits of a call's progress.
+const (
+	callWritten = 1 << iota
+	callWithdrawn
+)
 
 func (c *call) failure(k kind, cause error) *CallError {
 	return &CallError{Script: c.script.name, Scope: c.scope, Key: c.keys[0], Kind: k, Cause: cause}

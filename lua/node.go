@@ -117,7 +117,7 @@ func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []
 		if to.asking {
 			_ = pipe.Process(ctx, redis.NewStatusCmd(ctx, "asking"))
 		}
-		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...), cost: o.call.cost}
+		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...), call: o.call}
 		_ = pipe.Process(ctx, commands[i])
 	}
 	_, err = pipe.Exec(ctx)
@@ -143,7 +143,7 @@ func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []
 type command struct {
 	*redis.Cmd
 	written atomic.Bool
-	cost    time.Duration
+	call    *call
 }
 
 // Costed is what a hook of the client finds behind the [redis.Cmder] of a script's call.
@@ -155,11 +155,17 @@ type Costed interface {
 var _ Costed = (*command)(nil)
 
 // Cost is part of [Costed].
-func (c *command) Cost() time.Duration { return c.cost }
+func (c *command) Cost() time.Duration { return c.call.cost }
 
 func (c *command) NoRetry() bool { return true }
 
 func (c *command) Args() []any {
+	if c.call.progress.Or(callWritten)&callWithdrawn != 0 {
+		return []any{"ping"} // go-redis cannot drop a command from a running pipeline
+	}
+	if c.call.writing != nil {
+		c.call.writing()
+	}
 	c.written.Store(true)
 	return c.Cmd.Args()
 }

@@ -100,7 +100,14 @@ type outcome struct {
 // Run sends the batch and waits for every call, but at most 0.1 s beyond the end of ctx. Calls still in flight
 // then fail with [ErrOutcomeUnknown]. Each call has its own error; Run fails only if ctx ended or the batch was
 // run before.
-func (b *Batch) Run(ctx context.Context) error {
+func (b *Batch) Run(ctx context.Context) error { return b.RunUntil(ctx, nil, nil) }
+
+// RunUntil is [Batch.Run] with a timeout that closes no connection. When expired is closed it returns at once: calls
+// in flight fail with [ErrOutcomeUnknown], and the others with [ErrUnreachable] and are never sent. Handshakes and
+// replies are still awaited in the background, until the deadline of ctx.
+//
+// writing is called, from any goroutine, as each call is written to a connection. Both may be nil.
+func (b *Batch) RunUntil(ctx context.Context, expired <-chan struct{}, writing func()) error {
 	if b.ran {
 		return errors.New("run a batch: it was run before")
 	}
@@ -115,6 +122,7 @@ func (b *Batch) Run(ctx context.Context) error {
 			c.finish(nil, c.failure(ErrInvalidArgument, c.invalid))
 			continue
 		}
+		c.writing = writing
 		valid = append(valid, outcome{call: c})
 		open++
 	}
@@ -132,6 +140,9 @@ func (b *Batch) Run(ctx context.Context) error {
 			open -= len(outcomes)
 		case <-end:
 			end, late = nil, time.After(b.runner.grace)
+		case <-expired:
+			b.withdraw()
+			open = 0
 		case <-late:
 			b.abandon(ctx)
 			open = 0
@@ -148,6 +159,16 @@ func (b *Batch) abandon(ctx context.Context) {
 	for _, c := range b.calls {
 		if !c.settled {
 			c.finish(nil, c.failure(ErrOutcomeUnknown, context.Cause(ctx)))
+		}
+	}
+}
+
+// withdraw times out the open calls, and keeps them from being written.
+func (b *Batch) withdraw() {
+	for _, c := range b.calls {
+		if !c.settled {
+			written := c.progress.Or(callWithdrawn)&callWritten != 0
+			c.finish(nil, c.failure(kindOf(context.DeadlineExceeded, written), context.DeadlineExceeded))
 		}
 	}
 }
