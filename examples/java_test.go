@@ -121,6 +121,34 @@ func TestSlowJavaBehindAProxy(t *testing.T) {
 	s.awaitLog(gateway, "add the profile cluster")
 }
 
+// A name moves to the server that has the sale, while the old server keeps its connections open.
+func TestSlowJavaFollowsAFailover(t *testing.T) {
+	t.Parallel()
+	buildJava(t)
+	replica := []string{"--replicaof", "127.0.0.1", strings.Split(stacktest.DeadAddr(t), ":")[1]}
+	for name, c := range map[string]struct {
+		oldServer      []string
+		connectionLife string
+	}{"demoted": {replica, "1h"}, "still a master": {nil, "2s"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			stack := stacktest.Shared(t)
+			s := openSale(t, stack, []string{stack.Redis().Addr()}, 1, 1)
+			old := stacktest.Own(t, devstack.Options{Redis: true, RedisArgs: c.oldServer})
+			dns := must(faultproxy.Start(old.Redis().Addr()))
+			t.Cleanup(dns.Close)
+			s.awaitLog(s.startJava("gateway", "--spring.data.redis.timeout=1m", "--spring.data.redis.url=redis://"+dns.Addr(),
+				"--shop.redis-connection-life="+c.connectionLife), "Started Shop")
+			told := func(code string) func() bool {
+				return func() bool { return s.ask("/buy", "alice", requestOf("alice")) == code }
+			}
+			s.await("a connection to the old server", func() bool { return told("SYSTEM_BUSY")() && dns.Conns() > 0 })
+			dns.MoveTo(stack.Redis().Addr())
+			s.await("a purchase on the new master", told("QUEUED"))
+		})
+	}
+}
+
 // loseReplies cuts the connection during two calls of reserve.lua. Lettuce fails the first, and by default silently
 // repeats the second. No daemon runs yet, so a message is sent only if the gateway notices the loss.
 func (s *sale) loseReplies(wire *faultproxy.Proxy) {

@@ -26,7 +26,7 @@
         <configuration>
           <configLocation>checkstyle.xml</configLocation>
           <!-- Add each new file. -->
-          <includes>**/Admission.java,**/AdmissionTest.java</includes>
+          <includes>**/Admission.java,**/AdmissionTest.java,**/RedisConnections.java</includes>
           <includeTestSourceDirectory>true</includeTestSourceDirectory>
           <includeResources>false</includeResources>
           <includeTestResources>false</includeTestResources>

@@ -9,6 +9,10 @@ shop:
     secret: change me
   # After this time the daemon looks for a reservation's order.
   reservation-ttl: 15m
+  # The longest wait for Redis in a rush. It should exceed the time that the stock takes to sell out.
+  queue-wait: 5s
+  # Connections are renewed within this time, so that they follow a DNS failover.
+  redis-connection-life: 50s
   # false leaves the claim to the order table's trigger. That is as safe, but refuses a late message only at the insert.
   claim-first: true
   # These four must be the daemon's.
@@ -16,6 +20,9 @@ shop:
   topic: ${RECONCILER_ROCKETMQ_TOPIC}
   tag: ${RECONCILER_ROCKETMQ_TAG:}
   consumer-group: ${RECONCILER_ROCKETMQ_CONSUMER_GROUP}
+
+# Renewing a connection is routine.
+logging.level.io.lettuce.core.protocol: warn
 
 server:
   address: 127.0.0.1
@@ -31,6 +38,7 @@ spring:
   data.redis:
     # Lettuce would wait for a minute.
     timeout: 500ms
+    connect-timeout: 2s
     repositories.enabled: false
 ---
 spring:

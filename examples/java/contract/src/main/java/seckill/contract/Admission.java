@@ -34,7 +34,12 @@ public final class Admission {
     public record Limits(Duration redisTimeout, Duration maxWait, int maxQueued) {
         /** Waits for up to a second. */
         public Limits(Duration redisTimeout) {
-            this(redisTimeout, Duration.ofSeconds(1), 65_536);
+            this(redisTimeout, Duration.ofSeconds(1));
+        }
+
+        /** The wait should exceed the time that the stock takes to sell out. */
+        public Limits(Duration redisTimeout, Duration maxWait) {
+            this(redisTimeout, maxWait, 65_536);
         }
     }
 

@@ -33,7 +33,8 @@ class Gateway {
     Gateway(Redis redis, Sender sender, Shop.Settings settings,
             @Value("${spring.data.redis.timeout}") Duration redisTimeout) {
         this.reservations = new Reservations(redis, settings.sale(), settings.reservationTtl());
-        this.admission = new Admission(reservations::reserve, settings.sale(), new Admission.Limits(redisTimeout));
+        this.admission = new Admission(reservations::reserve, settings.sale(),
+                new Admission.Limits(redisTimeout, settings.queueWait()));
         this.marks = new Marks(redis);
         this.sender = sender;
     }

@@ -2,26 +2,17 @@ package seckill.shop;
 
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.protocol.CommandHandler;
-import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
-import org.springframework.boot.autoconfigure.data.redis.ClientResourcesBuilderCustomizer;
-import org.springframework.stereotype.Component;
 
 /**
  * Fails the unanswered commands of a connection that closes. Lettuce would repeat them after the reconnect. The gateway
  * would take the reply for a buyer's repeat, and leave the message to the daemon.
  *
  * <p>Lettuce's options do not help: replayFilter misses commands that were already written, and autoReconnect(false)
- * leaves the connection closed for good.
+ * leaves the connection closed for good. {@link RedisConnections} installs this class.
  */
-@Component
-class NoHiddenRetries implements ClientResourcesBuilderCustomizer, NettyCustomizer {
-    @Override
-    public void customize(ClientResources.Builder resources) {
-        resources.nettyCustomizer(this);
-    }
-
+class NoHiddenRetries implements NettyCustomizer {
     @Override
     public void afterChannelInitialized(Channel channel) {
         CommandHandler handler = channel.pipeline().get(CommandHandler.class);

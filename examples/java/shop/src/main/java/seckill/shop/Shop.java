@@ -13,7 +13,7 @@ import seckill.contract.Sale;
 public class Shop {
     /** Explained in application.yaml. */
     @ConfigurationProperties("shop")
-    record Settings(Sale sale, Duration reservationTtl, boolean claimFirst,
+    record Settings(Sale sale, Duration reservationTtl, Duration queueWait, boolean claimFirst,
             String nameServers, String topic, String tag, String consumerGroup) {
         Settings {
             nameServers = nameServers.replace(',', ';');

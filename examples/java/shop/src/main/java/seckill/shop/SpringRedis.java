@@ -16,10 +16,12 @@ import seckill.contract.Script;
 @Component
 class SpringRedis implements Redis {
     private final StringRedisTemplate template;
+    private final RedisConnections connections;
     private final Map<Script, RedisScript<?>> scripts = new EnumMap<>(Script.class);
 
-    SpringRedis(StringRedisTemplate template) {
+    SpringRedis(StringRedisTemplate template, RedisConnections connections) {
         this.template = template;
+        this.connections = connections;
         for (Script script : Script.values()) {
             scripts.put(script, RedisScript.of(script.source(), List.class));
         }
@@ -32,6 +34,9 @@ class SpringRedis implements Redis {
             return (List<?>) template.execute(scripts.get(script), keys, arguments.toArray());
         } catch (DataAccessException e) {
             if (e.getMostSpecificCause() instanceof RedisCommandExecutionException reply) {
+                if (reply.getMessage().startsWith("READONLY")) {
+                    connections.renew();
+                }
                 throw Failure.ofErrorReply(withRemedy(reply.getMessage()));
             }
             throw new NoReply(e.getMostSpecificCause().toString());
