@@ -190,11 +190,12 @@ bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAG
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= cost sale faults crowd
+BENCHPARTS ?= million cost sale faults crowd
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/reference/bench-gateway.md (BENCHPARTS='cost sale faults crowd')
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/reference/bench-gateway.md (BENCHPARTS='million cost sale faults crowd')
+	@$(call bench_part,million,TestBenchMillion,./internal/tests/rush)
 	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
 	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))
 	@$(call bench_part,faults,TestBenchGateway,./client)

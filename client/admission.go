@@ -21,40 +21,63 @@ const (
 	shedLookup       = "lookup_limit"
 )
 
+// shedding is a reason not to send a request.
+type shedding struct {
+	label, kind string
+	cause       error
+}
+
 var (
-	errQueueFull    = errors.New("not sent: the bucket's queue is full; repeat the request")
-	errQueueTimeout = errors.New("not sent: Redis had no capacity within Options.QueueWait; repeat the request")
+	queueFull    = shedding{shedQueueFull, KindOverloaded, errors.New("not sent: the bucket's queue is full; repeat the request")}
+	queueTimeout = shedding{shedQueueTimeout, KindOverloaded, errors.New("not sent: Redis had no capacity within Options.QueueWait; repeat the request")}
+	unreachable  = shedding{shedUnreachable, lua.KindName(lua.ErrUnreachable), lua.ErrUnreachable}
 )
+
+// rampBudgets is how many budgets the limit of a distant node may need to grow to a burst's size.
+const rampBudgets = 12
+
+// retryDelay is about how long shed buyers take to come back.
+const retryDelay = time.Second
 
 // admission makes a crowd wait in the gateway, where waiting costs Redis nothing and uses up no budget.
 type admission struct {
-	g *Gateway
-	// worstCase bounds a request's whole time, including its wait; 0 if the wait is extra.
-	worstCase time.Duration
-	replied   atomic.Bool // Redis has replied, so a cluster's topology is loaded
+	g         *Gateway
+	worstCase time.Duration // of a request, including its wait
+	replied   atomic.Bool   // Redis has replied, so a cluster's topology is loaded
 
-	mu    sync.Mutex // never held during I/O
-	nodes map[nodeKey]*node
+	mu       sync.Mutex // never held during I/O; see unlock
+	nodes    map[nodeKey]*node
+	answered waitList
 }
 
-// flight is one pipeline of a bucket.
-type flight struct {
-	queue       *queue
-	tries       []*try
-	waiters     []*waiter // none if the request was never queued
-	sent        time.Duration
-	lastArrival uint64 // number of the last request that was queued before it was sent
-	poll        bool
+// unlock releases the mutex, and only then wakes the answered requests, which may be tens of thousands.
+func (a *admission) unlock() {
+	answered := a.answered
+	a.answered = waitList{}
+	a.mu.Unlock()
+	for w := answered.front; w != nil; w = answered.front {
+		answered.remove(w)
+		close(w.done)
+	}
 }
 
 // reserve returns when t has its answer.
 func (a *admission) reserve(ctx context.Context, t *try) {
-	direct, w := a.enter(ctx, t, a.addressOf(ctx, t))
-	switch {
-	case direct != nil:
+	w := &waiter{try: t, ctx: ctx, done: make(chan struct{})}
+	if direct := a.enter(w, a.addressOf(ctx, t)); direct != nil {
 		a.send(ctx, direct)
-	case w != nil:
-		a.wait(w)
+		return
+	}
+	select {
+	case <-w.done:
+	case <-ctx.Done():
+		a.leave(w)
+		<-w.done
+	}
+	if w.shed != nil {
+		a.g.metrics.shed.WithLabelValues(w.shed.label).Inc()
+		t.scope.failures.Add(1)
+		t.answer.Err = t.busy(w.shed.kind, w.shed.cause)
 	}
 }
 
@@ -66,34 +89,42 @@ func (a *admission) addressOf(ctx context.Context, t *try) string {
 	return a.g.nodeOf(ctx, t.answer.Scope)
 }
 
-// enter returns a flight to send at once, or a place in the queue, or neither if the request was shed.
-func (a *admission) enter(ctx context.Context, t *try, address string) (*flight, *waiter) {
+// enter returns a flight to send at once, or nil if the request was queued or shed.
+func (a *admission) enter(w *waiter, address string) *flight {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	now, q := a.g.now(), &t.scope.queue
+	defer a.unlock()
+	now, q := a.g.now(), &w.scope.queue
 	a.assign(q, address, now)
 	q.refusals.arrive(now)
+	q.node.recent.add(now)
 	ordinary := q.node.limit.arrive(now)
-	shares := q.sharing(now) && !t.answer.Request.Retry
-	switch {
-	case t.probe, !shares && (ordinary || q.len() == 0 && q.room() > 0):
-		p := &flight{queue: q, tries: []*try{t}}
-		p.depart(now)
-		return p, nil
-	case q.len() >= maxQueued:
-		a.shed(t, shedQueueFull, KindOverloaded, errQueueFull)
-		return nil, nil
+	list, needsScript := &q.fresh, !q.sharing(now)
+	if w.answer.Request.Retry {
+		list, needsScript = &q.retries, !q.checking(now)
 	}
-	w := q.add(ctx, t, now)
+	switch {
+	case w.probe, needsScript && (ordinary || q.len() == 0 && q.room() > 0):
+		p := &flight{queue: q, tries: []*try{w.try}}
+		p.depart(now)
+		return p
+	case q.len() >= maxQueued:
+		w.shed = &queueFull
+		a.answered.push(w)
+		return nil
+	}
+	q.arrivals++
+	w.number = q.arrivals
+	w.arrived = now
+	q.push(list, w)
 	a.serve(q, now)
-	return nil, w
+	return nil
 }
 
-// backlogged reports whether a crowd waits in q.
+// backlogged reports whether a crowd waits for the node of q.
 func (a *admission) backlogged(q *queue) bool {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	return q.len() > crowdSize
+	defer a.unlock()
+	return q.node != nil && q.node.queued+q.node.calls > crowdSize
 }
 
 // assign puts a queue under the limit of its node, which changes with a failover or a slot migration.
@@ -101,7 +132,7 @@ func (a *admission) assign(q *queue, address string, now time.Duration) {
 	key := nodeKey{address, q.silent}
 	n := a.nodes[key]
 	if n == nil {
-		n = &node{nodeKey: key, limit: newCallLimit(a.g.o.Budget)}
+		n = &node{nodeKey: key, limit: newCallLimit(a.g.o.Budget), connections: poolSize(a.g.redis)}
 		a.nodes[key] = n
 	}
 	if old := q.node; old != n {
@@ -112,51 +143,26 @@ func (a *admission) assign(q *queue, address string, now time.Duration) {
 	}
 }
 
-// wait returns when w has its answer. Only a request that is still queued gives up.
-func (a *admission) wait(w *waiter) {
-	timeout := time.NewTimer(a.g.o.QueueWait)
-	defer timeout.Stop()
-	select {
-	case <-w.done:
-		return
-	case <-w.ctx.Done():
-	case <-timeout.C:
-	}
-	if p := a.endWait(w); p != nil {
-		a.send(w.ctx, p)
-	}
-	<-w.done
-}
-
-// endWait takes w out of the queue, if it is still there. It returns a flight if w is to be sent after all.
-func (a *admission) endWait(w *waiter) *flight {
+// leave answers a request whose caller has left, unless it has been sent.
+func (a *admission) leave(w *waiter) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	if w.place == nil {
-		return nil
+	defer a.unlock()
+	if now := a.g.now(); w.list != nil && a.answerLocally(w, now) {
+		a.dismiss(w)
+		a.serve(&w.scope.queue, now)
 	}
-	now, q := a.g.now(), &w.scope.queue
-	switch {
-	case a.answerLocally(w, now):
-	case a.worstCase == 0 || q.len() > maxPipeline || q.lastShed > w.arrived:
-		q.lastShed = now
-		a.shed(w.try, shedQueueTimeout, KindOverloaded, errQueueTimeout)
-	case w.passBreaker():
-		// One budget is too short for the limit to grow on a slow network, and a small burst is no overload.
-		q.remove(w)
-		p := &flight{queue: q, tries: []*try{w.try}, waiters: []*waiter{w}}
-		p.depart(now)
-		return p
-	}
-	q.dismiss(w)
-	a.serve(q, now)
-	return nil
 }
 
-func (a *admission) shed(t *try, reason, kind string, cause error) {
-	a.g.metrics.shed.WithLabelValues(reason).Inc()
-	t.scope.failures.Add(1)
-	t.answer.Err = t.busy(kind, cause)
+// dismiss ends the wait of a request that was answered without being sent.
+func (a *admission) dismiss(w *waiter) {
+	w.scope.queue.remove(w)
+	a.answered.push(w)
+}
+
+func (a *admission) shed(w *waiter, why *shedding, now time.Duration) {
+	w.shed = why
+	w.scope.queue.node.overloadedUntil = now + retryDelay
+	a.dismiss(w)
 }
 
 // answerLocally answers a request whose caller has left, or whose bucket has sold out. It reports whether it did.
@@ -178,150 +184,60 @@ func (a *admission) serveAll(n *node, now time.Duration) {
 	}
 }
 
-// serve answers the requests that no longer need Redis, and sends as many others as the limit allows.
+// serve answers the requests that no longer need Redis, sends as many as the limit allows, and sheds the overdue.
 func (a *admission) serve(q *queue, now time.Duration) {
-	for w := front(&q.fresh); w != nil && a.answerLocally(w, now); w = front(&q.fresh) {
-		q.dismiss(w)
+	for w := q.fresh.front; w != nil && a.answerLocally(w, now); w = q.fresh.front {
+		a.dismiss(w)
 	}
 	for q.len() > 0 && q.room() > 0 {
 		if !a.launch(q, q.room(), now) {
 			break
 		}
 	}
+	a.flushBurst(q, now)
+	for w := q.oldest(); w != nil && a.due(q, w.arrived+a.g.o.QueueWait, now); w = q.oldest() {
+		a.shed(w, &queueTimeout, now)
+	}
 	if q.len() == 0 && q.calls == 0 {
 		q.moveTo(nil)
 	}
 }
 
-// launch sends up to room queued requests, and reports whether there were any to send.
-func (a *admission) launch(q *queue, room int, now time.Duration) bool {
-	p := a.gather(q, room, now)
-	if len(p.tries) == 0 {
-		return false
-	}
-	p.depart(now)
-	q.moveTo(q.node)
-	go a.send(p.waiters[0].ctx, &p)
-	return true
-}
-
-// gather takes the requests for one pipeline out of the queue.
-func (a *admission) gather(q *queue, room int, now time.Duration) flight {
-	p := flight{queue: q}
-	sharing := q.sharing(now)
-	for len(p.tries) < room {
-		w := q.oldest()
-		poll := sharing && a.pollDue(q, now)
-		if poll {
-			w = front(&q.fresh)
-		} else if sharing {
-			w = front(&q.retries)
-		}
-		if w == nil {
-			break
-		}
-		w.epoch = w.scope.hint.epoch.Load()
-		if a.answerLocally(w, now) || !w.passBreaker() {
-			q.dismiss(w)
-			continue
-		}
-		if poll {
-			p.poll = true
-			q.refusals.polling = true
-		}
-		q.remove(w)
-		p.tries = append(p.tries, w.try)
-		p.waiters = append(p.waiters, w)
-	}
-	return p
-}
-
-func (p *flight) depart(now time.Duration) {
-	q := p.queue
-	p.sent = now
-	p.lastArrival = q.arrivals
-	q.pipelines++
-	q.calls += len(p.tries)
-	q.node.calls += len(p.tries)
-	q.node.addPipeline(now)
-}
-
-// send runs a pipeline and wakes its callers. Only the values of ctx are used.
-func (a *admission) send(ctx context.Context, p *flight) {
-	ctx = context.WithoutCancel(ctx)
-	if a.worstCase > 0 && len(p.waiters) > 0 {
-		oldest := p.sent
-		for _, w := range p.waiters {
-			oldest = min(oldest, w.arrived)
-		}
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, a.worstCase-(a.g.now()-oldest))
-		defer cancel()
-	}
-	defer func() { // also after a panic in the caller's logger
-		a.finish(p)
-		for _, w := range p.waiters {
-			close(w.done)
-		}
-	}()
-	a.g.askRedis(ctx, p.tries)
-}
-
-// finish learns from a pipeline's outcome, and gives its room to the next requests.
-func (a *admission) finish(p *flight) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	now, q := a.g.now(), p.queue
-	n := q.node
-	last := p.tries[len(p.tries)-1]
-	if last.err == nil {
-		a.replied.Store(true)
-	}
-	took := last.took
-	if slices.ContainsFunc(p.tries, (*try).gotReply) {
-		q.silent = false
-		q.lastReply = now
-		n.lastReply = now
-	} else {
-		took = a.g.o.Budget // a refused connection is quick, but no reason to send more
-		a.failFast(p, now)
-	}
-	demand := n.calls
-	if !q.sharing(now) { // that crowd would raise the limit without ever testing it
-		demand += q.len()
-	}
-	n.limit.replied(now, took, len(p.tries), demand)
-	a.shareRefusal(p, now)
-	q.pipelines--
-	q.calls -= len(p.tries)
-	n.calls -= len(p.tries)
-	n.pipelines--
-	a.assign(q, n.address, now)
-	a.serveAll(q.node, now)
-}
-
-func (t *try) gotReply() bool {
-	return !errors.Is(t.err, lua.ErrUnreachable) && !errors.Is(t.err, lua.ErrOutcomeUnknown)
-}
-
-// failFast sheds the requests of a bucket that was silent during both attempts of p. If its whole node was, the other
-// buckets each send one call beyond the limit, because they may be on healthy servers behind the same address.
-func (a *admission) failFast(p *flight, now time.Duration) {
-	if p.queue.lastReply > p.sent {
+// flushBurst serves a gateway whose wait is too short for the limit to grow. After half of the wait it sends the
+// queue regardless of the limit, unless the node seems overloaded or a crowd is still arriving.
+func (a *admission) flushBurst(q *queue, now time.Duration) {
+	w, n, wait := q.oldest(), q.node, a.g.o.QueueWait
+	if w == nil || wait > rampBudgets*a.g.o.Budget || now < n.overloadedUntil || n.queued > n.spareCalls() {
 		return
 	}
-	p.queue.silent = true
-	n := p.queue.node
-	for _, q := range slices.Clone(n.queues) { // launch reorders them
-		switch {
-		case q != p.queue && n.lastReply > p.sent:
-		case q.silent:
-			for w := q.oldest(); w != nil; w = q.oldest() {
-				a.shed(w.try, shedUnreachable, lua.KindName(lua.ErrUnreachable), lua.ErrUnreachable)
-				q.dismiss(w)
-			}
-		case q.calls == 0:
-			a.launch(q, 1, now)
-		}
+	if !a.due(q, max(w.arrived+wait/2, n.recent.crowdUntil(wait/2)), now) {
+		return
 	}
+	for a.launch(q, maxPipeline, now) {
+		n.limit.calls = max(n.limit.calls, float64(n.calls))
+	}
+}
+
+// due reports whether a time has come. If not, the queue is served again by then.
+func (a *admission) due(q *queue, at, now time.Duration) bool {
+	if at <= now {
+		return true
+	}
+	if q.wakeAt != 0 && q.wakeAt <= at {
+		return false
+	}
+	q.wakeAt = at
+	if q.timer == nil {
+		q.timer = time.AfterFunc(at-now, func() { a.wake(q) })
+	} else {
+		q.timer.Reset(at - now)
+	}
+	return false
+}
+
+func (a *admission) wake(q *queue) {
+	a.mu.Lock()
+	defer a.unlock()
+	q.wakeAt = 0
+	a.serve(q, a.g.now())
 }

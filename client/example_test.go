@@ -33,7 +33,8 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 	if err != nil {
 		panic(err)
 	}
-	gateway, err := client.NewGateway(rdb, catalog, client.Options{})
+	// Set QueueWait if the stock may take over a second to sell out: from about 5,000 units on one Redis node.
+	gateway, err := client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})
 	if err != nil {
 		panic(err)
 	}

@@ -36,15 +36,22 @@ type Options struct {
 	Logger *slog.Logger // logs stopped SKUs; may be nil
 	// KeyPrefix is the daemon's redis.key_prefix; empty: "seckill:".
 	KeyPrefix string
-	// QueueWait is how long a request of [Gateway.Reserve] may wait in its bucket's queue; 0: 1 s. If only Budget is
-	// set, the wait is one Budget, and counts toward the worst case of three. Negative: no queue or shared refusals.
+	// QueueWait is how long a request of [Gateway.Reserve] may wait in its bucket's queue; 0: 1 s. It should exceed
+	// the time that the stock takes to sell out: set 5 s for more than about 5,000 units on one Redis node.
+	// If only Budget is set, the wait is two budgets, and counts toward the worst case of three.
+	// Negative: no queue, retry check or shared refusals.
 	QueueWait time.Duration
 	// MaxLookups limits the concurrent queries of [Gateway.Lookup] to Orders; 0: 16. Negative: no limit.
 	MaxLookups int
 }
 
+// forever replaces longer durations, whose sums could overflow.
+const forever = 365 * 24 * time.Hour
+
 func (o Options) withDefaults() (Options, error) {
-	o.QueueWait = cmp.Or(o.QueueWait, o.Budget, time.Second)
+	o.Budget = min(o.Budget, forever)
+	o.QueueWait = cmp.Or(o.QueueWait, (worstCaseBudgets-1)*o.Budget, time.Second)
+	o.QueueWait = min(o.QueueWait, forever)
 	o.MaxLookups = cmp.Or(o.MaxLookups, 16)
 	for _, d := range []struct {
 		value    *time.Duration
@@ -85,11 +92,13 @@ type Gateway struct {
 	source  ScopeSource
 	o       Options
 	started time.Time
+	clock   *processClock
 	metrics *metrics
 	notices *notices // nil without local hints
 
-	admission *admission
-	lookups   chan struct{} // one element for each query to Orders; nil without a limit
+	validSales bool // the source has validated its sales
+	admission  *admission
+	lookups    chan struct{} // one element for each query to Orders; nil without a limit
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -104,10 +113,7 @@ const maxInFlight = 1 << 16
 // [RedisOptions]; another is refused with [lua.ErrUnsafeClient]. Redis need not answer yet. The client stays the
 // caller's.
 func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gateway, error) {
-	var worstCase time.Duration
-	if o.QueueWait == 0 {
-		worstCase = (reserveAttempts + 1) * o.Budget
-	}
+	onlyBudget := o.QueueWait == 0 && o.Budget != 0
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
@@ -117,13 +123,18 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
+	catalog, isCatalog := source.(*Catalog)
 	// It would follow the current_version of another shop.
-	if catalog, ok := source.(*Catalog); ok && catalog.keyspace().String() != keys.String() {
+	if isCatalog && catalog.keyspace().String() != keys.String() {
 		return nil, fmt.Errorf("gateway: KeyPrefix is %q, and the catalog's %q: give it the same with SetKeyPrefix", keys, catalog.keyspace())
 	}
 	g := &Gateway{
 		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
-		sales: map[skuKey]*saleState{},
+		sales: map[skuKey]*saleState{}, validSales: isCatalog, clock: newProcessClock(o.Budget),
+	}
+	worstCase := worstCaseBudgets * o.Budget
+	if !onlyBudget {
+		worstCase += o.QueueWait
 	}
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
 	if o.MaxLookups > 0 {

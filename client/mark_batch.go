@@ -51,7 +51,7 @@ func (m *markBatcher) run(ctx context.Context, scripts *lua.Runner, linger time.
 	_ = b.Run(ctx) // each call has its own error
 }
 
-// batcherFor returns the batcher for a single mark whose bucket has a backlog, and otherwise nil.
+// batcherFor returns the batcher for a single mark whose node has a backlog, and otherwise nil.
 func (g *Gateway) batcherFor(sent []Sent) *markBatcher {
 	if len(sent) != 1 {
 		return nil

@@ -173,6 +173,8 @@ type scopeState struct {
 	hint  hint
 	queue queue
 	marks markBatcher
+	// unknown has the requests with an attempt of unknown outcome. It may still run, so only the script answers them.
+	unknown idFilter
 
 	requests, accepted, soldOut, local, failures atomic.Int64
 	available                                    atomic.Int64
@@ -183,6 +185,7 @@ type scopeState struct {
 
 func newScopeState(s reservation.Scope) *scopeState {
 	state := &scopeState{scope: s}
+	state.queue.scope = state
 	state.available.Store(lua.Missing)
 	return state
 }
@@ -201,6 +204,9 @@ func (s *scopeState) seen(now time.Duration) {
 	}
 	s.inSecond.Add(1)
 }
+
+// recentRate is the number of requests in this second or the last, whichever had more.
+func (s *scopeState) recentRate() int { return int(max(s.inSecond.Load(), s.lastSecond.Load())) }
 
 // replied counts a reply of Redis.
 func (s *scopeState) replied(now time.Duration, r lua.ReserveReply) {

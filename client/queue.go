@@ -1,84 +1,60 @@
 package client
 
 import (
-	"container/list"
-	"context"
 	"slices"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 const (
 	maxQueued   = 1 << 16 // requests of one bucket
-	maxPipeline = 64      // larger ones are no cheaper per call
-	// connectionLife is the shortest life that lua.ClientOptions gives a connection.
-	connectionLife = 30 * time.Second
+	maxPipeline = 256     // the script runner splits larger ones
 )
-
-// waiter is a queued request.
-type waiter struct {
-	*try
-	ctx     context.Context //nolint:containedctx // of the call that waits
-	number  uint64          // in its bucket's order of arrival
-	arrived time.Duration
-	place   *list.Element // nil once it has left the queue
-	done    chan struct{} // closed when it has an answer
-}
 
 // queue holds the requests of one bucket that wait for Redis. The admission's mutex guards it.
 type queue struct {
-	// Only Redis can answer a request with Retry. Those are listed apart, so that local answers need no search.
-	fresh, retries list.List
-	arrivals       uint64
-	refusals       refusals
+	scope *scopeState
+	// Requests are listed by what may answer them, so that no answer needs a search.
+	fresh         waitList // the sold-out hint, a shared refusal or the script
+	retries       waitList // the retry check or the script
+	checked       waitList // only the script
+	arrivals      uint64
+	refusals      refusals
+	checkInFlight bool
+	timer         *time.Timer
+	wakeAt        time.Duration // when the timer fires, or 0
 
-	node                *node // nil while nothing waits or is in flight
-	calls, pipelines    int   // in flight
-	silent              bool  // its last pipeline got no reply
-	lastReply, lastShed time.Duration
+	node             *node // nil while nothing waits or is in flight
+	calls, pipelines int   // in flight
+	silent           bool  // its last pipeline got no reply
+	lastReply        time.Duration
 }
 
-func front(l *list.List) *waiter {
-	if l.Len() == 0 {
-		return nil
-	}
-	w, _ := l.Front().Value.(*waiter)
-	return w
-}
+func (q *queue) len() int { return q.fresh.len + q.retries.len + q.checked.len }
 
-func (q *queue) len() int { return q.fresh.Len() + q.retries.Len() }
-
-func (q *queue) listOf(w *waiter) *list.List {
-	if w.answer.Request.Retry {
-		return &q.retries
-	}
-	return &q.fresh
-}
-
-func (q *queue) add(ctx context.Context, t *try, now time.Duration) *waiter {
-	q.arrivals++
-	w := &waiter{try: t, ctx: ctx, number: q.arrivals, arrived: now, done: make(chan struct{})}
-	w.place = q.listOf(w).PushBack(w)
-	return w
+func (q *queue) push(list *waitList, w *waiter) {
+	list.push(w)
+	w.list = list
+	q.node.queued++
 }
 
 func (q *queue) remove(w *waiter) {
-	q.listOf(w).Remove(w.place)
-	w.place = nil
+	w.list.remove(w)
+	w.list = nil
+	q.node.queued--
 }
 
-// dismiss ends the wait of a request that was answered without being sent.
-func (q *queue) dismiss(w *waiter) {
-	q.remove(w)
-	close(w.done)
+func (q *queue) addInFlight(pipelines, calls int) {
+	q.pipelines += pipelines
+	q.calls += calls
+	q.node.pipelines += pipelines
+	q.node.calls += calls
 }
 
 // oldest returns the request that has waited longest, or nil.
 func (q *queue) oldest() *waiter {
-	fresh, retry := front(&q.fresh), front(&q.retries)
-	if fresh == nil || retry != nil && retry.number < fresh.number {
-		return retry
-	}
-	return fresh
+	return older(q.fresh.front, older(q.retries.front, q.checked.front))
 }
 
 // sharing reports whether requests without Retry wait for a shared refusal.
@@ -86,16 +62,16 @@ func (q *queue) sharing(now time.Duration) bool {
 	if !q.refusals.active {
 		return false
 	}
-	first := front(&q.fresh)
+	first := q.fresh.front
 	return q.refusals.perWindow() > crowdSize || first != nil && now-first.arrived >= crowdWait
 }
 
 // room is how many calls the bucket's next pipeline may have. A bucket may use an equal share of the node's limit,
-// even while another holds all of it: behind a proxy, that one may be waiting for a different server. Only on a loaded
-// node does it wait for that bucket's connections, at most until their calls time out.
+// even while another holds all of it: behind a proxy, that one may be waiting for a different server.
 func (q *queue) room() int {
 	n := q.node
-	if q.pipelines >= n.limit.pipelines() || n.tooSlowToConnect() {
+	hasOwnConnection := q.pipelines == 0 && len(n.queues) <= n.connections
+	if q.pipelines >= n.limit.pipelines() || n.pipelines >= n.connections && !hasOwnConnection {
 		return 0
 	}
 	limit := int(n.limit.calls)
@@ -110,12 +86,14 @@ func (q *queue) room() int {
 func (q *queue) moveTo(n *node) {
 	if old := q.node; old != nil {
 		old.queues = slices.DeleteFunc(old.queues, func(other *queue) bool { return other == q })
+		old.queued -= q.len()
 		old.calls -= q.calls
 		old.pipelines -= q.pipelines
 	}
 	q.node = n
 	if n != nil {
 		n.queues = append(n.queues, q)
+		n.queued += q.len()
 		n.calls += q.calls
 		n.pipelines += q.pipelines
 	}
@@ -132,23 +110,54 @@ type nodeKey struct {
 type node struct {
 	nodeKey
 	limit            callLimit
-	calls, pipelines int      // in flight
-	peakPipelines    int      // an estimate of the open connections
+	connections      int // more pipelines would wait for the pool, where they cannot grow
+	calls, pipelines int // in flight
+	queued           int
+	recent           recentArrivals
 	queues           []*queue // that are in use, in order of service
 	lastReply        time.Duration
-	lastPeak         time.Duration // when peakPipelines were last in flight
+	overloadedUntil  time.Duration
 }
 
-func (n *node) addPipeline(now time.Duration) {
-	n.pipelines++
-	if n.pipelines >= n.peakPipelines || now-n.lastPeak > connectionLife {
-		n.peakPipelines = n.pipelines
-		n.lastPeak = now
+// recentArrivals is a ring of the last requests' times.
+type recentArrivals struct {
+	times [crowdSize]time.Duration
+	count uint64
+}
+
+func (r *recentArrivals) add(now time.Duration) {
+	r.times[r.count%crowdSize] = now
+	r.count++
+}
+
+// crowdUntil is the last time at which the preceding window holds a crowd, if nobody else arrives.
+func (r *recentArrivals) crowdUntil(window time.Duration) time.Duration {
+	if r.count < crowdSize {
+		return 0
+	}
+	return r.times[r.count%crowdSize] + window
+}
+
+// spareCalls is the largest backlog that the node may get at once, judging by its last reply.
+func (n *node) spareCalls() int {
+	switch load := n.limit.load(); {
+	case load >= 1:
+		return 0
+	case load > 1.0/6:
+		return crowdSize
+	default:
+		return maxCalls
 	}
 }
 
-// tooSlowToConnect reports whether another pipeline would need a new connection while the node is loaded. Its handshake
-// waits in Redis twice before the calls do, all within one budget.
-func (n *node) tooSlowToConnect() bool {
-	return n.limit.loaded && n.pipelines >= max(n.peakPipelines, 2)
+// poolSize is how many connections to a node purchases may use. The client's second pool is left to marks.
+func poolSize(rdb redis.UniversalClient) int {
+	size := redis.DefaultPipelinePoolSize
+	switch c := rdb.(type) {
+	case *redis.Client:
+		size = max(size, c.Options().PoolSize)
+	case *redis.ClusterClient:
+		size = max(size, c.Options().PoolSize)
+	}
+	return size
 }

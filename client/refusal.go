@@ -27,7 +27,6 @@ type refusals struct {
 	active   bool // Redis last said that the bucket is not selling
 	polling  bool // a poll is in flight
 	nextPoll time.Duration
-	timerSet bool
 
 	window            time.Duration // start of the current crowdWindow
 	current, previous int           // requests in it, and in the one before
@@ -82,28 +81,15 @@ func (a *admission) shareRefusal(p *flight, now time.Duration) {
 		return
 	}
 	q.refusals.nextPoll = now + min(q.refusals.pause(), a.g.o.QueueWait/4)
-	for w := front(&q.fresh); w != nil && w.number <= p.lastArrival; w = front(&q.fresh) {
+	for w := q.fresh.front; w != nil && w.number <= p.lastArrival; w = q.fresh.front {
 		w.answer.ReserveReply = reply
 		w.answer.Local = true
 		a.g.metrics.sharedRefusals.Inc()
-		q.dismiss(w)
+		a.dismiss(w)
 	}
 }
 
 // pollDue reports whether the next poll may leave now. If it is too early, the queue is served again in time.
 func (a *admission) pollDue(q *queue, now time.Duration) bool {
-	r := &q.refusals
-	if r.polling || q.fresh.Len() == 0 {
-		return false
-	}
-	if now < r.nextPoll && !r.timerSet {
-		r.timerSet = true
-		time.AfterFunc(r.nextPoll-now, func() {
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			r.timerSet = false
-			a.serve(q, a.g.now())
-		})
-	}
-	return now >= r.nextPoll
+	return !q.refusals.polling && q.fresh.len > 0 && a.due(q, q.refusals.nextPoll, now)
 }

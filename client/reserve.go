@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -30,13 +31,13 @@ type Request struct {
 // noCode marks a missing result. The zero value would mean ACCEPTED.
 const noCode lua.ReserveCode = -1
 
-// Result is the answer to a request: code 0 or 10 to 15 of reserve.lua. Ignore it if there is an error.
+// Result is the answer to a request: accepted, or a refusal such as SOLD_OUT. Ignore it if there is an error.
 type Result struct {
 	lua.ReserveReply
 	Request Request
 	Scope   reservation.Scope
-	// Local: this request did not reach Redis. The sold-out hint answered it, or it shares another request's refusal
-	// (codes 11 to 14). Such an answer is not final: the same request may be made again, with Retry.
+	// Local: Redis has not stored this refusal. It comes from the sold-out hint or the retry check, or is shared with
+	// another request while the bucket is not selling. It is not final: the same request may be made again, with Retry.
 	Local bool
 	// Reservation is set when the request was accepted.
 	Reservation reservation.Reservation
@@ -88,28 +89,31 @@ type Answer struct {
 // reserveAttempts allows one retry with the same ids.
 const reserveAttempts = 2
 
-// Reserve takes one unit for a user. Codes 0 and 10 to 15 are results; all else is a [*BusyError] or a
+// Reserve takes one unit for a user. A refusal such as SOLD_OUT is a result. An error is a [*BusyError] or a
 // [*RefusedError].
 //
 // A new request is one round trip. In a crowd it first waits in its bucket's queue, for [Options].QueueWait at most,
 // and shares a pipeline with others. After that the worst case is three times [Options].Budget: two attempts, and
-// reading the reservation of a replay.
+// reading the reservation of a replay. Time in which the process itself is stalled does not count toward a budget.
 //
 // ctx ends only the wait, and a request that was not sent has reserved nothing. A sent request ignores ctx, because
 // a unit may be taken and its message must still be sent.
 func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
-	answer := &Answer{Result: Result{Request: r, ReserveReply: lua.ReserveReply{Code: noCode}}}
-	t := &try{answer: answer}
-	if !g.begin(ctx, t) {
-		return answer.Result, answer.Err
-	}
-	if g.o.QueueWait < 0 {
-		g.askRedis(context.WithoutCancel(ctx), []*try{t})
-	} else {
+	t, _ := spareTries.Get().(*try)
+	t.reset(r)
+	switch {
+	case !g.begin(ctx, t):
+		defer spareTries.Put(t)
+	case g.o.QueueWait < 0:
+		g.askDirectly(ctx, []*try{t})
+	default:
 		g.admission.reserve(ctx, t)
 	}
-	return answer.Result, answer.Err
+	return t.answer.Result, t.answer.Err
 }
+
+// spareTries lets the sold-out hint answer without allocating. In a crowd, each collection scans every waiting goroutine.
+var spareTries = sync.Pool{New: func() any { return &try{answer: &Answer{}} }}
 
 // ReserveAll is [Gateway.Reserve] for several requests in one pipeline. Answers are in the order of the requests.
 // It bypasses the queues, so the caller must limit its own concurrency.
@@ -118,35 +122,43 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	tries := make([]try, len(requests))
 	open := make([]*try, 0, len(requests))
 	for i, r := range requests {
-		answers[i].Request, answers[i].Code = r, noCode
 		tries[i].answer = &answers[i]
+		tries[i].reset(r)
 		if g.begin(ctx, &tries[i]) {
 			open = append(open, &tries[i])
 		}
 	}
-	g.askRedis(context.WithoutCancel(ctx), open)
+	g.askDirectly(ctx, open)
 	return answers
 }
 
+// askDirectly bypasses admission control.
+func (g *Gateway) askDirectly(ctx context.Context, tries []*try) {
+	e := g.newExchange(worstCaseBudgets * g.o.Budget)
+	defer e.close()
+	g.askRedis(context.WithoutCancel(ctx), e, tries)
+}
+
 // askRedis sends the tries in one pipeline and sets their answers.
-func (g *Gateway) askRedis(ctx context.Context, asked []*try) {
+func (g *Gateway) askRedis(ctx context.Context, e *exchange, asked []*try) {
 	open := asked
 	for range reserveAttempts {
-		if len(open) == 0 {
+		open = g.attempt(ctx, e, open)
+		if len(open) == 0 || g.clock.now() >= e.writeBy() {
 			break
 		}
-		open = g.attempt(ctx, open)
 	}
 	for _, t := range asked {
 		g.conclude(ctx, t)
 	}
-	g.readBack(ctx, asked)
+	g.readBack(ctx, e, asked)
 }
 
 // try is a request in progress.
 type try struct {
 	answer  *Answer
-	id      string // of its reservation
+	secret  []byte // of its sale
+	id      string // of its reservation; see reservationID
 	sale    *saleState
 	scope   *scopeState
 	probe   bool // of an open breaker
@@ -161,9 +173,24 @@ type try struct {
 	took     time.Duration // by all attempts
 }
 
+func (t *try) reset(r Request) {
+	*t = try{answer: t.answer}
+	*t.answer = Answer{}
+	t.answer.Request = r
+	t.answer.Code = noCode
+}
+
+// reservationID is computed on demand, which spares most of a crowd the HMAC. It is empty while the sale is unknown.
+func (t *try) reservationID() string {
+	if a := t.answer; t.id == "" && t.secret != nil {
+		t.id = reservation.NewID(t.secret, a.Scope.ActivityID, a.Scope.SKUID, a.Request.UserID, a.Request.RequestID)
+	}
+	return t.id
+}
+
 func (t *try) busy(kind string, err error) *BusyError {
 	return &BusyError{
-		RequestID: t.answer.Request.RequestID, Scope: t.answer.Scope, ReservationID: t.id,
+		RequestID: t.answer.Request.RequestID, Scope: t.answer.Scope, ReservationID: t.reservationID(),
 		OutcomeUnknown: t.unknown != nil, Kind: kind, Attempts: t.attempts, Took: t.took, Err: err,
 	}
 }
@@ -204,7 +231,7 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 	case errors.Is(err, ErrNotOnSale):
 		t.answer.Err = &RefusedError{r.RequestID, CodeNotOnSale, err}
 		return false
-	case err == nil:
+	case err == nil && !g.validSales:
 		err = sale.validate()
 	}
 	if err != nil {
@@ -212,26 +239,23 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 		return false
 	}
 	t.answer.Scope = sale.ScopeOf(r.UserID)
+	t.secret = sale.Secret
 	if ctx.Err() != nil {
-		t.id = sale.ReservationID(r.UserID, r.RequestID)
 		t.answer.Err = t.busy(KindCanceled, context.Cause(ctx))
 		return false
 	}
 	t.sale = g.state(sale)
 	t.scope = g.scopeState(t.sale, t.answer.Scope)
-	t.scope.seen(g.now())
-	if !g.passHint(t) {
-		return false
-	}
-	t.id = sale.ReservationID(r.UserID, r.RequestID) // after the hint, which spares most of a crowd the HMAC
-	return t.passBreaker()
+	now := g.now()
+	t.scope.seen(now)
+	return g.passHint(t, now) && t.passBreaker()
 }
 
 // passHint reports whether the sold-out hint lets the request pass; if not, it has set the answer.
-func (g *Gateway) passHint(t *try) bool {
+func (g *Gateway) passHint(t *try, now time.Duration) bool {
 	t.epoch = t.scope.hint.epoch.Load()
 	if g.notices != nil && !t.answer.Request.Retry {
-		t.look = t.scope.hint.look(g.now())
+		t.look = t.scope.hint.look(now)
 		if t.look == rejected {
 			g.answerSoldOut(t)
 			return false
@@ -260,19 +284,20 @@ func (t *try) passBreaker() bool {
 }
 
 // attempt runs reserve.lua for the tries and returns those to ask again.
-func (g *Gateway) attempt(ctx context.Context, tries []*try) []*try {
-	ctx, cancel := context.WithTimeout(ctx, g.o.Budget)
-	defer cancel()
+func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try {
 	batch := g.scripts.Batch()
 	results := make([]*lua.Result[lua.TimedReserveReply], len(tries))
 	for i, t := range tries {
+		id := t.reservationID()
 		results[i] = batch.ReserveTimed(t.answer.Scope, lua.ReserveArgs{
-			RequestID: t.answer.Request.RequestID, ReservationID: t.id, UserID: t.answer.Request.UserID,
-			MessageID: reservation.MessageID(t.id), TTLMS: g.o.ReservationTTL.Milliseconds(), SchemaVersion: schemaVersion,
+			RequestID: t.answer.Request.RequestID, ReservationID: id, UserID: t.answer.Request.UserID,
+			MessageID: reservation.MessageID(id), TTLMS: g.o.ReservationTTL.Milliseconds(), SchemaVersion: schemaVersion,
 		})
 	}
 	began := time.Now()
-	_ = batch.Run(ctx) // each call has its own error
+	e.call(ctx, func(ctx context.Context, expired <-chan struct{}, writing func()) {
+		_ = batch.RunUntil(ctx, expired, writing) // each call has its own error
+	})
 	took := time.Since(began)
 	var again []*try
 	for i, t := range tries {
@@ -302,6 +327,7 @@ func (g *Gateway) unanswered(t *try) (again bool) {
 	case lua.ClassUnknown:
 		g.metrics.unknown.Inc()
 		t.unknown = t.err
+		t.scope.unknown.add(t.id)
 		// A script that failed half way may have written the reservation without taking a unit. A second attempt would
 		// find it and report ACCEPTED.
 		return !errors.Is(t.err, lua.ErrScriptFailed)
@@ -368,8 +394,8 @@ func (g *Gateway) failed(ctx context.Context, t *try, err *BusyError, trip bool)
 	return err
 }
 
-// readBack reads the reservations of replayed requests, within one budget. Their status may have changed since.
-func (g *Gateway) readBack(ctx context.Context, tries []*try) {
+// readBack reads the reservations of replayed requests, in the time that is left. Their status may have changed since.
+func (g *Gateway) readBack(ctx context.Context, e *exchange, tries []*try) {
 	open := make([]*try, 0, len(tries))
 	for _, t := range tries {
 		if t.answer.Err == nil && t.answer.Accepted() && t.answer.Reservation.ID == "" {
@@ -379,7 +405,7 @@ func (g *Gateway) readBack(ctx context.Context, tries []*try) {
 	if len(open) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.o.Budget)
+	ctx, cancel := e.socketContext(ctx, e.end)
 	defer cancel()
 	for range reserveAttempts {
 		if open = g.readOnce(ctx, open); len(open) == 0 || ctx.Err() != nil {

@@ -1,4 +1,4 @@
-//go:build bench
+//go:build bench && linux
 
 package examples
 
@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -23,7 +23,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-var crowdSizes = flag.String("thousands", "15,30,100,300,1000", "crowds to try in turn, until the load generator falls behind")
+var thousands = flag.Int("thousands", 30, "of buyers")
 
 const (
 	rushUnits    = 10_000
@@ -38,37 +38,53 @@ type saleResult struct {
 }
 
 func TestBenchSale(t *testing.T) {
-	var table strings.Builder
-	table.WriteString("Load generator, gateways, consumer, daemon and all three servers share " + benchpage.Host() + ".\n\n" +
-		"| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |\n" +
-		"|---|---|---|---|---|---|---|---|---|\n")
-	number := benchpage.Number
-	var largest saleResult // that was generated on time
-	for size := range strings.SplitSeq(*crowdSizes, ",") {
-		var r saleResult
-		if !t.Run(size, func(t *testing.T) { r = wholeSale(t, 1000*must(strconv.Atoi(size))) }) {
-			break
+	host := benchpage.Host()
+	runs := make([]saleResult, *benchpage.Runs)
+	for i := range runs {
+		if !t.Run(strconv.Itoa(i), func(t *testing.T) { runs[i] = wholeSale(t, 1000**thousands) }) {
+			return
 		}
-		fmt.Fprintf(&table, "| %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |\n", number(r.buyers), r.lag.Seconds(),
-			number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(), number(r.orders), number(r.resent), r.lastOrder.Seconds())
-		if r.lag > maxLag {
-			break
-		}
-		largest = r
+		t.Logf("%+v", runs[i])
 	}
-	if largest.buyers == 0 {
-		t.Error("no crowd was generated on time: repeat on an idle machine, or with fewer -thousands")
+	r, number := medianSale(runs), benchpage.Number
+	if r.lag > maxLag {
+		t.Error("the crowd was not generated on time: repeat on an idle machine, or with fewer -thousands")
 	}
-	benchpage.Publish(t, "sale", table.String())
-	benchpage.Headline(t, "rush buyers", number(largest.buyers))
-	benchpage.Headline(t, "rush unanswered", number(largest.busy))
-	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", largest.lastOrder.Seconds()))
+	benchpage.Publish(t, "sale", fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
+
+| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |
+|---|---|---|---|---|---|---|---|---|
+| %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |
+`, len(runs), host, number(r.buyers), r.lag.Seconds(), number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(),
+		number(r.orders), number(r.resent), r.lastOrder.Seconds()))
+	benchpage.Headline(t, "rush buyers", number(r.buyers))
+	benchpage.Headline(t, "rush unanswered", number(r.busy))
+	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
+	if r.busy > 0 || r.lastOrder > time.Minute {
+		t.Errorf("%d buyers without an answer, and the last order after %s; want none, and at most a minute", r.busy, r.lastOrder)
+	}
+}
+
+func medianSale(runs []saleResult) saleResult {
+	return saleResult{
+		buyers:    runs[0].buyers,
+		won:       benchpage.Median(runs, func(r saleResult) int { return r.won }),
+		soldOut:   benchpage.Median(runs, func(r saleResult) int { return r.soldOut }),
+		busy:      benchpage.Median(runs, func(r saleResult) int { return r.busy }),
+		orders:    benchpage.Median(runs, func(r saleResult) int { return r.orders }),
+		resent:    benchpage.Median(runs, func(r saleResult) int { return r.resent }),
+		lag:       benchpage.Median(runs, func(r saleResult) time.Duration { return r.lag }),
+		p99:       benchpage.Median(runs, func(r saleResult) time.Duration { return r.p99 }),
+		lastOrder: benchpage.Median(runs, func(r saleResult) time.Duration { return r.lastOrder }),
+	}
 }
 
 func wholeSale(t *testing.T, buyers int) saleResult {
 	t.Helper()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"fsync=on", "full_page_writes=on"}})
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, rushUnits, 1)
+	// Linux shares the CPU equally among sessions (autogroup), and each server has its own.
+	s.attributes = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	testTimings := regexp.MustCompile(`^RECONCILER_(FENCER_|RECONCILE_|LEASE_|\w+_TIMEOUT=)`)
 	s.env = slices.DeleteFunc(s.env, testTimings.MatchString)
 	s.awaitLog(s.start(s.build("consumer")), "waiting for order messages")

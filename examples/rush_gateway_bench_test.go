@@ -1,4 +1,4 @@
-//go:build bench
+//go:build bench && linux
 
 package examples
 
@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
@@ -52,7 +53,7 @@ func serveLines(activity, addr string, doomed bool) {
 	ctx := context.Background()
 	rdb := must(client.Connect(ctx, &redis.UniversalOptions{Addrs: []string{os.Getenv("RECONCILER_REDIS_ADDRS")}}))
 	catalog := must(client.NewCatalog(client.Sale{ActivityID: activity, SKUID: sku, Version: 1, Secret: []byte(secret)}))
-	g := &lineGateway{Gateway: must(client.NewGateway(rdb, catalog, client.Options{})), doomed: doomed}
+	g := &lineGateway{Gateway: must(client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})), doomed: doomed}
 	g.mq = must(rocketmq.NewProducer(producer.WithNameServer([]string{os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS")}), producer.WithRetry(0)))
 	must(0, g.mq.Start())
 	listener := must(net.Listen("tcp", addr))

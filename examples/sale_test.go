@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,15 +41,16 @@ const (
 // sale is an activity on sale, with a database and a topic of its own.
 type sale struct {
 	client.Sale
-	t         *testing.T
-	stack     *devstack.Stack
-	units     int64
-	topic     string
-	gateway   string // where a gateway is to listen
-	redis     redis.UniversalClient
-	db        *pgxpool.Pool
-	env       []string // as `make up` writes it
-	processes []*process
+	t          *testing.T
+	stack      *devstack.Stack
+	units      int64
+	topic      string
+	gateway    string // where a gateway is to listen
+	redis      redis.UniversalClient
+	db         *pgxpool.Pool
+	env        []string             // as `make up` writes it
+	attributes *syscall.SysProcAttr // of the processes; may be nil
+	processes  []*process
 }
 
 // openShop prepares the services and the environment of a sale, and creates none.
@@ -137,6 +139,7 @@ func (s *sale) start(program string, args ...string) *process {
 	log := must(os.Create(p.logFile))
 	defer log.Close()
 	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = s.env, log, log
+	p.cmd.SysProcAttr = s.attributes
 	if err := p.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}

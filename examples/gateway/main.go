@@ -32,7 +32,7 @@ func main() {
 	flag.Parse()
 	rdb := must(client.Connect(context.Background(), &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
 	catalog := must(client.NewCatalog(client.Sale{ActivityID: *activity, SKUID: "88001", Version: 1, Buckets: *buckets, Secret: []byte("change me")}))
-	gateway := must(client.NewGateway(rdb, catalog, client.Options{}))
+	gateway := must(client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})) // longer than the stock takes to sell out
 	servers := primitive.NewPassthroughResolver(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ","))
 	mq := must(rocketmq.NewProducer(producer.WithNsResolver(servers), producer.WithRetry(0))) // a retry would be a second message
 	must(0, mq.Start())

@@ -2,12 +2,14 @@
 package benchpage
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +23,19 @@ import (
 const Page = "docs/reference/bench-gateway.md"
 
 var publish = flag.Bool("publish", false, "write the results into the documentation")
+
+// Runs is how often a real-time scenario is repeated.
+var Runs = flag.Int("runs", 3, "runs of each real-time scenario")
+
+// Median is the median of one figure of several runs.
+func Median[R any, F cmp.Ordered](runs []R, figure func(R) F) F {
+	figures := make([]F, len(runs))
+	for i, r := range runs {
+		figures[i] = figure(r)
+	}
+	slices.Sort(figures)
+	return figures[len(figures)/2]
+}
 
 // Publish logs a section, and puts it between its markers on the page.
 func Publish(tb testing.TB, section, text string) {

@@ -442,6 +442,27 @@
   package: client
   test: TestHint
 
+- name: share a refusal with buyers who arrived after the poll
+  file: client/refusal.go
+  find: "w != nil && w.number <= p.lastArrival"
+  replace: "w != nil"
+  package: internal/tests/rush
+  test: TestNoRefusalIsOlderThanItsRequest
+
+- name: tell a winner whose result was lost SOLD_OUT
+  file: client/retry.go
+  find: "keys[i].Val() == 0"
+  replace: "true"
+  package: internal/tests/rush
+  test: TestRetryCheckLeavesAnyRecordToTheScript
+
+- name: blame Redis for a stall of the gateway
+  file: client/clock.go
+  find: "return min(since, 2*c.interval)"
+  replace: "return since"
+  package: internal/tests/rush
+  test: TestStallsOfTheGatewayAreNotBlamedOnRedis
+
 - name: take a form without its token
   file: internal/admin/auth.go
   find: case subtle.ConstantTimeCompare([]byte(r.PostFormValue

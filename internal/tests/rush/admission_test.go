@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	budget   = 40 * time.Millisecond
-	shedName = "seckill_requests_shed_total"
+	budget      = 40 * time.Millisecond
+	exampleWait = 5 * time.Second // the QueueWait of examples/gateway
+	shedName    = "seckill_requests_shed_total"
 )
 
 func equal[T comparable](s *shop, what string, got, want T) {
@@ -52,13 +53,13 @@ func TestEveryBuyerGetsAnAnswer(t *testing.T) {
 			simulate(t, 30, func(s *shop) {
 				s.open(c.skus, 250/c.skus)
 				for range c.gateways {
-					s.addGateway(client.Options{})
+					s.addGateway(client.Options{QueueWait: exampleWait})
 				}
 				buyers := s.arrive(s.buy, time.Second, 10_000)
 				equal(s, "winners", buyers.told(client.StateQueued), 250)
 				equal(s, "units reserved", s.reserved(), 250)
 				equal(s, "buyers without an answer", buyers.unanswered(), 0)
-				atMost(s, "P99", buyers.percentile(99), time.Second)
+				atMost(s, "P99", buyers.percentile(99), 2*s.server.timeToSell(250))
 				for _, alerting := range []string{shedName, "seckill_redis_timeout_total", "seckill_redis_outcome_unknown_total"} {
 					equal(s, alerting, s.counter(alerting), 0)
 				}
@@ -70,11 +71,11 @@ func TestEveryBuyerGetsAnAnswer(t *testing.T) {
 // The stock takes longer to sell than a request may wait, so buyers are shed and retry.
 func TestLastingOverloadLosesNoWinner(t *testing.T) {
 	simulate(t, 30, func(s *shop) {
-		s.open(1, 1200)
+		s.open(1, 550)
 		for range 3 {
 			s.addGateway(client.Options{})
 		}
-		equal(s, "winners", s.arrive(s.buy, time.Second, 2500).told(client.StateQueued), 1200)
+		equal(s, "winners", s.arrive(s.buy, time.Second, 2500).told(client.StateQueued), 550)
 		atMost(s, "timeouts", s.counter("seckill_redis_timeout_total"), 25)
 	})
 }
@@ -94,6 +95,22 @@ func TestEarlyCrowdSharesFreshRefusals(t *testing.T) {
 		equal(s, "counted as shared", s.counter("seckill_shared_refusal_total"), shared)
 		atMost(s, "early requests in Redis", buyers.told(early)-shared, buyers.told(early)/50)
 	})
+}
+
+// The sale starts at each phase of the polling cycle, so also while a refusal is on its way back.
+func TestNoRefusalIsOlderThanItsRequest(t *testing.T) {
+	for phase := time.Duration(0); phase < 130*time.Millisecond; phase += 15 * time.Millisecond {
+		simulate(t, 1, func(s *shop) {
+			s.open(1, 1)
+			s.addGateway(client.Options{})
+			start := time.Now().Add(300*time.Millisecond + phase).Truncate(time.Millisecond)
+			s.setMeta("starts_at_ms", start.UnixMilli())
+			s.server.roundTrip.Store(int64(25 * time.Millisecond))
+			early := slices.DeleteFunc(s.arrive(s.askOnce, time.Second/2, 1000), func(b *buyer) bool { return b.state != "ACTIVITY_NOT_STARTED" })
+			equal(s, "refusals are shared", early.count(isLocal) > 0, true)
+			equal(s, "refused after the start", early.count(func(b *buyer) bool { return !b.arrived.Before(start) }), 0)
+		})
+	}
 }
 
 func TestRefusalsAreNotShared(t *testing.T) {
@@ -218,7 +235,7 @@ func TestWaitIsBoundedAndReservesNothing(t *testing.T) {
 		wait, worstCase time.Duration
 	}{
 		"default":   {client.Options{}, time.Second, time.Second + 3*budget},
-		"Budget":    {client.Options{Budget: budget}, budget, 3 * budget},
+		"Budget":    {client.Options{Budget: budget}, 2 * budget, 3 * budget},
 		"QueueWait": {client.Options{Budget: budget, QueueWait: 5 * budget}, 5 * budget, 8 * budget},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -281,6 +298,22 @@ func TestHangingRedisFailsFastAndRecovers(t *testing.T) {
 			equal(s, "winners afterwards", s.arrive(s.askOnce, 0, 200).told(client.StateQueued), 200)
 		})
 	}
+}
+
+// The handshake ends after the buyer was told that nothing is reserved.
+func TestExpiredCallIsNeverSent(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 1)
+		s.addGateway(client.Options{SoldOutTTL: -1})
+		s.server.stall(5 * budget / 2)
+		busy, ok := errors.AsType[*client.BusyError](s.arrive(s.askOnce, 0, 1)[0].err)
+		equal(s, "told that nothing is reserved", ok && !busy.OutcomeUnknown, true)
+		time.Sleep(time.Second)
+		equal(s, "units reserved", s.reserved(), 0)
+		dials := s.server.dials.Load()
+		equal(s, "winners afterwards", s.arrive(s.askOnce, 0, 1).told(client.StateQueued), 1)
+		equal(s, "connections", s.server.dials.Load(), dials)
+	})
 }
 
 // Behind a proxy, or before a cluster's topology is known, several servers share one address.

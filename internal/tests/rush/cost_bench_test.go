@@ -3,9 +3,9 @@
 package rush
 
 import (
+	"context"
 	"fmt"
 	"runtime"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -64,11 +64,8 @@ func (c *costs) measure(t *testing.T, rdb *redis.Client, g gateway, sale client.
 		requests[i] = requestOf(sale, i)
 	}
 	cpu := func() (inRedis, here float64) {
-		info := must(rdb.InfoMap(ctx, "cpu").Result())["CPU"]
-		var usage syscall.Rusage
-		check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
-		seconds := must(strconv.ParseFloat(info["used_cpu_user"], 64)) + must(strconv.ParseFloat(info["used_cpu_sys"], 64))
-		return seconds * 1e6, float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e3
+		here, _ = ownUsage()
+		return redisCPU(ctx, rdb) * 1e6, here * 1e6
 	}
 	runtime.GC()
 	redisBefore, gatewayBefore := cpu()
@@ -91,4 +88,17 @@ func (c *costs) measure(t *testing.T, rdb *redis.Client, g gateway, sale client.
 	c.gateway = append(c.gateway, (gatewayAfter-gatewayBefore)/sold)
 }
 
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+func redisCPU(ctx context.Context, rdb *redis.Client) (seconds float64) {
+	info := must(rdb.InfoMap(ctx, "cpu").Result())["CPU"]
+	return must(strconv.ParseFloat(info["used_cpu_user"], 64)) + must(strconv.ParseFloat(info["used_cpu_sys"], 64))
+}
+
+func ownUsage() (cpuSeconds, peakGB float64) {
+	var usage syscall.Rusage
+	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9, float64(usage.Maxrss) * 1024 / 1e9
+}
+
+func median(values []float64) float64 {
+	return benchpage.Median(values, func(v float64) float64 { return v })
+}

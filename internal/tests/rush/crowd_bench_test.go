@@ -24,7 +24,7 @@ var (
 type scenario struct {
 	name     string
 	skus     int
-	baseline bool
+	wait     time.Duration
 	closedBy string // the field of meta that keeps the sale from selling
 	offset   time.Duration
 }
@@ -35,10 +35,10 @@ func TestBenchCrowd(t *testing.T) {
 	units, fleet := 10_000 / *scale, max(*gateways / *scale, 1)
 	for _, c := range []scenario{
 		{name: "rush", skus: 1},
-		{name: "baseline rush", skus: 1, baseline: true},
+		{name: "rush, 5 s wait", skus: 1, wait: exampleWait},
 		{name: "before the start", skus: 1, closedBy: "starts_at_ms", offset: time.Minute},
 		{name: "after the end", skus: 1, closedBy: "ends_at_ms"},
-		{name: "200 SKUs on one node", skus: 200},
+		{name: "200 SKUs on one node, 5 s wait", skus: 200, wait: exampleWait},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var row string
@@ -55,21 +55,17 @@ func (c scenario) play(s *shop, units, fleet int) (row string) {
 		s.setMeta(c.closedBy, time.Now().Add(c.offset).UnixMilli())
 	}
 	for range fleet {
-		if c.baseline {
-			s.gateways = append(s.gateways, newBaseline(s.connect(), s.sales[0]))
-		} else {
-			s.addGateway(client.Options{})
-		}
+		s.addGateway(client.Options{QueueWait: c.wait})
 	}
 	buyers := s.arrive(s.buy, time.Second, benchpage.Arrivals(1_000_000 / *scale)...)
 	reserved := s.reserved()
 	untold := reserved - buyers.told(client.StateQueued)
 	calls := 100 * float64(s.server.reserves.Load()) / float64(len(buyers))
-	if !c.baseline && c.skus == 1 {
-		equal(s, "buyers without an answer", buyers.unanswered(), 0)
-		equal(s, "winners never told", untold, 0)
+	equal(s, "buyers without an answer", buyers.unanswered(), 0)
+	equal(s, "winners never told", untold, 0)
+	if c.skus == 1 {
 		equal(s, "timeouts", s.counter("seckill_redis_timeout_total"), 0)
-		atMost(s, "P99", buyers.percentile(99), time.Second)
+		atMost(s, "P99", buyers.percentile(99), 2*s.server.timeToSell(units))
 		atMost(s, "script calls per 100 buyers", calls, 2)
 	}
 	return fmt.Sprintf("| %s | %s | %d | %s | %s | %s | %.2f s | %.1f |", c.name, benchpage.Number(len(buyers)), fleet, benchpage.Number(buyers.unanswered()),

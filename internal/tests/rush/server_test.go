@@ -14,11 +14,12 @@ import (
 	"time"
 )
 
-// Service times of Redis 7.0 on one core.
+// Service times of Redis 7.0 on one core, as `make bench-gateway` measures them.
 const (
-	acceptTime  = 40 * time.Microsecond
-	refuseTime  = 22 * time.Microsecond
-	markTime    = 15 * time.Microsecond
+	acceptTime  = 70 * time.Microsecond
+	refuseTime  = 35 * time.Microsecond
+	markTime    = 50 * time.Microsecond
+	readTime    = 2 * time.Microsecond
 	connectTime = 15 * time.Microsecond
 	socketTime  = 8 * time.Microsecond // one read and one write
 )
@@ -32,6 +33,7 @@ const nowArgument = 21
 // no Pub/Sub messages, so each gateway must discover the sellout itself.
 type server struct {
 	hangs     func(key string) bool // whether a script on this key gets no reply; may be nil
+	jitter    func() time.Duration  // added to a round trip; may be nil
 	slowdown  int
 	roundTrip atomic.Int64 // in nanoseconds
 	reserves  atomic.Int64 // calls of reserve.lua
@@ -59,8 +61,9 @@ func (s *server) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		}
 	}
 	s.dials.Add(1)
+	time.Sleep(time.Duration(s.roundTrip.Load())) // TCP's handshake
 	near, far := net.Pipe()
-	deliveries := make(chan delivery, 16)
+	deliveries := make(chan delivery, 256)
 	go func() {
 		for d := range deliveries {
 			time.Sleep(time.Until(d.at))
@@ -107,7 +110,11 @@ func (s *server) accept() bool {
 func (s *server) stall(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.busyUntil = time.Now().Add(d)
+	s.busyUntil = time.Now().Add(max(time.Until(s.busyUntil), 0) + d)
+}
+
+func (s *server) timeToSell(units int) time.Duration {
+	return time.Duration(units*s.slowdown) * (acceptTime + markTime)
 }
 
 func isReserve(command []string) bool {
@@ -142,7 +149,11 @@ func (s *server) execute(pipeline [][]string) delivery {
 		work += serviceTime(command, replies.Bytes()[from:])
 	}
 	s.busyUntil = s.busyUntil.Add(work * time.Duration(s.slowdown))
-	return delivery{s.busyUntil.Add(time.Duration(s.roundTrip.Load())), replies.Bytes()}
+	network := time.Duration(s.roundTrip.Load())
+	if s.jitter != nil {
+		network += s.jitter()
+	}
+	return delivery{s.busyUntil.Add(network), replies.Bytes()}
 }
 
 func serviceTime(command []string, reply []byte) time.Duration {
@@ -156,7 +167,7 @@ func serviceTime(command []string, reply []byte) time.Duration {
 	case command[0] == "hello":
 		return connectTime
 	default:
-		return time.Microsecond
+		return readTime
 	}
 }
 

@@ -1,0 +1,74 @@
+package rush
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"os/exec"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+// watchedConn calls sent after it has written script calls.
+type watchedConn struct {
+	net.Conn
+	sent func()
+}
+
+func (c watchedConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if bytes.Contains(p, []byte("evalsha")) {
+		c.sent()
+	}
+	return n, err
+}
+
+// The whole process stops for more than a budget during each call, as under a CPU limit. A virtual clock cannot show that.
+func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
+	const buyers, warmUp, maxPipelines = 200, 15, 60
+	var pipelines atomic.Int64
+	var stopping sync.Mutex
+	stop := func() {
+		if n := pipelines.Add(1); n > warmUp && n <= maxPipelines && stopping.TryLock() {
+			defer stopping.Unlock()
+			check(exec.Command("sh", "-c", "kill -STOP $PPID; sleep 0.3; kill -CONT $PPID").Run())
+		}
+	}
+	rdb := must(client.Connect(t.Context(), &redis.UniversalOptions{
+		Addrs: []string{stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()},
+		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+			return watchedConn{conn, stop}, err
+		},
+	}))
+	defer rdb.Close()
+	sale := client.Sale{ActivityID: "10001", SKUID: "88001", Version: 1, Secret: []byte("secret")}
+	saletest.Provision(t, saletest.Scripts(t, rdb), sale.ScopeOf(""), buyers)
+	g := must(client.NewGateway(rdb, must(client.NewCatalog(sale)), client.Options{Budget: 250 * time.Millisecond, QueueWait: time.Minute}))
+	defer g.Close()
+	var all sync.WaitGroup
+	var winners atomic.Int64
+	for n := range buyers {
+		all.Go(func() {
+			if r, err := g.Reserve(t.Context(), requestOf(sale, n)); err == nil && r.Unsent() {
+				winners.Add(1)
+			}
+		})
+		if n < warmUp {
+			all.Wait()
+		}
+	}
+	all.Wait()
+	if winners.Load() != buyers || pipelines.Load() > maxPipelines {
+		t.Errorf("%d winners in %d pipelines, want %d in at most %d", winners.Load(), pipelines.Load(), buyers, maxPipelines)
+	}
+}
