@@ -147,17 +147,27 @@ func (t *try) gotReply() bool {
 	return !errors.Is(t.err, lua.ErrUnreachable) && !errors.Is(t.err, lua.ErrOutcomeUnknown)
 }
 
+// patience is how long a queue outlasts Redis's silence. A wait above the default shows that the shop prefers a late
+// answer to SYSTEM_BUSY, and on a host that is short of CPU two attempts often time out.
+func (a *admission) patience() time.Duration {
+	return min((a.g.o.QueueWait-defaultQueueWait)/8, 500*time.Millisecond)
+}
+
 // failFast sheds the requests of a bucket that was silent during both attempts of p. If its whole node was, the other
 // buckets each send one call beyond the limit, because they may be on healthy servers behind the same address.
 func (a *admission) failFast(p *flight, now time.Duration) {
 	if p.queue.lastReply > p.sent {
 		return
 	}
-	p.queue.silent = true
+	if !p.queue.silent {
+		p.queue.silent = true
+		p.queue.silentSince = p.sent
+	}
 	n := p.queue.node
 	for _, q := range slices.Clone(n.queues) { // launch reorders them
 		switch {
 		case q != p.queue && n.lastReply > p.sent:
+		case q.silent && now-q.silentSince < a.patience():
 		case q.silent:
 			for w := q.oldest(); w != nil; w = q.oldest() {
 				a.shed(w, &unreachable, now)

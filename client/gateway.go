@@ -45,12 +45,14 @@ type Options struct {
 	MaxLookups int
 }
 
+const defaultQueueWait = time.Second
+
 // forever replaces longer durations, whose sums could overflow.
 const forever = 365 * 24 * time.Hour
 
 func (o Options) withDefaults() (Options, error) {
 	o.Budget = min(o.Budget, forever)
-	o.QueueWait = cmp.Or(o.QueueWait, (worstCaseBudgets-1)*o.Budget, time.Second)
+	o.QueueWait = cmp.Or(o.QueueWait, (worstCaseBudgets-1)*o.Budget, defaultQueueWait)
 	o.QueueWait = min(o.QueueWait, forever)
 	o.MaxLookups = cmp.Or(o.MaxLookups, 16)
 	for _, d := range []struct {

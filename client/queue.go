@@ -28,6 +28,7 @@ type queue struct {
 	node             *node // nil while nothing waits or is in flight
 	calls, pipelines int   // in flight
 	silent           bool  // its last pipeline got no reply
+	silentSince      time.Duration
 	lastReply        time.Duration
 }
 

@@ -300,6 +300,18 @@ func TestHangingRedisFailsFastAndRecovers(t *testing.T) {
 	}
 }
 
+func TestLongWaitOutlastsOnlyAShortSilence(t *testing.T) {
+	for stall, wantShed := range map[time.Duration]bool{100 * time.Millisecond: false, 400 * time.Millisecond: false, time.Second: true} {
+		simulate(t, 1, func(s *shop) {
+			s.open(1, 200)
+			s.addGateway(client.Options{QueueWait: exampleWait})
+			s.server.stall(stall)
+			atMost(s, "longest call", s.arrive(s.askOnce, 0, 200).percentile(100), time.Second/2+3*budget)
+			equal(s, "the queue was shed", s.counter(shedName) > 0, wantShed)
+		})
+	}
+}
+
 // The handshake ends after the buyer was told that nothing is reserved.
 func TestExpiredCallIsNeverSent(t *testing.T) {
 	simulate(t, 1, func(s *shop) {
