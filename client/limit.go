@@ -93,7 +93,8 @@ func (l *callLimit) replied(now, latency time.Duration, calls, inFlight int) {
 // takes only a third of the remaining budget. It slows as a backlog shows, because the winners' marks are still to come.
 func (l *callLimit) growth() float64 {
 	safe := min(float64(l.budget-l.latency)/float64(3*l.latency), 1)
-	return safe * max(1-l.load()/targetLoad, float64(l.roundTrip)/float64(l.latency), 0.25)
+	network := float64(l.roundTrip) / float64(l.latency)
+	return safe * max(1-l.load()/targetLoad, network*network, 0.15)
 }
 
 // learnRoundTrip follows a lower latency at once, and a higher one gradually: fastest at the lowest limit, where this
