@@ -116,7 +116,7 @@ func (a *admission) finish(p *flight, latency time.Duration) {
 	} else if !a.finishScripts(p, now) {
 		latency = a.g.o.Budget // a refused connection is quick, but no reason to send more
 	}
-	n.limit.replied(now, latency, p.calls(), n.calls)
+	n.limit.replied(now, latency, p.calls(), n.calls, n.inRush(now))
 	q.addInFlight(-1, -p.calls())
 	a.assign(q, n.address, now)
 	a.serveAll(q.node, now)

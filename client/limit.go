@@ -62,10 +62,10 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 }
 
 // replied adapts the limit to the latency of a pipeline of calls. Within one round trip it at most doubles or halves.
-func (l *callLimit) replied(now, latency time.Duration, calls, inFlight int) {
+func (l *callLimit) replied(now, latency time.Duration, calls, inFlight int, rush bool) {
 	l.latency = max(latency, time.Microsecond) // the process clock may have stood still throughout
 	if latency < l.budget {
-		l.learnRoundTrip(now)
+		l.learnRoundTrip(now, rush)
 	}
 	used := float64(2*inFlight) >= l.calls
 	if used {
@@ -97,10 +97,14 @@ func (l *callLimit) growth() float64 {
 	return safe * max(1-l.load()/targetLoad, network*network, 0.15)
 }
 
-// learnRoundTrip follows a lower latency at once, and a higher one gradually: fastest at the lowest limit, where this
-// gateway's calls cannot be the cause.
-func (l *callLimit) learnRoundTrip(now time.Duration) {
-	weight := min(float64(now-l.lastReply)/float64(roundTripMemory)/min(l.calls, 4), 0.25)
+// learnRoundTrip follows a lower latency at once, and a higher one gradually: the more slowly, the better this
+// gateway's own calls or a rush explain it.
+func (l *callLimit) learnRoundTrip(now time.Duration, rush bool) {
+	slowdown := min(l.calls, 4)
+	if rush {
+		slowdown = 10
+	}
+	weight := min(float64(now-l.lastReply)/float64(roundTripMemory)/slowdown, 0.25)
 	if l.roundTrip == 0 || l.latency < l.roundTrip {
 		weight = 1
 	}

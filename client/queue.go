@@ -120,23 +120,31 @@ type node struct {
 	overloadedUntil  time.Duration
 }
 
+// nodeCrowd is about as many requests as a connection pool holds. More within one budget need admission control.
+const nodeCrowd = 48
+
 // recentArrivals is a ring of the last requests' times.
 type recentArrivals struct {
-	times [crowdSize]time.Duration
+	times [nodeCrowd]time.Duration
 	count uint64
 }
 
 func (r *recentArrivals) add(now time.Duration) {
-	r.times[r.count%crowdSize] = now
+	r.times[r.count%nodeCrowd] = now
 	r.count++
 }
 
 // crowdUntil is the last time at which the preceding window holds a crowd, if nobody else arrives.
 func (r *recentArrivals) crowdUntil(window time.Duration) time.Duration {
-	if r.count < crowdSize {
+	if r.count < nodeCrowd {
 		return 0
 	}
-	return r.times[r.count%crowdSize] + window
+	return r.times[r.count%nodeCrowd] + window
+}
+
+// inRush reports whether demand explains slow replies.
+func (n *node) inRush(now time.Duration) bool {
+	return n.queued > maxCalls || now < max(n.overloadedUntil, n.recent.crowdUntil(n.limit.budget))
 }
 
 // spareCalls is the largest backlog that the node may get at once, judging by its last reply.
