@@ -33,15 +33,11 @@ func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection
 	if err != nil || len(runs) == 0 {
 		return compared{}, err
 	}
-	reports, resting, err := c.Daemon.Postgres.Runs.ScopeReports(ctx, runs[0].ID)
+	scopes, resting, err := c.Daemon.Postgres.Runs.ScopeVerdicts(ctx, runs[0].ID)
 	if err != nil {
 		return compared{}, err
 	}
-	of := compared{Run: &runs[0], resting: resting > 0, scopes: make(map[reservation.Scope]reconcile.Verdict, len(reports))}
-	for _, s := range reports {
-		of.scopes[s.Reservation()] = s.Verdict
-	}
-	return of, nil
+	return compared{Run: &runs[0], resting: resting > 0, scopes: scopes}, nil
 }
 
 // verdicts are ordered worst first: an unread bucket may hide more than a known difference.

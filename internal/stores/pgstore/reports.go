@@ -131,22 +131,35 @@ func findingRow(id string, number int, f reconcile.Finding) ([]any, error) {
 	}, nil
 }
 
-// ScopeReports are the rows of a run's report, without its findings, and how many scopes rested and so have no row.
+// ScopeVerdicts returns a run's verdict on each bucket, and how many buckets rested and so have none.
 // [ErrNotFound]: no such run; [ErrNoReport]: it has not finished.
-func (s Runs) ScopeReports(ctx context.Context, id string) (scopes []reconcile.ScopeReport, resting int, err error) {
-	var encoded []byte
-	err = s.pool.QueryRow(ctx, `SELECT report -> 'scopes', coalesce((report ->> 'resting')::integer, 0) FROM seckill.reconcile_run WHERE run_id = $1`, id).
-		Scan(&encoded, &resting)
+func (s Runs) ScopeVerdicts(ctx context.Context, id string) (verdicts map[reservation.Scope]reconcile.Verdict, resting int, err error) {
+	var finished bool
+	var activities, skus, values []string
+	var versions, buckets []int64
+	// The rows of a large shop are megabytes of JSON, which would take longer to send and decode than to unpack here.
+	err = s.pool.QueryRow(ctx, `
+		SELECT report IS NOT NULL, coalesce((report ->> 'resting')::integer, 0), activities, skus, versions, buckets, verdicts
+		FROM seckill.reconcile_run CROSS JOIN LATERAL (
+			SELECT array_agg(activity_id), array_agg(sku_id), array_agg(activity_version), array_agg(bucket_id), array_agg(s.verdict)
+			FROM jsonb_to_recordset(nullif(report -> 'scopes', 'null'))
+			     AS s (activity_id text, sku_id text, activity_version bigint, bucket_id bigint, verdict text)
+		) AS columns (activities, skus, versions, buckets, verdicts)
+		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &values)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, 0, fmt.Errorf("run %s: %w", id, ErrNotFound)
 	case err != nil:
 		return nil, 0, failed("read the scopes of run "+id, err)
-	case encoded == nil:
+	case !finished:
 		return nil, 0, ErrNoReport
 	}
-	err = json.Unmarshal(encoded, &scopes)
-	return scopes, resting, err
+	verdicts = make(map[reservation.Scope]reconcile.Verdict, len(values))
+	for i, value := range values {
+		scope := reservation.Scope{ActivityID: activities[i], SKUID: skus[i], Version: versions[i], Bucket: buckets[i]}
+		verdicts[scope] = reconcile.Verdict(value)
+	}
+	return verdicts, resting, nil
 }
 
 // Report is the stored report of a run, at most 20,000 findings of it.
