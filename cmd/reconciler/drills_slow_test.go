@@ -165,7 +165,7 @@ func (d drill) play(t *testing.T, skus int) time.Duration {
 }
 
 // A source prints advice.
-type source func(*drillShop) string
+type adviceSource func(*drillShop) string
 
 func fromStatus(s *drillShop) string { return s.output("status") }
 
@@ -185,13 +185,13 @@ func (s *drillShop) output(command string) string {
 }
 
 // obey runs the advised command, which must succeed, and returns its output.
-func (s *drillShop) obey(kind, pattern string, sources ...source) string {
+func (s *drillShop) obey(kind, pattern string, sources ...adviceSource) string {
 	s.t.Helper()
 	return s.enter(exitDone, s.advised(kind, pattern, sources...))
 }
 
 // advised waits for the tasks of the kind, and until every source prints a matching command. It returns that of the first.
-func (s *drillShop) advised(kind, pattern string, sources ...source) (command string) {
+func (s *drillShop) advised(kind, pattern string, sources ...adviceSource) (command string) {
 	s.t.Helper()
 	s.await(func() error {
 		tasks := s.openTasks()
