@@ -61,13 +61,15 @@ func TestDoctorNamesALockAndItsHolder(t *testing.T) {
 			var report doctor.Report
 			wantJSON(t, stdout, &report)
 			var locks string
+			var locksSb64 strings.Builder
 			for _, row := range report.Rows {
 				if row.Check == "locks" {
-					locks += row.Why
+					locksSb64.WriteString(row.Why)
 				} else if row.Area == doctor.AreaPostgres && row.State == doctor.Broken || strings.Contains(row.Remedy, "migrate") {
 					t.Errorf("a wrong diagnosis: %+v", row)
 				}
 			}
+			locks += locksSb64.String()
 			if !strings.Contains(locks, c.lock) || strings.Contains(locks, holder) != (c.lock != "") {
 				t.Errorf("locks: %q, want %q of %s", locks, c.lock, holder)
 			}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ func newDrillShop(t *testing.T, breaks devstack.Options, skus int) *drillShop {
 	}
 	s := &drillShop{troubledShop: newEmptyShop(t, stack, target), purchases: map[string]saletest.Purchase{}}
 	for i := range skus {
-		s.sale.SKUID = fmt.Sprint(88001 + i)
+		s.sale.SKUID = strconv.Itoa(88001 + i)
 		s.sales = append(s.sales, s.sale)
 	}
 	s.scripts, s.consumes = saletest.Scripts(t, s.redis), s.createOrder

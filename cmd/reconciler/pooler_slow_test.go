@@ -99,9 +99,11 @@ var pooledCommands = []struct {
 func TestSlowPoolerTestCoversEveryCommand(t *testing.T) {
 	t.Parallel()
 	covered := "\nconfig check \nconfig show \nconfig token \ndemo \nman \nreport schema \nversion " // these never use the shop's database
+	var coveredSb102 strings.Builder
 	for _, c := range pooledCommands {
-		covered += "\n" + c.line + " "
+		coveredSb102.WriteString("\n" + c.line + " ")
 	}
+	covered += coveredSb102.String()
 	for _, cmd := range ours(newRoot(&app{})) {
 		if name := strings.TrimPrefix(cmd.CommandPath(), "reconciler "); !cmd.HasSubCommands() && !strings.Contains(covered, "\n"+name+" ") {
 			t.Errorf("add %q to pooledCommands", name)

@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/texts"
@@ -20,11 +21,13 @@ func TestSKUsWithTasksHaveProblems(t *testing.T) {
 	reads(t, v.page("/"), "With problems 3 selling 5")
 	reads(t, v.page(s.activityPath()+"?show=trouble"), "x-halted selling needs action "+texts.Kind("release_storm", texts.About{}).Title.EN, "unsold selling needs action", "!harmless selling")
 	var order string
+	var orderSb23 strings.Builder
 	for _, row := range elements(v.page(s.activityPath()), "tr") {
 		if class := attribute(row, "class"); class != "" {
-			order += class + " "
+			orderSb23.WriteString(class + " ")
 		}
 	}
+	order += orderSb23.String()
 	if order != "level-bad level-bad level-warn level-good level-good " {
 		t.Errorf("the rows are %s", order)
 	}

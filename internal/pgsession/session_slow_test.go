@@ -21,9 +21,17 @@ func TestSlowThePoolModeIsDetectedUnderAnyLoad(t *testing.T) {
 		mode                      string
 		size, clients, roundRobin int
 	}{
-		{"session", 1, 0, 0}, {"session", 2, 1, 0}, {"session", 5, 2, 1},
-		{"transaction", 1, 0, 0}, {"transaction", 1, 3, 0}, {"transaction", 2, 1, 0}, {"transaction", 2, 1, 1},
-		{"transaction", 2, 6, 0}, {"transaction", 5, 3, 0}, {"transaction", 5, 3, 1}, {"statement", 2, 1, 0},
+		{"session", 1, 0, 0},
+		{"session", 2, 1, 0},
+		{"session", 5, 2, 1},
+		{"transaction", 1, 0, 0},
+		{"transaction", 1, 3, 0},
+		{"transaction", 2, 1, 0},
+		{"transaction", 2, 1, 1},
+		{"transaction", 2, 6, 0},
+		{"transaction", 5, 3, 0},
+		{"transaction", 5, 3, 1},
+		{"statement", 2, 1, 0},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -29,7 +30,7 @@ func spread(sum load, skus int) map[reservation.Scope]load {
 		for i := sku; i < len(sum.expiries); i += skus {
 			one.expiries = append(one.expiries, sum.expiries[i])
 		}
-		loads[reservation.Scope{SKUID: fmt.Sprint(sku)}] = one
+		loads[reservation.Scope{SKUID: strconv.Itoa(sku)}] = one
 	}
 	return loads
 }
@@ -132,7 +133,7 @@ func TestRejectionStorm(t *testing.T) {
 		var attempts []attempt
 		for _, r := range c.runs {
 			for i := range r.attempts {
-				one := attempt{Ref: reservation.Ref{ID: fmt.Sprint(len(attempts))}, reservedAtMS: int64(len(attempts)), rejected: r.rejected}
+				one := attempt{Ref: reservation.Ref{ID: strconv.Itoa(len(attempts))}, reservedAtMS: int64(len(attempts)), rejected: r.rejected}
 				if r.users > 0 {
 					one.userID = fmt.Sprint("u", i%r.users)
 				}

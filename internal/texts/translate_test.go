@@ -18,9 +18,9 @@ func TestTranslate(t *testing.T) {
 	for english, want := range map[string]string{
 		"could not be read: no master answered":                            "无法读取：没有主节点响应",
 		"could not be read: dial tcp {x}: refused":                         "无法读取：dial tcp {x}: refused",
-		"85 % of maxmemory: when it is full, new reservations fail":              "已用 maxmemory 的 85%：写满后将无法预占",
+		"85 % of maxmemory: when it is full, new reservations fail":        "已用 maxmemory 的 85%：写满后将无法预占",
 		"redis 10.0.0.1:6379: the last snapshot failed":                    "Redis 10.0.0.1:6379：最近一次快照失败",
-		"the query for a scans all of t; the query for b scans all of u":     "查询 a 会全表扫描 t；查询 b 会全表扫描 u",
+		"the query for a scans all of t; the query for b scans all of u":   "查询 a 会全表扫描 t；查询 b 会全表扫描 u",
 		"something that nobody has translated; not even its second clause": "something that nobody has translated; not even its second clause",
 	} {
 		if got := texts.Translate(english); got.ZH != want || got.EN != english {

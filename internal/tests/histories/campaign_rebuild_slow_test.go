@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
@@ -82,7 +83,7 @@ func (c *campaign) rebuilding(s step) operation {
 func (c *campaign) judgeOffers(s step) {
 	verdicts := c.verdicts()
 	for _, r := range c.purchases {
-		lost := r.scope.ActivityID == s.option("activity") && slices.Contains([]string{"", fmt.Sprint(r.scope.Bucket)}, s.option("bucket"))
+		lost := r.scope.ActivityID == s.option("activity") && slices.Contains([]string{"", strconv.FormatInt(r.scope.Bucket, 10)}, s.option("bucket"))
 		if !lost || !verdicts[r.id].active() && !r.queued() || c.redis.status(r) != "" {
 			continue
 		}

@@ -2,8 +2,8 @@ package rush
 
 import (
 	"flag"
-	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -90,7 +90,7 @@ func TestAdmissionServesWhatRedisCan(t *testing.T) {
 		on := randomLoad(r)
 		off := on
 		off.QueueWait = -1
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			if busy := on.busy(t); busy > 0 && off.busy(t) == 0 {
 				t.Errorf("%d buyers are told SYSTEM_BUSY only with admission control: %+v", busy, on)
 			}
