@@ -76,12 +76,13 @@ func ExampleGateway_Reserve() {
 	}
 }
 
+var mq producer // yours
+
 // Send the order message once, and record the outcome. After any failure the daemon completes the purchase.
 func ExampleGateway_MarkEnqueued() {
 	var (
 		gateway *client.Gateway // from client.NewGateway
 		result  client.Result   // from Reserve, with Unsent true
-		mq      producer        // yours
 	)
 	ctx := context.Background()
 	key, body, err := result.Message()

@@ -278,12 +278,12 @@ func (s *pooledShop) poolState() (state []string) {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		defer conn.Close(ctx)
+		defer conn.Close(ctx) //nolint:revive // each session stays occupied until all are read
 		tx, err := conn.Begin(ctx)
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		defer tx.Rollback(ctx)
+		defer tx.Rollback(ctx) //nolint:revive // as above
 		rows, _ := tx.Query(ctx, `SELECT name || '=' || setting FROM pg_settings WHERE name NOT LIKE 'plpgsql.%'
 			UNION ALL SELECT 'role ' || current_user
 			UNION ALL SELECT concat('oldest program ', current_setting('seckill.oldest_program', true))

@@ -36,7 +36,7 @@ func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
 	}
 	lost := users[:6]
 	s.loseOrders(lost...)
-	s.follow("order_created_without_order", "", skipped, typed)
+	s.follow("order_created_without_order", "", typed)
 	for _, user := range lost {
 		s.order(user)
 	}

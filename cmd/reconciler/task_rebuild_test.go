@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -73,9 +72,7 @@ func TestDoctorWarnsOfOrdersThatPreventARebuild(t *testing.T) {
 		Rows []struct{ Check, State, Why string }
 	}
 	_, stdout, _ := s.program("doctor", "--output", "json")
-	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
-		t.Fatal(err)
-	}
+	wantJSON(t, stdout, &report)
 	warned := false
 	for _, row := range report.Rows {
 		warned = warned || row.Check == "rebuild" && row.State == "warning" && strings.Contains(row.Why, "no valid request_id")

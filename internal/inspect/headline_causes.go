@@ -298,7 +298,7 @@ type catalogued struct {
 func (c *catalogued) include(other catalogued) {
 	switch {
 	case c.paused == other.paused:
-		c.about.Include(other.about)
+		c.about = c.about.Including(other.about)
 	case c.paused:
 		*c = other
 	}

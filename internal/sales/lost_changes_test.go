@@ -106,8 +106,8 @@ func TestLostTimes(t *testing.T) {
 	b.spec.Retention = sales.DefaultRetention
 	b.create()
 	now := time.Now()
-	at := func(hours time.Duration) time.Time { return now.Add(hours * time.Hour) }
-	type window struct{ starts, ends time.Duration } // in hours from now
+	at := func(hours int) time.Time { return now.Add(time.Duration(hours) * time.Hour) }
+	type window struct{ starts, ends int } // in hours from now
 	for _, c := range []struct {
 		registered, inRedis window
 		since, objection    string

@@ -82,14 +82,15 @@ type About struct {
 	Example  string // the id of an affected reservation or transfer
 }
 
-// Include adds another bucket with the same problem, unless only one of the two is past its retention.
-func (a *About) Include(other About) {
+// Including adds another bucket with the same problem, unless only one of the two is past its retention.
+func (a About) Including(other About) About {
 	if other.Past == a.Past {
 		a.Alike = append(a.Alike, other.Scope)
 		a.Count = max(a.Count, 1) + max(other.Count, 1)
 	} else if a.Past { // resolving the group would also end tasks that can still be repaired
 		a.OneByOne = true
 	}
+	return a
 }
 
 // Kind explains a kind of task or finding. A kind from a newer release gets a cautious general entry.

@@ -61,7 +61,7 @@ func parseTable(text string, choice Choice) (table, error) {
 	for _, delimiter := range candidates {
 		rows, err := readRows(text, delimiter)
 		header, score := findHeader(rows, choice)
-		wider := score == shapedLikeHeader && score == bestScore && len(rows[header].cells) > len(best.headerRow().cells)
+		wider := score == shapedLikeHeader && bestScore == shapedLikeHeader && len(rows[header].cells) > len(best.headerRow().cells)
 		if score > bestScore || wider {
 			best, bestErr = table{delimiter, rows, header}, err
 			bestScore = score

@@ -27,7 +27,7 @@ func (r Recurrence) Detail() string {
 	return fmt.Sprintf(recurrenceFormat, r.SilentPercent, r.SuggestedPercent)
 }
 
-func (t *Task) parseRecurrence() {
+func parseRecurrence(t *Task) {
 	if !t.HaltsByLimit() {
 		return
 	}

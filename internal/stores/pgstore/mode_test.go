@@ -189,7 +189,7 @@ var free = []string{
 
 	// Runs of comparisons, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",
-	"ProposedIDs", "Proposals", "Runs.RecordProgress", "Report", "Runs.Get", "Runs.List", "SaveProposals", "ScopeReports",
+	"ProposedIDs", "Proposals", "Runs.RecordProgress", "Report", "Runs.Get", "Runs.List", "SaveProposals", "ScopeVerdicts",
 
 	// Transfers, read or given up.
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",

@@ -20,7 +20,7 @@ type PurchaseLimit struct {
 }
 
 // Missing reports whether no index refuses an earlier buyer after a roll.
-func (l PurchaseLimit) Missing() bool { return l.KnowsUser && len(l.Enforced)+len(l.Unclear) == 0 }
+func (l *PurchaseLimit) Missing() bool { return l.KnowsUser && len(l.Enforced)+len(l.Unclear) == 0 }
 
 // uniqueIndex lists its columns by their names in seckill.order_evidence, and those of unknown meaning as "".
 type uniqueIndex struct {
@@ -95,7 +95,7 @@ func (l *PurchaseLimit) add(i uniqueIndex) {
 }
 
 // WhyMissing explains a limit that is [PurchaseLimit.Missing].
-func (l PurchaseLimit) WhyMissing() string {
+func (l *PurchaseLimit) WhyMissing() string {
 	const effect = ", so earlier buyers can order again after a roll unless your consumer refuses them (docs/adopt/adopting.md#one-order-per-buyer)"
 	if len(l.PerVersion) > 0 {
 		return "the unique index " + strings.Join(l.PerVersion, ", ") + " includes the version or bucket" + effect

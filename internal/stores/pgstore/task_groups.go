@@ -67,7 +67,7 @@ func (t Task) AboutAll(tasks []Task) texts.About {
 	about := t.About()
 	for _, other := range tasks {
 		if other.ID != t.ID && other.Kind == t.Kind && other.Cause == t.Cause {
-			about.Include(other.About())
+			about = about.Including(other.About())
 		}
 	}
 	return about

@@ -153,7 +153,7 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	if len(t.Scopes) == 0 {
 		t.Scopes = nil
 	}
-	t.parseRecurrence()
+	parseRecurrence(&t)
 	return t, err
 }
 

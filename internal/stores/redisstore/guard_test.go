@@ -67,7 +67,7 @@ var (
 	reads = []string{
 		"Backlogs", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
-		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
+		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
 	}
 	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
 )

@@ -51,10 +51,11 @@ func TestMain(m *testing.M) {
 }
 
 type millionScenario struct {
-	Name, Redis string
-	SKUs        int
-	QueueWait   time.Duration
-	Baseline    bool
+	Name      string        `json:"name"`
+	Redis     string        `json:"redis"`
+	SKUs      int           `json:"skus"`
+	QueueWait time.Duration `json:"queue_wait"`
+	Baseline  bool          `json:"baseline"`
 }
 
 func (c millionScenario) sales() []client.Sale {
@@ -66,10 +67,12 @@ func (c millionScenario) sales() []client.Sale {
 }
 
 type crowdReport struct {
-	Told             []byte // by buyer
-	Busy             int    // buyers who had to retry
-	Capped           bool
-	P99, CPU, PeakGB float64
+	Told   []byte  `json:"told"` // by buyer
+	Busy   int     `json:"busy"` // buyers who had to retry
+	Capped bool    `json:"capped"`
+	P99    float64 `json:"p99"`
+	CPU    float64 `json:"cpu"`
+	PeakGB float64 `json:"peak_gb"`
 }
 
 // liveCrowd calls the gateways on schedule, in real time.
