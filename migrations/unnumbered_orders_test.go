@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/migrations"
 )
 
 func TestAnOrderWithoutANumberIsKnownByItsKey(t *testing.T) {
@@ -72,5 +74,30 @@ func TestAnUnnumberedOrderAdmitsNoDuplicate(t *testing.T) {
 			t.Errorf("the claim is %q after the number became %q", got, number)
 		}
 		refused(t, a.consumer, "SK002", `INSERT INTO adopter.plain (id, hold) VALUES (4, 'plain-new')`)
+	}
+}
+
+func TestAnUpgradeKeepsTheLinesOfAnUnnumberedOrderTogether(t *testing.T) {
+	t.Parallel()
+	s := shopAt(t, 370)
+	exec(t, s.owner, `CREATE TABLE adopter.heads (id int, no text); INSERT INTO adopter.heads VALUES (1, ''), (2, ''), (3, 'SO3');
+		CREATE TABLE adopter.lines (id int PRIMARY KEY, head int, hold text, seckill_order_id text);
+		SELECT seckill.install_order_fence('adopter.lines', 'hold', 'seckill_order_id')`)
+	// These are the assignments that 0.5.0 generates.
+	exec(t, connect(t, s.migrateURL), `CREATE FUNCTION seckill.fill_fence_columns() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+		NEW.seckill_order_id := coalesce('pk' || '-' || NEW.head::text, NEW.hold::text);
+		NEW.seckill_order_id := coalesce((SELECT t.no::text FROM adopter.heads AS t WHERE t.id = NEW.head LIMIT 1), NEW.seckill_order_id);
+		RETURN NEW; END $$`)
+	exec(t, s.super, `CREATE TRIGGER zzz_seckill_fill_insert BEFORE INSERT ON adopter.lines FOR EACH ROW EXECUTE FUNCTION seckill.fill_fence_columns()`)
+	exec(t, s.consumer, `INSERT INTO adopter.lines VALUES (1, 1, 'before'), (2, 1, 'before')`)
+	if _, err := migrations.Up(t.Context(), s.migrateURL, migrations.Options{}); err != nil {
+		t.Fatal(err)
+	}
+
+	exec(t, s.consumer, `INSERT INTO adopter.lines VALUES (3, 2, 'after'), (4, 2, 'after'), (5, 3, 'numbered')`)
+	refused(t, s.consumer, "SK002", `INSERT INTO adopter.lines VALUES (6, 1, 'after')`)
+	refused(t, s.consumer, "SK002", `INSERT INTO adopter.lines VALUES (6, 2, 'before')`)
+	if diff := cmp.Diff(map[string]string{"before": "ORDER:", "after": "ORDER:pk-2", "numbered": "ORDER:SO3"}, s.claims(t)); diff != "" {
+		t.Errorf("claims (-want +got):\n%s", diff)
 	}
 }

@@ -102,6 +102,22 @@ LANGUAGE sql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET ro
 $$;
 -- +goose StatementEnd
 
+-- If the trigger is on order lines, `adopt apply` has generated a function that copies the number from the order's header.
+-- It must use its own stand-in for an empty number too, or each line would count as a separate order.
+-- The result also suits the previous schema, so a rollback keeps it.
+-- +goose StatementBegin
+DO $$
+DECLARE
+    installed CONSTANT text := pg_get_functiondef(to_regprocedure('seckill.fill_fence_columns()'));
+    corrected CONSTANT text := regexp_replace(installed,
+        '(NEW[.]seckill_order_id := coalesce[(])([(]SELECT .* LIMIT 1[)]), ', $new$\1nullif(\2, ''), $new$, 'n');
+BEGIN
+    IF corrected <> installed THEN
+        EXECUTE corrected;
+    END IF;
+END $$;
+-- +goose StatementEnd
+
 -- +goose Down
 
 -- +goose StatementBegin

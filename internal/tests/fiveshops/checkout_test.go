@@ -53,6 +53,25 @@ func TestAnUnreadableOrderNumberFailsNoOrderAndHidesNoDuplicate(t *testing.T) {
 	}
 }
 
+func TestLinesOfAnOrderWithAnEmptyNumberAreOneOrder(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), builds[1], 100)
+	s.sell(6)
+	s.haveRoles()
+	s.plan(0, "--cancelled", "none")
+	s.wantQuestions("the orders may be in")
+	s.install()
+	s.exec(`ALTER TABLE store."Order" DROP CONSTRAINT "Order_number_key"`)
+	const order = `INSERT INTO store."Order" (number, buyer) VALUES ('', 1) RETURNING id`
+	for _, want := range []string{"", "SK002"} {
+		var head int64
+		s.must(s.db.QueryRow(t.Context(), order).Scan(&head))
+		if _, err := s.db.Exec(t.Context(), `INSERT INTO store.line (head, variant, hold) VALUES ($1, 1, 'r'), ($1, 9999, 'r')`, head); sqlState(err) != want {
+			t.Errorf("order %d: %v, want SQLSTATE %q", head, err, want)
+		}
+	}
+}
+
 func TestThePlanAnnouncesWritesThatWillFail(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
