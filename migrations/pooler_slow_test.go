@@ -5,6 +5,8 @@ package migrations_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +18,9 @@ import (
 	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/migrations"
 )
+
+const ownersSQL = `SELECT relowner::regrole::text FROM pg_class WHERE relnamespace = 'seckill'::regnamespace
+	UNION SELECT proowner::regrole::text FROM pg_proc WHERE pronamespace = 'seckill'::regnamespace`
 
 func TestSlowEveryStepRunsThroughATransactionPooler(t *testing.T) {
 	t.Parallel()
@@ -39,8 +44,7 @@ func TestSlowEveryStepRunsThroughATransactionPooler(t *testing.T) {
 	if diff := cmp.Diff(all(t, reference, steps), all(t, db, steps)); diff != "" {
 		t.Errorf("steps (-direct +pooled):\n%s", diff)
 	}
-	if owners := all(t, db, `SELECT relowner::regrole::text FROM pg_class WHERE relnamespace = 'seckill'::regnamespace
-		UNION SELECT proowner::regrole::text FROM pg_proc WHERE pronamespace = 'seckill'::regnamespace`); len(owners) != 1 || owners[0] != owner {
+	if owners := all(t, db, ownersSQL); len(owners) != 1 || owners[0] != owner {
 		t.Errorf("the objects belong to %v", owners)
 	}
 	const state = `SELECT concat(current_user, current_setting('lock_timeout'), current_setting('seckill.oldest_program', true), count(*))
@@ -73,5 +77,29 @@ func TestSlowAnIndexBuildBehindAPoolerReportsItsWait(t *testing.T) {
 	})
 	if _, err := migrations.Up(ctx, pooled, migrations.Options{}); err != nil || !backup.IsClosed() {
 		t.Errorf("the backup was not reported: %v", err)
+	}
+}
+
+func TestSlowTheDocumentedOwnershipRepairAllowsAnUpgrade(t *testing.T) {
+	t.Parallel()
+	const owner = "test_adopter_migrator"
+	s := shopAt(t, 370)
+	exec(t, s.super, `REASSIGN OWNED BY `+owner+` TO CURRENT_USER; ALTER SCHEMA seckill OWNER TO `+owner)
+	url := connstring.WithRole(stacktest.PgBouncer(t, s.url, "pool_mode=session", "ignore_startup_parameters=role"), owner)
+	if _, err := migrations.Up(t.Context(), url, migrations.Options{}); state(err) != "42501" {
+		t.Fatalf("before the repair: %v, want permission denied", err)
+	}
+
+	page, err := os.ReadFile("../docs/adopt/compatibility.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	repair := regexp.MustCompile("(?s)To correct the ownership.*?```sql(.*?)```").FindSubmatch(page)[1]
+	exec(t, s.super, strings.ReplaceAll(string(repair), "seckill_owner", owner))
+	if _, err := migrations.Up(t.Context(), url, migrations.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	if owners := all(t, s.super, ownersSQL); len(owners) != 1 || owners[0] != owner {
+		t.Errorf("the objects belong to %v", owners)
 	}
 }

@@ -48,6 +48,7 @@ var pooledCommands = []struct {
 	{line: "reconcile --deep --repair --yes", dedicated: true},
 	{line: "reconcile --deep", dedicated: true},
 	{line: "reconcile --deep --no-store", dedicated: true},
+	{line: "reconcile"},
 	{line: "scope import $SKU --version 1"},
 	{line: "status"},
 	{line: "audit list"},
@@ -140,6 +141,24 @@ func TestSlowNoCommandLeavesStateInAPool(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSlowARebuildNeedsASessionPooler(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	s.loseActivity()
+	s.set("POSTGRES_URL=" + stacktest.PgBouncer(t, s.url, "pool_mode=transaction"))
+	s.run(exitDone, rebuildCommand, "1 of 1")
+	s.run(exitFailed, rebuildCommand+" --yes", "transaction-mode pooler")
+	var begun bool
+	err := s.db.QueryRow(t.Context(), `SELECT bool_or(state <> 'ACTIVE' OR rebuild_transfers IS NOT NULL) FROM seckill.scope`).Scan(&begun)
+	if err != nil || begun || s.redis.Exists(t.Context(), s.sale.MetaKey()).Val() != 0 {
+		t.Fatalf("the refused rebuild has begun: %v", err)
+	}
+
+	s.set("POSTGRES_URL=" + stacktest.PgBouncer(t, s.url, "pool_mode=session"))
+	s.run(exitDone, rebuildCommand+" --yes", "Rebuilt and verified")
+	s.wantStock(s.sale, "ACTIVE", 9, 1)
 }
 
 // pooledShop has a sale with orders, and has not installed the reconciler.

@@ -30,6 +30,11 @@ func TestMatrixTransactionTimeoutEndsNoSession(t *testing.T) {
 	must(err)
 	defer view.Close()
 	must(view.Fix(t.Context()))
+	pooled := stacktest.PgBouncer(t, url, "pool_mode=transaction")
+	pooledView, err := open(t, config.Postgres{URL: pooled}).Freeze(t.Context())
+	must(err)
+	defer pooledView.Close()
+	must(pooledView.Fix(t.Context()))
 
 	runOptions := pgstore.RunLockOptions{URL: url, Names: []string{"deep:a"}, Wait: stacktest.Patience, ConnectTimeout: stacktest.Patience}
 	leaseOptions := pgstore.LeaseOptions{URL: url, Wait: true, TTL: stacktest.Patience, ConnectTimeout: stacktest.Patience}
@@ -62,5 +67,7 @@ func TestMatrixTransactionTimeoutEndsNoSession(t *testing.T) {
 	must(<-waiters)
 	must(<-waiters)
 	_, err = view.Match(t.Context(), []string{"r1"})
+	must(err)
+	_, err = pooledView.Match(t.Context(), []string{"r1"})
 	must(err)
 }
