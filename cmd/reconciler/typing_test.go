@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -143,6 +145,28 @@ func TestAPersonIsAskedAboutSlips(t *testing.T) {
 	answer("task resolve 1", "What did you find", "", exitFailed)
 	answer("task resolve 1", "What did you find", "wrong group", exitDone)
 	s.run(exitDone, "task show 1", "wrong group")
+}
+
+func TestATerminalAsksAboutAnotherColumnOfNumbers(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	file := filepath.Join(t.TempDir(), "skus.csv")
+	if err := os.WriteFile(file, []byte("SKU,Stock,Kontingent\ncap,5000,100\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	create := []string{"scope", "create", "--file", file, "--activity", s.scope.ActivityID, "--version", "1", "--starts", "now", "--ends", "+1h"}
+	x := s.onTerminal(create...)
+	for _, text := range []string{`units from column "Stock"`, `also be in "Kontingent"`, "--units-column", "[y/N]"} {
+		x.awaits(text)
+	}
+	x.types("\n")
+	if x.exits() != exitFailed {
+		t.Error(x.screen())
+	}
+	if x = s.onTerminal(append(create, "--units-column", "Kontingent")...); x.exits() != exitDone {
+		t.Error(x.screen())
+	}
+	s.wantStock(reservation.Scope{ActivityID: s.scope.ActivityID, SKUID: "cap", Version: 1}, "ACTIVE", 100, 0)
 }
 
 func TestScopeListTellsWhatIsOnSale(t *testing.T) {

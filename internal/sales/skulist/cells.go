@@ -3,6 +3,7 @@ package skulist
 import (
 	"regexp"
 	"strings"
+	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -25,6 +26,11 @@ var (
 func validSKU(cell string) bool { return reservation.ValidateSaleID(cell) == nil }
 
 func numeric(cell string) bool { return leadingDigit.MatchString(cell) }
+
+// bareNumber leaves out names that start with a digit, such as "618库存".
+func bareNumber(cell string) bool {
+	return numeric(cell) && !strings.ContainsFunc(cell, unicode.IsLetter)
+}
 
 // parseUnits reads a whole number as spreadsheets format it. A comma is a decimal mark between semicolons, because such
 // files come from locales that use one. Elsewhere it groups thousands.

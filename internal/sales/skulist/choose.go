@@ -54,7 +54,7 @@ func detectSKUs(all columnSet) (_ Column, problem texts.Text) {
 	}
 	best, rank := all.best(skuNames)
 	candidates := all.where(func(c Column) bool { // without a known name, all are tied
-		return skuNames.rank(c.Name) == rank || rank == genericName && c.is(likeSKU) || namesVariantOf(c, best)
+		return skuNames.rank(c.Name) == rank || rank == genericName && c.is(likeSKU) && c.differsFrom(best) || namesVariantOf(c, best)
 	})
 	if len(candidates) != 1 {
 		return Column{}, texts.Say("list.choose_sku", "columns", candidates)
@@ -65,20 +65,19 @@ func detectSKUs(all columnSet) (_ Column, problem texts.Text) {
 // namesVariantOf reports whether c may identify what is sold, and the other column only its product.
 func namesVariantOf(c, other Column) bool {
 	finer := c.is(variantID) && !other.is(variantID) || c.is(skuSuffix) && skuNames.rank(other.Name) < skuName
-	return finer && !c.is(parentID) && c.differsFrom(other)
+	coarser := c.is(parentID) || c.is(maybeShared) && c.hasDuplicates()
+	return finer && !coarser && c.differsFrom(other)
 }
 
 func detectUnits(all columnSet) (_ Column, problem texts.Text) {
 	best, rank := all.best(unitsNames)
 	exact := all.named("Units")
 	var competes func(Column) bool
-	plausibleQuota := Column.hasNumbers
 	switch {
 	case rank == 0:
 		competes = Column.mayHoldUnits
 	case rank > genericName:
 		competes = func(c Column) bool { return unitsNames.rank(c.Name) == rank }
-		plausibleQuota = Column.exceedsBuyerLimit // the sheet has a quota already
 	case len(exact) == 1:
 		best = exact[0]
 		competes = func(Column) bool { return false }
@@ -86,12 +85,24 @@ func detectUnits(all columnSet) (_ Column, problem texts.Text) {
 		competes = func(c Column) bool { return c.suggestsStock() && (c.hasNumbers() || c.suggestsQuota()) }
 	}
 	candidates := all.where(func(c Column) bool {
-		return c.Position == best.Position || competes(c) || c.suggestsQuota() && plausibleQuota(c) && c.differsFrom(best)
+		return c.Position == best.Position || competes(c) || c.differsFrom(best) && holdsQuotaOf(c, best)
 	})
 	if len(candidates.without(best)) > 0 {
 		return Column{}, texts.Say("list.choose_units", "columns", candidates)
 	}
 	return best, texts.Text{}
+}
+
+// usualBuyerLimit decides between a rejection and a [List].Doubt where the names do not. It never silences a column.
+const usualBuyerLimit = 10
+
+// holdsQuotaOf reports whether c probably says how many of the other column's units are for sale.
+func holdsQuotaOf(c, other Column) bool {
+	largest := c.largest()
+	if unitsNames.rank(other.Name) > genericName { // the sheet has a quota already
+		return c.suggestsQuota() && !c.is(remainder) && largest > usualBuyerLimit
+	}
+	return c.suggestsQuota() && c.hasNumbers() || c.limitsSale() && largest > usualBuyerLimit && largest < other.largest()
 }
 
 // doubtUnits names the unknown columns of whole numbers, and quotas that were left empty.
@@ -101,7 +112,8 @@ func doubtUnits(used Column, all columnSet, delimiter rune) texts.Text {
 		return numeric(cell) && !whole
 	}
 	others := all.without(used).where(func(c Column) bool {
-		unknown := c.mayHoldUnits() && !unitsNames.has(c.Name) && !c.is(warehouse) && !slices.ContainsFunc(c.values, fractional)
+		plainStock := unitsNames.has(c.Name) || c.is(warehouse) && !c.is(ofSale) && !c.is(quota)
+		unknown := c.mayHoldUnits() && !plainStock && !slices.ContainsFunc(c.values, fractional)
 		return unknown && c.differsFrom(used) || c.suggestsQuota() && len(c.values) == 0
 	})
 	if used.Position == 0 || len(others) == 0 {

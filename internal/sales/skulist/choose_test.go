@@ -1,8 +1,10 @@
 package skulist_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,6 +31,9 @@ func TestASecondNumericColumn(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ others, nextToStock, nextToUnits string }{
 		{"限量,秒杀总量,活动名额,抢购数,总限购,特价库存,seckill_count,flashPromotionCount,Quota,Allocation,Promo qty,Deal units,Sale limit,Qty to sell", "choose", "choose"},
+		{"促销量,特价数,限时购数量,清仓数量,活动可用数,sec_kill_count,Special price qty,Units at sale price,Qty to be sold,Available for promo,Preorder quota", "choose", "choose"},
+		{"Deal size,No. of items,Reserved inventory,计划销量,实际投放", "doubt Stock", "doubt Units"},
+		{"限量价,限量款,限量开始时间,活动价上限,Promo max discount,Campaign total budget,Total sale price (USD),单次限量,限量/人", "SKU,Stock", "SKU,Units"},
 		{"Qty,Total,库存,Forecasted Quantity", "choose", "SKU,Units"},
 		{"Black Friday qty,Member stock,双11库存", "choose", "doubt Units"},
 		{"max_sale_qty,Limited,Kontingent,Limit,Points,Quotation,活动天数", "doubt Stock", "doubt Units"},
@@ -51,9 +56,79 @@ func TestASecondNumericColumn(t *testing.T) {
 	}
 }
 
+func TestAPossibleQuotaOfAnySizeIsNeverIgnored(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ units, others, rejected string }{
+		{"库存", "限量,总限购,限购总量,秒杀库存上限,Total limit", "1 10 11 100 9999"},
+		{"库存", "Sale limit,seckill_limit,活动限购", "11 100"},
+		{"秒杀库存", "限量,Quota,活动可用数", "11 100 9999"},
+		{"秒杀库存", "seckill_limit,活动限购,活动剩余库存", ""},
+	} {
+		for other := range strings.SplitSeq(c.others, ",") {
+			for value := range strings.FieldsSeq("1 10 11 100 9999") {
+				want := "doubt " + c.units
+				if slices.Contains(strings.Fields(c.rejected), value) {
+					want = "choose"
+				}
+				if got := outcome(fmt.Sprintf("SKU,%s,%s\na,5000,%s", c.units, other, value)); got != want {
+					t.Errorf("%s of %s next to %s: %s, want %s", other, value, c.units, got, want)
+				}
+			}
+		}
+	}
+}
+
+// The headers are the id and number columns of each product's export.
+func TestShopExports(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ header, sku, units, want string }{
+		"Shopify": {
+			"Option1 Value,Variant SKU,Variant Grams,Variant Inventory Qty,Variant Price,Variant Compare At Price,Variant Barcode,Image Position,Cost per item",
+			"Variant SKU", "Variant Inventory Qty", "choose",
+		},
+		"Magento": {
+			"sku,weight,product_online,price,special_price,special_price_from_date,qty,out_of_stock_qty,use_config_min_qty,is_qty_decimal,allow_backorders," +
+				"min_cart_qty,max_cart_qty,use_config_max_sale_qty,is_in_stock,notify_on_stock_below,manage_stock,qty_increments,website_id,deferred_stock_update",
+			"sku", "qty", "sku,qty",
+		},
+		"WooCommerce": {
+			"ID,SKU,Published,Is featured?,Date sale price starts,In stock?,Stock,Low stock amount,Sold individually?,Weight (lbs),Length (in),Sale price," +
+				"Download limit,Download expiry days,Position,Attribute 1 value(s),Attribute 1 visible,Attribute 1 global",
+			"SKU", "Stock", "SKU,Stock",
+		},
+		"Odoo":           {"External ID,Internal Reference,Sales Price,Cost,Quantity On Hand,Forecasted Quantity", "Internal Reference", "Quantity On Hand", "choose"},
+		"Odoo, barcodes": {"Internal Reference,Barcode,Quantity", "Internal Reference", "Quantity", "choose"},
+	} {
+		var cells []string
+		for column := range strings.SplitSeq(c.header, ",") {
+			cells = append(cells, cmp.Or(map[string]string{c.sku: "a", c.units: "100.0000"}[column], "1"))
+		}
+		row := "\n" + strings.Join(cells, ",")
+		if got := outcome(c.header + row); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+		if got, err := readColumns(c.header+row, skulist.Choice{SKU: c.sku, Units: c.units}); got != "a=100" {
+			t.Errorf("%s with a choice: %q, %v", name, got, err)
+		}
+		if got := outcome(strings.NewReplacer(c.sku, "SKU", ","+c.units, ",Units").Replace(c.header) + row); got != "SKU,Units" {
+			t.Errorf("%s, renamed: %s", name, got)
+		}
+	}
+}
+
+func TestASKUThatIsReadAsTheHeaderIsNamed(t *testing.T) {
+	t.Parallel()
+	for first, want := range map[string]int{"A1": 1, "red-tee": 1, "Artikel": 0, "seller-sku": 0} {
+		list, err := skulist.Read(strings.NewReader(first+",Tee\nA2,Cap"), skulist.Choice{SKU: "1", Units: skulist.NoUnits})
+		if err != nil || len(list.Warnings) != want {
+			t.Errorf("%s: %v, %v", first, list.Warnings, err)
+		}
+	}
+}
+
 func TestASecondIDColumn(t *testing.T) {
 	t.Parallel()
-	for other := range strings.SplitSeq("规格编码,规格ID,Variant ID,variation_id,Child SKU,平台SKU", ",") {
+	for other := range strings.SplitSeq("规格编码,规格ID,货品ID,规格编码（选填）,SKU码,Combination ID,Variant ID,variation_id,Child SKU,平台SKU", ",") {
 		for id, want := range map[string]string{"商品编码": "choose", "Product ID": "choose", "Item": "choose", "SKU": "SKU,Qty"} {
 			if got := outcome(id + "," + other + ",Qty\np,v,5"); got != want {
 				t.Errorf("%s next to %s: %s, want %s", id, other, got, want)
@@ -79,6 +154,8 @@ func TestChosenColumns(t *testing.T) {
 		{german, "Artikel", "1", "two different columns"},
 		{german, "Nummer", "Menge", `The columns are "Artikel", "Text", "Menge"`},
 		{"7,x,a\n8,y,b", "3", "1", "a=7 b=8"},
+		{"商品编号,618库存\na,7", "1", "2", "a=7"},
+		{"Handle,Variant SKU,Image\ntee,a,a.png\ntee,,b.png", "", "none", "a=50"},
 		{"EAN\n88001", "EAN", "", "88001=50"},
 		{"SKU,Other,Units,1111\nx,a,1,7", "Other", "1111", "a=7"},
 		{"SKU,Qty,Qty\na,1,7", "", "Qty", `2 ("Qty"), 3 ("Qty")`},

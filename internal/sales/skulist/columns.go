@@ -61,6 +61,20 @@ func (c Column) String() string {
 
 func (c Column) hasNumbers() bool { return slices.ContainsFunc(c.values, numeric) }
 
+// largest counts text as 0.
+func (c Column) largest() (most float64) {
+	for _, cell := range c.values {
+		if n, _ := strconv.ParseFloat(groupMarks.Replace(zeroFraction.ReplaceAllString(cell, "")), 64); n > most {
+			most = n
+		}
+	}
+	return most
+}
+
+func (c Column) hasDuplicates() bool {
+	return len(slices.Compact(slices.Sorted(slices.Values(c.values)))) < len(c.values)
+}
+
 // differsFrom reports whether the column has values, and choosing it would change the list.
 func (c Column) differsFrom(other Column) bool {
 	return len(c.values) > 0 && !slices.Equal(c.values, other.values)

@@ -73,7 +73,7 @@ func findHeader(rows []row, choice Choice) (index, score int) {
 	index = -1
 	for i, r := range rows {
 		clarity := noHeader
-		hasNumbers, hasSKUs := slices.ContainsFunc(r.cells, numeric), slices.ContainsFunc(r.cells, skuNames.has)
+		hasNumbers, hasSKUs := slices.ContainsFunc(r.cells, bareNumber), slices.ContainsFunc(r.cells, skuNames.has)
 		switch {
 		case shaped >= 0 && shaped < i && isDataBelow(rows[shaped], r):
 		case hasSKUs && slices.ContainsFunc(r.cells, unitsNames.has):

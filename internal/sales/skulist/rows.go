@@ -12,6 +12,7 @@ import (
 // collector sorts rows into items, skipped lines and problems.
 type collector struct {
 	delimiter rune
+	noUnits   bool // the user chose [NoUnits]
 	list      List
 	lineOf    map[string]int // by SKU
 	skipped   []string       // line numbers
@@ -22,7 +23,7 @@ type collector struct {
 }
 
 func (t table) list(choice Choice) (List, error) {
-	c := &collector{delimiter: t.delimiter, lineOf: map[string]int{}, list: List{Columns: t.columns()}}
+	c := &collector{delimiter: t.delimiter, noUnits: choice.Units == NoUnits, lineOf: map[string]int{}, list: List{Columns: t.columns()}}
 	if err := c.collect(t, choice); err != nil {
 		return List{Columns: c.list.Columns, SKUColumn: c.list.SKUColumn, UnitsColumn: c.list.UnitsColumn}, err
 	}
@@ -35,6 +36,9 @@ func (t table) list(choice Choice) (List, error) {
 	}
 	if t.header < 0 && startsWithHeading(l.Items) {
 		l.Warnings = append(l.Warnings, rowProblem(l.Items[0].Line, l.Items[0].SKU, texts.Say("list.maybe_heading")))
+	}
+	if name := l.SKUColumn.Name; looksLikeID(name) {
+		l.Warnings = append(l.Warnings, rowProblem(t.headerRow().line, name, texts.Say("list.maybe_sku")))
 	}
 	l.Warnings = append(l.Warnings, damagedIDs(l.Items)...)
 	return l, nil
@@ -148,7 +152,7 @@ func (c *collector) addRow(r row, e entry, last bool) (problem texts.Text) {
 		return c.addTotal(r, units, valid)
 	case strings.Trim(e.sku, "-") != "":
 		return c.addItem(Item{r.line, e.sku, units, valid})
-	case e == entry{} && c.list.UnitsColumn.Position > 0: // exports have such rows for a product's further images or attributes
+	case e == entry{} && (c.list.UnitsColumn.Position > 0 || c.noUnits): // exports have such rows for a product's further images or attributes
 		c.blank = append(c.blank, strconv.Itoa(r.line))
 		return texts.Text{}
 	case last && valid && c.isBareSum(r, units):

@@ -52,6 +52,7 @@ var accepted = []struct{ name, text, want string }{
 	{"a row for another image", "Handle,SKU,Qty,Image\ntee,'007,1,a.png\ntee,,,b.png", "007=1"},
 	{"a quota that equals the stock", "SKU,库存,限量\na,9,9", "a=9"},
 	{"a small limit next to the quota", "SKU,秒杀库存,限量\na,90,1", "a=90"},
+	{"variants of one style", "款式编码,商品编码,数量\ns,a,1\ns,b,2", "a=1 b=2"},
 	{"no variants", "Product ID,Variant ID,Qty\na,,9", "a=9"},
 	{"a known quota beats Units", "SKU,Units,Sale qty\na,900,9", "a=9"},
 	{"a small limit is per buyer", "SKU,stock,seckill_limit\na,9,2", "a=9"},

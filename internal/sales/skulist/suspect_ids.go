@@ -3,6 +3,7 @@ package skulist
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -43,6 +44,11 @@ func damagedIDs(items []Item) (warnings []texts.Text) {
 		warnings = append(warnings, warning)
 	}
 	return warnings
+}
+
+// looksLikeID recognizes a first SKU that was taken for the header, because its row has no number.
+func looksLikeID(header string) bool {
+	return validSKU(header) && strings.ContainsAny(header, "-0123456789") && !skuNames.has(header)
 }
 
 // startsWithHeading reports whether only the first id is not a number.

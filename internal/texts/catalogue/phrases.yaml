@@ -1223,6 +1223,9 @@ list.omitted:
 list.dotted:
   en: The bundled gateways (reserve.lua and the clients) reject ids with a dot, so they cannot sell {ids}. Use "-" or "_" instead, unless your gateway has its own script.
   zh: 自带的网关（reserve.lua 及各客户端）不接受含“.”的编号，因此无法售卖 {ids}。除非网关使用自己的脚本，否则请改用“-”或“_”。
+list.maybe_sku:
+  en: this row is read as the header. If it is a SKU, add a header row above it.
+  zh: 该行会被当作表头。若它是 SKU，请在上方添加一行表头。
 list.maybe_heading:
   en: this looks like a heading above numeric ids, but is read as a SKU. If it is a heading, rename it to "SKU".
   zh: 该行像是数字编号上方的表头，但会被当作 SKU。若是表头，请改名为“SKU”。
