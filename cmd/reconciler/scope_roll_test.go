@@ -1,11 +1,13 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,6 +32,24 @@ func TestARollWarnsOfUnitsThatTheSaleNeverHad(t *testing.T) {
 	s := newTroubledShop(t, 1)
 	s.sql(`UPDATE shop.stock SET total = 1000`)
 	s.run(exitDone, "scope roll $ACTIVITY", "would sell all 999")
+}
+
+func TestDoctorAndARollNameAWrongIndexOnBuyers(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	s.env = append(s.env, "RECONCILER_SCOPES_DISCOVER=off", "RECONCILER_RETURNS_ENABLED=true")
+	s.sql(`ALTER TABLE sales ADD user_id text; CREATE UNIQUE INDEX one_each ON sales (act, sku, v, user_id)`)
+	_, stdout, _ := s.program("doctor", "--limit", "5m", "--output", "json")
+	var report doctor.Report
+	wantJSON(t, stdout, &report)
+	for _, want := range []string{"one_each includes the version", "one_each includes cancelled orders"} {
+		if !slices.ContainsFunc(report.Rows, func(row doctor.Row) bool {
+			return strings.Contains(row.Why, want) && !row.Unread && (row.Note || row.State == doctor.Warning)
+		}) {
+			t.Errorf("no note or warning says %q:\n%s", want, stdout)
+		}
+	}
+	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "one_each includes the version")
 }
 
 func TestATerminalAsksBeforeARollDropsBuyers(t *testing.T) {

@@ -43,7 +43,7 @@ func (m *Manager) abortRoll(ctx context.Context, activityID, actor, reason strin
 	if closed {
 		return nil, fmt.Errorf("the old version is closed permanently, so the roll can only be finished: `%s`", rolling[0].RollCommand())
 	}
-	if err := m.Change(ctx, resumed, lua.StateActive, actor, reason); err != nil {
+	if err := m.change(ctx, resumed, lua.StateActive, pgstore.PauseOfRoll, actor, reason); err != nil {
 		return nil, err
 	}
 	scopes := pgstore.ScopesOf(rolling)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 )
 
@@ -55,6 +56,34 @@ func TestARollLeavesAlonePausesThatOnlyRedisHas(t *testing.T) {
 			b.wantState(b.spec, lua.StateActive)
 			b.wantState(b.second(), lua.StatePaused)
 		})
+	}
+}
+
+func TestARollWhoseResumeARepairBlocksCanStillBeAborted(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	b.adoptStock()
+	b.reserve(b.spec, "ann")
+	r := sales.Roll{ActivityID: b.spec.ActivityID}.WithLongestPause(time.Nanosecond)
+	b.succeeds(b.Postgres.Registry.WithLockedIntents(t.Context(), nil, func([]pgstore.Intent) {
+		if _, err := b.Roll(t.Context(), r, "test", ""); err == nil || !strings.Contains(err.Error(), "stays PAUSED") {
+			t.Error(err)
+		}
+	}))
+	_, err := b.AbortRoll(t.Context(), b.spec.ActivityID, "test", "")
+	b.succeeds(err)
+	b.repair()
+	b.wantStates("ACTIVE")
+}
+
+func TestARollThatAnOlderReleaseLeftPausedIsFinished(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	b.exec(`UPDATE seckill.scope_allocation SET successor = 8`)
+	b.writeMeta("state", "PAUSED") // without an announcement
+	b.succeeds(b.Postgres.Registry.PauseScopes(t.Context(), b.spec.Scopes(), pgstore.PauseOfRoll, "test", ""))
+	if rolled, err := b.roll(); err != nil || rolled[0].To != 8 || !rolled[0].Open {
+		t.Errorf("%+v, %v", rolled, err)
 	}
 }
 

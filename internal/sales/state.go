@@ -36,7 +36,7 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 	return m.change(ctx, scopes, target, pgstore.PauseOfSKU, actor, reason)
 }
 
-// change is [Manager.Change] with the origin that a pause is recorded with.
+// change is [Manager.Change] with the origin of the pause that it records or lifts.
 func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target lua.State, origin pgstore.PauseOrigin, actor, reason string) error {
 	if len(scopes) == 0 {
 		return nil
@@ -56,8 +56,11 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 		return err
 	}
 	// This comes before Redis. Otherwise a waiting roll would mistake the change for a failover, and pause again.
-	if err := m.callOffRolls(ctx, resumed); err != nil {
-		return err
+	// A roll's own resume has the roll's lock instead, and can be retried only while the roll is still recorded.
+	if origin != pgstore.PauseOfRoll {
+		if err := m.callOffRolls(ctx, resumed); err != nil {
+			return err
+		}
 	}
 	if target == lua.StateActive {
 		return m.Postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
