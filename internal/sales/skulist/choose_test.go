@@ -32,10 +32,10 @@ func TestASecondNumericColumn(t *testing.T) {
 	for _, c := range []struct{ others, nextToStock, nextToUnits string }{
 		{"限量,秒杀总量,活动名额,抢购数,总限购,特价库存,seckill_count,flashPromotionCount,Quota,Allocation,Promo qty,Deal units,Sale limit,Qty to sell", "choose", "choose"},
 		{"促销量,特价数,限时购数量,清仓数量,活动可用数,sec_kill_count,Special price qty,Units at sale price,Qty to be sold,Available for promo,Preorder quota", "choose", "choose"},
-		{"Deal size,No. of items,Reserved inventory,计划销量,实际投放", "doubt Stock", "doubt Units"},
+		{"Deal size,How many?,No. of items,Reserved inventory,计划销量,实际投放", "doubt Stock", "doubt Units"},
 		{"限量价,限量款,限量开始时间,活动价上限,Promo max discount,Campaign total budget,Total sale price (USD),单次限量,限量/人", "SKU,Stock", "SKU,Units"},
 		{"Qty,Total,库存,Forecasted Quantity", "choose", "SKU,Units"},
-		{"Black Friday qty,Member stock,双11库存", "choose", "doubt Units"},
+		{"Black Friday qty,Member stock,Last chance qty,Low price qty,Qty (min 10),双11库存", "choose", "doubt Units"},
 		{"max_sale_qty,Limited,Kontingent,Limit,Points,Quotation,活动天数", "doubt Stock", "doubt Units"},
 		{"Price,Sale price,秒杀价,Promo discount,活动ID,Weight (g),活动销量,In stock?,Low stock amount,out_of_stock_qty", "SKU,Stock", "SKU,Units"},
 		{"限购数量,每人限量,Quota per user,Limit per customer,Purchase limit,max_cart_qty,min_sale_qty", "SKU,Stock", "SKU,Units"},
@@ -60,7 +60,7 @@ func TestAPossibleQuotaOfAnySizeIsNeverIgnored(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ units, others, rejected string }{
 		{"库存", "限量,总限购,限购总量,秒杀库存上限,Total limit", "1 10 11 100 9999"},
-		{"库存", "Sale limit,seckill_limit,活动限购", "11 100"},
+		{"库存", "Sale limit,活动额度,seckill_limit,活动限购", "11 100"},
 		{"秒杀库存", "限量,Quota,活动可用数", "11 100 9999"},
 		{"秒杀库存", "seckill_limit,活动限购,活动剩余库存", ""},
 	} {

@@ -22,7 +22,7 @@ var (
 	ofSale    = regexp.MustCompile(`\b(sale|sell|deal|event|offer|offered|limited|special|clearance)\b|sec ?kill|miaosha|flash|promo|campaign|activity|` +
 		`秒杀|活动|促销|抢购|特价|特卖|闪购|大促|报名|限时|团购|清仓`)
 	amount    = regexp.MustCompile(`qty|quantity|units|stock|inventory|\b(count|total|num|pcs|available)\b|库存|数量|[件份台总]数|总量|可[售用]`)
-	limit     = regexp.MustCompile(`\b(limit|cap|max|maximum)\b|限购|上限`)
+	limit     = regexp.MustCompile(`\b(limit|cap|max|maximum)\b|限购|上限|限额|额度`)
 	overall   = regexp.MustCompile(`total|总`)
 	stock     = regexp.MustCompile(`stock|inventory|库存`)
 	remainder = regexp.MustCompile(`remaining|\bleft\b|剩余`)
@@ -33,7 +33,8 @@ var (
 	warehouse     = regexp.MustCompile(`warehouse|on hand|forecast|available|incoming|committed|in stock|仓|现有|可用|实际库存`)
 
 	// settingOrHistory is not a number of units to sell, even if the name mentions stock or the sale.
-	settingOrHistory = regexp.MustCompile(`\b(min|minimum|low|safety|threshold|increments|notify|config|manage|deferred|is|status|id|last|previous)\b|out of stock|\?$|` +
+	settingOrHistory = regexp.MustCompile(`\b(safety|threshold|increments|notify|config|manage|deferred|is|status|id)\b|\bmin(imum)?( \pL|$)|(low|out of) stock|` +
+		`(in stock|allowed|reviews|有货)\?$|(last|previous) (sale|promo|campaign|year)|` +
 		`^sold|(qty|quantity|units|total) sold|sold (qty|quantity|units|count)|是否|已售|(^|[^促可划])销量|上[次期]|预警|起购|安全库存|库存不足|限量[款版]$`)
 	// measure is none either, unless it only describes what is counted, as in "Special price qty".
 	measure = regexp.MustCompile(`price|cost|discount|revenue|budget|weight|percent|\w value|date\b|\btime\b|价|金额|成本|折扣|比例|日期|时间|重量`)
