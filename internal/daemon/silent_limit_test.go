@@ -67,6 +67,18 @@ func TestHaltsCloseWhenMostOfTheActivitysBuyersAreAnswered(t *testing.T) {
 	s.wantAfterPass(0, 2)
 }
 
+func TestAHaltStaysUntilItsResendHasDrained(t *testing.T) {
+	t.Parallel()
+	s := newSilentShop(t, 5)
+	ids := s.sentAgo(5, 2*time.Minute)
+	s.wantAfterPass(1, 0)
+	s.decideTogether(approval.Resend)
+	s.orderAll(ids[1:])
+	s.wantAfterPass(1, 0)
+	s.messageIs(reservation.MessageConsumed, ids[0]) // declined again, which is within the limit
+	s.wantAfterPass(0, 0)
+}
+
 func TestAnIncompleteCheckLiftsNoHalt(t *testing.T) {
 	t.Parallel()
 	s := newSilentShop(t, 5)

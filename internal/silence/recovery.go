@@ -17,14 +17,17 @@ type progress struct {
 	answered int  // of the task's sample
 	waiting  bool // some of its buyers still wait, or may
 	holds    bool // its bucket has unanswered buyers, who may have come later
+	draining bool // some of its buyers have a second try in the consumer's backlog
 }
 
 func (p progress) open() bool { return !p.task.Recovered() }
 
 // recovered returns the halts of an incident to close. Falling within the limits is not enough: other buyers' orders,
-// an outage of RocketMQ or a partial approval do that too, and save nobody.
+// an outage of RocketMQ or a partial approval do that too, and save nobody. A halt outlasts its resend, whose buyers
+// would otherwise be reported as a new incident.
 func recovered(incident []progress, withinLimits bool) []pgstore.Task {
-	var open, empty []pgstore.Task
+	var drained, empty []pgstore.Task
+	var open int
 	var named, answered float64
 	anyWaiting := false
 	for _, p := range incident {
@@ -33,7 +36,10 @@ func recovered(incident []progress, withinLimits bool) []pgstore.Task {
 		if !p.open() {
 			continue
 		}
-		open = append(open, p.task)
+		open++
+		if !p.draining {
+			drained = append(drained, p.task)
+		}
 		anyWaiting = anyWaiting || p.waiting
 		if !p.waiting && !p.holds {
 			empty = append(empty, p.task)
@@ -41,8 +47,8 @@ func recovered(incident []progress, withinLimits bool) []pgstore.Task {
 	}
 	switch {
 	case withinLimits && (2*answered > named || !anyWaiting):
-		return open
-	case len(empty) == len(open): // closing the last one would send an all-clear
+		return drained
+	case len(empty) == open: // closing the last one would send an all-clear
 		return nil
 	default:
 		return empty
@@ -130,6 +136,7 @@ func (a *activity) readProgress(ctx context.Context, halts []pgstore.Task, left,
 	incident := make([]progress, len(halts))
 	for i, t := range halts {
 		p := progress{task: t, waiting: len(behindHalts[scopeOf(t)]) > 0, holds: len(left[scopeOf(t)]) > 0}
+		p.draining = slices.ContainsFunc(behindHalts[scopeOf(t)], awaitsSecondTry)
 		for _, id := range t.Sample {
 			p.waiting = p.waiting || fates[id] == fateWaiting
 			if fates[id] == fateAnswered {
@@ -139,6 +146,11 @@ func (a *activity) readProgress(ctx context.Context, halts []pgstore.Task, left,
 		incident[i] = p
 	}
 	return incident, err
+}
+
+// awaitsSecondTry includes expired reservations, since resetting the group's offset leaves no mark on them.
+func awaitsSecondTry(u pass.Unanswered) bool {
+	return u.Queued && (u.Resent || u.SeenAtMS >= u.ExpiresAtMS)
 }
 
 type fate int

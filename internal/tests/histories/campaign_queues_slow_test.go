@@ -32,11 +32,7 @@ func (c *campaign) failQueues(s step) {
 		c.expectf(!tolerable, "calls: releases within the limit are halted: %d of %d", len(dropped), buyers)
 		allClear := slices.ContainsFunc(c.phone.heard()[c.firstNewCall():], func(one call) bool { return one.Level == good })
 		c.expectf(!allClear, "calls: an all-clear while buyers are unanswered: %d", len(dropped)-lost)
-		// The repaired consumer keeps up. Expired buyers in a backlog would be a second incident, with its own notification.
-		usual := c.sale
-		c.sale = usual.with("pace", "1000")
 		c.resendAfterCall(s)
-		c.sale = usual
 	}
 	c.judgeQuiet()
 	if lost > 0 {
