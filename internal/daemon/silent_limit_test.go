@@ -49,6 +49,19 @@ func TestATrickleOfSilentBuyersReachesTheActivitysLimit(t *testing.T) {
 	s.wantAfterPass(0, 4)
 }
 
+func TestAnEarlyDeclineHidesNoLateFailure(t *testing.T) {
+	t.Parallel()
+	for laterOrders, halts := range map[int]int{2: 2, 3: 0} {
+		s := newSilentShop(t, 50)
+		s.sentAgo(1, 9*time.Minute)
+		s.sentAgo(1, 3*time.Minute)
+		s.skus[1].sentAgo(2, 3*time.Minute)
+		s.orderAll(s.sentAgo(laterOrders, time.Minute))
+		s.orderAll(s.sentAgo(12, 6*time.Minute)) // a lagging queue: claimed last, so read first
+		s.wantAfterPass(halts, 0)
+	}
+}
+
 func TestHaltsCloseWhenMostOfTheActivitysBuyersAreAnswered(t *testing.T) {
 	t.Parallel()
 	s := newSilentShop(t, 5)

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 
@@ -69,15 +68,15 @@ func (b buckets) idSet() map[string]bool {
 	return set
 }
 
-// reservedBetween returns when the oldest and the newest reservation were made.
-func (b buckets) reservedBetween() (oldestMS, newestMS int64) {
-	oldestMS = math.MaxInt64
+// reservedAt lists when the reservations were made, oldest first.
+func (b buckets) reservedAt() (timesMS []int64) {
 	for _, all := range b {
 		for _, u := range all {
-			oldestMS, newestMS = min(oldestMS, u.ReservedAtMS), max(newestMS, u.ReservedAtMS)
+			timesMS = append(timesMS, u.ReservedAtMS)
 		}
 	}
-	return oldestMS, newestMS
+	slices.Sort(timesMS)
+	return timesMS
 }
 
 func (b buckets) count() (n int) {

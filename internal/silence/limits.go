@@ -21,13 +21,19 @@ type load struct {
 	expiries []time.Duration // of those that still wait
 }
 
+// share counts an activity's reservations since some time.
+type share struct {
+	sinceMS       int64
+	silent, total int
+}
+
 func (l limit) disabled() bool { return l.Percent >= 100 }
 
 // alwaysAllows reports whether so many reservations can break no rule.
 func (l limit) alwaysAllows(n int) bool { return int64(n) <= l.Min || l.disabled() }
 
-// exceededIn returns the buckets of an activity to halt. recent counts its reservations since the oldest silent one.
-func (l limit) exceededIn(loads map[reservation.Scope]load, recent int) []reservation.Scope {
+// exceededIn returns the buckets of an activity to halt.
+func (l limit) exceededIn(loads map[reservation.Scope]load, recent share) []reservation.Scope {
 	var sum load
 	var over []reservation.Scope
 	for scope, one := range loads {
@@ -38,7 +44,7 @@ func (l limit) exceededIn(loads map[reservation.Scope]load, recent int) []reserv
 			over = append(over, scope)
 		}
 	}
-	if l.exceededBy(sum) || l.exceedsShare(len(sum.expiries), recent) {
+	if l.exceededBy(sum) || l.exceedsShare(recent.silent, recent.total) {
 		return slices.Collect(maps.Keys(loads))
 	}
 	return over
@@ -65,6 +71,20 @@ func (l limit) exceededBy(b load) bool {
 
 // exceedsShare reports whether n are too many among the total: over half, or over a higher max_release.percent.
 func (l limit) exceedsShare(n, total int) bool { return !l.alwaysAllows(n) && total < l.leastTotal(n) }
+
+// worstShare returns the period, from a silent reservation until now, that most exceeds the allowed share, or zero if
+// none does. Trying each start keeps an early decline from hiding a late failure. Both lists are sorted.
+func (l limit) worstShare(silentMS, allMS []int64) (worst share) {
+	excess := func(s share) int { return l.leastTotal(s.silent) - s.total }
+	for i, sinceMS := range silentMS {
+		earlier, _ := slices.BinarySearch(allMS, sinceMS)
+		s := share{sinceMS, len(silentMS) - i, len(allMS) - earlier}
+		if l.exceedsShare(s.silent, s.total) && excess(s) > excess(worst) {
+			worst = s
+		}
+	}
+	return worst
+}
 
 // leastTotal is the smallest total of which n is an allowed share.
 func (l limit) leastTotal(n int) int { return int(math.Ceil(float64(n) * 100 / max(l.Percent, 50))) }

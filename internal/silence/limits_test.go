@@ -68,7 +68,7 @@ func TestTheLimitDoesNotDependOnTheNumberOfSKUs(t *testing.T) {
 			if c.halts {
 				want = skus
 			}
-			if got := len(c.limit.exceededIn(spread(c.sum, skus), c.recent)); got != want {
+			if got := len(c.limit.exceededIn(spread(c.sum, skus), share{silent: len(c.sum.expiries), total: c.recent})); got != want {
 				t.Errorf("%s: %d of %d SKUs halt, want %d", name, got, skus, want)
 			}
 		}
@@ -78,8 +78,26 @@ func TestTheLimitDoesNotDependOnTheNumberOfSKUs(t *testing.T) {
 func TestALargeNeighbourHidesNoBucket(t *testing.T) {
 	small, large := reservation.Scope{SKUID: "small"}, reservation.Scope{SKUID: "large"}
 	loads := map[reservation.Scope]load{small: {50, nil, atMinute(1, 21)}, large: {5000, nil, atMinute(1, 21)}}
-	if got := limitOf(5, 20).exceededIn(loads, 5050); !slices.Equal(got, []reservation.Scope{small}) {
+	if got := limitOf(5, 20).exceededIn(loads, share{}); !slices.Equal(got, []reservation.Scope{small}) {
 		t.Errorf("halted %v", got)
+	}
+}
+
+func TestEarlierDeclinesHideNoLateFailure(t *testing.T) {
+	const healthy = 3000
+	for _, declinesEvery := range []int{healthy, 100, 30} {
+		for _, c := range []struct{ dropped, ordersAfter, want int }{{0, 0, 0}, {20, 0, 0}, {21, 0, 21}, {21, 20, 21}, {21, 21, 0}, {90, 10, 90}} {
+			var silent, all []int64
+			for i := range healthy + c.dropped + c.ordersAfter {
+				all = append(all, int64(i))
+				if i < healthy && i%declinesEvery == 0 || i >= healthy && i < healthy+c.dropped {
+					silent = append(silent, int64(i))
+				}
+			}
+			if got := limitOf(5, 20).worstShare(silent, all); got.silent != c.want {
+				t.Errorf("one decline in %d, %+v: %+v", declinesEvery, c, got)
+			}
+		}
 	}
 }
 
@@ -89,18 +107,23 @@ func TestTheSuggestedPercentEndsTheHalts(t *testing.T) {
 		if percent != want {
 			t.Errorf("%v%% declined: %d is suggested, want %d", declined, percent, want)
 		}
+		raised := limitOf(float64(percent), 20)
 		for _, skus := range []int{1, 12, 200} {
 			random := rand.New(rand.NewPCG(1, uint64(skus)))
 			loads := map[reservation.Scope]load{}
+			var silent, all []int64
 			for buyers := 1; buyers <= 10_000; buyers++ {
 				scope := reservation.Scope{Bucket: int64(random.IntN(skus))}
 				one := loads[scope]
 				one.reserved++
+				all = append(all, int64(buyers))
 				if 100*random.Float64() < declined {
 					one.expiries = append(one.expiries, 0)
+					silent = append(silent, int64(buyers))
 				}
 				loads[scope] = one
-				if buyers%50 == 0 && len(limitOf(float64(percent), 20).exceededIn(loads, buyers)) > 0 {
+				overdue, _ := slices.BinarySearch(silent, int64(buyers-10)) // a slow sale: ten buyers in the last minute
+				if buyers%50 == 0 && len(raised.exceededIn(loads, raised.worstShare(silent[:overdue], all))) > 0 {
 					t.Fatalf("%v%% declined in %d SKUs: a limit of %d halts after %d buyers", declined, skus, percent, buyers)
 				}
 			}

@@ -28,31 +28,49 @@ func (a *activity) readReleases(ctx context.Context) error {
 
 // overLimit returns the buckets to halt if these reservations are silent. The stock and the releases must have been read.
 func (a *activity) overLimit(ctx context.Context, silent buckets) ([]reservation.Scope, error) {
-	recent := 0
-	if n := silent.count(); !a.limit.alwaysAllows(n) {
-		oldestMS, _ := silent.reservedBetween()
-		var err error
-		if recent, err = a.countReservations(ctx, oldestMS, a.limit.leastTotal(n)); err != nil {
-			return nil, err
-		}
+	fenced := map[string]bool{} // the fencer works during the check
+	for _, c := range a.released {
+		fenced[c.ID] = true
+	}
+	silent = silent.where(func(_ reservation.Scope, u pass.Unanswered) bool { return !fenced[u.ID] })
+	recent, err := a.worstShare(ctx, silent)
+	if err != nil {
+		return nil, err
 	}
 	return a.limit.exceededIn(a.loads(silent), recent), nil
 }
 
+// worstShare measures [limit.worstShare].
+func (a *activity) worstShare(ctx context.Context, silent buckets) (share, error) {
+	silentMS := silent.reservedAt()
+	if a.limit.alwaysAllows(len(silentMS)) {
+		return share{}, nil
+	}
+	enough := a.limit.leastTotal(len(silentMS))
+	if a.purchases() < enough {
+		return share{silentMS[0], len(silentMS), a.purchases()}, nil
+	}
+	allMS, err := a.reservationsSince(ctx, silentMS[0], enough)
+	if err != nil {
+		return share{}, err
+	}
+	worst := a.limit.worstShare(silentMS, allMS)
+	if worst.silent > 0 && len(allMS) >= enough { // the read stopped early, and may have missed orders of that period
+		worst.total, err = a.countReservations(ctx, worst.sinceMS, a.limit.leastTotal(worst.silent))
+	}
+	return worst, err
+}
+
 func (a *activity) loads(silent buckets) map[reservation.Scope]load {
 	released := map[reservation.Scope][]time.Duration{}
-	fenced := map[string]bool{}
 	for _, c := range a.released {
 		released[c.Scope(a.id)] = append(released[c.Scope(a.id)], -c.Age)
-		fenced[c.ID] = true
 	}
 	loads := make(map[reservation.Scope]load, len(a.stock))
 	for scope, stock := range a.stock {
 		one := load{reserved: stock.Reserved, released: released[scope]}
 		for _, u := range silent[scope] {
-			if !fenced[u.ID] { // the fencer works during the check
-				one.expiries = append(one.expiries, time.Duration(u.ExpiresAtMS-stock.TimeMS)*time.Millisecond)
-			}
+			one.expiries = append(one.expiries, time.Duration(u.ExpiresAtMS-stock.TimeMS)*time.Millisecond)
 		}
 		loads[scope] = one
 	}
@@ -74,35 +92,42 @@ func (a *activity) purchases() (n int) {
 }
 
 // countReservations counts the activity's reservations since that time, and stops once it has found enough.
+func (a *activity) countReservations(ctx context.Context, sinceMS int64, enough int) (int, error) {
+	enough = min(enough, a.purchases()) // claims that name no activity may be another's
+	found, err := a.reservationsSince(ctx, sinceMS, enough)
+	return min(len(found), enough), err
+}
+
+// reservationsSince lists when reservations were made, oldest first. It is complete only if there are fewer than enough.
 //
 // Redis has no index of decided reservations, so they are found through their claims. Only the hash tells when one was
 // made: a consumer with a backlog claims reservations that are much older.
-func (a *activity) countReservations(ctx context.Context, sinceMS int64, enough int) (int, error) {
-	enough = min(enough, a.purchases()) // claims that name no activity may be another's
-	found := a.unanswered.where(func(_ reservation.Scope, u pass.Unanswered) bool { return u.ReservedAtMS >= sinceMS }).count()
+func (a *activity) reservationsSince(ctx context.Context, sinceMS int64, enough int) ([]int64, error) {
+	found := a.unanswered.where(func(_ reservation.Scope, u pass.Unanswered) bool { return u.ReservedAtMS >= sinceMS }).reservedAt()
 	met := a.unanswered.idSet() // some may have been claimed since
 	period := time.Duration(a.nowMS()-sinceMS)*time.Millisecond + readingLag
-	for most := enough; found < enough; most *= 4 {
+	for most := enough; len(found) < enough; most *= 4 {
 		claims, err := a.Postgres.RecentClaims(ctx, a.id, period, most)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		exhausted := len(claims) < most
 		attempts, err := a.attemptsOf(ctx, slices.DeleteFunc(claims, func(c pgstore.RecentClaim) bool { return met[c.ID] }))
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		for _, one := range attempts {
 			met[one.ID] = true
 			if one.reservedAtMS >= sinceMS {
-				found++
+				found = append(found, one.reservedAtMS)
 			}
 		}
 		if exhausted {
 			break
 		}
 	}
-	return min(found, enough), nil
+	slices.Sort(found)
+	return found, nil
 }
 
 // attemptsOf reads who made the claims' reservations, and when. If a claim names no SKU or its hash is gone, the buyer

@@ -93,17 +93,12 @@ func (a *activity) closeRecovered(ctx context.Context) error {
 	return a.Postgres.Tasks.CloseRecovered(ctx, closed, "the reservations have been answered or released; any that remain are within the release limit")
 }
 
-// withinLimits also judges the silent ones alone: an older buyer who waits for another reason lowers the share.
 func (a *activity) withinLimits(ctx context.Context, left buckets) (bool, error) {
 	if err := a.readReleases(ctx); err != nil {
 		return false, err
 	}
-	for _, counted := range []buckets{left, left.where(isSilent)} {
-		if over, err := a.overLimit(ctx, counted); err != nil || len(over) > 0 {
-			return false, err
-		}
-	}
-	return true, nil
+	over, err := a.overLimit(ctx, left)
+	return len(over) == 0, err
 }
 
 // haltsOfIncident returns the open halts, and those that have closed automatically in their time. Without the latter,

@@ -31,7 +31,7 @@ func (a *activity) recurrence(ctx context.Context, unapproved buckets) (pgstore.
 }
 
 // silentShares returns the percentage of silent buyers in the whole activity, and the highest that any rule sees: there,
-// in one bucket, or since the oldest unapproved one.
+// in one bucket, or since an unapproved one, of which a halt has at least one.
 func (a *activity) silentShares(ctx context.Context, unapproved buckets) (overall, highest float64, _ error) {
 	released, err := a.Postgres.CountSilentReleases(ctx, a.id)
 	if err != nil {
@@ -46,7 +46,15 @@ func (a *activity) silentShares(ctx context.Context, unapproved buckets) (overal
 			highest = max(highest, percentage(n, int(stock.Purchases())))
 		}
 	}
-	oldestMS, newestMS := unapproved.reservedBetween()
+	worst, err := a.worstShare(ctx, unapproved)
+	if err != nil {
+		return 0, 0, err
+	}
+	if a.limit.exceedsShare(worst.silent, worst.total) {
+		highest = max(highest, percentage(worst.silent, worst.total))
+	}
+	timesMS := unapproved.reservedAt()
+	oldestMS, newestMS := timesMS[0], timesMS[len(timesMS)-1]
 	tooYoung, err := a.countReservations(ctx, max(newestMS+1, a.nowMS()-pass.SilentAfter.Milliseconds()), mostCounted)
 	if err != nil {
 		return 0, 0, err
