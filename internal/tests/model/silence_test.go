@@ -111,11 +111,12 @@ func TestSilenceLimit(t *testing.T) {
 		"an incomplete check closes halts": {breaks: "all-clear", model: m{trustsIncomplete: true}},
 		"only claims end a wait":           {breaks: "nobody is left", model: m{needsClaims: true}},
 		"closed halts name nobody":         {breaks: "most were answered", model: m{forgetsClosed: true}},
+		"a halt closes during its resend":  {breaks: "second incident", model: m{ignoresResends: true}},
 	})
 }
 
 type limitRules struct {
-	noSum, forgetsReleases, ignoresTheRest, trustsIncomplete, needsClaims, forgetsClosed bool // planted faults
+	noSum, forgetsReleases, ignoresTheRest, trustsIncomplete, needsClaims, forgetsClosed, ignoresResends bool // planted faults
 }
 
 const silentLimit = 1
@@ -125,6 +126,7 @@ type buyerFate uint8
 const (
 	fateQueued buyerFate = iota
 	fateSilent
+	fateResent
 	fateAnswered
 	fateFenced
 	fateCleanedUp // released by the shop's own job, without a claim
@@ -184,6 +186,9 @@ func (m limitRules) closeHalts(a *partlySilent, seemsExceeded bool) {
 	}
 	recovered := a.mostlyAnswered(among) && (!seemsExceeded || m.ignoresTheRest)
 	for i, f := range a.fates {
+		if f == fateResent && !m.ignoresResends {
+			continue
+		}
 		if recovered || f == fateAnswered || f == fateCleanedUp && !m.needsClaims {
 			a.halted[i] = false
 		}
@@ -205,7 +210,10 @@ func (m limitRules) next(s *steps[partlySilent]) {
 	}
 	for i, f := range s.from.fates {
 		buyer := strconv.Itoa(i)
-		if f == fateQueued || f == fateSilent {
+		if f == fateSilent && s.from.halted[i] {
+			s.try("resend", buyer, func(a *partlySilent) { a.fates[i] = fateResent })
+		}
+		if f == fateQueued || f == fateSilent || f == fateResent {
 			s.try("drop", buyer, func(a *partlySilent) { a.fates[i] = fateSilent })
 			s.try("order", buyer, func(a *partlySilent) { a.fates[i] = fateAnswered })
 		}
@@ -225,7 +233,12 @@ func (m limitRules) violation(a partlySilent) string {
 		return "an all-clear while too many buyers are unanswered"
 	}
 	m.review(&a)
-	switch halted := a.halted != [5]bool{}; {
+	for i, f := range a.fates {
+		if f == fateResent && !a.halted[i] {
+			return "a resent buyer waits as a second incident"
+		}
+	}
+	switch halted := a.halted != [5]bool{} && a.count(fateResent) == 0; {
 	case a.count(fateFenced) > silentLimit:
 		return "more than the limit lose their purchase"
 	case halted && a.count(fateSilent) == 0:
