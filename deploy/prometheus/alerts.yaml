@@ -12,21 +12,25 @@ groups:
         # The subquery remembers each installation's last state for a day: 1 if it was scraped, 0 if it was
         # relabeled, that is, if its series ended while a new one began for the same instance. A target
         # that still fails its scrapes was not relabeled, and a series that has run next to another is not new.
+        # Keep `up` out of the subquery, where it would load a day of samples for every target of this Prometheus.
         expr: |-
           (
-            last_over_time((
-              group by (cluster, namespace, job, env, environment, installation) (seckill_lease_held)
-              or 0 * group by (cluster, namespace, job, env, environment, installation) (
-                (
-                  seckill_lease_held offset 10m unless seckill_lease_held
-                  unless on (instance, cluster, namespace, job, env, environment, installation) up == 0
+            (
+              last_over_time((
+                group by (cluster, namespace, job, env, environment, installation) (seckill_lease_held)
+                or 0 * group by (cluster, namespace, job, env, environment, installation) (
+                  (seckill_lease_held offset 10m unless seckill_lease_held)
+                  and on (instance) (
+                    seckill_lease_held unless last_over_time(seckill_lease_held[2m] offset 10m)
+                    unless last_over_time((seckill_lease_held and on (instance) count by (instance) (seckill_lease_held) > 1)[1d:1m] offset 10m)
+                  )
                 )
-                and on (instance) (
-                  seckill_lease_held unless last_over_time(seckill_lease_held[2m] offset 10m)
-                  unless last_over_time((seckill_lease_held and on (instance) count by (instance) (seckill_lease_held) > 1)[1d:1m] offset 10m)
-                )
+              )[1d:1m]) == 1
+              or group by (cluster, namespace, job, env, environment, installation) (
+                last_over_time(seckill_lease_held[1d])
+                and on (instance, cluster, namespace, job, env, environment, installation) up == 0
               )
-            )[1d:1m]) == 1
+            )
             unless group by (cluster, namespace, job, env, environment, installation) (seckill_lease_held)
           )
           or on () absent(seckill_lease_held)
