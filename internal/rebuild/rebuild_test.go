@@ -154,17 +154,18 @@ func TestAnImportedSaleWaitsForItsShop(t *testing.T) {
 func TestResumingARebuiltActivityKeepsThePausesOfItsSKUs(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	b := slices.Concat(s.create("paused", 1), s.create("selling", 1))
+	b := slices.Concat(s.create("paused", 1), s.create("selling", 1), s.create("wrong", 1))
 	s.exec(`UPDATE seckill.scope SET imported = true, owner_state = state`)
 	s.must(s.sales.Change(s.ctx, b[:1], lua.StatePaused, "bob", "wrong price"))
+	s.exec(`UPDATE shop.stock SET total = 4 WHERE sku_id = 'wrong'`)
 	s.lose(b...)
-	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
+	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Blocked)
 	chosen, err := s.sales.Choose(s.ctx, sales.Choice{ActivityID: s.activity})
 	s.must(err)
 	chosen, err = s.sales.PlanChange(s.ctx, chosen, lua.StateActive, false)
 	s.must(err)
 	s.must(s.sales.Change(s.ctx, chosen.Scopes(), lua.StateActive, "alice", "as advised"))
-	s.wantStock("PAUSED 10/10, ACTIVE 10/10", b...)
+	s.wantStock("PAUSED 10/10, ACTIVE 10/10, PAUSED 10/10", b...)
 }
 
 func TestWhichOrdersKeepTheirUnits(t *testing.T) {

@@ -48,9 +48,8 @@ func (r *run) reopen(ctx context.Context) error {
 func (r *run) keepPaused(ctx context.Context, v *Version) error {
 	reason := "the rebuild found: " + v.Detail.EN
 	v.Detail = texts.Say("rebuild.blocked", "why", v.Detail, "flags", texts.VersionFlags(v.VersionID))
-	if v.buckets[0].Imported { // the shop's tool stays in control
+	if v.buckets[0].Imported {
 		r.noteImported(v)
-		return nil
 	}
 	return r.Postgres.Registry.PauseScopes(ctx, v.unclosed(), pgstore.PauseOfSKU, r.actor, reason)
 }
