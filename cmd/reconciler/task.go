@@ -369,6 +369,9 @@ func addWarnings(sheet *tabular.Sheet, plans ...approval.Plan) {
 }
 
 func addHeading(sheet *tabular.Sheet, t pgstore.Task) {
+	if t.ID == 0 { // a loss that no task reports yet
+		return
+	}
 	sheet.Gap()
 	sheet.Line(texts.Say("task.heading", "task", t.ID, "title", texts.Named(texts.Kind(t.Kind, t.About()).Title, t.Kind), "scope", orAll(t.Scope)))
 }

@@ -64,8 +64,8 @@ for each reservation's expiry. --action resend covers all buyers unless you set 
 tasks close automatically when the orders arrive.
 
 Approving config_missing rebuilds all lost buckets of the task's activity from PostgreSQL,
-regardless of --max and --scope. It first waits up to two minutes for the consumer to handle
-the queued buyers. Approve again to continue an interrupted rebuild.
+regardless of --max, and refuses --scope. It first waits up to two minutes for the consumer to
+handle the queued buyers. Approve again to continue an interrupted rebuild.
 
 It prompts for confirmation unless you pass --yes. It only prints the plan with --dry-run,
 with the setting mode: observe, or with neither a terminal nor --yes. It is refused while
@@ -173,16 +173,15 @@ func onlyPlanned(observes error, agreed bool) string {
 // tasksToApprove returns the task with the id, or else those that --kind and --scope select.
 func (a *app) tasksToApprove(ctx context.Context, d *daemon.Daemon, f approveFlags, id int64) ([]pgstore.Task, error) {
 	store := d.Postgres
-	if f.kind == reservation.TaskConfigMissing && f.filter.ActivityID != "" {
-		if err := d.Approver().Rebuilder.OpenTasks(ctx, f.filter.ActivityID); err != nil {
-			return nil, err
-		}
-	}
 	if f.kind == "" {
 		t, err := store.Tasks.Get(ctx, id)
 		return []pgstore.Task{t}, err
 	}
 	tasks, err := a.tasksOfGroup(ctx, store, f.taskGroup)
+	if err == nil && f.rebuildsActivity() && !slices.ContainsFunc(tasks, func(t pgstore.Task) bool { return !t.Past }) {
+		unreported, err := d.Approver().UnreportedLoss(ctx, f.filter.ActivityID)
+		return append(tasks, unreported...), err
+	}
 	if err != nil || f.scope == "" {
 		return tasks, err
 	}
@@ -194,6 +193,19 @@ func (a *app) tasksToApprove(ctx context.Context, d *daemon.Daemon, f approveFla
 		a.explainEmpty(ctx, store, scope.Selection())
 	}
 	return tasks, nil
+}
+
+// rebuildsActivity reports whether the flags select every config_missing task of one activity.
+func (f approveFlags) rebuildsActivity() bool {
+	return f.kind == reservation.TaskConfigMissing && f.filter.ActivityID != "" && f.filter.Cause == "" && len(f.filter.Severities) == 0
+}
+
+// taskError names the task, if it is stored.
+func taskError(t pgstore.Task, err error) error {
+	if t.ID == 0 {
+		return err
+	}
+	return fmt.Errorf("task %d: %w", t.ID, err)
 }
 
 // plansFor plans the named tasks, with the proposals that were shown before. It returns
@@ -212,12 +224,12 @@ func (a *app) plansFor(ctx context.Context, approver *approval.Approver, tasks [
 			break
 		}
 		if why := (approval.Group{ActivityID: f.filter.ActivityID}).Excludes(t); why != nil && f.kind != "" {
-			errs = append(errs, fmt.Errorf("task %d: %w", t.ID, why))
+			errs = append(errs, taskError(t, why))
 			continue
 		}
 		plan, err := planFor(ctx, approver, t, sel)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("task %d: %w", t.ID, err))
+			errs = append(errs, taskError(t, err))
 			continue
 		}
 		if plan.Rebuild == nil {
@@ -265,7 +277,7 @@ func carryOut(ctx context.Context, approver *approval.Approver, out *result, pla
 		report, err := approver.Apply(ctx, plan, by)
 		reports = append(reports, report)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("task %d: %w", plan.Task.ID, err))
+			errs = append(errs, taskError(plan.Task, err))
 		}
 	}
 	var open, all int

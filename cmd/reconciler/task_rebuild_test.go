@@ -22,8 +22,10 @@ func TestOneCommandRebuildsAnActivity(t *testing.T) {
 	s.send(s.route.topic, "reservation_id", "ann")
 	s.loseActivity()
 	s.run(exitDone, rebuildCommand, "2 of 2 sales", s.stack.Redis().Addr())
-	if s.redis.Exists(t.Context(), s.sale.MetaKey()).Val() != 0 {
-		t.Fatal("the preview has created keys")
+	s.run(exitDone, rebuildCommand+" --yes --dry-run", "2 of 2 sales")
+	s.run(exitFailed, rebuildCommand+" --yes --scope "+s.sale.Tag(), "cannot be limited")
+	if s.redis.Exists(t.Context(), s.sale.MetaKey()).Val() != 0 || len(s.openTasks()) > 0 {
+		t.Fatalf("a preview or a refused approval has created keys or tasks: %v", s.openTasks())
 	}
 
 	s.sql(`INSERT INTO seckill.expected_queue (broker, topic, queues) VALUES ('gone', $1, 1)`, s.route.topic)
@@ -56,6 +58,11 @@ func TestStatusFollowsTheRebuildOfAnImportedSale(t *testing.T) {
 	s.sql(`ALTER TABLE seckill.audit_log ADD CONSTRAINT interrupt CHECK (action <> 'rebuild_ended')`)
 	s.run(exitFailed, rebuildCommand+" --yes", "The rebuild is unfinished")
 	statusSays("rebuild is running or was interrupted")
+	tasks := s.openTasks()
+	if len(tasks) != 1 {
+		t.Fatalf("the unfinished rebuild has the tasks %v, want one", tasks)
+	}
+	s.run(exitFailed, "task approve "+tasks[0].ID+" --reservation zoe --reason flushed --yes", "cannot be limited")
 
 	s.sql(`ALTER TABLE seckill.audit_log DROP CONSTRAINT interrupt`)
 	s.run(exitDone, rebuildCommand+" --yes", "current_version")

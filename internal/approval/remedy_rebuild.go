@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Redis has lost a bucket. Its task's plan covers all lost buckets of the activity, so that they share the waits.
@@ -29,9 +30,25 @@ func OneRebuildPerActivity(tasks []pgstore.Task) []pgstore.Task {
 	})
 }
 
+// UnreportedLoss returns a config_missing task if the activity has lost a bucket, so that a rebuild need not wait for
+// the daemon. The task is not stored and has no ID: a preview against the wrong Redis must not raise an alarm.
+func (a *Approver) UnreportedLoss(ctx context.Context, activityID string) ([]pgstore.Task, error) {
+	lost, err := a.Rebuilder.LostBuckets(ctx, activityID)
+	if len(lost) == 0 {
+		return nil, err
+	}
+	return []pgstore.Task{{
+		Kind: reservation.TaskConfigMissing, Scope: lost[0].Tag(), Cause: reservation.CauseRedisLostIt, Count: 1, State: pgstore.TaskOpen,
+	}}, nil
+}
+
 func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
 	if t := plan.Task; t.Past {
 		return &NoActionError{t.Kind, advice(t)}
+	}
+	if sel := plan.Selection; sel.Scope != "" || len(sel.Reservations) > 0 {
+		return &NoActionError{plan.Task.Kind, "a rebuild cannot be limited to one bucket or reservation. " +
+			"To rebuild all lost buckets of the activity, run `" + texts.RebuildCommand(plan.Scope.ActivityID) + "`"}
 	}
 	if plan.Rebuild, err = a.Rebuilder.Preview(ctx, plan.Scope.ActivityID); err != nil {
 		return err
@@ -57,6 +74,10 @@ func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) error {
 	report.Results = rebuildResults(done)
 	for _, r := range report.Results {
 		plan.Proposals = append(plan.Proposals, r.Proposal)
+	}
+	if plan.Task.ID == 0 { // see [Approver.UnreportedLoss]
+		report.Resolved = done.Complete()
+		return nil
 	}
 	t, err := a.Postgres.Tasks.Get(ctx, plan.Task.ID)
 	report.Resolved = t.State == pgstore.TaskResolved

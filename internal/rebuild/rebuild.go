@@ -134,6 +134,9 @@ func (r *run) write(ctx context.Context) error {
 	if err := r.replan(ctx); err != nil || !r.plan.Approvable() {
 		return err
 	}
+	if err := r.openTasks(ctx); err != nil {
+		return err
+	}
 	if r.moved, err = r.Postgres.Registry.BeginRebuild(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
 		return err
 	}

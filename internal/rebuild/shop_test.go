@@ -20,6 +20,7 @@ import (
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -169,7 +170,9 @@ func (s *shop) lose(scopes ...reservation.Scope) {
 		keys = append(keys, s.redis.Keys(s.ctx, "*{"+scope.Tag()+"}*").Val()...)
 	}
 	s.must(s.redis.Del(s.ctx, keys...).Err())
-	s.must(s.OpenTasks(s.ctx, s.activity))
+	lost, err := s.LostBuckets(s.ctx, s.activity)
+	s.must(err)
+	s.must(s.Postgres.ReportTasks(s.ctx, pgstore.LostBucketTasks(lost)))
 }
 
 func (s *shop) run() (*rebuild.Plan, error) {

@@ -8,17 +8,25 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// OpenTasks reports an activity's lost buckets as the daemon does, which may not be running or not have noticed them yet.
-func (b *Rebuilder) OpenTasks(ctx context.Context, activityID string) error {
+// LostBuckets lists the buckets of an activity that call for a config_missing task. It changes nothing.
+func (b *Rebuilder) LostBuckets(ctx context.Context, activityID string) ([]reservation.Scope, error) {
 	p, err := b.findLost(ctx, activityID)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var scopes []reservation.Scope
-	for _, v := range p.Versions {
+	return unclosedOf(p.Versions), nil
+}
+
+// openTasks reports the loss as the daemon does, which may not be running or not have noticed it yet.
+func (r *run) openTasks(ctx context.Context) error {
+	return r.Postgres.ReportTasks(ctx, pgstore.LostBucketTasks(unclosedOf(r.plan.Versions)))
+}
+
+func unclosedOf(versions []*Version) (scopes []reservation.Scope) {
+	for _, v := range versions {
 		scopes = append(scopes, v.unclosed()...)
 	}
-	return b.Postgres.ReportTasks(ctx, pgstore.LostBucketTasks(scopes))
+	return scopes
 }
 
 // unclosed lists the buckets that call for a task.
