@@ -124,7 +124,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	}
 	approver := d.Approver().WaitingOnce(tasks)
 	approver.Rebuilder.Progress = a.rebuildProgress()
-	plans, unplanned := a.plansFor(ctx, approver.Together(tasks), approval.OneRebuildPerActivity(tasks), f)
+	plans, unplanned := a.plansFor(ctx, approver.Together(tasks, f.sel.Action), approval.OneRebuildPerActivity(tasks), f)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
 	}
@@ -140,7 +140,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if ask && actions > 0 && !a.confirmed(ctx, plans, actions) {
 		return errors.New("nothing was carried out")
 	}
-	return errors.Join(carryOut(ctx, approver.Together(tasks), out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
+	return errors.Join(carryOut(ctx, approver.Together(tasks, f.sel.Action), out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
 }
 
 // previewOf turns plans into reports without outcomes, and counts the actions that they propose.

@@ -204,7 +204,8 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 		ids[i] = r.ID
 	}
 	reader := *a
-	if w.plan.Selection.ResendsSilent(w.plan.Task) { // the broker's acknowledgement says enough, and saves a search per bucket
+	allResent := !slices.ContainsFunc(due, func(r *Result) bool { return r.Action != Resend || r.Outcome != Applied })
+	if allResent { // the broker's acknowledgement says enough, and saves a search per bucket
 		reader.remedy.readsMessages = false
 	}
 	subjects, err := reader.subjects(ctx, w.plan.Task, w.plan.Scope, ids)
@@ -216,6 +217,9 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 			continue
 		}
 		r.After.World = subjects[i].world()
+		if allResent && a.remedy.readsMessages {
+			r.After.Message = reservation.MessagePending
+		}
 		if r.Outcome != Applied && r.Outcome != Failed && r.Action.endsAs(r.After.Status) {
 			r.Outcome, r.Detail = Already, texts.Named(texts.Say("approval.faster"), string(r.After.Status))
 		}
@@ -281,7 +285,9 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 			sent[r.ID] = true
 		}
 	}
-	left, err := a.findProposals(ctx, t, Selection{Max: len(sent) + 1, Many: sel.Many, Action: sel.Action})
+	finder := *a
+	finder.resent = sent
+	left, err := finder.findProposals(ctx, t, Selection{Max: len(sent) + 1, Many: sel.Many, Action: sel.Action})
 	if err != nil || left.Unclear > 0 || slices.ContainsFunc(left.Proposals, func(p Proposal) bool { return !sent[p.ID] }) {
 		return false, err
 	}

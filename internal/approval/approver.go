@@ -46,7 +46,8 @@ type Approver struct {
 
 	actor string // set by [Approver.Apply]
 
-	sharedWait *sharedWait // set by [Approver.WaitingOnce]
+	sharedWait *sharedWait     // set by [Approver.WaitingOnce]
+	resent     map[string]bool // reservations that a search skips; set by [Approver.resolve]
 
 	// Both are set by [Approver.forTask].
 	chosen Action

@@ -83,7 +83,7 @@ type GroupItem struct {
 // PreviewGroup says what the decision would do with each task. It changes nothing. A decision that only ends tasks
 // needs no store but PostgreSQL. The tasks for which the group's patience does not last get no item.
 func (a *Approver) PreviewGroup(ctx context.Context, tasks []pgstore.Task, g Group) ([]GroupItem, error) {
-	a = a.WaitingOnce(tasks).Together(tasks)
+	a = a.WaitingOnce(tasks).Together(tasks, g.Decision.Action())
 	items := make([]GroupItem, len(tasks))
 	left, began := g.Max, time.Now()
 	for i, t := range tasks {
@@ -144,7 +144,7 @@ func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by 
 		tasks := slices.DeleteFunc(open, func(t pgstore.Task) bool {
 			return !slices.ContainsFunc(seen, func(s Seen) bool { return s.TaskID == t.ID })
 		})
-		a = a.WaitingOnce(tasks).Together(tasks)
+		a = a.WaitingOnce(tasks).Together(tasks, d.Action())
 	}
 	for i, s := range seen {
 		r := &results[i]

@@ -163,7 +163,7 @@ func (f *search) take(ctx context.Context, page reservation.Page) error {
 	page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool {
 		before := f.seen[m.ID]
 		f.seen[m.ID] = true
-		return before
+		return before || f.approver.resent[m.ID]
 	})
 	if f.narrow != nil {
 		page.Members = f.narrow(page)

@@ -16,12 +16,13 @@ const (
 	sharedSearchLasts = 10 * time.Second // after which it is repeated
 )
 
-// Together returns an approver for one decision on the tasks. Their halts share a search of RocketMQ, which would
-// otherwise be made several times per bucket. Hashes and orders are still read for each page. It is not for concurrent use.
-func (a *Approver) Together(tasks []pgstore.Task) *Approver {
+// Together returns an approver for one decision on the tasks. Halts and resends share a search of RocketMQ, which would
+// otherwise be made several times per bucket. Hashes and orders are still read for each page. Releasing a dead letter
+// needs a fresh search, because it may just have been replayed. The approver is not for concurrent use.
+func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 	var scopes []reservation.Scope
 	for _, t := range tasks {
-		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.HaltsByLimit() {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && (t.HaltsByLimit() || chosen == Resend) {
 			scopes = append(scopes, scope)
 		}
 	}
