@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -122,8 +123,9 @@ func (s *drillShop) recreateEveryOrder() {
 
 const (
 	manySKUs = 20
-	// drillSettle is long enough that a wait for each SKU stands out from the noise of a slow machine.
-	drillSettle = 4 * time.Second
+	// With one such wait for each SKU, the daemon cannot finish within [stacktest.Patience], nor a command within commandLimit.
+	drillSettle  = stacktest.Patience/manySKUs + time.Second
+	commandLimit = manySKUs * drillSettle
 )
 
 // TestSlowDrills spreads the same buyers over one SKU and over many. Recovery must take the same commands, and its waits
@@ -136,32 +138,23 @@ func TestSlowDrills(t *testing.T) {
 		}
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			var one, many time.Duration
 			var playing sync.WaitGroup
-			playing.Go(func() { t.Run("one SKU", func(t *testing.T) { one = d.play(t, 1) }) })
-			playing.Go(func() { t.Run("many SKUs", func(t *testing.T) { many = d.play(t, manySKUs) }) })
+			playing.Go(func() { t.Run("one SKU", func(t *testing.T) { d.play(t, 1) }) })
+			playing.Go(func() { t.Run("many SKUs", func(t *testing.T) { d.play(t, manySKUs) }) })
 			playing.Wait()
-			if extraWaits := (many - one) / drillSettle; one > 0 && extraWaits >= manySKUs*3/4 && many > 2*one { // a slow machine stretches both
-				t.Errorf("recovery took %s for one SKU and %s for %d", one, many, manySKUs)
-			}
 		})
 	}
 }
 
-// play returns the time from the disaster until every buyer has an answer and the stock is exact.
-func (d drill) play(t *testing.T, skus int) time.Duration {
+func (d drill) play(t *testing.T, skus int) {
 	t.Helper()
 	s := newDrillShop(t, d.breaks, skus)
 	d.stage(s)
-	began := time.Now()
 	d.recover(s)
 	s.await(s.stockIsExact)
-	took := time.Since(began)
-	t.Logf("recovered in %s", took.Round(time.Second))
 	s.awaitSlowly(s.allIsWell)
 	s.run(exitDone, "reconcile --deep --wait 1m")
 	s.wantTrueReport()
-	return took
 }
 
 // A source prints advice.
@@ -246,7 +239,12 @@ func (s *drillShop) commandIn(printed, pattern string) (first string) {
 func (s *drillShop) enter(want int, command string) string {
 	s.t.Helper()
 	began := time.Now()
-	status, stdout, stderr := s.program(argumentsOf(command)...)
+	ctx, cancel := context.WithTimeout(s.t.Context(), commandLimit)
+	defer cancel()
+	status, stdout, stderr := s.programUntil(ctx, argumentsOf(command)...)
+	if ctx.Err() != nil {
+		s.t.Fatalf("`reconciler %s` did not finish, so it may wait for each SKU\n%s", command, stderr)
+	}
 	s.t.Logf("reconciler %s (%s)", command, time.Since(began).Round(time.Second))
 	if status != want {
 		s.t.Fatalf("status %d, want %d\n%s%s", status, want, stdout, stderr)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -68,7 +69,13 @@ func (r *reconciled) exec(args ...string) (status int, stdout, stderr string) {
 // program runs the program as a process of its own.
 func (r *reconciled) program(args ...string) (status int, stdout, stderr string) {
 	r.t.Helper()
-	cmd := exec.CommandContext(r.t.Context(), "reconciler", args...)
+	return r.programUntil(r.t.Context(), args...)
+}
+
+// programUntil kills the program when ctx ends.
+func (r *reconciled) programUntil(ctx context.Context, args ...string) (status int, stdout, stderr string) {
+	r.t.Helper()
+	cmd := exec.CommandContext(ctx, "reconciler", args...)
 	cmd.Env, cmd.Dir = r.env, r.t.TempDir()
 	var out, errs strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &errs
