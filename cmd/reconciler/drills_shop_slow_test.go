@@ -48,8 +48,9 @@ func newDrillShop(t *testing.T, breaks devstack.Options, skus int) *drillShop {
 		s.sales = append(s.sales, s.sale)
 	}
 	s.scripts, s.consumes = saletest.Scripts(t, s.redis), s.createOrder
+	// A pass that overlaps an approval can reopen its task, which then closes after twice the maximum backoff.
 	s.set("RECONCILE_SETTLE="+drillSettle.String(), "FENCER_SETTLE="+drillSettle.String(), "RECONCILE_QUICK=@every 3s", "LEASE_TTL=15s",
-		"FENCER_EVERY=1s", "FENCER_RECHECK=5s", "FENCER_BACKOFF_MAX=30s", "TRANSFER_EVERY=2s", `ROCKETMQ_BODY={"reservation_id":"${reservation_id}"}`)
+		"FENCER_EVERY=1s", "FENCER_RECHECK=5s", "FENCER_BACKOFF_MAX=10s", "TRANSFER_EVERY=2s", `ROCKETMQ_BODY={"reservation_id":"${reservation_id}"}`)
 	return s
 }
 
