@@ -50,6 +50,8 @@ func TestSlowASuspendedComparisonDoesNotHoldUpTheShop(t *testing.T) {
 	check(cmd.Start())
 	awaitLocks(`NOT granted`)
 	check(cmd.Process.Signal(syscall.SIGSTOP))
+	_, err = syscall.Wait4(cmd.Process.Pid, nil, syscall.WUNTRACED, nil) // its threads run on until the signal is delivered
+	check(err)
 	check(trap.Rollback(t.Context()))
 	awaitLocks(`granted AND state = 'idle in transaction'`)
 
