@@ -290,3 +290,30 @@ func TestALostBucketThatIsClosedIsOneLine(t *testing.T) {
 	s.exec(`UPDATE seckill.scope SET state = 'CLOSED'`)
 	s.wantAccepted(s.scope.Tag())
 }
+
+func TestAGroupAcceptsBothSidesOfAMovedOrder(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.sellOne()
+	tasks := []pgstore.Task{s.task(reconcile.CheckOrderScopeMismatch)}
+	s.scope.SKUID = "large"
+	saletest.Open(t, s.db.Config().ConnString(), s.db, s.runner, s.scope, units)
+	s.exec(`UPDATE shop.orders SET sku_id = 'large'`)
+	tasks = append(tasks, s.task(reconcile.CheckOrderScopeMismatch))
+	s.exec(`UPDATE seckill.manual_task SET sample = $1`, s.ids)
+
+	decision := approval.Decision(approval.Accept)
+	items, err := s.approver.PreviewGroup(t.Context(), tasks, approval.Group{Decision: decision})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var seen []approval.Seen
+	for _, item := range items {
+		seen = append(seen, approval.Seen{TaskID: item.Task.ID, Fingerprint: item.Fingerprint})
+	}
+	for _, result := range s.approver.DecideGroup(t.Context(), decision, seen, alice) {
+		if result.Err != nil || !result.Report.Resolved {
+			t.Errorf("task %d is not reported as resolved: %v", result.Task.ID, result.Err)
+		}
+	}
+}

@@ -47,6 +47,7 @@ type Approver struct {
 	actor string // set by [Approver.Apply]
 
 	sharedWait *sharedWait     // set by [Approver.WaitingOnce]
+	otherSides map[int64]bool  // tasks that the same decision has resolved with another one; set by [Approver.Together]
 	resent     map[string]bool // reservations that a search skips; set by [Approver.resolve]
 
 	// Both are set by [Approver.forTask].

@@ -162,6 +162,8 @@ func (a *Approver) decideSeen(ctx context.Context, d Decision, t pgstore.Task, f
 		return Report{}, err
 	case fingerprint == "", d.Ends() && fingerprint != fingerprintOf(t):
 		return Report{}, ErrChanged
+	case a.otherSides[t.ID]:
+		return Report{Resolved: true}, nil
 	case d == Resolve:
 		return Report{}, a.Postgres.Tasks.Resolve(ctx, t.ID, by.Actor, by.Reason)
 	case d == Reject:

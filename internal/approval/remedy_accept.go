@@ -107,6 +107,11 @@ func worldOf(d reconcile.Acceptance) World { return World{Status: d.Status, Diff
 // accept records the differences that are still as they were shown. It resolves the task if no other is left.
 func (a *Approver) accept(ctx context.Context, report *Report, by Act) error {
 	plan := report.Plan
+	if a.otherSides[plan.Task.ID] {
+		report.Results, _ = matchDifferences(plan.Proposals, nil)
+		report.Resolved = true
+		return nil
+	}
 	if err := a.mayApply(ctx, plan, plan.Proposals); err != nil {
 		return err
 	}
@@ -263,6 +268,9 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 		if left, err := a.differences(ctx, t, scope); err == nil && len(left) == 0 {
 			if _, err := a.resolveTask(ctx, t, by); err != nil {
 				return err
+			}
+			if a.otherSides != nil {
+				a.otherSides[t.ID] = true
 			}
 		}
 	}

@@ -26,11 +26,11 @@ func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 			scopes = append(scopes, scope)
 		}
 	}
-	if len(scopes) < 2 {
-		return a
-	}
 	with := *a
-	with.Messages = &sharedSearch{source: a.Messages, pager: a.Redis, scopes: scopes}
+	with.otherSides = map[int64]bool{}
+	if len(scopes) > 1 {
+		with.Messages = &sharedSearch{source: a.Messages, pager: a.Redis, scopes: scopes}
+	}
 	return &with
 }
 
