@@ -66,7 +66,7 @@ var stagedFaults = []stagedFault{
 	},
 	{
 		name: "keys lost", stage: func(s *ownShop) { s.inRedis("del", s.at(1, 0).StockKey(), s.at(1, 0).MetaKey()) },
-		selling: stopped, risk: unchecked, cause: "lost", alone: true, next: "reconciler doctor",
+		selling: stopped, risk: unchecked, cause: "lost", alone: true, next: "reconciler task approve --kind config_missing", linked: true,
 	},
 	{
 		name: "replaced too early", stage: func(s *ownShop) {
