@@ -98,7 +98,7 @@ func (a *admission) enter(w *waiter, address string) *flight {
 	q.refusals.arrive(now)
 	q.node.recent.add(now)
 	ordinary := q.node.limit.arrive(now)
-	list, needsScript := &q.fresh, !q.sharing(now)
+	list, needsScript := &q.fresh, !q.sharing(now) && (ordinary || !q.awaitsRecheck(0))
 	if w.answer.Request.Retry {
 		list, needsScript = &q.retries, !q.checking(now)
 	}

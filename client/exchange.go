@@ -21,7 +21,17 @@ type exchange struct {
 	clock      *processClock
 	budget     time.Duration
 	began, end time.Duration
-	latency    time.Duration // of the slowest call
+	slowest    timing
+}
+
+// timing is how long a call took. After a stall of the process, Redis's latency is anywhere between the two times.
+type timing struct{ running, wall time.Duration }
+
+func (t timing) stalled() bool { return t.wall-t.running > time.Millisecond }
+
+func (t *timing) raiseTo(other timing) {
+	t.running = max(t.running, other.running)
+	t.wall = max(t.wall, other.wall)
 }
 
 // newExchange starts an exchange that lasts at most limit. The caller must close it.
@@ -36,9 +46,9 @@ func (e *exchange) close() { e.clock.release() }
 // writeBy is when a call stops waiting for a connection.
 func (e *exchange) writeBy() time.Duration { return min(e.began+reserveAttempts*e.budget, e.end) }
 
-// socketContext sets the sockets' deadline, which is in wall time, to a time of the process clock.
-func (e *exchange) socketContext(ctx context.Context, deadline time.Duration) (context.Context, context.CancelFunc) {
-	left := deadline - e.clock.now()
+// socketContext sets the sockets' deadline, which is in wall time and so must allow for stalls.
+func (e *exchange) socketContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	left := e.began + worstCaseBudgets*e.budget - e.clock.now()
 	if e.clock.stalling() {
 		left += stallBudgets * e.budget
 	}
@@ -48,14 +58,14 @@ func (e *exchange) socketContext(ctx context.Context, deadline time.Duration) (c
 // call times run, which must return when expired is closed. The socket's deadline is later than that, because it closes
 // the connection, and reconnecting adds load just when Redis is slow.
 func (e *exchange) call(ctx context.Context, run func(ctx context.Context, expired <-chan struct{}, writing func())) {
-	ctx, cancel := e.socketContext(ctx, e.began+worstCaseBudgets*e.budget)
+	ctx, cancel := e.socketContext(ctx)
 	defer cancel()
-	t := &callTimer{exchange: e, start: e.clock.now(), deadline: e.writeBy(), expired: make(chan struct{})}
+	t := &callTimer{exchange: e, start: e.clock.now(), wallStart: time.Now(), deadline: e.writeBy(), expired: make(chan struct{})}
 	t.check()
 	run(ctx, t.expired, t.writing)
-	e.latency = max(e.latency, t.stop())
+	e.slowest.raiseTo(t.stop())
 	if ctx.Err() != nil {
-		e.latency = e.budget
+		e.slowest.raiseTo(timing{e.budget, e.budget})
 	}
 }
 
@@ -66,6 +76,7 @@ type callTimer struct {
 
 	mu               sync.Mutex
 	start, deadline  time.Duration
+	wallStart        time.Time
 	written, stopped bool
 	timer            *time.Timer
 }
@@ -76,6 +87,7 @@ func (t *callTimer) writing() {
 	if !t.written {
 		t.written = true
 		t.start = t.clock.now()
+		t.wallStart = time.Now()
 		t.deadline = min(t.start+t.budget, t.end)
 	}
 }
@@ -91,13 +103,12 @@ func (t *callTimer) check() {
 	t.timer = time.AfterFunc(min(left, t.budget), t.check) // writing may bring the deadline forward
 }
 
-// stop returns the call's latency.
-func (t *callTimer) stop() time.Duration {
+func (t *callTimer) stop() timing {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stopped = true
 	if t.timer != nil {
 		t.timer.Stop()
 	}
-	return t.clock.now() - t.start
+	return timing{t.clock.now() - t.start, time.Since(t.wallStart)}
 }

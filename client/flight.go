@@ -48,7 +48,7 @@ func (a *admission) gather(q *queue, room int, checking bool, now time.Duration)
 		poll := sharing && a.pollDue(q, now)
 		if poll {
 			w = q.fresh.front
-		} else if !sharing {
+		} else if !sharing && !q.awaitsRecheck(len(p.tries)) {
 			w = older(w, q.fresh.front)
 		}
 		if w == nil {
@@ -97,7 +97,7 @@ func (a *admission) send(ctx context.Context, p *flight) {
 	}
 	e := a.g.newExchange(max(a.worstCase-waited, a.g.o.Budget)) // less is left only after a stall
 	defer e.close()
-	defer func() { a.finish(p, e.latency) }() // also after a panic in the caller's logger
+	defer func() { a.finish(p, e.slowest) }() // also after a panic in the caller's logger
 	if p.check {
 		a.g.checkRetries(context.WithoutCancel(ctx), e, p.tries)
 	} else {
@@ -106,7 +106,7 @@ func (a *admission) send(ctx context.Context, p *flight) {
 }
 
 // finish learns from a pipeline's outcome, and gives its room to the next requests.
-func (a *admission) finish(p *flight, latency time.Duration) {
+func (a *admission) finish(p *flight, took timing) {
 	a.mu.Lock()
 	defer a.unlock()
 	now, q := a.g.now(), p.queue
@@ -114,9 +114,9 @@ func (a *admission) finish(p *flight, latency time.Duration) {
 	if p.check {
 		a.finishCheck(p, now)
 	} else if !a.finishScripts(p, now) {
-		latency = a.g.o.Budget // a refused connection is quick, but no reason to send more
+		took = timing{a.g.o.Budget, a.g.o.Budget} // a refused connection is quick, but no reason to send more
 	}
-	n.limit.replied(now, latency, p.calls(), n.calls, n.inRush(now))
+	n.limit.replied(now, took, p.calls(), n.calls, n.inRush(now))
 	q.addInFlight(-1, -p.calls())
 	a.assign(q, n.address, now)
 	a.serveAll(q.node, now)
@@ -139,6 +139,8 @@ func (a *admission) finishScripts(p *flight, now time.Duration) (replied bool) {
 	} else {
 		a.failFast(p, now)
 	}
+	reply, found := bucketReply(p.tries)
+	q.soldOut = found && reply.Remaining == 0 && q.scope.hint.unexpired(now)
 	a.shareRefusal(p, now)
 	return replied
 }

@@ -10,6 +10,9 @@ const (
 	maxBurst     = 32
 	maxCalls     = 512
 	maxPipelines = 16 // of one bucket
+	// maxStalledCalls is the highest limit at which stalls of the process excuse slow replies. Redis works on during a
+	// stall, so a pipeline of any size can seem quick.
+	maxStalledCalls = 32
 	// targetLoad separates quick replies from slow ones.
 	targetLoad = 0.2
 	// jitterReplies is how many slow replies in a row may still be jitter.
@@ -62,11 +65,8 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 }
 
 // replied adapts the limit to the latency of a pipeline of calls. Within one round trip it at most doubles or halves.
-func (l *callLimit) replied(now, latency time.Duration, calls, inFlight int, rush bool) {
-	l.latency = max(latency, time.Microsecond) // the process clock may have stood still throughout
-	if latency < l.budget {
-		l.learnRoundTrip(now, rush)
-	}
+func (l *callLimit) replied(now time.Duration, took timing, calls, inFlight int, rush bool) {
+	l.measure(now, took, rush)
 	used := float64(2*inFlight) >= l.calls
 	if used {
 		l.lastUsed = now
@@ -80,13 +80,25 @@ func (l *callLimit) replied(now, latency time.Duration, calls, inFlight int, rus
 			change = min(float64(l.unjudged), l.calls) * l.growth()
 		}
 		l.slowReplies = 0
-	case latency >= l.budget || l.slowReplies > jitterReplies:
-		change = float64(calls) * max(float64(l.roundTrip)/float64(latency)-1, -0.5)
+	case l.latency >= l.budget || l.slowReplies > jitterReplies:
+		change = float64(calls) * max(float64(l.roundTrip)/float64(l.latency)-1, -0.5)
 	default:
 		return // A backlog delays every reply. If a quick one follows, this was jitter, which fewer calls do not cure.
 	}
 	l.unjudged = 0
 	l.calls = min(max(l.calls+change, 1), maxCalls)
+}
+
+// measure updates the latency and the round trip. A stalled call says nothing about the round trip.
+func (l *callLimit) measure(now time.Duration, took timing, rush bool) {
+	l.latency = max(took.wall, time.Microsecond)
+	switch {
+	case took.stalled() && l.calls <= maxStalledCalls:
+		l.latency = max(took.running, time.Microsecond)
+	case !took.stalled() && l.latency < l.budget:
+		l.learnRoundTrip(now, rush)
+	}
+	l.latency = max(l.latency, l.roundTrip)
 }
 
 // growth is the limit's relative increase per round trip. Even if all of the latency is a fleet's backlog, one step

@@ -22,6 +22,7 @@ type queue struct {
 	arrivals      uint64
 	refusals      refusals
 	checkInFlight bool
+	soldOut       bool // according to its last pipeline
 	timer         *time.Timer
 	wakeAt        time.Duration // when the timer fires, or 0
 
@@ -65,6 +66,16 @@ func (q *queue) sharing(now time.Duration) bool {
 	}
 	first := q.fresh.front
 	return q.refusals.perWindow() > crowdSize || first != nil && now-first.arrived >= crowdWait
+}
+
+// awaitsRecheck reports whether requests without Retry wait for a script that is in flight or boarding. One SOLD_OUT
+// answers them all. If each ran its own, late rechecks of many buckets would keep the node overloaded.
+func (q *queue) awaitsRecheck(boarding int) bool {
+	scripts := q.pipelines + boarding
+	if q.checkInFlight {
+		scripts--
+	}
+	return q.soldOut && scripts > 0
 }
 
 // room is how many calls the bucket's next pipeline may have. A bucket may use an equal share of the node's limit,

@@ -405,10 +405,9 @@ func (g *Gateway) readBack(ctx context.Context, e *exchange, tries []*try) {
 	if len(open) == 0 {
 		return
 	}
-	ctx, cancel := e.socketContext(ctx, e.end)
-	defer cancel()
-	for range reserveAttempts {
-		if open = g.readOnce(ctx, open); len(open) == 0 || ctx.Err() != nil {
+	for range reserveAttempts { // a read that a stall has timed out leaves time for another
+		open = g.readOnce(ctx, e.end-g.clock.now(), open)
+		if len(open) == 0 || g.clock.now() >= e.end {
 			break
 		}
 	}
@@ -422,7 +421,9 @@ func (g *Gateway) readBack(ctx context.Context, e *exchange, tries []*try) {
 var errUnproven = errors.New("nothing shows that a unit is reserved for it")
 
 // readOnce returns the tries that could not be read.
-func (g *Gateway) readOnce(ctx context.Context, tries []*try) (failed []*try) {
+func (g *Gateway) readOnce(ctx context.Context, timeout time.Duration, tries []*try) (failed []*try) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	pipe := g.redis.Pipeline()
 	reads := make([]*redis.SliceCmd, len(tries))
 	for i, t := range tries {

@@ -46,19 +46,31 @@ func (c crowd) unsent(kind string) int {
 
 func isLocal(b *buyer) bool { return b.local }
 
-// The first second of a million buyers, at a thirtieth of the size.
+type layout struct{ gateways, skus int }
+
+var layouts = map[string]layout{"one SKU": {1, 1}, "large fleet": {5, 1}, "many SKUs on a node": {1, 50}}
+
+// rush plays the first second of a million buyers at a thirtieth of the size, and checks that all get an answer.
+func (s *shop) rush(l layout, units int, o client.Options) crowd {
+	s.open(l.skus, units/l.skus)
+	for range l.gateways {
+		s.addGateway(o)
+	}
+	buyers := s.arrive(s.buy, time.Second, 10_000)
+	equal(s, "winners", buyers.told(client.StateQueued), units)
+	equal(s, "units reserved", s.reserved(), units)
+	equal(s, "buyers without an answer", buyers.unanswered(), 0)
+	return buyers
+}
+
 func TestEveryBuyerGetsAnAnswer(t *testing.T) {
-	for name, c := range map[string]struct{ gateways, skus int }{"one SKU": {1, 1}, "large fleet": {5, 1}, "many SKUs on a node": {1, 50}} {
-		t.Run(name, func(t *testing.T) {
+	for name, c := range layouts {
+		t.Run(name+", defaults", func(t *testing.T) {
+			simulate(t, 30, func(s *shop) { s.rush(c, 250, client.Options{}) })
+		})
+		t.Run(name+", long wait", func(t *testing.T) {
 			simulate(t, 30, func(s *shop) {
-				s.open(c.skus, 250/c.skus)
-				for range c.gateways {
-					s.addGateway(client.Options{QueueWait: exampleWait})
-				}
-				buyers := s.arrive(s.buy, time.Second, 10_000)
-				equal(s, "winners", buyers.told(client.StateQueued), 250)
-				equal(s, "units reserved", s.reserved(), 250)
-				equal(s, "buyers without an answer", buyers.unanswered(), 0)
+				buyers := s.rush(c, 250, client.Options{QueueWait: exampleWait})
 				atMost(s, "P99", buyers.percentile(99), 2*s.server.timeToSell(250))
 				equal(s, "shed", s.counter(shedName), 0)
 				// A gateway can tell a large fleet from a distant Redis only by probing, which may cost a first attempt.
@@ -69,6 +81,39 @@ func TestEveryBuyerGetsAnAnswer(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The same crowd, with a stock that sells well within the default wait.
+func TestDefaultsServeARushWithoutAlerts(t *testing.T) {
+	for name, c := range layouts {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 30, func(s *shop) {
+				atMost(s, "P99", s.rush(c, 100, client.Options{}).percentile(99), time.Second)
+				for _, alerting := range []string{shedName, "seckill_redis_timeout_total", "seckill_redis_outcome_unknown_total"} {
+					equal(s, alerting, s.counter(alerting), 0)
+				}
+			})
+		})
+	}
+}
+
+func TestSoldOutBucketsAreRecheckedByOneScriptEach(t *testing.T) {
+	const skus, bypassing = 20, 2
+	simulate(t, 1, func(s *shop) {
+		s.open(skus, 20)
+		s.addGateway(client.Options{})
+		s.arrive(s.askOnce, 0, 1500)
+		time.Sleep(time.Second) // the hints expire
+		s.server.reserves.Store(0)
+		equal(s, "told SOLD_OUT", s.arrive(s.askOnce, 0, 500).told("SOLD_OUT"), 500)
+		atMost(s, "scripts", s.server.reserves.Load(), skus+bypassing)
+
+		time.Sleep(time.Second)
+		for _, sale := range s.sales {
+			check(s.admin.HSet(s.t.Context(), sale.ScopeOf("").StockKey(), "initial", 520, "available", 500).Err())
+		}
+		equal(s, "winners after a restock", s.arrive(s.askOnce, 0, 500).told(client.StateQueued), 500)
+	})
 }
 
 // The stock takes longer to sell than a request may wait, so buyers are shed and retry.

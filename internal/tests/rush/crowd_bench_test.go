@@ -42,8 +42,10 @@ func TestBenchCrowd(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var row string
-			simulateOn(t, addr, *scale, func(s *shop) { row = c.play(s, units, fleet) })
-			t.Log(row)
+			simulateOn(t, addr, *scale, func(s *shop) {
+				row = c.play(s, units, fleet)
+				s.t.Log(row) // a missed target ends the test with the simulation
+			})
 			benchpage.Replace(t, benchpage.Page, `(?m)^\| `+c.name+` \|.*`, row)
 		})
 	}

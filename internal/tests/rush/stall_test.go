@@ -35,6 +35,7 @@ func (c watchedConn) Write(p []byte) (int, error) {
 // The whole process stops for more than a budget during each call, as under a CPU limit. A virtual clock cannot show that.
 func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
 	const buyers, warmUp, maxPipelines = 200, 15, 60
+	const longBudget = 250 * time.Millisecond
 	var pipelines atomic.Int64
 	var stopping sync.Mutex
 	stop := func() {
@@ -51,9 +52,16 @@ func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
 		},
 	}))
 	defer rdb.Close()
+	var readTimeout atomic.Int64
+	rdb.AddHook(stacktest.AroundPipelines(func(ctx context.Context, cmds []redis.Cmder, send func() error) error {
+		if deadline, ok := ctx.Deadline(); ok && cmds[0].Name() == "hmget" {
+			readTimeout.Store(int64(time.Until(deadline)))
+		}
+		return send()
+	}))
 	sale := client.Sale{ActivityID: "10001", SKUID: "88001", Version: 1, Secret: []byte("secret")}
 	saletest.Provision(t, saletest.Scripts(t, rdb), sale.ScopeOf(""), buyers)
-	g := must(client.NewGateway(rdb, must(client.NewCatalog(sale)), client.Options{Budget: 250 * time.Millisecond, QueueWait: time.Minute}))
+	g := must(client.NewGateway(rdb, must(client.NewCatalog(sale)), client.Options{Budget: longBudget, QueueWait: time.Minute}))
 	defer g.Close()
 	var all sync.WaitGroup
 	var winners atomic.Int64
@@ -70,5 +78,13 @@ func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
 	all.Wait()
 	if winners.Load() != buyers || pipelines.Load() > maxPipelines {
 		t.Errorf("%d winners in %d pipelines, want %d in at most %d", winners.Load(), pipelines.Load(), buyers, maxPipelines)
+	}
+
+	pipelines.Store(maxPipelines) // ends the stalls
+	replay := requestOf(sale, 0)
+	replay.Retry = true
+	must(g.Reserve(t.Context(), replay))
+	if timeout := time.Duration(readTimeout.Load()); timeout == 0 || timeout > 3*longBudget {
+		t.Errorf("after the stalls, reading a replay's reservation may take %s, want at most three budgets", timeout)
 	}
 }
