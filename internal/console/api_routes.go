@@ -193,7 +193,7 @@ func (c *Console) registerAPI(read, change func(string, handler)) {
 		}
 	}
 	read("GET /api/", func(http.ResponseWriter, *http.Request) error {
-		return failedWith(http.StatusNotFound, "there is no such resource: see docs/operate/console.md")
+		return failedWith(http.StatusNotFound, "there is no such resource: see docs/openapi.json")
 	})
 }
 
