@@ -47,7 +47,7 @@ func (c Class) String() string {
 // Kinds of failures, for errors.Is. Each belongs to one class.
 var (
 	ErrOutcomeUnknown = kind{"outcome_unknown", ClassUnknown, "outcome unknown: ask again with the same ids"}
-	ErrScriptFailed   = kind{"script_failed", ClassUnknown, "the script stopped half way: check the rights of the Redis user"}
+	ErrScriptFailed   = kind{"script_failed", ClassUnknown, "the script failed midway: check the Redis user's permissions"}
 	ErrBadReply       = kind{"bad_reply", ClassUnknown, "unexpected reply: another script under this name?"}
 	// ErrUnknownReply is an error reply to a script that writes, in words that Redis does not use for a refusal. A
 	// proxy reports its own time-out so. It is an [ErrOutcomeUnknown] too.

@@ -54,7 +54,7 @@ func (a *app) upAndCheckBackups(ctx context.Context, url string, o migrations.Op
 	}
 	warnings, unread := migrations.BackupWarnings(ctx, url)
 	if unread != nil {
-		warnings = []string{fmt.Sprintf("%v; `reconciler doctor` looks again", unread)}
+		warnings = []string{fmt.Sprintf("%v; run `reconciler doctor` to check again", unread)}
 	}
 	a.warn(warnings...)
 	return steps, err

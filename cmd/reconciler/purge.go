@@ -99,7 +99,7 @@ type purgeView struct {
 func printPurge(out *result, amounts []purge.Amount, deleted bool) error {
 	views := make([]purgeView, 0, len(amounts))
 	rows := make([]table.Row, 0, len(amounts))
-	header := table.Row{"KIND", "KEPT", "WOULD GO", "OLDEST", "NEWEST", "NOTE"}
+	header := table.Row{"KIND", "KEPT", "TO DELETE", "OLDEST", "NEWEST", "NOTE"}
 	if deleted {
 		header = table.Row{"KIND", "KEPT", "DELETED", "NOTE"}
 	}

@@ -141,7 +141,7 @@ func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []trans
 	}
 	s.driveAll(ctx, keys, tally)
 	failure := tally.Err()
-	none := "no running version has a bucket without units beside one that has some"
+	none := "no running sale has both a sold-out bucket and one with stock"
 	if failure != nil {
 		none = "nothing to balance in what could be read"
 	}

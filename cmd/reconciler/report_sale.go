@@ -65,7 +65,7 @@ Exit status: 0 regardless of the verdict, 3 if something could not be read.`,
 
 func (r *saleReport) check(cmd *cobra.Command) error {
 	if r.released && r.query.TurnedAway {
-		return errors.New("--turned-away is for the account: the list has only buyers who were told \"queued\"")
+		return errors.New("--turned-away applies only to the sale report: the list has only buyers who were told \"queued\"")
 	}
 	if r.file == "" {
 		return nil

@@ -261,7 +261,7 @@ func (a *app) moveScopes(ctx context.Context, m *sales.Manager, chosen sales.Cho
 	}
 	var lines []string
 	for _, scope := range lost {
-		lines = append(lines, scope.Tag()+": Redis has lost its meta or stock. The registry has it as CLOSED now, so it is given up: no worker works on what is left of it, or asks about it again.")
+		lines = append(lines, scope.Tag()+": Redis has lost its meta or stock. It is now registered as CLOSED and abandoned: the daemon skips it and opens no more tasks for it.")
 	}
 	for _, line := range capped(lines) {
 		a.sayf("%s", line)

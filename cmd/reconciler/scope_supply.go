@@ -85,7 +85,7 @@ func checkSupplyFlags(cmd *cobra.Command, follow bool, units int64) error {
 	given := cmd.Flags().Changed
 	switch {
 	case follow && slices.ContainsFunc([]string{"add", "withdraw", "bucket", "id", "total-raised", "from-version"}, given):
-		return errors.New("--follow works out units and buckets itself: give it only the version, --reason and perhaps --dry-run")
+		return errors.New("--follow calculates the units and buckets: pass only the version, --reason and optionally --dry-run")
 	case !follow && (given("add") == given("withdraw") || units < 1):
 		return errors.New("give either --add or --withdraw, with at least 1 unit, or --follow")
 	case given("from-version") && !given("add"):
@@ -103,7 +103,7 @@ func (a *app) supply(ctx context.Context, m *sales.Manager, change func(context.
 	}
 	a.warnIfNotCurrent(ctx, m, s.Key.ActivityID, s.Key.Version)
 	if done.Repeated {
-		a.warn(fmt.Sprintf("%s began this supply at %s, and it counts once. For another one, give a different --reason or --id",
+		a.warn(fmt.Sprintf("%s started this stock adjustment at %s, and it is applied only once. For another one, use a different --reason or --id",
 			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt)))
 	}
 	if err := printSupplied(out, s, done, unfinished); err != nil {

@@ -32,7 +32,7 @@ func TestSupplyFollowsTheShop(t *testing.T) {
 	s := newTroubledShop(t, 1)
 	const follow = "scope supply $SKU --version 1 --follow --reason counted"
 	s.sql(`UPDATE shop.stock SET total = 4`)
-	s.run(exitFailed, follow+" --add 1", "works out units and buckets itself")
+	s.run(exitFailed, follow+" --add 1", "calculates the units and buckets")
 	s.run(exitDone, follow+" --dry-run", "would have 4 units, of which 3 are available")
 	s.run(exitDone, follow, "now has 4 units, of which 3 are available")
 	s.run(exitDone, follow, "Nothing to do")

@@ -45,13 +45,13 @@ const (
 	noOrders   = "Buyers may be getting no orders."
 	unsold     = "units remain unsold."
 	buyersWait = "buyers may be waiting."
-	unchecked  = "The risk to money cannot be checked."
+	unchecked  = "The financial risk cannot be checked."
 )
 
 var stagedFaults = []stagedFault{
 	{
 		name: "none", stage: func(s *ownShop) { s.buy(s.at(1, 0), "ann") },
-		selling: stillOpen, risk: "No risk to money is known.", cause: "Nothing needs you.",
+		selling: stillOpen, risk: "No financial risk detected.", cause: "Nothing needs you.",
 	},
 	{
 		name: "pause of unknown origin", stage: func(s *ownShop) {

@@ -74,7 +74,7 @@ the mode is switched to observe.
 Exit status: 0 everything was applied, or the plan was only printed; 1 something failed or
 was skipped; 3 a dependency is unreachable.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
-  reconciler task approve 13 --action resend --max 5000 --reason "the consumer is mended"
+  reconciler task approve 13 --action resend --max 5000 --reason "the consumer is fixed"
   reconciler task approve --kind release_storm --activity 10001 --action resend --reason "wrong tag"
   reconciler task approve --kind config_missing --activity 10001 --reason "Redis restarted empty"
   reconciler task approve 14 --action accept --reason "support changed the size"

@@ -305,7 +305,7 @@ func (s *skuReading) readStored(ctx context.Context, wanted []*version) error {
 		v := s.numbered(row.Version)
 		v.stored, v.storedAt = &counted{}, new(row.StoredAt.UTC())
 		if err := json.Unmarshal(row.Account, v.stored); err != nil {
-			return fmt.Errorf("read the stored account of %s: %w", v, err)
+			return fmt.Errorf("read the stored sale report of %s: %w", v, err)
 		}
 	}
 	return err

@@ -29,7 +29,7 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 		return report, err
 	}
 	if by.Actor == "" || by.Reason == "" {
-		return report, errors.New("an approval needs a named person and a reason")
+		return report, errors.New("an approval needs an operator's name and a reason")
 	}
 	a = a.forTask(plan.Task, plan.Selection)
 	a.actor = by.Actor

@@ -171,7 +171,7 @@ func (l *checkRun) avoidWholeReads(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("%w: no index leads to a sale's orders, so %s (%d MB) would be read whole several times, which can slow the shop down. "+
-		"Add --read-whole-tables, best on a standby; or index the reservation id, and activity and SKU", ErrNothingToCompare, named, megabytes)
+		"Add --read-whole-tables, preferably on a standby, or index the reservation id, and activity and SKU", ErrNothingToCompare, named, megabytes)
 }
 
 func (l *checkRun) readWhole(ctx context.Context) (tables []string, bytes int64, err error) {

@@ -324,7 +324,7 @@ func resolve(n *yaml.Node) *yaml.Node {
 }
 
 const (
-	needsQuotes = "a value begins with a sign that YAML reserves: put the value in 'quotes'"
+	needsQuotes = "a value starts with a character that YAML reserves: put the value in 'quotes'"
 	keyStart    = `(^[\s-]*|[{,]\s*)[a-z_]+`
 )
 

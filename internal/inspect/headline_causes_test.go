@@ -134,7 +134,7 @@ func TestTheHeadlineOfOneSale(t *testing.T) {
 	f.addTask("dead_letter", "dead_letter_held", 1)
 	for sku, want := range map[string]string{
 		"s": "1 sale is open. 80 buyers have waited up to 12 minutes for their order. No overselling detected, but buyers may be waiting. 2 things need you.",
-		"t": "1 sale is open. No risk to money is known. Nothing needs you.",
+		"t": "1 sale is open. No financial risk detected. Nothing needs you.",
 	} {
 		f.Only = func(id reservation.VersionID) bool { return id.SKUID == sku }
 		if got := f.headline().Summary().EN; got != want {

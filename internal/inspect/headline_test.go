@@ -51,7 +51,7 @@ func TestHeadline(t *testing.T) {
 		name, level, says, next string
 		change                  func(*facts)
 	}{
-		{"all is well", Good, "1 sale is open. No risk to money is known. Nothing needs you.", "", func(*facts) {}},
+		{"all is well", Good, "1 sale is open. No financial risk detected. Nothing needs you.", "", func(*facts) {}},
 		{"sold out is no fault", Good, "1 sale is sold out.", "", func(f *facts) {
 			for i := range f.Snapshots {
 				f.Snapshots[i].Available, f.Snapshots[i].Reserved = 0, 10

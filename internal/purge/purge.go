@@ -97,7 +97,7 @@ func excuse(a Amount, err error) (Amount, error) {
 		return a, err
 	}
 	a.Skipped = "the login lacks the right"
-	a.Warning = "this login may not purge supplies, so they pile up: as the owner of schema seckill, run GRANT SELECT, DELETE ON seckill.stock_supply TO the login"
+	a.Warning = "this login may not purge stock adjustments, so they accumulate: as the owner of schema seckill, run GRANT SELECT, DELETE ON seckill.stock_supply TO the login"
 	return a, nil
 }
 

@@ -87,7 +87,7 @@ func (a activity) hides(next int64, created []Offer) (mistake, slip string) {
 		return "", ""
 	}
 	text := fmt.Sprintf("gateways would look for every SKU of activity %s in version %d, so nobody could buy SKU %s any more: "+
-		"add stock with `reconciler scope supply`, move times with `scope reschedule`, take all SKUs along with `scope roll`, or create them together with --file",
+		"add stock with `reconciler scope supply`, move times with `scope reschedule`, move all SKUs with `scope roll`, or create them together with --file",
 		a.id, next, strings.Join(hidden, ", "))
 	if oneByOne {
 		return "", text

@@ -98,7 +98,7 @@ func (m *Manager) PreviewTimes(ctx context.Context, ids []reservation.VersionID,
 		open = append(open, plans[i].open...)
 	}
 	if t.EndsWere != "" && t.EndsWere != EndsOf(plans) {
-		return plans, refuseTimes("the end has moved since the preview, so nothing was changed: look at the times again")
+		return plans, refuseTimes("the end has moved since the preview, so nothing was changed: review the times again")
 	}
 	purchases, err := m.purchases(ctx, open)
 	if err != nil {

@@ -170,9 +170,9 @@ func (r Roll) ending(registered []pgstore.RegisteredScope, pauses map[reservatio
 			return nil, fmt.Errorf("SKU %s has version %d already, which is newer than %d", s.Scope.SKUID, v, r.To)
 		case of == nil: // it began with the new version
 		case v == r.To && !of.moved:
-			return nil, fmt.Errorf("version %d of SKU %s was not begun by a roll: it has units of its own. Close version %d, or roll to a newer one", v, s.Scope.SKUID, of.last.Version)
+			return nil, fmt.Errorf("version %d of SKU %s was not created by a roll: it has its own stock. Close version %d, or roll to a newer one", v, s.Scope.SKUID, of.last.Version)
 		case v < of.last.Version && s.State != reservation.ScopeClosed && s.RetentionUntil.After(time.Now()):
-			return nil, fmt.Errorf("version %d of SKU %s is %s beside version %d: close it first, its units are not moved", v, s.Scope.SKUID, s.State, of.last.Version)
+			return nil, fmt.Errorf("version %d of SKU %s is %s alongside version %d: close it first; its units are not moved", v, s.Scope.SKUID, s.State, of.last.Version)
 		}
 	}
 	if err := r.checkNamed(last); err != nil {
@@ -232,7 +232,7 @@ func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]p
 func (r Roll) noteDoubts(v ending, left int64) {
 	if v.moved {
 		if r.Starts != nil || r.Ends != nil || r.LongerBy > 0 || r.Retention > 0 || r.Buckets > 0 {
-			r.notef("SKU %s: version %d was begun before and keeps its times and buckets; roll again for others", v.last.SKUID, r.To)
+			r.notef("SKU %s: version %d was prepared earlier and keeps its times and buckets; roll again to change them", v.last.SKUID, r.To)
 		}
 		return
 	}

@@ -362,7 +362,7 @@ func TestRollToACreatedVersion(t *testing.T) {
 	if err := b.createOnly(newer); err != nil {
 		t.Fatal(err)
 	}
-	for to, want := range map[int64]string{8: "was not begun by a roll", 0: "close it first"} {
+	for to, want := range map[int64]string{8: "was not created by a roll", 0: "close it first"} {
 		if _, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, To: to}, "test", ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("to version %d: %v, want %q", to, err, want)
 		}

@@ -37,7 +37,7 @@ type Supplied struct {
 
 // Errors of a supply that was begun. They come with a [Supplied].
 var (
-	ErrSupplyUnfinished = errors.New("the supply is recorded but not finished; the daemon finishes it, and so does repeating the request")
+	ErrSupplyUnfinished = errors.New("the stock adjustment is recorded but not finished: wait for the daemon to finish it, or repeat the request")
 	ErrSupplyShort      = errors.New("fewer units were withdrawn than asked for")
 )
 
@@ -138,7 +138,7 @@ func (s Supply) matches(rows []transfer.Transfer) error {
 		sameBucket = sameBucket && (s.Bucket == nil || *s.Bucket == t.Scope().Bucket)
 	}
 	if units != s.Units || !sameBucket {
-		return fmt.Errorf("%w: the id %s belongs to another supply, of %+d units: choose a new one", transfer.ErrSupplyRefused, s.ID, units)
+		return fmt.Errorf("%w: the id %s belongs to another stock adjustment, of %+d units: choose a new one", transfer.ErrSupplyRefused, s.ID, units)
 	}
 	return nil
 }

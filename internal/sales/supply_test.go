@@ -347,14 +347,14 @@ func TestSupplyRefusals(t *testing.T) {
 	b := newSupplyBench(t, 2)
 	used := b.supply(2).ID
 	for says, change := range map[string]func(*sales.Supply){
-		"at least 1 unit":      func(s *sales.Supply) { s.Units = 0 },
-		"below 2^53":           func(s *sales.Supply) { s.Units = math.MaxInt64 },
-		"keep the total":       func(s *sales.Supply) { s.Units = math.MinInt64 },
-		"only 22 units":        func(s *sales.Supply) { s.Units = -23 },
-		"the buckets 0 to 1":   func(s *sales.Supply) { s.Bucket = new(transfer.Shop) },
-		"is not registered":    func(s *sales.Supply) { s.Key.Version++ },
-		"sku_id":               func(s *sales.Supply) { s.Key.SKUID = "" },
-		"another supply, of +": func(s *sales.Supply) { s.ID = used },
+		"at least 1 unit":                func(s *sales.Supply) { s.Units = 0 },
+		"below 2^53":                     func(s *sales.Supply) { s.Units = math.MaxInt64 },
+		"keep the total":                 func(s *sales.Supply) { s.Units = math.MinInt64 },
+		"only 22 units":                  func(s *sales.Supply) { s.Units = -23 },
+		"the buckets 0 to 1":             func(s *sales.Supply) { s.Bucket = new(transfer.Shop) },
+		"is not registered":              func(s *sales.Supply) { s.Key.Version++ },
+		"sku_id":                         func(s *sales.Supply) { s.Key.SKUID = "" },
+		"another stock adjustment, of +": func(s *sales.Supply) { s.ID = used },
 	} {
 		s := b.request(1)
 		change(&s)

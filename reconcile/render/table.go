@@ -33,7 +33,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	}
 	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, settingsLast(r.Findings), findingRow)
 	addIncomplete(sheet, r)
-	addList(sheet, table.Row{"NOT MADE", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
+	addList(sheet, table.Row{"NOT CHECKED", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
 		return table.Row{check, texts.Label(r.NotMade[check])}
 	})
 	for _, line := range slices.Concat(UnregisteredTexts(r), PresumedTexts(r), AcceptedTextsIn(r, t.zone)) {

@@ -99,7 +99,7 @@ func (s *Statement) Write(w io.Writer, format string) (err error) {
 		_, err = b.WriteTo(w)
 	}
 	if err != nil {
-		return fmt.Errorf("write the account as %q: %w", format, err)
+		return fmt.Errorf("write the sale report as %q: %w", format, err)
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func (s *Statement) page(w io.Writer) error {
 func (s *Statement) Body() (template.HTML, error) {
 	var b strings.Builder
 	if err := templates().ExecuteTemplate(&b, "body", s); err != nil {
-		return "", fmt.Errorf("write the account: %w", err)
+		return "", fmt.Errorf("write the sale report: %w", err)
 	}
 	return template.HTML(b.String()), nil //nolint:gosec // the template has escaped every value
 }

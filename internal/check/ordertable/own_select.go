@@ -150,7 +150,7 @@ func (read *selected) listSources(ctx context.Context, tx pgx.Tx, query string) 
 	var unites, invoker, unsafe bool
 	_, err = pgx.ForEachRow(rows, []any{&r.OID, &r.Schema, &r.Name, &kind, &unites, &invoker, &unsafe}, func() error {
 		if unsafe {
-			return fmt.Errorf("the name %q cannot stand in the plan's files: rename it", r.Name)
+			return fmt.Errorf("the name %q cannot be used in the plan's files: rename it", r.Name)
 		}
 		read.sources, read.unites = append(read.sources, Source{r, kind == "v"}), read.unites || unites
 		if invoker {

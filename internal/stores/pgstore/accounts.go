@@ -78,7 +78,7 @@ func insertReleased(ctx context.Context, tx pgx.Tx, page []ReleasedReservation) 
 
 // List reads the accounts of some versions of a SKU.
 func (s Accounts) List(ctx context.Context, activityID, skuID string, versions []int64) ([]StoredAccount, error) {
-	return collect(ctx, s, "read the stored accounts", pgx.RowToStructByPos[StoredAccount], `
+	return collect(ctx, s, "read the stored sale reports", pgx.RowToStructByPos[StoredAccount], `
 		SELECT activity_version, stored_at, account FROM seckill.version_account
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = ANY ($3)`, activityID, skuID, versions)
 }

@@ -29,7 +29,7 @@ func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 }
 
 func (s *Store) freeze(ctx context.Context) (*frozenOrders, error) {
-	const action = "begin to read the orders"
+	const action = "read the orders"
 	select {
 	case s.snapshots <- struct{}{}:
 	case <-ctx.Done():

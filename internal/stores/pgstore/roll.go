@@ -74,7 +74,7 @@ var ErrRolledMeanwhile = errors.New("another version has followed it meanwhile: 
 // the move and rolls it back, so that an obstacle shows while the old versions still sell. A
 // successor without units may be replaced.
 func (s Registry) BeginRoll(ctx context.Context, steps []RollStep) error {
-	return s.write(ctx, "begin the roll", func(tx pgx.Tx) error {
+	return s.write(ctx, "start the roll", func(tx pgx.Tx) error {
 		var ours bool
 		if err := tx.QueryRow(ctx, referenceStock).Scan(&ours); err != nil {
 			return err
@@ -274,7 +274,7 @@ func (r *rolling) queueMove(batch *pgx.Batch) {
 	batch.Queue(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`,
 		r.ActivityID, r.SKUID, r.To, r.Left).Exec(func(inserted pgconn.CommandTag) error {
 		if inserted.RowsAffected() == 0 {
-			return r.named(errors.New("there is stock of the new version that nobody registered"))
+			return r.named(errors.New("the new version already has stock, but is not registered"))
 		}
 		return nil
 	})

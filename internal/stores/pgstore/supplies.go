@@ -34,7 +34,7 @@ func lockVersion(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error 
 // CheckSupply makes the checks of [Store.BeginSupply], and changes nothing.
 func (s *Store) CheckSupply(ctx context.Context, r transfer.SupplyRequest, totalRaised bool) error {
 	_, err := checkSupply(ctx, s.pool, r, totalRaised)
-	return failed("check the supply", err)
+	return failed("check the stock adjustment", err)
 }
 
 func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (ShopStock, error) {
@@ -55,7 +55,7 @@ func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, tota
 	case unopened: // resumed by hand; the shop may have no total for it yet
 		err = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
 	case repeated:
-		err = fmt.Errorf("%w: somebody else has just begun the same supply", transfer.ErrSupplyRefused)
+		err = fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
 	case r.Units > 0:
 		err = checkAddition(ctx, db, r, stock, totalRaised)
 	}
@@ -84,7 +84,7 @@ func checkAddition(ctx context.Context, db querier, r transfer.SupplyRequest, st
 // transaction raises the total in shop.stock, which needs seckill_operator. An adopter's total
 // must have been raised before; where no view shows it, totalRaised says so.
 func (s *Store) BeginSupply(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, totalRaised bool) error {
-	return s.change(ctx, "begin the supply", func(tx pgx.Tx) error {
+	return s.change(ctx, "adjust the stock", func(tx pgx.Tx) error {
 		if err := markSupplied(ctx, tx, r.Key); err != nil {
 			return err
 		}
@@ -217,18 +217,18 @@ func refundOf(w transfer.Transfer, units int64) transfer.Transfer {
 
 // ErrSupplyOpen stops a roll. Units that have left Redis and are not booked yet would be on
 // sale again in the new version.
-var ErrSupplyOpen = errors.New("a supply of the old version is not finished")
+var ErrSupplyOpen = errors.New("a stock adjustment of the old version is not finished")
 
 // SuppliedUnits sums up all supplies that were ever booked.
 func (s *Store) SuppliedUnits(ctx context.Context) (added, withdrawn float64, err error) {
 	err = s.pool.QueryRow(ctx, `SELECT coalesce(sum(added), 0)::float8, coalesce(sum(withdrawn), 0)::float8 FROM seckill.scope
 		WHERE added > 0 OR withdrawn > 0`).Scan(&added, &withdrawn)
-	return added, withdrawn, failed("sum up the supplies", err)
+	return added, withdrawn, failed("sum the stock adjustments", err)
 }
 
 // SuppliedVersions lists the live versions that have supplies and are not closed.
 func (s *Store) SuppliedVersions(ctx context.Context) ([]probe.SuppliedVersion, error) {
-	return collect(ctx, s, "list the versions with supplies", pgx.RowToStructByPos[probe.SuppliedVersion], `
+	return collect(ctx, s, "list the versions with stock adjustments", pgx.RowToStructByPos[probe.SuppliedVersion], `
 		SELECT s.activity_id, s.sku_id, s.activity_version, sum(added)::bigint, sum(withdrawn)::bigint, allocated + sum(added - withdrawn)::bigint,
 		       (SELECT count(*) FROM seckill.stock_supply AS t WHERE t.state IN ('PLANNED', 'OUT')
 		        AND (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version))

@@ -128,7 +128,7 @@ ROUNDS: 轮次
 FINDING: 差异
 REPAIR: 修复
 INCOMPLETE: 未读全
-NOT MADE: 未执行
+NOT CHECKED: 未执行
 made by --deep, or when --checks names it: 仅在使用 `--deep` 或由 `--checks` 指定时执行
 consistent: 一致
 drift: 有差异

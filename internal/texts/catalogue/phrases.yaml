@@ -246,13 +246,13 @@ money.stock_held:
   en: No overselling detected, but units remain unsold.
   zh: 未发现超卖，但有库存卖不出去。
 money.unknown:
-  en: The risk to money cannot be checked.
+  en: The financial risk cannot be checked.
   zh: 暂时无法确认是否有资损。
 money.unknown_detail:
   en: Nothing is released without evidence.
   zh: 证据不全时不会释放任何库存。
 money.none:
-  en: No risk to money is known.
+  en: No financial risk detected.
   zh: 未发现资损风险。
 money.compared:
   en: Redis and PostgreSQL were last reconciled {n} minutes ago.
