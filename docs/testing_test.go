@@ -25,13 +25,13 @@ func TestPromisesNameTestsThatExist(t *testing.T) {
 	}
 }
 
-// testsOfTheModule are the tests of every tier, and the histories that TestRegressions and TestSlowDays play.
+// testsOfTheModule are the tests of every tier, and the histories that TestSlowRegressions and TestSlowDays play.
 func testsOfTheModule(t *testing.T) map[string]bool {
 	t.Helper()
 	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	tests := map[string]bool{}
 	for name := range filesEndingIn(t, repository, ".history") {
-		tests["TestRegressions/"+strings.TrimSuffix(path.Base(name), ".history")] = true
+		tests["TestSlowRegressions/"+strings.TrimSuffix(path.Base(name), ".history")] = true
 	}
 	for name := range filesEndingIn(t, repository, ".day") {
 		tests["TestSlowDays/"+strings.TrimSuffix(path.Base(name), ".day")] = true

@@ -21,7 +21,7 @@
 //
 // To read the code, begin with the list of steps in steps_test.go, then count_test.go.
 //
-//	go test ./internal/tests/histories -v -run 'TestRegressions/NAME'            replays a file, with what each step did
+//	go test ./internal/tests/histories -v -tags slow -run 'TestSlowRegressions/NAME'            replays a file, with what each step did
 //	go test ./internal/tests/histories -v -tags slow -run RandomHistories -seed 7 -histories 1 -shrink 3m   plays one seed
 //
 // # Days

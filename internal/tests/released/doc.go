@@ -6,7 +6,7 @@
 // and must compile.
 // At a release, add what is new:
 //
-//	go test ./internal/tests/released -run NothingIsLost -record ../../..
+//	go test -tags slow ./internal/tests/released -run NothingIsLost -record ../../..
 //
 // The list of names, testdata/names.txt, is kept by hand.
 //

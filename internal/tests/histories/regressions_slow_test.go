@@ -1,34 +1,13 @@
+//go:build slow
+
 package histories
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/seckill/reconciler/internal/devstack"
-	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
-
-func ownRedis(t *testing.T) (addr string) {
-	t.Helper()
-	return stacktest.Own(t, devstack.Options{Redis: true, RedisArgs: []string{"--appendonly", "no", "--save", ""}}).Redis().Addr()
-}
-
-func replay(t *testing.T, redisAddr string, h history) *world {
-	t.Helper()
-	w := newWorld(t, redisAddr)
-	w.play(h...)
-	w.comeToRest()
-	return w
-}
-
-func (w *world) report() string {
-	journal := column[string](w, `SELECT format('v%sb%s %s %s, %s booked, %s', activity_version, bucket_id, kind, amount, booked, state)
-		FROM seckill.stock_supply ORDER BY created_at`)
-	return fmt.Sprintf("%s\nopen tasks: %v\nsupplies: %q\nthe shop: %+v", strings.Join(w.breaks, "\n"), w.tasks(), journal, w.shelves())
-}
 
 // expectPlayedAsWritten keeps a regression from passing only because its faults no longer happen.
 func (w *world) expectPlayedAsWritten(h history) {
@@ -49,7 +28,7 @@ func (w *world) expectPlayedAsWritten(h history) {
 }
 
 // Each file in testdata is a history that once broke a promise, or a race that the protocol was made for.
-func TestRegressions(t *testing.T) {
+func TestSlowRegressions(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.history")
 	if err != nil || len(files) == 0 {
