@@ -87,7 +87,7 @@ func (p *Planner) propose(ctx context.Context, r Request, knownDeficit bool) (Tr
 	}
 	var warnings []string
 	if left := books.Buckets[r.Donor].Available; r.Amount > left {
-		warnings = append(warnings, fmt.Sprintf("bucket %d has %d units available: unless more come free before the transfer begins, it is cancelled", r.Donor, left))
+		warnings = append(warnings, fmt.Sprintf("bucket %d has %d units available: unless more are released before the transfer starts, it is cancelled", r.Donor, left))
 	}
 	return r.transfer(), warnings, nil
 }
@@ -117,7 +117,7 @@ func (p *Planner) open(ctx context.Context, r Request) (Books, error) {
 }
 
 // ErrMoved means that a transfer cannot be cancelled any more.
-var ErrMoved = errors.New("units have left the donor's bucket: a transfer is stopped only before that; move them back by another one")
+var ErrMoved = errors.New("units have left the donor's bucket: it is too late to cancel; move them back with another transfer")
 
 // Cancellable returns [ErrMoved] if the journal or a marker shows that units have moved.
 func Cancellable(p Pair) error {
@@ -148,14 +148,14 @@ func (r Request) check(b Books, fillsDeficit bool) error {
 	for _, side := range []struct {
 		bucket int64
 		name   string
-	}{{r.Donor, "the giving bucket"}, {r.Receiver, "the receiving bucket"}} {
+	}{{r.Donor, "the source bucket"}, {r.Receiver, "the receiving bucket"}} {
 		reading, there := b.Buckets[side.bucket]
 		registered, transfers := b.bucket(side.bucket)
 		switch {
 		case !there:
 			return r.refuse("%s is not part of the version, which has %d", side.name, b.Version.Count)
 		case registered.Held:
-			return r.refuse("a person holds %s", side.name)
+			return r.refuse("%s is on hold", side.name)
 		case transfers >= MostPerBucket:
 			return r.refuse("%s has %d transfers in this version already, which is the limit: to move more, roll the sale to a new version", side.name, transfers)
 		case reading.Err == nil && reading.State != "" && !takesPart(reading.State, fillsDeficit):
@@ -193,11 +193,11 @@ func (p *Planner) spares(ctx context.Context, r Request, b Books, partWillDo boo
 	d := p.Drift.Deviations(ctx, []reservation.Scope{r.Key.Scope(r.Donor)})[0]
 	switch spare := d.spare(r.Amount, b.Buckets[r.Donor].Available); {
 	case d.Err != nil:
-		return 0, fmt.Errorf("cannot tell whether the giving bucket's own orders need its units: %w", d.Err)
+		return 0, fmt.Errorf("cannot tell whether the source bucket's own orders need its units: %w", d.Err)
 	case d.Units < 0:
-		return 0, r.refuse("the giving bucket has lost %d reservations, whose units it needs: run `reconciler reconcile --repair` first", -d.Units)
+		return 0, r.refuse("the source bucket has lost %d reservations, whose units it needs: run `reconciler reconcile --repair` first", -d.Units)
 	case spare == 0, spare < r.Amount && !partWillDo:
-		return 0, r.refuse("the giving bucket can spare %d units, because %d orders of an unknown version may be its own: name their version first (task order_without_version)",
+		return 0, r.refuse("the source bucket can spare %d units, because %d orders of an unknown version may be its own: name their version first (task order_without_version)",
 			spare, d.KeepBack)
 	default:
 		return spare, nil

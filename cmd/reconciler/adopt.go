@@ -135,7 +135,7 @@ func (a *app) verifyAdoption(cmd *cobra.Command, c config.Config) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or let its login in, and run this again: %w", a.configFile, err)
+		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w", a.configFile, err)
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), max(time.Minute, 2*c.Postgres.StatementTimeout))
 	defer cancel()
@@ -153,7 +153,7 @@ func (a *app) verifyAdoption(cmd *cobra.Command, c config.Config) error {
 		return err
 	}
 	if err := errors.Join(notImported, examinationVerdict(examined)); err != nil {
-		return fmt.Errorf("the database is prepared, but the daemon could not do all its work. Put this right, and run this again:\n%w", err)
+		return fmt.Errorf("the database is prepared, but the daemon could not do all its work. Fix the following, and run this again:\n%w", err)
 	}
 	a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.applied", "file", a.configFile))
 	return reportVerdict(report)

@@ -215,7 +215,7 @@ func printEvidence(out *result, state string, problems []string) error {
 			return err
 		}
 		for _, p := range problems {
-			if err := out.line("releases are stopped until this is put right: %s", p); err != nil {
+			if err := out.line("releases are stopped until this is fixed: %s", p); err != nil {
 				return err
 			}
 		}

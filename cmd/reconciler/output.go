@@ -201,7 +201,7 @@ func (a *app) confirm(ctx context.Context, c *consent, q question) error {
 	words := texts.Say("ask.go_on")
 	switch {
 	case needsYes && !a.canAsk():
-		return errors.New("nothing was changed: this concerns every SKU of the activity, or every listed one. If that is meant, add --yes")
+		return errors.New("nothing was changed: this affects every SKU of the activity, or every listed one. To confirm, add --yes")
 	case !needsYes && (!a.asks(c) || !q.cutsShort && len(q.slips) == 0):
 		return nil
 	case len(q.slips) > 0:

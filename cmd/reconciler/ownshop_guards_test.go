@@ -18,7 +18,7 @@ func TestTransfersAreNotChangedOnAnotherPostgres(t *testing.T) {
 	}
 	s.inRedis("set", s.at(1, 1).PostgresKey(), "another server", "ex", 3600)
 	for _, line := range []string{moveUnits + "1", "transfer cancel --reason test " + id, "rebalance --apply --watch 0s"} {
-		s.run(exitIncomplete, line, "not the one that decides")
+		s.run(exitIncomplete, line, "is not authoritative")
 	}
 	s.run(exitDone, "transfer show "+id)
 }

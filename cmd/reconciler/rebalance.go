@@ -123,7 +123,7 @@ func (s mover) balance(ctx context.Context, f transfer.Filter, watch time.Durati
 func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []transfer.Plan, apply bool, tally *pass.Tally) error {
 	views := make([]view.Rebalance, 0, len(plans))
 	if apply && s.cfg.Mode != config.ModeAct {
-		a.sayf("nothing is moved: mode is %s. Set it to act to let the transfers be made.", s.cfg.Mode)
+		a.sayf("nothing is moved: mode is %s. Set it to act to allow transfers.", s.cfg.Mode)
 		apply = false
 	}
 	var keys []transfer.Key

@@ -195,7 +195,7 @@ func lockHolder() string {
 func (a *app) approveRepairs(ctx context.Context, planned int, yes bool, mode string) bool {
 	switch {
 	case mode != config.ModeAct:
-		fmt.Fprintf(a.stderr, "%s planned, none made: mode is %s. Set it to act to let repairs change anything.\n", count(planned, "repair"), mode)
+		fmt.Fprintf(a.stderr, "%s planned, none made: mode is %s. Set it to act to allow repairs.\n", count(planned, "repair"), mode)
 		return false
 	case yes:
 		return true

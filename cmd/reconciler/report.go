@@ -220,7 +220,7 @@ func exportFormat(cmd *cobra.Command, file, output string) (string, error) {
 			return format, nil
 		}
 	}
-	return "", fmt.Errorf("the name %q does not say the format: add --output", file)
+	return "", fmt.Errorf("cannot infer the format from the name %q: add --output", file)
 }
 
 func newReportSchema(a *app) *cobra.Command {
@@ -271,7 +271,7 @@ func findRun(ctx context.Context, store *pgstore.Store, name string) (pgstore.St
 		return pgstore.StoredRun{}, err
 	}
 	if len(runs) == 0 {
-		return pgstore.StoredRun{}, fmt.Errorf("no run is stored that has ended: %w", pgstore.ErrNotFound)
+		return pgstore.StoredRun{}, fmt.Errorf("no finished run is stored: %w", pgstore.ErrNotFound)
 	}
 	return runs[0], nil
 }
@@ -283,7 +283,7 @@ func readReport(ctx context.Context, store *pgstore.Store, run pgstore.StoredRun
 	}
 	what := map[pgstore.RunState]string{
 		pgstore.RunRunning:     "is still under way",
-		pgstore.RunInterrupted: "was interrupted: it was last heard of at " + run.SeenAt.UTC().Format(time.RFC3339),
+		pgstore.RunInterrupted: "was interrupted: it was last active at " + run.SeenAt.UTC().Format(time.RFC3339),
 		pgstore.RunFailed:      "failed: " + run.Failure,
 	}[run.State]
 	return nil, &verdict{exitIncomplete, fmt.Errorf("run %s %s. It has no report and no verdict", run.ID, what)}

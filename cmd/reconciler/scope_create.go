@@ -180,7 +180,7 @@ func (a *app) refuseMistakes(mistakes []string, force bool) error {
 		a.warn(mistakes...)
 		return nil
 	}
-	return errors.New(strings.Join(mistakes, "\n") + "\nNothing was changed. If you do mean it, add --force")
+	return errors.New(strings.Join(mistakes, "\n") + "\nNothing was changed. To proceed anyway, add --force")
 }
 
 func printPreview(out *result, p sales.Preview, list skulist.List, dryRun bool) error {

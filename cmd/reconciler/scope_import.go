@@ -54,7 +54,7 @@ assigns to it. Other sales are only listed, because they may belong to another e
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("bucket") {
-			return usageError(cmd, errors.New("--bucket: a version is imported whole; say how many buckets it has by --buckets"))
+			return usageError(cmd, errors.New("--bucket: a version is imported whole; set its number of buckets with --buckets"))
 		}
 		if err := reservation.ValidateSaleID(i.sel.activity); err != nil && !i.all {
 			return usageError(cmd, fmt.Errorf("--activity: %w", err))

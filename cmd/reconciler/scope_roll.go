@@ -246,7 +246,7 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
 	}{1, r.ActivityID, prepared, views}, func() error {
 		err := out.table("no SKU", table.Row{"SKU", "FROM", "TO", "SOLD", "LEFT", "BUCKETS"}, rows)
 		if err == nil && prepared {
-			err = out.line("\nprepared and not open yet: see to your stock table, if it is your own, and run it again without --prepare")
+			err = out.line("\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare")
 		}
 		return err
 	})

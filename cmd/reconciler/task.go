@@ -192,7 +192,7 @@ func endTask(a *app, cmd *cobra.Command, decision approval.Decision, end func(pg
 			return err
 		}
 		if group.dryRun {
-			return usageError(cmd, errors.New("--dry-run goes with --kind; `reconciler task show` shows one task"))
+			return usageError(cmd, errors.New("--dry-run requires --kind; `reconciler task show` shows one task"))
 		}
 		if decision == approval.Reject {
 			if err := by.checkReason(cmd); err != nil {

@@ -103,7 +103,7 @@ func (f approveFlags) check(cmd *cobra.Command, args []string) (id int64, err er
 	case len(args) == 1 && f.scope != "":
 		return 0, usageError(cmd, errors.New("--scope goes with --kind"))
 	case f.kind != "" && len(f.sel.Reservations) > 0:
-		return 0, usageError(cmd, errors.New("--reservation goes with the ID of a task"))
+		return 0, usageError(cmd, errors.New("--reservation requires a task ID"))
 	case f.sel.Max <= 0:
 		return 0, usageError(cmd, errors.New("--max must be above 0"))
 	}
@@ -164,7 +164,7 @@ func onlyPlanned(observes error, agreed bool) string {
 	case observes != nil:
 		return observes.Error()
 	case !agreed:
-		return "there is neither a terminal nor --yes: add --yes to carry this plan out"
+		return "cannot prompt without a terminal: add --yes to apply this plan"
 	default:
 		return ""
 	}

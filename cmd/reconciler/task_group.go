@@ -62,7 +62,7 @@ func groupFlags(cmd *cobra.Command) *taskGroup {
 	cmd.Args = func(cmd *cobra.Command, got []string) error {
 		switch {
 		case g.kind != "" && len(got) > 0:
-			return usageError(cmd, errors.New("an ID and --kind exclude each other"))
+			return usageError(cmd, errors.New("an ID and --kind are mutually exclusive"))
 		case g.kind != "":
 			return nil
 		case slices.ContainsFunc([]string{"activity", "cause", "severity"}, cmd.Flags().Changed):
@@ -148,7 +148,7 @@ func (a *app) confirmGroup(ctx context.Context, g *taskGroup, tasks []pgstore.Ta
 	addCapped(sheet, taskColumns, a.taskRows(tasks), false, "--dry-run")
 	fmt.Fprintln(a.stderr, sheet)
 	if !a.canAsk() {
-		return fmt.Errorf("nothing was changed: to end these %d tasks without being asked, add --yes", len(tasks))
+		return fmt.Errorf("nothing was changed: to close these %d tasks without a prompt, add --yes", len(tasks))
 	}
 	if !a.agreed(ctx, texts.Say("task.confirm_end", "n", len(tasks)).In(a.language())) {
 		return errors.New("nothing was changed")

@@ -232,10 +232,10 @@ func TestTaskApproveUsage(t *testing.T) {
 	a := newApprovals(t)
 	for want, args := range map[string][]string{
 		"--actor and --reason are needed": {"approve", "1"},
-		"an ID and --kind exclude":        {"approve", "1", "--kind", "dead_letter", "--reason", "r"},
+		"--kind are mutually exclusive":   {"approve", "1", "--kind", "dead_letter", "--reason", "r"},
 		"ID is missing":                   {"approve"},
 		"--max must be above 0":           {"approve", "1", "--max", "0", "--reason", "r"},
-		"--reservation goes with the ID":  {"approve", "--kind", "evidence_stuck", "--reservation", "x", "--reason", "r"},
+		"--reservation requires a task":   {"approve", "--kind", "evidence_stuck", "--reservation", "x", "--reason", "r"},
 		"task 99: not found":              {"approve", "99", "--reason", "r", "--yes"},
 		"reconciler task reject --help":   {"reject", "1"},
 		"is not the number of a task":     {"approve", "x", "--reason", "r"},

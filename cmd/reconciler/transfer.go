@@ -117,7 +117,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 		a.sayf("warning: %s", w)
 	}
 	if s.cfg.Mode != config.ModeAct {
-		a.sayf("nothing is journalled: mode is %s. Set it to act to let the transfer be made.", s.cfg.Mode)
+		a.sayf("nothing is recorded: mode is %s. Set it to act to allow transfers.", s.cfg.Mode)
 		return printTransfer(out, view.LiveTransfer{Transfer: view.OfTransfer(row), Next: string(transfer.Wait), Why: "mode is " + s.cfg.Mode})
 	}
 	if !wait {
@@ -133,9 +133,9 @@ func (a *app) sayWhoDrives(ctx context.Context, store *pgstore.Store) {
 	holder, err := store.LeaseHolder(ctx, pgstore.LeaseDaemon)
 	switch {
 	case err != nil || !holder.Held:
-		a.sayf("no daemon is at work now: the transfer is carried out when one is. Repeating this command would plan a second one")
+		a.sayf("no daemon is the leader now: the transfer runs once there is one. Repeating this command would plan a second one")
 	default:
-		a.sayf("the daemon's job transfer carries it out: see `reconciler transfer show`")
+		a.sayf("the daemon's transfer job will run it: see `reconciler transfer show`")
 	}
 }
 

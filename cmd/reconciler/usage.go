@@ -57,7 +57,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	} else if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		err = fmt.Errorf("--%s needs a value", bare.GetFlag().Name)
 	} else if odd, ok := errors.AsType[*pflag.InvalidSyntaxError](err); ok {
-		err = fmt.Errorf("%q is no flag: write two dashes and its name", odd.GetSpecifiedFlag())
+		err = fmt.Errorf("%q is not a flag: write two dashes and its name", odd.GetSpecifiedFlag())
 	} else if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		why := invalid.Unwrap()
 		if invalid.GetFlag().Value.Type() == "bool" {
@@ -116,7 +116,7 @@ func checkFlagRules(flags *pflag.FlagSet) error {
 		}
 		for _, names := range f.Annotations[excludeOthers] {
 			if given, _ := splitGiven(flags, names); len(given) > 1 {
-				conflict = fmt.Errorf("%s exclude each other: leave one out", strings.Join(given, " and "))
+				conflict = fmt.Errorf("%s are mutually exclusive: remove one", strings.Join(given, " and "))
 			}
 		}
 		for _, names := range f.Annotations[neededTogether] {

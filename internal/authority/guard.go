@@ -246,7 +246,7 @@ func (g *Guard) checkIdentity(ctx context.Context, notes ServerAndNotes, doubts 
 
 // ErrOtherServer means that Redis names another PostgreSQL for a scope, or that
 // this one subscribes to another. Orders that are made there cannot be seen here.
-var ErrOtherServer = errors.New("this PostgreSQL is not the one that decides")
+var ErrOtherServer = errors.New("this PostgreSQL server is not authoritative")
 
 // ErrPostgresChanged means that claims may be lost. No stock moves until they are made again.
 var ErrPostgresChanged = errors.New("PostgreSQL was replaced or went back in time, and its lost claims have not been fenced again: wait for the daemon, or run `reconciler run --once`")

@@ -39,7 +39,7 @@ func (k *checker) admin(a Admin) {
 		k.failf("admin.change_token_sha256", "is the same as admin.read_token_sha256: every reader could change everything")
 	}
 	if (a.TLSCertFile == "") != (a.TLSKeyFile == "") {
-		k.failf("admin.tls_cert_file", "and admin.tls_key_file belong together: give both or none")
+		k.failf("admin.tls_cert_file", "and admin.tls_key_file must be set together")
 	}
 	if _, err := a.Public(); err != nil {
 		k.failf("admin.public_url", "%w", err)
@@ -70,7 +70,7 @@ func (k *checker) listen(a Admin) {
 	}
 	if len(a.TrustedProxy.Addresses) == 0 {
 		k.failf("admin.tls_cert_file", "is needed, as tokens would go over the network in the clear: "+
-			"give a certificate, listen on a loopback address such as 127.0.0.1, or name the proxy that ends TLS in admin.trusted_proxy.addresses")
+			"give a certificate, listen on a loopback address such as 127.0.0.1, or name the proxy that terminates TLS in admin.trusted_proxy.addresses")
 	} else if public, err := a.Public(); err == nil && (public == nil || public.Scheme != "https") {
 		k.failf("admin.public_url", "must be the proxy's https address, as tokens would otherwise reach the proxy in the clear")
 	}
@@ -109,9 +109,9 @@ func (k *checker) trustedProxy(p TrustedProxy) {
 	}
 	switch {
 	case (p.UserHeader == "") != (p.RoleHeader == ""):
-		k.failf(path+"user_header", "and %srole_header belong together: give both or none", path)
+		k.failf(path+"user_header", "and %srole_header must be set together", path)
 	case p.UserHeader != "" && len(p.Addresses) == 0:
-		k.failf(path+"addresses", "is empty, so user_header would count from nowhere: name the proxy's addresses")
+		k.failf(path+"addresses", "is empty, so user_header would never be trusted: name the proxy's addresses")
 	}
 }
 

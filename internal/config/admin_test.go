@@ -48,8 +48,8 @@ func TestTrustedProxy(t *testing.T) {
 		"the proxy's https address":      func(a *Admin) { a.PublicURL = "http://ops.example.com" },
 		"is not an IP address":           func(a *Admin) { a.TrustedProxy.Addresses = []string{"nginx"} },
 		"would trust every machine":      func(a *Admin) { a.TrustedProxy.Addresses = []string{"0.0.0.0/0"} },
-		"would count from nowhere":       func(a *Admin) { a.TrustedProxy.Addresses = nil },
-		"belong together":                func(a *Admin) { a.TrustedProxy.RoleHeader = "" },
+		"would never be trusted":         func(a *Admin) { a.TrustedProxy.Addresses = nil },
+		"must be set together":           func(a *Admin) { a.TrustedProxy.RoleHeader = "" },
 		"is not the name of a header":    func(a *Admin) { a.TrustedProxy.UserHeader = "X-User:" },
 	} {
 		c := Default()

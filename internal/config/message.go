@@ -129,7 +129,7 @@ func (k *checker) ownNames(r RocketMQ) {
 		k.brokerName("rocketmq.dead_letter_topic", r.DeadLetterTopic)
 	}
 	if slices.Contains(r.Topics(), r.DeadLetterTopic) && r.DeadLetterTopic != "" {
-		k.failf("rocketmq.dead_letter_topic", "%q is an order topic: every order message would count as given up", r.DeadLetterTopic)
+		k.failf("rocketmq.dead_letter_topic", "%q is an order topic: every order message would count as a dead letter", r.DeadLetterTopic)
 	}
 	// A released configuration may name the default reader group as its consumer group, and must still load.
 	if r.ReaderGroup != Default().RocketMQ.ReaderGroup && slices.ContainsFunc(r.Routed(), func(one RocketMQ) bool { return one.ConsumerGroup == r.ReaderGroup }) {

@@ -414,7 +414,7 @@ func Zone(text string) (*time.Location, error) {
 	}
 	zone, err := time.LoadLocation(text)
 	if err != nil || text == "Local" { // a reader elsewhere could not tell which zone that was
-		return nil, fmt.Errorf("%.60q is no time zone: write a name such as Asia/Shanghai or UTC, or an offset such as +08:00", text)
+		return nil, fmt.Errorf("%.60q is not a time zone: write a name such as Asia/Shanghai or UTC, or an offset such as +08:00", text)
 	}
 	return zone, nil
 }

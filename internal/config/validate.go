@@ -138,7 +138,7 @@ func (k *checker) tls(path string, t TLS) {
 		k.failf(path+".enabled", "is false, but other settings of %s are given", path)
 	}
 	if (t.CertFile == "") != (t.KeyFile == "") {
-		k.failf(path+".cert_file", "and %s.key_file belong together: give both or none", path)
+		k.failf(path+".cert_file", "and %s.key_file must be set together", path)
 	}
 }
 
@@ -170,7 +170,7 @@ func (k *checker) rocketmq(r RocketMQ) {
 	k.hostPorts("rocketmq.name_servers", r.NameServers)
 	k.message(r)
 	if (r.AccessKey == "") != (r.SecretKey == "") {
-		k.failf("rocketmq.access_key", "and rocketmq.secret_key belong together: give both or none")
+		k.failf("rocketmq.access_key", "and rocketmq.secret_key must be set together")
 	}
 	k.tls("rocketmq.tls", r.TLS)
 	k.positive("rocketmq.dial_timeout", r.DialTimeout)

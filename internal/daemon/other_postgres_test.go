@@ -54,7 +54,7 @@ func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
 	before := fmt.Sprint(s.hash(waiting), s.stock())
 	v := s.passes(d, 2)
 	for _, job := range v.Jobs {
-		if !strings.Contains(job.Error, "not the one that decides") {
+		if !strings.Contains(job.Error, "is not authoritative") {
 			s.t.Errorf("job %s: %q, want it refused", job.Job, job.Error)
 		}
 	}

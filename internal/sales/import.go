@@ -200,7 +200,7 @@ func (r *bucketReader) number(key string, fields map[string]string, name string)
 	}
 	n, err := reservation.ParseNumber(text)
 	if err != nil {
-		r.wrongf("%s has %s %.140q, which is no number of the contract", key, name, text)
+		r.wrongf("%s has %s %.140q, which is not a valid number under the data contract", key, name, text)
 	}
 	return n, err == nil
 }

@@ -150,7 +150,7 @@ func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) erro
 			return err
 		}
 		if stock.Total > max(stock.Registered, stock.Sold) {
-			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. If that is not meant, lower the total first",
+			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. If that is not intended, lower the total first",
 				old.SKUID, stock.Registered, stock.Total, stock.Total-stock.Sold))
 		}
 	}
@@ -178,7 +178,7 @@ func (r Roll) previewTimes(a activity, p *Preview) {
 		alike = alike && !differs(r.Starts, old.StartsAt, rolled[0].StartsAt) && !differs(r.Ends, old.EndsAt, rolled[0].EndsAt)
 	}
 	if !alike && len(r.TimesOf) == 0 {
-		p.slip("SKUs that have different times would all get the same: name those that are meant with --sku, or move one SKU's times with `reconciler scope reschedule`")
+		p.slip("SKUs that have different times would all get the same: select some with --sku, or move one SKU's times with `reconciler scope reschedule`")
 	}
 }
 
@@ -231,7 +231,7 @@ func (s Spec) warnings(now time.Time) []string {
 		warn("it has no units")
 	}
 	if s.Buckets > 1 && s.Total/s.Buckets < fewPerBucket {
-		warn("%d units in %d buckets: some buckets sell out long before others, and their users are turned away; one bucket is right until a slot is measured to be the limit", s.Total, s.Buckets)
+		warn("%d units in %d buckets: some buckets sell out long before others, and their users are turned away; use one bucket unless a single Redis master is the measured bottleneck", s.Total, s.Buckets)
 	}
 	if s.Buckets > manyBuckets {
 		warn("%d buckets: each is read in every pass; few sales need more than 32", s.Buckets)
@@ -266,7 +266,7 @@ func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error
 			out = append(out, fmt.Sprintf("activity %s: SKU %s is open in version %d and has none in %d, where gateways look from now on: `reconciler scope roll` takes all SKUs to one version",
 				activity, sku, version, newest))
 		case version < newest:
-			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open beside %d, whose units are not taken from it: close it; to move what is left, use `reconciler scope roll` instead of `scope create`",
+			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open alongside %d, whose units are not taken from it: close it; to move what is left, use `reconciler scope roll` instead of `scope create`",
 				activity, version, sku, newest))
 		}
 	}

@@ -65,7 +65,7 @@ func (t Times) check(ids []reservation.VersionID) error {
 	case len(ids) == 0:
 		return ErrNothingLeft
 	case t.LongerBy < 0, t.LongerBy > 0 && t.Ends != nil:
-		return refuseTimes("give either a new end, or the time by which the sale gets longer")
+		return refuseTimes("give either a new end or a duration to extend the sale by")
 	}
 	for _, id := range ids {
 		if err := id.Scope(0).Validate(); err != nil { // to the registry an empty id is every one
@@ -158,7 +158,7 @@ func reschedulable(buckets []pgstore.RegisteredScope, instead alternatives) ([]r
 	case first.Moved:
 		return nil, refuseTimes("version %s was rolled: reschedule version %d, which has its units", first.Scope.VersionID(), first.Successor)
 	case first.Successor != 0:
-		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or call it off with `reconciler scope roll --activity %s --abort`",
+		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or abort it with `reconciler scope roll --activity %s --abort`",
 			first.Scope.VersionID(), first.RollCommand(), first.Scope.ActivityID)
 	case len(open) == 0, !first.RetentionUntil.After(time.Now()):
 		return nil, refuseTimes("version %s is permanently closed: `%s` sells what is left of it, or create a new one", first.Scope.VersionID(), instead.roll)
@@ -177,7 +177,7 @@ func (m *Manager) purchases(ctx context.Context, scopes []reservation.Scope) (ma
 		case s.Err != nil:
 			return nil, s.Err
 		case !s.Configured():
-			return nil, fmt.Errorf("%w; `reconciler scope close %s` gives it up", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
+			return nil, fmt.Errorf("%w; `reconciler scope close %s` abandons it", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
 		case s.State == lua.StateClosed:
 			return nil, &StateError{scopes[i], "is permanently closed in Redis: run `reconciler scope close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
 		}
@@ -240,7 +240,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 		return plans, err
 	}
 	if err := m.writeTimes(ctx, plans); err != nil {
-		return plans, fmt.Errorf("the new times are registered, but buyers may still meet the old ones: run the command again without any time: %w", err)
+		return plans, fmt.Errorf("the new times are registered, but buyers may still see the old ones: run the command again without any time: %w", err)
 	}
 	return plans, m.outliveEnd(ctx, slices.MaxFunc(plans, func(a, b Rescheduled) int { return a.After.EndsAt.Compare(b.After.EndsAt) }).After)
 }

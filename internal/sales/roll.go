@@ -254,7 +254,7 @@ func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) erro
 // ErrNotCapped means that an adopter's stock table could still sell units of the
 // old version, which the new one has now.
 var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
-	"then open it, with --old-stock-capped where no view seckill.stock_evidence tells")
+	"then open it, with --old-stock-capped if there is no seckill.stock_evidence view")
 
 // giveUpLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
 func (m *Manager) giveUpLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {

@@ -223,7 +223,7 @@ func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]p
 		return nil, err
 	}
 	if len(versions) == 0 {
-		return nil, fmt.Errorf("the sale of every SKU of activity %s is closed or has ended: name those that are sold again by --reopen", r.ActivityID)
+		return nil, fmt.Errorf("the sale of every SKU of activity %s is closed or has ended: select those to sell again with --reopen", r.ActivityID)
 	}
 	return versions, nil
 }
@@ -276,9 +276,9 @@ func (r Roll) present(v ending, snapshots []redisstore.Snapshot) (scopes []reser
 	}
 	switch {
 	case len(lost) > 0 && v.begun:
-		return nil, 0, fmt.Errorf("%w; restore Redis, or say --leave-lost to give them up", &ConfigMissingError{lost})
+		return nil, 0, fmt.Errorf("%w; restore Redis, or add --leave-lost to abandon them", &ConfigMissingError{lost})
 	case len(lost) > 0:
-		return nil, 0, fmt.Errorf("%w; `reconciler scope close %s --lost` gives them up", &ConfigMissingError{lost}, texts.VersionFlags(v.last.VersionID))
+		return nil, 0, fmt.Errorf("%w; `reconciler scope close %s --lost` abandons them", &ConfigMissingError{lost}, texts.VersionFlags(v.last.VersionID))
 	}
 	return scopes, left, nil
 }

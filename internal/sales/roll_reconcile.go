@@ -25,7 +25,7 @@ func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []en
 		return err
 	}
 	if err := m.proveConsistent(ctx, r, versions, present, true); err != nil {
-		return fmt.Errorf("%w. Put it right, then roll again. Nothing was paused", err)
+		return fmt.Errorf("%w. Fix that, then roll again. Nothing was paused", err)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func unproved(v reservation.VersionID, why error) error {
 	if why == nil {
 		return nil
 	}
-	return fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w", v.Version, v.SKUID, why)
+	return fmt.Errorf("cannot determine the remaining stock of version %d of SKU %s: %w", v.Version, v.SKUID, why)
 }
 
 // driftChecks leaves out the checks that cannot fail a roll. Confirming their findings, such as a cancelled order,

@@ -219,7 +219,7 @@ func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, 
 	}
 	if objection := notes.Objection(); objection != "" {
 		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
-			"Correct postgres.url, or pause the sale; if you do mean it, repeat your `scope close` command with --force", authority.ErrOtherServer, objection)
+			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `scope close` command with --force", authority.ErrOtherServer, objection)
 	}
 	return m.ForceClose(ctx, scopes, actor, reason)
 }

@@ -127,7 +127,7 @@ func (s Accounts) Due(ctx context.Context, lead time.Duration) ([]DueAccount, er
 func (s Accounts) NoteLookedAt(ctx context.Context, versions []reservation.VersionID) error {
 	_, err := s.pool.Exec(ctx, `UPDATE seckill.version_account AS a SET looked_at = statement_timestamp() FROM `+versionsInOrder+`
 		WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version)`, versionColumns(versions)...)
-	return failed("note the look at the stored accounts", err)
+	return failed("record the check of the stored sale reports", err)
 }
 
 // OrderMarks returns a text for each version that changes whenever one of its orders is made, paid or cancelled.
@@ -157,7 +157,7 @@ func paidColumn(ctx context.Context, db querier) (column string, exists bool, er
 
 // Decided lists the versions within their retention whose stored account knows how every reservation ended.
 func (s Accounts) Decided(ctx context.Context) ([]reservation.VersionID, error) {
-	return collect(ctx, s, "list the stored accounts", pgx.RowToStructByPos[reservation.VersionID], `
+	return collect(ctx, s, "list the stored sale reports", pgx.RowToStructByPos[reservation.VersionID], `
 		SELECT activity_id, sku_id, activity_version FROM `+versionsWithAccounts+` WHERE decided AND stored_at >= sells_until`)
 }
 

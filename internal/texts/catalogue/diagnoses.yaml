@@ -104,6 +104,7 @@ name the primary in postgres.url: 请在 postgres.url 中填写主库
 orders that were confirmed are lost when the server crashes: 服务器崩溃时，已确认的订单会丢失
 a crash of the machine may destroy the whole database: 机器崩溃可能损毁整个数据库
 a crash of the machine may leave torn pages: 机器崩溃可能留下残缺的数据页
+'this PostgreSQL is not the one that decides: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
 
 # Order numbers
 the view has the order numbers that Redis has: 视图中的订单号与 Redis 中的一致
@@ -265,7 +266,7 @@ Redis names {other} for scope {scope}, and this is {server}: Redis 为库存桶 
 Redis has named another server, and nobody has designated this one since: Redis 曾指向另一台数据库，此后没有人指定以本库为准
 name the publisher in postgres.url, or finish the switch and drop the subscription (docs/operate/postgres.md): 请在 postgres.url 中填写发布端，或完成切换并删除订阅（docs/operate/postgres.md）
 correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate {name}`: 请修正 postgres.url；只有商城现在确实把订单写到本库时，才执行 `reconciler postgres designate {name}`
-'this PostgreSQL is not the one that decides: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
+'this PostgreSQL server is not authoritative: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
 this server is authoritative for every live bucket: 保留期内的库存桶在 Redis 中都没有指向其他数据库
 grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 对 seckill.stock_evidence 的 SELECT 权限
 seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.stock_evidence 确认商城是否已退回库存

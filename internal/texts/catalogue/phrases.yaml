@@ -2137,7 +2137,7 @@ accepted.line:
   en: 'Accepted by {by} at {at}: {what}, {subject}. Reason: {reason}'
   zh: 已接受的差异：{what}，{subject}。操作人 {by}，时间 {at}，理由：{reason}
 accepted.given_up:
-  en: '{scope} is given up: Redis has lost it, and it was closed. It sells nothing and is not reconciled.'
+  en: '{scope} is abandoned: Redis has lost it, and it was closed. It sells nothing and is not reconciled.'
   zh: '{scope} 已放弃：Redis 中的数据已丢失，且已关闭。它不再售卖，也不再参与对账。'
 accepted.more:
   en: '{n} more differences are accepted.'
