@@ -20,5 +20,6 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade test builds earlier releases
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2 # the matrix step fetches PostgreSQL 18 and Valkey with it
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
