@@ -182,7 +182,7 @@ test-down: $(DEVSTACK) ## stop the shared test stack
 BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
 
 .PHONY: bench
-bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a missed target; writes docs/reference/performance.md
+bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a broken bound; writes docs/contribute/benchmarks.md
 	@$(BENCH) -publish
 
 .PHONY: bench-quick
@@ -194,7 +194,7 @@ BENCHPARTS ?= million cost sale faults crowd
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/reference/bench-gateway.md (BENCHPARTS='million cost sale faults crowd')
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='million cost sale faults crowd')
 	@$(call bench_part,million,TestBenchMillion,./internal/tests/rush)
 	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
 	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))

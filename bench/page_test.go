@@ -16,7 +16,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-var publish = flag.Bool("publish", false, "write docs/reference/performance.md and the figures in the READMEs")
+var publish = flag.Bool("publish", false, "write docs/contribute/benchmarks.md and the figures that other pages quote")
 
 // services names the servers that were measured, with their versions.
 var services string
@@ -32,9 +32,10 @@ func TestMain(m *testing.M) {
 	})
 	fmt.Println(terminal.Render())
 	if *publish {
-		check(os.WriteFile("../docs/reference/performance.md", []byte(page(began)), 0o644))
-		updateReadme("../README.md")
-		updateReadme("../README.zh-CN.md")
+		check(os.WriteFile("../docs/contribute/benchmarks.md", []byte(page(began)), 0o644))
+		updateFigures("../README.md")
+		updateFigures("../README.zh-CN.md")
+		updateFigures("../docs/reference/performance.md")
 	}
 }
 
@@ -75,11 +76,11 @@ func figure(v float64, unit string) string {
 	return digits + " " + unit
 }
 
-const pageText = `# Performance
+const pageText = `# Daemon benchmarks
 
-These are the key throughput, latency and overhead figures for [a large shop](#a-large-shop-under-load). "Under load" means 1,000 purchases per second.
+This page has every result, bound and missed target. [Performance](../reference/performance.md) has the key figures.
+"Under load" means 1,000 purchases per second.
 
-%s
 ## Method
 
 %s
@@ -131,26 +132,8 @@ func page(began time.Time) string {
 			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(strings.TrimSpace(wrapped), "\n  "))
 		}
 	}
-	return fmt.Sprintf(pageText, keyFigures(inRealShop), intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(),
+	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(),
 		resultTable(inRealShop).RenderMarkdown(), resultTable(results).RenderMarkdown(), &limits)
-}
-
-// keyFigures lists the results that matter most in an evaluation, each with its first baseline.
-func keyFigures(results []result) string {
-	var list strings.Builder
-	for _, work := range []string{workGiveBack, workSettle, workP99, workLostMessage, workOrderInsert, workIdleCPU, workPeakMemory} {
-		i := slices.IndexFunc(results, func(r result) bool { return r.work == work })
-		if i < 0 { // a partial run
-			continue
-		}
-		r := results[i]
-		fmt.Fprintf(&list, "- %s: **%s**", work, figure(r.value, r.unit))
-		if len(r.beside) > 0 {
-			fmt.Fprintf(&list, " (%s: %s)", r.beside[0].name, figure(r.beside[0].value, r.unit))
-		}
-		fmt.Fprintln(&list)
-	}
-	return list.String()
 }
 
 func processor() string {
@@ -160,12 +143,18 @@ func processor() string {
 	return runtime.GOARCH
 }
 
-// updateReadme renews each number that is followed by a comment with the name of its work.
-func updateReadme(path string) {
-	readme := string(must(os.ReadFile(path)))
-	for _, r := range inRealShop {
-		mark := "<!-- " + r.work + " -->"
-		readme = regexp.MustCompile(`[\d,.]+`+regexp.QuoteMeta(mark)).ReplaceAllLiteralString(readme, figure(r.value, "")+mark)
+// updateFigures rewrites each number that is followed by <!-- RESULT --> or <!-- RESULT: BASELINE -->.
+func updateFigures(path string) {
+	page := string(must(os.ReadFile(path)))
+	update := func(name string, value float64) {
+		mark := "<!-- " + name + " -->"
+		page = regexp.MustCompile(`[\d,.]+`+regexp.QuoteMeta(mark)).ReplaceAllLiteralString(page, figure(value, "")+mark)
 	}
-	check(os.WriteFile(path, []byte(readme), 0o644))
+	for _, r := range slices.Concat(inRealShop, results) {
+		update(r.work, r.value)
+		for _, baseline := range r.beside {
+			update(r.work+": "+baseline.name, baseline.value)
+		}
+	}
+	check(os.WriteFile(path, []byte(page), 0o644))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// A realShop is busy, old and a millisecond away. docs/reference/performance.md describes it.
+// A realShop is busy, old and a millisecond away. docs/contribute/benchmarks.md describes it.
 type realShop struct {
 	*shop                // for its own gateways and consumers
 	far      remote      // for the reconciler
@@ -178,7 +178,7 @@ func (s *realShop) measureIdle() {
 		does: "Sequential scans by all jobs. Detects reads of past sales.",
 	})
 	s.add(result{
-		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), want: bound{atMost: 15},
+		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), aim: bound{atMost: 5}, want: bound{atMost: 15},
 		does: "Including quick reconciliation.",
 	})
 	s.add(result{

@@ -89,10 +89,13 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	for _, r := range slices.Concat(rows[workGiveBack], rows[workP99]) {
 		t.Logf("%s: %s", r.name, withRange(r.value, r.turns, ""))
 	}
-	// The aim is to be faster than River, at a P99 that is no higher.
+	// With the larger share, the aim is to be faster than River, at a P99 that is no higher.
 	rate, p99 := rows[workGiveBack][len(rows[workGiveBack])-1], rows[workP99][len(rows[workP99])-1]
 	rate.aim, p99.aim = bound{atLeast: 1}, bound{atMost: 1}
 	rows[workGiveBack+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
+	// With the default share, the aim is 1.3 times River's rate at a lower P99.
+	rows[workGiveBack][len(rows[workGiveBack])-1].aim = bound{atLeast: 1.3}
+	rows[workP99][len(rows[workP99])-1].aim = bound{atMost: 1}
 	return rows
 }
 

@@ -20,9 +20,9 @@ func page(t *testing.T, name string) string {
 
 func TestThePlanQuotesTheBenchmark(t *testing.T) {
 	for row, quoted := range map[string]float64{"Order insert": insertCost, "Order payment update": updateCost} {
-		found := regexp.MustCompile(`\| ` + row + ` \| ([\d.]+) µs.*\n.*without the order trigger \| ([\d.]+) µs`).FindStringSubmatch(page(t, "reference/performance.md"))
+		found := regexp.MustCompile(`\| ` + row + ` \| ([\d.]+) µs.*\n.*without the order trigger \| ([\d.]+) µs`).FindStringSubmatch(page(t, "contribute/benchmarks.md"))
 		if found == nil {
-			t.Fatalf("performance.md has no row %q", row)
+			t.Fatalf("benchmarks.md has no row %q", row)
 		}
 		with, _ := strconv.ParseFloat(found[1], 64)
 		without, _ := strconv.ParseFloat(found[2], 64)

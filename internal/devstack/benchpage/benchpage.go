@@ -20,7 +20,7 @@ import (
 )
 
 // Page is the results page.
-const Page = "docs/reference/bench-gateway.md"
+const Page = "docs/contribute/bench-gateway.md"
 
 var publish = flag.Bool("publish", false, "write the results into the documentation")
 
@@ -45,11 +45,11 @@ func Publish(tb testing.TB, section, text string) {
 	Replace(tb, Page, "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
 }
 
-// Headline updates the figure before a marker in both READMEs.
+// Headline updates the figure before a marker in both READMEs and on the performance page.
 func Headline(tb testing.TB, name, figure string) {
 	tb.Helper()
 	marker := "<!-- " + name + " -->"
-	for _, file := range []string{"README.md", "README.zh-CN.md"} {
+	for _, file := range []string{"README.md", "README.zh-CN.md", "docs/reference/performance.md"} {
 		Replace(tb, file, `[\d,.]+`+marker, figure+marker)
 	}
 }
