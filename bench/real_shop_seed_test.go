@@ -58,7 +58,9 @@ func (s *shop) seed(live int) {
 // storeSaleReports does what a daemon would have done as each sale ended. With that work pending, the shop would not be idle.
 func (s *shop) storeSaleReports(ended int) {
 	must(s.db.Exec(s.ctx, `ANALYZE`))
-	d := s.daemon()
+	seeding := *s
+	seeding.config.Reconcile.Settle = time.Millisecond // nothing is in flight
+	d := seeding.daemon()
 	defer d.Close(s.ctx)
 	if stored := must(d.Accounts().StoreDue(s.ctx, time.Hour)); stored != ended {
 		s.t.Fatalf("stored the reports of %d ended sales, want %d", stored, ended)
