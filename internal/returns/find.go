@@ -58,10 +58,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 	if s.began, err = s.Postgres.ServerTime(ctx); err != nil {
 		return nil, err
 	}
-	registered, err := s.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: s.in, States: opened, Live: true})
-	if err == nil {
-		registered, err = s.withoutPast(ctx, registered)
-	}
+	registered, err := s.watchedScopes(ctx)
 	if err != nil || len(registered) == 0 {
 		return nil, err
 	}

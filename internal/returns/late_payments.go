@@ -83,12 +83,21 @@ func (s *sweep) withoutAbandoned(ctx context.Context, refs []reservation.Ref) []
 // past sales do not slow down the running ones.
 const watchedAfterEnd = time.Hour
 
-// withoutPast drops the scopes of ended and closed sales, except those in which an order waits for a unit or may soon do so.
-func (s *sweep) withoutPast(ctx context.Context, registered []pgstore.RegisteredScope) (_ []pgstore.RegisteredScope, err error) {
-	if !s.act || !slices.ContainsFunc(registered, s.hasEnded) {
-		return slices.DeleteFunc(registered, s.hasEnded), nil
+// watchedScopes omits ended and closed sales, except those in which an order waits for a unit or may soon do so.
+func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope, err error) {
+	if s.act {
+		if s.awaited, err = s.Postgres.VersionsWithWaitingOrders(ctx); err != nil {
+			return nil, err
+		}
 	}
-	s.awaited, err = s.Postgres.VersionsWithWaitingOrders(ctx)
+	filter := pgstore.ScopeFilter{Selection: s.in, States: opened, Live: true}
+	if len(s.awaited) == 0 {
+		filter.EndsAfter = s.began.Add(-watchedAfterEnd) // most of a shop's scopes ended earlier
+	}
+	registered, err := s.Postgres.Registry.Scopes(ctx, filter)
+	if !s.act {
+		return slices.DeleteFunc(registered, s.hasEnded), err
+	}
 	return slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool {
 		return s.began.Sub(stoppedAt(r)) > watchedAfterEnd && !slices.Contains(s.awaited, r.Scope.VersionID())
 	}), err

@@ -183,7 +183,7 @@ type sweep struct {
 	stillCancelled map[hashVersion]time.Time
 	stillSettled   map[reservation.Scope]settledOrders
 	stillStanding  map[reservation.VersionID]standing
-	awaited        []reservation.VersionID // with orders that wait for a unit; read only if a sale has ended or closed
+	awaited        []reservation.VersionID // with orders that wait for a unit
 	closed         map[reservation.Scope]bool
 	unbooked       []unbooked
 	out            Outcome

@@ -166,6 +166,8 @@ type ScopeFilter struct {
 	Live   bool // not past the retention, by the server's clock or by this process's
 	// RetainedAfter: only scopes whose retention ends later than that.
 	RetainedAfter time.Time
+	// EndsAfter: only scopes whose sale ends later than that.
+	EndsAfter time.Time
 }
 
 const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, s.initial, s.state,
@@ -205,11 +207,12 @@ func (f ScopeFilter) sql() string {
 		WHERE ` + chosenSKUs(f.ActivityID, f.SKUID) + ` AND ` + onlyIf(f.Version != nil, `s.activity_version = $3`) + `
 		  AND ` + onlyIf(f.Bucket != nil, `s.bucket_id = $4`) + ` AND ` + onlyIf(len(f.States) > 0, `s.state = ANY ($5)`) + `
 		  AND s.retention_until > greatest($7, CASE WHEN $6 THEN least(statement_timestamp(), $8) END)
+		  AND ` + onlyIf(!f.EndsAfter.IsZero(), `s.ends_at > $9`) + `
 		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`
 }
 
 func (f ScopeFilter) args() []any {
-	return []any{f.ActivityID, f.SKUID, f.Version, f.Bucket, append([]string{}, f.States...), f.Live, f.RetainedAfter, time.Now()}
+	return []any{f.ActivityID, f.SKUID, f.Version, f.Bucket, append([]string{}, f.States...), f.Live, f.RetainedAfter, time.Now(), f.EndsAfter}
 }
 
 // ScopesOf are the names of registered scopes, in their order.
