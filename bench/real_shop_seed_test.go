@@ -65,6 +65,12 @@ func (s *shop) storeSaleReports(ended int) {
 	if stored := must(d.Accounts().StoreDue(s.ctx, time.Hour)); stored != ended {
 		s.t.Fatalf("stored the reports of %d ended sales, want %d", stored, ended)
 	}
+	// The same job then rewrites each report's row once, to schedule the cleanup of its samples.
+	s.await("the first cleanup of samples", func() (done bool) {
+		must(d.Postgres.Samples.DeleteAccounted(s.ctx, s.config.Purge.SamplesAfter))
+		check(s.db.QueryRow(s.ctx, `SELECT NOT EXISTS (SELECT FROM seckill.version_account WHERE samples_from = '-infinity')`).Scan(&done))
+		return done
+	})
 }
 
 func (s *shop) seedOrders(live int) {
