@@ -138,7 +138,7 @@ func (s *realShop) measureStuck(sales workSales) {
 		work: workGiveBack, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
 		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time. " +
-			"On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
+			"The row with a larger share is the control. On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
 	})
 	s.add(result{
 		work: workP99, unit: "µs", value: quantile(p99s, 0.5), turns: p99s,

@@ -2,6 +2,7 @@ package lua
 
 import (
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -49,11 +50,15 @@ func (b *Batch) Finish(scope reservation.Scope, a FinishArgs) *Result[[]bool] {
 			argv = append(argv, m.ReservationID, m.OrderID)
 		}
 	}
-	return enqueue(b, finish, scope, keys, argv, len(a.Members), func(v *values) []bool {
+	result := enqueue(b, finish, scope, keys, argv, len(a.Members), func(v *values) []bool {
 		finished := make([]bool, len(a.Members))
 		for i := range finished {
 			finished[i] = v.flag(i)
 		}
 		return finished
 	})
+	if releasing { // a user key takes far less work than a reservation
+		b.calls[len(b.calls)-1].cost -= time.Duration(len(a.Members)) * costPerKey / 2
+	}
+	return result
 }
