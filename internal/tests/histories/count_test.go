@@ -159,7 +159,7 @@ func (c *census) countBucket(b bucket, sums *books) {
 		}
 		sums.addAvailable(b, s.Available)
 	} else if s.Initial != s.Available+s.Reserved {
-		sums.initial += c.unitsKeptOutOf(b)
+		sums.initial += c.unitsKeptOutOf(b) - c.lostDebitsOf(b)
 	}
 	var held int64
 	for _, r := range c.purchases {
@@ -203,6 +203,23 @@ func (c *census) unitsKeptOutOf(b bucket) (units int64) {
 		units += max(out-in, 0)
 	}
 	c.expectf(!c.asks(b.VersionID().Scope(0), "marker"), "L1: a task blames a transfer's record for a damaged stock: %s", slotOf(b.Scope))
+	return units
+}
+
+// lostDebitsOf counts the units that a failover put back into a closed bucket after they had arrived elsewhere. Its
+// damaged stock cannot be debited again, and sells nothing.
+func (c *census) lostDebitsOf(b bucket) (units int64) {
+	if c.redis.HGet(c.ctx, b.MetaKey(), "state").Val() != "CLOSED" {
+		return 0
+	}
+	for _, t := range column[struct {
+		ID       string
+		Receiver int64
+	}](c.world, `SELECT (transfer_id, receiver_bucket) FROM seckill.bucket_transfer WHERE activity_version = $1 AND donor_bucket = $2`, b.Version, b.Bucket) {
+		out, _ := c.redis.HGet(c.ctx, b.TransferKey(t.ID), "amount").Int64()
+		in, _ := c.redis.HGet(c.ctx, b.VersionID().Scope(t.Receiver).TransferKey(t.ID), "amount").Int64()
+		units += max(in-out, 0)
+	}
 	return units
 }
 
