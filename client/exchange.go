@@ -27,7 +27,7 @@ type exchange struct {
 // timing is how long a call took. After a stall of the process, Redis's latency is anywhere between the two times.
 type timing struct{ running, wall time.Duration }
 
-func (t timing) stalled() bool { return t.wall-t.running > time.Millisecond }
+func (t *timing) stalled() bool { return t.wall-t.running > time.Millisecond }
 
 func (t *timing) raiseTo(other timing) {
 	t.running = max(t.running, other.running)
