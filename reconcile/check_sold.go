@@ -66,6 +66,8 @@ func (k *skuReading) soldCompared() bool {
 type sales struct {
 	active, units int64
 	first         int64 // the oldest of the versions
+	// The shop may move units back to a rolled version for its late payments. They count as far as both sides show it.
+	regained, takenOut int64
 }
 
 // oversoldVersions finds versions with more active orders than units. Versions that rolls have joined count as one,
@@ -84,12 +86,15 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 			joined = sales{first: v.Number}
 		}
 		joined.active += own.active
+		joined.takenOut += v.Booked.Withheld + v.Booked.Followed
 		if v.Kept != nil && k.hasCounted(v.Successor) {
 			joined.units += *v.Kept
+			joined.regained += max(min(own.active, k.shopUnits(v))-*v.Kept, 0)
 			before[v.Successor] = joined
 			continue
 		}
-		joined.units += own.units
+		joined.takenOut -= own.units - k.total(v) // already counted by unitsFor
+		joined.units += own.units + max(min(joined.regained, joined.takenOut), 0)
 		switch {
 		case joined.active <= joined.units:
 		case joined.first == v.Number:
@@ -139,8 +144,14 @@ func (k *skuReading) salesOf(v Version) (own sales, at *scopeReading) {
 // unitsFor is how many active orders the version may have. Units that were taken out count if the shop has them, as
 // when a refunded order is active again.
 func (k *skuReading) unitsFor(v Version) int64 {
-	units, shop := k.total(v), k.Sold[v.Number]
-	return max(units, min(units+v.Booked.Withheld+v.Booked.Followed, shop.Counter.Total-max(shop.Counter.Sold-shop.Orders.Active, 0)))
+	units := k.total(v)
+	return max(units, min(units+v.Booked.Withheld+v.Booked.Followed, k.shopUnits(v)))
+}
+
+// shopUnits is how many active orders the shop's stock table allows the version, or 0 if it has no row.
+func (k *skuReading) shopUnits(v Version) int64 {
+	shop := k.Sold[v.Number]
+	return shop.Counter.Total - max(shop.Counter.Sold-shop.Orders.Active, 0)
 }
 
 func (s sales) oversold(at *scopeReading, of string) contradiction {
