@@ -134,3 +134,29 @@ func TestStockInTheLastVersionEndsTheOversaleOfARolledOne(t *testing.T) {
 	s.buy(last, "kim")
 	s.equal("once that is sold too", oversold(), 1)
 }
+
+func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
+	for name, c := range map[string]struct{ added, removed, oversold int }{
+		"moved back":                       {1, 1, 0},
+		"the new version still sells it":   {1, 0, 1},
+		"the old version does not have it": {0, 1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSelling(t, 1)
+			late := s.sell(1)
+			s.cancel(late...)
+			s.want(s.twice(), "returned=1", 1)
+			next := s.roll()
+			const resize = `UPDATE shop.stock SET total = total + $1 WHERE activity_version = $2`
+			s.sql(resize, c.added, s.scope.Version)
+			s.sql(resize, -c.removed, next.Version)
+			s.setStatus("PAID", c.added, late)
+			if c.removed == 0 {
+				s.buy(next, "kim")
+			}
+			s.followDown()
+			s.equal("on sale", s.availableIn(next), []int64{0})
+			s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], c.oversold)
+		})
+	}
+}
