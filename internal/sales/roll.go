@@ -232,7 +232,10 @@ func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (boo
 		return true, nil
 	}
 	err = m.refuseUncapped(ctx, r, before.old)
-	if errors.Is(err, ErrNotCapped) && slices.ContainsFunc(next, func(s pgstore.RegisteredScope) bool { return s.ConfirmedAt.IsZero() }) {
+	// A sold-out row looks capped before the shop has done its part.
+	soldOut := !slices.ContainsFunc(next, func(s pgstore.RegisteredScope) bool { return s.Initial > 0 })
+	firstStep := errors.Is(err, ErrNotCapped) || err == nil && soldOut && !r.OldCapped
+	if firstStep && slices.ContainsFunc(next, func(s pgstore.RegisteredScope) bool { return s.ConfirmedAt.IsZero() }) {
 		return true, nil // the first call was interrupted before it could print the units to move
 	}
 	return false, err

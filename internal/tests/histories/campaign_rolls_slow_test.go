@@ -127,7 +127,8 @@ func (c *campaign) lockoutForDeclined(s step) (lockout time.Duration, awaitsExpi
 }
 
 func (c *campaign) lockoutForQueue() time.Duration {
-	queue := time.Duration(int64(len(c.backlog()))/c.sale.number("pace")) * time.Second
+	pace := max(c.sale.number("pace"), 1) // shrinking may drop the option
+	queue := time.Duration(int64(len(c.backlog()))/pace) * time.Second
 	unmarked := func(r *purchase) bool { return !c.declined[r] && c.redis.status(r) == "ENQUEUED" }
 	if c.has("table", "own") && c.has("consumer", "unchanged") && slices.ContainsFunc(c.purchases, unmarked) {
 		return max(queue, earlyCheck)
