@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// noteUnreleased takes an early check's count of expired, declined reservations. If it has fallen, the stored unsold
+// noteUnreleased takes an early check's counts of expired reservations. If they have fallen, the stored unsold
 // units are corrected at once: they would otherwise outlast the halt that explained them, and notify.
 func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 	w := &m.harms
@@ -17,11 +17,30 @@ func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 	defer w.mu.Unlock()
 	unsold := stillUnsold(w.stored.Unsold, w.expired, seen.Unreleased)
 	w.expired = seen.Unreleased
+	if seen.Complete {
+		waiting := expiredButWaiting(seen)
+		unsold = stillUnsold(unsold, w.waiting, waiting)
+		w.waiting = waiting
+	}
 	if !seen.Complete || slices.Equal(unsold, w.stored.Unsold) {
 		return nil
 	}
 	w.stored.Unsold = unsold
 	return m.stores.Postgres.NoteStockHarms(ctx, w.stored)
+}
+
+// expiredButWaiting counts the expired reservations whose message is queued, as after a resend. A measurement includes
+// those that are due for a check.
+func expiredButWaiting(seen fencer.Seen) map[reservation.VersionID]int64 {
+	counts := map[reservation.VersionID]int64{}
+	for scope, unanswered := range seen.Unanswered {
+		for _, u := range unanswered {
+			if u.Queued && u.SeenAtMS >= u.ExpiresAtMS {
+				counts[scope.VersionID()]++
+			}
+		}
+	}
+	return counts
 }
 
 func stillUnsold(measured []pgstore.SaleHarm, before, now map[reservation.VersionID]int64) (unsold []pgstore.SaleHarm) {
