@@ -199,7 +199,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err e
 func (c *Console) deny(w http.ResponseWriter, r *http.Request, status int, err error) {
 	c.noteWrongToken(r, err)
 	if status == http.StatusUnauthorized && !isAPI(r) && r.Method == http.MethodGet {
-		http.Redirect(w, r, "/login?next="+ //nolint:gosec // to a path of ours; localPath checks where it leads in the end
+		http.Redirect(w, r, "/login?next="+ //nolint:gosec,nolintlint // to a path of ours; localPath checks where it leads in the end
 			template.URLQueryEscaper(r.URL.RequestURI()), http.StatusSeeOther)
 		return
 	}

@@ -124,7 +124,7 @@ func (c *Console) pageOf(r *http.Request) string {
 // seeOther redirects after a change. The next page shows the confirmation named by done.
 func (c *Console) seeOther(w http.ResponseWriter, r *http.Request, to, done string) error {
 	c.Auth.SetCookie(w, r, doneCookie, done, time.Minute)
-	http.Redirect(w, r, localPath(to), http.StatusSeeOther) //nolint:gosec // localPath keeps it on this site
+	http.Redirect(w, r, localPath(to), http.StatusSeeOther) //nolint:gosec,nolintlint // localPath keeps it on this site
 	return nil
 }
 

@@ -42,7 +42,7 @@ func parseToken(path, text string) (admin.Token, error) {
 func (c *Console) loginPage(w http.ResponseWriter, r *http.Request) {
 	next := localPath(r.URL.Query().Get("next"))
 	if c.Auth.Named(r) {
-		http.Redirect(w, r, next, http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else
+		http.Redirect(w, r, next, http.StatusSeeOther) //nolint:gosec,nolintlint // localPath leads nowhere else
 		return
 	}
 	c.render(w, r, http.StatusOK, "login", map[string]any{"Next": next, "Auth": c.Auth})
@@ -57,7 +57,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.Log.Info("somebody signed in to the console", "actor", strings.TrimSpace(r.PostFormValue("actor")), "from", r.RemoteAddr)
-	http.Redirect(w, r, next, http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else
+	http.Redirect(w, r, next, http.StatusSeeOther) //nolint:gosec,nolintlint // localPath leads nowhere else
 }
 
 // noteWrongToken logs the attempt without the token. Rate-limited attempts would flood the log and are left out.
@@ -80,7 +80,7 @@ func (c *Console) language(w http.ResponseWriter, r *http.Request) {
 		Name: languageCookie, Value: r.PostFormValue("language"), Path: c.Auth.CookiePath(), MaxAge: int((365 * 24 * time.Hour).Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	})
-	http.Redirect(w, r, localPath(r.PostFormValue("next")), http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else
+	http.Redirect(w, r, localPath(r.PostFormValue("next")), http.StatusSeeOther) //nolint:gosec,nolintlint // localPath leads nowhere else
 }
 
 // localPath replaces a link to another site by "/".
