@@ -14,7 +14,7 @@ import (
 
 // What the trigger adds to a statement, in microseconds. A plan only reads, so these are the benchmark's figures.
 const (
-	insertCost = 75
+	insertCost = 160
 	updateCost = 25
 )
 
