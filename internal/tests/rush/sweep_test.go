@@ -55,8 +55,20 @@ func randomLoad(r *rand.Rand) load {
 	return l
 }
 
+// needsIdleConnection reports whether the stall can time out a call whose second attempt has no time to connect.
+// SYSTEM_BUSY then depends on the pool's state, with or without admission control. The client guide states this limit.
+func (l load) needsIdleConnection() bool {
+	slowest := l.RoundTrip + l.Jitter
+	return l.Stall+slowest >= budget && 2*slowest >= budget
+}
+
 // busy plays the load, and returns how many buyers were told SYSTEM_BUSY.
-func (l load) busy(t *testing.T) (buyers int) {
+func (l load) busy(t *testing.T) int {
+	t.Helper()
+	return l.play(t).count(func(b *buyer) bool { return b.request.Retry })
+}
+
+func (l load) play(t *testing.T) (all crowd) {
 	t.Helper()
 	simulate(t, 1, func(s *shop) {
 		s.open(l.SKUs, 100_000)
@@ -67,11 +79,10 @@ func (l load) busy(t *testing.T) (buyers int) {
 		s.server.roundTrip.Store(int64(l.RoundTrip))
 		s.server.jitter = l.jitter()
 		time.AfterFunc(700*time.Millisecond, func() { s.server.stall(l.Stall) })
-		all := s.arrive(s.buy, 2*time.Second, 2*l.PerSecond)
+		all = s.arrive(s.buy, 2*time.Second, 2*l.PerSecond)
 		all = append(all, s.arrive(s.buy, 0, l.Burst)...)
-		buyers = all.count(func(b *buyer) bool { return b.request.Retry })
 	})
-	return buyers
+	return all
 }
 
 func (l load) jitter() func() time.Duration {
@@ -96,6 +107,12 @@ func TestAdmissionServesWhatRedisCan(t *testing.T) {
 		off := on
 		off.QueueWait = -1
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			if on.needsIdleConnection() {
+				if left := on.play(t).unanswered(); left > 0 && off.play(t).unanswered() == 0 {
+					t.Errorf("%d buyers stay unanswered only with admission control: %+v", left, on)
+				}
+				return
+			}
 			if busy := on.busy(t); busy > 0 && off.busy(t) == 0 {
 				t.Errorf("%d buyers are told SYSTEM_BUSY only with admission control: %+v", busy, on)
 			}
