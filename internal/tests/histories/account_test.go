@@ -89,6 +89,9 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 	}
 	var restocked account.Count
 	for version, units := range byVersion {
+		if units.left == 0 { // a held unit that is pending withdrawal counts only as withdrawn
+			units.waiting -= min(units.waiting, w.pendingWithdrawal(version))
+		}
 		if version < newest { // what it has not sold or passed on stays with its cancelled orders
 			back := w.withheldNoLonger(version, units.sold)
 			restocked += back
@@ -118,6 +121,17 @@ func (w *world) onTheirWayTo(b reservation.Scope) (units int64) {
 	}](w, `SELECT (supply_id, booked) FROM seckill.stock_supply WHERE (activity_version, bucket_id, state) = ($1, $2, 'OUT') AND amount > 0`, b.Version, b.Bucket) {
 		moved, _ := w.redis.HGet(w.ctx, b.TransferKey(row.ID), "amount").Int64()
 		units += row.Booked - moved
+	}
+	return units
+}
+
+// pendingWithdrawal counts the units that open withdrawals have booked, and not yet taken from the version.
+func (w *world) pendingWithdrawal(version int64) (units account.Count) {
+	for _, row := range column[withdrawal](w, `SELECT (supply_id, activity_version, bucket_id, booked) FROM seckill.stock_supply
+		WHERE (activity_version, state) = ($1, 'OUT') AND amount < 0`, version) {
+		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
+		moved, _ := w.redis.HGet(w.ctx, scope.TransferKey(row.ID), "amount").Int64()
+		units += account.Count(max(row.Units-moved, 0))
 	}
 	return units
 }

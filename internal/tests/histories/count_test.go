@@ -36,6 +36,7 @@ type books struct {
 	allocated, initial, available int64
 	inClosed                      int64       // available units that nobody can buy
 	idle                          int64       // units that are held without an active order
+	undecided                     int64       // those of them whose release waits for an operator
 	deficits                      []*purchase // active orders that hold no unit
 }
 
@@ -234,6 +235,7 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	halfReleased := frozen && v.excluded() && (c.indexed(r) || status != "" && !reservation.Status(status).Terminal())
 	if c.excuse(c.indexed(r) && c.waitsForAPerson(r, status) || halfReleased) {
 		sums.idle++
+		sums.undecided++
 		return true
 	}
 	c.expectf(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)

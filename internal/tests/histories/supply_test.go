@@ -94,14 +94,16 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 		}
 		// A withdrawal does not begin while the bucket's own orders lack units.
 		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
-		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack, "L1: a supply stays open: %+v", row)
+		waitsByDesign := row.Kind == "withheld" || row.Kind == "followed"
+		awaitsRelease := waitsByDesign && row.Amount < 0 && moved < row.Booked && sums.available == 0 && row.Booked-moved <= sums.undecided
+		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack || awaitsRelease, "L1: a supply stays open: %+v", row)
 		if moved != row.Booked {
 			short := row.Booked - moved
 			if row.Amount > 0 {
 				short = -short
 			}
 			undone += short
-			told := c.asks(scope, "stuck_transfer") || row.Kind == "withheld" || row.Kind == "followed" // these wait for a unit by design
+			told := c.asks(scope, "stuck_transfer") || waitsByDesign
 			noUnitIsFree := c.excuse(row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
 			// A closed bucket sells nothing. A roll has left its withdrawn units behind, or a person has been told of its damage.
 			closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
