@@ -83,6 +83,7 @@ func _() {
 	_ = reservation.CauseProbeDue
 	_ = reservation.CauseProbeSent
 	_ = reservation.CauseRedisLostIt
+	_ = reservation.CauseRegistrationLost
 	_ = reservation.CauseRejectedInRedis
 	_ = reservation.CauseRescheduleUndone
 	_ = reservation.CauseRetentionChanged
@@ -365,6 +366,7 @@ func _() {
 	var _ *reservation.Template = new(reservation.Policy).Body
 	var _ map[reservation.Policy]bool
 	var _ func(id string, attempt int64) time.Duration = new(reservation.Policy).Backoff
+	var _ func() reservation.Policy = new(reservation.Policy).DuringOutage
 	var _ func() error = new(reservation.Policy).Validate
 	var _ reservation.Probing = reservation.ProbeAllowed
 	var _ reservation.Probing = reservation.ProbeNeeded
@@ -629,6 +631,7 @@ func _() {
 	var _ func(scope reservation.Scope, a lua.RestoreArgs) *lua.Result[lua.RestoreReply] = new(lua.Batch).Restore
 	var _ func(scope reservation.Scope, a lua.ReturnArgs) *lua.Result[lua.ReturnReply] = new(lua.Batch).Return
 	var _ func(ctx context.Context) error = new(lua.Batch).Run
+	var _ func(ctx context.Context, expired <-chan struct{}, writing func()) error = new(lua.Batch).RunUntil
 	var _ func(scope reservation.Scope, a lua.ScanPageArgs) *lua.Result[lua.ScanPageReply] = new(lua.Batch).ScanPage
 	var _ func(scope reservation.Scope, a lua.SetStateArgs) *lua.Result[lua.SetStateReply] = new(lua.Batch).SetState
 	var _ func(scope reservation.Scope, a lua.SetTimesArgs) *lua.Result[lua.SetTimesReply] = new(lua.Batch).SetTimes
@@ -2371,6 +2374,7 @@ func _() {
 	var _ reconcile.Returner = new(reconcile.RepairOptions).Returner
 	var _ reconcile.Follower = new(reconcile.RepairOptions).Follower
 	var _ bool = new(reconcile.RepairOptions).OnlyEditsFollowed
+	var _ bool = new(reconcile.RepairOptions).UnlimitedRestores
 	var _ reconcile.RepairOptions
 	var _ map[reconcile.RepairStage]bool
 	var _ reconcile.RepairStage = reconcile.RepairStarted
