@@ -34,13 +34,14 @@ func (c watchedConn) Write(p []byte) (int, error) {
 
 // The whole process stops for more than a budget during each call, as under a CPU limit. A virtual clock cannot show that.
 func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
-	const buyers, warmUp, maxPipelines = 200, 15, 60
+	const buyers, warmUp, maxStalls = 200, 15, 25
 	const longBudget = 250 * time.Millisecond
-	var pipelines atomic.Int64
+	var pipelines, stalls atomic.Int64
 	var stopping sync.Mutex
 	stop := func() {
-		if n := pipelines.Add(1); n > warmUp && n <= maxPipelines && stopping.TryLock() {
+		if pipelines.Add(1) > warmUp && stalls.Load() <= maxStalls && stopping.TryLock() {
 			defer stopping.Unlock()
+			stalls.Add(1)
 			check(exec.Command("sh", "-c", "kill -STOP $PPID; sleep 0.3; kill -CONT $PPID").Run())
 		}
 	}
@@ -76,11 +77,12 @@ func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
 		}
 	}
 	all.Wait()
-	if winners.Load() != buyers || pipelines.Load() > maxPipelines {
-		t.Errorf("%d winners in %d pipelines, want %d in at most %d", winners.Load(), pipelines.Load(), buyers, maxPipelines)
+	// A limit that shrinks needs more stalls. Pipelines are no measure: on a busy host, many small ones pass between two stalls.
+	if winners.Load() != buyers || stalls.Load() > maxStalls {
+		t.Errorf("%d winners in %d stalls, want %d in at most %d", winners.Load(), stalls.Load(), buyers, maxStalls)
 	}
 
-	pipelines.Store(maxPipelines) // ends the stalls
+	stalls.Store(maxStalls + 1) // ends the stalls
 	replay := requestOf(sale, 0)
 	replay.Retry = true
 	must(g.Reserve(t.Context(), replay))
