@@ -66,8 +66,15 @@ func (k *skuReading) soldCompared() bool {
 type sales struct {
 	active, units int64
 	first         int64 // the oldest of the versions
-	// The shop may move units back to a rolled version for its late payments. They count as far as both sides show it.
-	regained, takenOut int64
+	regained      int64 // added by the shop to rolled versions for late payments, and not yet given up by a later one
+}
+
+// moveBack counts regained units as far as the shop has lowered a later version's total. Withheld units do not qualify:
+// the shop counts them as sold.
+func (s *sales) moveBack(lowered int64) {
+	moved := max(min(s.regained, lowered), 0)
+	s.regained -= moved
+	s.units += moved
 }
 
 // oversoldVersions finds versions with more active orders than units. Versions that rolls have joined count as one,
@@ -86,15 +93,16 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 			joined = sales{first: v.Number}
 		}
 		joined.active += own.active
-		joined.takenOut += v.Booked.Withheld + v.Booked.Followed
 		if v.Kept != nil && k.hasCounted(v.Successor) {
 			joined.units += *v.Kept
+			joined.moveBack(v.Booked.Followed)
 			joined.regained += max(min(own.active, k.shopUnits(v))-*v.Kept, 0)
 			before[v.Successor] = joined
 			continue
 		}
-		joined.takenOut -= own.units - k.total(v) // already counted by unitsFor
-		joined.units += own.units + max(min(joined.regained, joined.takenOut), 0)
+		joined.units += own.units
+		restored := own.units - k.total(v) // already counted by unitsFor
+		joined.moveBack(v.Booked.Followed - restored)
 		switch {
 		case joined.active <= joined.units:
 		case joined.first == v.Number:

@@ -160,3 +160,39 @@ func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
 		})
 	}
 }
+
+// Only a unit that a later version has given up can cover a late payment.
+func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
+	const soldOffline, writtenOff = "sold = sold + 1", "total = total - 1"
+	for name, c := range map[string]struct{ beforeRoll, afterRoll string }{
+		"sold offline before the roll": {beforeRoll: soldOffline},
+		"sold offline after the roll":  {afterRoll: soldOffline},
+		"written off before the roll":  {beforeRoll: writtenOff},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSelling(t, 3)
+			withdraw := func(change string, from reservation.Scope) {
+				if change != "" {
+					s.sql(`UPDATE shop.stock SET `+change+` WHERE activity_version = $1`, from.Version)
+					s.twice()
+					s.followDown()
+					s.equal("on sale", s.availableIn(from), []int64{2})
+				}
+			}
+			late := s.sell(2)
+			s.cancel(late...)
+			s.want(s.twice(), "returned=2", 3)
+			withdraw(c.beforeRoll, s.scope)
+			next := s.roll()
+			withdraw(c.afterRoll, next)
+			s.buy(next, "kim")
+			s.buy(next, "lee")
+			if c.beforeRoll != soldOffline { // otherwise the first payment takes the unit that the old version kept
+				late = late[:1]
+			}
+			s.sql(`UPDATE shop.stock SET total = $1, sold = $1 WHERE activity_version = $2`, len(late), s.scope.Version)
+			s.setStatus("PAID", 0, late)
+			s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 1)
+		})
+	}
+}
