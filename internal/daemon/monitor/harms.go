@@ -34,7 +34,7 @@ type stockWatch struct {
 	mu      sync.Mutex                      // other jobs write these:
 	stored  pgstore.StockHarms              // the last measurement
 	expired map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
-	waiting map[reservation.VersionID]int64 // see [expiredButWaiting]
+	waiting map[reservation.VersionID]int64 // see [expiredWithoutClaim]
 	blocked map[reservation.VersionID]int64 // cancelled orders whose return has long been blocked
 	swept   time.Time                       // when the job returns last dealt with the cancelled orders
 }

@@ -51,11 +51,12 @@ func (m *Monitor) inherit(ctx context.Context) error {
 func (w *stockWatch) inherit(stored pgstore.StockHarms, now time.Time) {
 	*w = stockWatch{
 		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: map[reservation.VersionID]time.Time{},
-		unwatched: map[reservation.VersionID]bool{}, expired: map[reservation.VersionID]int64{},
+		unwatched: map[reservation.VersionID]bool{}, expired: map[reservation.VersionID]int64{}, waiting: map[reservation.VersionID]int64{},
 	}
 	for _, h := range stored.Unsold {
 		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
 		w.expired[h.Sale] = h.Expired
+		w.waiting[h.Sale] = h.Expired
 	}
 	for _, h := range stored.Lacking {
 		w.lacking[h.Sale] = now.Add(-h.Lasted)

@@ -15,13 +15,10 @@ func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 	w := &m.harms
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	unsold := stillUnsold(w.stored.Unsold, w.expired, seen.Unreleased)
+	waiting := expiredWithoutClaim(seen)
+	unsold := stillUnsold(w.stored.Unsold, w.waiting, waiting)
+	w.waiting = waiting
 	w.expired = seen.Unreleased
-	if seen.Complete {
-		waiting := expiredButWaiting(seen)
-		unsold = stillUnsold(unsold, w.waiting, waiting)
-		w.waiting = waiting
-	}
 	if !seen.Complete || slices.Equal(unsold, w.stored.Unsold) {
 		return nil
 	}
@@ -29,13 +26,12 @@ func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 	return m.stores.Postgres.NoteStockHarms(ctx, w.stored)
 }
 
-// expiredButWaiting counts the expired reservations whose message is queued, as after a resend. A measurement includes
-// those that are due for a check.
-func expiredButWaiting(seen fencer.Seen) map[reservation.VersionID]int64 {
+// expiredWithoutClaim ignores where the messages are: a message that leaves the queue, or cannot be read, frees no unit.
+func expiredWithoutClaim(seen fencer.Seen) map[reservation.VersionID]int64 {
 	counts := map[reservation.VersionID]int64{}
 	for scope, unanswered := range seen.Unanswered {
 		for _, u := range unanswered {
-			if u.Queued && u.SeenAtMS >= u.ExpiresAtMS {
+			if u.SeenAtMS >= u.ExpiresAtMS {
 				counts[scope.VersionID()]++
 			}
 		}

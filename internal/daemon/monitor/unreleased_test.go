@@ -1,0 +1,32 @@
+package monitor
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestAUnitStaysUnsoldUntilItsReservationHasAClaim(t *testing.T) {
+	scope := reservation.Scope{ActivityID: "1", SKUID: "2", Version: 1}
+	count := func(unanswered ...pass.Unanswered) map[reservation.VersionID]int64 {
+		for i := range unanswered {
+			unanswered[i].SeenAtMS = unanswered[i].ExpiresAtMS + 1
+		}
+		return expiredWithoutClaim(fencer.Seen{Unanswered: map[reservation.Scope][]pass.Unanswered{scope: unanswered}})
+	}
+	measured := []pgstore.SaleHarm{{Sale: scope.VersionID(), Units: 1, Expired: 1}}
+	states := []pass.Unanswered{{Queued: true}, {Consumed: true}, {Unread: true}, {}}
+	for _, before := range states {
+		if unsold := stillUnsold(measured, count(before), count()); len(unsold) != 0 {
+			t.Errorf("%+v, then claimed: %+v, want no unsold unit", before, unsold)
+		}
+		for _, now := range states {
+			if len(stillUnsold(measured, count(before), count(now))) != 1 {
+				t.Errorf("%+v, then %+v: the unit is no longer reported", before, now)
+			}
+		}
+	}
+}
