@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"regexp"
 	"slices"
 	"sync/atomic"
@@ -88,12 +89,17 @@ func TestDefaultsServeARushWithoutAlerts(t *testing.T) {
 	// A known limit, stated in the client guide. Five gateways stand for 150, and two calls from each fill the budget, so
 	// even the smallest increase of their limits can cause timeouts. TEST_SEED=18717311 shows it.
 	const largestQuietFleet = 4
-	for name, c := range layouts {
-		c.gateways = min(c.gateways, largestQuietFleet)
+	all := maps.Clone(layouts)
+	all["largest quiet fleet"] = layout{largestQuietFleet, 1}
+	for name, c := range all {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 30, func(s *shop) {
 				atMost(s, "P99", s.rush(c, 100, client.Options{}).percentile(99), time.Second)
-				for _, alerting := range []string{shedName, "seckill_redis_timeout_total", "seckill_redis_outcome_unknown_total"} {
+				equal(s, "shed", s.counter(shedName), 0)
+				if c.gateways > largestQuietFleet {
+					return
+				}
+				for _, alerting := range []string{"seckill_redis_timeout_total", "seckill_redis_outcome_unknown_total"} {
 					equal(s, alerting, s.counter(alerting), 0)
 				}
 			})

@@ -59,7 +59,7 @@ func randomLoad(r *rand.Rand) load {
 // SYSTEM_BUSY then depends on the pool's state, with or without admission control. The client guide states this limit.
 func (l load) needsIdleConnection() bool {
 	slowest := l.RoundTrip + l.Jitter
-	return l.Stall+slowest >= budget && 2*slowest >= budget
+	return l.PerSecond > 0 && l.Stall+slowest >= budget && 2*slowest >= budget
 }
 
 // busy plays the load, and returns how many buyers were told SYSTEM_BUSY.
