@@ -162,7 +162,7 @@ func (k *skuReading) shopUnits(v Version) int64 {
 	return shop.Counter.Total - max(shop.Counter.Sold-shop.Orders.Active, 0)
 }
 
-func (s sales) oversold(at *scopeReading, of string) contradiction {
+func (s *sales) oversold(at *scopeReading, of string) contradiction {
 	return contradiction{
 		check: CheckOversold, scope: at.Scope, cause: "active", lo: s.active - s.units, hi: s.active - s.units,
 		message: fmt.Sprintf("%d active orders of %s %d units", s.active, of, s.units),
