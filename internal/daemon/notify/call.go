@@ -87,9 +87,10 @@ func (c call) news() bool {
 }
 
 // awaitsAllClear reports whether some troubles have ended while the others are gone too, but not for long enough. A call
-// would then say both that only a part is over and that nothing is wrong.
+// would then say both that only a part is over and that nothing is wrong. An operator's pause may continue.
 func (c call) awaitsAllClear() bool {
-	return !c.worse() && c.level != inspect.Good && c.headline.Level == inspect.Good
+	gone := c.headline.Level == inspect.Good || c.faultless && !onlyReminders(c.troubles)
+	return !c.worse() && c.level != inspect.Good && gone
 }
 
 // namedTroubles is how many troubles of one sort a call names.

@@ -46,6 +46,7 @@ type situation struct {
 	level     string
 	troubles  []record // those that count, by key
 	headline  inspect.Headline
+	faultless bool      // the headline shows no trouble other than reminders
 	changedAt time.Time // when a trouble last began or ended
 }
 
@@ -96,6 +97,7 @@ func (w *watch) look(r reading, onDuty bool) situation {
 	// A call that is late must not show the good moment of a trouble that flaps.
 	if began || ended || !slices.ContainsFunc(w.now.troubles, func(known record) bool { return known.missed > 0 }) {
 		w.now.headline = r.Headline
+		w.now.faultless = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
 	}
 	return w.now
 }
