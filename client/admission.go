@@ -210,7 +210,7 @@ func (a *admission) flushBurst(q *queue, now time.Duration) {
 	if w == nil || wait > rampBudgets*a.g.o.Budget || now < n.overloadedUntil || n.queued > n.spareCalls() {
 		return
 	}
-	if !a.due(q, max(w.arrived+wait/2, n.recent.crowdUntil(wait/2)), now) {
+	if !a.due(q, max(w.arrived+wait/2, n.arrivingUntil(wait/2)), now) {
 		return
 	}
 	for a.launch(q, maxPipeline, now) {

@@ -147,10 +147,25 @@ func (r *recentArrivals) add(now time.Duration) {
 
 // crowdUntil is the last time at which the preceding window holds a crowd, if nobody else arrives.
 func (r *recentArrivals) crowdUntil(window time.Duration) time.Duration {
-	if r.count < nodeCrowd {
+	return r.atLeastUntil(nodeCrowd, window)
+}
+
+// atLeastUntil is crowdUntil for a number of arrivals, up to nodeCrowd.
+func (r *recentArrivals) atLeastUntil(arrivals uint64, window time.Duration) time.Duration {
+	if r.count < arrivals {
 		return 0
 	}
-	return r.times[r.count%nodeCrowd] + window
+	return r.times[(r.count-arrivals)%nodeCrowd] + window
+}
+
+// arrivingUntil is when the queued requests count as a burst that has ended, if nobody else arrives. Requests wait for
+// two windows, so a backlog of over two crowds may come from a rush. Most of it must then be older than one window,
+// or a random dip in that rush would pass for its end.
+func (n *node) arrivingUntil(window time.Duration) time.Duration {
+	if queued := n.queued; queued > 2*nodeCrowd {
+		return n.recent.atLeastUntil(min(uint64(queued)/4, nodeCrowd), window)
+	}
+	return n.recent.crowdUntil(window)
 }
 
 // inRush reports whether demand explains slow replies.

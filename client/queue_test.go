@@ -21,3 +21,27 @@ func TestFullQueueShedsAtOnce(t *testing.T) {
 		t.Errorf("%d queued: %v", queued, last.shed)
 	}
 }
+
+func TestADipInARushIsNotTheEndOfABurst(t *testing.T) {
+	t.Parallel()
+	const window = 40 * time.Millisecond
+	for _, c := range []struct {
+		earlier, recent int // queued requests from before the last window, and from within it
+		arriving        bool
+	}{
+		{80, 80, true}, {75, 47, true}, {60, 40, true}, // a rush
+		{120, 0, false}, {100, 20, false}, {400, 40, false}, // a burst
+		{40, 40, false}, // a steady load
+	} {
+		n := node{queued: c.earlier + c.recent}
+		for range c.earlier {
+			n.recent.add(window / 2)
+		}
+		for range c.recent {
+			n.recent.add(window * 3 / 2)
+		}
+		if got := n.arrivingUntil(window) > 2*window; got != c.arriving {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
