@@ -71,11 +71,27 @@ func (c *campaign) awaitAnswers() {
 	c.expectf(c.within(tooLong, func() bool { return len(c.unanswered()) == 0 }), "queue: buyers get no answer")
 }
 
+// followReminder resumes the sales if a pause has lasted through incidents until its reminder. Any other new
+// notification remains to be checked.
+func (c *campaign) followReminder() {
+	calls := c.newCalls()
+	if len(calls) == 0 || !strings.HasPrefix(calls[len(calls)-1].Lines[0], "Reminder:") || !slices.ContainsFunc(c.articles, c.heldBack) {
+		return
+	}
+	if len(calls) == 1 {
+		c.callsJudged = len(c.phone.heard())
+	}
+	c.resumeAll(step{"resume"})
+}
+
 // awaitRecovery ends an incident whose cause is gone: its tasks must close, and an all-clear must follow. It may
 // have opened only tasks of the given kinds.
 func (c *campaign) awaitRecovery(kinds ...string) {
 	const limit = 12 * time.Minute // the all-clear of a recurring incident is delayed
-	over := c.within(limit, func() bool { return len(c.tasks()) == 0 && !c.phone.rings() })
+	over := c.within(limit, func() bool {
+		c.followReminder()
+		return len(c.tasks()) == 0 && !c.phone.rings()
+	})
 	c.expectf(over, "step: an incident outlasts its cause: %v; %s", c.tasks(), c.headline())
 	c.notef("recovered: %v", c.phone.heard()[c.callsJudged:])
 	for _, t := range c.allTasks()[len(c.opened):] {
