@@ -62,6 +62,14 @@ func (l load) needsIdleConnection() bool {
 	return l.PerSecond > 0 && l.Stall+slowest >= budget && 2*slowest >= budget
 }
 
+// burstExceedsWorstCase reports whether a burst that has waited for one budget cannot connect and be served in the
+// remaining two. The client guide states this limit of setting only Budget.
+func (l load) burstExceedsWorstCase() bool {
+	slowest := l.RoundTrip + l.Jitter
+	work := time.Duration(l.Burst) * (acceptTime + markTime)
+	return l.Budget != 0 && 2*slowest > budget && 3*slowest+work > 2*budget
+}
+
 // busy plays the load, and returns how many buyers were told SYSTEM_BUSY.
 func (l load) busy(t *testing.T) int {
 	t.Helper()
@@ -107,7 +115,7 @@ func TestAdmissionServesWhatRedisCan(t *testing.T) {
 		off := on
 		off.QueueWait = -1
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
-			if on.needsIdleConnection() {
+			if on.needsIdleConnection() || on.burstExceedsWorstCase() {
 				if left := on.play(t).unanswered(); left > 0 && off.play(t).unanswered() == 0 {
 					t.Errorf("%d buyers stay unanswered only with admission control: %+v", left, on)
 				}
