@@ -94,15 +94,17 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 		}
 		joined.active += own.active
 		if v.Kept != nil && k.hasCounted(v.Successor) {
-			joined.units += *v.Kept
+			kept := max(*v.Kept-k.stillWithheld(v), 0)
+			joined.units += kept
 			joined.moveBack(v.Booked.Followed)
-			joined.regained += max(min(own.active, k.shopUnits(v))-*v.Kept, 0)
+			joined.regained += max(min(own.active, k.shopUnits(v))-kept, 0)
 			before[v.Successor] = joined
 			continue
 		}
 		joined.units += own.units
 		restored := own.units - k.total(v) // already counted by unitsFor
-		joined.moveBack(v.Booked.Followed - restored)
+		noLongerWithheld := v.Booked.Withheld - k.stillWithheld(v)
+		joined.moveBack(v.Booked.Followed - max(restored-noLongerWithheld, 0))
 		switch {
 		case joined.active <= joined.units:
 		case joined.first == v.Number:
@@ -158,8 +160,17 @@ func (k *skuReading) unitsFor(v Version) int64 {
 
 // shopUnits is how many active orders the shop's stock table allows the version, or 0 if it has no row.
 func (k *skuReading) shopUnits(v Version) int64 {
+	return k.Sold[v.Number].Counter.Total - k.soldWithoutOrder(v)
+}
+
+// stillWithheld is the withheld units that the shop has not given back to an order, such as those sold offline.
+func (k *skuReading) stillWithheld(v Version) int64 {
+	return min(v.Booked.Withheld, k.soldWithoutOrder(v))
+}
+
+func (k *skuReading) soldWithoutOrder(v Version) int64 {
 	shop := k.Sold[v.Number]
-	return shop.Counter.Total - max(shop.Counter.Sold-shop.Orders.Active, 0)
+	return max(shop.Counter.Sold-shop.Orders.Active, 0)
 }
 
 func (s *sales) oversold(at *scopeReading, of string) contradiction {

@@ -187,12 +187,30 @@ func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 			withdraw(c.afterRoll, next)
 			s.buy(next, "kim")
 			s.buy(next, "lee")
-			if c.beforeRoll != soldOffline { // otherwise the first payment takes the unit that the old version kept
-				late = late[:1]
-			}
-			s.sql(`UPDATE shop.stock SET total = $1, sold = $1 WHERE activity_version = $2`, len(late), s.scope.Version)
-			s.setStatus("PAID", 0, late)
+			s.sql(`UPDATE shop.stock SET total = sold + 1 WHERE activity_version = $1`, s.scope.Version)
+			s.setStatus("PAID", 1, late[:1])
 			s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 1)
 		})
 	}
+}
+
+func TestAReversedRefundDoesNotUseTheUnitThatWasMovedBack(t *testing.T) {
+	s := newSelling(t, 2)
+	late := s.sell(1)
+	s.cancel(late...)
+	s.want(s.twice(), "returned=1", 2)
+	next := s.roll()
+	const resize = `UPDATE shop.stock SET total = total + $1 WHERE activity_version = $2`
+	s.sql(resize, 1, s.scope.Version)
+	s.sql(resize, -1, next.Version)
+	s.setStatus("PAID", 1, late)
+	s.followDown()
+
+	s.buy(next, "kim")
+	s.setStatus("CANCELLED", 0, []string{"kim"})
+	s.twice()
+	s.followDown()
+	s.equal("withheld", s.text(`SELECT sum(withheld)::text FROM seckill.scope_allocation`), "1")
+	s.setStatus("PAID", 0, []string{"kim"})
+	s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 0)
 }
