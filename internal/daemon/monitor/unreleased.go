@@ -15,11 +15,14 @@ func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 	w := &m.harms
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.expired = seen.Unreleased
+	if !seen.Complete {
+		return nil
+	}
 	waiting := expiredWithoutClaim(seen)
 	unsold := stillUnsold(w.stored.Unsold, w.waiting, waiting)
 	w.waiting = waiting
-	w.expired = seen.Unreleased
-	if !seen.Complete || slices.Equal(unsold, w.stored.Unsold) {
+	if slices.Equal(unsold, w.stored.Unsold) {
 		return nil
 	}
 	w.stored.Unsold = unsold

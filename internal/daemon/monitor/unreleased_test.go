@@ -30,3 +30,16 @@ func TestAUnitStaysUnsoldUntilItsReservationHasAClaim(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIncompleteCheckDoesNotHideALaterDecrease(t *testing.T) {
+	sale := reservation.VersionID{ActivityID: "1", SKUID: "2", Version: 1}
+	var m Monitor
+	m.harms.stored.Unsold = []pgstore.SaleHarm{{Sale: sale, Units: 24, Expired: 24}}
+	m.harms.waiting = map[reservation.VersionID]int64{sale: 24}
+	if err := m.noteUnreleased(t.Context(), fencer.Seen{Complete: false}); err != nil {
+		t.Fatal(err)
+	}
+	if unsold := stillUnsold(m.harms.stored.Unsold, m.harms.waiting, nil); len(unsold) != 0 {
+		t.Errorf("after every buyer has a claim: %+v, want no unsold unit", unsold)
+	}
+}
