@@ -79,7 +79,10 @@ func (c *campaign) followReminder() {
 		return
 	}
 	if len(calls) == 1 {
-		c.callsJudged = len(c.phone.heard())
+		heard := c.phone.heard()
+		wasCritical := len(heard) > 1 && heard[len(heard)-2].Level == critical
+		c.expectf(calls[0].Level == warning || wasCritical, "calls: a reminder makes the status critical: %v", calls[0])
+		c.callsJudged = len(heard)
 	}
 	c.resumeAll(step{"resume"})
 }
