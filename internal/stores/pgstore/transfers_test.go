@@ -212,3 +212,32 @@ func TestTransferVersions(t *testing.T) {
 		t.Errorf("transfers, the oldest first: %+v", v.Transfers)
 	}
 }
+
+func TestTransferAgeIgnoresOnlyBookedWithdrawalsFromClosedBuckets(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	sellingIn(t, db, 1, 2, time.Hour)
+	conn := connect(t, db.url)
+	for _, c := range []struct {
+		state          string
+		amount, booked int
+		ages           bool
+	}{
+		{"ACTIVE", -1, 1, true},
+		{"PAUSED", -1, 1, true},
+		{"CLOSED", -1, 1, false},
+		{"CLOSED", -1, 0, true},
+		{"CLOSED", 1, 1, true},
+	} {
+		exec(t, conn, `DELETE FROM seckill.stock_supply`)
+		exec(t, conn, `UPDATE seckill.scope SET state = $1`, c.state)
+		exec(t, conn, `
+			INSERT INTO seckill.stock_supply (supply_id, activity_id, sku_id, activity_version, bucket_id, amount, booked, state, request_id, reason, created_by, created_at)
+			SELECT 's1', activity_id, sku_id, activity_version, bucket_id, $1, $2, 'OUT', 'r1', 'test', 'test', now() - interval '2 hours'
+			FROM seckill.scope WHERE bucket_id = 1`, c.amount, c.booked)
+		pending, oldest, err := db.store.OpenTransfers(t.Context())
+		if err != nil || pending != 1 || (oldest > time.Hour) != c.ages {
+			t.Errorf("%+v: %d pending, the oldest for %s, %v", c, pending, oldest, err)
+		}
+	}
+}

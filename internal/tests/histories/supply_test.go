@@ -96,7 +96,10 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
 		waitsByDesign := row.Kind == "withheld" || row.Kind == "followed"
 		awaitsRelease := waitsByDesign && row.Amount < 0 && moved < row.Booked && sums.available == 0 && row.Booked-moved <= sums.undecided
-		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack || awaitsRelease, "L1: a supply stays open: %+v", row)
+		closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
+		empty := c.redis.HGet(c.ctx, scope.StockKey(), "available").Val() == "0"
+		leftBehind := waitsByDesign && row.Amount < 0 && moved < row.Booked && closed && empty
+		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack || awaitsRelease || leftBehind, "L1: a supply stays open: %+v", row)
 		if moved != row.Booked {
 			short := row.Booked - moved
 			if row.Amount > 0 {
@@ -106,7 +109,6 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 			told := c.asks(scope, "stuck_transfer") || waitsByDesign
 			noUnitIsFree := c.excuse(row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
 			// A closed bucket sells nothing. A roll has left its withdrawn units behind, or a person has been told of its damage.
-			closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
 			known := noUnitIsFree || closed && (short > 0 || c.excuse(c.damaged[slotOf(scope)] && c.asks(scope, recounted...)))
 			c.expectf(known, "L2: Redis and the shop disagree on a supply: %+v, %d moved", row, moved)
 		}
