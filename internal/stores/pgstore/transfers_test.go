@@ -213,24 +213,25 @@ func TestTransferVersions(t *testing.T) {
 	}
 }
 
-func TestTransferAgeIgnoresOnlyBookedWithdrawalsFromClosedBuckets(t *testing.T) {
+func TestTransferAgeIgnoresOnlyBookedWithdrawalsFromClosedVersions(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	sellingIn(t, db, 1, 2, time.Hour)
 	conn := connect(t, db.url)
 	for _, c := range []struct {
-		state          string
+		state, sibling string
 		amount, booked int
 		ages           bool
 	}{
-		{"ACTIVE", -1, 1, true},
-		{"PAUSED", -1, 1, true},
-		{"CLOSED", -1, 1, false},
-		{"CLOSED", -1, 0, true},
-		{"CLOSED", 1, 1, true},
+		{"ACTIVE", "ACTIVE", -1, 1, true},
+		{"PAUSED", "PAUSED", -1, 1, true},
+		{"CLOSED", "ACTIVE", -1, 1, true},
+		{"CLOSED", "CLOSED", -1, 1, false},
+		{"CLOSED", "CLOSED", -1, 0, true},
+		{"CLOSED", "CLOSED", 1, 1, true},
 	} {
 		exec(t, conn, `DELETE FROM seckill.stock_supply`)
-		exec(t, conn, `UPDATE seckill.scope SET state = $1`, c.state)
+		exec(t, conn, `UPDATE seckill.scope SET state = CASE bucket_id WHEN 1 THEN $1 ELSE $2 END`, c.state, c.sibling)
 		exec(t, conn, `
 			INSERT INTO seckill.stock_supply (supply_id, activity_id, sku_id, activity_version, bucket_id, amount, booked, state, request_id, reason, created_by, created_at)
 			SELECT 's1', activity_id, sku_id, activity_version, bucket_id, $1, $2, 'OUT', 'r1', 'test', 'test', now() - interval '2 hours'

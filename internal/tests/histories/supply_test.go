@@ -98,7 +98,8 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 		awaitsRelease := waitsByDesign && row.Amount < 0 && moved < row.Booked && sums.available == 0 && row.Booked-moved <= sums.undecided
 		closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
 		empty := c.redis.HGet(c.ctx, scope.StockKey(), "available").Val() == "0"
-		leftBehind := waitsByDesign && row.Amount < 0 && moved < row.Booked && closed && empty
+		selling := slices.ContainsFunc(c.buckets(), func(b bucket) bool { return b.Version == version && b.State != "CLOSED" })
+		leftBehind := waitsByDesign && row.Amount < 0 && moved < row.Booked && closed && empty && !selling
 		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack || awaitsRelease || leftBehind, "L1: a supply stays open: %+v", row)
 		if moved != row.Booked {
 			short := row.Booked - moved
