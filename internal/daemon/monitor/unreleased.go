@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,10 +17,14 @@ func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.expired = seen.Unreleased
-	if !seen.Complete {
+	waiting := expiredWithoutClaim(seen)
+	if !seen.Complete { // it may have missed a sale, which then keeps its count
+		for sale, before := range w.waiting {
+			waiting[sale] = cmp.Or(waiting[sale], before)
+		}
+		w.waiting = waiting
 		return nil
 	}
-	waiting := expiredWithoutClaim(seen)
 	unsold := stillUnsold(w.stored.Unsold, w.waiting, waiting)
 	w.waiting = waiting
 	if slices.Equal(unsold, w.stored.Unsold) {

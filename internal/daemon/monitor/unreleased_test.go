@@ -43,3 +43,17 @@ func TestAnIncompleteCheckDoesNotHideALaterDecrease(t *testing.T) {
 		t.Errorf("after every buyer has a claim: %+v, want no unsold unit", unsold)
 	}
 }
+
+func TestADecreaseDuringIncompleteChecksIsNotSubtractedTwice(t *testing.T) {
+	scope := reservation.Scope{ActivityID: "1", SKUID: "2", Version: 1}
+	var m Monitor
+	m.harms.waiting = map[reservation.VersionID]int64{scope.VersionID(): 100}
+	seen := fencer.Seen{Unanswered: map[reservation.Scope][]pass.Unanswered{scope: make([]pass.Unanswered, 24)}}
+	if err := m.noteUnreleased(t.Context(), seen); err != nil {
+		t.Fatal(err)
+	}
+	measured := []pgstore.SaleHarm{{Sale: scope.VersionID(), Units: 24, Expired: 24}}
+	if unsold := stillUnsold(measured, m.harms.waiting, expiredWithoutClaim(seen)); len(unsold) != 1 || unsold[0].Units != 24 {
+		t.Errorf("got %+v, want 24 unsold units", unsold)
+	}
+}
