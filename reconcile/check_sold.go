@@ -103,7 +103,7 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 		}
 		joined.units += own.units
 		restored := own.units - k.total(v) // already counted by unitsFor
-		noLongerWithheld := v.Booked.Withheld - k.stillWithheld(v)
+		noLongerWithheld := max(v.Booked.Withheld-k.stillWithheld(v), 0)
 		joined.moveBack(v.Booked.Followed - max(restored-noLongerWithheld, 0))
 		switch {
 		case joined.active <= joined.units:
@@ -165,7 +165,7 @@ func (k *skuReading) shopUnits(v Version) int64 {
 
 // stillWithheld is the withheld units that the shop has not given back to an order, such as those sold offline.
 func (k *skuReading) stillWithheld(v Version) int64 {
-	return min(v.Booked.Withheld, k.soldWithoutOrder(v))
+	return min(max(v.Booked.Withheld, 0), k.soldWithoutOrder(v)) // 0.3.0 could store a negative number
 }
 
 func (k *skuReading) soldWithoutOrder(v Version) int64 {
