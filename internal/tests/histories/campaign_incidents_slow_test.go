@@ -28,9 +28,14 @@ func (c *campaign) within(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// newCalls lists the notifications that no incident accounts for yet, without the all-clears.
-func (c *campaign) newCalls() []call {
-	return slices.DeleteFunc(c.phone.heard()[c.callsJudged:], func(one call) bool { return one.Level == good })
+// newCalls lists the notifications that no incident accounts for yet, without the all-clears and due reminders.
+func (c *campaign) newCalls() (calls []call) {
+	for i, one := range c.noteReminders() {
+		if i >= c.callsJudged && one.Level != good && !c.dueReminders[i] {
+			calls = append(calls, one)
+		}
+	}
+	return calls
 }
 
 func (c *campaign) allTasks() []string {
@@ -69,22 +74,6 @@ func (c *campaign) unanswered() []*purchase {
 
 func (c *campaign) awaitAnswers() {
 	c.expectf(c.within(tooLong, func() bool { return len(c.unanswered()) == 0 }), "queue: buyers get no answer")
-}
-
-// followReminder resumes the sales if a pause has lasted through incidents until its reminder. Any other new
-// notification remains to be checked.
-func (c *campaign) followReminder() {
-	calls := c.newCalls()
-	if len(calls) == 0 || !strings.HasPrefix(calls[len(calls)-1].Lines[0], "Reminder:") || !slices.ContainsFunc(c.articles, c.heldBack) {
-		return
-	}
-	if len(calls) == 1 {
-		heard := c.phone.heard()
-		wasCritical := len(heard) > 1 && heard[len(heard)-2].Level == critical
-		c.expectf(calls[0].Level == warning || wasCritical, "calls: a reminder makes the status critical: %v", calls[0])
-		c.callsJudged = len(heard)
-	}
-	c.resumeAll(step{"resume"})
 }
 
 // awaitRecovery ends an incident whose cause is gone: its tasks must close, and an all-clear must follow. It may

@@ -27,6 +27,9 @@ func (c *campaign) pause(s step) {
 	}
 	named := s.option("sku") != ""
 	for _, a := range c.chosen(s) {
+		if !a.paused {
+			a.pausedAt = time.Now()
+		}
 		a.pauses = pauses{paused: true, byName: a.byName || named, everAsActivity: a.everAsActivity || !named}
 	}
 	c.switchTo(lua.StatePaused, s)
@@ -94,10 +97,4 @@ func (c *campaign) judgeStates() {
 		states := c.states(a)
 		c.expectf(slices.Equal(states, []string{want}), "pause: a SKU is not as the operator left it: %s is %v, not %s", a.sku, states, want)
 	}
-}
-
-// expectReminder follows a long pause.
-func (c *campaign) expectReminder() {
-	c.awaitCall(time.Minute, warning, reason)
-	c.resumeAll(step{"resume"})
 }

@@ -32,12 +32,17 @@ type campaign struct {
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
 	limitUsedUntil time.Time // when the releases after a faulty consumer leave the window
+
+	dueReminders      []bool // for each notification so far
+	remindersFollowed int    // how many of them the operator has acted on
+	longPauseSeenAt   time.Time
 }
 
 // An article is one SKU, with its own ledger.
 type article struct {
 	activity, sku string
 	granted       int64
+	pausedAt      time.Time
 	pauses
 }
 
@@ -199,6 +204,7 @@ func (c *campaign) pass(span time.Duration) {
 	for end := time.Now().Add(span); time.Now().Before(end); sleepUntilOffset(shopsOffset) {
 		c.setClocks()
 		c.played = append(c.played, step{"second"})
+		c.noteReminders()
 		backlog := c.backlog()
 		for _, r := range backlog[:min(len(backlog), int(c.sale.number("pace")))] {
 			if !c.stands("consumer") {
