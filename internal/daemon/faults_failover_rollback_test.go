@@ -248,7 +248,9 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	m := newSale(t, stack, unhurried, busy, leftToHand).market(20)
+	// There is no consumer, so a message that the early check resent would stay queued and prevent its release.
+	noEarlyCheck := func(c *config.Config) { c.Fencer.FirstLook = 0 }
+	m := newSale(t, stack, unhurried, busy, leftToHand, noEarlyCheck).market(20)
 	running := m.serve()
 	for range 6 {
 		m.takeOrdered()
