@@ -135,6 +135,22 @@ func TestStockInTheLastVersionEndsTheOversaleOfARolledOne(t *testing.T) {
 	s.equal("once that is sold too", oversold(), 1)
 }
 
+// paidLateAfterARoll pays a cancelled order of a rolled version. For that, the shop adds units to the old version's
+// total, and removes units from the next one's.
+func paidLateAfterARoll(t *testing.T, units int64, added, removed int) (s *sale, next reservation.Scope) {
+	t.Helper()
+	s = newSelling(t, units)
+	late := s.sell(1)
+	s.cancel(late...)
+	s.want(s.twice(), "returned=1", units)
+	next = s.roll()
+	const resize = `UPDATE shop.stock SET total = total + $1 WHERE activity_version = $2`
+	s.sql(resize, added, s.scope.Version)
+	s.sql(resize, -removed, next.Version)
+	s.setStatus("PAID", added, late)
+	return s, next
+}
+
 func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
 	for name, c := range map[string]struct{ added, removed, oversold int }{
 		"moved back":                       {1, 1, 0},
@@ -142,15 +158,7 @@ func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
 		"the old version does not have it": {0, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSelling(t, 1)
-			late := s.sell(1)
-			s.cancel(late...)
-			s.want(s.twice(), "returned=1", 1)
-			next := s.roll()
-			const resize = `UPDATE shop.stock SET total = total + $1 WHERE activity_version = $2`
-			s.sql(resize, c.added, s.scope.Version)
-			s.sql(resize, -c.removed, next.Version)
-			s.setStatus("PAID", c.added, late)
+			s, next := paidLateAfterARoll(t, 1, c.added, c.removed)
 			if c.removed == 0 {
 				s.buy(next, "kim")
 			}
@@ -195,15 +203,7 @@ func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 }
 
 func TestAReversedRefundDoesNotUseTheUnitThatWasMovedBack(t *testing.T) {
-	s := newSelling(t, 2)
-	late := s.sell(1)
-	s.cancel(late...)
-	s.want(s.twice(), "returned=1", 2)
-	next := s.roll()
-	const resize = `UPDATE shop.stock SET total = total + $1 WHERE activity_version = $2`
-	s.sql(resize, 1, s.scope.Version)
-	s.sql(resize, -1, next.Version)
-	s.setStatus("PAID", 1, late)
+	s, next := paidLateAfterARoll(t, 2, 1, 1)
 	s.followDown()
 
 	s.buy(next, "kim")
