@@ -225,18 +225,22 @@ func (s *shop) interrupt(apply []string) {
 	s.must(err)
 	cmd := s.command(apply...)
 	s.must(cmd.Start())
-	stacktest.Eventually(s.t, func() error {
-		if s.number(s.db, `SELECT count(*) FROM pg_index WHERE NOT indisvalid`) == 0 {
-			return errors.New("no index is being built")
-		}
-		return nil
+	// Migrations build indexes too, but those can finish before they are cut off.
+	const waitingBuild = `FROM pg_stat_progress_create_index WHERE relid = 't_order'::regclass AND phase = 'waiting for writers before build'`
+	stacktest.Await(s.t, "an index of the orders waits for the transaction", func() bool {
+		return s.number(s.db, `SELECT count(*) `+waitingBuild) > 0
 	})
 	s.exec(`INSERT INTO t_order (order_no, activity_id, sku_id, user_id) VALUES (left(gen_random_uuid()::text, 32), 0, 5, 'meanwhile')`)
-	s.exec(`SELECT pg_terminate_backend(pid) FROM pg_stat_progress_create_index`)
+	if s.number(s.db, `SELECT count(pg_terminate_backend(pid)) `+waitingBuild) == 0 {
+		s.t.Fatal("the index build ended before it was cut off")
+	}
 	if cmd.Wait() == nil {
 		s.t.Error("the adoption was not cut off")
 	}
 	s.must(open.Rollback(s.t.Context()))
+	if s.number(s.db, `SELECT count(*) FROM pg_index WHERE indrelid = 't_order'::regclass AND NOT indisvalid`) == 0 {
+		s.t.Error("the interrupted build left no invalid index")
+	}
 }
 
 func (s *shop) orderIsMadeAgain(r reservation.Reservation) {
