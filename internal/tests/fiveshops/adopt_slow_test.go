@@ -234,8 +234,8 @@ func (s *shop) interrupt(apply []string) {
 	if s.number(s.db, `SELECT count(pg_terminate_backend(pid)) `+waitingBuild) == 0 {
 		s.t.Fatal("the index build ended before it was cut off")
 	}
-	if cmd.Wait() == nil {
-		s.t.Error("the adoption was not cut off")
+	if err := cmd.Wait(); err == nil || !cmd.ProcessState.Exited() {
+		s.t.Errorf("the adoption did not fail when it was cut off: %v", err)
 	}
 	s.must(open.Rollback(s.t.Context()))
 	if s.number(s.db, `SELECT count(*) FROM pg_index WHERE indrelid = 't_order'::regclass AND NOT indisvalid`) == 0 {

@@ -3,7 +3,6 @@ package fiveshops_test
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -35,9 +34,7 @@ func (s *shop) haveRoles() {
 
 // tool runs a program of PostgreSQL.
 func (s *shop) tool(name string, args ...string) (string, error) {
-	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.stack.PostgresPrograms(), name), args...)
-	cmd.Dir = s.dir
-	out, err := cmd.CombinedOutput()
+	out, err := s.process(filepath.Join(s.stack.PostgresPrograms(), name), args...).CombinedOutput()
 	return string(out), err
 }
 

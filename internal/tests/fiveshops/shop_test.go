@@ -258,9 +258,18 @@ func (s *shop) leak(r reservation.Reservation) {
 	s.redis.ZRem(ctx, s.keys.Index(r.Scope(), reservation.ReservationExpiry), r.ID)
 }
 
+// process is killed if it hangs, so that its own test fails and not the whole package.
+func (s *shop) process(path string, args ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*stacktest.Patience)
+	s.t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, path, args...)
+	cmd.Dir = s.dir
+	return cmd
+}
+
 func (s *shop) command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(s.t.Context(), stacktest.Program(s.t), args...)
-	cmd.Dir, cmd.Env = s.dir, s.env
+	cmd := s.process(stacktest.Program(s.t), args...)
+	cmd.Env = s.env
 	return cmd
 }
 
