@@ -357,6 +357,10 @@ SeckillTransferStuck:
       zh: 如有 `config_missing` 或 `transfer_conflict` 任务，按其步骤处理。
     - en: 'If no units have moved yet, you can cancel the transfer: `reconciler transfer cancel TRANSFER --reason "why"`.'
       zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER --reason "理由"`。
+    - en: >-
+        A stock withdrawal from a sold-out sale waits until a unit is released. Resolve the sale's open tasks. Once the sale
+        is over, close it to clear the alert: `reconciler scope close --activity ACTIVITY --sku SKU --version VERSION`.
+      zh: 售罄后发起的减库存要等到有库存回补才能完成。请先处理该秒杀的未结任务；秒杀结束后将其关闭，告警即可解除：`reconciler scope close --activity ACTIVITY --sku SKU --version VERSION`。
   wait:
     en: Safe to wait unless one of those tasks is open.
     zh: 没有上述任务时可以等。
