@@ -69,10 +69,12 @@ type work struct {
 	by       Act
 	results  []Result
 	subjects map[string]subject
+
+	transferErr error // why missing units did not arrive; orders that find a unit are still served
 }
 
-// applyPage checks a page of proposals again, and carries out those that still hold.
-func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposal, by Act) ([]Result, error) {
+// checkPage compares a page of proposals with the current evidence.
+func (a *Approver) checkPage(ctx context.Context, plan Plan, proposals []Proposal, by Act) (*work, error) {
 	w := &work{plan: plan, by: by}
 	for _, p := range proposals {
 		w.results = append(w.results, Result{Proposal: p, Outcome: Nothing, Detail: p.Why})
@@ -82,8 +84,22 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 	if err := a.mayApply(ctx, plan, proposals); err != nil {
 		return nil, err
 	}
-	if err := a.compare(ctx, w); err != nil {
+	return w, a.compare(ctx, w)
+}
+
+// applyPage checks a page of proposals again, and carries out those that still hold.
+func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposal, by Act) ([]Result, error) {
+	w, err := a.checkPage(ctx, plan, proposals, by)
+	if err != nil {
 		return nil, err
+	}
+	if units := a.unitsToTransfer(w); units > 0 {
+		transferErr := a.fillDeficit(ctx, plan.Scope, units)
+		// A transfer takes time and reopens the bucket to buyers.
+		if w, err = a.checkPage(ctx, plan, proposals, by); err != nil {
+			return nil, err
+		}
+		w.transferErr = transferErr
 	}
 	due := w.due()
 	if len(due) == 0 {
@@ -98,7 +114,7 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
 	defer cancel()
 	a.readAfter(ctx, w, due)
-	err := a.Postgres.AuditEach(ctx, w.entries(due, "repair_ended"))
+	err = a.Postgres.AuditEach(ctx, w.entries(due, "repair_ended"))
 	if err != nil {
 		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
@@ -302,7 +318,7 @@ func (a *Approver) resolveTask(ctx context.Context, t pgstore.Task, by Act) (boo
 	return err == nil, err
 }
 
-// stock reads the scope's numbers for the audit trail, or returns nil. No decision depends on them.
+// stock reads the scope's numbers for the audit trail and to size a transfer, or returns nil.
 func (a *Approver) stock(ctx context.Context, scope reservation.Scope) *Stock {
 	snapshot := a.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 	if snapshot.Err != nil || !snapshot.Configured() {

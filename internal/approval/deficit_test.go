@@ -1,6 +1,7 @@
 package approval_test
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/approval"
@@ -16,15 +17,19 @@ func TestLateOrdersDrawOnOtherBuckets(t *testing.T) {
 		fill       string
 		own, other int64 // available units
 		otherHeld  bool
+		kept       int64 // by a roll; 0: not rolled
 		moved      int64
 	}{
-		"enough of its own":  {fill: config.FillAuto, own: orders, other: units},
-		"some of its own":    {fill: config.FillAuto, own: 1, other: units, moved: 2},
-		"sold out":           {fill: config.FillAuto, other: units, moved: orders},
-		"too few in total":   {fill: config.FillAuto, own: 1, other: 1, moved: 1},
-		"both sold out":      {fill: config.FillAuto},
-		"other bucket held":  {fill: config.FillAuto, other: units, otherHeld: true},
-		"filling turned off": {fill: "off", own: 1, other: units},
+		"enough of its own":        {fill: config.FillAuto, own: orders, other: units},
+		"some of its own":          {fill: config.FillAuto, own: 1, other: units, moved: 2},
+		"sold out":                 {fill: config.FillAuto, other: units, moved: orders},
+		"too few in total":         {fill: config.FillAuto, own: 1, other: 1, moved: 1},
+		"both sold out":            {fill: config.FillAuto},
+		"other bucket held":        {fill: config.FillAuto, other: units, otherHeld: true},
+		"rolled before the orders": {fill: config.FillAuto, other: units, kept: units},
+		"rolled between them":      {fill: config.FillAuto, own: 1, other: units, kept: units + 1, moved: 1},
+		"rolled after them":        {fill: config.FillAuto, other: units, kept: units + orders, moved: orders},
+		"filling turned off":       {fill: "off", own: 1, other: units},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -42,6 +47,9 @@ func TestLateOrdersDrawOnOtherBuckets(t *testing.T) {
 			other.scope.Bucket = 1
 			for range units - c.other {
 				other.reserve()
+			}
+			if c.kept > 0 {
+				s.exec(`UPDATE seckill.scope_allocation SET successor = 2, moved_at = now(), kept = $1`, c.kept)
 			}
 			if c.otherHeld {
 				if err := s.daemon.Postgres.Registry.HoldScopes(t.Context(), []reservation.Scope{other.scope}, "operator", "recount"); err != nil {
@@ -63,4 +71,21 @@ func TestLateOrdersDrawOnOtherBuckets(t *testing.T) {
 			other.wantStock(c.other-c.moved, units-c.other, 0)
 		})
 	}
+}
+
+func TestOrderCancelledDuringTheTransferTakesNoUnit(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	id := s.reserve("ENQUEUED", "RELEASE_PENDING")
+	s.release(id)
+	s.mustOrder(id)
+	for range units {
+		s.reserve()
+	}
+	s.sibling(units)
+	s.beforeReading(s.scope.VersionID().Scope(1).StockKey(), sync.OnceFunc(func() {
+		s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, id)
+	}))
+	wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrderAfterRelease), all), map[approval.Outcome]int{approval.Moved: 1})
+	s.wantStock(1, units, 1)
 }
