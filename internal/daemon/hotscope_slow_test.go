@@ -135,7 +135,7 @@ func TestSlowHotScope(t *testing.T) {
 	stop := h.sell()
 	h.eventually(patience, func() error {
 		if h.selling.Ledger().Len() == 0 || h.stock()[2] == 0 {
-			return errors.New("nothing is sold yet")
+			return fmt.Errorf("nothing is sold yet: %+v", h.selling.Tally())
 		}
 		return nil
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -109,7 +110,7 @@ func (s *Sale) Run(ctx context.Context) error {
 	g.SetLimit(orDefault(s.Concurrency, 4))
 	outage, rollback := s.Outage, s.Rollback
 	made := 0
-	for users := range slices.Chunk(s.users(), s.page()) {
+	for users := range s.pages() {
 		if err := limiter.WaitN(gctx, len(users)); err != nil {
 			break
 		}
@@ -182,15 +183,24 @@ func (s *Sale) limiter() *rate.Limiter {
 	return rate.NewLimiter(rate.Inf, 0)
 }
 
-func (s *Sale) users() []Request {
-	requests := make([]Request, 0, s.Users)
-	draw := rand.New(rand.NewPCG(s.Faults.Seed, 0)) //nolint:gosec // the same crowd for the same seed
-	for n := 1; len(requests) < s.Users; n++ {
-		if user := fmt.Sprintf("u-%d", n); s.comes(user, draw) {
-			requests = append(requests, Request{UserID: user, RequestID: fmt.Sprintf("q-%s-%d", s.Gateway.Activity.ActivityID, n)})
+// pages generates the requests as they are needed, so that a large crowd does not delay the first one.
+func (s *Sale) pages() iter.Seq[[]Request] {
+	return func(yield func([]Request) bool) {
+		draw := rand.New(rand.NewPCG(s.Faults.Seed, 0)) //nolint:gosec // the same crowd for the same seed
+		n := 0
+		for left := s.Users; left > 0; left -= s.page() {
+			page := make([]Request, 0, min(left, s.page()))
+			for len(page) < cap(page) {
+				n++
+				if user := fmt.Sprintf("u-%d", n); s.comes(user, draw) {
+					page = append(page, Request{UserID: user, RequestID: fmt.Sprintf("q-%s-%d", s.Gateway.Activity.ActivityID, n)})
+				}
+			}
+			if !yield(page) {
+				return
+			}
 		}
 	}
-	return requests
 }
 
 // comes reports whether the user joins the crowd. That is likelier the more popular the user's bucket is.
