@@ -107,7 +107,7 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 				short = -short
 			}
 			undone += short
-			told := c.asks(scope, "stuck_transfer") || waitsByDesign
+			told := waitsByDesign || c.reportsStuckTransfer(scope)
 			noUnitIsFree := c.excuse(row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
 			// A closed bucket sells nothing. A roll has left its withdrawn units behind, or a person has been told of its damage.
 			known := noUnitIsFree || closed && (short > 0 || c.excuse(c.damaged[slotOf(scope)] && c.asks(scope, recounted...)))
@@ -115,6 +115,14 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 		}
 	}
 	return undone
+}
+
+// reportsStuckTransfer reads the last reconciliation, because this finding opens no task.
+func (c *census) reportsStuckTransfer(scope reservation.Scope) bool {
+	return column[bool](c.world, `SELECT EXISTS (SELECT FROM seckill.finding
+		WHERE check_id = 'stuck_transfer' AND activity_version = $1 AND bucket_id = $2 AND run_id = (
+			SELECT coalesce(findings_of, run_id) FROM seckill.reconcile_run ORDER BY finished_at DESC NULLS LAST LIMIT 1))`,
+		scope.Version, scope.Bucket)[0]
 }
 
 type withdrawal struct {
