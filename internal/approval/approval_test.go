@@ -210,9 +210,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 	t.Run("unit sold", func(t *testing.T) {
 		t.Parallel()
 		s := newShop(t)
-		id := s.reserve("ENQUEUED", "RELEASE_PENDING")
-		s.release(id)
-		s.mustOrder(id)
+		id := s.orderedAfterRelease()
 		task := s.task(reservation.TaskOrderAfterRelease)
 		s.show(task, all)
 		for range units {
@@ -379,9 +377,7 @@ func TestApprovalsAreAnnounced(t *testing.T) {
 	}
 	id := s.reserve("ENQUEUED")
 	s.mustApprove(s.task(reservation.TaskEvidenceStuck), only(id))
-	ordered := s.reserve("ENQUEUED", "RELEASE_PENDING")
-	s.release(ordered)
-	s.mustOrder(ordered)
+	s.orderedAfterRelease()
 	for range units - 1 {
 		s.reserve()
 	}

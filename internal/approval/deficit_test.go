@@ -35,9 +35,7 @@ func TestLateOrdersDrawOnOtherBuckets(t *testing.T) {
 			t.Parallel()
 			s := newShop(t, func(settings *config.Config) { settings.Transfer.FillDeficit = c.fill })
 			for range orders {
-				id := s.reserve("ENQUEUED", "RELEASE_PENDING")
-				s.release(id)
-				s.mustOrder(id)
+				s.orderedAfterRelease()
 			}
 			for range units - c.own {
 				s.reserve()
@@ -76,9 +74,7 @@ func TestLateOrdersDrawOnOtherBuckets(t *testing.T) {
 func TestOrderCancelledDuringTheTransferTakesNoUnit(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	id := s.reserve("ENQUEUED", "RELEASE_PENDING")
-	s.release(id)
-	s.mustOrder(id)
+	id := s.orderedAfterRelease()
 	for range units {
 		s.reserve()
 	}

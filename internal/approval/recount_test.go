@@ -543,9 +543,7 @@ func TestKindsThatAreExplained(t *testing.T) {
 func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	id := s.reserve("ENQUEUED", "RELEASE_PENDING")
-	s.release(id)
-	s.mustOrder(id)
+	id := s.orderedAfterRelease()
 	newer := s.reserve("ENQUEUED", "RELEASE_PENDING")
 	old, marker := s.hash(newer), s.scope.UserKey(s.hash(id)["user_id"])
 	s.redis.Rename(t.Context(), s.scope.UserKey(old["user_id"]), marker)
