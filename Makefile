@@ -104,7 +104,7 @@ test: $(DEVSTACK) ## test on real services (PKG=./lua/..., TESTFLAGS='-run X', T
 RACE := -race -gcflags 'all=-N -l -dwarf=false' -timeout 60m
 # The packages that have concurrent tests without a service.
 RACE_PKG := ./compensator ./fencer ./scanner ./internal/admin ./internal/daemon/monitor ./internal/daemon/notify ./internal/daemon/systemd \
-	./internal/pass ./internal/schedule ./internal/stores/mode ./internal/stores/redisstore ./internal/stores/rocketmq/... ./internal/telemetry
+	./internal/worker ./internal/schedule ./internal/stores/mode ./internal/stores/redisstore ./internal/stores/rocketmq/... ./internal/telemetry
 RACE_DAEMON := EveryRowIsDriven|TwoDaemons|OrdersRaceTheFence|ModeIsSwitched|DaemonRestores|ApprovedBeside|LastUnits|Lease|RotatedSecrets
 
 .PHONY: test-race
@@ -135,7 +135,7 @@ SEED      ?= $(shell date +%s)
 histories: $(DEVSTACK) ## run at least 200 random fault-injection tests with all faults, plus simulations (HISTORIES=30m DAYS=60 SEED=1)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED) -shrink 3m
-	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandom(Days|Campaigns)$$' -days $(DAYS) -campaigns $(DAYS) -seed $(SEED) -shrink 10m
+	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandom(Simulations|Campaigns)$$' -days $(DAYS) -campaigns $(DAYS) -seed $(SEED) -shrink 10m
 
 .PHONY: model
 model: ## model-check the protocol with large configurations; needs a few GB of memory
@@ -186,7 +186,7 @@ bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails 
 	@$(BENCH) -publish
 
 .PHONY: bench-quick
-bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAGS='-run GiveBack')
+bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAGS='-run Release')
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'

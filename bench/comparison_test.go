@@ -16,13 +16,13 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // A comparison needs no new data for each turn, so it can afford many.
-const comparisonTurns = 5
+const reconciliationTurns = 5
 
 // sell makes n reservations that have their orders, on both sides.
 func (s *shop) sell(scope reservation.Scope, n int) {
@@ -32,12 +32,12 @@ func (s *shop) sell(scope reservation.Scope, n int) {
 
 // compare makes one comparison, which must find the sale consistent.
 func (s *shop) compare(d *daemon.Daemon, o reconcile.Options) {
-	if r := must(runs.Reconciler(d.Redis, d.Postgres).Run(s.ctx, o)); r.Verdict != reconcile.VerdictConsistent {
+	if r := must(reconcilerun.Reconciler(d.Redis, d.Postgres).Run(s.ctx, o)); r.Verdict != reconcile.VerdictConsistent {
 		s.t.Fatalf("%s: %+v %+v", r.Verdict, r.Findings, r.Incomplete)
 	}
 }
 
-func TestQuickComparison(t *testing.T) {
+func TestQuickReconciliation(t *testing.T) {
 	const n, runs = 60_000, 3
 	s := newShop(t)
 	scope := s.sale(1, n)
@@ -54,7 +54,7 @@ func TestQuickComparison(t *testing.T) {
 			})
 		}
 	}
-	m := mediansOf(comparisonTurns, rate(func() { s.compare(d, reconcile.Options{}) }), rate(func() { s.bareSnapshots(d, scope) }))
+	m := mediansOf(reconciliationTurns, rate(func() { s.compare(d, reconcile.Options{}) }), rate(func() { s.bareSnapshots(d, scope) }))
 	record(t, result{
 		work: "Quick reconciliation", unit: "/s", value: m[0],
 		does:  "All count checks on 60,000 reservations, half of them with orders.",
@@ -78,14 +78,14 @@ func (s *shop) bareSnapshots(d *daemon.Daemon, scope reservation.Scope) {
 		scope.ActivityID, scope.SKUID, scope.Version))
 }
 
-func TestDeepComparison(t *testing.T) {
+func TestDeepReconciliation(t *testing.T) {
 	const n = 60_000
 	s := newShop(t)
 	scope := s.sale(1, n)
 	s.sell(scope, n)
 	must(s.db.Exec(s.ctx, `VACUUM ANALYZE`))
 	d := s.daemon()
-	m := mediansOf(comparisonTurns,
+	m := mediansOf(reconciliationTurns,
 		func() float64 { return perSecond(n, func() { s.compare(d, reconcile.Options{Deep: true}) }) },
 		func() float64 { return perSecond(n, func() { s.compareByKey(scope, n) }) },
 	)
@@ -121,7 +121,7 @@ func (s *shop) compareByKey(scope reservation.Scope, n int) {
 	}
 }
 
-func TestDeepComparisonMemory(t *testing.T) {
+func TestDeepReconciliationMemory(t *testing.T) {
 	long(t)
 	const n = 1_000_000
 	s := newShop(t)

@@ -84,7 +84,7 @@ func peakMiB(pid int) float64 {
 func TestInTime(t *testing.T) {
 	s := newShop(t)
 	unsent, lost := s.sale(1, 100), s.sale(1, 100)
-	// No gateway sends here, which the control of messages would take for a wrong topic.
+	// No gateway sends here, which the sanity check of messages would take for a wrong topic.
 	must(s.db.Exec(s.ctx, `UPDATE seckill.scope_allocation SET messages_seen_on = $1`, "topic "+s.config.RocketMQ.Topic+", key "+reservation.DefaultKey))
 	s.start("FENCER_LOST_MESSAGE=release", "FENCER_MAX_RELEASE_PERCENT=100")
 	ids := map[reservation.Scope][]string{}

@@ -49,17 +49,17 @@ func (s *shop) members(scope reservation.Scope, index reservation.Index) int {
 	return int(must(s.redis.ZCard(s.ctx, scope.IndexKey(index)).Result()))
 }
 
-func (s *shop) givingBack() stage {
+func (s *shop) releasing() stage {
 	return stage{s, func(scope reservation.Scope, n int) []string {
 		ids, _ := s.reserve(scope, n, time.Millisecond, reservation.StatusReleasePending)
 		return ids
 	}, reservation.StatusReleased}
 }
 
-func TestGiveBack(t *testing.T) {
+func TestRelease(t *testing.T) {
 	own, s := newShop(t), newShop(t) // the others release behind its back, which would halt the daemon
-	st := s.givingBack()
-	rates := medians(own.givingBack().with(many, own.passes(own.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
+	st := s.releasing()
+	rates := medians(own.releasing().with(many, own.passes(own.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
 		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)), st.with(few, s.withAsynq), st.with(few, s.withRiver))
 	record(t, result{
 		work: "Release throughput", unit: "/s", value: rates[0],
@@ -128,7 +128,7 @@ func TestCostOfABacklog(t *testing.T) {
 	long(t)
 	const backlog, drained = 1_000_000, 200_000
 	s := newShop(t)
-	st, d := s.givingBack(), s.daemon()
+	st, d := s.releasing(), s.daemon()
 	small := medians(st.with(1000, s.passes(d, daemon.JobCompensator, reservation.ReservationExpiry)))[0]
 	scope := s.sale(1, backlog)
 	ids := st.fill(scope, drained)

@@ -62,7 +62,7 @@ func (s *shop) storeSaleReports(ended int) {
 	seeding.config.Reconcile.Settle = time.Millisecond // nothing is in flight
 	d := seeding.daemon()
 	defer d.Close(s.ctx)
-	if stored := must(d.Accounts().StoreDue(s.ctx, time.Hour)); stored != ended {
+	if stored := must(d.SaleReports().StoreDue(s.ctx, time.Hour)); stored != ended {
 		s.t.Fatalf("stored the reports of %d ended sales, want %d", stored, ended)
 	}
 	// The same job then rewrites each report's row once, to schedule the cleanup of its samples.

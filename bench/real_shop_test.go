@@ -22,7 +22,7 @@ type realShop struct {
 }
 
 const (
-	returnsOn      = "RETURNS_ENABLED=true"
+	resellingOn    = "RETURNS_ENABLED=true"
 	noReleaseLimit = "FENCER_MAX_RELEASE_PERCENT=100"
 	wholeShop      = 10_000 // scopes within their retention
 )
@@ -57,7 +57,7 @@ func measureRealShop(t *testing.T, live int) []result {
 	commands := s.rows
 	s.rows = nil
 	sales := s.openSales()
-	s.pid = s.far.start(returnsOn, noReleaseLimit)
+	s.pid = s.far.start(resellingOn, noReleaseLimit)
 	if live == wholeShop { // these take minutes of waiting
 		s.measureLostMessages(sales.lost)
 		s.measureIdle()
@@ -87,7 +87,7 @@ func (s *realShop) add(r result) {
 // command runs the program, which must exit with 0.
 func (s *realShop) command(args ...string) (roundTrips, seconds float64) {
 	cmd := exec.CommandContext(s.ctx, stacktest.Program(s.t), args...)
-	cmd.Dir, cmd.Env = s.t.TempDir(), s.far.environment(returnsOn)
+	cmd.Dir, cmd.Env = s.t.TempDir(), s.far.environment(resellingOn)
 	return s.far.cost(func() {
 		if output, err := cmd.CombinedOutput(); err != nil {
 			s.t.Fatalf("%v: %v\n%s", args, err, output[max(0, len(output)-3000):])

@@ -14,7 +14,7 @@ import (
 
 // The key figures of the page. The loop and the job queues are baselines for the first three.
 const (
-	workGiveBack    = "Release throughput under load"
+	workRelease     = "Release throughput under load"
 	workSettle      = "Confirmation throughput under load"
 	workP99         = "Purchase P99 latency during releases"
 	workLostMessage = "Lost message recovery time"
@@ -79,22 +79,22 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	}{{"sequential loop", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", few, far.withRiver}} {
 		rates, p99s := make([]float64, turns), make([]float64, turns)
 		for i := range turns {
-			rates[i], p99s[i] = beside(s.givingBack(), other.n, other.work)
+			rates[i], p99s[i] = beside(s.releasing(), other.n, other.work)
 		}
 		settled, _ := beside(s.settling(), other.n, other.work)
-		rows[workGiveBack] = append(rows[workGiveBack], medianOf(other.name, rates))
+		rows[workRelease] = append(rows[workRelease], medianOf(other.name, rates))
 		rows[workP99] = append(rows[workP99], medianOf("with "+other.name, p99s))
 		rows[workSettle] = append(rows[workSettle], reference{name: other.name, value: settled})
 	}
-	for _, r := range slices.Concat(rows[workGiveBack], rows[workP99]) {
+	for _, r := range slices.Concat(rows[workRelease], rows[workP99]) {
 		t.Logf("%s: %s", r.name, withRange(r.value, r.turns, ""))
 	}
 	// With the larger share, the aim is to be faster than River, at a P99 that is no higher.
-	rate, p99 := rows[workGiveBack][len(rows[workGiveBack])-1], rows[workP99][len(rows[workP99])-1]
+	rate, p99 := rows[workRelease][len(rows[workRelease])-1], rows[workP99][len(rows[workP99])-1]
 	rate.aim, p99.aim = bound{atLeast: 1}, bound{atMost: 1}
-	rows[workGiveBack+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
+	rows[workRelease+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
 	// With the default share, the aim is 1.3 times River's rate at a lower P99.
-	rows[workGiveBack][len(rows[workGiveBack])-1].aim = bound{atLeast: 1.3}
+	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.3}
 	rows[workP99][len(rows[workP99])-1].aim = bound{atMost: 1}
 	return rows
 }
@@ -119,11 +119,11 @@ func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(se
 	return stuck / seconds, roundTrips
 }
 
-// givingBackBesideBuyers has the figures of each turn.
-func (s *realShop) givingBackBesideBuyers(sales workSales) (rates, p99s, roundTrips []float64) {
+// releasingUnderLoad has the figures of each turn.
+func (s *realShop) releasingUnderLoad(sales workSales) (rates, p99s, roundTrips []float64) {
 	rates, p99s, roundTrips = make([]float64, turns), make([]float64, turns), make([]float64, turns)
 	for i := range turns {
-		rates[i], roundTrips[i] = s.settleStuck(s.givingBack(), sales.stuck, func(settle func()) { p99s[i] = s.rush(sales.selling).buyDuring(settle) })
+		rates[i], roundTrips[i] = s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { p99s[i] = s.rush(sales.selling).buyDuring(settle) })
 	}
 	return rates, p99s, roundTrips
 }
@@ -131,11 +131,11 @@ func (s *realShop) givingBackBesideBuyers(sales workSales) (rates, p99s, roundTr
 func (s *realShop) measureStuck(sales workSales) {
 	place := s.divideCores()
 	place(s.pid)
-	_, tripsAlone := s.settleStuck(s.givingBack(), sales.stuck, func(settle func()) { settle() })
-	rates, p99s, trips := s.givingBackBesideBuyers(sales)
+	_, tripsAlone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { settle() })
+	rates, p99s, trips := s.releasingUnderLoad(sales)
 	settled, _ := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { s.rush(sales.selling).buyDuring(settle) })
 	s.add(result{
-		work: workGiveBack, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
+		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
 		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time. " +
 			"The row with a larger share is the control. On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
@@ -156,11 +156,11 @@ func (s *realShop) measureStuck(sales workSales) {
 		return
 	}
 	s.stop(s.pid)
-	s.pid = s.far.start(returnsOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
+	s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
 	place(s.pid)
-	rates, p99s, _ = s.givingBackBesideBuyers(sales)
+	rates, p99s, _ = s.releasingUnderLoad(sales)
 	s.add(result{
-		work: workGiveBack + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
+		work: workRelease + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
 		does: "The target is higher throughput than River without higher purchase latency.",
 		limit: "The core that the daemon shares with PostgreSQL, which writes a claim for each unit. " +
 			"River's jobs fence nothing, and its time does not include a wait for the next pass.",

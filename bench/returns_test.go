@@ -23,7 +23,7 @@ func TestReturns(t *testing.T) {
 	must(s.db.Exec(s.ctx, `ANALYZE`))
 	check(s.redis.HSet(s.ctx, scope.StockKey(), "returned_total", earlier).Err())
 	check(s.redis.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), scope.Version, 0).Err())
-	s.aMillisecondAway().start(returnsOn)
+	s.aMillisecondAway().start(resellingOn)
 	var longest time.Duration
 	for n := 1; n <= timed; n++ {
 		began := time.Now() // a pass has just ended, so this order waits longest for the next

@@ -94,7 +94,7 @@ func provesRecovery(kind string, r lua.ReserveReply) bool {
 }
 
 // tripping are the failures that stop a SKU. Those on the second line get one more attempt first, since a failover
-// ends by itself. Time-outs and lost connections stop nothing.
+// ends by itself. Timeouts and lost connections stop nothing.
 var tripping = []error{
 	lua.ErrScriptFailed, lua.ErrCrossSlot, lua.ErrOutOfMemory, lua.ErrNoPermission, lua.ErrRefused, lua.ErrStandaloneClient,
 	lua.ErrNotEnoughReplicas, lua.ErrPersistence, lua.ErrLoading, lua.ErrBusy, lua.ErrReadOnly, lua.ErrNoScript,

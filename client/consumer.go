@@ -18,7 +18,7 @@ import (
 // Message is the body of an order message.
 type Message = reservation.OrderMessage
 
-// ParseMessage parses a body. Do not acknowledge a malformed message: as a dead letter it reaches a person.
+// ParseMessage parses a body. Do not acknowledge a malformed message: as a dead letter it reaches an operator.
 func ParseMessage(body []byte) (Message, error) { return reservation.ParseOrderMessage(body) }
 
 // Querier runs one statement; pgx transactions, connections and pools do.

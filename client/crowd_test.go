@@ -179,10 +179,10 @@ func (c *crowd) told(a ask, r client.Result, err error, start time.Time) {
 }
 
 // seen calls look with the tally locked, so it is safe while users come.
-func (c *crowd) seen(look func(*tally) bool) bool {
+func (c *crowd) seen(poll func(*tally) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return look(&c.tally)
+	return poll(&c.tally)
 }
 
 // soldIn returns how many units the bucket has sold so far.
@@ -269,23 +269,23 @@ func (c *crowd) stock(scope reservation.Scope, initial, reservations int64) (con
 	return ""
 }
 
-// marks checks that each reservation names the right user, and that the user's marker points back at it.
+// marks checks that each reservation names the right user, and that the user key points back at it.
 func (c *crowd) marks(scope reservation.Scope, ids []string) (contradictions []string) {
 	c.t.Helper()
 	for page := range slices.Chunk(ids, 1000) {
 		pipe := c.rdb.Pipeline()
 		owners := make([]*redis.StringCmd, len(page))
-		markers := make([]*redis.StringCmd, len(page))
+		userKeys := make([]*redis.StringCmd, len(page))
 		for i, id := range page {
 			owners[i] = pipe.HGet(c.t.Context(), scope.ReservationKey(id), "user_id")
-			markers[i] = pipe.Get(c.t.Context(), scope.UserKey(c.made[id].Request.UserID))
+			userKeys[i] = pipe.Get(c.t.Context(), scope.UserKey(c.made[id].Request.UserID))
 		}
 		_, _ = pipe.Exec(c.t.Context()) // each command has its own error
 		for i, id := range page {
 			owner, err := owners[i].Result()
-			marker, markerErr := markers[i].Result()
-			if told, ok := c.made[id]; ok && (err != nil || markerErr != nil || owner != told.Request.UserID || marker != id) {
-				contradictions = append(contradictions, fmt.Sprintf("reservation %s: user %s, whose marker is %s, %v", id, owner, marker, errors.Join(err, markerErr)))
+			userKey, userKeyErr := userKeys[i].Result()
+			if told, ok := c.made[id]; ok && (err != nil || userKeyErr != nil || owner != told.Request.UserID || userKey != id) {
+				contradictions = append(contradictions, fmt.Sprintf("reservation %s: user %s, whose marker is %s, %v", id, owner, userKey, errors.Join(err, userKeyErr)))
 			}
 		}
 	}

@@ -15,7 +15,7 @@ const (
 	CodeSystemBusy     = "SYSTEM_BUSY"
 	CodeInvalidRequest = "INVALID_REQUEST"
 	CodeNotOnSale      = "NOT_ON_SALE"
-	CodeNotFound       = "NOT_FOUND" // of a look-up
+	CodeNotFound       = "NOT_FOUND" // of a lookup
 )
 
 // Response is what a user's client is told when a request has no result.

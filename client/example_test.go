@@ -90,7 +90,7 @@ func ExampleConsumer() { //nolint:testableexamples // a handler of messages; ord
 	handle := func(ctx context.Context, body []byte) bool {
 		m, err := client.ParseMessage(body)
 		if err != nil {
-			return false // it ends as a dead letter, which a person sees
+			return false // it ends as a dead letter, which an operator sees
 		}
 		orderID := "o-" + m.ReservationID
 		var claim client.Claim
@@ -100,7 +100,7 @@ func ExampleConsumer() { //nolint:testableexamples // a handler of messages; ord
 			}
 			return createOrder(ctx, tx, m, orderID)
 		})
-		if errors.Is(err, errNoStock) { // the order was rolled back: reject the reservation for good
+		if errors.Is(err, errNoStock) { // the order was rolled back: reject the reservation permanently
 			claim, err = consumer.Reject(ctx, db, m, "out_of_stock")
 		}
 		switch {

@@ -24,7 +24,7 @@ const schemaVersion = 1
 type Options struct {
 	ReservationTTL time.Duration // of a reservation; 0: 15 min
 	Budget         time.Duration // of one attempt to run reserve.lua; 0: 40 ms
-	Timeout        time.Duration // of a mark, and of each source of a look-up; 0: 2 s
+	Timeout        time.Duration // of a mark, and of each source of a lookup; 0: 2 s
 	RetryAfter     time.Duration // when the daemon looks at a send of unknown outcome, counted from the reservation; 0: 1 s
 	// SoldOutTTL is how long a SOLD_OUT is believed without asking Redis, ± one
 	// third; 0 means 300 ms, which is also the most. Negative: never, and no refusal is shared either.

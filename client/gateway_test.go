@@ -334,7 +334,7 @@ func TestRepliesLostTwice(t *testing.T) {
 	})
 }
 
-// When Redis hangs, the budget ends the call. The client's time-outs are not needed for that.
+// When Redis hangs, the budget ends the call. The client's timeouts are not needed for that.
 func TestRedisHangs(t *testing.T) {
 	t.Parallel()
 	for _, target := range []string{"standalone", "cluster"} {
@@ -355,7 +355,7 @@ func TestRedisHangs(t *testing.T) {
 				t.Errorf("%+v", e.Response())
 			}
 			// Expect 2 × 40 ms, plus the delays of a busy machine.
-			// Without the budget, only the client's time-outs would end the call.
+			// Without the budget, only the client's timeouts would end the call.
 			if took >= patient {
 				t.Errorf("it took %s", took)
 			}
@@ -530,7 +530,7 @@ func TestFollow(t *testing.T) {
 	var failures atomic.Int64
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		catalog.Follow(ctx, s.rdb, 200*time.Millisecond, func(error) { failures.Add(1) }) // also each read's time-out
+		catalog.Follow(ctx, s.rdb, 200*time.Millisecond, func(error) { failures.Add(1) }) // also each read's timeout
 	})
 	stacktest.Eventually(t, func() string { return map[bool]string{true: "", false: "no failure was told"}[failures.Load() > 0] })
 	s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), "2", time.Hour).Err())

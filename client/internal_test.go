@@ -17,7 +17,7 @@ func TestHint(t *testing.T) {
 	at := func(ms int) time.Duration { return time.Duration(ms) * time.Millisecond }
 	want := func(ms int, v verdict) {
 		t.Helper()
-		if got := m.look(at(ms)); got != v {
+		if got := m.poll(at(ms)); got != v {
 			t.Errorf("at %d ms: %d, want %d", ms, got, v)
 		}
 	}
@@ -97,7 +97,7 @@ func TestBreaker(t *testing.T) {
 	want(50, true, false)
 	b.trip(at(51), KindInvariant, bucket, time.Second, false)
 	want(52, true, true)
-	b.answered(lua.ReserveReply{Code: lua.ReserveActivityNotActive}) // a person closed this bucket; the others may sell
+	b.answered(lua.ReserveReply{Code: lua.ReserveActivityNotActive}) // an operator closed this bucket; the others may sell
 	want(53, true, false)
 }
 

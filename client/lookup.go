@@ -25,7 +25,7 @@ type Query struct {
 	ReservationID string
 }
 
-// Source says where a look-up found its answer.
+// Source says where a lookup found its answer.
 type Source string
 
 // The sources of [Found].
@@ -149,7 +149,7 @@ func (g *Gateway) versions(q Query) ([]Sale, error) {
 	return []Sale{sale}, err
 }
 
-// redisTime is how long a look-up may wait for Redis: PostgreSQL needs its time, too.
+// redisTime is how long a lookup may wait for Redis: PostgreSQL needs its time, too.
 func (g *Gateway) redisTime(ctx context.Context) time.Duration {
 	if end, ok := ctx.Deadline(); ok && g.o.Orders != nil {
 		return min(g.o.Timeout, time.Until(end)/2)

@@ -24,7 +24,7 @@ func (g *Gateway) MarkEnqueued(ctx context.Context, r reservation.Reservation, p
 }
 
 // MarkSendUnknown notes that nobody knows whether the broker has the message: a
-// time-out, a lost connection, a status other than SendOK. The daemon sends it
+// timeout, a lost connection, a status other than SendOK. The daemon sends it
 // again; the gateway need not.
 func (g *Gateway) MarkSendUnknown(ctx context.Context, r reservation.Reservation, cause string) error {
 	return g.Mark(ctx, []Sent{{Reservation: r, Outcome: reservation.SendUnknown, Cause: cause}})

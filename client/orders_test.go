@@ -25,7 +25,7 @@ type shop struct {
 	g        *client.Gateway
 	c        *client.Consumer
 	owner    *pgxpool.Pool // sees everything
-	consumer *pgxpool.Pool // with an order consumer's rights
+	consumer *pgxpool.Pool // with an order consumer's permissions
 }
 
 func shopOn(t *testing.T, target string, buckets, units int64) *shop {
@@ -324,7 +324,7 @@ func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	late := &unhurried{Querier: s.owner}
 	hangs := s.gateway(s.connect(), client.Options{Orders: late, Timeout: timeout})
 	s.wire.set(faultproxy.Faults{Stall: true})
-	late.enough = time.Now().Add(2 * timeout) // one time-out for Redis, then a full one for PostgreSQL
+	late.enough = time.Now().Add(2 * timeout) // one timeout for Redis, then a full one for PostgreSQL
 	if found, err := hangs.Lookup(t.Context(), query); err != nil || found.Source != client.FromPostgres {
 		t.Errorf("while Redis hangs: %+v, %v", found, err)
 	}

@@ -162,7 +162,7 @@ type try struct {
 	sale    *saleState
 	scope   *scopeState
 	probe   bool // of an open breaker
-	look    verdict
+	poll    verdict
 	epoch   uint64 // of the hint when it began
 	unknown error  // set if an attempt may have run, whatever the next one says
 	err     error  // of the last attempt
@@ -255,8 +255,8 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 func (g *Gateway) passHint(t *try, now time.Duration) bool {
 	t.epoch = t.scope.hint.epoch.Load()
 	if g.notices != nil && !t.answer.Request.Retry {
-		t.look = t.scope.hint.look(now)
-		if t.look == rejected {
+		t.poll = t.scope.hint.poll(now)
+		if t.poll == rejected {
 			g.answerSoldOut(t)
 			return false
 		}
@@ -344,7 +344,7 @@ func (g *Gateway) conclude(ctx context.Context, t *try) {
 	if t.err != nil {
 		t.scope.failures.Add(1)
 		causes := slices.Compact([]error{t.unknown, t.err})
-		// One unknown reply may be a proxy's time-out. A second is more likely a refusal that will last.
+		// One unknown reply may be a proxy's timeout. A second is more likely a refusal that will last.
 		trip := trips(t.err) || t.unknownReplies == reserveAttempts
 		t.answer.Err = g.failed(ctx, t, t.busy(lua.KindName(t.err), errors.Join(causes...)), trip)
 		return

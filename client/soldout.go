@@ -38,9 +38,9 @@ const (
 	rejected                // sold out, as far as is known here
 )
 
-// look decides about a request. When the hint expires, one request re-checks it in Redis. The others are still
+// poll decides about a request. When the hint expires, one request re-checks it in Redis. The others are still
 // rejected for hintRecheck.
-func (m *hint) look(now time.Duration) verdict {
+func (m *hint) poll(now time.Duration) verdict {
 	until := m.until.Load()
 	switch {
 	case !activeAt(until, now):
@@ -112,7 +112,7 @@ func (g *Gateway) updateHint(t *try, r lua.ReserveReply) {
 	case r.Code == lua.ReserveAccepted && r.Remaining == 0:
 		t.scope.hint.set(g.now(), g.o.SoldOutTTL, t.epoch)
 		g.notices.publish(t.answer.Scope, reservation.NoticeSoldOut)
-	case r.Code == lua.ReserveAccepted && t.look == recheck:
+	case r.Code == lua.ReserveAccepted && t.poll == recheck:
 		g.clearStaleHint(t.scope, "recheck")
 	}
 }

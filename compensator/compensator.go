@@ -18,14 +18,14 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Gate is what the compensator needs of a [FenceGate].
 type Gate interface {
 	Ready(ctx context.Context) error
-	Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced
+	Fence(ctx context.Context, cases []worker.Case, tally *worker.Tally) Fenced
 }
 
 // Events tells gateways that units are available again.
@@ -35,7 +35,7 @@ type Events interface {
 
 // Compensator releases reservations whose claim allows it.
 type Compensator struct {
-	pass.Worker
+	worker.Worker
 
 	Gate   Gate
 	Events Events
@@ -44,19 +44,19 @@ type Compensator struct {
 }
 
 // Settle releases, compensates or confirms. A case that loses its fence is decided again.
-func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
+func (c *Compensator) Settle(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	if len(cases) == 0 || c.Actor.Observe.Now(ctx) {
 		return
 	}
 	cases, done := c.take(cases)
 	defer done()
 	for decisions := 1; len(cases) > 0; decisions++ {
-		if slices.ContainsFunc(cases, pass.Case.Releases) {
+		if slices.ContainsFunc(cases, worker.Case.Releases) {
 			if err := c.ready(ctx, cases); err != nil {
 				cases = c.hold(ctx, cases, err, tally)
 			}
 		}
-		releases, settled := pass.SplitByVerb(cases, reservation.VerbRelease)
+		releases, settled := worker.SplitByVerb(cases, reservation.VerbRelease)
 		// These go first. Fencing may take long, and PostgreSQL could change after the check above.
 		c.Actor.Record(ctx, settled, c.GiveBack(ctx, settled, tally), tally)
 		fenced := c.release(ctx, releases, tally)
@@ -70,9 +70,9 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 
 // take leaves out the cases that another call is settling. The fencer and [Compensator.Pass] walk the same index, and a
 // second release of a reservation, though harmless, costs Redis four times as much as the first.
-func (c *Compensator) take(cases []pass.Case) (taken []pass.Case, done func()) {
+func (c *Compensator) take(cases []worker.Case) (taken []worker.Case, done func()) {
 	var refs []reservation.Ref
-	taken = slices.DeleteFunc(slices.Clone(cases), func(k pass.Case) bool {
+	taken = slices.DeleteFunc(slices.Clone(cases), func(k worker.Case) bool {
 		ref := reservation.Ref{Scope: k.Input.Member.Scope, ID: k.Input.Member.ID}
 		_, busy := c.settling.LoadOrStore(ref, nil)
 		if !busy {
@@ -87,34 +87,34 @@ func (c *Compensator) take(cases []pass.Case) (taken []pass.Case, done func()) {
 	}
 }
 
-// release fences the cases and gives back the units of those that won.
-func (c *Compensator) release(ctx context.Context, releases []pass.Case, tally *pass.Tally) Fenced {
-	givenBack := make(chan struct{})
-	defer close(givenBack)
-	fenced := c.fence(ctx, releases, tally, givenBack)
+// release fences the cases and releases the units of those that won.
+func (c *Compensator) release(ctx context.Context, releases []worker.Case, tally *worker.Tally) Fenced {
+	released := make(chan struct{})
+	defer close(released)
+	fenced := c.fence(ctx, releases, tally, released)
 	c.Actor.Defer(ctx, append(fenced.Unknown, fenced.Halted...), tally)
 	c.Actor.Record(ctx, fenced.Won, c.GiveBack(ctx, fenced.Won, tally), tally)
 	return fenced
 }
 
 // Fence is the first step of a release. It leaves out the scopes in which Redis takes no writes.
-func (c *Compensator) Fence(ctx context.Context, releases []pass.Case, tally *pass.Tally) Fenced {
+func (c *Compensator) Fence(ctx context.Context, releases []worker.Case, tally *worker.Tally) Fenced {
 	return c.fence(ctx, releases, tally, nil)
 }
 
-func (c *Compensator) fence(ctx context.Context, releases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
+func (c *Compensator) fence(ctx context.Context, releases []worker.Case, tally *worker.Tally, released <-chan struct{}) Fenced {
 	if releases = c.Actor.Writable(ctx, releases, tally); len(releases) == 0 {
 		return Fenced{}
 	}
 	if gate, ok := c.Gate.(*FenceGate); ok {
-		return gate.FenceFor(ctx, releases, tally, givenBack)
+		return gate.FenceFor(ctx, releases, tally, released)
 	}
 	return c.Gate.Fence(ctx, releases, tally)
 }
 
 // GiveBack carries out cases whose claim is decided, and tells gateways of the units that came back.
 // The gate must have been ready after those claims were read or made.
-func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pass.Tally) [][]reservation.Applied {
+func (c *Compensator) GiveBack(ctx context.Context, cases []worker.Case, tally *worker.Tally) [][]reservation.Applied {
 	results := c.Actor.Apply(ctx, cases)
 	restocked := map[reservation.Scope]bool{}
 	for i, chain := range results {
@@ -123,14 +123,14 @@ func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pa
 		}
 	}
 	if len(restocked) > 0 && c.Events.PublishAvailable(ctx, slices.Collect(maps.Keys(restocked))) != nil {
-		tally.Did(pass.DoneNoticeLost, len(restocked)) // a gateway's sold-out hint ends by itself a moment later
+		tally.Did(worker.DoneNoticeLost, len(restocked)) // a gateway's sold-out hint ends by itself a moment later
 	}
 	return results
 }
 
 // hold defers the cases that move stock and returns the others. Reservations that are already fenced wait
 // too: without the trigger a claim stops no order.
-func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, tally *pass.Tally) []pass.Case {
+func (c *Compensator) hold(ctx context.Context, cases []worker.Case, err error, tally *worker.Tally) []worker.Case {
 	tally.Failed(fmt.Errorf("nothing is released: %w", err))
 	// The identity check opens postgres_changed itself. Reporting it here could reopen a lifted halt.
 	notReady, known := errors.AsType[*NotReadyError](err)
@@ -138,10 +138,10 @@ func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, ta
 		tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 	}
 	everywhere := !known || len(notReady.Only) == 0
-	held, others := pass.Split(cases, func(c *pass.Case) bool {
+	held, others := worker.Split(cases, func(c *worker.Case) bool {
 		return c.Releases() && (everywhere || slices.Contains(notReady.Only, c.Member().Scope))
 	})
-	tally.Did(pass.DoneHalted, len(held))
+	tally.Did(worker.DoneHalted, len(held))
 	c.Actor.Defer(ctx, held, tally)
 	return others
 }
@@ -154,19 +154,19 @@ type scopedGate interface {
 var _ scopedGate = (*FenceGate)(nil)
 
 // ready asks the gate about the cases' scopes, or about all scopes if it has no method for that.
-func (c *Compensator) ready(ctx context.Context, cases []pass.Case) error {
+func (c *Compensator) ready(ctx context.Context, cases []worker.Case) error {
 	if scoped, ok := c.Gate.(scopedGate); ok {
-		return scoped.ReadyIn(ctx, pass.ScopesOf(cases))
+		return scoped.ReadyIn(ctx, worker.ScopesOf(cases))
 	}
 	return c.Gate.Ready(ctx)
 }
 
 // Pass settles the due reservations in RELEASE_PENDING and REJECTED. It leaves the others to the fencer.
-func (c *Compensator) Pass(ctx context.Context) (*pass.Tally, error) {
+func (c *Compensator) Pass(ctx context.Context) (*worker.Tally, error) {
 	return c.Through(ctx, reservation.ReservationExpiry, c.settlePages)
 }
 
-func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
+func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 	var ids []string
 	for i := range pages {
 		pages[i].Members = slices.DeleteFunc(pages[i].Members, func(m reservation.Member) bool {
@@ -174,15 +174,15 @@ func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page,
 		})
 		ids = append(ids, pages[i].NeedOrders()...)
 	}
-	orders, policy := pass.ReadOrders(ctx, c.Claims, ids, tally), c.Policy()
-	cases := make([]pass.Case, 0, len(ids))
+	orders, policy := worker.ReadOrders(ctx, c.Claims, ids, tally), c.Policy()
+	cases := make([]worker.Case, 0, len(ids))
 	for _, page := range pages {
 		for _, m := range page.Members {
 			in := reservation.Input{Member: m, Orders: orders.Of(m), NowMS: page.NowMS, Policy: policy}
-			cases = append(cases, pass.Decide(in, reservation.ReservationExpiry, tally))
+			cases = append(cases, worker.Decide(in, reservation.ReservationExpiry, tally))
 		}
 	}
-	waits, cases := pass.SplitByVerb(cases, reservation.VerbWait)
+	waits, cases := worker.SplitByVerb(cases, reservation.VerbWait)
 	c.Actor.Carry(ctx, waits, tally)
 	c.Settle(ctx, c.Controlled(ctx, cases, tally), tally)
 }
@@ -190,16 +190,16 @@ func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page,
 // maxDecisions bounds how often one pass decides a reservation that keeps losing its fence.
 const maxDecisions = 3
 
-func (c *Compensator) decideAgain(ctx context.Context, lost []pass.Case, tally *pass.Tally) []pass.Case {
+func (c *Compensator) decideAgain(ctx context.Context, lost []worker.Case, tally *worker.Tally) []worker.Case {
 	ids := make([]string, len(lost))
 	for i, k := range lost {
 		ids[i] = k.Member().ID
 	}
-	orders := pass.ReadOrders(ctx, c.Claims, ids, tally)
-	again := make([]pass.Case, len(lost))
+	orders := worker.ReadOrders(ctx, c.Claims, ids, tally)
+	again := make([]worker.Case, len(lost))
 	for i, k := range lost {
 		k.Input.Orders = orders.Of(k.Member())
-		again[i] = pass.Decide(k.Input, k.Index, tally)
+		again[i] = worker.Decide(k.Input, k.Index, tally)
 	}
 	tally.Seen -= len(lost) // the same members, seen before
 	return again

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -23,7 +23,7 @@ type shop struct {
 
 func (s *shop) Ready(context.Context) error { return s.changed }
 
-func (s *shop) Fence(_ context.Context, cases []pass.Case, _ *pass.Tally) Fenced {
+func (s *shop) Fence(_ context.Context, cases []worker.Case, _ *worker.Tally) Fenced {
 	s.did = append(s.did, "fence")
 	s.changed = &NotReadyError{Kind: reservation.TaskPostgresChanged, Err: errors.New("another timeline")}
 	return Fenced{Lost: cases}
@@ -57,7 +57,7 @@ func (s *shop) Apply(_ context.Context, chains [][]reservation.Effect) [][]reser
 }
 
 // settled decides a reservation in RELEASE_PENDING.
-func settled(id string, records map[string]reservation.Record) pass.Case {
+func settled(id string, records map[string]reservation.Record) worker.Case {
 	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}
 	in := reservation.Input{
 		Member: reservation.Member{Scope: scope, ID: id, Reservation: reservation.Reservation{
@@ -66,18 +66,18 @@ func settled(id string, records map[string]reservation.Record) pass.Case {
 		NowMS: 2, Policy: reservation.DefaultPolicy(),
 	}
 	in.Orders = reservation.ClassifyOrders(scope, "", records[id])
-	return pass.Decide(in, reservation.ReservationExpiry, pass.NewTally())
+	return worker.Decide(in, reservation.ReservationExpiry, worker.NewTally())
 }
 
 func TestTwoWorkersDoNotReleaseAReservationAtOnce(t *testing.T) {
 	s := &shop{}
 	c := &Compensator{Gate: s, Events: s}
-	c.Actor, c.Claims = &pass.Actor{Effects: s}, s
+	c.Actor, c.Claims = &worker.Actor{Effects: s}, s
 	records, _ := s.Records(t.Context(), []string{"both", "second"})
 	both := settled("both", records)
-	s.whileApplying = func() { c.Settle(t.Context(), []pass.Case{both, settled("second", records)}, pass.NewTally()) }
-	c.Settle(t.Context(), []pass.Case{both}, pass.NewTally())
-	c.Settle(t.Context(), []pass.Case{both}, pass.NewTally()) // as after a failover of Redis
+	s.whileApplying = func() { c.Settle(t.Context(), []worker.Case{both, settled("second", records)}, worker.NewTally()) }
+	c.Settle(t.Context(), []worker.Case{both}, worker.NewTally())
+	c.Settle(t.Context(), []worker.Case{both}, worker.NewTally()) // as after a failover of Redis
 	if want := []string{"release second", "release both", "release both"}; !slices.Equal(s.did, want) {
 		t.Errorf("did %q, want %q", s.did, want)
 	}
@@ -88,14 +88,14 @@ func TestTwoWorkersDoNotReleaseAReservationAtOnce(t *testing.T) {
 func TestSettleReleasesOnlyByClaimsThatReadySpeaksFor(t *testing.T) {
 	s := &shop{}
 	c := &Compensator{Gate: s, Events: s}
-	c.Actor, c.Claims = &pass.Actor{Effects: s}, s
+	c.Actor, c.Claims = &worker.Actor{Effects: s}, s
 	records, _ := s.Records(t.Context(), []string{"rejected"})
-	tally := pass.NewTally()
-	c.Settle(t.Context(), []pass.Case{settled("unclaimed", nil), settled("rejected", records)}, tally)
+	tally := worker.NewTally()
+	c.Settle(t.Context(), []worker.Case{settled("unclaimed", nil), settled("rejected", records)}, tally)
 	if want := []string{"release rejected", "fence"}; !slices.Equal(s.did, want) {
 		t.Errorf("did %q, want %q", s.did, want)
 	}
-	if tally.Done[pass.DoneHalted] != 1 {
+	if tally.Done[worker.DoneHalted] != 1 {
 		t.Errorf("%s; want what the consumer rejected meanwhile to be held", fmt.Sprint(tally.Done))
 	}
 }

@@ -8,15 +8,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // ClaimStore is what the gate asks PostgreSQL.
 type ClaimStore interface {
-	pass.Claims
+	worker.Claims
 	// ReadyToRelease returns a *[NotReadyError] if the order trigger is missing or PostgreSQL has changed. It
-	// saves PostgreSQL's identity in Redis, so that a later restore is detected. The rule is that of authority.Guard.
+	// saves PostgreSQL's identity in Redis, so that a later restore is detected. The rule is that of pgauthority.Guard.
 	ReadyToRelease(ctx context.Context) error
 	// Fence claims reservations as FENCED; whoever claimed first wins.
 	Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
@@ -34,7 +34,7 @@ type ScopedClaimStore interface {
 type FenceGate struct {
 	Claims ClaimStore
 	Stock  Stock
-	Tasks  pass.Tasks
+	Tasks  worker.Tasks
 	Max    MaxRelease // once it is in use, changed by [FenceGate.SetMax]
 
 	// mu makes counting and fencing one step, so the budget is exact within a process. The lease keeps other
@@ -46,27 +46,27 @@ type FenceGate struct {
 
 // Fenced sorts the cases of one Fence call by what became of them.
 type Fenced struct {
-	Won     []pass.Case // the fence stands: release them
-	Lost    []pass.Case // another claim was first: decide again
-	Unknown []pass.Case // not decided: ask again later
-	Halted  []pass.Case // held back
+	Won     []worker.Case // the fence stands: release them
+	Lost    []worker.Case // another claim was first: decide again
+	Unknown []worker.Case // not decided: ask again later
+	Halted  []worker.Case // held back
 }
 
 // Fence fences the cases within each scope's budget. The budget is counted from the claims in PostgreSQL,
 // so a restart does not renew it.
-func (g *FenceGate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
+func (g *FenceGate) Fence(ctx context.Context, cases []worker.Case, tally *worker.Tally) Fenced {
 	return g.FenceFor(ctx, cases, tally, nil)
 }
 
 // FenceFor is [FenceGate.Fence] for a caller that closes givenBack when it has given the units back, and before it
 // fences again. Until then those units are both reserved and fenced, which would inflate the budget.
-func (g *FenceGate) FenceFor(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
-	fenced := g.fenceWithinBudget(ctx, cases, tally, givenBack)
+func (g *FenceGate) FenceFor(ctx context.Context, cases []worker.Case, tally *worker.Tally, released <-chan struct{}) Fenced {
+	fenced := g.fenceWithinBudget(ctx, cases, tally, released)
 	g.recheckIdentity(ctx, &fenced, tally)
 	return fenced
 }
 
-func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
+func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []worker.Case, tally *worker.Tally, released <-chan struct{}) Fenced {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var fenced Fenced
@@ -82,20 +82,20 @@ func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []pass.Case, ta
 	// One call for each reason: it is written into the claim.
 	for len(admitted) > 0 {
 		reason := admitted[0].Action.Cause
-		var alike []pass.Case
-		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return c.Action.Cause == reason })
+		var alike []worker.Case
+		alike, admitted = worker.Split(admitted, func(c *worker.Case) bool { return c.Action.Cause == reason })
 		g.fence(ctx, reason, alike, &fenced, tally)
 	}
-	if givenBack != nil {
-		g.underWay = append(g.underWay, release{pass.ScopesOf(fenced.Won), len(fenced.Won), givenBack})
+	if released != nil {
+		g.underWay = append(g.underWay, release{worker.ScopesOf(fenced.Won), len(fenced.Won), released})
 	}
-	tally.Did(pass.DoneFenced, len(fenced.Won))
-	tally.Did(pass.DoneFenceLost, len(fenced.Lost))
-	tally.Did(pass.DoneHalted, len(fenced.Halted))
+	tally.Did(worker.DoneFenced, len(fenced.Won))
+	tally.Did(worker.DoneFenceLost, len(fenced.Lost))
+	tally.Did(worker.DoneHalted, len(fenced.Halted))
 	return fenced
 }
 
-func (g *FenceGate) fence(ctx context.Context, reason string, cases []pass.Case, fenced *Fenced, tally *pass.Tally) {
+func (g *FenceGate) fence(ctx context.Context, reason string, cases []worker.Case, fenced *Fenced, tally *worker.Tally) {
 	requests := make([]reservation.FenceRequest, len(cases))
 	for i, c := range cases {
 		requests[i] = reservation.FenceRequest{ID: c.Member().ID, Scope: c.Member().Scope}
@@ -151,11 +151,11 @@ func (g *FenceGate) ReadyIn(ctx context.Context, scopes []reservation.Scope) err
 
 // recheckIdentity checks PostgreSQL's identity after the fence and before Redis acts on it. A restore that
 // loses the fence then also loses this check, which gives it away.
-func (g *FenceGate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
+func (g *FenceGate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *worker.Tally) {
 	if len(fenced.Won)+len(fenced.Lost) == 0 {
 		return
 	}
-	if err := g.ReadyIn(ctx, pass.ScopesOf(append(slices.Clip(fenced.Won), fenced.Lost...))); err != nil {
+	if err := g.ReadyIn(ctx, worker.ScopesOf(append(slices.Clip(fenced.Won), fenced.Lost...))); err != nil {
 		tally.Failed(fmt.Errorf("nothing that was fenced is released: %w", err))
 		fenced.Unknown = slices.Concat(fenced.Unknown, fenced.Won, fenced.Lost)
 		fenced.Won, fenced.Lost = nil, nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -92,8 +92,8 @@ var (
 	scopeB = reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1, Bucket: 1}
 )
 
-func cases(s reservation.Scope, reason string, n int) []pass.Case {
-	all := make([]pass.Case, n)
+func cases(s reservation.Scope, reason string, n int) []worker.Case {
+	all := make([]worker.Case, n)
 	for i := range all {
 		all[i].Input.Member = reservation.Member{Scope: s, ID: fmt.Sprintf("%d-%s-%d", s.Bucket, reason, i)}
 		all[i].Action = reservation.Action{Verb: reservation.VerbRelease, Cause: reason}
@@ -101,7 +101,7 @@ func cases(s reservation.Scope, reason string, n int) []pass.Case {
 	return all
 }
 
-func won(cs ...pass.Case) map[string]reservation.FenceResult {
+func won(cs ...worker.Case) map[string]reservation.FenceResult {
 	results := map[string]reservation.FenceResult{}
 	for _, c := range cs {
 		results[c.Member().ID] = reservation.FenceResult{ID: c.Member().ID, Known: true, Won: true, Outcome: reservation.OutcomeFenced}
@@ -116,9 +116,9 @@ func TestGateHoldsBackWhatExceedsTheBudget(t *testing.T) {
 		asked:    map[string][]string{},
 	}
 	a, b := cases(scopeA, "lost", 5), cases(scopeB, "lost", 5)
-	all := append(append([]pass.Case(nil), a...), b...)
+	all := append(append([]worker.Case(nil), a...), b...)
 	l.results = won(all...)
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	got := l.gate().Fence(t.Context(), all, tally)
 	if len(got.Won) != 8 || len(got.Halted) != 2 || len(got.Unknown)+len(got.Lost) != 0 {
 		t.Errorf("won %d, halted %d, unknown %d, lost %d; want 3 of 20 left and 5 of the other scope, 2 halted",
@@ -142,7 +142,7 @@ func TestGateNeedsNoBudgetForWhatIsDecided(t *testing.T) {
 			all[1].Member().ID: {Claim: &reservation.Claim{Outcome: reservation.OutcomeRejected}},
 		},
 	}
-	got := l.gate().Fence(t.Context(), all, pass.NewTally())
+	got := l.gate().Fence(t.Context(), all, worker.NewTally())
 	if len(got.Won) != 1 || len(got.Lost) != 1 || len(got.Halted) != 1 || len(l.reports) != 1 || l.reports[0].Count != 1 {
 		t.Errorf("won %d, lost %d, halted %d, reports %v; want one each, and one report of one", len(got.Won), len(got.Lost), len(got.Halted), l.reports)
 	}
@@ -161,7 +161,7 @@ func TestGateChargesOnlyWhatIsUndecided(t *testing.T) {
 		},
 		results: won(all[2]),
 	}
-	got := l.gate().Fence(t.Context(), all, pass.NewTally())
+	got := l.gate().Fence(t.Context(), all, worker.NewTally())
 	if len(got.Won) != 3 || len(got.Halted) != 0 || len(l.reports) != 0 {
 		t.Errorf("won %d, halted %d, reports %v; want all 3: two are decided, and one is left", len(got.Won), len(got.Halted), l.reports)
 	}
@@ -178,8 +178,8 @@ func TestGateIsolatesABrokenStock(t *testing.T) {
 		asked:    map[string][]string{},
 	}
 	a, b := cases(scopeA, "lost", 2), cases(scopeB, "lost", 2)
-	l.results = won(append(append([]pass.Case(nil), a...), b...)...)
-	tally := pass.NewTally()
+	l.results = won(append(append([]worker.Case(nil), a...), b...)...)
+	tally := worker.NewTally()
 	got := l.gate().Fence(t.Context(), append(a, b...), tally)
 	if len(got.Won) != 2 || len(got.Unknown) != 2 || got.Won[0].Member().Scope != scopeB {
 		t.Errorf("won %d, unknown %d; want the 2 of the good scope and the 2 of the broken one", len(got.Won), len(got.Unknown))
@@ -196,12 +196,12 @@ func TestGateHalts(t *testing.T) {
 		reserved: map[reservation.Scope]int64{scopeA: 1_000_000},
 		asked:    map[string][]string{},
 	}
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	got := l.gate().Fence(t.Context(), cases(scopeA, "lost", 3), tally)
 	if len(got.Halted) != 3 || len(l.asked) != 0 {
 		t.Errorf("halted %d, fenced %v; want all 3 halted", len(got.Halted), l.asked)
 	}
-	// An existing halt must not be reported again. That would reopen it if a person lifts it during the pass.
+	// An existing halt must not be reported again. That would reopen it if an operator lifts it during the pass.
 	if len(l.reports)+len(tally.Tasks()) != 0 {
 		t.Errorf("reported %v %v", l.reports, tally.Tasks())
 	}
@@ -216,7 +216,7 @@ func TestGateKnowsNothingWithoutItsSources(t *testing.T) {
 		"fence left one out": {use: map[reservation.Scope]ReleaseUse{}, reserved: map[reservation.Scope]int64{scopeA: 0}, asked: map[string][]string{}},
 	}
 	for name, l := range sources {
-		tally := pass.NewTally()
+		tally := worker.NewTally()
 		got := l.gate().Fence(t.Context(), cases(scopeA, "lost", 2), tally)
 		if len(got.Unknown) != 2 || len(got.Won)+len(got.Lost)+len(got.Halted) != 0 {
 			t.Errorf("%s: %d unknown of 2", name, len(got.Unknown))
@@ -234,7 +234,7 @@ func TestGateSortsByOutcome(t *testing.T) {
 	l.results[all[1].Member().ID] = reservation.FenceResult{ID: all[1].Member().ID, Known: true, Outcome: reservation.OutcomeOrder, OrderID: "o"}
 	// Fenced by an earlier run that did not get to compensate.
 	l.results[all[2].Member().ID] = reservation.FenceResult{ID: all[2].Member().ID, Known: true, Outcome: reservation.OutcomeFenced}
-	got := l.gate().Fence(t.Context(), all, pass.NewTally())
+	got := l.gate().Fence(t.Context(), all, worker.NewTally())
 	if len(got.Won) != 3 || len(got.Lost) != 1 || got.Lost[0].Member().ID != all[1].Member().ID {
 		t.Errorf("won %d, lost %d; want 3 and 1", len(got.Won), len(got.Lost))
 	}
@@ -252,16 +252,16 @@ func TestFencedIsNotKnownUntilItWasSeen(t *testing.T) {
 		results: won(all[0]), unready: errors.New("not looked at"),
 	}
 	l.results[all[1].Member().ID] = reservation.FenceResult{ID: all[1].Member().ID, Known: true, Outcome: reservation.OutcomeRejected}
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	fenced := l.gate().Fence(t.Context(), all, tally)
 	if len(fenced.Won)+len(fenced.Lost) != 0 || len(fenced.Unknown) != 3 || !errors.Is(tally.Err(), l.unready) {
 		t.Errorf("%d won, %d lost, %d unknown, %v; want all unknown", len(fenced.Won), len(fenced.Lost), len(fenced.Unknown), tally.Err())
 	}
-	if tally.Done[pass.DoneFenced] != 1 {
-		t.Errorf("%d count as fenced, want 1: its claim is made", tally.Done[pass.DoneFenced])
+	if tally.Done[worker.DoneFenced] != 1 {
+		t.Errorf("%d count as fenced, want 1: its claim is made", tally.Done[worker.DoneFenced])
 	}
 	l.unready = nil
-	if fenced = l.gate().Fence(t.Context(), all, pass.NewTally()); len(fenced.Won) != 1 || len(fenced.Lost) != 1 || len(fenced.Unknown) != 1 {
+	if fenced = l.gate().Fence(t.Context(), all, worker.NewTally()); len(fenced.Won) != 1 || len(fenced.Lost) != 1 || len(fenced.Unknown) != 1 {
 		t.Errorf("once it was: %d won, %d lost, %d unknown", len(fenced.Won), len(fenced.Lost), len(fenced.Unknown))
 	}
 }

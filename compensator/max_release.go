@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -18,10 +18,10 @@ type MaxRelease struct {
 	Window  time.Duration // its length, on PostgreSQL's clock
 }
 
-// Allows returns the whole budget of a window in which givenBack units were given back. They count because they were
+// Allows returns the whole budget of a window in which givenBack units were released. They count because they were
 // still reserved when the window began.
-func (m MaxRelease) Allows(reserved, givenBack int64) int64 {
-	return max(m.Min, int64(float64(reserved+givenBack)*m.Percent/100))
+func (m MaxRelease) Allows(reserved, released int64) int64 {
+	return max(m.Min, int64(float64(reserved+released)*m.Percent/100))
 }
 
 // ReleaseUse is how much of its budget a scope has used.
@@ -52,12 +52,12 @@ func (g *FenceGate) SetMax(m MaxRelease) {
 	g.Max, g.credits = m, nil
 }
 
-func rejected(c *pass.Case) bool {
+func rejected(c *worker.Case) bool {
 	return c.Input.Member.Reservation.Status == reservation.StatusRejected
 }
 
 // inferred reports whether a release counts toward the limit: neither the consumer nor an operator has asked for it.
-func inferred(c pass.Case) bool { return !c.BeyondLimit && !rejected(&c) }
+func inferred(c worker.Case) bool { return !c.BeyondLimit && !rejected(&c) }
 
 // RejectionStore is a [ClaimStore] that leaves the fences of rejected reservations out of its [ReleaseUse].
 type RejectionStore interface {
@@ -66,7 +66,7 @@ type RejectionStore interface {
 }
 
 // recordRejections precedes the fence, so that a crash in between cannot make a rejection count.
-func (g *FenceGate) recordRejections(ctx context.Context, cases []pass.Case) error {
+func (g *FenceGate) recordRejections(ctx context.Context, cases []worker.Case) error {
 	var ids []string
 	for i := range cases {
 		if rejected(&cases[i]) {
@@ -81,11 +81,11 @@ func (g *FenceGate) recordRejections(ctx context.Context, cases []pass.Case) err
 }
 
 // exempts reports whether a release needs no budget, and no other cause halts it.
-func (u ReleaseUse) exempts(c pass.Case) bool { return !inferred(c) && (u.ByLimit || !u.Halted) }
+func (u ReleaseUse) exempts(c worker.Case) bool { return !inferred(c) && (u.ByLimit || !u.Halted) }
 
 // admit returns the cases within the budget. If any exceed it, it opens the task that halts the scope.
-func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
-	scopes := pass.ScopesOf(cases)
+func (g *FenceGate) admit(ctx context.Context, cases []worker.Case, fenced *Fenced, tally *worker.Tally) ([]worker.Case, error) {
+	scopes := worker.ScopesOf(cases)
 	if g.spendCredit(ctx, scopes, cases) {
 		return cases, nil
 	}
@@ -106,8 +106,8 @@ func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced
 	if waited {
 		left = g.budgets(ctx, slices.Collect(maps.Keys(left)), use, tally)
 	}
-	admitted := make([]pass.Case, 0, len(cases))
-	storm := pass.NewTally()
+	admitted := make([]worker.Case, 0, len(cases))
+	storm := worker.NewTally()
 	for _, c := range g.undecided(ctx, cases, left, fenced, tally) {
 		s := c.Member().Scope
 		switch budget, known := left[s]; {
@@ -126,22 +126,22 @@ func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced
 		}
 	}
 	g.grantCredit(use, left)
-	// Store the halt now. At the end of the pass it could reopen one that a person has just lifted.
-	pass.Finish(ctx, g.Tasks, storm)
+	// Store the halt now. At the end of the pass it could reopen one that an operator has just lifted.
+	worker.Finish(ctx, g.Tasks, storm)
 	tally.Failed(storm.Err())
 	return admitted, nil
 }
 
 // undecided returns the cases that still need a fence. Where the budget is short, it reads the claims
 // again: what another worker has decided meanwhile needs no budget.
-func (g *FenceGate) undecided(ctx context.Context, cases []pass.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *pass.Tally) []pass.Case {
+func (g *FenceGate) undecided(ctx context.Context, cases []worker.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *worker.Tally) []worker.Case {
 	wanted := map[reservation.Scope]int64{}
 	for _, c := range cases {
 		if inferred(c) {
 			wanted[c.Member().Scope]++
 		}
 	}
-	short := func(c pass.Case) bool {
+	short := func(c worker.Case) bool {
 		budget, known := left[c.Member().Scope]
 		return known && wanted[c.Member().Scope] > budget
 	}
@@ -154,8 +154,8 @@ func (g *FenceGate) undecided(ctx context.Context, cases []pass.Case, left map[r
 	if len(ids) == 0 {
 		return cases
 	}
-	orders := pass.ReadOrders(ctx, g.Claims, ids, tally)
-	return slices.DeleteFunc(slices.Clone(cases), func(c pass.Case) bool {
+	orders := worker.ReadOrders(ctx, g.Claims, ids, tally)
+	return slices.DeleteFunc(slices.Clone(cases), func(c worker.Case) bool {
 		if !short(c) {
 			return false
 		}
@@ -174,7 +174,7 @@ func (g *FenceGate) undecided(ctx context.Context, cases []pass.Case, left map[r
 }
 
 // budgets is how many fences each scope has left. Scopes with unreadable stock are absent.
-func (g *FenceGate) budgets(ctx context.Context, scopes []reservation.Scope, use map[reservation.Scope]ReleaseUse, tally *pass.Tally) map[reservation.Scope]int64 {
+func (g *FenceGate) budgets(ctx context.Context, scopes []reservation.Scope, use map[reservation.Scope]ReleaseUse, tally *worker.Tally) map[reservation.Scope]int64 {
 	left := map[reservation.Scope]int64{}
 	for i, reserved := range g.Stock.Reserved(ctx, scopes) {
 		s := scopes[i]
@@ -195,14 +195,14 @@ func (g *FenceGate) budgets(ctx context.Context, scopes []reservation.Scope, use
 
 // A release is a batch that was fenced, and whose units may still count as reserved.
 type release struct {
-	scopes    []reservation.Scope
-	units     int
-	givenBack <-chan struct{}
+	scopes   []reservation.Scope
+	units    int
+	released <-chan struct{}
 }
 
 func (r release) ended() bool {
 	select {
-	case <-r.givenBack:
+	case <-r.released:
 		return true
 	default:
 		return false
@@ -219,7 +219,7 @@ func (g *FenceGate) awaitReleases(ctx context.Context, left map[reservation.Scop
 	for _, r := range g.underWay {
 		if slices.ContainsFunc(r.scopes, func(s reservation.Scope) bool { return left[s] > 0 && left[s] < margin }) {
 			select {
-			case <-r.givenBack:
+			case <-r.released:
 				waited = true
 			case <-ctx.Done():
 				return false, ctx.Err()
@@ -260,7 +260,7 @@ func (g *FenceGate) grantCredit(use map[reservation.Scope]ReleaseUse, left map[r
 }
 
 // spendCredit reports whether credit covers all the cases. Halts and damaged stock are still looked for.
-func (g *FenceGate) spendCredit(ctx context.Context, scopes []reservation.Scope, cases []pass.Case) bool {
+func (g *FenceGate) spendCredit(ctx context.Context, scopes []reservation.Scope, cases []worker.Case) bool {
 	maps.DeleteFunc(g.credits, func(_ reservation.Scope, c credit) bool { return time.Now().After(c.expires) })
 	for _, k := range cases {
 		c := g.credits[k.Member().Scope]

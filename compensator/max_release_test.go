@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -41,7 +41,7 @@ func (m *massRelease) released(n int64) {
 func (m *massRelease) page(ctx context.Context) int64 {
 	page := cases(scopeA, "lost", 300)
 	m.results = won(page...)
-	n := int64(len(m.gate.Fence(ctx, page, pass.NewTally()).Won))
+	n := int64(len(m.gate.Fence(ctx, page, worker.NewTally()).Won))
 	m.released(n)
 	return n
 }
@@ -81,15 +81,15 @@ func TestCreditEnds(t *testing.T) {
 
 func TestUnitsOnTheirWayBackDoNotRaiseTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, page, givenBack := newMassRelease(), cases(scopeA, "lost", 300), make(chan struct{})
+		m, page, released := newMassRelease(), cases(scopeA, "lost", 300), make(chan struct{})
 		m.reserved[scopeA], m.results = 6000, won(page...)
-		m.gate.FenceFor(t.Context(), page, pass.NewTally(), givenBack) // the whole budget
+		m.gate.FenceFor(t.Context(), page, worker.NewTally(), released) // the whole budget
 		m.use[scopeA] = ReleaseUse{Fenced: 300}
 		next := make(chan int64)
 		go func() { next <- m.page(t.Context()) }()
 		synctest.Wait()
 		m.reserved[scopeA] -= 300
-		close(givenBack)
+		close(released)
 		if n := <-next; n != 0 {
 			t.Errorf("%d were fenced beyond the limit", n)
 		}
@@ -98,9 +98,9 @@ func TestUnitsOnTheirWayBackDoNotRaiseTheBudget(t *testing.T) {
 
 func TestWaitForUnitsOnTheirWayBackEndsWithTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, page, tally := newMassRelease(), cases(scopeA, "lost", 300), pass.NewTally()
+		m, page, tally := newMassRelease(), cases(scopeA, "lost", 300), worker.NewTally()
 		m.reserved[scopeA], m.results = 6000, won(page...)
-		m.gate.FenceFor(t.Context(), page, pass.NewTally(), make(chan struct{})) // never given back
+		m.gate.FenceFor(t.Context(), page, worker.NewTally(), make(chan struct{})) // never released
 		m.use[scopeA] = ReleaseUse{Fenced: 300}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -51,7 +51,7 @@ func value(t *testing.T, lines []string, name string) string {
 	return ""
 }
 
-// A run that is started by hand must have no more rights than the daemon.
+// A run that is started by hand must have no more permissions than the daemon.
 func TestUnitsHaveTheSameSandbox(t *testing.T) {
 	sandbox := func(name string) []string {
 		lines := unit(t, name)["[Service]"]

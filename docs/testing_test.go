@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestPromisesNameTestsThatExist(t *testing.T) {
+func TestGuaranteesNameTestsThatExist(t *testing.T) {
 	page, err := os.ReadFile("contribute/testing.md")
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +25,7 @@ func TestPromisesNameTestsThatExist(t *testing.T) {
 	}
 }
 
-// testsOfTheModule are the tests of every tier, and the histories that TestSlowRegressions and TestSlowDays play.
+// testsOfTheModule are the tests of every tier, and the histories that TestSlowRegressions and TestSlowSimulations play.
 func testsOfTheModule(t *testing.T) map[string]bool {
 	t.Helper()
 	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
@@ -34,7 +34,7 @@ func testsOfTheModule(t *testing.T) map[string]bool {
 		tests["TestSlowRegressions/"+strings.TrimSuffix(path.Base(name), ".history")] = true
 	}
 	for name := range filesEndingIn(t, repository, ".day") {
-		tests["TestSlowDays/"+strings.TrimSuffix(path.Base(name), ".day")] = true
+		tests["TestSlowSimulations/"+strings.TrimSuffix(path.Base(name), ".day")] = true
 	}
 	for _, source := range filesEndingIn(t, repository, "_test.go") {
 		for _, match := range declaration.FindAllStringSubmatch(source, -1) {

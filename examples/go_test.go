@@ -27,5 +27,5 @@ func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
 	s.buy("bob")
 	s.awaitStatus("bob", "RELEASED")
 	s.refuseForWantOfStock("carol")
-	s.awaitPromises()
+	s.awaitGuarantees()
 }

@@ -21,9 +21,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// A rush, a backlog of over two minutes, cancellations, a deep comparison and a rolling restart of the consumer are what a
+// A rush, a backlog of over two minutes, cancellations, a deep reconciliation and a rolling restart of the consumer are what a
 // flash sale is like. None of it is a reason to call, page, ask or warn.
-func TestMatrixAHealthySaleCallsNobody(t *testing.T) {
+func TestMatrixAHealthySaleNotifiesNobody(t *testing.T) {
 	t.Parallel()
 	const units = 360
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
@@ -70,7 +70,7 @@ func TestMatrixAHealthySaleCallsNobody(t *testing.T) {
 	}
 	until("all orders", "shop.orders", units)
 	until("the deep comparison", "seckill.reconcile_run WHERE mode = 'deep' AND verdict IS NOT NULL", 1)
-	s.awaitPromises()
+	s.awaitGuarantees()
 
 	if tasks, drifts := s.count("seckill.manual_task"), s.count("seckill.reconcile_run WHERE verdict <> 'consistent'"); calls.Load()+tasks+drifts > 0 {
 		t.Errorf("%d calls, %d tasks, %d comparisons that are not consistent", calls.Load(), tasks, drifts)

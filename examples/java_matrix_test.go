@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// Lettuce must find the new master with the gateway's rights, and load the scripts there.
+// Lettuce must find the new master with the gateway's permissions, and load the scripts there.
 func TestMatrixJavaOnAClusterThatFailsOver(t *testing.T) {
 	t.Parallel()
 	const users = 120
@@ -30,7 +30,7 @@ func TestMatrixJavaOnAClusterThatFailsOver(t *testing.T) {
 	told := make([]string, users)
 	s.rush(&crowd, told, 0, users/2)
 	crowd.Wait()
-	s.awaitPromises()
+	s.awaitGuarantees()
 
 	if err := cluster.AwaitReplicas(t.Context()); err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestMatrixJavaOnAClusterThatFailsOver(t *testing.T) {
 	s.rush(&crowd, told, users/2, users)
 	crowd.Wait()
 	s.redis = stacktest.RedisTarget{Addrs: cluster.Addrs(), Cluster: true}.Client(t)
-	s.awaitPromises()
+	s.awaitGuarantees()
 	s.checkAnswers(told)
 }
 
@@ -64,7 +64,7 @@ func TestMatrixJavaOnTheGRPCSDK(t *testing.T) {
 	told := make([]string, users)
 	s.rush(&crowd, told, 0, users)
 	crowd.Wait()
-	s.awaitPromises()
+	s.awaitGuarantees()
 	s.checkAnswers(told)
 	if log := shop.log(); strings.Count(log, "cannot send") > users/2 {
 		t.Errorf("the gateway left its messages to the daemon:\n%s", log)

@@ -75,7 +75,7 @@ func TestSlowJavaSaleWithFaults(t *testing.T) {
 	s.deliverAfterFence("too-late-for-the-claim")
 	s.rush(&crowd, told, users/2, users)
 	crowd.Wait()
-	s.awaitPromises()
+	s.awaitGuarantees()
 
 	if sold := s.count("seckill.order_evidence"); sold != units {
 		t.Errorf("%d of %d units are sold", sold, units)

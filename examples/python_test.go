@@ -55,7 +55,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 	}
 
 	s.send(messages...) // no daemon runs, so only these can become orders
-	s.awaitPromises()
+	s.awaitGuarantees()
 	if orders := s.count("shop.orders"); orders != int64(len(users)) {
 		t.Errorf("%d orders for %d users", orders, len(users))
 	}

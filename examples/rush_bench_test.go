@@ -17,10 +17,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
-	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/salereport"
 )
 
 var thousands = flag.Int("thousands", 30, "of buyers")
@@ -105,7 +105,7 @@ func wholeSale(t *testing.T, buyers int) saleResult {
 		lag:    crowd.p99(func(v visitor) time.Duration { return v.sent - v.due }),
 		p99:    crowd.p99(func(v visitor) time.Duration { return v.answered - v.due }),
 	}
-	s.awaitPromises()
+	s.awaitGuarantees()
 	var lastOrder time.Time
 	must(0, s.db.QueryRow(t.Context(), `SELECT max(created_at) FROM shop.orders`).Scan(&lastOrder))
 	r.lastOrder = lastOrder.Sub(crowd.began)
@@ -125,14 +125,14 @@ func wholeSale(t *testing.T, buyers int) saleResult {
 			t.Fatalf("buyer %d was told %s; has an order: %t", user, v.code, ordered[user])
 		}
 	}
-	var report account.Account
+	var report salereport.Report
 	must(0, json.Unmarshal(s.run(stacktest.Program(t), "report", "sale", "--activity", s.ActivityID, "--output", "json"), &report))
 	total := report.Total
 	r.orders = len(ordered)
 	if r.soldOut > 0 && r.orders != rushUnits {
 		t.Errorf("buyers were told SOLD_OUT, but only %d have an order", r.orders)
 	}
-	sold := account.Count(r.orders)
+	sold := salereport.Count(r.orders)
 	if total.Units.Sold != sold || total.Buyers.Ordered != sold || total.Units.Left != rushUnits-sold || total.Units.Unexplained != 0 {
 		t.Errorf("%d buyers have an order, and the sale report says %+v, %+v; %+v", len(ordered), total.Units, total.Buyers, r)
 	}

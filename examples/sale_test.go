@@ -251,9 +251,9 @@ func (s *sale) giveEarlierOrder(user string) {
 		VALUES ($1, 'earlier', $2, $3, 0, 0, $1)`, user, s.ActivityID, sku))
 }
 
-// awaitPromises waits until every reservation has ended. It checks the promises without the daemon's code, and then
+// awaitGuarantees waits until every reservation has ended. It checks the guarantees without the daemon's code, and then
 // asks the daemon too.
-func (s *sale) awaitPromises() {
+func (s *sale) awaitGuarantees() {
 	s.t.Helper()
 	activity := shop.Activity{ActivityID: s.ActivityID, SKUID: sku, Version: s.Version, Buckets: s.Buckets, Total: s.units}
 	for _, scope := range activity.Scopes() {
@@ -262,7 +262,7 @@ func (s *sale) awaitPromises() {
 			return err == nil && open == 0
 		})
 	}
-	if broken := must(demo.Look(s.t.Context(), s.redis, s.db, activity)).Check(true, nil); len(broken) > 0 {
+	if broken := must(demo.Snapshot(s.t.Context(), s.redis, s.db, activity)).Check(true, nil); len(broken) > 0 {
 		s.t.Errorf("broken promises: %v", broken)
 	}
 	var report struct {

@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestAnAnsweredReservationIsSkippedOnlyWhileTheLookMeasures(t *testing.T) {
+func TestAnAnsweredReservationIsSkippedOnlyWhileTheEarlyCheckMeasures(t *testing.T) {
 	ann, measures := reservation.Ref{Scope: scopeA, ID: "ann"}, true
 	r := &round{FirstLook: &FirstLook{}, measures: func() bool { return measures }}
 	r.answered.add(ann)

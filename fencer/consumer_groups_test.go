@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 )
 
 func TestAGroupIsFollowedOverTime(t *testing.T) {
@@ -23,7 +23,7 @@ func TestAGroupIsFollowedOverTime(t *testing.T) {
 		{40, 1200, 2, 5, 30, 0},
 		{90, 1200, 2, 0, 80, 0},
 	} {
-		g := pass.Group{Lag: 50, Passed: step.passed, OldestMS: step.oldestMS}
+		g := worker.Group{Lag: 50, Passed: step.passed, OldestMS: step.oldestMS}
 		h.follow(&g, began.Add(time.Duration(step.second)*time.Second))
 		if g.PerSecond != step.perSecond || g.Stuck != time.Duration(step.stuck)*time.Second || g.Online != step.online {
 			t.Errorf("second %d: %+v", step.second, g)

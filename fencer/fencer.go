@@ -12,49 +12,49 @@ import (
 	"fmt"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Settler carries out releases, compensations and confirmations.
 type Settler interface {
-	Settle(ctx context.Context, cases []pass.Case, tally *pass.Tally)
+	Settle(ctx context.Context, cases []worker.Case, tally *worker.Tally)
 }
 
 // Resender sends lost messages again.
 type Resender interface {
-	Resend(ctx context.Context, cases []pass.Case, tally *pass.Tally)
+	Resend(ctx context.Context, cases []worker.Case, tally *worker.Tally)
 	Refusals(id string) int64
 }
 
 // Fencer settles expired reservations.
 type Fencer struct {
-	pass.Worker
+	worker.Worker
 
 	Messages Messages
 	Settler  Settler
 	Resender Resender
 	// Silence, if set, checks for a faulty consumer before row 14 releases anything.
-	Silence pass.Controls
+	Silence worker.SanityChecks
 }
 
 // Pass settles the due members of reservation_expiry.
-func (f *Fencer) Pass(ctx context.Context) (*pass.Tally, error) {
-	return f.Through(ctx, reservation.ReservationExpiry, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
+func (f *Fencer) Pass(ctx context.Context) (*worker.Tally, error) {
+	return f.Through(ctx, reservation.ReservationExpiry, func(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 		f.settle(ctx, f.Inputs(ctx, pages, tally), tally)
 	})
 }
 
-func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *pass.Tally) {
-	cases := make([]pass.Case, len(inputs))
+func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *worker.Tally) {
+	cases := make([]worker.Case, len(inputs))
 	for i := range inputs {
-		cases[i] = pass.Decide(inputs[i], reservation.ReservationExpiry, tally)
+		cases[i] = worker.Decide(inputs[i], reservation.ReservationExpiry, tally)
 	}
 	cases = f.Controlled(ctx, cases, tally) // also in mode observe, so that a wrong set-up shows before it does harm
 	if f.Silence != nil {
-		var unchecked []pass.Case
+		var unchecked []worker.Case
 		cases, unchecked = f.Silence.Hold(ctx, cases, tally)
-		tally.Did(pass.DoneHalted, len(unchecked))
+		tally.Did(worker.DoneHalted, len(unchecked))
 		f.Actor.Defer(ctx, unchecked, tally)
 	}
 	// A hold may have begun while the evidence was gathered.
@@ -63,10 +63,10 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
 		return
 	}
-	_, cases = pass.Split(cases, func(c *pass.Case) bool { return held[c.Input.Member.Scope] })
-	settles, cases := pass.SplitByVerb(cases, reservation.VerbRelease, reservation.VerbCompensate, reservation.VerbConfirm)
-	unsent, cases := pass.SplitByVerb(cases, reservation.VerbSend)
-	resends, simple := pass.SplitByVerb(cases, reservation.VerbResend)
+	_, cases = worker.Split(cases, func(c *worker.Case) bool { return held[c.Input.Member.Scope] })
+	settles, cases := worker.SplitByVerb(cases, reservation.VerbRelease, reservation.VerbCompensate, reservation.VerbConfirm)
+	unsent, cases := worker.SplitByVerb(cases, reservation.VerbSend)
+	resends, simple := worker.SplitByVerb(cases, reservation.VerbResend)
 	f.Actor.Carry(ctx, simple, tally)
 	f.leaveToScanner(ctx, unsent, tally)
 	if !f.Actor.Observe.Now(ctx) {
@@ -76,8 +76,8 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 }
 
 // leaveToScanner puts unsent members back into send_pending if they are missing there.
-func (f *Fencer) leaveToScanner(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
-	_, missing := pass.Split(cases, func(c *pass.Case) bool { return c.Member().InPending })
+func (f *Fencer) leaveToScanner(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
+	_, missing := worker.Split(cases, func(c *worker.Case) bool { return c.Member().InPending })
 	f.Actor.Reindex(ctx, missing, tally)
 	f.Actor.Defer(ctx, cases, tally)
 }
@@ -88,12 +88,12 @@ type Messages interface {
 }
 
 // Inputs gathers the evidence for the members of the pages. It changes nothing.
-func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *pass.Tally) []reservation.Input {
+func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *worker.Tally) []reservation.Input {
 	var ids []string
 	for _, page := range pages {
 		ids = append(ids, page.NeedOrders()...)
 	}
-	orders := pass.ReadOrders(ctx, f.Claims, ids, tally)
+	orders := worker.ReadOrders(ctx, f.Claims, ids, tally)
 	policy := f.Policy()
 	inputs := make([]reservation.Input, 0, len(ids))
 	for _, page := range pages {
@@ -110,7 +110,7 @@ func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *pa
 
 // addMessages asks RocketMQ where the decision needs it, and then reads the orders again. A consumer may
 // have created one in the meantime.
-func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, tally *pass.Tally) {
+func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, tally *worker.Tally) {
 	var queries []reservation.MessageQuery
 	var ids []string
 	var need []int
@@ -127,7 +127,7 @@ func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, ta
 		return
 	}
 	messages := f.Messages.Gather(ctx, nowMS, queries)
-	orders := pass.ReadOrders(ctx, f.Claims, ids, tally)
+	orders := worker.ReadOrders(ctx, f.Claims, ids, tally)
 	for _, i := range need {
 		inputs[i].Messages = messages[inputs[i].Member.Reservation.MessageID]
 		inputs[i].Orders = orders.Of(inputs[i].Member)

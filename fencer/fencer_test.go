@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,7 +30,7 @@ func (s *sources) Gather(context.Context, int64, []reservation.MessageQuery) map
 	return map[string]reservation.MessageEvidence{"m": {State: reservation.MessageConsumed}}
 }
 
-func (*sources) Resend(context.Context, []pass.Case, *pass.Tally) {}
+func (*sources) Resend(context.Context, []worker.Case, *worker.Tally) {}
 
 func (*sources) Refusals(string) int64 { return 0 }
 
@@ -40,7 +40,7 @@ func (s *sources) orders(ctx context.Context) reservation.OrderState {
 	f.Claims, f.Policy = s, func() reservation.Policy { return reservation.Policy{} }
 	expired := reservation.Reservation{Status: reservation.StatusEnqueued, MessageID: "m", ExpiresAtMS: 1}
 	page := reservation.Page{NowMS: 2, Members: []reservation.Member{{ID: "r", Reservation: expired}}}
-	return f.Inputs(ctx, []reservation.Page{page}, pass.NewTally())[0].Orders.State
+	return f.Inputs(ctx, []reservation.Page{page}, worker.NewTally())[0].Orders.State
 }
 
 func TestAnOrderMadeWhileMessagesAreReadIsSeen(t *testing.T) {
@@ -61,7 +61,7 @@ func TestUnreadableOrdersAreUnknown(t *testing.T) {
 
 // holdOnA holds scope A, and collects what reaches the compensator.
 type holdOnA struct {
-	pass.Scopes
+	worker.Scopes
 	settled []reservation.Scope
 }
 
@@ -69,8 +69,8 @@ func (*holdOnA) Held(context.Context) (map[reservation.Scope]bool, error) {
 	return map[reservation.Scope]bool{scopeA: true}, nil
 }
 
-func (h *holdOnA) Settle(_ context.Context, cases []pass.Case, _ *pass.Tally) {
-	h.settled = pass.ScopesOf(cases)
+func (h *holdOnA) Settle(_ context.Context, cases []worker.Case, _ *worker.Tally) {
+	h.settled = worker.ScopesOf(cases)
 }
 
 func TestAHoldStopsARoundThatHasItsEvidence(t *testing.T) {
@@ -79,8 +79,8 @@ func TestAHoldStopsARoundThatHasItsEvidence(t *testing.T) {
 		inputs[i].Member = reservation.Member{Scope: scope, Reservation: reservation.Reservation{Status: reservation.StatusReleasePending}}
 		inputs[i].Orders.State = reservation.OrderNone
 	}
-	f := &Fencer{Worker: pass.Worker{Actor: &pass.Actor{}, Scopes: h}, Settler: h, Resender: &sources{}}
-	if f.settle(t.Context(), inputs, pass.NewTally()); len(h.settled) != 1 || h.settled[0] != scopeB {
+	f := &Fencer{Worker: worker.Worker{Actor: &worker.Actor{}, Scopes: h}, Settler: h, Resender: &sources{}}
+	if f.settle(t.Context(), inputs, worker.NewTally()); len(h.settled) != 1 || h.settled[0] != scopeB {
 		t.Errorf("released in %v, want only the scope that is not held", h.settled)
 	}
 }

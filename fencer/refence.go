@@ -8,20 +8,20 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // NotRefenced is the cause of a [reservation.TaskReleaseStorm] for a scope whose released reservations could not all
-// be found. Its releases stay halted until a person resolves the task.
-const NotRefenced = authority.NotRefenced
+// be found. Its releases stay halted until an operator resolves the task.
+const NotRefenced = pgauthority.NotRefenced
 
 // Released finds a scope's RELEASED reservations.
-type Released = authority.Released
+type Released = pgauthority.Released
 
 // ReleaseAccounts is a [Released] that can tell whether it found them all.
-type ReleaseAccounts = authority.ReleaseAccounts
+type ReleaseAccounts = pgauthority.ReleaseAccounts
 
 // ReleaseCounters is a [Released] that can tell from a scope's stock alone that there is nothing to fence.
 type ReleaseCounters interface {
@@ -36,7 +36,7 @@ type Registered interface {
 }
 
 // Refencing restores fences.
-type Refencing = authority.Claims
+type Refencing = pgauthority.Claims
 
 // ChangedPostgres is the halt that a changed PostgreSQL sets.
 type ChangedPostgres interface {
@@ -53,13 +53,13 @@ type ChangedPostgres interface {
 // Held scopes are included, since a fence changes nothing in Redis. Of a lost scope it fences what is
 // left. That scope stays halted ([NotRefenced]), because its data may come back.
 type Refencer struct {
-	Observe    pass.Observing
+	Observe    worker.Observing
 	Claims     Refencing
 	Changed    ChangedPostgres
 	Released   Released
 	Registered Registered
-	Scopes     pass.Scopes
-	Tasks      pass.Tasks
+	Scopes     worker.Scopes
+	Tasks      worker.Tasks
 
 	// Lanes is how many scopes are walked at once. With more than one, the ports must be safe for concurrent use.
 	Lanes int
@@ -73,12 +73,12 @@ type Refencer struct {
 }
 
 // DoneRefenced counts reservations whose fence is in force again.
-const DoneRefenced = authority.Done
+const DoneRefenced = pgauthority.Done
 
 // Pass does nothing unless a postgres_changed task is open. It resolves the task once all scopes are done
 // and PostgreSQL has not changed again. Calls must not overlap.
-func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
-	tally := pass.NewTally()
+func (r *Refencer) Pass(ctx context.Context) (*worker.Tally, error) {
+	tally := worker.NewTally()
 	tasks, err := r.Changed.ChangedTasks(ctx)
 	if err != nil || len(tasks) == 0 || r.Observe.Now(ctx) {
 		return tally, err
@@ -90,7 +90,7 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 	r.begin(tasks, r.allRegistered(ctx, tally))
 	present, lost := sortScopes(workable, tally)
 	present, lost = r.notDone(present), r.notDone(lost)
-	halted := pass.Finish(ctx, r.Tasks, tally) // a scope's own halt must exist before the general one ends for it
+	halted := worker.Finish(ctx, r.Tasks, tally) // a scope's own halt must exist before the general one ends for it
 	r.walk(ctx, slices.Concat(r.withReleases(ctx, present), lost), halted, tally)
 	if err := tally.Err(); err != nil {
 		return tally, err
@@ -144,17 +144,17 @@ func (r *Refencer) withReleases(ctx context.Context, scopes []reservation.Scope)
 }
 
 // walk fences the scopes again. If keep is set, each is done as soon as its own tasks are stored.
-func (r *Refencer) walk(ctx context.Context, scopes []reservation.Scope, keep bool, tally *pass.Tally) {
+func (r *Refencer) walk(ctx context.Context, scopes []reservation.Scope, keep bool, tally *worker.Tally) {
 	queue := make(chan reservation.Scope, len(scopes))
 	for _, scope := range scopes {
 		queue <- scope
 	}
 	close(queue)
-	pass.SideBySide(min(r.Lanes, len(scopes)), func() {
+	worker.SideBySide(min(r.Lanes, len(scopes)), func() {
 		for scope := range queue {
-			own := pass.NewTally()
+			own := worker.NewTally()
 			own.Failed(r.fences().Restore(ctx, scope, own))
-			pass.Finish(ctx, r.Tasks, own)
+			worker.Finish(ctx, r.Tasks, own)
 
 			r.mu.Lock()
 			r.done[scope] = keep && own.Err() == nil
@@ -174,13 +174,13 @@ func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) erro
 	return r.fences().RestoreAndReport(ctx, scope, r.Tasks)
 }
 
-func (r *Refencer) fences() authority.Fences {
-	return authority.Fences{Claims: r.Claims, Released: r.Released}
+func (r *Refencer) fences() pgauthority.Fences {
+	return pgauthority.Fences{Claims: r.Claims, Released: r.Released}
 }
 
 // allRegistered looks for versions that a restore has lost from the registry. With one, the halt stays for all
 // scopes until `scope import` registers it. They are fenced meanwhile.
-func (r *Refencer) allRegistered(ctx context.Context, tally *pass.Tally) bool {
+func (r *Refencer) allRegistered(ctx context.Context, tally *worker.Tally) bool {
 	lacking, failures := r.Registered.Unregistered(ctx)
 	for _, err := range failures {
 		tally.Failed(fmt.Errorf("look for unregistered versions: %w", err))
@@ -194,11 +194,11 @@ func (r *Refencer) allRegistered(ctx context.Context, tally *pass.Tally) bool {
 }
 
 // sortScopes returns the scopes that Redis has, and those that it has lost. It notes the halts of the lost ones.
-func sortScopes(workable pass.Workable, tally *pass.Tally) (present, lost []reservation.Scope) {
+func sortScopes(workable worker.Workable, tally *worker.Tally) (present, lost []reservation.Scope) {
 	for _, scope := range workable.Missing {
 		tally.Task(scope, reservation.TaskConfigMissing, reservation.CauseRedisLostIt, "")
 	}
-	lost = slices.Concat(workable.Missing, workable.GivenUp, workable.HeldMissing)
+	lost = slices.Concat(workable.Missing, workable.Abandoned, workable.HeldMissing)
 	for _, scope := range lost {
 		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, "")
 	}

@@ -10,14 +10,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // changed fakes an installation whose PostgreSQL has changed. It holds the scopes' data and records what becomes of the
 // halt. The fences are tested against real servers elsewhere.
 type changed struct {
-	workable pass.Workable
+	workable worker.Workable
 	released map[reservation.Scope][]string
 	broken   map[reservation.Scope]error // returned by EachReleased
 	untaken  error                       // returned by ReportTasks
@@ -31,11 +31,11 @@ type changed struct {
 	lifted  bool
 }
 
-func (c *changed) Due(ctx context.Context, _ reservation.Index) (pass.Workable, error) {
+func (c *changed) Due(ctx context.Context, _ reservation.Index) (worker.Workable, error) {
 	return c.Workable(ctx)
 }
 
-func (c *changed) Workable(context.Context) (pass.Workable, error)          { return c.workable, nil }
+func (c *changed) Workable(context.Context) (worker.Workable, error)        { return c.workable, nil }
 func (c *changed) Held(context.Context) (map[reservation.Scope]bool, error) { return nil, nil }
 func (c *changed) ChangedTasks(context.Context) (map[int64]time.Time, error) {
 	return maps.Clone(c.reported), nil
@@ -82,9 +82,9 @@ func (c *changed) refencer() *Refencer {
 }
 
 // A scope that cannot be read completely holds up no other. Its own releases stay halted until a
-// person resolves its task.
+// operator resolves its task.
 func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
-	unreadable := &pass.UnreadableError{Key: "the-key", Err: errors.New("no hash")}
+	unreadable := &worker.UnreadableError{Key: "the-key", Err: errors.New("no hash")}
 	halts := func(s reservation.Scope, sample ...string) reservation.TaskReport {
 		return reservation.TaskReport{Kind: TaskReleaseStorm, Scope: s.Tag(), Cause: NotRefenced, Count: 1, Sample: sample}
 	}
@@ -93,50 +93,50 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 		lifted bool
 		want   []reservation.TaskReport
 	}{
-		"all in order": {changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}}, true, nil},
+		"all in order": {changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}}, true, nil},
 		"lost by Redis": {
-			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}},
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}},
 			true,
 			[]reservation.TaskReport{{Kind: reservation.TaskConfigMissing, Scope: scopeB.Tag(), Cause: "redis_lost_it", Count: 1}, halts(scopeB)},
 		},
 		"given up": {
-			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, GivenUp: []reservation.Scope{scopeB}}},
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Abandoned: []reservation.Scope{scopeB}}},
 			true,
 			[]reservation.TaskReport{halts(scopeB)},
 		},
 		"held, and lost by Redis": {
 			changed{
-				workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, HeldMissing: []reservation.Scope{scopeB}},
+				workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, HeldMissing: []reservation.Scope{scopeB}},
 			},
 			true,
 			[]reservation.TaskReport{halts(scopeB)},
 		},
-		"held": {changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Held: []reservation.Scope{scopeB}}}, true, nil},
+		"held": {changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Held: []reservation.Scope{scopeB}}}, true, nil},
 		"a key of another type": {
 			changed{
-				workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
+				workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
 				broken:   map[reservation.Scope]error{scopeB: errors.Join(unreadable, unreadable)},
 			},
 			true,
 			[]reservation.TaskReport{halts(scopeB, "the-key")},
 		},
 		"a version that is not registered": {
-			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}, lacking: []reservation.Scope{scopeB}},
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}, lacking: []reservation.Scope{scopeB}},
 			false,
 			[]reservation.TaskReport{{Kind: "unregistered_scope", Scope: scopeB.Tag(), Cause: "on_sale", Count: 1}},
 		},
 		"an activity whose current version cannot be read": {
-			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}, unknown: []error{errors.New("\"x\" is not a number")}},
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}, unknown: []error{errors.New("\"x\" is not a number")}},
 			false, nil,
 		},
 		"a server that does not answer": {
 			changed{
-				workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
+				workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
 				broken:   map[reservation.Scope]error{scopeB: errors.New("i/o timeout")},
 			}, false, nil,
 		},
 		"a halt that was not written": {
-			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}, untaken: errors.New("gone")},
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}, untaken: errors.New("gone")},
 			false,
 			[]reservation.TaskReport{{Kind: reservation.TaskConfigMissing, Scope: scopeB.Tag(), Cause: "redis_lost_it", Count: 1}, halts(scopeB)},
 		},
@@ -159,7 +159,7 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 // A scope that did not answer may be lost, and would then seem to have released nothing.
 func TestRefencerWaitsForAScopeThatDidNotAnswer(t *testing.T) {
 	c := &changed{
-		workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Unanswered: map[reservation.Scope]error{scopeA: errors.New("i/o timeout")}},
+		workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Unanswered: map[reservation.Scope]error{scopeA: errors.New("i/o timeout")}},
 		released: map[reservation.Scope][]string{scopeA: {"a"}},
 		reported: map[int64]time.Time{1: time.Unix(1, 0)},
 	}
@@ -177,7 +177,7 @@ func TestRefencerWaitsForAScopeThatDidNotAnswer(t *testing.T) {
 // lost too, so the work starts over.
 func TestRefencerGoesOnUntilAnotherChange(t *testing.T) {
 	c := &changed{
-		workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
+		workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
 		released: map[reservation.Scope][]string{scopeA: {"a"}, scopeB: {"b"}},
 		broken:   map[reservation.Scope]error{scopeB: errors.New("i/o timeout")},
 		reported: map[int64]time.Time{1: time.Unix(1, 0)},
@@ -222,7 +222,7 @@ func TestAScopeGoesOnOnceItIsDone(t *testing.T) {
 	quiet.SKUID, lost.SKUID = "quiet", "lost"
 	all := []reservation.Scope{scopeA, scopeB, quiet, lost}
 	c := &counted{changed: &changed{
-		workable: pass.Workable{Scopes: all[:3], Missing: all[3:]},
+		workable: worker.Workable{Scopes: all[:3], Missing: all[3:]},
 		released: map[reservation.Scope][]string{scopeA: {"a"}, scopeB: {"b"}},
 		broken:   map[reservation.Scope]error{scopeB: errors.New("i/o timeout")},
 		reported: map[int64]time.Time{1: time.Unix(1, 0)},

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// usualWait is how long a buyer may be without an answer before the look asks why.
+// usualWait is how long a buyer may be without an answer before the check asks why.
 const usualWait = 30 * time.Second
 
 // CountedFrom is the age from which a reservation without an answer counts as a buyer who waits.
@@ -20,7 +20,7 @@ func CountedFrom(p reservation.Policy) time.Duration {
 	return min(cmp.Or(p.FirstLook, usualWait), usualWait)
 }
 
-// Beside the causes of [pass.Wait], a message may have reached the consumer. Then its buyer does not count as waiting.
+// Beside the causes of [worker.Wait], a message may have reached the consumer. Then its buyer does not count as waiting.
 const (
 	declined  = "declined"
 	delivered = "delivered"
@@ -33,7 +33,7 @@ type buyer struct {
 	waited     time.Duration
 	left       time.Duration // until the reservation expires
 	stuck      bool          // see [reservation.Input.Stuck]
-	unanswered pass.Unanswered
+	unanswered worker.Unanswered
 
 	// The result of a search holds until untilMS, and only while the message is not sent again.
 	untilMS, attemptMS int64
@@ -49,11 +49,11 @@ func refOf(in *reservation.Input) reservation.Ref {
 func (r *round) note(in *reservation.Input, b buyer) {
 	b.waited, b.stuck = time.Duration(in.NowMS-in.Member.Reservation.ReservedAtMS)*time.Millisecond, in.Stuck()
 	b.left = time.Duration(in.Member.Reservation.ExpiresAtMS-in.NowMS) * time.Millisecond
-	b.unanswered = pass.UnansweredOf(in)
+	b.unanswered = worker.UnansweredOf(in)
 	// The input lacks message evidence unless this round has searched for it.
 	b.unanswered.Consumed = b.cause == declined
-	b.unanswered.Queued = b.cause == pass.WaitQueued
-	b.unanswered.Unread = b.cause == pass.WaitUnknown
+	b.unanswered.Queued = b.cause == worker.WaitQueued
+	b.unanswered.Unread = b.cause == worker.WaitUnknown
 	r.found[refOf(in)] = b
 }
 
@@ -61,7 +61,7 @@ func (r *round) note(in *reservation.Input, b buyer) {
 func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, explained bool) {
 	res := in.Member.Reservation
 	if res.Status.Unsent() {
-		return buyer{cause: pass.WaitUnsent}, true
+		return buyer{cause: worker.WaitUnsent}, true
 	}
 	before := r.buyers[refOf(in)]
 	holds := in.NowMS < before.untilMS && before.attemptMS == res.LastAttemptMS()
@@ -75,19 +75,19 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 	i, g := r.groups.of(r.Consumers, in.Member.Scope.ActivityID)
 	switch {
 	case g.Unread != "":
-		return buyer{cause: pass.WaitUnknown, why: g.Unread}, true
+		return buyer{cause: worker.WaitUnknown, why: g.Unread}, true
 	case r.queued(in, i, g):
-		return buyer{cause: pass.WaitQueued, group: i}, true
+		return buyer{cause: worker.WaitQueued, group: i}, true
 	case g.Opaque:
 		return buyer{cause: delivered}, true
 	default:
-		return before, holds && (before.cause != pass.WaitQueued || i >= 0 && before.passed == g.Passed)
+		return before, holds && (before.cause != worker.WaitQueued || i >= 0 && before.passed == g.Passed)
 	}
 }
 
 // queued reports whether the group's offsets alone put the message into its backlog. Without a position, a message
 // is presumed to be there if it was sent no earlier than the oldest one that waits.
-func (r *round) queued(in *reservation.Input, i int, g pass.Group) bool {
+func (r *round) queued(in *reservation.Input, i int, g worker.Group) bool {
 	if g.Lag == 0 {
 		return false
 	}
@@ -111,17 +111,17 @@ func (r *round) searched(in *reservation.Input) buyer {
 	case reservation.MessageConsumed:
 		b.cause, b.untilMS = declined, math.MaxInt64
 	case reservation.MessagePending:
-		b.cause, b.group, b.untilMS = pass.WaitQueued, i, in.NowMS+p.BackoffMax.Milliseconds()
+		b.cause, b.group, b.untilMS = worker.WaitQueued, i, in.NowMS+p.BackoffMax.Milliseconds()
 	case reservation.MessageDead:
-		b.cause, b.untilMS = pass.WaitDead, in.NowMS+p.BackoffMax.Milliseconds()
+		b.cause, b.untilMS = worker.WaitDead, in.NowMS+p.BackoffMax.Milliseconds()
 	case reservation.MessageRetrying:
-		b.cause = pass.WaitRetrying
+		b.cause = worker.WaitRetrying
 	case reservation.MessageAbsent:
-		b.cause = pass.WaitLost
+		b.cause = worker.WaitLost
 	default:
-		b.cause, b.why = pass.WaitUnknown, cmp.Or(in.Messages.Cause, "messages_not_read")
+		b.cause, b.why = worker.WaitUnknown, cmp.Or(in.Messages.Cause, "messages_not_read")
 	}
-	if dueMS := res.UpdatedAtMS + p.FirstLook.Milliseconds(); in.NowMS < dueMS && (b.cause == pass.WaitLost || in.Messages.Deleted()) {
+	if dueMS := res.UpdatedAtMS + p.FirstLook.Milliseconds(); in.NowMS < dueMS && (b.cause == worker.WaitLost || in.Messages.Deleted()) {
 		b.untilMS = min(b.untilMS, dueMS)
 	}
 	if settledMS := b.attemptMS + p.Settle.Milliseconds(); in.NowMS < settledMS { // a copy may still be on its way
@@ -130,13 +130,13 @@ func (r *round) searched(in *reservation.Input) buyer {
 	return b
 }
 
-// Seen is the result of a look.
+// Seen is the result of a check.
 type Seen struct {
-	pass.Waits
+	worker.Waits
 
 	// Complete is false if more buyers may wait than were seen.
 	Complete bool
-	// Ended has the length of each wait that has ended since the last look.
+	// Ended has the length of each wait that has ended since the last check.
 	Ended []time.Duration
 	// Unsent are the scopes with a message that the daemon may have to send. Expired are those with a reservation that
 	// has expired without a claim, and Stuck those where that was more than Policy.EscalateAfter ago.
@@ -144,21 +144,21 @@ type Seen struct {
 	// Unreleased counts by sale the reservations that the consumer has declined, and that hold a unit beyond their expiry.
 	Unreleased map[reservation.VersionID]int64
 	// Unanswered lists the reservations without a claim, from the age of [CountedFrom].
-	Unanswered map[reservation.Scope][]pass.Unanswered
+	Unanswered map[reservation.Scope][]worker.Unanswered
 }
 
 // sumUp also replaces the memory. After an incomplete round, nothing is said to have ended.
 func (l *FirstLook) sumUp(r *round) Seen {
 	s := Seen{
-		Waits:    pass.Waits{Groups: l.groups.last, Scopes: map[string]time.Duration{}},
+		Waits:    worker.Waits{Groups: l.groups.last, Scopes: map[string]time.Duration{}},
 		Complete: r.complete, Unsent: map[reservation.Scope]bool{}, Expired: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
-		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]pass.Unanswered{},
+		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]worker.Unanswered{},
 	}
-	waits := map[pass.Wait]pass.Wait{}
+	waits := map[worker.Wait]worker.Wait{}
 	for ref, b := range r.found {
 		s.add(waits, ref.Scope, b)
 	}
-	s.Waits.Waits = slices.SortedFunc(maps.Values(waits), func(a, b pass.Wait) int {
+	s.Waits.Waits = slices.SortedFunc(maps.Values(waits), func(a, b worker.Wait) int {
 		return cmp.Or(cmp.Compare(b.Longest, a.Longest), cmp.Compare(a.Cause, b.Cause))
 	})
 	for ref, b := range l.buyers {
@@ -172,7 +172,7 @@ func (l *FirstLook) sumUp(r *round) Seen {
 	return s
 }
 
-func (s *Seen) add(waits map[pass.Wait]pass.Wait, scope reservation.Scope, b buyer) {
+func (s *Seen) add(waits map[worker.Wait]worker.Wait, scope reservation.Scope, b buyer) {
 	s.Unanswered[scope] = append(s.Unanswered[scope], b.unanswered)
 	if b.left <= 0 {
 		s.Expired[scope] = true
@@ -189,10 +189,10 @@ func (s *Seen) add(waits map[pass.Wait]pass.Wait, scope reservation.Scope, b buy
 	case delivered:
 		s.Delivered++
 		return
-	case pass.WaitUnsent, pass.WaitLost, pass.WaitUnknown:
+	case worker.WaitUnsent, worker.WaitLost, worker.WaitUnknown:
 		s.Unsent[scope] = true
 	}
-	key := pass.Wait{Cause: b.cause, Why: b.why, Group: b.group, Sale: scope.VersionID()}
+	key := worker.Wait{Cause: b.cause, Why: b.why, Group: b.group, Sale: scope.VersionID()}
 	w := cmp.Or(waits[key], key)
 	if w.Buyers == 0 || b.left < w.Left {
 		w.Left = b.left
@@ -205,7 +205,7 @@ func (s *Seen) add(waits map[pass.Wait]pass.Wait, scope reservation.Scope, b buy
 // Consumers tells how far the order consumers have got.
 type Consumers interface {
 	// Groups reads each pair of topic and consumer group, always in the same order.
-	Groups(ctx context.Context) []pass.Group
+	Groups(ctx context.Context) []worker.Group
 	// GroupOf is the place of an activity's group among those.
 	GroupOf(activityID string) int
 }
@@ -219,7 +219,7 @@ const (
 
 // groupWatch follows the consumer groups from one reading to the next.
 type groupWatch struct {
-	last    []pass.Group
+	last    []worker.Group
 	at      time.Time
 	history map[int]*groupHistory
 	doubted map[int]bool
@@ -256,7 +256,7 @@ func (w *groupWatch) refresh(ctx context.Context, from Consumers, kept time.Dura
 	w.history = history
 }
 
-func (h *groupHistory) follow(g *pass.Group, now time.Time) {
+func (h *groupHistory) follow(g *worker.Group, now time.Time) {
 	if n := len(h.offsets); n > 0 && h.offsets[n-1].passed != g.Passed {
 		h.movedAt = now
 	}
@@ -276,9 +276,9 @@ func (h *groupHistory) follow(g *pass.Group, now time.Time) {
 }
 
 // of returns an activity's group and its place, or -1 if groups are not read.
-func (w *groupWatch) of(from Consumers, activityID string) (int, pass.Group) {
+func (w *groupWatch) of(from Consumers, activityID string) (int, worker.Group) {
 	if from == nil {
-		return -1, pass.Group{}
+		return -1, worker.Group{}
 	}
 	i := from.GroupOf(activityID)
 	return i, w.last[i]

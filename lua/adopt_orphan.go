@@ -40,7 +40,7 @@ type AdoptOrphanReply struct {
 }
 
 // AdoptOrphan recreates the hash of an index member as RELEASE_PENDING. A
-// person has approved it and the claim is FENCED or REJECTED.
+// operator has approved it and the claim is FENCED or REJECTED.
 func (b *Batch) AdoptOrphan(scope reservation.Scope, a AdoptOrphanArgs) *Result[AdoptOrphanReply] {
 	keys := []string{
 		b.keys.Meta(scope), b.keys.Request(scope, a.RequestID), b.keys.Reservation(scope, a.ReservationID),

@@ -18,7 +18,7 @@ const (
 
 // ClientOptions sets the options that [NewRunner] requires: no retries, context deadlines, reads from masters
 // only. It also limits dialling to one attempt, so that failures show early. Unless o sets ConnMaxLifetime or
-// MasterName, connections are renewed within a minute. Time-outs and pool sizes are left alone.
+// MasterName, connections are renewed within a minute. Timeouts and pool sizes are left alone.
 func ClientOptions(o *redis.UniversalOptions) *redis.UniversalOptions {
 	o.MaxRetries = -1
 	o.ContextTimeoutEnabled = true
@@ -33,7 +33,7 @@ func ClientOptions(o *redis.UniversalOptions) *redis.UniversalOptions {
 	return o
 }
 
-// ErrUnsafeClient means that a client's options would break a promise of [Runner].
+// ErrUnsafeClient means that a client's options would break a guarantee of [Runner].
 var ErrUnsafeClient = errors.New("unsafe Redis client")
 
 func checkSingle(o *redis.Options) error {

@@ -101,7 +101,7 @@ func (r *Runner) needsReload(o outcome) bool {
 func (r *Runner) reload(ctx context.Context) {
 	done := r.reloads.DoChan("", func() (any, error) {
 		defer func() { r.reloaded.Store(new(time.Now())) }()
-		// ForEachMaster is the only call of the client that reloads synchronously. The client's time-outs bound it.
+		// ForEachMaster is the only call of the client that reloads synchronously. The client's timeouts bound it.
 		return nil, r.cluster.ForEachMaster(context.WithoutCancel(ctx), func(_ context.Context, client *redis.Client) error {
 			r.node(client)
 			return nil

@@ -23,7 +23,7 @@ const (
 	ClassUnknown
 	// ClassNotExecuted: the script certainly did not run. Retry a few times with the same ids, then alert.
 	ClassNotExecuted
-	// ClassConfiguration: the script did not run, and will not until rights, memory or slots are corrected.
+	// ClassConfiguration: the script did not run, and will not until permissions, memory or slots are corrected.
 	ClassConfiguration
 	// ClassData: the script refused a key's content or an argument, and wrote nothing. A retry does not help.
 	ClassData
@@ -50,7 +50,7 @@ var (
 	ErrScriptFailed   = kind{"script_failed", ClassUnknown, "the script failed midway: check the Redis user's permissions"}
 	ErrBadReply       = kind{"bad_reply", ClassUnknown, "unexpected reply: another script under this name?"}
 	// ErrUnknownReply is an error reply to a script that writes, in words that Redis does not use for a refusal. A
-	// proxy reports its own time-out so. It is an [ErrOutcomeUnknown] too.
+	// proxy reports its own timeout so. It is an [ErrOutcomeUnknown] too.
 	ErrUnknownReply = kind{"unknown_reply", ClassUnknown, "outcome unknown after an error reply, perhaps a proxy's: ask again with the same ids"}
 
 	ErrUnreachable       = kind{"unreachable", ClassNotExecuted, "not sent: no connection to the node"}

@@ -266,7 +266,7 @@ func TestNoRetryIsHonouredByTheLibrary(t *testing.T) {
 	direct := target.Client(t)
 	repeating := redis.NewClient(&redis.Options{
 		Addr: target.Addrs[0], ContextTimeoutEnabled: true, MaxRetries: 3, MinRetryBackoff: -1,
-		DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience, // a time-out would count as a lost reply, too
+		DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience, // a timeout would count as a lost reply, too
 		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			var d net.Dialer
 			conn, err := d.DialContext(ctx, network, addr)

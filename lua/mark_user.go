@@ -37,7 +37,7 @@ type MarkUserReply struct {
 	Marker string // after the call; "" for none
 }
 
-// MarkUser points a user's marker at a reservation, if it is still the one that
+// MarkUser points a user key at a reservation, if it is still the one that
 // the caller saw. Seen may name another reservation only when ours has an
 // active order and that one has none.
 func (b *Batch) MarkUser(scope reservation.Scope, a MarkUserArgs) *Result[MarkUserReply] {

@@ -289,7 +289,7 @@ func (l *ledger) stepLose() {
 	l.expect(id, 0, func(_, to reservation.Status) bool { return to == "" })
 }
 
-// In any order of scripts, the stock invariant, promise S2 of docs/learn/protocol.md and the legal transitions hold.
+// In any order of scripts, the stock invariant, guarantee S2 of docs/learn/protocol.md and the legal transitions hold.
 func TestAnyOrderOfScriptsKeepsTheInvariants(t *testing.T) {
 	t.Parallel()
 	base := newWorld(t, newClient(t, false, stacktest.Shared(t).Redis().Addr()))

@@ -51,7 +51,7 @@ type ProvisionReply struct {
 }
 
 // Provision creates a scope's meta and stock if both are missing. A scope that has lost its keys must not sell
-// until its orders are restored, or its stock would be sold twice.
+// until its orders are restored, or its stock would be oversold.
 func (b *Batch) Provision(scope reservation.Scope, a ProvisionArgs) *Result[ProvisionReply] {
 	keys := []string{b.keys.Meta(scope), b.keys.Stock(scope)}
 	argv := []any{

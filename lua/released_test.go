@@ -46,8 +46,8 @@ type hotScript struct {
 
 func (w *world) hotScripts() []hotScript {
 	s := w.scope
-	stock, shard, marker, hash, pending, expiry, soldout := w.keys[1], w.keys[2], w.keys[3], w.keys[4], w.keys[5], w.keys[6], w.keys[7]
-	newBuyer := do("del", shard, marker, hash)
+	stock, shard, userKey, hash, pending, expiry, soldout := w.keys[1], w.keys[2], w.keys[3], w.keys[4], w.keys[5], w.keys[6], w.keys[7]
+	newBuyer := do("del", shard, userKey, hash)
 	left := func(n int) change { return do("hset", stock, "initial", n+1, "available", n) }
 	statuses := []string{"RELEASE_PENDING", "REJECTED", "RESERVED", "SEND_UNKNOWN", "ENQUEUED", "ORDER_CREATED", "RELEASED", "OTHER"}
 	steps := [][]change{{}, {{argument: 1, value: "SEND_UNKNOWN"}}}
@@ -70,12 +70,12 @@ func (w *world) hotScripts() []hotScript {
 				{},
 				{do("del", shard)},
 				{do("del", shard, hash)},
-				{do("del", marker, hash), {argument: 0, value: "q2"}},
+				{do("del", userKey, hash), {argument: 0, value: "q2"}},
 			},
 			"0 10 11 12 13 14 15 16 17 18 19 20",
 		},
 		{"transition", []string{hash, pending, expiry}, []any{rid, "RELEASE_PENDING", 0, w.base + 9, message, "o1", "cause", "b,0,1,x"}, steps, "0 1 2 3 4"},
-		{"compensate", []string{stock, marker, hash, pending, expiry, soldout}, []any{rid, "reason", 0}, holding, "0 1 2 3 4 5"},
+		{"compensate", []string{stock, userKey, hash, pending, expiry, soldout}, []any{rid, "reason", 0}, holding, "0 1 2 3 4 5"},
 	}
 }
 

@@ -14,8 +14,8 @@ func TestMarkUser(t *testing.T) {
 			return lua.MarkUserArgs{ReservationID: rid, UserID: user, Seen: seen}
 		})
 	}
-	answer := func(code lua.MarkUserCode, marker string) lua.MarkUserReply {
-		return lua.MarkUserReply{Code: code, Marker: marker}
+	answer := func(code lua.MarkUserCode, userKey string) lua.MarkUserReply {
+		return lua.MarkUserReply{Code: code, Marker: userKey}
 	}
 	marked := func(w *world, d dump) { d.value(w, "user:u1", rid) }
 	names := func(id string) func(*world) { return func(w *world) { w.setText(markerKey(w), id) } }

@@ -56,7 +56,7 @@ type RestoreArgs struct {
 // RestoreReply is the reply of restore.lua.
 type RestoreReply struct {
 	Code           RestoreCode
-	PreviousMarker string             // the user's marker before the call; "" for none
+	PreviousMarker string             // the user key before the call; "" for none
 	Available      int64              // after the call, or [Missing]
 	Status         reservation.Status // after the call; "" when there is none
 }

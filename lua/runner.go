@@ -154,7 +154,7 @@ func (b *Batch) RunUntil(ctx context.Context, expired <-chan struct{}, writing f
 	return nil
 }
 
-// abandon fails the calls still in flight. Their goroutines end with the client's time-outs.
+// abandon fails the calls still in flight. Their goroutines end with the client's timeouts.
 func (b *Batch) abandon(ctx context.Context) {
 	for _, c := range b.calls {
 		if !c.settled {

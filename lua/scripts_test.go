@@ -261,11 +261,11 @@ func TestCompensate(t *testing.T) {
 	run := call((*lua.Batch).Compensate, func(w *world) lua.CompensateArgs {
 		return lua.CompensateArgs{ReservationID: rid, UserID: user, Reason: "fenced", NowMS: w.base}
 	})
-	answer := func(code lua.CompensateCode, available int64, marker bool, status reservation.Status) lua.CompensateReply {
-		return lua.CompensateReply{Code: code, Available: available, MarkerDeleted: marker, Status: status}
+	answer := func(code lua.CompensateCode, available int64, userKey bool, status reservation.Status) lua.CompensateReply {
+		return lua.CompensateReply{Code: code, Available: available, MarkerDeleted: userKey, Status: status}
 	}
 	rejected, pending, released := reservation.StatusRejected, reservation.StatusReleasePending, reservation.StatusReleased
-	gone := func(marker bool) func(*world, dump) {
+	gone := func(userKey bool) func(*world, dump) {
 		return func(w *world, d dump) {
 			d.set(w, resvKey, "status", "RELEASED", "release_reason", "fenced",
 				"released_at_ms", itoa(w.base), "updated_at_ms", itoa(w.base))
@@ -273,7 +273,7 @@ func TestCompensate(t *testing.T) {
 			d.members(w, reservation.SendPending)
 			d.members(w, reservation.ReservationExpiry)
 			delete(d, "soldout")
-			if marker {
+			if userKey {
 				delete(d, "user:u1")
 			}
 		}

@@ -33,7 +33,7 @@ type UnconfirmReply struct {
 	Status reservation.Status // after the call; "" when there is none
 }
 
-// Unconfirm makes an ORDER_CREATED reservation RELEASE_PENDING, because PostgreSQL has lost its order. A person has
+// Unconfirm makes an ORDER_CREATED reservation RELEASE_PENDING, because PostgreSQL has lost its order. An operator has
 // approved it and the claim is FENCED or REJECTED.
 func (b *Batch) Unconfirm(scope reservation.Scope, a UnconfirmArgs) *Result[UnconfirmReply] {
 	keys := []string{b.keys.Stock(scope), b.keys.Reservation(scope, a.ReservationID), b.keys.Index(scope, reservation.ReservationExpiry)}

@@ -27,7 +27,7 @@ func (e *EvidenceError) Error() string { return "install the evidence view: " + 
 // EvidenceResult is what [InstallEvidence] found out about the installed view.
 type EvidenceResult struct {
 	// Problems lists what still stops releases, such as a table behind the
-	// view that has no order fence; empty when nothing does.
+	// view that has no order trigger; empty when nothing does.
 	Problems []string `json:"problems"`
 }
 

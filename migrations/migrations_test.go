@@ -76,8 +76,8 @@ func rollBack(t *testing.T, url, set string, version int, o migrations.Options) 
 }
 
 const (
-	orderFence = 3 // the step with the trigger's function, which order tables depend on
-	shopTables = 1 // the reference schema's step with its tables
+	orderTrigger = 3 // the step with the trigger's function, which order tables depend on
+	shopTables   = 1 // the reference schema's step with its tables
 )
 
 func TestUpDownUp(t *testing.T) {
@@ -113,7 +113,7 @@ func TestUpDownUp(t *testing.T) {
 		if done, err = migrations.Up(t.Context(), url, reference); err != nil || len(done) != 0 {
 			t.Errorf("round %d: up again applied %v, %v", round, done, err)
 		}
-		downTo(t, url, orderFence)
+		downTo(t, url, orderTrigger)
 		referenceDownTo(t, url, shopTables)
 		if _, err := migrations.Down(t.Context(), url, migrations.Options{}); state(err) != "2BP01" {
 			t.Errorf("round %d: down below the reference schema: %v; the trigger depends on it", round, err)
@@ -164,7 +164,7 @@ func TestDownKeepsClaimsAndOrders(t *testing.T) {
 		t.Error("the reference schema was dropped with its orders")
 	}
 	exec(t, a.super, `DELETE FROM shop.orders`)
-	downTo(t, a.url, orderFence)
+	downTo(t, a.url, orderTrigger)
 	for _, o := range []migrations.Options{{WithReference: true}, {}, {}} {
 		if _, err := migrations.Down(t.Context(), a.url, o); err != nil {
 			t.Fatal(err)
@@ -242,7 +242,7 @@ func TestOrdinaryOwner(t *testing.T) {
 	if _, err := migrations.InstallEvidence(t.Context(), ownerURL, `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`); err != nil {
 		t.Fatal(err)
 	}
-	// A view is read with its owner's rights, which may be fewer than the installer's.
+	// A view is read with its owner's permissions, which may be fewer than the installer's.
 	exec(t, super, `CREATE SCHEMA private; CREATE TABLE private.orders AS TABLE shop.orders`)
 	_, err := migrations.InstallEvidence(t.Context(), url, `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id,
 		true AS active, created_at FROM private.orders`)
@@ -265,7 +265,7 @@ func TestOrdinaryOwner(t *testing.T) {
 }
 
 // Each role may do its part and nothing more.
-func TestRights(t *testing.T) {
+func TestPermissions(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)

@@ -78,7 +78,7 @@ func (s set) mayFollow(missing, later *goose.Source) error {
 	return nil
 }
 
-// replaceable finds what a later step can define anew.
+// replaceable finds what a later step can define again.
 var replaceable = regexp.MustCompile(`(?:CREATE (?:OR REPLACE )?(?:FUNCTION|PROCEDURE|VIEW|TRIGGER)|CREATE (?:UNIQUE )?INDEX(?: CONCURRENTLY)?(?: IF NOT EXISTS)?|ADD CONSTRAINT) ([\w.]+)`)
 
 func (s set) definedBy(step *goose.Source) (names []string, _ error) {

@@ -10,7 +10,7 @@ import (
 )
 
 // For every statement that can create or change an order, exactly the rows that were really inserted are claimed.
-func TestOrderFenceByStatement(t *testing.T) {
+func TestOrderTriggerByStatement(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string
@@ -201,7 +201,7 @@ func TestOrderFenceByStatement(t *testing.T) {
 	}
 }
 
-func TestOrderFenceOnCopy(t *testing.T) {
+func TestOrderTriggerOnCopy(t *testing.T) {
 	t.Parallel()
 	a := newOrders(t)
 	a.fence(t, "fenced")
@@ -221,7 +221,7 @@ func TestOrderFenceOnCopy(t *testing.T) {
 }
 
 // An adopter's BEFORE trigger may drop or change the row. It runs before our claim, whatever its name.
-func TestOrderFenceBesideOtherTriggers(t *testing.T) {
+func TestOrderTriggerBesideOtherTriggers(t *testing.T) {
 	t.Parallel()
 	a := newOrders(t)
 	exec(t, a.owner, `CREATE FUNCTION adopter.filter() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -265,7 +265,7 @@ func TestClaimsCommitDurably(t *testing.T) {
 	}
 }
 
-func TestOrderFenceUnderReplicationRole(t *testing.T) {
+func TestOrderTriggerUnderReplicationRole(t *testing.T) {
 	t.Parallel()
 	a := newOrders(t)
 	a.fence(t, "fenced")
@@ -276,7 +276,7 @@ func TestOrderFenceUnderReplicationRole(t *testing.T) {
 	refused(t, a.super, "SK003", `UPDATE adopter.orders SET reservation_id = 'r2'`)
 }
 
-func TestOrderFenceOnPartitions(t *testing.T) {
+func TestOrderTriggerOnPartitions(t *testing.T) {
 	t.Parallel()
 	a := newAdopter(t)
 	exec(t, a.owner, `CREATE TABLE adopter.orders (order_id bigint, reservation_id text, month int, PRIMARY KEY (order_id, month)) PARTITION BY LIST (month);
@@ -430,7 +430,7 @@ func TestFenceProblems(t *testing.T) {
 }
 
 // A renamed column must not turn orders into ones without a reservation.
-func TestOrderFenceAfterARename(t *testing.T) {
+func TestOrderTriggerAfterARename(t *testing.T) {
 	t.Parallel()
 	a := newOrders(t)
 	exec(t, a.owner, `ALTER TABLE adopter.orders RENAME reservation_id TO rid`)
@@ -577,7 +577,7 @@ func TestBackfill(t *testing.T) {
 	if got := get[string](t, a.owner, `SELECT seckill.install_order_fence('adopter.lines', 'reservation', 'order_no', '{"activity_version": "ver", "activity_id": "act", "sku_id": "sku"}')`); got != "installed" {
 		t.Errorf("installed again: %s; nothing slipped by, so nothing is to be done again", got)
 	}
-	// Orders may have slipped by while the trigger was off, so the back-fill is needed again.
+	// Orders may have slipped by while the trigger was off, so the backfill is needed again.
 	exec(t, a.owner, `ALTER TABLE adopter.lines DISABLE TRIGGER ALL; INSERT INTO adopter.lines (order_no, reservation, ver) VALUES (7000, 'slipped', 2)`)
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.lines', 'reservation', 'order_no', '{"activity_version": "ver", "activity_id": "act", "sku_id": "sku"}')`)
 	refused(t, a.super, "SK010", `SELECT seckill.fence_reservations('{r1}', 'test', NULL)`)

@@ -34,7 +34,7 @@ func TestOnlyMappedColumnsAreRead(t *testing.T) {
 }
 
 // The next installation keeps the trigger from running for ordinary orders, and
-// asks for no new back-fill.
+// asks for no new backfill.
 func TestInstallingAgainAddsTheConditions(t *testing.T) {
 	t.Parallel()
 	s := upgradedShop(t, plainOrders, `INSERT INTO adopter.orders VALUES (1, 'r1')`)
@@ -133,7 +133,7 @@ func TestTheOwnerAddsPartitionsWithoutBeingAnInstaller(t *testing.T) {
 	t.Parallel()
 	newAndUpgraded(t, plainOrders+` PARTITION BY LIST (id)`, func(t *testing.T, s shop) {
 		t.Helper()
-		// Other tests share the membership, so the group loses its rights in this database instead.
+		// Other tests share the membership, so the group loses its permissions in this database instead.
 		exec(t, s.super, `REVOKE ALL ON ALL ROUTINES IN SCHEMA seckill FROM seckill_installer; REVOKE ALL ON SCHEMA seckill FROM seckill_installer`)
 		exec(t, s.owner, `CREATE TABLE adopter.first PARTITION OF adopter.orders FOR VALUES IN (1);
 			CREATE TABLE adopter.second (LIKE adopter.orders); ALTER TABLE adopter.orders ATTACH PARTITION adopter.second FOR VALUES IN (2);

@@ -52,7 +52,7 @@ func TestOrdersWithoutReservation(t *testing.T) {
 		exec(t, a.owner, fmt.Sprintf(`SELECT seckill.install_order_fence('%s', 'rid', 'id', '{"activity_id": "act"}')`, table))
 	}
 	exec(t, a.owner, `INSERT INTO adopter.texts (rid, act) VALUES (NULL, 'over')`)
-	// A type of the adopter's own, whose cast would run with the function's rights.
+	// A type of the adopter's own, whose cast would run with the function's permissions.
 	exec(t, a.owner, `CREATE TYPE adopter.kind AS ENUM ('7'); CREATE TABLE adopter.enums (id bigserial PRIMARY KEY, rid text, act adopter.kind)`)
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.enums', 'rid', 'id', '{"activity_id": "act"}')`)
 	// An adopter's type is not compared even if it is a string type.

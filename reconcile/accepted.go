@@ -8,16 +8,16 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Acceptance is a finding that a person has accepted. A registry lists them with each [SKU].
-type Acceptance = counting.Acceptance
+// Acceptance is a finding that an operator has accepted. A registry lists them with each [SKU].
+type Acceptance = stockcount.Acceptance
 
-// Accepted is a difference that still stands and is no finding, because a person has accepted it. A bucket that Redis
-// has lost and a person has closed is listed so too, under the check config_missing.
+// Accepted is a difference that still stands and is no finding, because an operator has accepted it. A bucket that Redis
+// has lost and an operator has closed is listed so too, under the check config_missing.
 type Accepted struct {
 	Check   string    `json:"check"`
 	Scope   Scope     `json:"scope"`
@@ -52,7 +52,7 @@ func (v view) identified(c contradiction) contradiction {
 	switch {
 	case c.check == CheckOrderScopeMismatch: // the reservation goes on with its life, so its status is left out
 		c.digest = v.record.OwnerDigest()
-	case kind.Of(c.check).AboutOrders:
+	case taskkind.Of(c.check).AboutOrders:
 		c.digest, c.status = v.record.Digest(), v.state.Reservation.Status
 	}
 	return c
@@ -104,7 +104,7 @@ func (r *run) rereadAccepted(ctx context.Context) (changed map[reservation.Scope
 		for i, v := range reader.views(ctx, queries, nil) {
 			a := page[i]
 			if v.err != nil {
-				r.latest[a.Scope].Fail(counting.SourceOf(v.err), v.err.Error())
+				r.latest[a.Scope].Fail(stockcount.SourceOf(v.err), v.err.Error())
 				continue
 			}
 			a.read, a.stands = true, a.IsEdit() && a.Covers(v.record)
@@ -123,7 +123,7 @@ func (r *run) acceptedReservations() (members []*followed) {
 	for _, a := range r.accepted {
 		made := slices.ContainsFunc(r.checks, func(c Check) bool { return c.ID == a.Check && c.Level == LevelSet })
 		named := a.Check != CheckRequestResultMismatch && a.Subject != a.Scope.Tag()
-		if s := r.latest[a.Scope]; made && named && s != nil && s.Asked && !s.Failed() && !s.GivenUp {
+		if s := r.latest[a.Scope]; made && named && s != nil && s.Asked && !s.Failed() && !s.Abandoned {
 			members = append(members, a)
 		}
 	}

@@ -177,9 +177,9 @@ func TestEmptyRegistry(t *testing.T) {
 func TestUnregisteredScope(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 1, 100)
-	stray := w.scope(3)
-	w.stock[stray] = &Stock{}
-	w.cancelled("r", stray, true, OrderActive)
+	unregistered := w.scope(3)
+	w.stock[unregistered] = &Stock{}
+	w.cancelled("r", unregistered, true, OrderActive)
 	r := w.run(t, Options{})
 	want(t, r, "drift", CheckUnregisteredScope+" a:act:s:sku:v:1:b:3")
 	if r.Findings[0].Rounds != 2 || r.Scopes[0].Verdict != VerdictConsistent {

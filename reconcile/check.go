@@ -42,7 +42,7 @@ type RepairKind string
 // The kinds of repair.
 const (
 	RepairAutomatic RepairKind = "automatic" // by a script that checks its reason again
-	RepairManual    RepairKind = "manual"    // by a person
+	RepairManual    RepairKind = "manual"    // by an operator
 	RepairNone      RepairKind = "none"      // another check names what is to be repaired
 )
 
@@ -121,7 +121,7 @@ type Check struct {
 	Compares string     `json:"compares"` // what it compares
 	Cost     string     `json:"cost"`     // what it reads
 	Repair   RepairKind `json:"repair"`
-	Advice   string     `json:"advice"` // what a person does about a finding
+	Advice   string     `json:"advice"` // what an operator does about a finding
 
 	needs   needs
 	compare func(*skuReading) []contradiction // nil at LevelSet, where [judge] makes them, and at LevelDeep

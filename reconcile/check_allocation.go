@@ -53,7 +53,7 @@ func (k *skuReading) differing(v Version) *scopeReading {
 	return first
 }
 
-// total is the version's units, with all supplies. The books are newer than the registry,
+// total is the version's units, with all stock adjustments. The books are newer than the registry,
 // and fit the markers.
 func (k *skuReading) total(v Version) int64 {
 	if books, journalled := k.books[v.Number]; journalled {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -39,7 +39,7 @@ func brokenInvariant(k *skuReading) []contradiction {
 		case s.Malformed != "":
 			c.cause, c.message = s.Malformed, s.Malformed
 			c.redis = map[string]any{"malformed": s.Malformed}
-		case s.Stock == nil || len(counting.MissingNumbers(*s.Stock)) > 0:
+		case s.Stock == nil || len(stockcount.MissingNumbers(*s.Stock)) > 0:
 			continue
 		default:
 			var broken bool
@@ -117,7 +117,7 @@ const CauseOrdersNameIt = "orders"
 
 // unregisteredScopes finds versions and buckets that orders name, or Redis holds, but the registry lacks.
 func unregisteredScopes(k *skuReading) []contradiction {
-	out := make([]contradiction, 0, len(k.unregistered)+len(k.Strays))
+	out := make([]contradiction, 0, len(k.unregistered)+len(k.Unregistered))
 	for _, s := range k.unregistered {
 		out = append(out, contradiction{
 			check: CheckUnregisteredScope, scope: s, cause: reservation.CauseOnSale,
@@ -125,7 +125,7 @@ func unregisteredScopes(k *skuReading) []contradiction {
 			redis:   map[string]any{"activity_version": s.Version},
 		})
 	}
-	for _, n := range k.Strays {
+	for _, n := range k.Unregistered {
 		scope := k.SKU.Scope(Version{Number: n.Version}, Bucket{ID: n.Bucket})
 		if slices.Contains(k.unregistered, scope) { // already reported above
 			continue

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,7 +35,7 @@ func (k *skuReading) onSale(v Version) *scopeReading {
 
 // offerOf returns the offer of a version on sale, and the bucket that its findings name. That is nil unless all
 // buckets and orders were counted.
-func (k *skuReading) offerOf(v Version) (counting.Offer, *scopeReading) {
+func (k *skuReading) offerOf(v Version) (stockcount.Offer, *scopeReading) {
 	o := k.Offer(v, k.total(v), k.books[v.Number])
 	if !o.HasRow || o.Unread != nil || o.Unplaced > 0 {
 		return o, nil
@@ -47,7 +47,7 @@ func (k *skuReading) offerOf(v Version) (counting.Offer, *scopeReading) {
 func tooManyOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
-		unasked := o.Change(k.returns, counting.Permission{})
+		unasked := o.Change(k.returns, stockcount.Permission{})
 		if at == nil || unasked.Lacks() == 0 {
 			continue
 		}
@@ -60,8 +60,8 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		switch {
 		case unasked.TooMany == 0 && k.repairs && o.Unknown == 0:
 			c.unasked, c.severity, c.message = true, SeverityInfo, c.message+"; a repair withholds them"
-		case o.Change(k.returns, counting.Permission{Book: true}).TooMany == 0:
-			k.leaveToReturns(&c, v)
+		case o.Change(k.returns, stockcount.Permission{Book: true}).TooMany == 0:
+			k.leaveToReselling(&c, v)
 		}
 		out = append(out, c)
 	}
@@ -72,7 +72,7 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 func tooFewOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
-		taken, more := o.Change(k.returns, counting.Permission{}).TooFew, o.Change(k.returns, counting.Permission{Grant: true}).Followed
+		taken, more := o.Change(k.returns, stockcount.Permission{}).TooFew, o.Change(k.returns, stockcount.Permission{Grant: true}).Followed
 		switch {
 		case o.LacksRow && k.onSale(v) != nil:
 			out = append(out, contradiction{
@@ -95,7 +95,7 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 	return out
 }
 
-func offerContradiction(check string, at *scopeReading, o counting.Offer, units int64) contradiction {
+func offerContradiction(check string, at *scopeReading, o stockcount.Offer, units int64) contradiction {
 	return contradiction{
 		check: check, scope: at.Scope, lo: units, hi: units,
 		redis: map[string]any{"initial_of_all_buckets": o.Units, check: units},
@@ -103,16 +103,16 @@ func offerContradiction(check string, at *scopeReading, o counting.Offer, units 
 	}
 }
 
-// leaveToReturns marks a contradiction that comes from a counter which the job `returns` looks after. That job opens
-// the one task for it. A difference that it is about to book by itself is no drift, or every refund would call somebody.
-func (k *skuReading) leaveToReturns(c *contradiction, v Version) {
+// leaveToReselling marks a contradiction that comes from a counter which the job `returns` looks after. That job opens
+// the one task for it. A difference that it is about to book by itself is no drift, or every refund would notify somebody.
+func (k *skuReading) leaveToReselling(c *contradiction, v Version) {
 	sold := k.Sold[v.Number]
 	difference := sold.Counter.Sold - sold.Orders.Active
 	if !k.returns || k.onSale(v) == nil || difference == v.Booked.Difference || sold.Orders.Unknown > 0 {
 		return
 	}
 	c.ofReturns = true
-	if k.repairs && counting.MayBookUnasked(difference, v.Booked.Difference, sold.Counter.Total) {
+	if k.repairs && stockcount.MayCorrectAutomatically(difference, v.Booked.Difference, sold.Counter.Total) {
 		c.severity, c.message = SeverityInfo, c.message+"; the job `returns` books that after returns.grace"
 	}
 }
@@ -123,7 +123,7 @@ type Follower interface {
 	FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, err error)
 }
 
-// follows reports whether the run repairs this finding by lowering Redis. If that fails, a person is asked.
+// follows reports whether the run repairs this finding by lowering Redis. If that fails, an operator is asked.
 func (p *repairer) follows(f Finding) bool {
 	return p.options.Follower != nil && f.Check == CheckOffersTooMany && (f.unasked || f.Severity.Drift() && !p.options.OnlyEditsFollowed)
 }

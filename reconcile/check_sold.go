@@ -14,8 +14,8 @@ func mismatchedSold(k *skuReading) []contradiction {
 			continue
 		}
 		counter, n := sold.Counter, sold.Orders
-		booked := at.Version.Booked.Difference
-		least, most := n.Active+min(booked, 0), max(n.Active+n.Cancelled+n.Unknown, n.Active+n.Unknown+booked)
+		corrections := at.Version.Booked.Difference
+		least, most := n.Active+min(corrections, 0), max(n.Active+n.Cancelled+n.Unknown, n.Active+n.Unknown+corrections)
 		c := contradiction{
 			check: CheckSoldMismatch, scope: at.Scope,
 			pg: map[string]any{"total": counter.Total, "sold": counter.Sold, "active": n.Active, "cancelled": n.Cancelled, "unknown_status": n.Unknown},
@@ -36,7 +36,7 @@ func mismatchedSold(k *skuReading) []contradiction {
 			continue
 		}
 		if c.cause != "beyond_total" && counter.Sold <= counter.Total {
-			k.leaveToReturns(&c, at.Version)
+			k.leaveToReselling(&c, at.Version)
 		}
 		out = append(out, c)
 	}
@@ -66,7 +66,7 @@ func (k *skuReading) soldCompared() bool {
 type sales struct {
 	active, units int64
 	first         int64 // the oldest of the versions
-	regained      int64 // added by the shop to rolled versions for late payments, and not yet given up by a later one
+	regained      int64 // added by the shop to rolled versions for late payments, and not yet abandoned by a later one
 }
 
 // moveBack counts regained units as far as the shop has lowered a later version's total. Withheld units do not qualify:
@@ -126,12 +126,12 @@ func (k *skuReading) hasCounted(version int64) bool {
 	return false
 }
 
-// salesOf also returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is given up.
+// salesOf also returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is abandoned.
 func (k *skuReading) salesOf(v Version) (own sales, at *scopeReading) {
 	counted := int64(0)
 	for _, b := range v.Buckets {
 		s := k.ByName[k.SKU.Scope(v, b)]
-		if s != nil && s.GivenUp {
+		if s != nil && s.Abandoned {
 			counted++
 			own.active += k.Orders[s.Scope].Active
 			continue

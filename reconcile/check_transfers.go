@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -96,7 +96,7 @@ func (r *reader) beginBooks(k *skuReading) []transfer.Version {
 
 func (k *skuReading) failTransfers(version int64, source string, err error) {
 	k.unread[version] = true
-	counting.FailAll(k.where(func(s *scopeReading) bool { return s.Full && s.Scope.Version == version }), source, err)
+	stockcount.FailAll(k.where(func(s *scopeReading) bool { return s.Full && s.Scope.Version == version }), source, err)
 }
 
 func (k *skuReading) full(version int64) bool {
@@ -137,7 +137,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 }
 
 // mayWait reports whether the pair only waits to keep units from buyers, and no buyer can get one meanwhile: the sale is
-// sold out, has ended, is closed or is being rolled. It may then wait for good, and a roll allows for its units.
+// sold out, has ended, is closed or is being rolled. It may then wait permanently, and a roll allows for its units.
 // It goes on when a unit comes free.
 func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 	rolled := slices.ContainsFunc(k.SKU.Versions, func(v Version) bool { return v.Number == books.Version.Key.Version && v.Successor != 0 })

@@ -19,7 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// counter sets the shop's counter of sold units, and lets the comparison see it.
+// counter sets the shop's counter of sold units, and lets the reconciliation see it.
 func (s *sale) counter(sold int) {
 	s.t.Helper()
 	b := s.scopes[0]
@@ -194,9 +194,9 @@ func TestEnvironmentOfRealServers(t *testing.T) {
 	stacktest.Await(t, "the replica has caught up", func() bool { // until then it may reconnect
 		return strings.Contains(s.redis.Info(t.Context(), "replication").Val(), "state=online")
 	})
-	store := func(user string, rights ...any) *redisstore.Store {
+	store := func(user string, permissions ...any) *redisstore.Store {
 		t.Helper()
-		s.do(append([]any{"acl", "setuser", user, "reset", "on", ">secret"}, rights...)...)
+		s.do(append([]any{"acl", "setuser", user, "reset", "on", ">secret"}, permissions...)...)
 		return openStore(t, stack.Redis().Addr(), user)
 	}
 	full := store("reconciler", "~*", "&*", "+@all", "-flushall")

@@ -40,7 +40,7 @@ func judge(v view) []contradiction {
 	}
 	found = append(found, judgeStatus(v)...)
 	found = append(found, judgeIndexes(v)...)
-	found = append(found, judgeMarker(v)...)
+	found = append(found, judgeUserKey(v)...)
 	found = append(found, judgeRequest(v)...)
 	return append(found, judgeExpiry(v)...)
 }
@@ -220,14 +220,14 @@ func judgeIndexes(v view) []contradiction {
 	return []contradiction{v.found(CheckUnindexedReservation, where, string(status)+", and not in "+where)}
 }
 
-// judgeMarker compares a reservation with its user's marker. It skips cancelled orders and reservations that
+// judgeUserKey compares a reservation with its user key. It skips cancelled orders and reservations that
 // are about to be released.
-func judgeMarker(v view) []contradiction {
+func judgeUserKey(v view) []contradiction {
 	s := v.state
 	if s.Reservation.Status == reservation.StatusReleased {
 		if s.Marker == s.ID {
 			c := v.found(CheckUserMarkerMismatch, "of_released", "the user's marker names it, and it is RELEASED")
-			c.manual = true // no script removes a marker alone
+			c.manual = true // no script removes a user key alone
 			return []contradiction{c}
 		}
 		return nil
@@ -350,7 +350,7 @@ type Contradiction struct {
 }
 
 // ContradictsDecided returns the evidence against a final status, or nil. Workers never look at a decided
-// reservation again, so only a comparison finds this. Set closed if the version is CLOSED.
+// reservation again, so only a reconciliation finds this. Set closed if the version is CLOSED.
 func ContradictsDecided(m reservation.Member, record reservation.Record, closed bool) *Contradiction {
 	if m.Missing || m.Malformed != nil || !m.Reservation.Status.Terminal() {
 		return nil

@@ -11,7 +11,7 @@
 //
 // Level 3, the sets: every order against its reservation, and every reservation
 // that the request shards or the indexes name against its claim. The member reader
-// reads a reservation's hash, index entries, user marker and request result, and
+// reads a reservation's hash, index entries, user key and request result, and
 // then its claim and orders. The pure function judge finds the contradictions.
 // Only suspects and 2 MiB of hashed names are kept, so memory does not grow with the sale.
 //

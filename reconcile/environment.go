@@ -36,7 +36,7 @@ type RedisNode struct {
 	// From ACL WHOAMI and ACL GETUSER.
 	User      string
 	AllRights bool // on every key, with every command
-	NoACL     bool // the server does not offer these commands, so the rights are not known
+	NoACL     bool // the server does not offer these commands, so the permissions are not known
 }
 
 // PostgresServer is how PostgreSQL is set up for the daemon's login.
@@ -47,7 +47,7 @@ type PostgresServer struct {
 	FullPageWrites    string
 }
 
-// EnvironmentIssue is a setting that puts a promise at risk, or that could not be read.
+// EnvironmentIssue is a setting that puts a guarantee at risk, or that could not be read.
 type EnvironmentIssue struct {
 	Subject string // the server and the setting, such as "redis 127.0.0.1:6379 maxmemory-policy"
 	Message string

@@ -66,7 +66,7 @@ func (s *sale) startRedis(t *testing.T, server *devstack.Service) {
 }
 
 // Whichever service goes down, and whenever, the run is incomplete and reports no unconfirmed fault.
-func TestServicesGoAway(t *testing.T) {
+func TestServicesGoDown(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 2)
@@ -174,7 +174,7 @@ func (a *afterPages) OrderPage(ctx context.Context, activityID, skuID, after str
 
 // Redis goes down, comes back empty or refuses writes during a deep pass.
 // The report has no flood of lost reservations, and calls no failed repair done.
-func TestRedisGoesAwayInADeepPass(t *testing.T) {
+func TestRedisGoesDownInADeepPass(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 2)

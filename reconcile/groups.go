@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 )
 
 // group is SKUs that share their round trips and a snapshot of the orders.
@@ -46,8 +46,8 @@ func (g group) where(keep func(*scopeReading) bool) (scopes []*scopeReading) {
 	return scopes
 }
 
-func (g group) counts() []*counting.SKUReading {
-	counts := make([]*counting.SKUReading, len(g))
+func (g group) counts() []*stockcount.SKUReading {
+	counts := make([]*stockcount.SKUReading, len(g))
 	for i, k := range g {
 		counts[i] = k.SKUReading
 	}
@@ -58,7 +58,7 @@ func (g group) counts() []*counting.SKUReading {
 func (g group) unread() group {
 	copies := make(group, len(g))
 	for i, k := range g {
-		copies[i] = &skuReading{SKUReading: counting.NewReading(k.SKU), wantsStrays: k.wantsStrays}
+		copies[i] = &skuReading{SKUReading: stockcount.NewReading(k.SKU), wantsUnregistered: k.wantsUnregistered}
 		for _, s := range k.Scopes {
 			copies[i].Add(new(*s))
 		}
@@ -69,8 +69,8 @@ func (g group) unread() group {
 // giveUp makes the SKUs incomplete without reading them.
 func (g group) giveUp(why error) {
 	for _, k := range g {
-		counting.FailAll(k.Scopes, SourceTime, why)
-		k.FailStrays(SourceTime, why)
+		stockcount.FailAll(k.Scopes, SourceTime, why)
+		k.FailUnregistered(SourceTime, why)
 	}
 }
 
@@ -98,11 +98,11 @@ func (r *run) readGroup(ctx context.Context, g group) {
 }
 
 func (k *skuReading) failedInPostgres() bool {
-	return k.StraysUnread.Source == SourcePostgres || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool {
-		return slices.ContainsFunc(s.Failures, func(f counting.Failure) bool { return f.Source == SourcePostgres })
+	return k.UnregisteredUnread.Source == SourcePostgres || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool {
+		return slices.ContainsFunc(s.Failures, func(f stockcount.Failure) bool { return f.Source == SourcePostgres })
 	})
 }
 
 func (k *skuReading) partlyRead() bool {
-	return k.straysRead() || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool { return s.Full && !s.Failed() })
+	return k.unregisteredRead() || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool { return s.Full && !s.Failed() })
 }

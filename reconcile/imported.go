@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -31,7 +31,7 @@ func (r *run) readOwners(ctx context.Context, readings []*skuReading) {
 	versions, err := registry.ImportedVersions(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
 	if err != nil {
 		for _, k := range readings {
-			counting.FailAll(k.Scopes, SourcePostgres, err)
+			stockcount.FailAll(k.Scopes, SourcePostgres, err)
 		}
 		return
 	}
@@ -48,7 +48,7 @@ func (r *run) readOwners(ctx context.Context, readings []*skuReading) {
 	changes, unread := redis.OwnerChanges(ctx, versions)
 	for i, v := range versions {
 		for _, s := range due[v.VersionID] {
-			// A bucket whose node is away fails in its own reads. The others are still compared, but nothing is taken over.
+			// A bucket whose node is down fails in its own reads. The others are still compared, but nothing is taken over.
 			if unread[i] == nil {
 				s.Owner = &changes[i]
 			}

@@ -97,7 +97,7 @@ func literal(e ast.Expr) []string {
 	return nil
 }
 
-// Every kind of task that the code raises is listed, with what a person does
+// Every kind of task that the code raises is listed, with what an operator does
 // about it; nothing is listed twice.
 func TestEveryKindIsListed(t *testing.T) {
 	t.Parallel()

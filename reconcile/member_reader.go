@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -61,11 +61,11 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery, results 
 			var v view
 			switch state := &states[i]; {
 			case state.Err != nil:
-				v.err = counting.FromRedis(state.Err)
+				v.err = stockcount.FromRedis(state.Err)
 			case err != nil:
 				v.err = err
 			case elsewhere[i].Err != nil:
-				v.err = counting.FromRedis(elsewhere[i].Err)
+				v.err = stockcount.FromRedis(elsewhere[i].Err)
 			default:
 				v = newView(*state, records[state.ID], r.scopes[query.Scope])
 				if elsewhere[i].There {

@@ -3,78 +3,78 @@ package reconcile
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Package [counting] describes these types in full.
 type (
 	// Registry lists what was ever allocated and registered.
-	Registry = counting.Registry
+	Registry = stockcount.Registry
 	// SKU is a SKU of an activity as the registry has it.
-	SKU = counting.SKU
+	SKU = stockcount.SKU
 	// Version is one activity version of a SKU.
-	Version = counting.Version
+	Version = stockcount.Version
 	// Booked is what the registry holds about a difference between the shop's counter and its orders.
-	Booked = counting.Booked
+	Booked = stockcount.Corrections
 	// Bucket is a registered bucket.
-	Bucket = counting.Bucket
+	Bucket = stockcount.Bucket
 
 	// Stocks is the Redis side of the quick checks.
-	Stocks = counting.Stocks
+	Stocks = stockcount.Stocks
 	// Stock is a scope's numbers at one instant.
-	Stock = counting.Stock
+	Stock = stockcount.Stock
 	// StockReply is a scope's stock, or why it could not be read.
-	StockReply = counting.StockReply
+	StockReply = stockcount.StockReply
 	// FieldsReply names what is missing.
-	FieldsReply = counting.FieldsReply
+	FieldsReply = stockcount.FieldsReply
 	// UnregisteredReply names bucket 0 of each version that is not registered.
-	UnregisteredReply = counting.UnregisteredReply
+	UnregisteredReply = stockcount.UnregisteredReply
 	// PageRequest asks for a page of a scope's reservation_expiry.
-	PageRequest = counting.PageRequest
+	PageRequest = stockcount.PageRequest
 	// PageReply is a page of an index, and the cursor of the next one.
-	PageReply = counting.PageReply
+	PageReply = stockcount.PageReply
 	// Cursor is a position in the scan of one key.
-	Cursor = counting.Cursor
+	Cursor = stockcount.Cursor
 	// ServersChangeError means that a key changed servers too often to be scanned completely.
-	ServersChangeError = counting.ServersChangeError
+	ServersChangeError = stockcount.ServersChangeError
 	// Ref names a reservation.
-	Ref = counting.Ref
+	Ref = stockcount.Ref
 	// HeldReply says what a reservation's hash shows.
-	HeldReply = counting.HeldReply
+	HeldReply = stockcount.HeldReply
 	// MemberQuery names a reservation.
-	MemberQuery = counting.MemberQuery
+	MemberQuery = stockcount.MemberQuery
 	// MemberState is what Redis holds of a reservation.
-	MemberState = counting.MemberState
+	MemberState = stockcount.MemberState
 
 	// Orders is the PostgreSQL side.
-	Orders = counting.Orders
+	Orders = stockcount.Orders
 	// Frozen is a snapshot of the orders.
-	Frozen = counting.Frozen
+	Frozen = stockcount.Frozen
 	// OrderWalk says which orders [Frozen].Walk gives.
-	OrderWalk = counting.OrderWalk
+	OrderWalk = stockcount.OrderWalk
 	// OrderCount counts the orders that name a version and a bucket.
-	OrderCount = counting.OrderCount
+	OrderCount = stockcount.OrderCount
 	// OrderStatus is what an order's status means.
-	OrderStatus = counting.OrderStatus
+	OrderStatus = stockcount.OrderStatus
 	// Order is an order as far as counting it needs.
-	Order = counting.Order
+	Order = stockcount.Order
 	// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction that creates an order.
-	SoldCounter = counting.SoldCounter
+	SoldCounter = stockcount.SoldCounter
 	// Authority knows whether this PostgreSQL is the one that decides (docs/operate/postgres.md).
-	Authority = counting.Authority
+	Authority = stockcount.Authority
 	// Placer keeps the versions of orders in their claims.
-	Placer = counting.Placer
+	Placer = stockcount.Placer
 )
 
 // Missing stands for a number that is not there.
-const Missing = counting.Missing
+const Missing = stockcount.Missing
 
 // The statuses of an order.
 const (
-	OrderUnknown   = counting.OrderUnknown
-	OrderActive    = counting.OrderActive
-	OrderCancelled = counting.OrderCancelled
+	OrderUnknown   = stockcount.OrderUnknown
+	OrderActive    = stockcount.OrderActive
+	OrderCancelled = stockcount.OrderCancelled
 )
 
 // Members is the Redis side of the set checks. Each reply has its own error.
@@ -82,7 +82,7 @@ type Members interface {
 	// MemberStates reads reservations with all that belongs to them.
 	MemberStates(ctx context.Context, queries []MemberQuery) []MemberState
 	// ResultPages reads one page of a request shard for each request, with the
-	// promise of ExpiryPages.
+	// guarantee of ExpiryPages.
 	ResultPages(ctx context.Context, requests []ShardRequest) []ShardReply
 	// OwnResults reads the result of each reservation's own request: the one
 	// that the query names, or else its hash. It is "" if there is none or the read failed.
@@ -162,7 +162,7 @@ type Mender interface {
 	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
 	// RestoreOrders rebuilds reservations from their orders.
 	RestoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply
-	// MarkUsers points the users' markers at reservations, if they are still
+	// MarkUsers points the user keys at reservations, if they are still
 	// those that were seen.
 	MarkUsers(ctx context.Context, requests []MarkRequest) []MarkReply
 	// PublishAvailable tells gateways that units came free.
@@ -189,7 +189,7 @@ type Guard interface {
 	// MayChange is an error while the mode is observe: it may be switched while a
 	// run goes on, and is asked before every page.
 	MayChange(ctx context.Context) error
-	// HeldScopes are those that a person holds: nothing changes them.
+	// HeldScopes are those that an operator holds: nothing changes them.
 	HeldScopes(ctx context.Context) ([]reservation.Scope, error)
 	// Refence claims RELEASED reservations as FENCED again.
 	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)

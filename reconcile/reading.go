@@ -6,47 +6,47 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
-// skuReading is what one round read of a SKU: the counts of its scopes, its strays in Redis and its transfers.
+// skuReading is what one round read of a SKU: the counts of its scopes, its unregistered versions in Redis and its transfers.
 type skuReading struct {
-	*counting.SKUReading
+	*stockcount.SKUReading
 
 	returns, repairs bool // returns are on; the run may repair
 
-	wantsStrays  bool                // this round searches for strays
-	versionsRead bool                // Redis was searched for unregistered versions
-	unregistered []reservation.Scope // versions that Redis holds and that are not registered
+	wantsUnregistered bool                // this round searches for unregistered versions
+	versionsRead      bool                // Redis was searched for unregistered versions
+	unregistered      []reservation.Scope // versions that Redis holds and that are not registered
 
 	books      map[int64]transfer.Books // of the versions that have transfers, by number
 	unread     map[int64]bool           // versions whose transfers could not be read
 	stuckAfter time.Duration            // for how long a pair of transfers may be unequal
 }
 
-type scopeReading = counting.ScopeReading
+type scopeReading = stockcount.ScopeReading
 
-// straysRead reports whether both sides were searched for strays: versions and buckets that the registry
+// unregisteredRead reports whether both sides were searched for unregistered versions: versions and buckets that the registry
 // lacks.
-func (k *skuReading) straysRead() bool { return k.OrdersRead && k.versionsRead }
+func (k *skuReading) unregisteredRead() bool { return k.OrdersRead && k.versionsRead }
 
-// straysIncomplete reports a failed search for strays under the SKU's newest version.
-func (k *skuReading) straysIncomplete() Incomplete {
+// unregisteredIncomplete reports a failed search for unregistered versions under the SKU's newest version.
+func (k *skuReading) unregisteredIncomplete() Incomplete {
 	name := Scope{ActivityID: k.SKU.ActivityID, SKUID: k.SKU.SKUID}
 	for _, v := range k.SKU.Versions {
 		name.Version = max(name.Version, v.Number)
 	}
 	return Incomplete{
-		Source: k.StraysUnread.Source, Scope: &name, ofSKU: true,
-		Reason: oneLine(fmt.Sprintf("cannot search a:%s:s:%s for unregistered scopes: %s", name.ActivityID, name.SKUID, k.StraysUnread.Reason)),
+		Source: k.UnregisteredUnread.Source, Scope: &name, ofSKU: true,
+		Reason: oneLine(fmt.Sprintf("cannot search a:%s:s:%s for unregistered scopes: %s", name.ActivityID, name.SKUID, k.UnregisteredUnread.Reason)),
 	}
 }
 
 // reader reads what the quick checks need.
 type reader struct {
-	*counting.Counter
+	*stockcount.Counter
 	needs needs
 
 	transfers  *transfer.Reader // nil: no transfers are read
@@ -74,16 +74,16 @@ func (r *reader) read(ctx context.Context, g group) {
 	// Scopes with missing fields are not compared, but the report shows what is left of their stock.
 	r.ReadStocks(ctx, g.where(func(s *scopeReading) bool { return s.Sibling || len(s.Missing) > 0 }))
 	if !r.needs.orders {
-		r.ReadStocks(ctx, counting.Readable(full))
+		r.ReadStocks(ctx, stockcount.Readable(full))
 	}
 	r.readUnregistered(ctx, g)
-	var asks []counting.Ask
+	var asks []stockcount.Ask
 	for _, k := range g {
-		ask := counting.Ask{SKU: k.SKUReading, Strays: k.wantsStrays}
+		ask := stockcount.Ask{SKU: k.SKUReading, Unregistered: k.wantsUnregistered}
 		if r.needs.orders {
 			ask.Scopes = k.where(func(s *scopeReading) bool { return s.Full })
 		}
-		if ask.Strays || len(ask.Scopes) > 0 {
+		if ask.Unregistered || len(ask.Scopes) > 0 {
 			asks = append(asks, ask)
 		}
 	}
@@ -95,7 +95,7 @@ func (r *reader) read(ctx context.Context, g group) {
 
 // readUnregistered notes the versions that Redis holds and the registry lacks, as after a restore of PostgreSQL.
 func (r *reader) readUnregistered(ctx context.Context, g group) {
-	g = slices.DeleteFunc(slices.Clone(g), func(k *skuReading) bool { return !k.wantsStrays })
+	g = slices.DeleteFunc(slices.Clone(g), func(k *skuReading) bool { return !k.wantsUnregistered })
 	if len(g) == 0 {
 		return
 	}
@@ -106,7 +106,7 @@ func (r *reader) readUnregistered(ctx context.Context, g group) {
 	for i, reply := range r.Stocks.Unregistered(ctx, skus) {
 		g[i].unregistered, g[i].versionsRead = reply.Scopes, reply.Err == nil
 		if reply.Err != nil {
-			g[i].FailStrays(SourceRedis, reply.Err)
+			g[i].FailUnregistered(SourceRedis, reply.Err)
 		}
 	}
 }
@@ -132,19 +132,19 @@ func nameOf(sku SKU) skuName { return skuName{sku.ActivityID, sku.SKUID} }
 // essentialFields are what Redis must have of a bucket for anybody to work on it.
 var essentialFields = []string{"meta", "meta.state", "stock", "stock.initial", "stock.available", "stock.reserved"}
 
-// noteGivenUp takes the buckets that Redis has lost and a person has closed out of the comparison. Only their orders
+// noteAbandoned takes the buckets that Redis has lost and an operator has closed out of the reconciliation. Only their orders
 // are left, which still count in the sums of the version.
-func noteGivenUp(k *skuReading) {
+func noteAbandoned(k *skuReading) {
 	for _, s := range k.Scopes {
 		lost := slices.ContainsFunc(s.Missing, func(field string) bool { return slices.Contains(essentialFields, field) }) ||
 			s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == Missing
 		if lost && s.Bucket.State == reservation.ScopeClosed {
-			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, GivenUp: true}
+			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, Abandoned: true}
 		}
 	}
 }
 
-func givenUp(s reservation.Scope) Accepted {
+func abandoned(s reservation.Scope) Accepted {
 	return Accepted{
 		Check: CheckConfigMissing, Scope: jsonScope(s), Subject: s.Tag(),
 		Message: "Redis has lost this bucket, and it was closed: it sells nothing and is not compared",

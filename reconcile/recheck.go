@@ -28,7 +28,7 @@ func (v view) paidLate() bool {
 
 // recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in
 // between leaves a difference that no member explains. noted holds the findings from before the repairs.
-func (r *Reconciler) recheck(ctx context.Context, o Options, last comparison, noted map[findingKey]MemberQuery) *Report {
+func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]MemberQuery) *Report {
 	report := last.report
 	if cancelled(ctx) || !report.Drift() {
 		return report
@@ -69,7 +69,7 @@ type lateOrders struct {
 
 // recheckLatePayments drops the findings of orders that have got their unit since, and marks those that have just
 // begun to wait as work in progress.
-func (c comparison) recheckLatePayments(ctx context.Context, payments LatePayments, noted map[findingKey]MemberQuery) map[Scope]lateOrders {
+func (c reconciliation) recheckLatePayments(ctx context.Context, payments LatePayments, noted map[findingKey]MemberQuery) map[Scope]lateOrders {
 	refs, err := payments.RecentLatePayments(ctx)
 	if err != nil {
 		return nil // the findings stand
@@ -105,7 +105,7 @@ func (c comparison) recheckLatePayments(ctx context.Context, payments LatePaymen
 }
 
 // lateFindings returns the standing findings about late payments, and how to read each again.
-func (c comparison) lateFindings() (findings []*Finding, queries []MemberQuery) {
+func (c reconciliation) lateFindings() (findings []*Finding, queries []MemberQuery) {
 	for i, f := range c.report.Findings {
 		query := c.queries[findingKey{CheckLostReservation, f.Scope.Reservation(), f.Subject}]
 		if c.paidLate[query.Ref] && f.Stands() && (f.Check == CheckLostReservation || f.Check == CheckDeficit) {

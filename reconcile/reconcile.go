@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -149,7 +149,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 			return nil, err
 		}
 	}
-	o.Batch, o.Rounds, o.Patience = orDefault(o.Batch, counting.DefaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Patience, defaultPatience)
+	o.Batch, o.Rounds, o.Patience = orDefault(o.Batch, stockcount.DefaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Patience, defaultPatience)
 	o.from, o.turns = r.left.get(ctx, o)
 	found, err := r.compare(ctx, checks, o)
 	if err != nil {
@@ -201,8 +201,8 @@ func (r *Reconciler) possible(checks []Check) []Check {
 
 func (r *Reconciler) repairs() bool { return r.Mender != nil && r.Guard != nil && r.Trail != nil }
 
-// comparison is the result of reading both sides once.
-type comparison struct {
+// reconciliation is the result of reading both sides once.
+type reconciliation struct {
 	report    *Report
 	members   memberReader
 	queries   map[findingKey]MemberQuery // how to read the member of each finding again
@@ -211,19 +211,19 @@ type comparison struct {
 	paidLate  map[Ref]bool               // see [setPass]
 }
 
-func (c comparison) mayNeedRepair() bool {
+func (c reconciliation) mayNeedRepair() bool {
 	summary := c.report.Summary
 	return len(c.queries)+summary[CheckStuckTransfer]+summary[CheckOffersTooMany] > 0 || slices.ContainsFunc(c.report.Findings, lostChange)
 }
 
 // compare compares first the numbers and then the members. A run that is stopped reports what it has found so far.
-func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (comparison, error) {
+func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (reconciliation, error) {
 	run := newRun(r, checks, o)
 	if err := run.rounds(ctx); err != nil {
 		if !cancelled(ctx) {
-			return comparison{}, err
+			return reconciliation{}, err
 		}
-		return comparison{report: run.stoppedResult()}, nil
+		return reconciliation{report: run.stoppedResult()}, nil
 	}
 	pass := newSetPass(r, checks, o, run.scopesToWalk(ctx))
 	pass.accepted = run.accepted
@@ -231,7 +231,7 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	maps.Copy(run.latest, pass.targets)
 	if stopped {
 		run.report.resumable = pass.lastCheckpoint(ctx)
-		return comparison{report: run.stoppedResult(), positions: pass.positions()}, nil //nolint:nilerr // the report says that the run was stopped
+		return reconciliation{report: run.stoppedResult(), positions: pass.positions()}, nil //nolint:nilerr // the report says that the run was stopped
 	}
 	queries := pass.conclude(run.report)
 	pass.noteCoverage(run.report)
@@ -239,7 +239,7 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	run.environment(ctx)
 	run.noteChecksNotMade()
 	report := run.result()
-	return comparison{report, pass.members, queries, pass.positions(), run.nextTurns(), pass.paidLate}, nil
+	return reconciliation{report, pass.members, queries, pass.positions(), run.nextTurns(), pass.paidLate}, nil
 }
 
 func orDefault[N int | time.Duration](n, fallback N) N {
@@ -278,12 +278,12 @@ type Counter struct {
 // range it returns the value nearest to zero. It makes only one round: the transfer planner asks again in its
 // next pass.
 func (c Counter) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	counter := counting.Counter{Registry: c.Registry, Stocks: c.Stocks, Orders: c.Orders, Members: c.Members, Authority: c.Authority}
+	counter := stockcount.Counter{Registry: c.Registry, Stocks: c.Stocks, Orders: c.Orders, Members: c.Members, Authority: c.Authority}
 	return counter.Deviations(ctx, scopes)
 }
 
-func (r *Reconciler) counter() *counting.Counter {
-	return &counting.Counter{Registry: r.Registry, Stocks: r.Stocks, Orders: r.Orders, Members: r.Members, Authority: r.Authority}
+func (r *Reconciler) counter() *stockcount.Counter {
+	return &stockcount.Counter{Registry: r.Registry, Stocks: r.Stocks, Orders: r.Orders, Members: r.Members, Authority: r.Authority}
 }
 
 // Deviations is [Counter.Deviations] over the Reconciler's sources.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -27,7 +27,7 @@ type RepairOptions struct {
 	FillDeficit bool
 	// Returner repairs cancelled_order_holds_stock. nil leaves that to the daemon's job.
 	Returner Returner
-	// Follower repairs offers_too_many. nil leaves that to a person.
+	// Follower repairs offers_too_many. nil leaves that to an operator.
 	Follower Follower
 	// OnlyEditsFollowed limits the Follower to the units that need no approval: those of the booked difference, and of
 	// orders that staff have moved to a version.
@@ -50,7 +50,7 @@ type repairer struct {
 	members      memberReader
 	queries      map[findingKey]MemberQuery
 	mender       Mender
-	reapplier    pass.Reapplier // nil if the mender is none
+	reapplier    worker.Reapplier // nil if the mender is none
 	mover        Mover
 	books        *transfer.Reader
 	batch        int
@@ -59,7 +59,7 @@ type repairer struct {
 	options      RepairOptions
 	report       *Report
 	deficit      map[Ref]bool
-	counter      *counting.Counter
+	counter      *stockcount.Counter
 	stillCounted map[Ref]bool // lost orders whose bucket has not lost their units
 	paidLate     map[Ref]bool // orders whose wait for a unit has only just begun, unless it is recorded already
 	gaps         []Incomplete // of the audit trail
@@ -67,7 +67,7 @@ type repairer struct {
 
 	keptNumbers map[reservation.VersionID]bool            // the guard's answers
 	recreated   map[reservation.VersionID]map[string]bool // likewise
-	renumberAll bool                                      // a person has asked for that
+	renumberAll bool                                      // an operator has asked for that
 }
 
 // item is a finding on its way to repair.
@@ -90,16 +90,16 @@ func (p *repairer) repair(ctx context.Context) {
 	planned, unlock := p.lock(ctx, planned)
 	defer unlock()
 	for i, step := range planned {
-		turn := kind.Turn(i)
-		if turn == kind.ReturnTurn {
+		turn := taskkind.Turn(i)
+		if turn == taskkind.ReturnTurn {
 			p.returnUnits(ctx, step)
 			continue
 		}
-		if turn == kind.FollowTurn {
+		if turn == taskkind.FollowTurn {
 			p.followShop(ctx, step)
 			continue
 		}
-		if turn == kind.RestoreTurn {
+		if turn == taskkind.RestoreTurn {
 			p.findStillCounted(ctx, step)
 		}
 		for page := range slices.Chunk(step, p.batch) {
@@ -116,13 +116,13 @@ func (p *repairer) repair(ctx context.Context) {
 	}
 }
 
-func (p *repairer) repairPage(ctx context.Context, turn kind.Turn, page []*item) {
+func (p *repairer) repairPage(ctx context.Context, turn taskkind.Turn, page []*item) {
 	switch turn {
-	case kind.ReapplyTurn:
+	case taskkind.ReapplyTurn:
 		p.reapply(ctx, page)
-	case kind.RestoreTurn:
+	case taskkind.RestoreTurn:
 		p.restorePage(ctx, page)
-	case kind.TransferTurn:
+	case taskkind.TransferTurn:
 		p.finishTransfers(ctx, page)
 	default:
 		p.page(ctx, page)
@@ -160,15 +160,15 @@ func (p *repairer) lock(ctx context.Context, planned [][]*item) (ours [][]*item,
 	return planned, unlock
 }
 
-// plan finds what is to be repaired, for each [kind.Turn] and up to the limit.
+// plan finds what is to be repaired, for each [taskkind.Turn] and up to the limit.
 func (p *repairer) plan(ctx context.Context) [][]*item {
-	planned := make([][]*item, kind.Turns)
-	planned[kind.ReapplyTurn] = p.planReapply(ctx)
+	planned := make([][]*item, taskkind.Turns)
+	planned[taskkind.ReapplyTurn] = p.planReapply(ctx)
 	for i := range p.report.Findings {
 		f := &p.report.Findings[i]
 		query, known := p.repairable(*f)
-		switch turn := kind.Of(f.Check).Turn; {
-		case !known || f.Repair.Kind != RepairAutomatic && !p.follows(*f) || turn == kind.NotRepaired:
+		switch turn := taskkind.Of(f.Check).Turn; {
+		case !known || f.Repair.Kind != RepairAutomatic && !p.follows(*f) || turn == taskkind.NotRepaired:
 		case p.incomplete(*f):
 			f.skip("the evidence of the scope is incomplete")
 		case f.Check == CheckOrderRenumbered && p.keepsNumbers(ctx, query.Scope.VersionID()) && !p.wasRecreated(ctx, query.Ref):
@@ -200,7 +200,7 @@ func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bo
 // wasRecreated reports whether the order number in Redis is known to be that of a lost order.
 func (p *repairer) wasRecreated(ctx context.Context, ref Ref) bool {
 	v := ref.Scope.VersionID()
-	guard, can := p.guard.(pass.RecoveryGuard)
+	guard, can := p.guard.(worker.RecoveryGuard)
 	if _, asked := p.recreated[v]; can && !asked {
 		p.recreated[v], _ = guard.RecreatedOrders(ctx, v) // after an error the finding stands
 	}
@@ -213,7 +213,7 @@ func (p *repairer) share(planned [][]*item) {
 	var groups [][]*item
 	total := 0
 	for turn, step := range planned {
-		if p.options.UnlimitedRestores && kind.Turn(turn).Restores() {
+		if p.options.UnlimitedRestores && taskkind.Turn(turn).Restores() {
 			for _, it := range step {
 				it.finding.Repair.State = RepairStatePlanned
 			}
@@ -258,7 +258,7 @@ func (f *Finding) failed(why string) {
 	f.Repair.State, f.Repair.Detail = RepairStateFailed, oneLine(why)
 }
 
-// skipHeld drops the items in scopes that a person holds, or all of them if that cannot be read.
+// skipHeld drops the items in scopes that an operator holds, or all of them if that cannot be read.
 func (p *repairer) skipHeld(ctx context.Context, items []*item) []*item {
 	if len(items) == 0 {
 		return nil
@@ -300,7 +300,7 @@ func (p *repairer) merge(after *Report) *Report {
 	var kept []Finding // appended last, since appending invalidates the pointers above
 	for _, f := range p.report.Findings {
 		now, still := stands[keyOf(f)]
-		if still && f.unasked { // no later repair would do better, so a person is asked
+		if still && f.unasked { // no later repair would do better, so an operator is asked
 			now.Severity = SeverityError
 		}
 		switch {
@@ -442,7 +442,7 @@ func (p *repairer) returnUnits(ctx context.Context, items []*item) {
 	}
 }
 
-// finishTransfers drives stuck transfers as far as it can. The comparison after the repairs shows what is
+// finishTransfers drives stuck transfers as far as it can. The reconciliation after the repairs shows what is
 // left.
 func (p *repairer) finishTransfers(ctx context.Context, items []*item) {
 	scopes := make([]reservation.Scope, len(items))

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -52,11 +52,11 @@ func traceless(f Finding) bool { return f.Check == CheckLostReservation && f.Lac
 func (p *repairer) lostIn(scope reservation.Scope, findings []*Finding) (lost []MemberQuery, masking int64) {
 	for _, f := range findings {
 		_, active := f.Evidence.UnitDeducted()
-		switch traits := kind.Of(f.Check); {
+		switch traits := taskkind.Of(f.Check); {
 		case f.Subject == scope.Tag() || !f.Severity.Drift() || !f.Stands():
 		case traceless(*f):
 			lost = append(lost, p.queries[keyOf(*f)])
-		case f.Check == CheckLostReservation && active, f.LacksUnit(), traits.ExplainsNoDrift, traits.Turn == kind.StatusTurn:
+		case f.Check == CheckLostReservation && active, f.LacksUnit(), traits.ExplainsNoDrift, traits.Turn == taskkind.StatusTurn:
 		default:
 			masking++
 		}

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -129,11 +129,11 @@ var decidedVerbs = []reservation.Verb{reservation.VerbAdvance, reservation.VerbC
 // settle asks the decision table, and hands what is decided to the compensator.
 func (p *repairer) settle(ctx context.Context, items []*item) {
 	var chosen []*item
-	var cases []pass.Case
+	var cases []worker.Case
 	ready := sync.OnceValue(func() error { return p.mayRelease(ctx, items) })
 	for _, i := range items {
 		in := reservation.Input{Member: i.before.state.Member, Orders: i.before.evidence, Policy: p.options.Policy}
-		switch c := (pass.Case{Input: in, Action: reservation.Decide(in), Index: reservation.ReservationExpiry}); {
+		switch c := (worker.Case{Input: in, Action: reservation.Decide(in), Index: reservation.ReservationExpiry}); {
 		case !slices.Contains(decidedVerbs, c.Action.Verb):
 			i.finding.skip("the policy leaves it to a person")
 		case c.Releases() && ready() != nil:
@@ -142,9 +142,9 @@ func (p *repairer) settle(ctx context.Context, items []*item) {
 			chosen, cases = append(chosen, i), append(cases, c)
 		}
 	}
-	pass.KeepNumbers(cases, func(v reservation.VersionID) bool { return p.keepsNumbers(ctx, v) })
-	c := &compensator.Compensator{Worker: pass.Worker{Actor: &pass.Actor{Effects: p.mender}}, Events: p.mender}
-	noteResults(chosen, c.GiveBack(ctx, cases, pass.NewTally()))
+	worker.KeepNumbers(cases, func(v reservation.VersionID) bool { return p.keepsNumbers(ctx, v) })
+	c := &compensator.Compensator{Worker: worker.Worker{Actor: &worker.Actor{Effects: p.mender}}, Events: p.mender}
+	noteResults(chosen, c.GiveBack(ctx, cases, worker.NewTally()))
 }
 
 func (p *repairer) reindex(ctx context.Context, items []*item) {
@@ -158,7 +158,7 @@ func (p *repairer) reindex(ctx context.Context, items []*item) {
 // noteResults records how each repair went.
 func noteResults(items []*item, results [][]reservation.Applied) {
 	for k, applied := range results {
-		switch f, last := items[k].finding, pass.Deciding(applied); {
+		switch f, last := items[k].finding, worker.Deciding(applied); {
 		case last.Done():
 			f.done(fmt.Sprintf("%s: %s", last.Effect.Op, last.Code))
 		case last.Err != nil:
@@ -219,7 +219,7 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 
 // afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket if possible.
 func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
-	guard, can := p.guard.(pass.RecoveryGuard)
+	guard, can := p.guard.(worker.RecoveryGuard)
 	if !can {
 		return func(ref Ref) (bool, error) { return p.guard.AfterRelease(ctx, ref) }
 	}
@@ -236,7 +236,7 @@ func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
 	}
 }
 
-// mark sets users' markers. A marker of another reservation is replaced only if this one outranks it.
+// mark sets user keys. A user key of another reservation is replaced only if this one outranks it.
 func (p *repairer) mark(ctx context.Context, items []*item) {
 	var chosen []*item
 	var requests []MarkRequest
@@ -265,17 +265,17 @@ func (p *repairer) mark(ctx context.Context, items []*item) {
 	}
 }
 
-// outranks reports whether the reservation has an active order, and the one in the user's marker has none.
+// outranks reports whether the reservation has an active order, and the one in the user key has none.
 func (p *repairer) outranks(ctx context.Context, i *item) bool {
 	own := i.before
 	if own.state.Reservation.Status != reservation.StatusOrderCreated || own.evidence.State != reservation.OrderExists || !own.evidence.Active {
 		return false
 	}
-	marker := own.state.Marker
-	if reservation.ValidateID(marker) != nil {
+	userKey := own.state.Marker
+	if reservation.ValidateID(userKey) != nil {
 		return false
 	}
-	other := p.members.read(ctx, []MemberQuery{{Ref: Ref{Scope: i.query.Scope, ID: marker}, UserID: own.state.Reservation.UserID}})[0]
+	other := p.members.read(ctx, []MemberQuery{{Ref: Ref{Scope: i.query.Scope, ID: userKey}, UserID: own.state.Reservation.UserID}})[0]
 	if other.err != nil {
 		return false
 	}

@@ -3,16 +3,16 @@ package reconcile
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func reapplierOf(m Mender) pass.Reapplier {
-	reapplier, _ := m.(pass.Reapplier)
+func reapplierOf(m Mender) worker.Reapplier {
+	reapplier, _ := m.(worker.Reapplier)
 	return reapplier
 }
 
-// lostChange reports whether Redis may have lost a change that a [pass.Reapplier] can repeat. Such a finding is still a
+// lostChange reports whether Redis may have lost a change that a [worker.Reapplier] can repeat. Such a finding is still a
 // manual one, so that it opens a task unless it is repaired.
 func lostChange(f Finding) bool {
 	return f.Check == CheckStateRegressed || f.Check == CheckTimesChanged && f.cause == reservation.CauseRescheduleUndone
@@ -56,10 +56,10 @@ func (p *repairer) reapply(ctx context.Context, items []*item) {
 	})
 }
 
-func metaFindings(items []*item) []pass.MetaFinding {
-	findings := make([]pass.MetaFinding, len(items))
+func metaFindings(items []*item) []worker.MetaFinding {
+	findings := make([]worker.MetaFinding, len(items))
 	for i, it := range items {
-		findings[i] = pass.MetaFinding{Scope: it.finding.Scope.Reservation(), OfTimes: it.finding.Check == CheckTimesChanged}
+		findings[i] = worker.MetaFinding{Scope: it.finding.Scope.Reservation(), OfTimes: it.finding.Check == CheckTimesChanged}
 	}
 	return findings
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -42,7 +42,7 @@ func wantStates(t *testing.T, r *reconcile.Report, verdict reconcile.Verdict, wa
 	}
 }
 
-// A failover undid a slot's last writes. After one run with repairs, reserved equals the orders (promise L2 of
+// A failover undid a slot's last writes. After one run with repairs, reserved equals the orders (guarantee L2 of
 // docs/learn/protocol.md). Units are given back before others are taken, so that there are some to take.
 func TestRepairsAfterAFailover(t *testing.T) {
 	t.Parallel()
@@ -223,7 +223,7 @@ func TestRefusedRepairs(t *testing.T) {
 		"Redis has seen PostgreSQL further on": {
 			func(s *sale, all []booking) {
 				s.fence(all[30])
-				check, err := (&authority.Guard{Postgres: s.orders, Redis: s.stocks, Observes: func(context.Context) bool { return true }}).Check(s.t.Context(), nil)
+				check, err := (&pgauthority.Guard{Postgres: s.orders, Redis: s.stocks, Observes: func(context.Context) bool { return true }}).Check(s.t.Context(), nil)
 				if err != nil {
 					s.t.Fatal(err)
 				}
@@ -289,7 +289,7 @@ func TestRefusedRepairs(t *testing.T) {
 }
 
 // A marker moves from a reservation without an order to the order's own.
-func TestMarkerOfAnOrder(t *testing.T) {
+func TestUserKeyOfAnOrder(t *testing.T) {
 	s := one(t, 1)
 	all := settled(t, s)
 	s.do("set", all[0].scope.UserKey(all[0].user), all[55].id, "KEEPTTL")
@@ -357,7 +357,7 @@ func TestClaimsGoAway(t *testing.T) {
 	counting := &lapsing{s.orders, math.MaxInt}
 	s.runWith(o, func(r *reconcile.Reconciler) { r.Claims = counting })
 	o.Repair = approved()
-	for answers := range math.MaxInt - counting.answers { // fail at each read of the comparison in turn
+	for answers := range math.MaxInt - counting.answers { // fail at each read of the reconciliation in turn
 		r := s.reconciler()
 		r.Claims = &lapsing{s.orders, answers}
 		report, err := r.Run(t.Context(), o)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -64,7 +64,7 @@ type Report struct {
 
 	unconfirmed map[Scope]bool // scopes whose difference a second count did not confirm: no task opens or ends for it
 
-	strays map[skuName]int64 // SKUs that were fully searched for unregistered scopes, and from which version on
+	unregistered map[skuName]int64 // SKUs that were fully searched for unregistered scopes, and from which version on
 
 	versionless map[skuName]bool         // SKUs with orders whose version Redis was asked for
 	unplaced    []reservation.TaskReport // for orders whose version stayed unknown
@@ -87,7 +87,7 @@ type ScopeReport struct {
 	Deviation *int64       `json:"deviation"`
 	Supplied  int64        `json:"supplied,omitempty"` // units added minus units withdrawn
 	// PresumedArchived counts the reserved units of a closed bucket that have no order and were not examined. They are
-	// not in Deviation. A deep comparison tells archived orders from lost ones.
+	// not in Deviation. A deep reconciliation tells archived orders from lost ones.
 	PresumedArchived int64 `json:"presumed_archived,omitempty"`
 }
 
@@ -215,8 +215,8 @@ type Repair struct {
 
 // The sources of [Incomplete].
 const (
-	SourceRedis    = counting.SourceRedis
-	SourcePostgres = counting.SourcePostgres
+	SourceRedis    = stockcount.SourceRedis
+	SourcePostgres = stockcount.SourcePostgres
 	SourceRounds   = "rounds" // each round showed a different contradiction
 	SourceTime     = "time"   // the run was stopped or ran out of time
 )
@@ -254,7 +254,7 @@ func newReport(checks []Check, startedAt time.Time) *Report {
 	r := &Report{
 		Schema: SchemaVersion, RunID: NewRunID(), Mode: ModeQuick, StartedAt: startedAt.UTC(),
 		Scopes: []ScopeReport{}, Findings: []Finding{}, Incomplete: []Incomplete{}, Summary: map[string]int{},
-		members: map[Scope]bool{}, closed: map[Scope]bool{}, exact: map[Scope]bool{}, strays: map[skuName]int64{}, versionless: map[skuName]bool{},
+		members: map[Scope]bool{}, closed: map[Scope]bool{}, exact: map[Scope]bool{}, unregistered: map[skuName]int64{}, versionless: map[skuName]bool{},
 	}
 	for _, c := range checks {
 		r.Summary[c.ID] = 0

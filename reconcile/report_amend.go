@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// NoteLeftOut makes the report incomplete for sales that the caller has kept out of the comparison. The scopes that
+// NoteLeftOut makes the report incomplete for sales that the caller has kept out of the reconciliation. The scopes that
 // were compared keep their verdicts.
 func (r *Report) NoteLeftOut(sales []reservation.VersionID, source, reason string) {
 	for _, v := range sales {

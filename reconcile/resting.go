@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// RestFor is how long after its end a sale begins to rest, and how long it then goes without a comparison. Only a
+// RestFor is how long after its end a sale begins to rest, and how long it then goes without a reconciliation. Only a
 // change that Redis does not show, such as an edited order, stays unseen for that long.
 const RestFor = time.Hour
 
@@ -21,7 +21,7 @@ type standstill struct {
 func (r *run) standstillOf(scopes []*scopeReading) []standstill {
 	var still []standstill
 	for _, s := range scopes {
-		if s.GivenUp {
+		if s.Abandoned {
 			continue
 		}
 		ended := !s.Version.EndsAt.IsZero() && r.began.Sub(s.Version.EndsAt) > RestFor
@@ -84,12 +84,12 @@ func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*sku
 		r.reader.ReadStocks(ctx, g.where(func(s *scopeReading) bool { return !s.Failed() }))
 		r.reader.readUnregistered(ctx, g)
 		for _, k := range g {
-			if noteGivenUp(k); k.versionsRead && len(k.unregistered) == 0 && slices.Equal(r.standstillOf(k.Scopes), r.options.turns[nameOf(k.SKU)].still) {
+			if noteAbandoned(k); k.versionsRead && len(k.unregistered) == 0 && slices.Equal(r.standstillOf(k.Scopes), r.options.turns[nameOf(k.SKU)].still) {
 				resting[nameOf(k.SKU)] = true
 				r.report.Resting += len(k.Scopes)
 			}
 		}
-		if !slices.ContainsFunc(g, (*skuReading).partlyRead) { // the next group would wait for the same time-out
+		if !slices.ContainsFunc(g, (*skuReading).partlyRead) { // the next group would wait for the same timeout
 			break
 		}
 	}

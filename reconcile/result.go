@@ -13,8 +13,8 @@ func (r *run) result() *Report {
 		r.addUnplaced(reading)
 		r.report.closed[jsonScope(s)], r.report.exact[jsonScope(s)] = reading.Closed(), reading.Counted && reading.Lo == reading.Hi
 		switch {
-		case reading.Asked && reading.GivenUp:
-			r.report.Accepted = append(r.report.Accepted, givenUp(s))
+		case reading.Asked && reading.Abandoned:
+			r.report.Accepted = append(r.report.Accepted, abandoned(s))
 		case reading.Asked:
 			r.report.Scopes = append(r.report.Scopes, rowOf(reading, r.moved[s]))
 		}
@@ -43,7 +43,7 @@ func (r *run) stoppedResult() *Report {
 	return r.result()
 }
 
-// addUnread reports failed searches for strays, unless a scope of the SKU already reports that source.
+// addUnread reports failed searches for unregistered versions, unless a scope of the SKU already reports that source.
 func (r *run) addUnread() {
 	type sourceOf struct {
 		sku    skuName

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -26,8 +26,8 @@ type run struct {
 	open       map[checkIn]*streak
 	summed     map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
 	retry      map[reservation.Scope]bool // scopes that the next round reads again
-	retrySKU   map[skuName]bool           // SKUs whose strays it looks for again
-	unread     map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
+	retrySKU   map[skuName]bool           // SKUs whose unregistered versions it looks for again
+	unread     map[skuName]Incomplete     // SKUs whose unregistered versions no round could look for, and why
 	noRegistry bool                       // the registry could not be read: there is no next round
 	lost       time.Duration              // to reads of this round that failed as a whole
 
@@ -122,12 +122,12 @@ func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 			return context.Cause(ctx)
 		}
 		for _, k := range g {
-			if noteGivenUp(k); !r.walksAll() {
+			if noteAbandoned(k); !r.walksAll() {
 				presumeArchived(k)
 			}
 			r.keep(k)
-			if k.wantsStrays {
-				r.keepStrays(k)
+			if k.wantsUnregistered {
+				r.keepUnregistered(k)
 			}
 			r.updateStreaks(k)
 		}
@@ -135,10 +135,10 @@ func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 	return nil
 }
 
-// wantsStrays reports whether this round searches the SKU for strays. It does until a search succeeds, and
+// wantsUnregistered reports whether this round searches the SKU for unregistered versions. It does until a search succeeds, and
 // while a contradiction is unsettled.
-func (r *run) wantsStrays(sku SKU) bool {
-	_, searched := r.report.strays[nameOf(sku)]
+func (r *run) wantsUnregistered(sku SKU) bool {
+	_, searched := r.report.unregistered[nameOf(sku)]
 	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[nameOf(sku)] || !searched)
 }
 
@@ -147,7 +147,7 @@ func (r *run) wantsStrays(sku SKU) bool {
 func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
-		k := &skuReading{SKUReading: counting.NewReading(sku), wantsStrays: r.wantsStrays(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
+		k := &skuReading{SKUReading: stockcount.NewReading(sku), wantsUnregistered: r.wantsUnregistered(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
 		if r.round == 1 && !r.walksAll() { // a finding takes a second round, and so rests on all orders
 			k.SkipPastOrders()
 		}
@@ -242,15 +242,15 @@ func (r *run) keep(k *skuReading) {
 	}
 }
 
-// keepStrays records whether any round so far has searched the SKU for strays.
-func (r *run) keepStrays(k *skuReading) {
+// keepUnregistered records whether any round so far has searched the SKU for unregistered versions.
+func (r *run) keepUnregistered(k *skuReading) {
 	name := nameOf(k.SKU)
-	switch _, searched := r.report.strays[name]; {
-	case k.straysRead():
-		r.report.strays[name] = k.SKU.Since
+	switch _, searched := r.report.unregistered[name]; {
+	case k.unregisteredRead():
+		r.report.unregistered[name] = k.SKU.Since
 		delete(r.unread, name)
 	case !searched:
-		r.unread[name] = k.straysIncomplete()
+		r.unread[name] = k.unregisteredIncomplete()
 	}
 }
 
@@ -326,7 +326,7 @@ func (r *run) scopesToWalk(ctx context.Context) []scopeReading {
 	var scopes []scopeReading
 	for s, reading := range r.latest {
 		hidden := reading.Unplaced.Orders > 0 && reading.Lo > 0 // orders without a version can hide a drift
-		if reading.Asked && !reading.Failed() && !reading.GivenUp && (all || drift[s] || hidden || o.also[s] != nil) {
+		if reading.Asked && !reading.Failed() && !reading.Abandoned && (all || drift[s] || hidden || o.also[s] != nil) {
 			scopes = append(scopes, *reading)
 		}
 	}
@@ -343,7 +343,7 @@ func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
 		aboutShop := key.check == CheckOffersTooMany || key.check == CheckOffersTooFew // no member explains it
 		drift[key.scope] = drift[key.scope] || st.settled() && !aboutShop
 	}
-	for s, reading := range r.latest { // an order of unknown status stops the bookings of returns, so a person must hear of it
+	for s, reading := range r.latest { // an order of unknown status stops the bookings of returns, so an operator must hear of it
 		drift[s] = drift[s] || r.options.Returns && reading.Unknown > 0 && !reading.Closed() && time.Now().Before(reading.Version.EndsAt)
 	}
 	for _, s := range r.options.Recheck {

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -63,7 +63,7 @@ type setPass struct {
 	options   Options
 	selection Selection
 	checks    map[string]Check // the set checks to make
-	counter   *counting.Counter
+	counter   *stockcount.Counter
 	members   memberReader
 	limiter   *rate.Limiter
 	targets   map[reservation.Scope]*scopeReading
@@ -144,7 +144,7 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, results []str
 	defer p.mu.Unlock()
 	for i, v := range views {
 		if v.err != nil {
-			p.targets[queries[i].Scope].Fail(counting.SourceOf(v.err), v.err.Error())
+			p.targets[queries[i].Scope].Fail(stockcount.SourceOf(v.err), v.err.Error())
 			continue
 		}
 		if v.archived() {

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The walk may take 1/walkShare of the time left. The rest is for rounds, repairs and the comparison after
+// The walk may take 1/walkShare of the time left. The rest is for rounds, repairs and the reconciliation after
 // them.
 const walkShare = 3
 
@@ -55,7 +55,7 @@ func (p *setPass) partly(sku skuName) bool {
 
 // walkSKU reads a SKU's orders, and what Redis holds of its scopes.
 func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
-	k := &counting.SKUReading{SKU: sku, ByName: p.targets}
+	k := &stockcount.SKUReading{SKU: sku, ByName: p.targets}
 	var scopes []reservation.Scope
 	for _, v := range sku.Versions {
 		for _, b := range v.Buckets {
@@ -122,19 +122,19 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 }
 
 // walkOrders reads every order's reservation, from the position on.
-func (p *setPass) walkOrders(ctx context.Context, k *counting.SKUReading, at *SKUProgress) error {
+func (p *setPass) walkOrders(ctx context.Context, k *stockcount.SKUReading, at *SKUProgress) error {
 	if at.Done {
 		return nil
 	}
 	pages := p.orderPages(ctx, k.SKU, at.After)
 	if slices.ContainsFunc(at.Scopes, func(s Scope) bool { return p.large(s.Reservation()) }) {
-		pages = pass.ReadAhead(pages, 1)
+		pages = worker.ReadAhead(pages, 1)
 	}
 	for page := range pages {
 		var queries []MemberQuery
 		err := page.err
 		if err == nil {
-			queries, err = p.orderQueries(ctx, k, p.needCloserLook(ctx, k, page))
+			queries, err = p.orderQueries(ctx, k, p.needDeepCheck(ctx, k, page))
 		}
 		if cancelled(ctx) {
 			return context.Cause(ctx)
@@ -143,7 +143,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *counting.SKUReading, at *SK
 			p.failSKU(k.SKU, err)
 			return nil
 		}
-		if err := p.look(ctx, p.unnamed(ctx, queries), nil); err != nil {
+		if err := p.check(ctx, p.unnamed(ctx, queries), nil); err != nil {
 			return err
 		}
 		if p.anyFailed(at.Scopes) { // its members were not compared, so a resumed run must begin here
@@ -203,9 +203,9 @@ func (p *setPass) orderPage(ctx context.Context, sku SKU, after string) orderPag
 	return page
 }
 
-// needCloserLook returns a page's reservations without those that the walk over the request shards compares.
+// needDeepCheck returns a page's reservations without those that the walk over the request shards compares.
 // The last one stays if another page follows, because this one may end among its rows.
-func (p *setPass) needCloserLook(ctx context.Context, k *counting.SKUReading, page orderPage) (ids []string) {
+func (p *setPass) needDeepCheck(ctx context.Context, k *stockcount.SKUReading, page orderPage) (ids []string) {
 	if len(page.rows) == 0 {
 		return page.ids
 	}
@@ -225,7 +225,7 @@ func (p *setPass) needCloserLook(ctx context.Context, k *counting.SKUReading, pa
 }
 
 // orderQueries reads the orders of reservations, and says in which scopes to look for them.
-func (p *setPass) orderQueries(ctx context.Context, k *counting.SKUReading, ids []string) (queries []MemberQuery, err error) {
+func (p *setPass) orderQueries(ctx context.Context, k *stockcount.SKUReading, ids []string) (queries []MemberQuery, err error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -271,7 +271,7 @@ func versionBy(o reservation.Order, claim reservation.Claim) int64 {
 
 // unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
 // is not walked.
-func (p *setPass) unplacedIn(s reservation.Scope) *counting.Unplaced {
+func (p *setPass) unplacedIn(s reservation.Scope) *stockcount.Unplaced {
 	if reading := p.targets[s]; reading != nil {
 		return &reading.UnplacedInWalk
 	}
@@ -281,7 +281,7 @@ func (p *setPass) unplacedIn(s reservation.Scope) *counting.Unplaced {
 func (p *setPass) failSKU(sku SKU, err error) {
 	for s, reading := range p.targets {
 		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
-			reading.Fail(counting.SourceOf(err), err.Error())
+			reading.Fail(stockcount.SourceOf(err), err.Error())
 		}
 	}
 }
@@ -306,7 +306,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 			for i, id := range reply.IDs {
 				queries[i].Ref = Ref{Scope: s, ID: id}
 			}
-			if err := p.look(ctx, p.unnamed(ctx, queries), nil); err != nil {
+			if err := p.check(ctx, p.unnamed(ctx, queries), nil); err != nil {
 				return err
 			}
 			cursor = reply.Cursor
@@ -341,8 +341,8 @@ func (p *setPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []Me
 	return rest
 }
 
-// look reads members on both sides and notes what contradicts. results are nil, or those of [ScannedMembers].
-func (p *setPass) look(ctx context.Context, queries []MemberQuery, results []string) error {
+// check reads members on both sides and notes what contradicts. results are nil, or those of [ScannedMembers].
+func (p *setPass) check(ctx context.Context, queries []MemberQuery, results []string) error {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		if p.throttle(ctx, len(page)); cancelled(ctx) {
 			break
@@ -388,7 +388,7 @@ func (p *setPass) throttle(ctx context.Context, n int) {
 const maxMet = 1 << 18
 
 // metMembers are the members that the walk over the request shards has met under their own request. It keeps 64 bits
-// of each, seeded anew for each walk. So a member is taken for another with a chance below one in 10^13.
+// of each, seeded again for each walk. So a member is taken for another with a chance below one in 10^13.
 // A nil *metMembers keeps nothing.
 type metMembers struct {
 	seed   maphash.Seed

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -50,12 +50,12 @@ func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first 
 		for page := range p.shardPages(ctx, s, requests) {
 			held, results = append(held, page.accepted...), results+page.results
 			if len(held) > p.options.Batch/2 {
-				_ = p.look(ctx, held, nil) // the caller notices a stop
+				_ = p.check(ctx, held, nil) // the caller notices a stop
 				held = nil
 			}
 		}
 	}
-	_ = p.look(ctx, held, nil)
+	_ = p.check(ctx, held, nil)
 	return next
 }
 
@@ -84,7 +84,7 @@ func (p *setPass) shardRequests(s reservation.Scope, first, n int) []ShardReques
 	return requests
 }
 
-// A large scope is read in lanes, so that Redis, PostgreSQL and the comparison work at the same time. Together
+// A large scope is read in lanes, so that Redis, PostgreSQL and the reconciliation work at the same time. Together
 // the lanes hold two pages. In a small scope they would only add round trips.
 const (
 	lanes      = 4
@@ -121,10 +121,10 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 		next += laneShards
 		return next - laneShards, true
 	}
-	pass.SideBySide(lanes, func() {
+	worker.SideBySide(lanes, func() {
 		for shard, ok := take(); ok; shard, ok = take() {
 			for page := range p.shardPages(ctx, s, p.shardRequests(s, shard, laneShards)) {
-				_ = p.look(ctx, page.accepted, page.values) // the caller notices a stop
+				_ = p.check(ctx, page.accepted, page.values) // the caller notices a stop
 			}
 		}
 	})

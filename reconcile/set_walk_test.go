@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -99,8 +99,8 @@ func TestLargeScope(t *testing.T) {
 // A long index is scanned while its orders are looked up. It has more pages than are read ahead.
 func TestLongIndex(t *testing.T) {
 	s := one(t, 1)
-	s.shrink(counting.LongIndex+1, counting.LongIndex+1, 0)
-	s.order(s.reserve(counting.LongIndex)[:200]...)
+	s.shrink(stockcount.LongIndex+1, stockcount.LongIndex+1, 0)
+	s.order(s.reserve(stockcount.LongIndex)[:200]...)
 	o := s.options()
 	o.Batch = 30
 	s.want(s.run(o), "consistent", "b0 +0")

@@ -110,7 +110,7 @@ type faultCase struct {
 	incomplete bool
 	// byRepair is set if only a repair finds the fault.
 	byRepair bool
-	// heal is a person's part of the fix. repaired is set if a repair does the rest.
+	// heal is an operator's part of the fix. repaired is set if a repair does the rest.
 	heal     func(s *sale, all []booking)
 	repaired bool
 }
@@ -209,10 +209,10 @@ var faults = map[string]faultCase{
 	},
 	reconcile.CheckUnregisteredScope: {
 		fault: func(s *sale, _ []booking) string {
-			stray := s.newBooking()
-			stray.scope.Bucket = 9
-			s.order(stray)
-			return stray.scope.Tag()
+			unregistered := s.newBooking()
+			unregistered.scope.Bucket = 9
+			s.order(unregistered)
+			return unregistered.scope.Tag()
 		},
 		heal: func(s *sale, _ []booking) { s.unguarded(`DELETE FROM shop.orders WHERE bucket_id = 9`) },
 	},

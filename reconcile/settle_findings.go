@@ -82,7 +82,7 @@ func (k *skuReading) shows(key checkIn) bool {
 	s := k.ByName[key.scope]
 	switch key.check {
 	case CheckUnregisteredScope:
-		return k.straysRead()
+		return k.unregisteredRead()
 	case CheckAllocationMismatch:
 		return s != nil && s.Full && k.allRead(key.scope.Version, false)
 	case CheckOversold, CheckOffersTooMany, CheckOffersTooFew:

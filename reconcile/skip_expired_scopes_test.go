@@ -17,14 +17,14 @@ type clocked struct {
 	*world
 	nowMS       int64
 	retentionMS int64 // in meta
-	away        bool
+	down        bool
 }
 
 func (c *clocked) Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply {
 	replies := make([]StockReply, len(scopes))
 	for i, s := range scopes {
 		switch {
-		case c.away:
+		case c.down:
 			replies[i].Err = errors.New("connection refused")
 			continue
 		case c.stock[s] == nil:
@@ -61,7 +61,7 @@ func TestScopesThatPostgresCallsOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		nowMS   int64
 		gone    bool // Redis has nothing of it
-		away    bool
+		down    bool
 		verdict Verdict
 		scopes  int
 		found   string
@@ -72,10 +72,10 @@ func TestScopesThatPostgresCallsOver(t *testing.T) {
 		"the node agrees within the margin": {nowMS: ends - 1000, verdict: VerdictConsistent, notMade: true},
 		"the node does not, and sells":      {nowMS: ends - day, verdict: VerdictDrift, scopes: 1, found: CheckCountDrift},
 		"the node does not, and lost it":    {nowMS: ends - day, gone: true, verdict: VerdictIncomplete, scopes: 1, found: CheckConfigMissing, says: "missing"},
-		"the node is away":                  {away: true, verdict: VerdictIncomplete, says: "1 scopes are past their retention by PostgreSQL's clock"},
+		"the node is away":                  {down: true, verdict: VerdictIncomplete, says: "1 scopes are past their retention by PostgreSQL's clock"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &clocked{world: newWorld(1, 1, 100), nowMS: c.nowMS, retentionMS: ends, away: c.away}
+			w := &clocked{world: newWorld(1, 1, 100), nowMS: c.nowMS, retentionMS: ends, down: c.down}
 			b := &w.sku.Versions[0].Buckets[0]
 			b.Expired, b.RetentionMS = true, ends
 			leak(w.world, 0, 3)

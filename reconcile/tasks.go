@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // taskRestoreImpossible is the task for a lost reservation whose order names no user or request.
 const taskRestoreImpossible = reservation.TaskRestoreImpossible
 
-// Tasks returns the tasks for findings that need a person, one for each kind, scope and cause. Workers use the
+// Tasks returns the tasks for findings that need an operator, one for each kind, scope and cause. Workers use the
 // same kinds and causes, so both report one task. A deficit is included only if overdue says so; overdue may
 // be nil.
 func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
@@ -33,7 +33,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 			tasks[at] = &reservation.TaskReport{Kind: at.kind, Scope: at.scope, Cause: at.cause}
 		}
 		t := tasks[at]
-		if t.Count++; len(t.Sample) < counting.TaskSample && f.Subject != at.scope {
+		if t.Count++; len(t.Sample) < stockcount.TaskSample && f.Subject != at.scope {
 			t.Sample = append(t.Sample, f.Subject)
 		}
 	}
@@ -49,13 +49,13 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	return out
 }
 
-// AwaitApproval marks the findings that wait for a person to approve their task: call it
+// AwaitApproval marks the findings that wait for an operator to approve their task: call it
 // where [Report.Tasks] are opened.
 func (r *Report) AwaitApproval() {
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		_, _, asks := f.task()
-		if (asks && kind.Of(f.Check).Approvable()) || r.unexplained(*f) != "" {
+		if (asks && taskkind.Of(f.Check).Approvable()) || r.unexplained(*f) != "" {
 			f.Repair.State = RepairStatePendingApproval
 		}
 	}
@@ -63,14 +63,14 @@ func (r *Report) AwaitApproval() {
 
 // ReportKinds are the kinds of task that a report may name or disprove.
 func ReportKinds() []string {
-	kinds := kind.Where(func(t kind.Traits) bool { return t.FoundBy != "" })
+	kinds := taskkind.Where(func(t taskkind.Traits) bool { return t.FoundBy != "" })
 	for _, c := range registry {
 		kinds = append(kinds, c.ID)
 	}
 	return kinds
 }
 
-// NeedsMembers reports whether only a comparison of single reservations can disprove a task.
+// NeedsMembers reports whether only a reconciliation of single reservations can disprove a task.
 func NeedsMembers(kind, cause string) bool {
 	check, _ := FindCheck(foundBy(kind))
 	return check.Level == LevelSet || cause == CauseBesideDeficit
@@ -92,7 +92,7 @@ func (r *Report) Closed(s Scope) bool { return r.closed[s] }
 
 // task is the kind and cause of the task that a finding makes.
 func (f *Finding) task() (id, cause string, asks bool) {
-	manual := f.Repair.Kind == RepairManual && (f.Severity.Drift() || f.cause == CauseFreeAgain) && !f.ofReturns && !kind.Of(f.Check).OnlyReported
+	manual := f.Repair.Kind == RepairManual && (f.Severity.Drift() || f.cause == CauseFreeAgain) && !f.ofReturns && !taskkind.Of(f.Check).OnlyReported
 	if f.Repair.State == RepairStateDone || (!manual && f.Check != CheckDeficit) {
 		return "", "", false
 	}
@@ -112,7 +112,7 @@ func (f *Finding) task() (id, cause string, asks bool) {
 }
 
 // foundBy returns the check that finds a kind of task.
-func foundBy(id string) string { return cmp.Or(kind.Of(id).FoundBy, id) }
+func foundBy(id string) string { return cmp.Or(taskkind.Of(id).FoundBy, id) }
 
 // Disproves reports whether the run checked the whole scope for this kind of task. If so, a task that the run
 // does not report again can be resolved. An incomplete run disproves nothing.
@@ -133,9 +133,9 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 		// Keep the task open, because it prevents a restore from the request result.
 		return false
 	case kind == CheckUnregisteredScope: // such a scope has no row in the report
-		since, searched := r.strays[skuName{s.ActivityID, s.SKUID}]
+		since, searched := r.unregistered[skuName{s.ActivityID, s.SKUID}]
 		return searched && s.Version >= since
-	case (kind == CheckConfigMissing || kind == CheckCountDrift) && r.Accepts(kind, at): // given up
+	case (kind == CheckConfigMissing || kind == CheckCountDrift) && r.Accepts(kind, at): // abandoned
 		return true
 	default:
 		return r.comparedFor(kind, check, at)
@@ -234,11 +234,11 @@ func (r *Report) DisprovesCause(kind, cause string, scope reservation.Scope) boo
 	})
 }
 
-// CauseBesideDeficit is the cause of a task count_drift that only a comparison of single reservations can see.
+// CauseBesideDeficit is the cause of a task count_drift that only a reconciliation of single reservations can see.
 const CauseBesideDeficit = "beside_deficit"
 
 // explanation is what a scope's findings say about its deviation.
-// Findings that may never go away are counted, so that they hide no more than their own units.
+// Findings that may never go down are counted, so that they hide no more than their own units.
 type explanation struct {
 	surplus int64 // reserved units of lost orders and orphans
 	lacking int64 // orders that wait for a unit
@@ -251,7 +251,7 @@ func (e explanation) deviation() int64 { return e.surplus - e.lacking }
 func (r *Report) explain(scope Scope) (e explanation) {
 	for _, f := range r.Findings {
 		switch {
-		case f.Scope != scope || !f.Stands() || kind.Of(f.Check).ExplainsNoDrift:
+		case f.Scope != scope || !f.Stands() || taskkind.Of(f.Check).ExplainsNoDrift:
 		case f.inProgress:
 			e.lacking++
 		case !f.Severity.Drift():
@@ -267,7 +267,7 @@ func (r *Report) explain(scope Scope) (e explanation) {
 	return e
 }
 
-// TaskOrderWithoutVersion asks a person for the version of orders. Neither they nor their claims name it, and
+// TaskOrderWithoutVersion asks an operator for the version of orders. Neither they nor their claims name it, and
 // Redis has lost their reservations.
 const TaskOrderWithoutVersion = reservation.TaskOrderWithoutVersion
 

@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// An unexplained drift in either direction needs a person.
+// An unexplained drift in either direction needs an operator.
 func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 	t.Parallel()
 	at := jsonScope(reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1})

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -141,7 +141,7 @@ const quickRuns, deepRuns = 20, 3
 // short, as in a healthy sale, and when it has many pages because messages do not get through.
 func TestSaleUnderTraffic(t *testing.T) {
 	t.Parallel()
-	for name, waiting := range map[string]int{"few wait": 0, "many wait": counting.LongIndex} {
+	for name, waiting := range map[string]int{"few wait": 0, "many wait": stockcount.LongIndex} {
 		t.Run(name, func(t *testing.T) {
 			s := one(t, 1)
 			s.do("hset", s.scopes[0].StockKey(), "initial", 1_000_000, "available", 1_000_000)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -332,7 +332,7 @@ func TestDeviationsAreUnknownOnAnotherPostgres(t *testing.T) {
 	s.do("set", s.scopes[0].PostgresKey(), "another server", "ex", 3600)
 	r := s.reconciler()
 	r.Authority = stores.RepairGuard{Store: s.orders, Witness: s.stocks}
-	if d := r.Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), authority.ErrOtherServer.Error()) {
+	if d := r.Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgauthority.ErrOtherServer.Error()) {
 		t.Errorf("%+v", d)
 	}
 }

@@ -323,7 +323,7 @@ func (in Input) wait(row int, cause string, task *Task) Action {
 	return Action{Row: row, Verb: VerbWait, Cause: cause, Task: task, DeferMS: in.backoff()}
 }
 
-// waitLong waits as long as the policy allows, for something that only a person can change.
+// waitLong waits as long as the policy allows, for something that only an operator can change.
 func (in Input) waitLong(row int, cause string, task *Task) Action {
 	a := in.wait(row, cause, task)
 	a.DeferMS = in.after(in.Policy.BackoffMax)
@@ -357,10 +357,10 @@ func plainReason(text string) string {
 	return plain.String()
 }
 
-// DecideEarly is the first look of docs/learn/protocol.md: what may be done for an ENQUEUED reservation before it expires.
+// DecideEarly is the early check of docs/learn/protocol.md: what may be done for an ENQUEUED reservation before it expires.
 // It is a part of [Decide] that never fences and asks nobody. ok is false if the reservation is left as it is.
 func DecideEarly(in Input) (a Action, ok bool) {
-	if !in.firstLookDue() {
+	if !in.earlyCheckDue() {
 		return Action{}, false
 	}
 	switch {
@@ -375,7 +375,7 @@ func DecideEarly(in Input) (a Action, ok bool) {
 	return a, a.Task == nil && a.Verb != VerbWait
 }
 
-func (in Input) firstLookDue() bool {
+func (in Input) earlyCheckDue() bool {
 	m, r := in.Member, in.Member.Reservation
 	if in.Policy.FirstLook <= 0 || m.Missing || m.Malformed != nil || r.Status != StatusEnqueued {
 		return false

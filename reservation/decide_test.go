@@ -243,9 +243,9 @@ func anyInput(t *rapid.T) reservation.Input {
 	return in
 }
 
-// A decision's part in promises S1 and S3 of docs/learn/protocol.md: stock moves only on evidence that was read, and never if
+// A decision's part in guarantees S1 and S3 of docs/learn/protocol.md: stock moves only on evidence that was read, and never if
 // an order exists.
-func TestDecideKeepsThePromises(t *testing.T) {
+func TestDecideKeepsTheGuarantees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := anyInput(t)
 		a := reservation.Decide(in)

@@ -32,7 +32,7 @@ func (s Scope) StockKey() string { return DefaultKeyspace.Stock(s) }
 // PostgresKey notes which PostgreSQL decides the scope. Only the reconciler uses it.
 func (s Scope) PostgresKey() string { return DefaultKeyspace.Postgres(s) }
 
-// SoldOutKey is the marker that a gateway reads before it runs the script.
+// SoldOutKey is the user key that a gateway reads before it runs the script.
 func (s Scope) SoldOutKey() string { return DefaultKeyspace.SoldOut(s) }
 
 // UserKey holds the reservation id of the user's live reservation.
@@ -46,7 +46,7 @@ func (s Scope) ReservationKey(reservationID string) string {
 // IndexKey is the key of one of the two indexes.
 func (s Scope) IndexKey(index Index) string { return DefaultKeyspace.Index(s, index) }
 
-// TransferKey is the idempotency marker of a cross-bucket transfer leg.
+// TransferKey is the idempotency user key of a cross-bucket transfer leg.
 func (s Scope) TransferKey(transferID string) string { return DefaultKeyspace.Transfer(s, transferID) }
 
 // RequestShardKey is the shard'th request-result hash, 0 ≤ shard < [RequestShards].
@@ -107,7 +107,7 @@ func (k Keyspace) String() string {
 }
 
 func (k Keyspace) key(s Scope, suffix string) string {
-	// The tag is spelt out so that a key costs one allocation: a comparison builds millions.
+	// The tag is spelt out so that a key costs one allocation: a reconciliation builds millions.
 	return k.String() + "{a:" + s.ActivityID + ":s:" + s.SKUID +
 		":v:" + strconv.FormatInt(s.Version, 10) + ":b:" + strconv.FormatInt(s.Bucket, 10) + "}:" + suffix
 }

@@ -16,11 +16,11 @@ type OrderState string
 // The states of the order side. The zero value counts as [OrderUnknown].
 const (
 	OrderExists        OrderState = "ORDER"         // an order, active or cancelled, or a claim for one
-	OrderRejected      OrderState = "REJECTED"      // the consumer refused to create one, for good
+	OrderRejected      OrderState = "REJECTED"      // the consumer refused to create one, permanently
 	OrderFenced        OrderState = "FENCED"        // none can be created any more
 	OrderNone          OrderState = "NONE"          // neither claim nor order
-	OrderUnknown       OrderState = "UNKNOWN"       // not read: error, time-out
-	OrderContradictory OrderState = "CONTRADICTORY" // the two sides exclude each other: a person decides
+	OrderUnknown       OrderState = "UNKNOWN"       // not read: error, timeout
+	OrderContradictory OrderState = "CONTRADICTORY" // the two sides exclude each other: an operator decides
 )
 
 // Outcome is the outcome of a claim.
@@ -234,7 +234,7 @@ func (record Record) Mismatches(s Scope, userID string) (all []Mismatch) {
 	return all
 }
 
-// AcceptedEdit records that staff gave an order another owner, SKU, version or bucket, and that a person has
+// AcceptedEdit records that staff gave an order another owner, SKU, version or bucket, and that an operator has
 // accepted it. The order's unit stays with its reservation.
 type AcceptedEdit struct {
 	Home   Scope  // of the reservation

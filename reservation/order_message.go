@@ -73,7 +73,7 @@ const (
 	SendRefused     SendOutcome = "refused"     // the message itself: too large, illegal. Never stored
 	SendUnavailable SendOutcome = "unavailable" // no route, busy, dial refused. Never stored
 	SendWithheld    SendOutcome = "withheld"    // nothing may be changed now: not handed over. Never stored
-	SendUnknown     SendOutcome = "unknown"     // time-out, lost connection: may be stored at any later time
+	SendUnknown     SendOutcome = "unknown"     // timeout, lost connection: may be stored at any later time
 )
 
 // SendResult is what became of one send.

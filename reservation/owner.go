@@ -22,10 +22,10 @@ type ImportedVersion struct {
 	Buckets                       []ImportedBucket
 	Rescheduled                   bool // the times came from the reconciler's command
 	NoOwner                       bool // the reconciler made it, so nothing is taken over
-	LongerAccepted                bool // a person has agreed to the retention in Redis, if that is longer
+	LongerAccepted                bool // an operator has agreed to the retention in Redis, if that is longer
 }
 
-// takeOverLead is how long before the registered retention ends a longer one is taken over without a person. Otherwise
+// takeOverLead is how long before the registered retention ends a longer one is taken over without an operator. Otherwise
 // the daemon would drop a sale that Redis still holds.
 const takeOverLead = 10 * time.Minute
 
@@ -117,7 +117,7 @@ func (v ImportedVersion) retentionToTakeOver(metas []Meta, now time.Time) (longe
 	return longestMS
 }
 
-// fault adds a fault to those found before, and makes it the cause. A person accepts the whole description, so any
+// fault adds a fault to those found before, and makes it the cause. An operator accepts the whole description, so any
 // later change is a new finding.
 func (c *OwnerChange) fault(cause, why string) {
 	if c.Why != "" {

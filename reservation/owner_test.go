@@ -7,7 +7,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A person accepts the description of a fault. So no two different sets of times may have the same one.
+// An operator accepts the description of a fault. So no two different sets of times may have the same one.
 func TestAnAcceptedChangeOfTimesHidesNoLaterOne(t *testing.T) {
 	t.Parallel()
 	const hour = 3_600_000

@@ -16,7 +16,7 @@ const (
 	DeadLetterHold     = "hold"    // a task, and release after DeadLetterAfter
 	DeadLetterRelease  = "release" // release at once
 	ConfirmAuto        = "auto"    // RELEASE_PENDING with an order becomes ORDER_CREATED
-	ConfirmManual      = "manual"  // a person confirms it
+	ConfirmManual      = "manual"  // an operator confirms it
 	UnsentResend       = "resend"  // send for as long as it takes
 	UnsentRelease      = "release" // once expired, treat as ENQUEUED
 )
@@ -34,7 +34,7 @@ type Policy struct {
 	Confirm         string        // ConfirmAuto or ConfirmManual
 	EscalateAfter   time.Duration // a wait for evidence becomes a task; counted from expiry
 	Unsent          string        // UnsentResend or UnsentRelease
-	MaxRefusals     int64         // refusals of the message itself before a person is asked
+	MaxRefusals     int64         // refusals of the message itself before an operator is asked
 	BackoffMin      time.Duration // first wait of a member that cannot be decided
 	BackoffMax      time.Duration // longest wait
 	Key, Body       *Template     // of the shop's own message; nil: the contract's, which can always be built

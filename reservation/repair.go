@@ -24,11 +24,11 @@ type RestoreReply struct {
 	Err       error
 }
 
-// MarkRequest asks to point a user's marker at a reservation.
+// MarkRequest asks to point a user key at a reservation.
 type MarkRequest struct {
 	Ref
 	UserID string
-	Seen   string // the marker that may be replaced; "" for none
+	Seen   string // the user key that may be replaced; "" for none
 }
 
 // MarkReply is the outcome of a [MarkRequest].
@@ -51,7 +51,7 @@ type ReleaseAccount struct {
 // Vanished is a reservation that may have been released before its hash was lost.
 type Vanished struct {
 	ID string
-	// Marked: its user's marker still names it. A release deletes the marker, so
+	// Marked: its user key still names it. A release deletes the user key, so
 	// this one explains no missing release.
 	Marked bool
 }

@@ -102,7 +102,7 @@ type Bucket struct {
 	Expired     bool
 	RetentionMS int64  // when its retention ends
 	State       string // ScopePrepared, ScopeActive, ScopePaused or ScopeClosed
-	Held        bool   // a person holds it, so no worker changes it
+	Held        bool   // an operator holds it, so no worker changes it
 	Supplied    int64  // units added minus units withdrawn
 }
 

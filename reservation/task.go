@@ -8,7 +8,7 @@ const (
 	TaskControlFailed   = "control_failed"   // where its cause says: the daemon does not see what must be there
 )
 
-// The causes of [TaskControlFailed], one for each control. In a task, ": " and what differs may follow.
+// The causes of [TaskControlFailed], one for each sanity check. In a task, ": " and what differs may follow.
 const (
 	CauseNoOrdersHere    = "no_orders_here"   // in a version: this database has none of the orders that Redis names
 	CauseOrdersUnclaimed = "orders_unclaimed" // everywhere: an order lacks its claim, so a late one would not be refused
@@ -22,11 +22,11 @@ const TaskRejectionStorm = "rejection_storm"
 // CauseRejectedInRedis is the cause of [TaskRejectionStorm].
 const CauseRejectedInRedis = "rejected_in_redis"
 
-// CauseControlNotMade is that of a [TaskEvidenceStuck] whose reservations wait because a control gets no answer.
+// CauseControlNotMade is that of a [TaskEvidenceStuck] whose reservations wait because a sanity check gets no answer.
 const CauseControlNotMade = "control_not_made"
 
 // Kinds of tasks about reservations. The cause of contradictory [OrderEvidence] is a
-// kind too, and so is the name of every check of a comparison.
+// kind too, and so is the name of every check of a reconciliation.
 const (
 	TaskMalformed           = "malformed_reservation"       // its hash breaks the contract
 	TaskOrphanMember        = "orphan_member"               // an index names it, but its hash is gone
@@ -45,11 +45,11 @@ const (
 	TaskConfigMissing     = "config_missing"     // Redis lost meta or stock; an approval rebuilds them
 	TaskUnregisteredScope = "unregistered_scope" // orders or Redis name a scope that the registry lacks
 	TaskInvariantBroken   = "invariant_broken"   // the stock does not add up
-	TaskTransferConflict  = "transfer_conflict"  // markers or stock contradict the journal
+	TaskTransferConflict  = "transfer_conflict"  // user keys or stock contradict the journal
 	TaskTransferStranded  = "transfer_stranded"  // units were on their way from or to a bucket that was given up
 )
 
-// Kinds of tasks about numbers that a comparison finds to differ.
+// Kinds of tasks about numbers that a reconciliation finds to differ.
 const (
 	TaskCountDrift         = "count_drift"         // the reserved units are not those that orders and undecided reservations hold
 	TaskAllocationMismatch = "allocation_mismatch" // the buckets do not add up to what the version was given
@@ -66,7 +66,7 @@ const (
 	TaskReturnsWaiting = "returns_waiting" // the shop's counter of sold units differs from the active orders, or Redis refuses a return
 )
 
-// Causes that both workers and comparisons report, so that they open the same task.
+// Causes that both workers and reconciliations report, so that they open the same task.
 const (
 	CauseRedisLostIt = "redis_lost_it" // of TaskConfigMissing
 	CauseOnSale      = "on_sale"       // of TaskUnregisteredScope: Redis holds the version
@@ -85,7 +85,7 @@ const CauseNoOrderYet = "no_order_yet"
 // CauseSoldOut is that of a task cancelled_order_holds_stock: with returns off, such units are missed in a sold-out sale.
 const CauseSoldOut = "sold_out"
 
-// Task asks a person to look at a reservation.
+// Task asks an operator to look at a reservation.
 type Task struct {
 	Kind  string
 	Cause string

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
@@ -44,8 +44,8 @@ func TestSendingResumesSoonAfterAnOutageOfAnyLength(t *testing.T) {
 			pauses := map[string]int64{"PostgreSQL": reservation.Decide(in).DeferMS}
 			for _, outcome := range []reservation.SendOutcome{reservation.SendUnavailable, reservation.SendUnknown} {
 				w := &slowWorld{outcome: outcome}
-				d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &pass.Actor{Effects: w}}
-				d.Send(t.Context(), []pass.Case{{Input: in}}, pass.NewTally())
+				d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &worker.Actor{Effects: w}}
+				d.Send(t.Context(), []worker.Case{{Input: in}}, worker.NewTally())
 				pauses[string(outcome)] = w.dueMS - 60_000
 			}
 			in.Member.Reservation.Status, in.Orders.State = reservation.StatusEnqueued, reservation.OrderNone
@@ -71,9 +71,9 @@ func TestBackoffCountsFromTheEndOfTheSend(t *testing.T) {
 		for _, resend := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				const redisMS = 1_000_000 // far from this host's clock
-				w, policy, tally := &slowWorld{outcome: outcome}, reservation.DefaultPolicy(), pass.NewTally()
-				d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &pass.Actor{Effects: w}}
-				cases := []pass.Case{{Input: reservation.Input{Member: reservation.Member{ID: "r"}, NowMS: redisMS, Policy: policy}}}
+				w, policy, tally := &slowWorld{outcome: outcome}, reservation.DefaultPolicy(), worker.NewTally()
+				d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &worker.Actor{Effects: w}}
+				cases := []worker.Case{{Input: reservation.Input{Member: reservation.Member{ID: "r"}, NowMS: redisMS, Policy: policy}}}
 				time.Sleep(5 * time.Second) // reading the evidence
 				if resend {
 					d.Resend(t.Context(), cases, tally)

@@ -11,21 +11,21 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Scanner sends the messages of due reservations.
 type Scanner struct {
-	pass.Worker
+	worker.Worker
 
 	Dispatch *Dispatcher
 }
 
 // Pass sends the messages of the due members of send_pending.
-func (s *Scanner) Pass(ctx context.Context) (*pass.Tally, error) {
+func (s *Scanner) Pass(ctx context.Context) (*worker.Tally, error) {
 	var blocked atomic.Bool // once RocketMQ has failed a whole batch, the pass sends no more
-	return s.Through(ctx, reservation.SendPending, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
+	return s.Through(ctx, reservation.SendPending, func(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 		if !s.scan(ctx, pages, blocked.Load(), tally) {
 			blocked.Store(true)
 		}
@@ -33,14 +33,14 @@ func (s *Scanner) Pass(ctx context.Context) (*pass.Tally, error) {
 }
 
 // scan handles one batch and reports whether RocketMQ takes messages. Unsent members stay due.
-func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bool, tally *pass.Tally) (available bool) {
+func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bool, tally *worker.Tally) (available bool) {
 	var ids []string
 	for _, page := range pages {
 		ids = append(ids, page.NeedOrders()...)
 	}
-	orders := pass.ReadOrders(ctx, s.Claims, ids, tally)
+	orders := worker.ReadOrders(ctx, s.Claims, ids, tally)
 	policy := s.Policy()
-	var own, sends, others []pass.Case
+	var own, sends, others []worker.Case
 	for _, page := range pages {
 		for _, m := range page.Members {
 			in := reservation.Input{
@@ -49,10 +49,10 @@ func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bo
 			}
 			if reservation.NeedsMessages(in) {
 				tally.Seen++ // left to the fencer, which asks RocketMQ
-				others = append(others, pass.Case{Input: in, Index: page.Index})
+				others = append(others, worker.Case{Input: in, Index: page.Index})
 				continue
 			}
-			switch c := pass.Decide(in, page.Index, tally); {
+			switch c := worker.Decide(in, page.Index, tally); {
 			case c.Action.Verb == reservation.VerbSend:
 				sends = append(sends, c)
 			case owns(c.Action.Row):
@@ -76,7 +76,7 @@ func owns(row int) bool {
 }
 
 // leave makes sure that the fencer finds the members, and defers them here.
-func (s *Scanner) leave(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
+func (s *Scanner) leave(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	s.Actor.Reindex(ctx, cases, tally)
 	for i := range cases {
 		in := cases[i].Input

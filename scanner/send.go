@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -20,9 +20,9 @@ type Sender interface {
 // Dispatcher records every send in Redis before making it. So the fencer knows when the broker may still
 // store a message late.
 type Dispatcher struct {
-	Effects pass.Effects
+	Effects worker.Effects
 	Sender  Sender
-	Actor   *pass.Actor
+	Actor   *worker.Actor
 	// RefusalsKept is how long a refusal counts. By then the broker's limit may have been raised.
 	RefusalsKept time.Duration
 	// TellFirstRefusal opens send_refused at once. A single pass would never reach max_refusals.
@@ -86,13 +86,13 @@ func (d *Dispatcher) noteEarlySend(s sent) {
 
 // sent is a case whose send was recorded, with its result.
 type sent struct {
-	pass.Case
+	worker.Case
 	reservation.SendResult
 }
 
 // Send sends messages that were never acknowledged. A stored message makes its reservation ENQUEUED, an
 // unknown outcome SEND_UNKNOWN. It returns false if RocketMQ was unavailable for all of them.
-func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Tally) (available bool) {
+func (d *Dispatcher) Send(ctx context.Context, cases []worker.Case, tally *worker.Tally) (available bool) {
 	var chains [][]reservation.Effect
 	var waiting []sent
 	results := d.send(ctx, cases, tally)
@@ -114,7 +114,7 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 			transition.AtMS = retryAt(s.Input, m.Reservation.SendCount, tally)
 			chains = append(chains, []reservation.Effect{transition})
 		}
-		d.count(s, pass.DoneSent, tally)
+		d.count(s, worker.DoneSent, tally)
 	}
 	d.apply(ctx, chains, tally)
 	d.wait(ctx, waiting, tally)
@@ -124,11 +124,11 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 // Resend sends lost messages again, with the same message_id. Only a send that the broker may have stored
 // counts towards max_resends, so an outage never leads to a release. A crash before the count costs one
 // extra resend.
-func (d *Dispatcher) Resend(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
+func (d *Dispatcher) Resend(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	var chains [][]reservation.Effect
 	var waiting []sent
 	for _, s := range d.send(ctx, cases, tally) {
-		d.count(s, pass.DoneResent, tally)
+		d.count(s, worker.DoneResent, tally)
 		if s.Outcome == reservation.SendWithheld {
 			continue
 		}
@@ -159,10 +159,10 @@ func (d *Dispatcher) Resend(ctx context.Context, cases []pass.Case, tally *pass.
 
 // SendEarly sends lost messages again before their reservations expire. Whatever the outcome, it counts no resend
 // and moves no score: what is still lost at the expiry is left to [Dispatcher.Resend].
-func (d *Dispatcher) SendEarly(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
+func (d *Dispatcher) SendEarly(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	var chains [][]reservation.Effect
 	for _, s := range d.send(ctx, cases, tally) {
-		d.count(s, pass.DoneSentEarly, tally)
+		d.count(s, worker.DoneSentEarly, tally)
 		d.noteEarlySend(s)
 		if m := s.Member(); s.Outcome == reservation.SendStored {
 			chains = append(chains, []reservation.Effect{{
@@ -176,9 +176,9 @@ func (d *Dispatcher) SendEarly(ctx context.Context, cases []pass.Case, tally *pa
 	}
 }
 
-// SendAgain sends messages once more because a person asks for it, and returns the results by reservation. That does
+// SendAgain sends messages once more because an operator asks for it, and returns the results by reservation. That does
 // not count towards max_resends. A reservation that has changed since it was read is left out.
-func (d *Dispatcher) SendAgain(ctx context.Context, cases []pass.Case, tally *pass.Tally) map[string]reservation.SendResult {
+func (d *Dispatcher) SendAgain(ctx context.Context, cases []worker.Case, tally *worker.Tally) map[string]reservation.SendResult {
 	results := map[string]reservation.SendResult{}
 	for _, s := range d.send(ctx, cases, tally) {
 		results[s.Member().ID] = s.SendResult
@@ -187,7 +187,7 @@ func (d *Dispatcher) SendAgain(ctx context.Context, cases []pass.Case, tally *pa
 }
 
 // send records the sends and makes those that could be recorded.
-func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Tally) []sent {
+func (d *Dispatcher) send(ctx context.Context, cases []worker.Case, tally *worker.Tally) []sent {
 	if len(cases) == 0 || d.Actor.Observe.Now(ctx) {
 		return nil
 	}
@@ -199,7 +199,7 @@ func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 			Expected: string(m.Reservation.Status), Record: reservation.RecordSend,
 		}}
 	}
-	var recorded []pass.Case
+	var recorded []worker.Case
 	var reservations []reservation.Reservation
 	for i, applied := range d.Effects.Apply(ctx, chains) {
 		if applied[0].Result != reservation.Changed {
@@ -221,24 +221,24 @@ func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 	return all
 }
 
-func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
+func (d *Dispatcher) count(s sent, stored string, tally *worker.Tally) {
 	m := s.Member()
 	switch s.Outcome {
 	case reservation.SendStored:
 		tally.Did(stored, 1)
 	case reservation.SendRefused:
-		tally.Did(pass.DoneSendRefused, 1)
+		tally.Did(worker.DoneSendRefused, 1)
 		d.refused(m.ID)
 		if d.TellFirstRefusal {
 			s.report(tally, reservation.TaskSendRefused, "message_refused")
 		}
 	case reservation.SendUnavailable:
-		tally.Did(pass.DoneSendBlocked, 1)
+		tally.Did(worker.DoneSendBlocked, 1)
 		s.report(tally, TaskSendBlocked, s.Cause)
 	case reservation.SendWithheld:
 		tally.Failed(s.Err)
 	default:
-		tally.Did(pass.DoneSendUnknown, 1)
+		tally.Did(worker.DoneSendUnknown, 1)
 		if s.Input.Stuck() { // none of its sends has ever succeeded
 			s.report(tally, TaskSendBlocked, s.Cause)
 		}
@@ -246,7 +246,7 @@ func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
 }
 
 // report records a task, with the server's words.
-func (s sent) report(tally *pass.Tally, kind, cause string) {
+func (s sent) report(tally *worker.Tally, kind, cause string) {
 	m := s.Member()
 	tally.Task(m.Scope, kind, cause, m.ID)
 	if s.Err != nil {
@@ -255,7 +255,7 @@ func (s sent) report(tally *pass.Tally, kind, cause string) {
 }
 
 // apply records the outcomes. If that fails, the member stays due and is sent again.
-func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, tally *pass.Tally) {
+func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, tally *worker.Tally) {
 	if ctx.Err() != nil { // the messages are out, although the pass has ended
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
@@ -269,8 +269,8 @@ func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, t
 }
 
 // wait defers the cases with backoff.
-func (d *Dispatcher) wait(ctx context.Context, sends []sent, tally *pass.Tally) {
-	cases := make([]pass.Case, len(sends))
+func (d *Dispatcher) wait(ctx context.Context, sends []sent, tally *worker.Tally) {
+	cases := make([]worker.Case, len(sends))
 	for i, s := range sends {
 		in := s.Input
 		if s.Outcome == reservation.SendUnavailable {
@@ -282,8 +282,8 @@ func (d *Dispatcher) wait(ctx context.Context, sends []sent, tally *pass.Tally) 
 	d.Actor.Defer(ctx, cases, tally)
 }
 
-// retryAt counts the backoff from the end of the send. A time-out is longer than the first backoffs.
-func retryAt(in reservation.Input, attempts int64, tally *pass.Tally) int64 {
+// retryAt counts the backoff from the end of the send. A timeout is longer than the first backoffs.
+func retryAt(in reservation.Input, attempts int64, tally *worker.Tally) int64 {
 	return in.NowMS + (tally.BatchAge() + in.Policy.Backoff(in.Member.ID, attempts)).Milliseconds()
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
@@ -49,18 +49,18 @@ func newHall(t *testing.T) *hall {
 	store, _ := saletest.Store(t, saletest.Redis(stacktest.Shared(t).Redis().Addr()), stacktest.Patience)
 	h := &hall{t: t, store: store, scope: stacktest.Scope(t)}
 	h.broker = &broker{store: store, scope: h.scope, seen: map[string]reservation.Reservation{}}
-	h.dispatch = &scanner.Dispatcher{Effects: store, Sender: h.broker, Actor: &pass.Actor{Effects: store}, RefusalsKept: time.Hour}
+	h.dispatch = &scanner.Dispatcher{Effects: store, Sender: h.broker, Actor: &worker.Actor{Effects: store}, RefusalsKept: time.Hour}
 	saletest.Provision(t, store.Writer(), h.scope, 100)
 	return h
 }
 
 // unsent makes a case of a new reservation, after taking it through the given statuses.
-func (h *hall) unsent(walk ...reservation.Status) pass.Case {
+func (h *hall) unsent(walk ...reservation.Status) worker.Case {
 	h.t.Helper()
 	h.n++
 	user := fmt.Sprint("u", h.n)
 	id := saletest.NewPurchase(h.scope, user, user).Reserve(h.t, h.store.Writer(), time.Minute, walk...)
-	return pass.Case{
+	return worker.Case{
 		Input: reservation.Input{Member: h.member(id), NowMS: time.Now().UnixMilli(), Policy: reservation.DefaultPolicy()},
 		Index: reservation.SendPending,
 	}
@@ -80,8 +80,8 @@ func TestSendIsOnRecordBeforeItIsMade(t *testing.T) {
 	h := newHall(t)
 	h.broker.answer = reservation.SendResult{Outcome: reservation.SendStored, Position: "b,0,1,X"}
 	c := h.unsent()
-	tally := pass.NewTally()
-	if !h.dispatch.Send(t.Context(), []pass.Case{c}, tally) {
+	tally := worker.NewTally()
+	if !h.dispatch.Send(t.Context(), []worker.Case{c}, tally) {
 		t.Error("a broker that took the message counts as away")
 	}
 	at := h.broker.seen[c.Member().ID]
@@ -92,7 +92,7 @@ func TestSendIsOnRecordBeforeItIsMade(t *testing.T) {
 	if m.Reservation.Status != reservation.StatusEnqueued || m.Reservation.Position != "b,0,1,X" || m.InPending {
 		t.Errorf("stored: %+v", m)
 	}
-	if tally.Done[pass.DoneSent] != 1 {
+	if tally.Done[worker.DoneSent] != 1 {
 		t.Errorf("counted %v", tally.Done)
 	}
 }
@@ -121,8 +121,8 @@ func TestSendOutcomes(t *testing.T) {
 			if c.late > 0 {
 				one.Input.NowMS = one.Member().Reservation.ExpiresAtMS + c.late.Milliseconds()
 			}
-			tally := pass.NewTally()
-			if got := h.dispatch.Send(t.Context(), []pass.Case{one}, tally); got != c.available {
+			tally := worker.NewTally()
+			if got := h.dispatch.Send(t.Context(), []worker.Case{one}, tally); got != c.available {
 				t.Errorf("available %v, want %v", got, c.available)
 			}
 			m := h.member(one.Member().ID)
@@ -155,7 +155,7 @@ func TestSendLeavesAloneWhatMovedOn(t *testing.T) {
 	if err := b.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	h.dispatch.Send(t.Context(), []pass.Case{c}, pass.NewTally())
+	h.dispatch.Send(t.Context(), []worker.Case{c}, worker.NewTally())
 	if len(h.broker.seen) != 0 {
 		t.Error("a reservation that is being released was sent")
 	}
@@ -176,7 +176,7 @@ func TestResendCountsWhatTheBrokerMayHave(t *testing.T) {
 			}
 			c := h.unsent(reservation.StatusEnqueued)
 			c.Index = reservation.ReservationExpiry
-			h.dispatch.Resend(t.Context(), []pass.Case{c}, pass.NewTally())
+			h.dispatch.Resend(t.Context(), []worker.Case{c}, worker.NewTally())
 			m := h.member(c.Member().ID)
 			if m.Reservation.ResendCount != want || m.Reservation.Status != reservation.StatusEnqueued {
 				t.Errorf("resend_count %d, status %s; want %d, ENQUEUED", m.Reservation.ResendCount, m.Reservation.Status, want)
@@ -196,8 +196,8 @@ func TestObserveSendsNothing(t *testing.T) {
 	h := newHall(t)
 	h.dispatch.Actor.Observe = func(context.Context) bool { return true }
 	c := h.unsent()
-	h.dispatch.Send(t.Context(), []pass.Case{c}, pass.NewTally())
-	h.dispatch.Resend(t.Context(), []pass.Case{c}, pass.NewTally())
+	h.dispatch.Send(t.Context(), []worker.Case{c}, worker.NewTally())
+	h.dispatch.Resend(t.Context(), []worker.Case{c}, worker.NewTally())
 	if m := h.member(c.Member().ID); len(h.broker.seen) != 0 || m.Reservation.SendCount != 0 {
 		t.Errorf("sent %d, send_count %d", len(h.broker.seen), m.Reservation.SendCount)
 	}
@@ -213,11 +213,11 @@ func TestWithheldIsLeftAsItIs(t *testing.T) {
 	unsent, lost := h.unsent(), h.unsent(reservation.StatusEnqueued)
 	lost.Index = reservation.ReservationExpiry
 	due := h.member(unsent.Member().ID).PendingScoreMS
-	tally := pass.NewTally()
-	if !h.dispatch.Send(t.Context(), []pass.Case{unsent}, tally) {
+	tally := worker.NewTally()
+	if !h.dispatch.Send(t.Context(), []worker.Case{unsent}, tally) {
 		t.Error("RocketMQ counts as away")
 	}
-	h.dispatch.Resend(t.Context(), []pass.Case{lost}, tally)
+	h.dispatch.Resend(t.Context(), []worker.Case{lost}, tally)
 	if m := h.member(unsent.Member().ID); m.Reservation.Status != reservation.StatusReserved || m.PendingScoreMS != due {
 		t.Errorf("status %s, due at %d; want RESERVED, due at %d as before", m.Reservation.Status, m.PendingScoreMS, due)
 	}

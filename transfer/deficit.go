@@ -118,7 +118,7 @@ func (f *Filler) unitsReceived(ctx context.Context, r Request, planned []string)
 	return units, nil
 }
 
-// deficitByHand is put before the reason when a person's transfer fills a deficit.
+// deficitByHand is put before the reason when an operator's transfer fills a deficit.
 const deficitByHand = ReasonDeficit + ": "
 
 // fillsDeficit reports whether the units are for orders that exist, and not for sale.

@@ -8,7 +8,7 @@
 //
 // So each bucket records how many units it has moved, in the marker transfer:<id>. One script
 // changes marker and stock together. Targets are absolute, so a repeated leg moves nothing.
-// No row is closed for good: whatever a failover undid shows as two unequal markers, and [Next]
+// No row is closed permanently: whatever a failover undid shows as two unequal markers, and [Next]
 // makes them equal again.
 //
 //	           journal row committed first, then OUT whole
@@ -22,9 +22,9 @@
 //	out > in:  IN raise to out                               ▲
 //	in > out:  OUT partial towards in, then IN lower to out ─┘
 //
-// # Supplies
+// # Stock adjustments
 //
-// A supply adds stock to a version or withdraws some. It is a transfer whose other side is the
+// A stock adjustment adds stock to a version or withdraws some. It is a transfer whose other side is the
 // [Shop], and its journal row serves as that side's marker. Units always leave one side before
 // they reach the other, so Redis never offers more than the shop has. See docs/operate/supplies.md.
 //
@@ -32,10 +32,10 @@
 //
 // Σ initial + Σ (out − in) = total. This holds whenever each bucket is read, as long as its
 // stock and markers are read together. If it does not, something else changed the stock. Then
-// nothing is moved, and the task transfer_conflict asks a person.
+// nothing is moved, and the task transfer_conflict asks an operator.
 //
 // # Who plans transfers
 //
-// A person ([Planner]), a repair that finds an order without a unit ([Filler]), and the
+// An operator ([Planner]), a repair that finds an order without a unit ([Filler]), and the
 // [Rebalancer]. None of them takes units that the donor's own orders need.
 package transfer

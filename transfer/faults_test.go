@@ -281,7 +281,7 @@ func play(t *testing.T, store *redisstore.Store, h *history, steps int) {
 }
 
 // random plays many seeds: interleavings of planning, driving, stale legs,
-// lost answers, sales, cancellations, supplies and failovers of either slot to any earlier write.
+// lost answers, sales, cancellations, stock adjustments and failovers of either slot to any earlier write.
 func random(t *testing.T, seeds uint64, steps int) {
 	t.Helper()
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())

@@ -18,14 +18,14 @@ const (
 	Lower  Verb = "lower"  // IN lower to out: the donor has no unit left to take
 	Cancel Verb = "cancel" // nothing has moved, and nothing will
 	Wait   Verb = "wait"   // nothing can be done now
-	Strand Verb = "strand" // a bucket was given up with units on their way: a person is told, and it ends
+	Strand Verb = "strand" // a bucket was abandoned with units on their way: an operator is told, and it ends
 )
 
 // Pair is a transfer with both of its markers and buckets, as they were read.
 type Pair struct {
 	Transfer        Transfer
 	Donor, Receiver Reading
-	Held            bool // a person holds one of the buckets
+	Held            bool // an operator holds one of the buckets
 }
 
 // Out is the donor's marker.
@@ -89,7 +89,7 @@ func Next(p Pair) Step {
 	var s Step
 	switch {
 	case p.Donor.State == StateGivenUp || p.Receiver.State == StateGivenUp:
-		s = givenUp(p, out, in)
+		s = abandoned(p, out, in)
 	case out > in:
 		s = Step{Raise, out, Out, fmt.Sprintf("%d units are out and %d are in: the receiver gets the rest", out, in)}
 	case in > out:
@@ -118,9 +118,9 @@ func takeBack(p Pair, out, in int64) Step {
 	}
 }
 
-// givenUp: one side's marker is lost. The other side is left alone, because a guess could create
+// abandoned: one side's marker is lost. The other side is left alone, because a guess could create
 // units or take sold ones.
-func givenUp(p Pair, out, in int64) Step {
+func abandoned(p Pair, out, in int64) Step {
 	t, units := p.Transfer, out
 	if p.Donor.State == StateGivenUp {
 		units = t.Amount - in

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -32,7 +32,7 @@ type Look struct {
 type Role struct {
 	Bucket    int64
 	Available int64
-	Asked     int64 // requests since the look before
+	Asked     int64 // requests since the check before
 	Gives     int64
 	Gets      int64
 	Why       string
@@ -45,9 +45,9 @@ type Plan struct {
 	Moves []Request
 }
 
-// Rebalance plans transfers from two looks at a version. It is pure.
+// Rebalance plans transfers from two checks at a version. It is pure.
 //
-// A sold-out bucket gets units if it had requests between the looks, since its users cannot buy
+// A sold-out bucket gets units if it had requests between the checks, since its users cannot buy
 // elsewhere. A donor keeps as many units as it had requests, and at least Keep. It gives Share
 // percent of the rest, rounded up, so that a wrong guess can be corrected next time. Receivers get
 // equal parts, the busiest first.
@@ -172,7 +172,7 @@ type Rebalancer struct {
 	Demand  Demand
 	Limits  Limits
 	Actor   string
-	Observe pass.Observing
+	Observe worker.Observing
 
 	before map[Key]Look
 }
@@ -235,7 +235,7 @@ func uneven(b Books) bool {
 
 // Apply journals the moves of a plan; the worker carries them out. A donor that
 // needs its units after all keeps them.
-func (r *Rebalancer) Apply(ctx context.Context, p Plan, tally *pass.Tally) []Transfer {
+func (r *Rebalancer) Apply(ctx context.Context, p Plan, tally *worker.Tally) []Transfer {
 	var planned []Transfer
 	for _, move := range p.Moves {
 		move.Actor = r.Actor
@@ -255,8 +255,8 @@ func (r *Rebalancer) Apply(ctx context.Context, p Plan, tally *pass.Tally) []Tra
 
 // Pass compares each version with the pass before, and plans what is to be
 // moved. The first pass after a start only looks.
-func (r *Rebalancer) Pass(ctx context.Context) (*pass.Tally, error) {
-	tally := pass.NewTally()
+func (r *Rebalancer) Pass(ctx context.Context) (*worker.Tally, error) {
+	tally := worker.NewTally()
 	looks, err := r.Looks(ctx, Filter{})
 	if err != nil {
 		return tally, err

@@ -25,7 +25,7 @@ type shelf struct {
 
 var saleStart = time.Date(2026, 11, 11, 20, 0, 0, 0, time.UTC)
 
-// look returns two looks at a version with these buckets.
+// look returns two checks at a version with these buckets.
 func look(transfers []transfer.Transfer, shelves ...shelf) (before, now transfer.Look) {
 	v := transfer.Version{
 		Key: transfer.Key{ActivityID: "a", SKUID: "s", Version: 1}, Count: int64(len(shelves)),

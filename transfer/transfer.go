@@ -17,7 +17,7 @@ const (
 	Planned   State = "PLANNED"   // nothing has moved yet
 	Out       State = "OUT"       // units are on their way, or were moved in one bucket only
 	Done      State = "DONE"      // as many came in as went out
-	Cancelled State = "CANCELLED" // nothing has moved, or a bucket was given up meanwhile; nothing will be begun
+	Cancelled State = "CANCELLED" // nothing has moved, or a bucket was abandoned meanwhile; nothing will be begun
 )
 
 // Key names an activity version of a SKU: donor and receiver share it.
@@ -39,7 +39,7 @@ type Transfer struct {
 	CreatedAt time.Time
 	UpdatedAt time.Time
 
-	// Only a supply has these.
+	// Only a stock adjustment has these.
 	Booked    int64  // units that PostgreSQL has accounted for
 	RequestID string // shared by the rows of one request
 	RefundOf  string // the withdrawal whose units this row puts back
@@ -63,7 +63,7 @@ func NewID() string {
 // Version is an activity version as registry and journal have it.
 type Version struct {
 	Key       Key
-	Allocated int64 // units over all buckets, before any supply: see [Version.Total]
+	Allocated int64 // units over all buckets, before any stock adjustment: see [Version.Total]
 	Count     int64 // buckets that it has; some may not be registered
 	StartsAt  time.Time
 	EndsAt    time.Time
@@ -71,7 +71,7 @@ type Version struct {
 	RetentionUntil time.Time
 	ReadAt         time.Time  // when it was read, by the journal's clock
 	Buckets        []Bucket   // by number
-	Transfers      []Transfer // all of them and all supplies, the oldest first
+	Transfers      []Transfer // all of them and all stock adjustments, the oldest first
 }
 
 // Bucket is a registered bucket.
@@ -83,7 +83,7 @@ type Filter struct {
 	ActivityID string
 	SKUID      string
 	Version    *int64
-	Journalled bool // only versions that have transfers or supplies
+	Journalled bool // only versions that have transfers or stock adjustments
 	Several    bool // only versions of several buckets
 }
 
@@ -148,7 +148,7 @@ type Reading struct {
 	Err       error // why it could not be read
 }
 
-// StateGivenUp is the state of a bucket that Redis lost and a person then closed. Its stock is
+// StateGivenUp is the state of a bucket that Redis lost and an operator then closed. Its stock is
 // taken from registry and journal, and none of it is available.
 const StateGivenUp = "GIVEN_UP"
 

@@ -6,23 +6,23 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Names under which a pass counts what it did.
 const (
-	DoneBegun        = "begun"           // planned legs that took units out
-	DoneRaised       = "raised"          // receivers that got units
-	DoneToppedUp     = "topped_up"       // donors' legs that were made up for
-	DoneLowered      = "lowered"         // receivers that gave units back
-	DoneBooked       = "booked"          // withdrawals that PostgreSQL accounted for
-	DoneFinished     = "finished"        // pairs noted as equal
-	DoneCancelled    = "cancelled"       // rows that were cancelled
-	DoneStranded     = "stranded"        // transfers that ended with the task transfer_stranded
-	DoneInsufficient = "insufficient"    // planned legs that found too few units
-	DoneWaiting      = pass.DoneDeferred // pairs for which nothing could be done
-	DoneConflict     = pass.DoneHalted   // versions in which nothing is moved
+	DoneBegun        = "begun"             // planned legs that took units out
+	DoneRaised       = "raised"            // receivers that got units
+	DoneToppedUp     = "topped_up"         // donors' legs that were made up for
+	DoneLowered      = "lowered"           // receivers that gave units back
+	DoneBooked       = "booked"            // withdrawals that PostgreSQL accounted for
+	DoneFinished     = "finished"          // pairs noted as equal
+	DoneCancelled    = "cancelled"         // rows that were cancelled
+	DoneStranded     = "stranded"          // transfers that ended with the task transfer_stranded
+	DoneInsufficient = "insufficient"      // planned legs that found too few units
+	DoneWaiting      = worker.DoneDeferred // pairs for which nothing could be done
+	DoneConflict     = worker.DoneHalted   // versions in which nothing is moved
 )
 
 // TaskConflict means that something else changed a version's stock, so its transfers wait.
@@ -34,11 +34,11 @@ const (
 	CauseMarker = "marker" // a marker is not what a script would have written
 )
 
-// TaskStranded means that units were on their way from or to a bucket that was given up. No bucket
+// TaskStranded means that units were on their way from or to a bucket that was abandoned. No bucket
 // of the version can sell them.
 const TaskStranded = reservation.TaskTransferStranded
 
-// Tasks stores tasks for a person.
+// Tasks stores tasks for an operator.
 type Tasks interface {
 	ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
 }
@@ -50,7 +50,7 @@ type Worker struct {
 	Stocks  Stocks
 	Drift   Drift
 	Tasks   Tasks
-	Observe pass.Observing
+	Observe worker.Observing
 	Only    func(Pair) bool // the pairs to drive; nil: all
 }
 
@@ -58,14 +58,14 @@ type Worker struct {
 const maxCycles = 6
 
 // Pass looks at every pair of every version within its retention.
-func (w *Worker) Pass(ctx context.Context) (*pass.Tally, error) {
+func (w *Worker) Pass(ctx context.Context) (*worker.Tally, error) {
 	return w.Drive(ctx, Filter{Journalled: true})
 }
 
 // Drive is a pass over the selected versions. One that fails does not hold up the others.
-func (w *Worker) Drive(ctx context.Context, f Filter) (*pass.Tally, error) {
+func (w *Worker) Drive(ctx context.Context, f Filter) (*worker.Tally, error) {
 	f.Journalled = true
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	for n := range maxCycles {
 		r := &cycle{worker: w, tally: tally, first: n == 0}
 		if err := r.run(ctx, f); err != nil {
@@ -75,14 +75,14 @@ func (w *Worker) Drive(ctx context.Context, f Filter) (*pass.Tally, error) {
 			break
 		}
 	}
-	pass.Finish(ctx, w.Tasks, tally)
+	worker.Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()
 }
 
 // cycle reads everything once, and runs at most one leg of each pair.
 type cycle struct {
 	worker *Worker
-	tally  *pass.Tally
+	tally  *worker.Tally
 	first  bool // counts what waits
 	acted  bool
 
@@ -204,7 +204,7 @@ func (r *cycle) reportStranded(ctx context.Context) {
 	if len(r.stranded) == 0 {
 		return
 	}
-	told := pass.NewTally()
+	told := worker.NewTally()
 	for _, t := range r.stranded {
 		told.Task(t.Scope(), TaskStranded, "given_up", t.ID)
 	}
@@ -290,7 +290,7 @@ func (r *cycle) move(ctx context.Context) {
 	}
 	if err := r.worker.Stocks.PublishAvailable(ctx, restocked); err != nil {
 		// Best effort: a gateway's sold-out hint ends by itself a moment later.
-		r.tally.Did(pass.DoneNoticeLost, len(restocked))
+		r.tally.Did(worker.DoneNoticeLost, len(restocked))
 	}
 }
 
@@ -298,12 +298,12 @@ func (r *cycle) move(ctx context.Context) {
 func (r *cycle) moved(p Pair, s Step, o Outcome) {
 	switch {
 	case o.Err != nil:
-		r.tally.Did(pass.DoneFailed, 1)
+		r.tally.Did(worker.DoneFailed, 1)
 		r.tally.Failed(fmt.Errorf("%s transfer %s: %w", s.Verb, p.Transfer.ID, o.Err))
-	case o.Contradicts && p.Frozen(): // comparisons report the damage until a person accepts it
+	case o.Contradicts && p.Frozen(): // reconciliations report the damage until an operator accepts it
 		r.tally.Did(DoneWaiting, 1)
 	case o.Contradicts:
-		r.tally.Did(pass.DoneRefused, 1)
+		r.tally.Did(worker.DoneRefused, 1)
 		if scope, _, damaged := p.damagedLeg(); damaged {
 			r.tally.Task(scope, reservation.TaskInvariantBroken, CauseSum, "")
 		} else {

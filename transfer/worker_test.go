@@ -173,7 +173,7 @@ func TestDonorThatNeedsItsUnits(t *testing.T) {
 	}
 }
 
-// If something else changed the stock, nothing is moved and a person is asked.
+// If something else changed the stock, nothing is moved and an operator is asked.
 func TestConflict(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(w *world, row transfer.Transfer)
@@ -223,9 +223,9 @@ func TestMissingBucket(t *testing.T) {
 	}
 }
 
-// Once a lost bucket is given up, the other transfers go on. A person is told once about the units in transit to it.
+// Once a lost bucket is abandoned, the other transfers go on. An operator is told once about the units in transit to it.
 // If the bucket comes back, its transfers are finished.
-func TestBucketGivenUp(t *testing.T) {
+func TestBucketAbandoned(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	w := newWorld(t, store, client, 9, 0, 0)
 	w.plan(0, 2, 2)

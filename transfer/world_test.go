@@ -172,7 +172,7 @@ func (w *world) books() transfer.Books {
 	return b
 }
 
-// tryBooks fails while a bucket's node is away.
+// tryBooks fails while a bucket's node is down.
 func (w *world) tryBooks() (transfer.Books, error) {
 	versions, err := w.Versions(w.Context(), transfer.Filter{})
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 func newAudit(a *app) *cobra.Command {
@@ -68,7 +68,7 @@ LOGIN is the PostgreSQL role that wrote the entry.`,
 }
 
 func printAudit(out *result, entries []pgstore.AuditRecord, full bool) error {
-	return out.print(view.OfAudit(entries), func() error {
+	return out.print(apitypes.OfAudit(entries), func() error {
 		rows := make([]table.Row, len(entries))
 		for i, e := range entries {
 			by := printable(e.Actor)

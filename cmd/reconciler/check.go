@@ -32,7 +32,7 @@ It needs no configuration file, and only these permissions:
 
   PostgreSQL  SELECT on the order tables. The server may be a hot standby.
   Redis       those of seckill-reader in deploy/redis/users.acl, which include
-              ` + check.RedisRights + `
+              ` + check.RedisPermissions + `
   RocketMQ    optional: to list topics and read their messages
 
 Pass credentials in RECONCILER_REDIS_USERNAME, RECONCILER_REDIS_PASSWORD and PGPASSWORD.

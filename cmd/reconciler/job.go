@@ -12,10 +12,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 var jobNames = daemon.JobNames()
@@ -54,13 +54,13 @@ settings, so use the same settings as the daemon.`,
 }
 
 func printJobs(out *result, jobs []pgstore.Job, c config.Config) error {
-	views := make([]view.ScheduledJob, 0, len(jobs))
+	views := make([]apitypes.ScheduledJob, 0, len(jobs))
 	rows := make([]table.Row, 0, len(jobs))
 	for _, j := range jobs {
-		views = append(views, view.OfScheduledJob(j, daemon.NextByClock(c, j.Name, time.Now())))
-		rows = append(rows, table.Row{j.Name, jobState(j, c), out.a.stamp(j.LastFinishedAt), out.a.stamp(j.LastSuccessAt), orDash(view.Counts(j.LastResult)), orDash(firstLine(j.LastError))})
+		views = append(views, apitypes.OfScheduledJob(j, daemon.NextByClock(c, j.Name, time.Now())))
+		rows = append(rows, table.Row{j.Name, jobState(j, c), out.a.stamp(j.LastFinishedAt), out.a.stamp(j.LastSuccessAt), orDash(apitypes.Counts(j.LastResult)), orDash(firstLine(j.LastError))})
 	}
-	return out.print(view.JobList{Schema: 1, Jobs: views}, func() error {
+	return out.print(apitypes.JobList{Schema: 1, Jobs: views}, func() error {
 		err := out.table("no jobs", table.Row{"JOB", "STATE", "LAST RUN", "LAST SUCCESS", "RESULT", "ERROR"}, rows)
 		printNextRuns(out.a.stderr, views)
 		return err
@@ -68,7 +68,7 @@ func printJobs(out *result, jobs []pgstore.Job, c config.Config) error {
 }
 
 // printNextRuns writes to standard error, because scripts take every line of the table for a job.
-func printNextRuns(notes io.Writer, jobs []view.ScheduledJob) {
+func printNextRuns(notes io.Writer, jobs []apitypes.ScheduledJob) {
 	for _, j := range jobs {
 		if j.NextRunAt != nil {
 			fmt.Fprintf(notes, "next run: %s is scheduled for %s\n", j.Name, j.NextRunAt.Local().Format(time.RFC3339))

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 // runningDaemon holds the lease as a daemon does. If answers is set, it also records each requested run, with failure
@@ -88,7 +88,7 @@ func TestJobRun(t *testing.T) {
 				}
 				return
 			}
-			var got struct{ Jobs []view.Job }
+			var got struct{ Jobs []apitypes.Job }
 			wantJSON(t, stdout, &got)
 			if len(got.Jobs) != 1 || got.Jobs[0].Name != "scanner" {
 				t.Fatalf("got %s", stdout)

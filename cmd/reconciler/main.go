@@ -21,7 +21,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts/tabular"
@@ -98,9 +98,9 @@ func errorMessage(err error) string {
 }
 
 // isUnreachable reports whether a dependency could not be reached or timed out. A refusal does not count: a wrong
-// password, an unknown database and missing rights are mistakes in the configuration.
+// password, an unknown database and missing permissions are mistakes in the configuration.
 func isUnreachable(err error) bool {
-	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, authority.ErrOtherServer, redisstore.ErrUnreachable} {
+	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgauthority.ErrOtherServer, redisstore.ErrUnreachable} {
 		if errors.Is(err, known) {
 			return true
 		}
@@ -110,7 +110,7 @@ func isUnreachable(err error) bool {
 		case strings.HasPrefix(pe.Code, "08"), // connection exceptions
 			strings.HasPrefix(pe.Code, "53"),  // too many connections, disk full, out of memory
 			strings.HasPrefix(pe.Code, "57P"), // shutting down, starting up
-			pe.Code == "57014",                // statement time-out
+			pe.Code == "57014",                // statement timeout
 			pe.Code == "25006":                // a read-only server
 			return true
 		}

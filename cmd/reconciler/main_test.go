@@ -47,7 +47,7 @@ func TestScripts(t *testing.T) {
 
 // TestServiceScripts runs the scripts that need PostgreSQL. Each has its own database at $RECONCILER_POSTGRES_URL. It
 // is migrated and empty; for scripts named fresh* it has no schema either. $OPERATOR_URL and $DAEMON_URL reach it with
-// only the operator's or the daemon's rights. $REDIS_ADDRS is a shared Redis, and $ACTIVITY is an activity that only
+// only the operator's or the daemon's permissions. $REDIS_ADDRS is a shared Redis, and $ACTIVITY is an activity that only
 // this script uses.
 func TestServiceScripts(t *testing.T) {
 	stack := stacktest.Shared(t)

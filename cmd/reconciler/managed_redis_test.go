@@ -75,8 +75,8 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 func TestDoctorTriesTheScripts(t *testing.T) {
 	t.Parallel()
 	cluster := stacktest.Shared(t).Cluster().Addrs()[0]
-	login := func(name string, rights ...string) []string {
-		return append([]string{"--user", name, "on", "nopass", "~*", "+@all"}, rights...)
+	login := func(name string, permissions ...string) []string {
+		return append([]string{"--user", name, "on", "nopass", "~*", "+@all"}, permissions...)
 	}
 	server := stacktest.Own(t, devstack.Options{
 		Redis: true, RedisArgs: slices.Concat(login("reader", "-@scripting"), login("no-load", "-script"), login("no-time", "-time")),

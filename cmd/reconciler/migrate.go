@@ -10,12 +10,12 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/migrations"
 )
 
@@ -147,7 +147,7 @@ func printSteps(out *result, none string, steps []migrations.Migration) error {
 	return out.print(struct {
 		Schema int                    `json:"schema"`
 		Steps  []migrations.Migration `json:"steps"`
-	}{1, view.NonNil(steps)}, func() error {
+	}{1, apitypes.NonNil(steps)}, func() error {
 		return out.table(none, table.Row{"SCHEMA", "VERSION", "NAME", "APPLIED", "AT"}, rows)
 	})
 }
@@ -210,7 +210,7 @@ func printEvidence(out *result, state string, problems []string) error {
 	return out.print(struct {
 		Schema   int      `json:"schema"`
 		Problems []string `json:"problems"`
-	}{1, view.NonNil(problems)}, func() error {
+	}{1, apitypes.NonNil(problems)}, func() error {
 		if err := out.line("the view order_evidence is %s", state); err != nil {
 			return err
 		}

@@ -7,10 +7,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 func newMode(a *app) *cobra.Command {
@@ -88,10 +88,10 @@ func (a *app) mode(store *pgstore.Store) *mode.Switch {
 }
 
 func printMode(out *result, now mode.State) error {
-	v := view.OfMode(now)
+	v := apitypes.OfMode(now)
 	return out.print(struct {
-		Schema int       `json:"schema"`
-		Mode   view.Mode `json:"mode"`
+		Schema int           `json:"schema"`
+		Mode   apitypes.Mode `json:"mode"`
 	}{1, v}, func() error {
 		rows := []table.Row{{"MODE", v.Mode}, {"SETTING", v.Configured}}
 		switched := "never"

@@ -148,16 +148,16 @@ func (a *app) warn(warnings ...string) {
 	}
 }
 
-// agreed asks a person. No answer is a no, and so is a signal.
+// agreed asks an operator. No answer is a no, and so is a signal.
 func (a *app) agreed(ctx context.Context, question string) bool {
 	answer := strings.ToLower(a.ask(ctx, question+" [y/N]"))
 	return answer == "y" || answer == "yes" || answer == "是"
 }
 
-// canAsk reports whether a person sees a question and can answer it.
+// canAsk reports whether an operator sees a question and can answer it.
 func (a *app) canAsk() bool { return isTerminal(a.stdin) && isTerminal(a.stderr) }
 
-// confirmSlips warns of what looks like a slip but may be meant. A person is asked whether to go on,
+// confirmSlips warns of what looks like a slip but may be meant. An operator is asked whether to go on,
 // unless they are sure. A script goes on: it cannot answer, and may have done the same for years.
 func (a *app) confirmSlips(ctx context.Context, slips []string, sure bool) error {
 	return a.confirm(ctx, &consent{yes: sure}, question{slips: slips})
@@ -174,7 +174,7 @@ func consentFlags(cmd *cobra.Command, forceUsage string) *consent {
 	return &c
 }
 
-// question is why a person is asked before a change.
+// question is why an operator is asked before a change.
 type question struct {
 	slips []string
 	// cutsShort means that a sale which still sells is ended or shortened.
@@ -185,7 +185,7 @@ type question struct {
 	show func(*result) error
 }
 
-// asks reports whether a person at a terminal gets the questions that a script is spared.
+// asks reports whether an operator at a terminal gets the questions that a script is spared.
 func (a *app) asks(c *consent) bool { return !c.dryRun && !c.yes && !c.force && a.canAsk() }
 
 // confirm returns nil if the change may be made.
@@ -245,7 +245,7 @@ func capped(lines []string) []string {
 	return lines
 }
 
-// ask returns the line that the person types, or "" if ctx ends first.
+// ask returns the line that the operator types, or "" if ctx ends first.
 func (a *app) ask(ctx context.Context, question string) string {
 	fmt.Fprintf(a.stderr, "%s ", question)
 	answers := make(chan string, 1)
@@ -262,7 +262,7 @@ func (a *app) ask(ctx context.Context, question string) string {
 	}
 }
 
-// progress is the bar of a deep comparison.
+// progress is the bar of a deep reconciliation.
 type progress struct {
 	stderr io.Writer
 	shown  bool

@@ -7,8 +7,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 )
 
@@ -72,22 +72,22 @@ repeat.`,
 
 // authorityView is the JSON of `postgres show`.
 type authorityView struct {
-	Schema  int              `json:"schema"`
-	Name    string           `json:"name"`
-	Server  authority.Server `json:"server"`
-	Decides bool             `json:"decides"`
-	Scopes  []noteView       `json:"scopes"`
+	Schema  int                `json:"schema"`
+	Name    string             `json:"name"`
+	Server  pgauthority.Server `json:"server"`
+	Decides bool               `json:"decides"`
+	Scopes  []noteView         `json:"scopes"`
 }
 
 type noteView struct {
-	Scope string            `json:"scope"`
-	Noted *authority.Server `json:"noted"` // null: no note, or none that can be read
-	Error string            `json:"error,omitempty"`
+	Scope string              `json:"scope"`
+	Noted *pgauthority.Server `json:"noted"` // null: no authority record, or none that can be read
+	Error string              `json:"error,omitempty"`
 }
 
 // showAuthority prints which server decides, and ends with the conclusion if it is this one.
 func showAuthority(ctx context.Context, m *sales.Manager, out *result, conclusion string) error {
-	st, err := m.Postgres.ReadLiveNotes(ctx, m.Redis)
+	st, err := m.Postgres.ReadLiveAuthorityRecords(ctx, m.Redis)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func showAuthority(ctx context.Context, m *sales.Manager, out *result, conclusio
 	var rows []table.Row
 	for i, r := range st.Readings {
 		scope, names := noteView{Scope: st.Scopes[i].Tag()}, r.Names()
-		if note, ok := r.Note(); ok {
+		if note, ok := r.Record(); ok {
 			scope.Noted = &note.Server
 			if note.Server == st.Server {
 				names = "this server"

@@ -10,11 +10,11 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 func newPurge(a *app) *cobra.Command {
@@ -113,7 +113,7 @@ func printPurge(out *result, amounts []purge.Amount, deleted bool) error {
 		if amount.Keep > 0 {
 			keep = config.FormatDuration(amount.Keep)
 		}
-		views = append(views, purgeView{string(amount.Kind), keep, amount.Count, view.OrNull(amount.Oldest), view.OrNull(amount.Newest), amount.Skipped, amount.Note})
+		views = append(views, purgeView{string(amount.Kind), keep, amount.Count, apitypes.OrNull(amount.Oldest), apitypes.OrNull(amount.Newest), amount.Skipped, amount.Note})
 		row := table.Row{amount.Kind, orDash(keep), amount.Count}
 		if !deleted {
 			row = append(row, out.a.stamp(amount.Oldest), out.a.stamp(amount.Newest))

@@ -9,10 +9,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -61,12 +61,12 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 				return err
 			}
 			if given.apply {
-				if err := authority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
+				if err := pgauthority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
 					return err
 				}
 			}
 			f := selected.filter()
-			tally := pass.NewTally()
+			tally := worker.NewTally()
 			plans, err := s.balance(ctx, transfer.Filter{ActivityID: f.ActivityID, SKUID: f.SKUID, Version: f.Version}, given.watch, tally)
 			if err != nil {
 				return err
@@ -87,7 +87,7 @@ func (s mover) balancer() *transfer.Rebalancer {
 
 // balance looks twice, and plans for the versions that could be read both times. The
 // others are noted in the tally.
-func (s mover) balance(ctx context.Context, f transfer.Filter, watch time.Duration, tally *pass.Tally) ([]transfer.Plan, error) {
+func (s mover) balance(ctx context.Context, f transfer.Filter, watch time.Duration, tally *worker.Tally) ([]transfer.Plan, error) {
 	b := s.balancer()
 	first, err := b.Looks(ctx, f)
 	if err != nil {
@@ -120,22 +120,22 @@ func (s mover) balance(ctx context.Context, f transfer.Filter, watch time.Durati
 
 // rebalance prints the plans and, if they are to be applied, makes the
 // transfers.
-func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []transfer.Plan, apply bool, tally *pass.Tally) error {
-	views := make([]view.Rebalance, 0, len(plans))
+func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []transfer.Plan, apply bool, tally *worker.Tally) error {
+	views := make([]apitypes.Rebalance, 0, len(plans))
 	if apply && s.cfg.Mode != config.ModeAct {
 		a.sayf("nothing is moved: mode is %s. Set it to act to allow transfers.", s.cfg.Mode)
 		apply = false
 	}
 	var keys []transfer.Key
 	for _, p := range plans {
-		v := view.OfRebalance(p)
+		v := apitypes.OfRebalance(p)
 		if apply && len(p.Moves) > 0 {
 			keys = append(keys, p.Key)
 			v.Transfers = nil
 			for _, t := range s.balancer().Apply(ctx, p, tally) {
-				v.Transfers = append(v.Transfers, view.PlannedMove{DonorBucket: t.Donor, ReceiverBucket: t.Receiver, Amount: t.Amount, TransferID: t.ID})
+				v.Transfers = append(v.Transfers, apitypes.PlannedMove{DonorBucket: t.Donor, ReceiverBucket: t.Receiver, Amount: t.Amount, TransferID: t.ID})
 			}
-			v.Transfers = view.NonNil(v.Transfers)
+			v.Transfers = apitypes.NonNil(v.Transfers)
 		}
 		views = append(views, v)
 	}
@@ -152,10 +152,10 @@ func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []trans
 	return err
 }
 
-func printRebalance(out *result, views []view.Rebalance, none string) error {
+func printRebalance(out *result, views []apitypes.Rebalance, none string) error {
 	return out.print(struct {
-		Schema   int              `json:"schema"`
-		Versions []view.Rebalance `json:"versions"`
+		Schema   int                  `json:"schema"`
+		Versions []apitypes.Rebalance `json:"versions"`
 	}{1, views}, func() error {
 		var roles, moves []table.Row
 		for _, v := range views {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
@@ -123,7 +123,7 @@ func (f reconcileFlags) validate() error {
 	}
 }
 
-// reconcile runs one comparison. An unreachable source gives an incomplete report, not an
+// reconcile runs one reconciliation. An unreachable source gives an incomplete report, not an
 // error.
 func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (*reconcile.Report, error) {
 	c.Reconcile.Rate = o.Rate
@@ -132,10 +132,10 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 		return unreachable(reconcile.SourcePostgres, err)
 	}
 	defer orders.Close()
-	runner := runs.NewRunner(orders, c, lockHolder(), slog.Default())
+	runner := reconcilerun.NewRunner(orders, c, lockHolder(), slog.Default())
 	redis, err := stores.OpenRedis(ctx, c.Redis)
 	if isUnreachable(err) {
-		return stored(runner.Unreachable(ctx, runs.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
+		return stored(runner.Unreachable(ctx, reconcilerun.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
 	}
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	defer progress.end()
 	runner.Sales = &sales.Discovery{Manager: &sales.Manager{Redis: stocks, Postgres: orders}, Policy: c.Scopes.Discover}
 	runner.Overdue = inspect.Waits{Redis: stocks, Orders: orders, Config: c}.AddOverdue
-	outcome, err := runs.Manual{
+	outcome, err := reconcilerun.Manual{
 		Redis: stocks, Postgres: orders, Observe: switched.Observes, Config: c, Actor: given.actor,
 		Filter: o.Filter, Checks: o.Checks, Deep: o.Deep, Progress: progress.report(),
 		Resume: given.resume, Wait: given.wait, NoStore: given.noStore, Repair: given.repair, MaxRepairs: given.maxRepairs,
@@ -166,7 +166,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 }
 
 // stored returns the report, and warns if it could not be stored.
-func stored(o runs.Outcome) *reconcile.Report {
+func stored(o reconcilerun.Outcome) *reconcile.Report {
 	if o.NotStored != nil {
 		slog.Warn("the report is not stored, or its tasks are not up to date", "run_id", o.Report.RunID, "error", o.NotStored)
 	}

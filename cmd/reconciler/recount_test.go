@@ -28,7 +28,7 @@ func TestRecountFromFindingToExitZero(t *testing.T) {
 	if out := run(exitDrift, "reconcile"); !strings.Contains(out, "invariant_broken") {
 		t.Fatalf("reconcile says\n%s", out)
 	}
-	// As the daemon does for each finding that needs a person.
+	// As the daemon does for each finding that needs an operator.
 	report := reservation.TaskReport{Kind: "invariant_broken", Scope: a.scope.Tag(), Cause: "sum", Count: 1}
 	if err := a.store.ReportTasks(t.Context(), []reservation.TaskReport{report}); err != nil {
 		t.Fatal(err)

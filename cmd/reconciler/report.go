@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/docs"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/changes"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -122,10 +122,10 @@ func newReportList(a *app) *cobra.Command {
 }
 
 func printRuns(out *result, runs []pgstore.StoredRun) error {
-	views := make([]view.Run, 0, len(runs))
+	views := make([]apitypes.Run, 0, len(runs))
 	rows := make([]table.Row, 0, len(runs))
 	for _, r := range runs {
-		views = append(views, view.OfRun(r))
+		views = append(views, apitypes.OfRun(r))
 		row := table.Row{r.ID, r.Mode, cmp.Or(r.Selection.String(), "all"), runOutcome(r)}
 		if r.State == pgstore.RunFinished {
 			row = append(row, r.Scopes, r.Findings, r.Incomplete, out.a.stamp(r.StartedAt), r.FinishedAt.Sub(r.StartedAt).Round(time.Millisecond))
@@ -135,8 +135,8 @@ func printRuns(out *result, runs []pgstore.StoredRun) error {
 		rows = append(rows, append(row, r.StartedBy))
 	}
 	return out.print(struct {
-		Schema int        `json:"schema"`
-		Runs   []view.Run `json:"runs"`
+		Schema int            `json:"schema"`
+		Runs   []apitypes.Run `json:"runs"`
 	}{1, views}, func() error {
 		return out.table("no runs", table.Row{"RUN", "MODE", "SELECTION", "VERDICT", "SCOPES", "FINDINGS", "INCOMPLETE", "STARTED", "TOOK", "BY"}, rows)
 	})
@@ -199,7 +199,7 @@ Exit status: 0 regardless of the verdict, 3 if the run has no report.`,
 			return usageError(cmd, err)
 		}
 		return a.withReport(cmd, args[0], func(r *reconcile.Report) error {
-			return runs.Atomically(file, func(w io.Writer) error { return render.WriteInZone(w, format, a.current.Config.Language, a.zone(), r) })
+			return reconcilerun.Atomically(file, func(w io.Writer) error { return render.WriteInZone(w, format, a.current.Config.Language, a.zone(), r) })
 		})
 	}
 	return cmd
@@ -353,7 +353,7 @@ func diffRuns(ctx context.Context, store *pgstore.Store, given []string) (before
 	return before, after, err
 }
 
-// diffVerdict is the exit status of a comparison.
+// diffVerdict is the exit status of a reconciliation.
 func diffVerdict(d changes.Diff) error {
 	if d.New.Verdict == reconcile.VerdictIncomplete {
 		return &verdict{exitIncomplete, nil}

@@ -9,17 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/account"
-	"github.com/seckill/reconciler/internal/account/statement"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/salereport/statement"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
 // saleReport is what `report sale` was asked for.
 type saleReport struct {
 	a        *app
-	query    account.Query
+	query    salereport.Query
 	released bool
 	file     string
 	format   choice
@@ -95,7 +95,7 @@ func (r *saleReport) write(ctx context.Context, i *inspect.Inspector) error {
 	if r.file == "" {
 		err = write(r.a.stdout)
 	} else {
-		err = runs.Atomically(r.file, write)
+		err = reconcilerun.Atomically(r.file, write)
 	}
 	if err == nil && len(unread) > 0 {
 		return &verdict{exitIncomplete, fmt.Errorf("not everything could be read, such as %s of %s: %s", unread[0].Source, unread[0].Of, unread[0].Reason)}
@@ -103,16 +103,16 @@ func (r *saleReport) write(ctx context.Context, i *inspect.Inspector) error {
 	return err
 }
 
-func (r *saleReport) read(ctx context.Context, i *inspect.Inspector) (*statement.Statement, []account.Unread, error) {
-	reader := account.ReaderOf(i.Stores, i.Config)
+func (r *saleReport) read(ctx context.Context, i *inspect.Inspector) (*statement.Statement, []salereport.Unread, error) {
+	reader := salereport.ReaderOf(i.Stores, i.Config)
 	if !r.released {
-		made, err := reader.Account(ctx, r.query)
+		made, err := reader.Read(ctx, r.query)
 		if err != nil {
 			return nil, nil, err
 		}
 		return statement.Of(made, r.a.language(), r.a.zone()), made.Unread, nil
 	}
-	list, err := reader.Released(ctx, r.query, account.Export{Actor: r.by.actor, Reason: r.by.reason, Hasher: i.Stores.Users})
+	list, err := reader.Released(ctx, r.query, salereport.Export{Actor: r.by.actor, Reason: r.by.reason, Hasher: i.Stores.Users})
 	if err != nil {
 		return nil, nil, err
 	}

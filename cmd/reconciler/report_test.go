@@ -14,10 +14,10 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/seckill/reconciler/docs"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
 )
@@ -168,7 +168,7 @@ func TestEveryVerdictAndEveryFormat(t *testing.T) {
 		t.Errorf("--no-store: %d\n%s%s", status, stdout, stderr)
 	}
 	_, list, _ := r.report("list", "--output", "json")
-	var listed struct{ Runs []view.Run }
+	var listed struct{ Runs []apitypes.Run }
 	wantJSON(t, list, &listed)
 	entries, err := os.ReadDir(files)
 	if err != nil || len(listed.Runs) != runs || len(entries) != 2*runs {

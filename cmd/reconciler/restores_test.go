@@ -3,8 +3,8 @@ package main
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -58,9 +58,9 @@ func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
 func TestTheSaleReportCountsEveryKindOfRestore(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
-	want := func(when string, restored account.Count) {
+	want := func(when string, restored salereport.Count) {
 		t.Helper()
-		var report account.Account
+		var report salereport.Report
 		wantJSON(t, s.run(exitDone, "report sale $ACTIVITY --output json"), &report)
 		if got := report.Total.Daemon.Restored; got != restored {
 			t.Errorf("%s: %d restored, want %d", when, got, restored)

@@ -20,10 +20,10 @@ import (
 	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/daemon/systemd"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
@@ -160,7 +160,7 @@ func printVerdict(out *result, v daemon.Verdict) error {
 	var rows []table.Row
 	for _, job := range v.Jobs {
 		for _, d := range job.Decisions {
-			rows = append(rows, table.Row{job.Job, pass.RowName(d.Row), string(d.Verb), d.Cause, d.Count})
+			rows = append(rows, table.Row{job.Job, worker.RowName(d.Row), string(d.Verb), d.Cause, d.Count})
 		}
 	}
 	return out.print(struct {
@@ -242,7 +242,7 @@ func addConsole(ctx context.Context, c config.Config, d *daemon.Daemon, server *
 	return nil
 }
 
-// reload reads the settings anew and takes over what a running daemon can.
+// reload reads the settings again and takes over what a running daemon can.
 func (a *app) reload(cmd *cobra.Command, d *daemon.Daemon) {
 	loaded, err := a.load(cmd)
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -136,7 +136,7 @@ func newScopeList(a *app) *cobra.Command {
 }
 
 type listedScope struct {
-	view.Scope
+	apitypes.Scope
 	Sale stores.Availability `json:"sale"`
 }
 
@@ -152,7 +152,7 @@ func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter 
 	views := make([]listedScope, 0, len(scopes))
 	rows := make([]table.Row, 0, len(scopes))
 	for i, r := range scopes {
-		views = append(views, listedScope{view.OfScope(r), sale[i]})
+		views = append(views, listedScope{apitypes.OfScope(r), sale[i]})
 		held := "-"
 		if r.Hold != nil {
 			held = "by " + r.Hold.By

@@ -64,7 +64,7 @@ func TestAWholeActivityIsRunAtOnce(t *testing.T) {
 	s.wantStock(more[0], "CLOSED", 10, 0)
 }
 
-func TestAPersonIsAskedBeforeASaleIsCutShort(t *testing.T) {
+func TestAnOperatorIsAskedBeforeASaleIsCutShort(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
 	activity := " --activity " + s.scope.ActivityID

@@ -12,15 +12,15 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -84,7 +84,7 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 			return err
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-			if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+			if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
 			if err := a.checkCreation(ctx, m, out, specs, from, agreed); err != nil || agreed.dryRun {
@@ -120,7 +120,7 @@ func (a *app) createScopes(ctx context.Context, m *sales.Manager, c config.Redis
 }
 
 func showCreated(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, list skulist.List) error {
-	err := showScopesOfList(ctx, m, out, view.OfSKUList(list), filtersOf(specs))
+	err := showScopesOfList(ctx, m, out, apitypes.OfSKUList(list), filtersOf(specs))
 	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
 		fmt.Fprintln(out.a.stderr, summary.In(out.a.language()))
 	}
@@ -189,7 +189,7 @@ func printPreview(out *result, p sales.Preview, list skulist.List, dryRun bool) 
 		v := o.Version
 		rows = append(rows, table.Row{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, out.a.stamp(v.StartsAt), out.a.stamp(v.EndsAt), orDash(o.Before.Words()), buyersWouldSee(o)})
 	}
-	return out.printSheet(view.OfCreation(p, list, true), func(sheet *tabular.Sheet) {
+	return out.printSheet(apitypes.OfCreation(p, list, true), func(sheet *tabular.Sheet) {
 		header := table.Row{"ACTIVITY", "SKU", "VERSION", "UNITS", "BUCKETS", "STARTS", "ENDS", "NOW", "BUYERS WOULD SEE"}
 		addCapped(sheet, header, rows, dryRun, "--dry-run")
 		sheet.Gap()

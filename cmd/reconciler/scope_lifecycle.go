@@ -12,13 +12,13 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -276,17 +276,17 @@ func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...p
 }
 
 // showScopesOfList adds the SKU list that the scopes were created from, if any, to the JSON.
-func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *view.SKUList, filters []pgstore.ScopeFilter) error {
+func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *apitypes.SKUList, filters []pgstore.ScopeFilter) error {
 	registered, err := m.Postgres.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
 		return err
 	}
 	scopes := pgstore.ScopesOf(registered)
-	var live []view.LiveScope
+	var live []apitypes.LiveScope
 	var rows []table.Row
 	incomplete := false
 	for i, snapshot := range m.Redis.Snapshots(ctx, scopes) {
-		v := view.OfLiveScope(registered[i], snapshot)
+		v := apitypes.OfLiveScope(registered[i], snapshot)
 		s := scopes[i]
 		row := table.Row{s.ActivityID, s.SKUID, s.Version, s.Bucket}
 		if n := v.Redis; n != nil {
@@ -294,15 +294,15 @@ func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *
 		} else {
 			row = append(row, v.Error)
 		}
-		incomplete = incomplete || v.Error != "" && stores.ConditionOf(registered[i], snapshot) != stores.ScopeGivenUp
+		incomplete = incomplete || v.Error != "" && stores.ConditionOf(registered[i], snapshot) != stores.ScopeAbandoned
 		live, rows = append(live, v), append(rows, row)
 	}
 	err = out.print(struct {
-		Schema int              `json:"schema"`
-		Scopes []view.LiveScope `json:"scopes"`
-		List   *view.SKUList    `json:"list,omitempty"`
-	}{1, view.NonNil(live), list}, func() error {
-		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printSupplySums(out, registered), printReturned(out, scopes, live))
+		Schema int                  `json:"schema"`
+		Scopes []apitypes.LiveScope `json:"scopes"`
+		List   *apitypes.SKUList    `json:"list,omitempty"`
+	}{1, apitypes.NonNil(live), list}, func() error {
+		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printAdjustmentSums(out, registered), printReturned(out, scopes, live))
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}
@@ -310,7 +310,7 @@ func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *
 	return err
 }
 
-func printReturned(out *result, scopes []reservation.Scope, live []view.LiveScope) (err error) {
+func printReturned(out *result, scopes []reservation.Scope, live []apitypes.LiveScope) (err error) {
 	for i, v := range live {
 		if v.Redis != nil && v.Redis.ReturnedTotal > 0 {
 			err = errors.Join(err, out.line("%s: cancelled orders gave %d back", scopes[i], v.Redis.ReturnedTotal))
@@ -399,14 +399,14 @@ func shortened(plans []sales.Rescheduled) (n int) {
 	return n
 }
 
-// printRescheduled prints the result, or else what a person is about to be asked.
+// printRescheduled prints the result, or else what an operator is about to be asked.
 func printRescheduled(out *result, plans []sales.Rescheduled, whole, dryRun, isResult bool) error {
-	var views []view.Rescheduled
+	var views []apitypes.Rescheduled
 	var rows []table.Row
 	var mostLost time.Duration
 	stamp := out.a.stamp
 	for _, p := range plans {
-		views = append(views, view.OfRescheduled(p, dryRun))
+		views = append(views, apitypes.OfRescheduled(p, dryRun))
 		rows = append(rows, table.Row{p.After.SKUID, stamp(p.After.StartsAt), stamp(p.Before.EndsAt), stamp(p.After.EndsAt), fromNow(p.After.EndsAt)})
 		if p.Shortens {
 			mostLost = max(mostLost, p.Before.EndsAt.Sub(p.After.EndsAt), time.Until(p.After.StartsAt))
@@ -414,9 +414,9 @@ func printRescheduled(out *result, plans []sales.Rescheduled, whole, dryRun, isR
 	}
 	header := table.Row{"SKU", "STARTS", "OLD END", "ENDS", "FROM NOW"}
 	var value any = struct {
-		Schema int                `json:"schema"`
-		DryRun bool               `json:"dry_run"`
-		SKUs   []view.Rescheduled `json:"skus"`
+		Schema int                    `json:"schema"`
+		DryRun bool                   `json:"dry_run"`
+		SKUs   []apitypes.Rescheduled `json:"skus"`
 	}{1, dryRun, views}
 	if before, after := plans[0].Before, plans[0].After; !whole {
 		value, header, rows = views[0], table.Row{"", "BEFORE", "AFTER", "FROM NOW"}, []table.Row{

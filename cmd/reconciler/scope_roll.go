@@ -11,8 +11,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/mode"
@@ -79,7 +79,7 @@ the plan and prompts for confirmation.`,
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-			if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+			if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
 			if *abort {

@@ -10,10 +10,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/offer"
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 func newScopeSupply(a *app) *cobra.Command {
@@ -41,7 +41,7 @@ dependency is unreachable, or the adjustment has not finished yet.`,
   reconciler scope supply --activity 10001 --sku 88001 --version 7 --follow --reason "the warehouse has counted"`,
 		Args: args(),
 	}
-	var s sales.Supply
+	var s sales.Adjustment
 	var add, withdraw, from int64
 	var follow bool
 	chosen := selectorFlags(cmd, true)
@@ -56,7 +56,7 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkSupplyFlags(cmd, follow, add+withdraw); err != nil {
+		if err := checkAdjustmentFlags(cmd, follow, add+withdraw); err != nil {
 			return usageError(cmd, err)
 		}
 		if f.Changed("from-version") {
@@ -69,19 +69,19 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 		s.Units, s.Actor, s.Reason = add-withdraw, by.actor, by.reason
 		return a.withTransfers(cmd, func(ctx context.Context, m mover) error {
 			manager := &sales.Manager{Redis: m.redis, Postgres: m.postgres}
-			change := manager.Supply
+			change := manager.Adjustment
 			if follow {
-				change = func(ctx context.Context, s sales.Supply) (sales.Supplied, error) {
-					return manager.FollowShop(ctx, offer.New(m.redis, m.postgres, m.cfg, s.Actor), s)
+				change = func(ctx context.Context, s sales.Adjustment) (sales.Adjusted, error) {
+					return manager.FollowShop(ctx, allocator.New(m.redis, m.postgres, m.cfg, s.Actor), s)
 				}
 			}
-			return a.supply(ctx, manager, change, s, out)
+			return a.adjustment(ctx, manager, change, s, out)
 		})
 	}
 	return cmd
 }
 
-func checkSupplyFlags(cmd *cobra.Command, follow bool, units int64) error {
+func checkAdjustmentFlags(cmd *cobra.Command, follow bool, units int64) error {
 	given := cmd.Flags().Changed
 	switch {
 	case follow && slices.ContainsFunc([]string{"add", "withdraw", "bucket", "id", "total-raised", "from-version"}, given):
@@ -95,10 +95,10 @@ func checkSupplyFlags(cmd *cobra.Command, follow bool, units int64) error {
 	}
 }
 
-func (a *app) supply(ctx context.Context, m *sales.Manager, change func(context.Context, sales.Supply) (sales.Supplied, error), s sales.Supply, out *result) error {
+func (a *app) adjustment(ctx context.Context, m *sales.Manager, change func(context.Context, sales.Adjustment) (sales.Adjusted, error), s sales.Adjustment, out *result) error {
 	done, err := change(ctx, s)
-	unfinished := errors.Is(err, sales.ErrSupplyUnfinished)
-	if err != nil && !unfinished && !errors.Is(err, sales.ErrSupplyShort) {
+	unfinished := errors.Is(err, sales.ErrAdjustmentUnfinished)
+	if err != nil && !unfinished && !errors.Is(err, sales.ErrAdjustmentShort) {
 		return refusal(err)
 	}
 	a.warnIfNotCurrent(ctx, m, s.Key.ActivityID, s.Key.Version)
@@ -106,7 +106,7 @@ func (a *app) supply(ctx context.Context, m *sales.Manager, change func(context.
 		a.warn(fmt.Sprintf("%s started this stock adjustment at %s, and it is applied only once. For another one, use a different --reason or --id",
 			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt)))
 	}
-	if err := printSupplied(out, s, done, unfinished); err != nil {
+	if err := printAdjusted(out, s, done, unfinished); err != nil {
 		return err
 	}
 	if unfinished {
@@ -115,7 +115,7 @@ func (a *app) supply(ctx context.Context, m *sales.Manager, change func(context.
 	return err
 }
 
-func printSupplied(out *result, s sales.Supply, done sales.Supplied, unfinished bool) error {
+func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinished bool) error {
 	planned := s.DryRun && !done.Repeated
 	rows := make([]table.Row, len(done.Rows))
 	for i, t := range done.Rows {
@@ -124,18 +124,18 @@ func printSupplied(out *result, s sales.Supply, done sales.Supplied, unfinished 
 		}
 		rows[i] = table.Row{t.Scope().Bucket, fmt.Sprintf("%+d", t.Units()), orDash(string(t.State)), orDash(t.ID), orDash(t.Reason)}
 	}
-	return out.print(view.OfSupplied(done, s.DryRun), func() error {
+	return out.print(apitypes.OfAdjusted(done, s.DryRun), func() error {
 		if len(rows) == 0 {
 			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and has all that the shop could give it.")
 		}
 		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
 			return err
 		}
-		return out.line("\n%s", supplySummary(s, done, planned))
+		return out.line("\n%s", adjustmentSummary(s, done, planned))
 	})
 }
 
-func supplySummary(s sales.Supply, done sales.Supplied, planned bool) string {
+func adjustmentSummary(s sales.Adjustment, done sales.Adjusted, planned bool) string {
 	numbers := fmt.Sprintf("%d units, of which %d are available.", done.Total, done.Available)
 	switch {
 	case planned:
@@ -149,8 +149,8 @@ func supplySummary(s sales.Supply, done sales.Supplied, planned bool) string {
 	}
 }
 
-// printSupplySums explains why buckets have another stock than they were created with.
-func printSupplySums(out *result, scopes []pgstore.RegisteredScope) error {
+// printAdjustmentSums explains why buckets have another stock than they were created with.
+func printAdjustmentSums(out *result, scopes []pgstore.RegisteredScope) error {
 	lines := []string{""}
 	for _, s := range scopes {
 		if s.Added > 0 || s.Withdrawn > 0 {

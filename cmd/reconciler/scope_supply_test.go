@@ -27,7 +27,7 @@ func TestStatusNamesWhatARollHasLeftAndTheCommandThatSellsIt(t *testing.T) {
 	s.run(exitFailed, "scope supply $SKU --version 2 --add 1 --from-version 1 --reason again", "version 1 has 0 units left")
 }
 
-func TestSupplyFollowsTheShop(t *testing.T) {
+func TestAdjustmentFollowsTheShop(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
 	const follow = "scope supply $SKU --version 1 --follow --reason counted"

@@ -10,13 +10,13 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -44,7 +44,7 @@ evidence as the daemon would.`,
 		if err != nil {
 			return nil, err
 		}
-		v := view.OfExplanation(e, hasher)
+		v := apitypes.OfExplanation(e, hasher)
 		return e.Unread, out.printSheet(v, explain(v).addTo)
 	})
 }
@@ -62,7 +62,7 @@ request's orders in PostgreSQL. It explains every reservation that either refers
 		if err != nil {
 			return nil, err
 		}
-		v := view.OfRequest(f, hasher)
+		v := apitypes.OfRequest(f, hasher)
 		return f.Unread, out.printSheet(v, func(sheet *tabular.Sheet) {
 			p := newPage(v.RequestID)
 			for _, r := range v.Results {
@@ -94,13 +94,13 @@ evidence. The user id is not printed.`,
 		if err != nil {
 			return nil, err
 		}
-		v := view.OfUser(id, f, hasher)
+		v := apitypes.OfUser(id, f, hasher)
 		return f.Unread, out.printSheet(v, func(sheet *tabular.Sheet) {
 			for _, s := range v.Stories {
 				sheet.Line(texts.Say("labelled", "label", strings.TrimSpace(s.Scope+" "+s.ReservationID), "text", s.Story))
 			}
 			p := newPage(texts.Label("user").In(sheet.Language) + " " + v.UserIDHash)
-			for _, m := range v.Markers {
+			for _, m := range v.UserKeys {
 				p.add("redis", "live reservation", m.Scope+": "+m.ReservationID)
 			}
 			p.orders(v.Orders)
@@ -113,7 +113,7 @@ evidence. The user id is not printed.`,
 	})
 }
 
-// showLimit bounds one look, however many sources hang.
+// showLimit bounds one check, however many sources hang.
 const showLimit = 2 * time.Minute
 
 // inspecting completes a command that looks up one thing and prints the result. An unreadable source gives exit status
@@ -199,7 +199,7 @@ func (p *page) addTime(source, what string, at *time.Time) {
 	}
 }
 
-func (p *page) orders(orders []view.Order) {
+func (p *page) orders(orders []apitypes.Order) {
 	for _, o := range orders {
 		text := texts.Verbatim(o.OrderID)
 		if !o.Active {
@@ -212,7 +212,7 @@ func (p *page) orders(orders []view.Order) {
 	}
 }
 
-func (p *page) unread(unread []view.Unread) {
+func (p *page) unread(unread []apitypes.Unread) {
 	for _, u := range unread {
 		p.add(u.Source, "DID NOT ANSWER", u.Reason)
 	}
@@ -226,7 +226,7 @@ func (p *page) addTo(sheet *tabular.Sheet) {
 	sheet.Table(table.Row{"FROM", "WHAT", texts.Verbatim(p.title)}, p.rows)
 }
 
-func addFound(sheet *tabular.Sheet, p *page, reservations []view.Explanation) {
+func addFound(sheet *tabular.Sheet, p *page, reservations []apitypes.Explanation) {
 	p.addTo(sheet)
 	for _, v := range reservations {
 		explain(v).addTo(sheet)
@@ -234,7 +234,7 @@ func addFound(sheet *tabular.Sheet, p *page, reservations []view.Explanation) {
 }
 
 // explain puts the answer first and the evidence below it.
-func explain(v view.Explanation) *page {
+func explain(v apitypes.Explanation) *page {
 	p := newPage(v.ReservationID)
 	p.say("", "what happened", v.Story)
 	p.say("next", "the daemon", v.Next.Does)
@@ -265,7 +265,7 @@ func explain(v view.Explanation) *page {
 }
 
 // hash shows what Redis holds.
-func (p *page) hash(v view.Explanation) {
+func (p *page) hash(v apitypes.Explanation) {
 	r := v.Redis
 	if r == nil {
 		if v.Decision != nil {

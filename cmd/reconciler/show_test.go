@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -57,19 +57,19 @@ func TestShow(t *testing.T) {
 			}
 		}
 	}
-	var one view.Explanation
+	var one apitypes.Explanation
 	decode(t, run(0, "show", "reservation", id, "--output", "json"), &one)
 	if one.ReservationID != id || one.Scope != r.scope.Tag() || one.Redis == nil || one.Decision == nil || one.Decision.Row != "10" || one.Next.At == nil {
 		t.Errorf("%+v", one)
 	}
-	var request view.RequestFinding
+	var request apitypes.RequestFinding
 	decode(t, run(0, "show", "request", "q-1", "--activity", r.scope.ActivityID, "--output", "json"), &request)
 	if len(request.Results) != 1 || request.Results[0].Status != "QUEUED" || len(request.Reservations) != 1 {
 		t.Errorf("%+v", request)
 	}
-	var found view.UserFinding
+	var found apitypes.UserFinding
 	decode(t, run(0, "show", "user", user, "-o", "json"), &found)
-	if len(found.Markers) != 1 || found.Markers[0].ReservationID != id || len(found.UserIDHash) != 32 {
+	if len(found.UserKeys) != 1 || found.UserKeys[0].ReservationID != id || len(found.UserIDHash) != 32 {
 		t.Errorf("%+v", found)
 	}
 	run(1, "show", "reservation", "nothing")

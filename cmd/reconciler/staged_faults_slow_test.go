@@ -24,11 +24,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// stagedFault is a fault in a sale, and the texts that a person must see about it at first glance.
+// stagedFault is a fault in a sale, and the texts that an operator must see about it at first glance.
 type stagedFault struct {
 	name  string
 	stage func(*ownShop) // before the daemon starts
-	away  string         // the address variable of a service that fails once the daemon runs
+	down  string         // the address variable of a service that fails once the daemon runs
 
 	own  devstack.Options                             // the services that it needs for itself
 	fail func(*ownShop, *devstack.Stack) (now func()) // prepares a fault that strikes once the daemon runs
@@ -110,15 +110,15 @@ var stagedFaults = []stagedFault{
 		selling: stillOpen, risk: buyersWait, cause: "dana", next: "reconciler mode act",
 	},
 	{
-		name: "Redis away", away: "RECONCILER_REDIS_ADDRS",
+		name: "Redis away", down: "RECONCILER_REDIS_ADDRS",
 		selling: "1 sale may be unable to sell.", risk: unchecked, cause: "Redis cannot be read", alone: true, next: "reconciler doctor",
 	},
 	{
-		name: "PostgreSQL away", away: "RECONCILER_POSTGRES_URL",
+		name: "PostgreSQL away", down: "RECONCILER_POSTGRES_URL",
 		selling: noOrders, risk: unchecked, cause: "PostgreSQL cannot be read", next: "reconciler doctor",
 	},
 	{
-		name: "RocketMQ away", away: "RECONCILER_ROCKETMQ_NAME_SERVERS",
+		name: "RocketMQ away", down: "RECONCILER_ROCKETMQ_NAME_SERVERS",
 		selling: noOrders, risk: buyersWait, cause: "RocketMQ cannot be read", next: "reconciler doctor",
 	},
 	{
@@ -147,14 +147,14 @@ func TestSlowStagedFaults(t *testing.T) {
 			s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group)
 			fail := func() {}
 			switch {
-			case f.away != "":
-				fail = s.behindProxy(f.away)
+			case f.down != "":
+				fail = s.behindProxy(f.down)
 			case f.fail != nil:
 				fail = f.fail(s, stack)
 			default:
 				f.stage(s)
 			}
-			calls := s.takeCalls()
+			notifications := s.takeNotifications()
 			overview := s.startDaemon()
 			fail()
 
@@ -177,16 +177,16 @@ func TestSlowStagedFaults(t *testing.T) {
 				}
 			}
 			if f.next != "" {
-				awaitText(t, calls, "needs you.", f.selling, f.cause)
-			} else if heard := calls(); heard != "" {
+				awaitText(t, notifications, "needs you.", f.selling, f.cause)
+			} else if heard := notifications(); heard != "" {
 				t.Errorf("somebody was called: %s", heard)
 			}
 		})
 	}
 }
 
-// takeCalls gives the daemon a chat channel, and returns a reader of all that it was sent.
-func (s *ownShop) takeCalls() func() string {
+// takeNotifications gives the daemon a chat channel, and returns a reader of all that it was sent.
+func (s *ownShop) takeNotifications() func() string {
 	var heard output
 	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&heard, r.Body) }))
 	s.t.Cleanup(chat.Close)

@@ -14,10 +14,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -101,24 +101,24 @@ func unreadVerdict(reasons []string) error {
 var levelColours = map[string]text.Color{inspect.Bad: text.FgRed, inspect.Warn: text.FgYellow, inspect.Good: text.FgGreen}
 
 func printStatus(out *result, s inspect.Status, all bool) error {
-	return out.print(view.OfStatus(s), func() error {
+	return out.print(apitypes.OfStatus(s), func() error {
 		sheet := out.a.sheet()
-		addProblems(sheet, s.Headline, all)
+		addProblems(sheet, s.StatusSummary, all)
 		out.a.addDaemon(sheet, s)
 		addBacklog(sheet, s, all)
 		addWaiting(sheet, s)
 		addReturns(sheet, s, all)
-		addSupplies(sheet, s, all)
+		addAdjustments(sheet, s, all)
 		addLeftovers(sheet, s, all)
-		first := s.Headline.Summary().In(sheet.Language)
+		first := s.StatusSummary.Summary().In(sheet.Language)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
-			first = text.Colors{text.Bold, levelColours[s.Headline.Level]}.Sprint(first)
+			first = text.Colors{text.Bold, levelColours[s.StatusSummary.Level]}.Sprint(first)
 		}
 		return out.line("%s\n%s", styled(first), sheet)
 	})
 }
 
-func addProblems(sheet *tabular.Sheet, h inspect.Headline, all bool) {
+func addProblems(sheet *tabular.Sheet, h inspect.StatusSummary, all bool) {
 	sheet.Line(texts.Sentences(h.Selling.Detail, h.Money.Detail))
 	next := h.Next.Detail
 	if !strings.Contains(next.EN, h.Next.Command) {
@@ -211,18 +211,18 @@ func addWaiting(sheet *tabular.Sheet, s inspect.Status) {
 	sheet.Table(table.Row{"COUNT", "NEXT", "WHY"}, rows)
 	switch {
 	case s.Truncated:
-		sheet.Line(texts.Say("status.truncated", "n", s.Looked))
+		sheet.Line(texts.Say("status.truncated", "n", s.Checked))
 	case len(rows) == 0 && len(s.Incomplete) == 0:
 		sheet.Line(texts.Say("status.nothing_waits"))
 	}
 }
 
 func addReturns(sheet *tabular.Sheet, s inspect.Status, all bool) {
-	if len(s.Returns) == 0 {
+	if len(s.Reselling) == 0 {
 		return
 	}
 	var rows []table.Row
-	for _, w := range s.Returns {
+	for _, w := range s.Reselling {
 		rows = append(rows, table.Row{w.Scope.Tag(), len(w.IDs), w.Why()})
 	}
 	sheet.Gap()
@@ -230,12 +230,12 @@ func addReturns(sheet *tabular.Sheet, s inspect.Status, all bool) {
 	addCapped(sheet, table.Row{"SCOPE", "COUNT", "WHY"}, rows, all, "--all")
 }
 
-func addSupplies(sheet *tabular.Sheet, s inspect.Status, all bool) {
-	if len(s.Supplies) > 0 {
+func addAdjustments(sheet *tabular.Sheet, s inspect.Status, all bool) {
+	if len(s.Adjustments) > 0 {
 		sheet.Gap()
 	}
-	supplies, more := firstRows(s.Supplies, all)
-	for _, v := range supplies {
+	adjustments, more := firstRows(s.Adjustments, all)
+	for _, v := range adjustments {
 		line := texts.Say("status.supplied", "name", v.String(), "added", v.Added, "withdrawn", v.Withdrawn, "total", v.Total)
 		if v.Unfinished > 0 {
 			line = texts.Sentences(line, texts.Say("status.supply_open"))

@@ -14,9 +14,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// A person presses Ctrl-Z while a comparison reads the orders. The shop's ALTER TABLE waits for its lock, and an order
+// An operator presses Ctrl-Z while a reconciliation reads the orders. The shop's ALTER TABLE waits for its lock, and an order
 // waits behind that, until the server ends the silent session.
-func TestSlowASuspendedComparisonDoesNotHoldUpTheShop(t *testing.T) {
+func TestSlowASuspendedReconciliationDoesNotHoldUpTheShop(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
 	r.order("alice")
@@ -37,7 +37,7 @@ func TestSlowASuspendedComparisonDoesNotHoldUpTheShop(t *testing.T) {
 		}
 	}
 
-	// A lock of our own stops the comparison at its first reading of the orders, so that it is suspended just there.
+	// A lock of our own stops the reconciliation at its first reading of the orders, so that it is suspended just there.
 	trap, err := r.db.Begin(t.Context())
 	check(err)
 	defer trap.Rollback(t.Context())

@@ -12,12 +12,12 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -258,13 +258,13 @@ func (a *app) taskRows(tasks []pgstore.Task) (rows []table.Row) {
 }
 
 func printTasks(out *result, tasks []pgstore.Task) error {
-	views := make([]view.Task, len(tasks))
+	views := make([]apitypes.Task, len(tasks))
 	for i, t := range tasks {
-		views[i] = view.OfTask(t)
+		views[i] = apitypes.OfTask(t)
 	}
 	return out.printSheet(struct {
-		Schema int         `json:"schema"`
-		Tasks  []view.Task `json:"tasks"`
+		Schema int             `json:"schema"`
+		Tasks  []apitypes.Task `json:"tasks"`
 	}{1, views}, func(sheet *tabular.Sheet) {
 		if len(tasks) == 0 {
 			sheet.Line(texts.Say("task.none"))
@@ -275,7 +275,7 @@ func printTasks(out *result, tasks []pgstore.Task) error {
 
 // printTask prints a task with its advice, its findings and its plan. noPlan is why there is no plan.
 func printTask(out *result, t pgstore.Task, about texts.About, findings []reconcile.Finding, plan approval.Plan, noPlan error) error {
-	entry, shown := texts.Kind(t.Kind, about), view.OfProposed(t, plan, noPlan)
+	entry, shown := texts.Kind(t.Kind, about), apitypes.OfProposed(t, plan, noPlan)
 	shown.Advice = entry.In(texts.English)
 	return out.printSheet(shown, func(sheet *tabular.Sheet) {
 		open := slices.Contains(pgstore.Unresolved, t.State)
@@ -329,14 +329,14 @@ func (a *app) taskFacts(t pgstore.Task, findings []reconcile.Finding) (rows []ta
 
 // printReports prints what was done, or with dryRun what would be.
 func printReports(out *result, reports []approval.Report, dryRun bool) error {
-	views := make([]view.Approval, len(reports))
+	views := make([]apitypes.Approval, len(reports))
 	for i, r := range reports {
-		views[i] = view.OfApproval(r, dryRun)
+		views[i] = apitypes.OfApproval(r, dryRun)
 	}
 	return out.printSheet(struct {
-		Schema int             `json:"schema"`
-		DryRun bool            `json:"dry_run"`
-		Tasks  []view.Approval `json:"tasks"`
+		Schema int                 `json:"schema"`
+		DryRun bool                `json:"dry_run"`
+		Tasks  []apitypes.Approval `json:"tasks"`
 	}{1, dryRun, views}, func(sheet *tabular.Sheet) {
 		if len(reports) == 0 {
 			sheet.Line(texts.Say("task.none"))

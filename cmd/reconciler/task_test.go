@@ -11,13 +11,13 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -123,7 +123,7 @@ func TestTaskApprove(t *testing.T) {
 
 	a.run(0, []string{"show", task}, "orphan_member", id, "adopt", "(record lost)", "NONE", "block any order")
 	var shown struct {
-		Proposals []view.Proposal `json:"proposals"`
+		Proposals []apitypes.Proposal `json:"proposals"`
 	}
 	stdout, _ := a.run(0, []string{"show", task, "--output", "json"})
 	wantJSON(t, stdout, &shown)
@@ -145,8 +145,8 @@ func TestTaskApprove(t *testing.T) {
 	a.env = append(a.env, "RECONCILER_MODE=act")
 
 	var done struct {
-		DryRun bool            `json:"dry_run"`
-		Tasks  []view.Approval `json:"tasks"`
+		DryRun bool                `json:"dry_run"`
+		Tasks  []apitypes.Approval `json:"tasks"`
 	}
 	stdout, _ = a.run(0, append(by, "--yes", "--output", "json"))
 	wantJSON(t, stdout, &done)

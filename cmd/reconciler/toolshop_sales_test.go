@@ -43,7 +43,7 @@ const (
 	registeredState = `SELECT DISTINCT state FROM seckill.scope WHERE activity_version = 7 ORDER BY 1`
 )
 
-// unregistered runs a comparison, and returns its unregistered sales as "sku buckets owner".
+// unregistered runs a reconciliation, and returns its unregistered sales as "sku buckets owner".
 func (s *toolShop) unregistered(status int, flags string) (sales []string) {
 	s.t.Helper()
 	var report reconcile.Report
@@ -296,8 +296,8 @@ func TestBuyersWhoWaitInTheNextVersionGetATask(t *testing.T) {
 	s.want(allTasks, "unregistered_scope no_order_yet rejected")
 }
 
-// giveBack is the shop's own script releasing a unit. It keeps the hash, or deletes it.
-func (s *toolShop) giveBack(p purchase, keepHash bool) {
+// returnUnit is the shop's own script releasing a unit. It keeps the hash, or deletes it.
+func (s *toolShop) returnUnit(p purchase, keepHash bool) {
 	s.t.Helper()
 	s.inRedis("hset", s.keys.Reservation(p.scope, p.id), "status", "RELEASED", "released_at_ms", time.Now().UnixMilli())
 	if !keepHash {
@@ -311,7 +311,7 @@ func (s *toolShop) giveBack(p purchase, keepHash bool) {
 func (s *toolShop) cancel(p purchase, keepHash bool) {
 	s.t.Helper()
 	s.sql(`UPDATE public.sales SET active = false WHERE rid = $1`, p.id)
-	s.giveBack(p, keepHash)
+	s.returnUnit(p, keepHash)
 }
 
 func TestTheShopsOwnReleasesAndCancellationsAskNobody(t *testing.T) {
@@ -322,7 +322,7 @@ func TestTheShopsOwnReleasesAndCancellationsAskNobody(t *testing.T) {
 	s.cancel(sold[0], true)
 	s.cancel(sold[1], false)
 	unordered := s.reserve(s.at(7, 0), "f", "q-f")
-	s.giveBack(unordered, true)
+	s.returnUnit(unordered, true)
 	s.run(exitDone, "scope import $SKU --version 7")
 	s.run(exitDone, "run --once")
 	s.want(`SELECT reservation_id FROM seckill.reservation_claim WHERE outcome = 'FENCED'`, unordered.id)
@@ -335,11 +335,11 @@ func TestTheShopsOwnReleasesAndCancellationsAskNobody(t *testing.T) {
 	s.want(allTasks)
 }
 
-func TestAFirstFencingStillFindsADoubleSale(t *testing.T) {
+func TestAFirstFencingStillFindsOverselling(t *testing.T) {
 	t.Parallel()
 	s := newRunningToolShop(t)
 	s.open(s.version(7), 1)
-	s.giveBack(s.sell(s.at(7, 0), "a", "q"), true)
+	s.returnUnit(s.sell(s.at(7, 0), "a", "q"), true)
 	s.run(exitDone, "scope import $SKU --version 7")
 	s.run(exitDrift, "run --once")
 	s.want(allTasks, "order_after_release RELEASED/ORDER open")

@@ -9,15 +9,15 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -45,7 +45,7 @@ func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) 
 	return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 		s := mover{cfg: c, mode: a.mode(m.Postgres)}
 		s.postgres, s.redis = m.Postgres.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		s.transfers = offer.NewFiller(s.redis, s.postgres, loginName())
+		s.transfers = allocator.NewFiller(s.redis, s.postgres, loginName())
 		return do(ctx, s)
 	})
 }
@@ -102,7 +102,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 	if err := s.mode.Refusal(ctx); err != nil {
 		return err
 	}
-	if err := authority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
+	if err := pgauthority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
 		return err
 	}
 	plan := s.transfers.Planner.Plan
@@ -118,7 +118,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 	}
 	if s.cfg.Mode != config.ModeAct {
 		a.sayf("nothing is recorded: mode is %s. Set it to act to allow transfers.", s.cfg.Mode)
-		return printTransfer(out, view.LiveTransfer{Transfer: view.OfTransfer(row), Next: string(transfer.Wait), Why: "mode is " + s.cfg.Mode})
+		return printTransfer(out, apitypes.LiveTransfer{Transfer: apitypes.OfTransfer(row), Next: string(transfer.Wait), Why: "mode is " + s.cfg.Mode})
 	}
 	if !wait {
 		a.sayWhoDrives(ctx, s.postgres)
@@ -217,17 +217,17 @@ JSON.`,
 }
 
 func printTransfers(out *result, transfers []transfer.Transfer) error {
-	views := make([]view.Transfer, 0, len(transfers))
+	views := make([]apitypes.Transfer, 0, len(transfers))
 	rows := make([]table.Row, 0, len(transfers))
 	for _, t := range transfers {
-		views = append(views, view.OfTransfer(t))
+		views = append(views, apitypes.OfTransfer(t))
 		rows = append(rows, table.Row{
 			t.ID, t.Key.ActivityID, t.Key.SKUID, t.Key.Version, bucketOrShop(t.Donor), bucketOrShop(t.Receiver), t.Amount, t.State, out.a.stamp(t.CreatedAt), t.CreatedBy, orDash(t.Reason),
 		})
 	}
 	return out.print(struct {
-		Schema    int             `json:"schema"`
-		Transfers []view.Transfer `json:"transfers"`
+		Schema    int                 `json:"schema"`
+		Transfers []apitypes.Transfer `json:"transfers"`
 	}{1, views}, func() error {
 		return out.table("no transfers", table.Row{
 			"TRANSFER", "ACTIVITY", "SKU", "VERSION", "FROM", "TO", "UNITS", "STATE", "CREATED", "BY", "REASON",
@@ -281,12 +281,12 @@ var errPast = errors.New("the version's retention is over: its keys are gone, an
 func showTransfer(ctx context.Context, s mover, out *result, row transfer.Transfer) error {
 	books, pair, err := s.live(ctx, row)
 	if errors.Is(err, errPast) {
-		return printTransfer(out, view.LiveTransfer{Transfer: view.OfTransfer(row), Next: string(transfer.Rest), Why: err.Error()})
+		return printTransfer(out, apitypes.LiveTransfer{Transfer: apitypes.OfTransfer(row), Next: string(transfer.Rest), Why: err.Error()})
 	}
 	if err != nil {
 		return err
 	}
-	v := view.OfLiveTransfer(books, pair)
+	v := apitypes.OfLiveTransfer(books, pair)
 	if err := printTransfer(out, v); err != nil {
 		return err
 	}
@@ -296,10 +296,10 @@ func showTransfer(ctx context.Context, s mover, out *result, row transfer.Transf
 	return nil
 }
 
-func printTransfer(out *result, v view.LiveTransfer) error {
+func printTransfer(out *result, v apitypes.LiveTransfer) error {
 	return out.print(struct {
-		Schema   int               `json:"schema"`
-		Transfer view.LiveTransfer `json:"transfer"`
+		Schema   int                   `json:"schema"`
+		Transfer apitypes.LiveTransfer `json:"transfer"`
 	}{1, v}, func() error {
 		rows := []table.Row{
 			{"TRANSFER", v.TransferID},
@@ -330,11 +330,11 @@ func sideName(side int64) string {
 	return fmt.Sprint("bucket ", side)
 }
 
-func (a *app) sideText(s *view.TransferSide) string {
+func (a *app) sideText(s *apitypes.TransferSide) string {
 	if s == nil {
 		return "not read"
 	}
-	if s.State == view.StateShop {
+	if s.State == apitypes.StateShop {
 		return fmt.Sprintf("%d, booked in PostgreSQL", s.Moved)
 	}
 	when := ""
@@ -383,7 +383,7 @@ always completes; create another one to move the units back.`,
 // cancel stops a transfer if no unit has left the donor. Unreadable buckets prove nothing,
 // so it fails then.
 func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error {
-	if err := authority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
+	if err := pgauthority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
 		return err
 	}
 	books, pair, err := s.live(ctx, row)
@@ -403,7 +403,7 @@ func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error 
 }
 
 // driveAll carries out the transfers of the versions.
-func (s mover) driveAll(ctx context.Context, keys []transfer.Key, tally *pass.Tally) {
+func (s mover) driveAll(ctx context.Context, keys []transfer.Key, tally *worker.Tally) {
 	for _, key := range keys {
 		one, err := s.transfers.Worker.Drive(ctx, transfer.FilterOf(key))
 		tally.Failed(err)

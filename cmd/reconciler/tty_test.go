@@ -120,7 +120,7 @@ func repairOf(r reconcile.Report, id string) reconcile.RepairState {
 	return ""
 }
 
-// On a terminal, a bar shows the progress of a deep pass, and the person is asked before any repair. Standard output
+// On a terminal, a bar shows the progress of a deep pass, and the operator is asked before any repair. Standard output
 // stays one document.
 func TestReconcileOnATerminal(t *testing.T) {
 	t.Parallel()

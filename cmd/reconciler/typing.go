@@ -35,7 +35,7 @@ func (a *app) guardFlags(cmd *cobra.Command) {
 	}
 }
 
-// selectingFlags select what a command works on. A person who gives one twice may expect both values to count.
+// selectingFlags select what a command works on. An operator who gives one twice may expect both values to count.
 var selectingFlags = []string{"activity", "sku", "version", "bucket", "kind", "scope", "file", "from", "to"}
 
 // waitingFlags limit a wait. A script may pass on a time that has run out.

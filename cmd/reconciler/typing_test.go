@@ -115,7 +115,7 @@ func TestAScriptIsWarnedOfSlipsAndGoesOn(t *testing.T) {
 	s.wantStock(s.at(20261213, 0), "ACTIVE", 10, 0)
 }
 
-func TestAPersonIsAskedAboutSlips(t *testing.T) {
+func TestAnOperatorIsAskedAboutSlips(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
 	sale := " --activity " + s.scope.ActivityID

@@ -24,14 +24,14 @@ import (
 )
 
 // troubledShop is the reference shop with one sale of 10 units a bucket, of which zoe has bought one. A fault is staged
-// in it, and a person follows the advice.
+// in it, and an operator follows the advice.
 type troubledShop struct {
 	*ownShop
 	stack      *devstack.Stack
 	sale       reservation.Scope // bucket 0 of version 1
 	route      messageRoute      // of its gateway and consumer
 	consumes   func(body []byte) // nil: no consumer runs
-	fill       map[string]string // what the person puts for the advice's words in capitals
+	fill       map[string]string // what the operator puts for the advice's words in capitals
 	stopDaemon func()            // nil: none runs
 }
 
@@ -177,8 +177,8 @@ func (s *troubledShop) openTasks() []openTask {
 	return tasks
 }
 
-// follow waits for a task, reads its advice with `task show`, and takes the steps. Without a daemon, a person's
-// comparison opens the task.
+// follow waits for a task, reads its advice with `task show`, and takes the steps. Without a daemon, an operator's
+// reconciliation opens the task.
 func (s *troubledShop) follow(kind, cause string, steps ...step) {
 	s.t.Helper()
 	var task openTask
@@ -213,7 +213,7 @@ func (s *troubledShop) take(advice []string, steps []step) {
 
 var (
 	placeholder = regexp.MustCompile(`\b[A-Z][A-Z_]*\b`)
-	// asksFirst matches the commands that a person confirms at the terminal.
+	// asksFirst matches the commands that an operator confirms at the terminal.
 	asksFirst = regexp.MustCompile(`^task approve|^task \w+ --kind .*--reason|^reconcile .*--repair|^scope (close|reschedule) .*--sku \S+,`)
 	// judges matches the commands whose status is a verdict on what they see.
 	judges = regexp.MustCompile(`^(reconcile|doctor|status|postgres show)`)
@@ -271,7 +271,7 @@ func (*troubledShop) findings(w wayOut, report reconcile.Report) []reconcile.Fin
 	})
 }
 
-// allIsWell fails unless no task is open, no buyer waits, and the headline is good.
+// allIsWell fails unless no task is open, no buyer waits, and the status summary is good.
 func (s *troubledShop) allIsWell() error {
 	s.t.Helper()
 	if tasks := s.openTasks(); len(tasks) > 0 {
@@ -281,10 +281,10 @@ func (s *troubledShop) allIsWell() error {
 		return fmt.Errorf("still undecided: %v", waiting)
 	}
 	var status struct{ Headline json.RawMessage }
-	var headline struct{ Level string }
+	var summary struct{ Level string }
 	_, stdout, _ := s.program("status", "--output", "json")
 	wantJSON(s.t, stdout, &status)
-	if wantJSON(s.t, string(status.Headline), &headline); headline.Level != "good" {
+	if wantJSON(s.t, string(status.Headline), &summary); summary.Level != "good" {
 		return fmt.Errorf("the headline: %s", strings.Join(strings.Fields(string(status.Headline)), " "))
 	}
 	return nil

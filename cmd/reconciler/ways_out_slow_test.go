@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestSlowEveryTaskHasAWayOut does what the advice of each task says, word for word. The headline must then be good, and
-// three comparisons in a row must end with status 0.
+// TestSlowEveryTaskHasAWayOut does what the advice of each task says, word for word. The status summary must then be good, and
+// three reconciliations in a row must end with status 0.
 func TestSlowEveryTaskHasAWayOut(t *testing.T) {
 	t.Parallel()
 	// They mostly wait for the daemon's jobs, so more run at once than there are cores.

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// wayOut stages one kind of task or finding, and says which steps of its advice a person takes. The commands come from
+// wayOut stages one kind of task or finding, and says which steps of its advice an operator takes. The commands come from
 // the advice itself. TestSlowEveryTaskHasAWayOut plays them all.
 type wayOut struct {
 	kind, cause string // the cause is needed where it changes the advice
@@ -74,12 +74,12 @@ func typedThen(do func(*troubledShop)) step {
 	}
 }
 
-// either types one of the commands between which the step lets a person choose, counted from 1.
+// either types one of the commands between which the step lets an operator choose, counted from 1.
 func either(n int) step {
 	return func(s *troubledShop, commands []string) { typed(s, commands[n-1:n]) }
 }
 
-// quotedCommand matches what a person can type: the program, SQL and Redis commands.
+// quotedCommand matches what an operator can type: the program, SQL and Redis commands.
 var quotedCommand = regexp.MustCompile("`((?:reconciler|SELECT|CALL|PEXPIREAT) [^`]+)`")
 
 func commandsOf(step string) (commands []string) {

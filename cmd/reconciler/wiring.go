@@ -72,7 +72,7 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 	return do(cmd.Context(), store)
 }
 
-// withScopes runs do with PostgreSQL and Redis. They are not guarded: a person may
+// withScopes runs do with PostgreSQL and Redis. They are not guarded: an operator may
 // create, pause and close scopes in either mode.
 func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *sales.Manager, config.Config) error) error {
 	return a.withScopesIf(cmd, (*stores.Redis).Ping, do)

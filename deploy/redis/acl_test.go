@@ -20,7 +20,7 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -374,7 +374,7 @@ func TestDaemonRole(t *testing.T) {
 		}
 		s.mayNot("seckill-daemon", []any{"set", "seckill:other", "1"}, []any{"publish", "other", "x"}, []any{"rename", s.scope.StockKey(), s.scope.MetaKey()})
 		for _, n := range prober.Nodes(t.Context(), redisstore.Full) { // refused commands are only reported
-			if n.Role == probe.RoleMaster && (n.Settings == nil || n.Settings.AllRights || n.Refused["CONFIG GET"] == nil) {
+			if n.Role == servicehealth.RoleMaster && (n.Settings == nil || n.Settings.AllRights || n.Refused["CONFIG GET"] == nil) {
 				t.Errorf("%s: %+v, refused %v", n.Addr, n.Settings, n.Refused)
 			}
 		}
@@ -400,8 +400,8 @@ func TestEachLackedRightIsNamed(t *testing.T) {
 		expect := func(right string) {
 			t.Helper()
 			for _, n := range prober.Nodes(t.Context(), redisstore.Full) {
-				if n.Err != nil || n.RightsErr != nil || slices.Contains(n.LackedRights, right) == (right == "") || right == "" && len(n.LackedRights) > 0 {
-					t.Errorf("%s without %q: lacks %q, %v, %v", n.Addr, right, n.LackedRights, n.Err, n.RightsErr)
+				if n.Err != nil || n.PermissionsErr != nil || slices.Contains(n.LackedPermissions, right) == (right == "") || right == "" && len(n.LackedPermissions) > 0 {
+					t.Errorf("%s without %q: lacks %q, %v, %v", n.Addr, right, n.LackedPermissions, n.Err, n.PermissionsErr)
 				}
 			}
 		}

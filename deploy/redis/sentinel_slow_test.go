@@ -45,7 +45,7 @@ func TestSlowSentinelFailsOverUnderTheACLFile(t *testing.T) {
 		admin := redis.NewClient(&redis.Options{Addr: server.Addr(), Username: "admin", Password: password, ReadTimeout: stacktest.Patience})
 		t.Cleanup(func() { _ = admin.Close() })
 		must(admin.Do(ctx, "acl", "setuser", "default", "off").Err())
-		must(admin.Do(ctx, "client", "kill", "user", "default").Err()) // open connections would keep their rights
+		must(admin.Do(ctx, "client", "kill", "user", "default").Err()) // open connections would keep their permissions
 		admins = append(admins, admin)
 	}
 	master, replica := admins[0], admins[1]

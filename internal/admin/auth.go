@@ -100,7 +100,7 @@ func (a *Auth) Public() Public { return a.opts.Public }
 const (
 	wrongPerSecond = 1
 	wrongBurst     = 20
-	// ActorHeader names the person behind a program's change, for the audit trail.
+	// ActorHeader names the operator behind a program's change, for the audit trail.
 	ActorHeader = "Reconciler-Actor"
 	// FormToken is the field of a form that proves that it is one of ours.
 	FormToken      = "form_token"
@@ -297,9 +297,9 @@ func (a *Auth) Named(r *http.Request) bool { return a.opts.Proxy.names(r) }
 type Proxy struct {
 	// Addresses are where its connections come from.
 	Addresses []netip.Prefix
-	// UserHeader names the person that it has signed in; empty: it only ends TLS.
+	// UserHeader names the operator that it has signed in; empty: it only ends TLS.
 	UserHeader string
-	// RoleHeader lists that person's roles or groups in one line, with commas between them.
+	// RoleHeader lists that operator's roles or groups in one line, with commas between them.
 	RoleHeader string
 	// ReadRoles and ChangeRoles are the entries of that list that give [RoleRead] and [RoleChange].
 	ReadRoles, ChangeRoles []string
@@ -320,7 +320,7 @@ func (p Proxy) names(r *http.Request) bool {
 	return p.UserHeader != "" && r.Header.Get(p.UserHeader) != "" && p.sent(r)
 }
 
-// caller is the person whom the proxy names.
+// caller is the operator whom the proxy names.
 func (p Proxy) caller(r *http.Request) (Caller, error) {
 	// A second line of either header means that the proxy has added its own to one that the client sent.
 	names := r.Header.Values(p.UserHeader)
@@ -330,7 +330,7 @@ func (p Proxy) caller(r *http.Request) (Caller, error) {
 	caller := Caller{Actor: names[0], Verified: true}
 	for role := range strings.SplitSeq(r.Header.Get(p.RoleHeader), ",") {
 		switch role = strings.TrimSpace(role); {
-		case role == "": // an empty entry in the settings must not match a person who has no role
+		case role == "": // an empty entry in the settings must not match an operator who has no role
 		case slices.Contains(p.ChangeRoles, role):
 			caller.Role = RoleChange
 		case slices.Contains(p.ReadRoles, role):

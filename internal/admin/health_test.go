@@ -29,7 +29,7 @@ func TestHealthFailsOnlyForStalledJobs(t *testing.T) {
 	}
 }
 
-// A load balancer must keep the console while services are away and jobs stall.
+// A load balancer must keep the console while services are down and jobs stall.
 func TestServingAsksNobody(t *testing.T) {
 	s := New(Options{
 		Stalled: func() error { return errors.New("stalled") },

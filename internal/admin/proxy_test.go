@@ -33,7 +33,7 @@ const (
 	otherPeer = "192.0.2.32:4000"
 )
 
-func TestOnlyTheProxyNamesPeople(t *testing.T) {
+func TestOnlyTheProxyNamesOperators(t *testing.T) {
 	a := testAuth(behindProxy)
 	ann := []string{"X-User", "ann", "X-Groups", "staff, on call,support"}
 	token := []string{"Authorization", "Bearer " + readToken}
@@ -80,8 +80,8 @@ func TestOnlyTheProxyNamesPeople(t *testing.T) {
 	}
 }
 
-// The proxy adds its headers to whatever the browser sends, so its people need a form's token too.
-func TestFormsOfPeopleWhomTheProxyNames(t *testing.T) {
+// The proxy adds its headers to whatever the browser sends, so its operators need a form's token too.
+func TestFormsOfOperatorsWhomTheProxyNames(t *testing.T) {
 	as := func(name string, more ...string) func(*http.Request) {
 		return from(proxyPeer, append(more, "X-User", name, "X-Groups", "on call")...)
 	}

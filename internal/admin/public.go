@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Public is the address at which people reach the server through a proxy. The zero value says that there is none.
+// Public is the address at which operators reach the server through a proxy. The zero value says that there is none.
 //
 // Handlers know only their own paths, such as /tasks. The server takes the public path off requests and puts it
 // before redirects.

@@ -110,7 +110,7 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	serving(w, r)
 }
 
-// serving tells a load balancer that pages can be served. It asks no service: the console is needed most while one is away.
+// serving tells a load balancer that pages can be served. It asks no service: the console is needed most while one is down.
 func serving(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = w.Write([]byte("ok\n")) // the client may be gone

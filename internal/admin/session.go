@@ -44,7 +44,7 @@ type session struct {
 	Until time.Time `json:"until"`
 }
 
-// sessions remembers what the store has said, so that sessions work while it is away.
+// sessions remembers what the store has said, so that sessions work while it is down.
 type sessions struct {
 	store    SessionStore
 	patience time.Duration
@@ -68,7 +68,7 @@ func (s *sessions) ask(ctx context.Context, call func(context.Context) error) {
 	if resting {
 		return
 	}
-	// A caller who hangs up must not make the store look as if it were away.
+	// A caller who hangs up must not make the store look as if it were down.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.patience)
 	defer cancel()
 	if call(ctx) == nil {
@@ -117,7 +117,7 @@ func (s *sessions) codec(ctx context.Context, token Token) *securecookie.SecureC
 	return securecookie.New(s.derive(ctx, "session", token.String()), nil).MaxAge(0).SetSerializer(securecookie.JSONEncoder{})
 }
 
-// formToken is for a person who has no session, because the proxy names them.
+// formToken is for an operator who has no session, because the proxy names them.
 func (s *sessions) formToken(ctx context.Context, actor string) string {
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(s.derive(ctx, "form", actor))
 }
@@ -158,7 +158,7 @@ func (s *sessions) remember(ended session) {
 // ErrSecretUnknown means that sessions hold only in this process for now.
 var ErrSecretUnknown = errors.New("the secret of sessions could not be read from PostgreSQL or written to it")
 
-// Prepare fetches the secret of sessions, so that they work if the store goes away before the first request. After
+// Prepare fetches the secret of sessions, so that they work if the store goes down before the first request. After
 // [ErrSecretUnknown], later requests try again.
 func (a *Auth) Prepare(ctx context.Context) error {
 	if !a.Open() {

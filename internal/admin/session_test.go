@@ -92,7 +92,7 @@ func TestSessionsEnd(t *testing.T) {
 	})
 }
 
-func TestSessionsWhileTheStoreIsAway(t *testing.T) {
+func TestSessionsWhileTheStoreIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared := newStore("drawn once")
 		first, second, late := testAuth(on(shared)), testAuth(on(shared)), testAuth(on(shared))

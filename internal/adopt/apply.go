@@ -103,7 +103,7 @@ func (a *applying) run(ctx context.Context, paragraph string) error {
 	for end := time.Now().Add(lockPatience); ; time.Sleep(lockPause) {
 		_, err := a.conn.PgConn().Exec(ctx, paragraph).ReadAll()
 		refused, _ := errors.AsType[*pgconn.PgError](err)
-		busy := refused != nil && (refused.Code == "55P03" || refused.Code == "40P01") // lock time-out, deadlock
+		busy := refused != nil && (refused.Code == "55P03" || refused.Code == "40P01") // lock timeout, deadlock
 		switch first, _, _ := strings.Cut(statement, "\n"); {
 		case err == nil:
 			return nil
@@ -118,7 +118,7 @@ func (a *applying) run(ctx context.Context, paragraph string) error {
 	}
 }
 
-// command runs as the owner of the schema, so that nothing of ours has the rights of the privileged login.
+// command runs as the owner of the schema, so that nothing of ours has the permissions of the privileged login.
 func (a *applying) command(ctx context.Context, command string) error {
 	var owner string
 	var searchPath *string // if setup.sql has set one

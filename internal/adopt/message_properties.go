@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
 // propertiesAndRoutes writes rocketmq.properties and rocketmq.routes. Properties that need an operator's confirmation
 // stand as a comment in a route of their activity, so they take no effect in an unattended installation.
 func (p Plan) propertiesAndRoutes(m config.RocketMQ) string {
-	proposals := map[string]*controls.PropertyProposal{}
+	proposals := map[string]*sanitycheck.PropertyProposal{}
 	for _, r := range p.Found.Routes {
 		for _, activity := range r.Activities {
 			proposals[activity] = r.Properties[activity]
@@ -47,7 +47,7 @@ func (p Plan) propertiesAndRoutes(m config.RocketMQ) string {
 }
 
 // sharedProperties returns the properties that all activities take from their reservations alike, or nil.
-func sharedProperties(proposals map[string]*controls.PropertyProposal) (shared config.Properties) {
+func sharedProperties(proposals map[string]*sanitycheck.PropertyProposal) (shared config.Properties) {
 	for _, p := range proposals {
 		if p == nil || len(p.Constants)+len(p.ToStore) > 0 || shared != nil && !maps.Equal(shared, p.Route.Properties) {
 			return nil
@@ -57,7 +57,7 @@ func sharedProperties(proposals map[string]*controls.PropertyProposal) (shared c
 	return shared
 }
 
-func (p Plan) routeToConfirm(m config.RocketMQ, activity string, proposal *controls.PropertyProposal) string {
+func (p Plan) routeToConfirm(m config.RocketMQ, activity string, proposal *sanitycheck.PropertyProposal) string {
 	const comment = "      #"
 	text := "    - activities: " + flow([]string{activity}) + "\n"
 	if at := m.RouteOf(activity); at > 0 {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 )
 
 func TestConstantPropertiesApplyOnlyOnceConfirmed(t *testing.T) {
-	plan := func(proposals map[string]*controls.PropertyProposal) string {
+	plan := func(proposals map[string]*sanitycheck.PropertyProposal) string {
 		p := Plan{Settings: config.Loaded{Config: config.Default()}, Found: &check.Result{Routes: []check.Route{
 			{Topic: "main", Activities: []string{"1"}, Properties: proposals},
 			{Topic: "other", Activities: []string{"2", "3"}, Properties: proposals},
@@ -37,14 +37,14 @@ func TestConstantPropertiesApplyOnlyOnceConfirmed(t *testing.T) {
 		}
 	}
 
-	constant := &controls.PropertyProposal{Route: config.Route{Properties: config.Properties{"t": "7"}}, Constants: []string{"t"}, Differences: []string{"property t is missing"}}
-	text := plan(map[string]*controls.PropertyProposal{"1": constant, "2": constant})
+	constant := &sanitycheck.PropertyProposal{Route: config.Route{Properties: config.Properties{"t": "7"}}, Constants: []string{"t"}, Differences: []string{"property t is missing"}}
+	text := plan(map[string]*sanitycheck.PropertyProposal{"1": constant, "2": constant})
 	if strings.Count(text, warningWord) != 2 || strings.Contains(text, markWord) || !strings.Contains(text, "property t is missing") {
 		t.Errorf("want one warning for each activity, and no question:\n%s", text)
 	}
 	wantLoaded(text, "main{} other{} other{}")
 	wantLoaded(strings.ReplaceAll(text, "# properties", "properties"), `main{"t":"7"} other{"t":"7"} other{}`)
 
-	stored := &controls.PropertyProposal{Route: config.Route{Properties: config.Properties{"t": "${t}"}}}
-	wantLoaded(plan(map[string]*controls.PropertyProposal{"1": stored, "2": stored, "3": stored}), `main{"t":"${t}"} other{"t":"${t}"} other{"t":"${t}"}`)
+	stored := &sanitycheck.PropertyProposal{Route: config.Route{Properties: config.Properties{"t": "${t}"}}}
+	wantLoaded(plan(map[string]*sanitycheck.PropertyProposal{"1": stored, "2": stored, "3": stored}), `main{"t":"${t}"} other{"t":"${t}"} other{"t":"${t}"}`)
 }

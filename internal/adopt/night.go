@@ -11,7 +11,7 @@ import (
 )
 
 // zoneSettings are the lines for time_zone and reconcile.deep. The default of the latter is at night only in UTC, and a
-// deep comparison should not meet the day's buyers. databaseZone is the TimeZone of the orders' database.
+// deep reconciliation should not meet the day's buyers. databaseZone is the TimeZone of the orders' database.
 func (p Plan) zoneSettings(databaseZone string) string {
 	given := func(key string) bool {
 		return slices.ContainsFunc(p.Settings.Settings(), func(s config.Setting) bool { return s.Key == key && s.Origin != "" })

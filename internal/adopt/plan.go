@@ -1,6 +1,6 @@
 // Package adopt writes the plan that installs the reconciler beside a shop, and carries it out.
 //
-// A plan is four files that a person can read and edit. Nothing else passes from the plan to its execution.
+// A plan is four files that an operator can read and edit. Nothing else passes from the plan to its execution.
 package adopt
 
 import (
@@ -30,10 +30,10 @@ const (
 
 var files = []string{ConfigFile, OrdersFile, SetupFile, UndoFile}
 
-// markWord begins a comment that says what a person has yet to decide.
+// markWord begins a comment that says what an operator has yet to decide.
 const markWord = "DECIDE:"
 
-// warningWord begins a comment that a person should read. It does not block `adopt apply`.
+// warningWord begins a comment that an operator should read. It does not block `adopt apply`.
 const warningWord = "WARNING:"
 
 // Plan is what a plan is made from.

@@ -28,7 +28,7 @@ type setup struct {
 	Table   *ordertable.Table   // of the reservation ids
 	Lookups []ordertable.Source // the other tables that the view reads
 	Indexed []string            // the tables that get an index
-	// SearchPath is set if a person's SELECT may rely on schemas that the privileged login does not search.
+	// SearchPath is set if an operator's SELECT may rely on schemas that the privileged login does not search.
 	SearchPath string
 	Indexes    []index
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -35,17 +35,17 @@ func (s *shop) sellOne() string {
 // compareWithTasks compares as the daemon does, with its tasks and without repairs.
 func (s *shop) compareWithTasks(deep bool) *reconcile.Report {
 	s.t.Helper()
-	runner := runs.Runner{
-		Reconciler: runs.Reconciler(s.daemon.Redis, s.daemon.Postgres), Store: s.daemon.Postgres, Locks: s.config.Postgres, Holder: "test",
+	runner := reconcilerun.Runner{
+		Reconciler: reconcilerun.Reconciler(s.daemon.Redis, s.daemon.Postgres), Store: s.daemon.Postgres, Locks: s.config.Postgres, Holder: "test",
 	}
-	out, err := runner.Run(s.t.Context(), runs.Request{Options: reconcile.Options{Deep: deep, Settle: s.config.Reconcile.Settle}, Tasks: true, Actor: "test"})
+	out, err := runner.Run(s.t.Context(), reconcilerun.Request{Options: reconcile.Options{Deep: deep, Settle: s.config.Reconcile.Settle}, Tasks: true, Actor: "test"})
 	if err = errors.Join(err, out.NotStored); err != nil {
 		s.t.Fatal(err)
 	}
 	return out.Report
 }
 
-// wantDrift makes a quick or deep comparison, which must find exactly these checks as drift.
+// wantDrift makes a quick or deep reconciliation, which must find exactly these checks as drift.
 func (s *shop) wantDrift(deep bool, checks ...string) *reconcile.Report {
 	s.t.Helper()
 	report := s.compareWithTasks(deep)
@@ -62,7 +62,7 @@ func (s *shop) wantDrift(deep bool, checks ...string) *reconcile.Report {
 	return report
 }
 
-// wantAccepted checks that quick and deep comparisons are consistent, list the subjects, and leave no task.
+// wantAccepted checks that quick and deep reconciliations are consistent, list the subjects, and leave no task.
 func (s *shop) wantAccepted(subjects ...string) {
 	s.t.Helper()
 	for _, deep := range []bool{false, true} {

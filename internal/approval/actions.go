@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -21,7 +21,7 @@ func (r *Result) set(o Outcome, detail texts.Text) { r.Outcome, r.Detail = o, de
 func (r *Result) failed(err error) { r.set(Failed, texts.Say("approval.error", "error", err)) }
 
 func (r *Result) judge(applied []reservation.Applied) {
-	switch last := pass.Deciding(applied); {
+	switch last := worker.Deciding(applied); {
 	case last.Result == reservation.Failed:
 		r.failed(fmt.Errorf("%s: %w", last.Effect.Op, last.Err))
 	case last.Result == reservation.Changed:
@@ -81,8 +81,8 @@ func (r *Result) restored(reply redisstore.Restored) {
 		r.failed(reply.Err)
 	case reply.Code == lua.RestoreWithUnit:
 		r.set(Applied, texts.Say("approval.unit_taken"))
-		if marker := reply.PreviousMarker; marker != "" && marker != r.ID {
-			r.Detail = texts.Clauses(r.Detail, texts.Say("approval.other_marker", "id", marker))
+		if userKey := reply.PreviousMarker; userKey != "" && userKey != r.ID {
+			r.Detail = texts.Clauses(r.Detail, texts.Say("approval.other_marker", "id", userKey))
 		}
 	case reply.Code == lua.RestoreHashOnly && reply.Status == reservation.StatusReleased:
 		r.set(Applied, texts.Say("approval.released_again"))
@@ -102,44 +102,44 @@ func (r *Result) restored(reply redisstore.Restored) {
 func releaseStep(reason string) step {
 	return step{Release, func(a *Approver, ctx context.Context, w *work, results []*Result) {
 		fenced := a.fence(ctx, w, results, reason)
-		cases := make([]pass.Case, len(fenced))
+		cases := make([]worker.Case, len(fenced))
 		for i, r := range fenced {
 			s := w.subjects[r.ID]
 			cases[i] = releaseCase(s, reservation.Path(s.Reservation.Status, reservation.StatusReleasePending), reason)
 		}
-		a.giveBack(ctx, fenced, cases)
+		a.release(ctx, fenced, cases)
 	}}
 }
 
 // releaseCase is a release as the gate and the scripts take it.
-func releaseCase(s subject, path []reservation.Status, reason string) pass.Case {
+func releaseCase(s subject, path []reservation.Status, reason string) worker.Case {
 	index := reservation.ReservationExpiry
 	if !s.InExpiry && s.InPending {
 		index = reservation.SendPending
 	}
-	return pass.Case{
+	return worker.Case{
 		Input: reservation.Input{Member: s.Member, Orders: s.orders, NowMS: s.nowMS}, Index: index,
 		Action: reservation.Action{Verb: reservation.VerbRelease, Path: path, Cause: reason, DeferMS: s.nowMS},
 	}
 }
 
-// controlled refuses the releases that a failed control holds back, and returns the others.
-func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) []*Result {
-	if a.Controls == nil || len(results) == 0 {
+// passSanityChecks refuses the releases that a failed sanity check holds back, and returns the others.
+func (a *Approver) passSanityChecks(ctx context.Context, w *work, results []*Result) []*Result {
+	if a.SanityChecks == nil || len(results) == 0 {
 		return results
 	}
-	cases := make([]pass.Case, len(results))
+	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		cases[i] = releaseCase(w.subjects[r.ID], nil, "")
 		if a.remedy.beyondLimit && r.Action == Release { // these rest on their messages too
 			cases[i].Input.Messages = w.subjects[r.ID].messages
 		}
 	}
-	tally := pass.NewTally()
-	_, held := a.Controls.Hold(ctx, cases, tally)
-	pass.Finish(ctx, a.Postgres, tally)
+	tally := worker.NewTally()
+	_, held := a.SanityChecks.Hold(ctx, cases, tally)
+	worker.Finish(ctx, a.Postgres, tally)
 	return slices.DeleteFunc(slices.Clone(results), func(r *Result) bool {
-		if !slices.ContainsFunc(held, func(c pass.Case) bool { return c.Member().ID == r.ID }) {
+		if !slices.ContainsFunc(held, func(c worker.Case) bool { return c.Member().ID == r.ID }) {
 			return false
 		}
 		if r.set(Refused, texts.Say("approval.control_failed")); tally.Err() != nil {
@@ -151,7 +151,7 @@ func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) [
 
 // fence returns the results whose fence stands. An order that was faster wins.
 func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason string) []*Result {
-	results = a.controlled(ctx, w, results)
+	results = a.passSanityChecks(ctx, w, results)
 	exempt := a.remedy.beyondLimit || w.plan.exemptByMax()
 	if exempt {
 		results = a.exempt(ctx, w, results)
@@ -160,14 +160,14 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 		return nil
 	}
 	byID := map[string]*Result{}
-	cases := make([]pass.Case, len(results))
+	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		byID[r.ID] = r
 		cases[i] = releaseCase(w.subjects[r.ID], nil, reason)
 		cases[i].BeyondLimit = exempt
 		r.set(Refused, texts.Say("approval.no_writes"))
 	}
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	fenced := a.compensator().Fence(ctx, cases, tally)
 	var won []*Result
 	for _, c := range fenced.Won {
@@ -192,14 +192,14 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 	return won
 }
 
-func (a *Approver) giveBack(ctx context.Context, results []*Result, cases []pass.Case) {
-	for i, applied := range a.compensator().GiveBack(ctx, cases, pass.NewTally()) {
+func (a *Approver) release(ctx context.Context, results []*Result, cases []worker.Case) {
+	for i, applied := range a.compensator().GiveBack(ctx, cases, worker.NewTally()) {
 		results[i].judge(applied)
 	}
 }
 
 func (a *Approver) compensator() *compensator.Compensator {
-	return &compensator.Compensator{Worker: pass.Worker{Actor: &pass.Actor{Effects: a.keeper()}}, Gate: a.Gate, Events: a.Redis}
+	return &compensator.Compensator{Worker: worker.Worker{Actor: &worker.Actor{Effects: a.keeper()}}, Gate: a.Gate, Events: a.Redis}
 }
 
 func refusal(script string, code any) texts.Text {
@@ -208,7 +208,7 @@ func refusal(script string, code any) texts.Text {
 
 // Resender sends the messages of reservations once more (package scanner).
 type Resender interface {
-	SendAgain(ctx context.Context, cases []pass.Case, tally *pass.Tally) map[string]reservation.SendResult
+	SendAgain(ctx context.Context, cases []worker.Case, tally *worker.Tally) map[string]reservation.SendResult
 }
 
 // resendable proposes to send the subject's message again, if the daemon can build it.
@@ -226,15 +226,15 @@ func (a *Approver) resendable(s subject) (Action, texts.Text) {
 
 // resend sends the messages again. The claim lets at most one of all their copies become an order.
 func (a *Approver) resend(ctx context.Context, w *work, results []*Result) {
-	if results = a.controlled(ctx, w, results); len(results) == 0 {
+	if results = a.passSanityChecks(ctx, w, results); len(results) == 0 {
 		return
 	}
-	cases := make([]pass.Case, len(results))
+	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
 		cases[i].Input = reservation.Input{Member: s.Member, Orders: s.orders, NowMS: s.nowMS, Policy: a.Policy}
 	}
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	sent := a.Resender.SendAgain(ctx, cases, tally)
 	for _, r := range results {
 		switch result, tried := sent[r.ID]; {

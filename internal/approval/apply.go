@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrHeld means that a person holds the scope, so nothing in it may change.
+// ErrHeld means that an operator holds the scope, so nothing in it may change.
 var ErrHeld = errors.New("the scope is held: see `reconciler scope list`")
 
 // applyPage is kept small, so that little time passes between checking a reservation and changing it.
@@ -144,7 +144,7 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 		return fmt.Errorf("%s: %w", plan.Scope, ErrHeld)
 	}
 	if !slices.ContainsFunc(proposals, func(p Proposal) bool { return p.Action.movesStock() }) {
-		return authority.New(a.Postgres, a.Redis).MayChange(ctx)
+		return pgauthority.New(a.Postgres, a.Redis).MayChange(ctx)
 	}
 	if err := a.Gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)

@@ -13,9 +13,9 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -23,9 +23,9 @@ var all = approval.Selection{}
 
 func only(id string) approval.Selection { return approval.Selection{Reservations: []string{id}} }
 
-// An orphan with an order is restored. One without is fenced, adopted and given back.
+// An orphan with an order is restored. One without is fenced, adopted and released.
 // Orphans are found through the indexes, not through the task's sample. A second approval changes nothing.
-func TestOrphansAreRestoredOrGivenBack(t *testing.T) {
+func TestOrphansAreRestoredOrReleased(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	ordered, lost, fenced := s.reserve(), s.reserve("ENQUEUED"), s.reserve()
@@ -79,7 +79,7 @@ func TestOrphansAreRestoredOrGivenBack(t *testing.T) {
 	report = s.mustApprove(again, only(lost))
 	wantOutcomes(t, report, map[approval.Outcome]int{approval.Nothing: 1})
 	s.wantStock(units-2, 2, 2)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // A restored hash has the fields that the contract requires.
@@ -105,7 +105,7 @@ func TestRestoredHashIsAReservationAgain(t *testing.T) {
 }
 
 // An orphan's user is never guessed. Without its request result, the orphan is neither changed nor fenced.
-func TestOrphanWithoutRequestStaysWithThePerson(t *testing.T) {
+func TestOrphanWithoutRequestStaysWithTheOperator(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	id := s.reserve("ENQUEUED")
@@ -120,7 +120,7 @@ func TestOrphanWithoutRequestStaysWithThePerson(t *testing.T) {
 	s.wantStock(units-1, 1, 0)
 }
 
-// A request result that outlived a release proves no deduction. So no orphan of the scope is restored until a person
+// A request result that outlived a release proves no deduction. So no orphan of the scope is restored until an operator
 // has decided order_after_release. An orphan with contradictory evidence cannot be approved at all.
 func TestOrphansThatStay(t *testing.T) {
 	t.Parallel()
@@ -169,7 +169,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Applied: 1})
 		s.wantStatus(id, reservation.StatusOrderCreated)
 		s.wantStock(units-1, 1, 0)
-		s.keepsPromises()
+		s.keepsGuarantees()
 	})
 	t.Run("hash reappears", func(t *testing.T) {
 		t.Parallel()
@@ -184,7 +184,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		if s.claim(id) != "" {
 			t.Errorf("it was claimed %s", s.claim(id))
 		}
-		s.keepsPromises()
+		s.keepsGuarantees()
 	})
 	t.Run("hash reappears behind the last look", func(t *testing.T) {
 		t.Parallel()
@@ -195,7 +195,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrphanMember), all), map[approval.Outcome]int{approval.Moved: 1})
 		s.wantStatus(id, reservation.StatusEnqueued) // fenced now: the daemon releases it by row 8
 		s.wantStock(units-1, 1, 0)
-		s.keepsPromises()
+		s.keepsGuarantees()
 	})
 	t.Run("order appears behind the last look", func(t *testing.T) {
 		t.Parallel()
@@ -205,7 +205,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		report := s.mustApprove(s.task(reservation.TaskEvidenceStuck), only(id))
 		wantOutcomes(t, report, map[approval.Outcome]int{approval.Moved: 1})
 		s.wantStatus(id, reservation.StatusEnqueued)
-		s.keepsPromises()
+		s.keepsGuarantees()
 	})
 	t.Run("unit sold", func(t *testing.T) {
 		t.Parallel()
@@ -235,12 +235,12 @@ type behind struct {
 	do func()
 }
 
-func (b behind) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) compensator.Fenced {
+func (b behind) Fence(ctx context.Context, cases []worker.Case, tally *worker.Tally) compensator.Fenced {
 	b.do()
 	return b.Gate.Fence(ctx, cases, tally)
 }
 
-// A confirmation that the policy leaves to a person moves no stock.
+// A confirmation that the policy leaves to an operator moves no stock.
 func TestConfirmByHand(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, func(c *config.Config) { c.Fencer.Confirm = reservation.ConfirmManual })
@@ -255,7 +255,7 @@ func TestConfirmByHand(t *testing.T) {
 	if s.state(task) != pgstore.TaskResolved {
 		t.Errorf("the task is %s", s.state(task))
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // An order after a release takes its unit back only once, even if two operators approve.
@@ -341,7 +341,7 @@ func TestTwoOperatorsHaveOneEffect(t *testing.T) {
 	wantOnce(t, s.together(s.task(reservation.TaskEvidenceStuck), only(id)), id)
 	s.wantStatus(id, reservation.StatusReleased)
 	s.wantStock(units, 0, 1)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // Two operators adopt the same orphans, and each unit comes back once.
@@ -363,7 +363,7 @@ func TestTwoOperatorsAdoptTheSameOrphans(t *testing.T) {
 	}
 	s.wantStatus(restored, reservation.StatusOrderCreated)
 	s.wantStock(units-1, 1, 8)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // Gateways are told of a unit that came free, and of the last one taken.
@@ -422,7 +422,7 @@ func TestForceSettleOfOneReservation(t *testing.T) {
 	if s.state(task) != pgstore.TaskOpen {
 		t.Error("others may stand behind the task, and it is decided")
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // messages is a fake RocketMQ. The tests of package daemon read the real dead-letter topic.
@@ -458,7 +458,7 @@ func TestDeadLetterIsReleasedNow(t *testing.T) {
 		t.Error("what could not be told may stand behind the task, and it is decided")
 	}
 	s.wantStock(units-2, 2, 1)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // No stock moves without the trigger, in a held scope, during a halt or in mode observe. Nothing is left half done.
@@ -555,7 +555,7 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 	}
 }
 
-// A paused scope sells nothing, but its units can still be given back.
+// A paused scope sells nothing, but its units can still be released.
 func TestPausedScopeIsRepaired(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -564,7 +564,7 @@ func TestPausedScopeIsRepaired(t *testing.T) {
 	s.redis.HSet(t.Context(), s.scope.MetaKey(), "state", "PAUSED")
 	wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrphanMember), all), map[approval.Outcome]int{approval.Applied: 1})
 	s.wantStock(units, 0, 1)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // An unreachable PostgreSQL is no evidence: nothing is proposed or done.
@@ -590,7 +590,7 @@ func TestPostgresUnreachable(t *testing.T) {
 
 // PostgreSQL goes down between the audit row and the fence.
 // The reservation is unchanged, and the audit trail shows that a repair began.
-func TestPostgresGoesAwayBeforeTheFence(t *testing.T) {
+func TestPostgresGoesDownBeforeTheFence(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	id := s.reserve("ENQUEUED")
@@ -608,7 +608,7 @@ func TestPostgresGoesAwayBeforeTheFence(t *testing.T) {
 	}
 }
 
-func TestApprovalNeedsAPersonAndAReason(t *testing.T) {
+func TestApprovalNeedsAnOperatorAndAReason(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.orphan(s.reserve())
@@ -640,7 +640,7 @@ func TestSelectionIsBounded(t *testing.T) {
 		t.Error("the task stays")
 	}
 	s.wantStock(units, 0, 3)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // Kinds without an action say what to do instead. A task that halts releases cannot be rejected.

@@ -30,14 +30,14 @@ type Gate interface {
 // Approver proposes and applies repairs. It is safe beside the daemon and other approvers, because every
 // script checks its precondition. With guarded stores it changes nothing in mode observe.
 type Approver struct {
-	Redis    *redisstore.Store
-	Postgres *pgstore.Store
-	Messages Messages
-	Resender Resender
-	Gate     Gate
-	Controls Controls // nil: none
-	Policy   reservation.Policy
-	// Settle is the time between two looks at what contradicts.
+	Redis        *redisstore.Store
+	Postgres     *pgstore.Store
+	Messages     Messages
+	Resender     Resender
+	Gate         Gate
+	SanityChecks SanityChecks // nil: none
+	Policy       reservation.Policy
+	// Settle is the time between two checks at what contradicts.
 	Settle time.Duration
 	// Config decides who gets the units that an approval frees.
 	Config config.Config
@@ -94,5 +94,5 @@ func CheckUnseen(t pgstore.Task, sel Selection) error {
 	return err
 }
 
-// advice says what a person does about a task without an action.
+// advice says what an operator does about a task without an action.
 func advice(t pgstore.Task) string { return texts.Sentences(texts.Kind(t.Kind, t.About()).Steps...).EN }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -28,7 +28,7 @@ func (q *deadLetterQueue) Gather(ctx context.Context, nowMS int64, queries []res
 }
 
 // SendAgain records the send as the dispatcher does, which outdates a shared search.
-func (q *deadLetterQueue) SendAgain(ctx context.Context, cases []pass.Case, tally *pass.Tally) map[string]reservation.SendResult {
+func (q *deadLetterQueue) SendAgain(ctx context.Context, cases []worker.Case, tally *worker.Tally) map[string]reservation.SendResult {
 	for _, c := range cases {
 		m := c.Member()
 		q.shop.daemon.Redis.Apply(ctx, [][]reservation.Effect{{{

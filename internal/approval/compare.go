@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -19,15 +19,15 @@ import (
 // ErrIncomplete means that some evidence for a proposal could not be read.
 var ErrIncomplete = errors.New("could not be read completely, so nothing is proposed")
 
-// comparison is a deep reconciliation that a proposal rests on.
-type comparison struct {
+// reconciliation is a deep reconciliation that a proposal rests on.
+type reconciliation struct {
 	stocks reconcile.Stocks
 	in     reconcile.Filter
 	checks []string
 	uses   string // the only check whose findings the caller uses; empty: all
 }
 
-// evidence compares every reservation of the bucket, as reconcile --deep does. See [comparison] for uses.
+// evidence compares every reservation of the bucket, as reconcile --deep does. See [reconciliation] for uses.
 func (a *Approver) evidence(ctx context.Context, scope reservation.Scope, uses string) (*reconcile.Report, error) {
 	checks := []string{reconcile.CheckCountDrift}
 	for _, c := range reconcile.Checks() {
@@ -35,16 +35,16 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope, uses s
 			checks = append(checks, c.ID)
 		}
 	}
-	return a.settledReport(ctx, comparison{stocks: anyStock{a.Redis}, in: scope.Selection(), checks: checks, uses: uses})
+	return a.settledReport(ctx, reconciliation{stocks: anyStock{a.Redis}, in: scope.Selection(), checks: checks, uses: uses})
 }
 
 // settledReport returns a fresh report whose findings have lasted for reconcile.settle. It fails unless everything
 // could be read.
-func (a *Approver) settledReport(ctx context.Context, c comparison) (*reconcile.Report, error) {
+func (a *Approver) settledReport(ctx context.Context, c reconciliation) (*reconcile.Report, error) {
 	if report := a.reportWithoutWaiting(ctx, c); report != nil {
 		return report, nil
 	}
-	report, err := a.runComparison(ctx, c, reconcile.Options{Filter: c.in, Settle: a.Settle})
+	report, err := a.runReconciliation(ctx, c, reconcile.Options{Filter: c.in, Settle: a.Settle})
 	if err != nil {
 		return nil, fmt.Errorf("compare Redis and PostgreSQL in SKU %s: %w", c.in.SKUID, err)
 	}
@@ -55,7 +55,7 @@ func (a *Approver) settledReport(ctx context.Context, c comparison) (*reconcile.
 	return report, nil
 }
 
-func (a *Approver) runComparison(ctx context.Context, c comparison, o reconcile.Options) (*reconcile.Report, error) {
+func (a *Approver) runReconciliation(ctx context.Context, c reconciliation, o reconcile.Options) (*reconcile.Report, error) {
 	r := reconcile.Reconciler{
 		Registry: a.Postgres.Registry, Stocks: c.stocks, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
 		Authority: stores.RepairGuard{Store: a.Postgres, Witness: a.Redis},
@@ -76,7 +76,7 @@ func (a *Approver) WaitingOnce(tasks []pgstore.Task) *Approver {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil {
 			shared.buckets[scope] = true
 			shared.skus[[2]string{scope.ActivityID, scope.SKUID}] = true
-			shared.anyBucket = shared.anyBucket || kind.Of(t.Kind).AboutVersion
+			shared.anyBucket = shared.anyBucket || taskkind.Of(t.Kind).AboutVersion
 		}
 	}
 	with := *a
@@ -103,8 +103,8 @@ func differenceOf(f reconcile.Finding) difference {
 	return difference{f.Scope, f.Check, f.Subject, f.Difference().Facts}
 }
 
-// reportWithoutWaiting returns nil unless all its findings are known to last. Errors are left to the comparison that waits.
-func (a *Approver) reportWithoutWaiting(ctx context.Context, c comparison) *reconcile.Report {
+// reportWithoutWaiting returns nil unless all its findings are known to last. Errors are left to the reconciliation that waits.
+func (a *Approver) reportWithoutWaiting(ctx context.Context, c reconciliation) *reconcile.Report {
 	if a.sharedWait == nil {
 		return nil
 	}
@@ -112,15 +112,15 @@ func (a *Approver) reportWithoutWaiting(ctx context.Context, c comparison) *reco
 	isNew := func(f reconcile.Finding) bool {
 		return (c.uses == "" || f.Check == c.uses) && !lasting[differenceOf(f)]
 	}
-	report, err := a.runComparison(ctx, c, reconcile.Options{Filter: c.in})
+	report, err := a.runReconciliation(ctx, c, reconcile.Options{Filter: c.in})
 	if err != nil || len(report.Incomplete) > 0 || slices.ContainsFunc(report.Findings, isNew) {
 		return nil
 	}
 	return report
 }
 
-// lastingDifferences makes the comparison's checks for all tasks, on first use.
-func (a *Approver) lastingDifferences(ctx context.Context, c comparison) map[difference]bool {
+// lastingDifferences makes the reconciliation's checks for all tasks, on first use.
+func (a *Approver) lastingDifferences(ctx context.Context, c reconciliation) map[difference]bool {
 	shared, checks := a.sharedWait, strings.Join(c.checks, ",")
 	if lasting, known := shared.lasting[checks]; known {
 		return lasting
@@ -130,7 +130,7 @@ func (a *Approver) lastingDifferences(ctx context.Context, c comparison) map[dif
 		return shared.buckets[s] || wholeSKUs && shared.skus[[2]string{s.ActivityID, s.SKUID}]
 	}
 	lasting, began := map[difference]bool{}, time.Now()
-	if report, err := a.runComparison(ctx, c, reconcile.Options{Only: ofTasks, Settle: a.Settle}); err == nil {
+	if report, err := a.runReconciliation(ctx, c, reconcile.Options{Only: ofTasks, Settle: a.Settle}); err == nil {
 		for _, f := range report.Findings {
 			lasting[differenceOf(f)] = true
 		}

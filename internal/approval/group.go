@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 )
 
-// Decision is what a person does with a task: [Approve], [Resolve], [Reject], or the name of a chosen [Action].
+// Decision is what an operator does with a task: [Approve], [Resolve], [Reject], or the name of a chosen [Action].
 type Decision string
 
 // The decisions that choose no action.
@@ -63,7 +63,7 @@ func (g Group) Excludes(t pgstore.Task) error {
 	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.HaltsForMissingOrders() && g.Decision == Resolve; {
 	case together && g.ActivityID == "":
 		return ErrHaltNeedsActivity
-	case kind.Of(t.Kind).Halts() && !together:
+	case taskkind.Of(t.Kind).Halts() && !together:
 		return ErrHaltInGroup
 	case g.ActivityID != "" && !slices.Equal(t.Activities(), []string{g.ActivityID}):
 		return ErrBeyondActivity
@@ -117,7 +117,7 @@ func (a *Approver) proposeItem(ctx context.Context, item *GroupItem, sel Selecti
 	return nil
 }
 
-// fingerprintOf changes when a task comes to stand for more than the person saw.
+// fingerprintOf changes when a task comes to stand for more than the operator saw.
 func fingerprintOf(t pgstore.Task) string {
 	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendln(nil, t.ID, t.Kind, t.Cause, t.Scope, t.Scopes, t.Count)))
 }
@@ -135,7 +135,7 @@ type GroupResult struct {
 	Err    error        // [ErrChanged] if it is no longer what was shown
 }
 
-// DecideGroup decides the tasks that the person saw, one by one, each with its own entries in the audit trail. A task
+// DecideGroup decides the tasks that the operator saw, one by one, each with its own entries in the audit trail. A task
 // that fails does not stop the others.
 func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by Act) []GroupResult {
 	results := make([]GroupResult, len(seen))

@@ -26,7 +26,7 @@ import (
 )
 
 // shop is one scope on real services.
-// Its approver has an operator's rights, and the test has direct access to Redis and PostgreSQL.
+// Its approver has an operator's permissions, and the test has direct access to Redis and PostgreSQL.
 type shop struct {
 	t        *testing.T
 	scope    reservation.Scope
@@ -196,9 +196,9 @@ func (s *shop) wantStock(available, reserved, released int64) {
 	}
 }
 
-// keepsPromises checks promises S1 and S2 of docs/learn/protocol.md for every reservation made.
+// keepsGuarantees checks guarantees S1 and S2 of docs/learn/protocol.md for every reservation made.
 // Each holds one unit, unless it is RELEASED.
-func (s *shop) keepsPromises() {
+func (s *shop) keepsGuarantees() {
 	s.t.Helper()
 	var held int64
 	for _, id := range s.ids {

@@ -9,8 +9,8 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -26,7 +26,7 @@ type orderFirst struct {
 	order func()
 }
 
-func (g orderFirst) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) compensator.Fenced {
+func (g orderFirst) Fence(ctx context.Context, cases []worker.Case, tally *worker.Tally) compensator.Fenced {
 	g.order()
 	return g.Gate.Fence(ctx, cases, tally)
 }
@@ -47,7 +47,7 @@ func TestALostOrderIsReleasedOnlyBehindAFence(t *testing.T) {
 	s.wantStatus(remade, reservation.StatusOrderCreated)
 	s.wantStatus(lost, reservation.StatusReleased)
 	s.wantStock(units-2, 2, 3)
-	s.keepsPromises()
+	s.keepsGuarantees()
 	if s.order(lost) == nil {
 		t.Error("the released reservation got an order")
 	}
@@ -61,7 +61,7 @@ func TestALostOrderIsReleasedOnlyBehindAFence(t *testing.T) {
 // broker is a fake RocketMQ that takes every message. The test of each task's advice sends to a real one.
 type broker struct{ sent []string }
 
-func (b *broker) SendAgain(_ context.Context, cases []pass.Case, _ *pass.Tally) map[string]reservation.SendResult {
+func (b *broker) SendAgain(_ context.Context, cases []worker.Case, _ *worker.Tally) map[string]reservation.SendResult {
 	results := map[string]reservation.SendResult{}
 	for _, c := range cases {
 		b.sent, results[c.Member().ID] = append(b.sent, c.Member().ID), reservation.SendResult{Outcome: reservation.SendStored}
@@ -115,5 +115,5 @@ func TestAWholeStuckTaskIsReleasedUpToMax(t *testing.T) {
 	if s.state(task) != pgstore.TaskResolved {
 		t.Error("it is still open")
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }

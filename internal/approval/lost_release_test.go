@@ -16,7 +16,7 @@ func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
 	s := newShop(t)
 	id, _ := s.orderedAfterRelease(), s.orderedAfterRelease()
 	s.compare()
-	task, marker := s.opened(reservation.TaskOrderAfterRelease), s.scope.UserKey(s.hash(id)["user_id"])
+	task, userKey := s.opened(reservation.TaskOrderAfterRelease), s.scope.UserKey(s.hash(id)["user_id"])
 	approve := func(status reservation.Status, reserved int64) {
 		t.Helper()
 		wantOutcomes(t, s.mustApprove(task, only(id)), map[approval.Outcome]int{approval.Applied: 1})
@@ -33,7 +33,7 @@ func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
 	approve(reservation.StatusOrderCreated, 1)
 
 	// The task is still open for the other one. A second loss must not cost a second unit.
-	s.redis.Del(t.Context(), s.scope.ReservationKey(id), marker)
+	s.redis.Del(t.Context(), s.scope.ReservationKey(id), userKey)
 	approve(reservation.StatusOrderCreated, 1)
 }
 
@@ -61,7 +61,7 @@ func TestProposalsForLostReleases(t *testing.T) {
 	wantActions(t, s.show(task, all), actions{unsampled: approval.RestoreReleased, traceless: approval.Restore, overtaken: approval.None})
 }
 
-// One release is missing, and the sample names it. A sale that has lost its hash and marker looks just the same.
+// One release is missing, and the sample names it. A sale that has lost its hash and user key looks just the same.
 func TestAnOrdinarySaleIsNotTakenForALostRelease(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

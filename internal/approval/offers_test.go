@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// offers.golden records what a person can do about each kind of release 0.3.0, and about each cause (KIND/CAUSE) that
+// offers.golden records what an operator can do about each kind of release 0.3.0, and about each cause (KIND/CAUSE) that
 // makes a difference. Edit a line only to change that on purpose. A new kind needs none.
 func TestReleasedKindsKeepWhatTheyOffer(t *testing.T) {
 	t.Parallel()

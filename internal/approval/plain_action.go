@@ -1,6 +1,6 @@
 package approval
 
-import "github.com/seckill/reconciler/internal/kind"
+import "github.com/seckill/reconciler/internal/taskkind"
 
 // PlainAction is the choice that a plain approval of this kind of task stands for, or "" if it has no such name.
-func PlainAction(taskKind string) Action { return remedies[kind.Of(taskKind).Remedy].plain }
+func PlainAction(taskKind string) Action { return remedies[taskkind.Of(taskKind).Remedy].plain }

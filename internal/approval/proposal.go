@@ -1,7 +1,7 @@
-// Package approval carries out the repairs that need a person's approval (docs/operate/tasks.md).
+// Package approval carries out the repairs that need an operator's approval (docs/operate/tasks.md).
 //
 // [Approver.Propose] finds a task's reservations and proposes an action for each, together with its evidence.
-// [Approver.Apply] reads the evidence again and acts only where it is unchanged. A unit is given back only after
+// [Approver.Apply] reads the evidence again and acts only where it is unchanged. A unit is released only after
 // a fence. Each action leaves two audit entries, one before and one after.
 //
 // What is proposed and done for a kind of task is its [remedy], and each remedy has a file remedy_NAME.go.
@@ -106,7 +106,7 @@ type World struct {
 	Active  bool                     `json:"order_active"`     // false for a cancelled order
 	Message reservation.MessageState `json:"message"`          // only if the action depends on it
 	Detail  string                   `json:"detail,omitempty"` // why Message is unknown
-	// Newer is another reservation that the user's marker names, if that one counts or may count.
+	// Newer is another reservation that the user key names, if that one counts or may count.
 	Newer   string       `json:"newer,omitempty"`
 	Recount *Recounting  `json:"recount,omitempty"` // of a scope
 	Offer   *OfferChange `json:"offer,omitempty"`   // of a version
@@ -154,7 +154,7 @@ type Selection struct {
 	Reservations []string // only these; empty: all of the task's
 	Scope        string   // a tag: of a task that stands for several scopes, only this one; empty: all
 	Max          int      // limit when all are selected; 0: [DefaultMax]
-	Many         bool     // a person has stated Max, so it may be more than one reservation without evidence
+	Many         bool     // an operator has stated Max, so it may be more than one reservation without evidence
 	Action       Action   // one of [Choices]; empty: the task's plain approval
 }
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -137,12 +137,12 @@ const findPage = 500
 // walk searches reservation_expiry, which holds every undecided reservation, and then any further indexes.
 func (f *search) walk(ctx context.Context, further ...reservation.Index) error {
 	for _, index := range append([]reservation.Index{reservation.ReservationExpiry}, further...) {
-		request := pass.PageRequest{Scope: f.plan.Scope, Index: index, Limit: findPage, All: true}
+		request := worker.PageRequest{Scope: f.plan.Scope, Index: index, Limit: findPage, All: true}
 		for end := false; !end; {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			reply := f.approver.Redis.Pages(ctx, []pass.PageRequest{request})[0]
+			reply := f.approver.Redis.Pages(ctx, []worker.PageRequest{request})[0]
 			if reply.Err != nil {
 				return reply.Err
 			}

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -24,7 +24,7 @@ type Recounting struct {
 
 	Undecided int64 `json:"undecided"`   // members of reservation_expiry
 	Held      int64 `json:"held"`        // units that undecided reservations and orders hold
-	ToBeTaken int64 `json:"to_be_taken"` // those of them that no unit was ever taken for, or whose unit was given back
+	ToBeTaken int64 `json:"to_be_taken"` // those of them that no unit was ever taken for, or whose unit was released
 
 	Becomes Stock `json:"becomes"`
 }
@@ -101,7 +101,7 @@ func (a *Approver) countAtRest(ctx context.Context, scope reservation.Scope) (r 
 	return r, err
 }
 
-// count computes the right stock from a complete comparison.
+// count computes the right stock from a complete reconciliation.
 func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounting, error) {
 	var r Recounting
 	var err error
@@ -254,7 +254,7 @@ func blocksRecount(f reconcile.Finding) error {
 	listed, indexRead := f.Evidence.InExpiryIndex()
 	_, deductionKnown := f.Evidence.UnitDeducted()
 	switch {
-	case !kind.Of(f.Check).AllowsRecount:
+	case !taskkind.Of(f.Check).AllowsRecount:
 		return notNow(blockedBy(f.Check, f.Scope.Reservation(), f.Subject))
 	case f.Check == reconcile.CheckOrphanMember && indexRead && !listed:
 		return notNow(texts.Say("recount.orphan", "id", f.Subject))

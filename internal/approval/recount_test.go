@@ -62,7 +62,7 @@ func (s *shop) wantFindings(want ...string) {
 	}
 }
 
-// opened is the task that the comparison opened.
+// opened is the task that the reconciliation opened.
 func (s *shop) opened(kind string) pgstore.Task {
 	s.t.Helper()
 	tag := s.scope.Tag()
@@ -165,7 +165,7 @@ func TestRecountOfABrokenInvariant(t *testing.T) {
 			}
 			s.setState(lua.StatePaused, lua.StateActive)
 			s.wantFindings(reconcile.CheckCancelledHoldsStock)
-			s.keepsPromises()
+			s.keepsGuarantees()
 			s.wantRecountAudited(broken)
 		})
 	}

@@ -14,10 +14,10 @@ import (
 )
 
 // unindexed are the reservations that hold a unit, but have neither an order nor a member in reservation_expiry. If the
-// request result is lost too, no comparison finds them, and a recount would put their units on sale.
+// request result is lost too, no reconciliation finds them, and a recount would put their units on sale.
 type unindexed struct {
 	undecided map[string]bool
-	refusal   texts.Text // why no recount may run until a person has acted
+	refusal   texts.Text // why no recount may run until an operator has acted
 }
 
 // findUnindexed lists the scope's hashes. That walks all keys of its node, so it is done for an approval and not for
@@ -68,8 +68,8 @@ func (a *Approver) noteUnindexed(ctx context.Context, scope reservation.Scope, i
 	return a.noteOrderless(ctx, scope, confirmed, records, found)
 }
 
-// noteOrderless refuses the recount for a confirmed reservation without an order, unless a person has accepted that:
-// then the comparison has counted its unit.
+// noteOrderless refuses the recount for a confirmed reservation without an order, unless an operator has accepted that:
+// then the reconciliation has counted its unit.
 func (a *Approver) noteOrderless(ctx context.Context, scope reservation.Scope, ids []string, records map[string]reservation.Record, found *unindexed) error {
 	if ids = slices.DeleteFunc(ids, func(id string) bool { return len(records[id].Orders) > 0 }); len(ids) == 0 {
 		return nil

@@ -50,7 +50,7 @@ func TestRecountCountsAnUnindexedReservation(t *testing.T) {
 	s.wantStock(units-5, 5, 1)
 }
 
-func TestRecountIsRefusedBesideAnUnindexedReservationThatNeedsAPerson(t *testing.T) {
+func TestRecountIsRefusedBesideAnUnindexedReservationThatNeedsAnOperator(t *testing.T) {
 	t.Parallel()
 	for check, damage := range map[string]func(s *shop, id string){
 		reconcile.CheckMalformedReservation: func(s *shop, id string) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -16,11 +16,11 @@ import (
 // A remedy is what `task approve` does about some kinds of task: it finds what stands behind one, reads the evidence,
 // proposes an action and carries that out. Reading again, comparing with what was shown, and auditing are common code.
 type remedy struct {
-	// helps picks the causes that it helps with. It is asked only for kinds with [kind.Traits].SomeCauses.
+	// helps picks the causes that it helps with. It is asked only for kinds with [taskkind.Traits].SomeCauses.
 	helps   func(cause string) bool
-	choices []Action // what a person can ask for by name, apart from [Accept]
+	choices []Action // what an operator can ask for by name, apart from [Accept]
 	plain   Action   // the one of them that a plain approval does anyway, if any
-	// blind: it acts without evidence, so a person must name one reservation, or state how many may lose their purchase.
+	// blind: it acts without evidence, so an operator must name one reservation, or state how many may lose their purchase.
 	blind bool
 	// beyondLimit: it makes the releases that the daemon would make but for max_release, and then lifts that halt.
 	beyondLimit bool
@@ -51,11 +51,11 @@ type step struct {
 }
 
 // remedies is filled by the files remedy_NAME.go. They do that in init, since a remedy calls code that looks remedies up.
-var remedies = map[kind.Remedy]remedy{}
+var remedies = map[taskkind.Remedy]remedy{}
 
 // remedyOf returns the task's remedy, or the zero value if there is none.
 func remedyOf(t pgstore.Task) remedy {
-	row := kind.Of(t.Kind)
+	row := taskkind.Of(t.Kind)
 	r := remedies[row.Remedy]
 	if row.SomeCauses && !r.helps(t.Cause) {
 		return remedy{}
@@ -70,13 +70,13 @@ func (a *Approver) forTask(t pgstore.Task, sel Selection) *Approver {
 	return &with
 }
 
-// choosable are the actions that a person can ask for by name, the mildest first.
+// choosable are the actions that an operator can ask for by name, the mildest first.
 var choosable = []Action{Resend, Release, Accept}
 
 // ErrUnknownAction means that no task offers an action of that name.
 var ErrUnknownAction = errors.New("the action must be accept, resend or release")
 
-// ParseAction reads the name of an action that a person can choose. The empty name is the task's plain approval.
+// ParseAction reads the name of an action that an operator can choose. The empty name is the task's plain approval.
 func ParseAction(name string) (Action, error) {
 	if name != "" && !slices.Contains(choosable, Action(name)) {
 		return "", fmt.Errorf("%.40q: %w", name, ErrUnknownAction)

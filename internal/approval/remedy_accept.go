@@ -7,27 +7,27 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Acceptance records a difference and changes no stock. It is offered beside a kind's own remedy, where
-// [kind.Traits].Accept allows it, so [Approver.Propose] and [Approver.Apply] call it directly.
+// [taskkind.Traits].Accept allows it, so [Approver.Propose] and [Approver.Apply] call it directly.
 
 func mayAccept(t pgstore.Task, closed bool) bool {
-	when := kind.Of(t.Kind).Accept
-	return when == kind.Always || closed && when == kind.OnceClosed ||
+	when := taskkind.Of(t.Kind).Accept
+	return when == taskkind.Always || closed && when == taskkind.OnceClosed ||
 		t.Kind == reconcile.CheckUnregisteredScope && t.Cause == reconcile.CauseOrdersNameIt
 }
 
 // checkOfTask is the check whose findings stand behind a task.
 func checkOfTask(t pgstore.Task) reconcile.Check {
-	id := cmp.Or(kind.Of(t.Kind).FoundBy, t.Kind)
+	id := cmp.Or(taskkind.Of(t.Kind).FoundBy, t.Kind)
 	if id == reconcile.CheckDeficit { // only a repair gives a lost reservation that name
 		id = reconcile.CheckLostReservation
 	}
@@ -39,7 +39,7 @@ func checkOfTask(t pgstore.Task) reconcile.Check {
 func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Finding, error) {
 	check := checkOfTask(t)
 	only := func(stocks reconcile.Stocks, in reconcile.Filter) (*reconcile.Report, error) {
-		return a.settledReport(ctx, comparison{stocks: stocks, in: in, checks: []string{check.ID}})
+		return a.settledReport(ctx, reconciliation{stocks: stocks, in: in, checks: []string{check.ID}})
 	}
 	var report *reconcile.Report
 	var err error
@@ -56,7 +56,7 @@ func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservati
 	if err != nil {
 		return nil, err
 	}
-	// The causes of these kinds call for opposite advice, so a person's answer to one is none to another.
+	// The causes of these kinds call for opposite advice, so an operator's answer to one is none to another.
 	byCause := t.Kind == reconcile.CheckSoldMismatch || t.Kind == reconcile.CheckUnregisteredScope
 	return slices.DeleteFunc(report.Findings, func(f reconcile.Finding) bool {
 		return f.Check != check.ID || f.Scope.Reservation() != scope || byCause && f.Cause() != t.Cause
@@ -185,7 +185,7 @@ func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Accept
 	return a.Postgres.Accept(ctx, due)
 }
 
-// settleAccepted makes undecided reservations ORDER_CREATED: they had an order, so they keep their units for good.
+// settleAccepted makes undecided reservations ORDER_CREATED: they had an order, so they keep their units permanently.
 // Otherwise the workers would ask about them again in every pass.
 func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, page []reconcile.Acceptance) error {
 	var withoutHash []string
@@ -264,7 +264,7 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 		if err != nil || t.ID == own.ID || !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return t.MayConcern(d.Subject) }) {
 			continue
 		}
-		// If it cannot be compared now, it stays open for the next deep comparison.
+		// If it cannot be compared now, it stays open for the next deep reconciliation.
 		if left, err := a.differences(ctx, t, scope); err == nil && len(left) == 0 {
 			if _, err := a.resolveTask(ctx, t, by); err != nil {
 				return err
@@ -284,7 +284,7 @@ func (a *Approver) unsoldUnits(ctx context.Context, scope reservation.Scope) ([]
 		return nil, err
 	}
 	v := scope.VersionID()
-	units, err := returns.Unsold(ctx, a.Redis, a.Postgres, map[reservation.VersionID]int64{v: registered.Buckets})
+	units, err := reselling.Unsold(ctx, a.Redis, a.Postgres, map[reservation.VersionID]int64{v: registered.Buckets})
 	if err != nil || units[v] == 0 {
 		return nil, err
 	}

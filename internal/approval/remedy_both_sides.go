@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
 // No action is provably safe. The proposals only show the evidence, for the reservations that the task names.
 func init() {
-	remedies[kind.BothSides] = remedy{
+	remedies[taskkind.BothSides] = remedy{
 		find:    (*Approver).findSampled,
 		propose: func(_ *Approver, s subject) (Action, texts.Text) { return None, s.bothSides() },
 	}

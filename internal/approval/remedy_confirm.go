@@ -3,15 +3,15 @@ package approval
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // A reservation has an order, though its release had begun. The approval stands in for `fencer.confirm: auto`.
 func init() {
-	remedies[kind.Confirm] = remedy{
+	remedies[taskkind.Confirm] = remedy{
 		find:    (*Approver).findReleasing,
 		propose: (*Approver).confirmable,
 		steps:   []step{{Confirm, (*Approver).confirm}},

@@ -3,15 +3,15 @@ package approval
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // A reservation's message is in the dead-letter queue. The approval stands in for the policy that releases it, unless
-// the person chooses to send the message again.
+// the operator chooses to send the message again.
 func init() {
-	remedies[kind.DeadLetter] = remedy{
+	remedies[taskkind.DeadLetter] = remedy{
 		choices: []Action{Resend, Release}, plain: Release,
 		exemptWithMax: true,
 		find:          (*Approver).findDeadLetters,

@@ -6,17 +6,17 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // The consumer has left more buyers without an answer than max_release allows. The operator confirms that it meant to,
 // or resends their messages. Lost and dead messages are left to the limit: nothing shows that the consumer declined those.
 func init() {
-	remedies[kind.Declined] = remedy{
+	remedies[taskkind.Declined] = remedy{
 		helps:   func(cause string) bool { return cause == pgstore.CauseMaxRelease },
 		choices: []Action{Resend, Release}, plain: Release,
 		beyondLimit:   true,
@@ -116,7 +116,7 @@ func (a *Approver) declined(s subject) (Action, texts.Text) {
 	atExpiry := a.input(s)
 	atExpiry.NowMS = max(s.nowMS, s.Reservation.ExpiresAtMS)
 	action := reservation.Decide(atExpiry)
-	consumed := action.Cause == pass.CauseConsumed || s.Reservation.Status == reservation.StatusRejected
+	consumed := action.Cause == worker.CauseConsumed || s.Reservation.Status == reservation.StatusRejected
 	switch {
 	case a.chosen == Resend && s.awaitsDecision():
 		return a.resendable(s)
@@ -142,7 +142,7 @@ func (a *Approver) releaseDeclined(ctx context.Context, w *work, results []*Resu
 	for _, r := range a.exempt(ctx, w, later) {
 		r.set(Applied, texts.Say("approval.at_expiry"))
 	}
-	releaseStep(pass.CauseConsumed).run(a, ctx, w, due)
+	releaseStep(worker.CauseConsumed).run(a, ctx, w, due)
 }
 
 func (a *Approver) applyDeclined(ctx context.Context, report *Report, by Act) error {
@@ -177,7 +177,7 @@ func (a *Approver) liftHalt(ctx context.Context, plan Plan, by Act) (bool, error
 		}
 		for _, oldest := range left.Proposals {
 			subjects, err := a.subjects(ctx, plan.Task, plan.Scope, []string{oldest.ID})
-			if err != nil || pass.UnansweredOf(new(a.input(subjects[0]))).Overdue {
+			if err != nil || worker.UnansweredOf(new(a.input(subjects[0]))).Overdue {
 				return false, err
 			}
 		}

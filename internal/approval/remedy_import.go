@@ -4,16 +4,16 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Buyers wait in a version that has no order yet. The person says that it is this shop's.
+// Buyers wait in a version that has no order yet. The operator says that it is this shop's.
 func init() {
-	remedies[kind.Import] = remedy{
+	remedies[taskkind.Import] = remedy{
 		helps: func(cause string) bool { return cause == reservation.CauseNoOrderYet },
 		find:  (*Approver).findUnregistered,
 		apply: (*Approver).importVersion,

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -16,7 +16,7 @@ import (
 
 // A reservation has an order, though its unit was released. The approval takes a unit for it again.
 func init() {
-	remedies[kind.LateOrder] = remedy{
+	remedies[taskkind.LateOrder] = remedy{
 		find:     (*Approver).findLateOrders,
 		readMore: (*Approver).readReleases,
 		propose:  (*Approver).afterRelease,
@@ -144,7 +144,7 @@ func (a *Approver) over(ctx context.Context, scope reservation.Scope, ids []stri
 }
 
 // A reservation in a task order_after_release can lose its hash. Its request result then looks like proof that it
-// holds a unit, so no comparison restores it. An approval of the task does.
+// holds a unit, so no reconciliation restores it. An approval of the task does.
 
 // takeLost adds the task's reservations that the walk over released ones may miss: it needs both hash and request.
 func (f *search) takeLost(ctx context.Context) error {

@@ -3,7 +3,7 @@ package approval
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -11,7 +11,7 @@ import (
 
 // Only the request result is left of a reservation. One approval fences it, and a second one recounts its bucket.
 func init() {
-	remedies[kind.Leak] = remedy{
+	remedies[taskkind.Leak] = remedy{
 		find:    (*Approver).proposeLeaked,
 		propose: (*Approver).leaked,
 		steps:   []step{{Fence, (*Approver).fenceLeaked}},

@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Redis has a reservation as ordered, and PostgreSQL has no order for it. A plain approval only shows the evidence: the
-// person must choose between making the order again and releasing.
+// operator must choose between making the order again and releasing.
 func init() {
-	remedies[kind.LostOrder] = remedy{
+	remedies[taskkind.LostOrder] = remedy{
 		choices: []Action{Resend, Release},
 		find:    (*Approver).proposeLostOrders,
 		propose: (*Approver).lostOrder,
@@ -25,7 +25,7 @@ func init() {
 const reasonLostOrder = "lost_order_approved"
 
 // proposeLostOrders proposes the chosen action for each reservation whose order PostgreSQL has lost. No index names
-// them, so a comparison finds them.
+// them, so a reconciliation finds them.
 func (a *Approver) proposeLostOrders(ctx context.Context, plan *Plan) error {
 	if a.chosen == "" {
 		return a.findSampled(ctx, plan)
@@ -71,7 +71,7 @@ func (a *Approver) releaseLostOrders(ctx context.Context, w *work, results []*Re
 		}
 	}
 	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
-	a.unconfirm(ctx, w, a.controlled(ctx, w, claimed))
+	a.unconfirm(ctx, w, a.passSanityChecks(ctx, w, claimed))
 	a.unconfirm(ctx, w, a.fence(ctx, w, unclaimed, reasonLostOrder))
 }
 
@@ -87,7 +87,7 @@ func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result) {
 		}
 	})
 	var pending []*Result
-	var cases []pass.Case
+	var cases []worker.Case
 	for i, r := range results {
 		switch reply, err := calls[i].Get(); {
 		case err != nil:
@@ -99,5 +99,5 @@ func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result) {
 			r.set(Refused, refusal("unconfirm", reply.Code))
 		}
 	}
-	a.giveBack(ctx, pending, cases)
+	a.release(ctx, pending, cases)
 }

@@ -6,18 +6,18 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // An index names a reservation whose hash is gone. One with an order is restored, and one without gives its unit back.
 func init() {
-	remedies[kind.Orphan] = remedy{
+	remedies[taskkind.Orphan] = remedy{
 		choices:  []Action{Release}, // even if nothing names the buyer
 		find:     (*Approver).findOrphans,
 		readMore: (*Approver).readLateOrderTask,
@@ -68,7 +68,7 @@ func (*Approver) orphan(s subject) (Action, texts.Text) {
 }
 
 // adopt rebuilds lost hashes and gives their units back. It looks for the request before fencing, so that
-// nothing changes if none is found, unless the person has chosen to release.
+// nothing changes if none is found, unless the operator has chosen to release.
 func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 	ids := make([]string, len(results))
 	for i, r := range results {
@@ -90,7 +90,7 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 		}
 	}
 	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
-	a.adoptClaimed(ctx, w, a.controlled(ctx, w, claimed), requests)
+	a.adoptClaimed(ctx, w, a.passSanityChecks(ctx, w, claimed), requests)
 	a.adoptClaimed(ctx, w, a.fence(ctx, w, unclaimed, reasonOrphan), requests)
 }
 
@@ -114,7 +114,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 		}
 	}
 	var adopted []*Result
-	var cases []pass.Case
+	var cases []worker.Case
 	for i, reply := range a.Redis.AdoptOrphans(ctx, w.plan.Scope, args) {
 		r := results[i]
 		switch {
@@ -133,7 +133,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 			r.set(Refused, refusal("adopt_orphan", reply.Code))
 		}
 	}
-	a.giveBack(ctx, adopted, cases)
+	a.release(ctx, adopted, cases)
 }
 
 // giveUp takes orphans whose buyers nobody knows off the indexes. No script can release them. Their units are then
@@ -160,7 +160,7 @@ func (a *Approver) giveUp(ctx context.Context, results []*Result) {
 	}
 }
 
-// settleOrphans ends the orphans among reservations whose orders are gone for good. No other remedy fits them, since they
+// settleOrphans ends the orphans among reservations whose orders are gone permanently. No other remedy fits them, since they
 // can be neither restored from an order nor released. It rebuilds their hashes from claim and request result, and
 // gives up those whose buyers nobody knows.
 func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, ids []string) (restored map[string]bool, err error) {

@@ -4,16 +4,16 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Redis has lost a bucket. Its task's plan covers all lost buckets of the activity, so that they share the waits.
 func init() {
-	remedies[kind.Rebuild] = remedy{find: (*Approver).previewRebuild, apply: (*Approver).rebuild}
+	remedies[taskkind.Rebuild] = remedy{find: (*Approver).previewRebuild, apply: (*Approver).rebuild}
 }
 
 // OneRebuildPerActivity drops the tasks that another one's rebuild covers.
@@ -21,7 +21,7 @@ func OneRebuildPerActivity(tasks []pgstore.Task) []pgstore.Task {
 	covered := map[string]bool{}
 	return slices.DeleteFunc(slices.Clone(tasks), func(t pgstore.Task) bool {
 		activities := t.Activities()
-		if kind.Of(t.Kind).Remedy != kind.Rebuild || len(activities) != 1 || t.Past {
+		if taskkind.Of(t.Kind).Remedy != taskkind.Rebuild || len(activities) != 1 || t.Past {
 			return false
 		}
 		repeated := covered[activities[0]]

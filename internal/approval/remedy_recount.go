@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -15,10 +15,10 @@ import (
 // The numbers of a bucket are wrong. The approval replaces them by those that the evidence calls for: recount.go counts
 // them, and recount_unindexed.go looks for units that a count would miss.
 func init() {
-	remedies[kind.Recount] = remedy{
+	remedies[taskkind.Recount] = remedy{
 		helps: func(cause string) bool { return cause == transfer.CauseSum },
 		find:  (*Approver).proposeRecountFor,
-		// A recount is about the whole bucket, so a reservation that a person names is left to the daemon.
+		// A recount is about the whole bucket, so a reservation that an operator names is left to the daemon.
 		propose: func(a *Approver, s subject) (Action, texts.Text) { return s.notNeeded(reservation.Decide(a.input(s))) },
 		apply:   (*Approver).applyRecounts,
 	}
@@ -27,7 +27,7 @@ func init() {
 // proposeRecountFor proposes the recount of the plan's bucket.
 // If the task is about a whole version, it picks the bucket whose stock differs.
 func (a *Approver) proposeRecountFor(ctx context.Context, plan *Plan) (err error) {
-	if kind.Of(plan.Task.Kind).AboutVersion {
+	if taskkind.Of(plan.Task.Kind).AboutVersion {
 		if plan.Scope, err = a.differing(ctx, plan.Scope); err != nil {
 			return err
 		}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -17,9 +17,9 @@ import (
 // Redis offers more or less than the shop has, or the shop's counter of sold units differs from its orders. The
 // approval makes Redis follow the shop.
 func init() {
-	remedies[kind.ShopStock] = remedy{
+	remedies[taskkind.ShopStock] = remedy{
 		helps: func(cause string) bool {
-			return cause == string(returns.ReasonSoldAbove) || cause == string(returns.ReasonSoldBelow)
+			return cause == string(reselling.ReasonSoldAbove) || cause == string(reselling.ReasonSoldBelow)
 		},
 		find:  (*Approver).proposeOfferFor,
 		apply: (*Approver).changeOffer,
@@ -51,31 +51,33 @@ func offerAction(t pgstore.Task) Action {
 	return Book
 }
 
-func (a *Approver) keeper() *offer.Keeper { return offer.New(a.Redis, a.Postgres, a.Config, a.actor) }
+func (a *Approver) keeper() *allocator.Keeper {
+	return allocator.New(a.Redis, a.Postgres, a.Config, a.actor)
+}
 
-// refusalOfOffer words an error for which [offer.Refused] holds.
+// refusalOfOffer words an error for which [allocator.Refused] holds.
 func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
-	if errors.Is(err, counting.ErrNoOffer) {
+	if errors.Is(err, stockcount.ErrNoOffer) {
 		return texts.Say("offer.not_compared", "flags", texts.VersionFlags(scope.VersionID()))
 	}
 	return texts.Say("approval.error", "error", err)
 }
 
 // planOffer counts the task's version. It returns no proposal if nothing is left to do.
-func (a *Approver) planOffer(ctx context.Context, plan Plan) (offer.Plan, *Proposal, error) {
+func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *Proposal, error) {
 	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
 	raises := plan.Task.Kind == reconcile.CheckOffersTooFew
 	c := a.Config
 	c.Returns.Enabled = c.Returns.Enabled || p.Action == Book // the daemon that opened the task has them on
-	keeper := offer.New(a.Redis, a.Postgres, c, a.actor)
-	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), counting.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
+	keeper := allocator.New(a.Redis, a.Postgres, c, a.actor)
+	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), stockcount.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
 	switch {
-	case offer.Refused(err):
+	case allocator.Refused(err):
 		p.Action, p.Why, p.Expected.Offer = None, refusalOfOffer(err, plan.Scope), &OfferChange{}
 		return change, p, nil
 	case err != nil:
 		return change, nil, err
-	case p.Action == Follow && (change.Units() == 0 || change.Units() > 0 != raises), p.Action == Book && change.Difference == change.Seen.Booked.Difference:
+	case p.Action == Follow && (change.Units() == 0 || change.Units() > 0 != raises), p.Action == Book && change.Difference == change.Seen.Corrections.Difference:
 		return change, nil, nil
 	}
 	p.Expected.Offer = &OfferChange{change.Units(), change.Difference}
@@ -91,7 +93,7 @@ func (a *Approver) proposeOfferFor(ctx context.Context, plan *Plan) error {
 	return err
 }
 
-// changeOffer carries out the plan's one proposal, if a new count leads to the same. The booking writes the audit
+// changeOffer carries out the plan's one proposal, if a new count leads to the same. The stock correction writes the audit
 // trail in its own transaction.
 func (a *Approver) changeOffer(ctx context.Context, report *Report, by Act) error {
 	plan := report.Plan
@@ -102,14 +104,14 @@ func (a *Approver) changeOffer(ctx context.Context, report *Report, by Act) erro
 	r := Result{Proposal: p, Outcome: Nothing, Detail: p.Why, Before: Values{World: p.Expected, Stock: a.stock(ctx, plan.Scope)}}
 	var err error
 	if p.Action != None {
-		err = a.bookOffer(ctx, plan, &r, by)
+		err = a.correctOffer(ctx, plan, &r, by)
 	}
 	r.After = Values{World: p.Expected, Stock: a.stock(ctx, plan.Scope)}
 	report.Results = append(report.Results, r)
 	return err
 }
 
-func (a *Approver) bookOffer(ctx context.Context, plan Plan, r *Result, by Act) error {
+func (a *Approver) correctOffer(ctx context.Context, plan Plan, r *Result, by Act) error {
 	if err := a.mayApply(ctx, plan, []Proposal{r.Proposal}); err != nil {
 		return err
 	}
@@ -124,10 +126,10 @@ func (a *Approver) bookOffer(ctx context.Context, plan Plan, r *Result, by Act) 
 	case r.Expected.Offer == nil || *now.Expected.Offer != *r.Expected.Offer:
 		r.set(Moved, now.Does)
 	default:
-		switch _, err := a.keeper().Book(ctx, change, by.Reason); {
-		case errors.Is(err, pgstore.ErrBookedMeanwhile):
+		switch _, err := a.keeper().Correct(ctx, change, by.Reason); {
+		case errors.Is(err, pgstore.ErrCorrectedMeanwhile):
 			r.set(Moved, texts.Say("approval.faster"))
-		case offer.Refused(err):
+		case allocator.Refused(err):
 			r.set(Refused, refusalOfOffer(err, r.Scope))
 		case err != nil:
 			r.failed(err)

@@ -4,16 +4,16 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The fate of a reservation's message stays unknown. The person asserts that no consumer will turn it into an order.
+// The fate of a reservation's message stays unknown. The operator asserts that no consumer will turn it into an order.
 // Only the fence guarantees that.
 func init() {
-	remedies[kind.Stuck] = remedy{
+	remedies[taskkind.Stuck] = remedy{
 		choices: []Action{Release}, plain: Release, blind: true,
 		find:    (*Approver).findStuck,
 		propose: (*Approver).stuck,
@@ -30,7 +30,7 @@ func (a *Approver) findStuck(ctx context.Context, plan *Plan) error {
 }
 
 // waitingFor keeps the members that wait for what the task names. A buyer whose message is merely queued must not lose
-// the purchase to a task about a broker that is away.
+// the purchase to a task about a broker that is down.
 func (a *Approver) waitingFor(ctx context.Context, t pgstore.Task, page reservation.Page) []reservation.Member {
 	members := membersWhere(expired)(page)
 	if len(members) == 0 {

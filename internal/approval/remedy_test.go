@@ -3,13 +3,13 @@ package approval
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 )
 
 func TestEveryRowFindsItsRemedy(t *testing.T) {
 	t.Parallel()
-	for _, id := range kind.Where(func(row kind.Traits) bool { return row.Remedy != kind.NoRemedy || row.SomeCauses }) {
-		row := kind.Of(id)
+	for _, id := range taskkind.Where(func(row taskkind.Traits) bool { return row.Remedy != taskkind.NoRemedy || row.SomeCauses }) {
+		row := taskkind.Of(id)
 		switch r := remedies[row.Remedy]; {
 		case r.find == nil:
 			t.Errorf("%s: no file registers the remedy %q", id, row.Remedy)

@@ -3,7 +3,7 @@ package approval
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -11,7 +11,7 @@ import (
 // The daemon cannot build a reservation's message. The approval stands in for the policies that release instead of
 // sending.
 func init() {
-	remedies[kind.Unsent] = remedy{
+	remedies[taskkind.Unsent] = remedy{
 		helps:   reservation.Unbuildable,
 		choices: []Action{Release}, plain: Release,
 		find:          (*Approver).findUnsent,

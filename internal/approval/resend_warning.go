@@ -4,21 +4,21 @@ import (
 	"context"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Controls runs the sanity checks.
-type Controls interface {
-	pass.Controls
+// SanityChecks runs the sanity checks.
+type SanityChecks interface {
+	worker.SanityChecks
 	CompareResend(ctx context.Context, resent []reservation.Reservation) (differences []string, _ error)
 }
 
 // resendWarning says why the consumer might drop the messages that the plan resends. It is only a warning, since the
 // consumer may not need what they lack.
 func (a *Approver) resendWarning(ctx context.Context, plan Plan) texts.Text {
-	if a.Controls == nil {
+	if a.SanityChecks == nil {
 		return texts.Text{}
 	}
 	switch differences, err := a.compareResend(ctx, plan); {
@@ -52,5 +52,5 @@ func (a *Approver) compareResend(ctx context.Context, plan Plan) ([]string, erro
 	if err != nil || len(resent) == 0 {
 		return nil, err
 	}
-	return a.Controls.CompareResend(ctx, resent)
+	return a.SanityChecks.CompareResend(ctx, resent)
 }

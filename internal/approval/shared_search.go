@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,7 +36,7 @@ func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 
 type sharedSearch struct {
 	source Messages
-	pager  pass.Pager
+	pager  worker.Pager
 	scopes []reservation.Scope
 
 	at    time.Time
@@ -65,9 +65,9 @@ func (s *sharedSearch) Gather(ctx context.Context, nowMS int64, queries []reserv
 // search skips what it cannot read: the bucket's own task reports that.
 func (s *sharedSearch) search(ctx context.Context) {
 	share := min(max(sharedSearchSize/len(s.scopes), 1), findPage)
-	requests := make([]pass.PageRequest, len(s.scopes))
+	requests := make([]worker.PageRequest, len(s.scopes))
 	for i, scope := range s.scopes {
-		requests[i] = pass.PageRequest{Scope: scope, Index: reservation.ReservationExpiry, Limit: share, All: true}
+		requests[i] = worker.PageRequest{Scope: scope, Index: reservation.ReservationExpiry, Limit: share, All: true}
 	}
 	var queries []reservation.MessageQuery
 	var nowMS int64

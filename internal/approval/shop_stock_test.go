@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func withReturns(c *config.Config) { c.Returns.Enabled, c.Returns.Grace = true, time.Millisecond }
+func withReselling(c *config.Config) { c.Returns.Enabled, c.Returns.Grace = true, time.Millisecond }
 
 // tasksAfterAPass runs every job once, and returns the open tasks.
 func (s *shop) tasksAfterAPass(want int) []pgstore.Task {
@@ -49,14 +49,14 @@ func TestApprovingFollowsTheShopsTotal(t *testing.T) {
 	s.wantNoDrift()
 }
 
-func TestApprovingBooksADifference(t *testing.T) {
+func TestApprovingCorrectsADifference(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		sold, available int64
 	}{"above": {9, units - 9}, "below": {0, units - 1}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newShop(t, withReturns)
+			s := newShop(t, withReselling)
 			id := s.reserve(reservation.StatusEnqueued)
 			s.mustOrder(id)
 			s.exec(`UPDATE shop.stock SET sold = $1`, c.sold)

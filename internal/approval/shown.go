@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrChanged means that the plan has changed since the person saw it.
+// ErrChanged means that the plan has changed since the operator saw it.
 var ErrChanged = errors.New("the proposal is no longer what you were shown: reload the task and check it")
 
 // Fingerprint identifies the plan's actions and evidence for [Approver.Shown]. It is a hash followed by the
@@ -94,7 +94,7 @@ func (a *Approver) Keep(ctx context.Context, plan Plan) error {
 	return a.Postgres.Tasks.SaveProposals(ctx, plan.Task.ID, kept)
 }
 
-// Recall replaces fresh proposals with the stored ones, because those are what the person saw and approves. It
+// Recall replaces fresh proposals with the stored ones, because those are what the operator saw and approves. It
 // also adds stored ones that the search no longer finds. [Approver.Apply] then detects what has changed.
 func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 	ids := plan.Selection.Reservations

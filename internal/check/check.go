@@ -1,7 +1,7 @@
 // Package check compares Redis with the orders of a shop that has installed nothing. It only reads.
 //
 // What an installation would have been told, it finds out: the sales from Redis' keys, the orders from the ids in a
-// sample of reservations, and the topic from the messages that carry those ids. The comparison is that of package reconcile.
+// sample of reservations, and the topic from the messages that carry those ids. The reconciliation is that of package reconcile.
 package check
 
 import (
@@ -15,16 +15,16 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Options say what to look at, and what a person has told.
+// Options say what to look at, and what an operator has told.
 type Options struct {
 	Config    config.Config
 	RocketMQ  bool // whether Config says where it is
@@ -32,7 +32,7 @@ type Options struct {
 	Orders    string   // the SELECT for the orders; "": find them
 	Cancelled []string // answers that [ordertable.Mapping.ParseCancelled] takes; nil: ask
 	Whole     bool     // large tables may be read whole
-	// Ask shows the lines to a person, the last being a question, and returns the answer. nil: nobody is there.
+	// Ask shows the lines to an operator, the last being a question, and returns the answer. nil: nobody is there.
 	Ask      func(lines ...texts.Text) string
 	Progress func(done, expected int64)
 }
@@ -40,13 +40,13 @@ type Options struct {
 // Result is a report, and what was found out on the way.
 type Result struct {
 	Report *reconcile.Report // nil if a plan is made from a SELECT before the first sale
-	Notes  []texts.Text      // what was found and what was assumed, for a person
+	Notes  []texts.Text      // what was found and what was assumed, for an operator
 
 	OwnSelect string              // Options.Orders
 	Mapping   *ordertable.Mapping // nil if Options.Orders was given and no plan is made
 	Statuses  []*ordertable.Status
 	Cancelled ordertable.Cancelled
-	Answered  bool     // a person has said which statuses mean cancelled
+	Answered  bool     // an operator has said which statuses mean cancelled
 	Earlier   []string // conditions on the SELECT's columns that leave out the orders of sales which Redis no longer holds
 	Routes    []Route  // where the messages were found
 	// OtherNumbers says that most orders have another number than Redis has. It is zero if they do not.
@@ -118,16 +118,16 @@ func Run(ctx context.Context, o Options, plan func(*Result, *pgstore.Shop) error
 func (l *checkRun) note(text texts.Text) { l.Notes = append(l.Notes, text) }
 
 // notMade says why the checks that need the schema are not made.
-var notMade = map[kind.Need]string{
-	kind.NeedsClaims:    "it needs the claims, which come with adoption",
-	kind.NeedsRegistry:  "it needs the registry of sales, which comes with adoption",
-	kind.NeedsStockView: "it needs the view seckill.stock_evidence",
-	kind.NeedsRepair:    "only a repair finds it",
+var notMade = map[taskkind.Need]string{
+	taskkind.NeedsClaims:    "it needs the claims, which come with adoption",
+	taskkind.NeedsRegistry:  "it needs the registry of sales, which comes with adoption",
+	taskkind.NeedsStockView: "it needs the view seckill.stock_evidence",
+	taskkind.NeedsRepair:    "only a repair finds it",
 }
 
 func checksToMake() (ids []string) {
 	for _, c := range reconcile.Checks() {
-		if kind.Of(c.ID).Needs == kind.NeedsNothing {
+		if taskkind.Of(c.ID).Needs == taskkind.NeedsNothing {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -143,10 +143,10 @@ func (l *checkRun) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	comparison := &reconcile.Reconciler{
+	reconciliation := &reconcile.Reconciler{
 		Registry: registry(l.sales), Stocks: l.redis.Store, Members: l.redis.Store, Nodes: l.redis.Store, Orders: l.orders, Claims: l.orders, Server: l.shop,
 	}
-	l.Report, err = comparison.Run(ctx, reconcile.Options{
+	l.Report, err = reconciliation.Run(ctx, reconcile.Options{
 		Filter: l.Filter, Checks: checksToMake(), Deep: true, Settle: settings.Settle, Batch: settings.Batch, Rate: settings.Rate, Progress: l.Progress,
 	})
 	if errors.Is(err, reconcile.ErrNoScope) {
@@ -156,7 +156,7 @@ func (l *checkRun) compare(ctx context.Context) error {
 		return err
 	}
 	for _, c := range reconcile.Checks() {
-		if why := notMade[kind.Of(c.ID).Needs]; why != "" {
+		if why := notMade[taskkind.Of(c.ID).Needs]; why != "" {
 			l.Report.NoteNotMade(c.ID, why)
 		}
 	}
@@ -192,7 +192,7 @@ func (l *checkRun) explained(ctx context.Context, err error) error {
 	return fmt.Errorf("%w\n%s", err, l.redisRemedy(ctx))
 }
 
-// redisRemedy names the rights, unless it is a proxy that refuses the scripts.
+// redisRemedy names the permissions, unless it is a proxy that refuses the scripts.
 func (l *checkRun) redisRemedy(ctx context.Context) texts.Text {
 	if l.redis != nil {
 		if err := l.redis.Snapshots(ctx, []reservation.Scope{{ActivityID: "reconciler-trial", SKUID: "none", Version: 1}})[0].Err; err != nil && !refusedByRedis(err) {
@@ -203,5 +203,5 @@ func (l *checkRun) redisRemedy(ctx context.Context) texts.Text {
 			}
 		}
 	}
-	return texts.Say("check.rights", "rights", RedisRights)
+	return texts.Say("check.rights", "rights", RedisPermissions)
 }

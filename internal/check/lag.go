@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -45,7 +45,7 @@ func (l *checkRun) allowForLag(ctx context.Context, replayed time.Time) {
 	}
 	newer, scopes := l.changedAfter(ctx, replayed.Add(-clockSkew))
 	l.Report.Withdraw(func(f reconcile.Finding) bool {
-		return f.Check == reconcile.CheckCountDrift && scopes[f.Scope.Reservation()] || kind.Of(f.Check).CausedByLag && newer[f.Subject]
+		return f.Check == reconcile.CheckCountDrift && scopes[f.Scope.Reservation()] || taskkind.Of(f.Check).CausedByLag && newer[f.Subject]
 	}, reconcile.SourcePostgres, "the standby may not show the newest orders yet, so reservations that changed after its last commit were not judged: "+
 		"check again when it has caught up, or on the primary")
 }
@@ -54,7 +54,7 @@ func (l *checkRun) allowForLag(ctx context.Context, replayed time.Time) {
 func (l *checkRun) changedAfter(ctx context.Context, at time.Time) (ids map[string]bool, scopes map[reservation.Scope]bool) {
 	var refs []reservation.Ref
 	for _, f := range l.Report.Findings {
-		if kind.Of(f.Check).CausedByLag {
+		if taskkind.Of(f.Check).CausedByLag {
 			refs = append(refs, reservation.Ref{Scope: f.Scope.Reservation(), ID: f.Subject})
 		}
 	}

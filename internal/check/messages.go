@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -29,12 +29,12 @@ type Route struct {
 	Topic      string
 	Groups     []string // that consume it
 	Activities []string
-	Proposal   *controls.Proposal                    // nil: the settings describe the messages already
-	Properties map[string]*controls.PropertyProposal // by activity; nil where the user properties fit
+	Proposal   *sanitycheck.Proposal                    // nil: the settings describe the messages already
+	Properties map[string]*sanitycheck.PropertyProposal // by activity; nil where the user properties fit
 }
 
 // findRoutes looks on the configured topic first, and on all others for the activities that it has nothing of.
-// A failure is only noted: the comparison does not rest on messages.
+// A failure is only noted: the reconciliation does not rest on messages.
 func (l *checkRun) findRoutes(ctx context.Context) {
 	if !l.RocketMQ {
 		l.note(texts.Say("check.no_rocketmq"))
@@ -92,7 +92,7 @@ func (l *checkRun) searchTopics(ctx context.Context, topics []string, sent []res
 }
 
 type onTopic struct {
-	controls.Sighting
+	sanitycheck.Sighting
 	topic string
 }
 
@@ -110,7 +110,7 @@ func (l *checkRun) browse(ctx context.Context, topics []string, sent []reservati
 				return err
 			}
 			defer evidence.Close()
-			sighting, err := controls.Sight(ctx, settings, evidence, sent)
+			sighting, err := sanitycheck.Sight(ctx, settings, evidence, sent)
 			mu.Lock()
 			defer mu.Unlock()
 			if len(sighting.Activities) > 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
-// harm is what a report means for the shop.
-type harm struct {
+// impact is what a report means for the shop.
+type impact struct {
 	heldForNobody     int64 // units
 	ordersWithoutUnit int64
 	cancelledHolding  int64 // cancelled orders that hold their units
@@ -18,9 +18,9 @@ type harm struct {
 	longestWait       time.Duration
 }
 
-// harmOf adds up a report. A unit that nobody holds and an order without one cancel out in a scope's deviation, so the
+// impactOf adds up a report. A unit that nobody holds and an order without one cancel out in a scope's deviation, so the
 // findings have to tell them apart.
-func harmOf(r *reconcile.Report) (h harm) {
+func impactOf(r *reconcile.Report) (h impact) {
 	withoutUnit, cancelled := map[reconcile.Scope]int64{}, map[reconcile.Scope]int64{}
 	for _, f := range r.Findings {
 		switch listed, _ := f.Evidence.InExpiryIndex(); {
@@ -74,11 +74,11 @@ func (r *Result) Next() texts.Text {
 	return texts.Say("check.next")
 }
 
-// Opening says what a person wants to know first. It calls nothing fine that was not looked at.
+// Opening says what an operator wants to know first. It calls nothing fine that was not looked at.
 func Opening(r *reconcile.Report) (lines []texts.Text) {
-	h, whole := harmOf(r), r.Verdict != reconcile.VerdictIncomplete && len(r.Scopes) > 0
-	say := func(harmed bool, bad texts.Text, known bool, fine texts.Text) {
-		if harmed {
+	h, whole := impactOf(r), r.Verdict != reconcile.VerdictIncomplete && len(r.Scopes) > 0
+	say := func(affected bool, bad texts.Text, known bool, fine texts.Text) {
+		if affected {
 			lines = append(lines, bad)
 		} else if known {
 			lines = append(lines, fine)

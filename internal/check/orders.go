@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/check/ordertable"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -97,7 +97,7 @@ func choiceOfTable(m *ordertable.Mapping) (lines []texts.Text) {
 	return lines
 }
 
-// JoinQuestion asks a person about a join that is only a guess.
+// JoinQuestion asks an operator about a join that is only a guess.
 func JoinQuestion(j ordertable.Join) texts.Text {
 	question := texts.Say("check.guessed_join", "join", j.String())
 	if len(j.Others) == 0 {
@@ -106,7 +106,7 @@ func JoinQuestion(j ordertable.Join) texts.Text {
 	return texts.Sentences(question, texts.Say("check.other_joins", "joins", strings.Join(j.Others, "; ")))
 }
 
-// traceSelect finds the table for the order trigger among those that a person's SELECT reads.
+// traceSelect finds the table for the order trigger among those that an operator's SELECT reads.
 func (l *checkRun) traceSelect(ctx context.Context) (err error) {
 	if l.orders == nil {
 		if l.orders, err = l.shop.Orders(ctx, l.Orders); err != nil {
@@ -128,7 +128,7 @@ func (l *checkRun) traceSelect(ctx context.Context) (err error) {
 func (l *checkRun) compareNumbers(ctx context.Context, records map[string]reservation.Record) {
 	sample := sampleOf(l.sales)
 	slices.SortFunc(sample, func(a, b reservation.Reservation) int { return cmp.Compare(b.ReservedAtMS, a.ReservedAtMS) })
-	numbers := controls.CompareNumbers(sample, records)
+	numbers := sanitycheck.CompareNumbers(sample, records)
 	if !numbers.MostlyDiffer() {
 		return
 	}
@@ -227,7 +227,7 @@ func (l *checkRun) askForStatuses(ctx context.Context) (err error) {
 		l.Answered = true
 		return nil
 	}
-	if err := l.countStatuses(ctx); err != nil { // they only help a person to answer
+	if err := l.countStatuses(ctx); err != nil { // they only help an operator to answer
 		l.note(texts.Say("check.statuses_unread", "why", err.Error()))
 	}
 	met := []texts.Text{texts.Say("check.statuses")}

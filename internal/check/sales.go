@@ -16,8 +16,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// RedisRights are the commands that a check runs, as they are written in an ACL. A cluster needs its own beside them.
-const RedisRights = "+ping +info +time +scan +type +exists +get +pttl +pexpiretime +hget +hgetall +hmget +hlen +hscan " +
+// RedisPermissions are the commands that a check runs, as they are written in an ACL. A cluster needs its own beside them.
+const RedisPermissions = "+ping +info +time +scan +type +exists +get +pttl +pexpiretime +hget +hgetall +hmget +hlen +hscan " +
 	"+zcard +zrange +zscan +zscore +script|load +evalsha_ro"
 
 var redisRefusal = regexp.MustCompile(`NOPERM|NOAUTH|WRONGPASS|can't run this command|no permissions`)
@@ -58,7 +58,7 @@ func (l *checkRun) findSales(ctx context.Context) error {
 			continue
 		}
 		buckets, err := l.redis.Buckets(ctx, id)
-		if err != nil && !redisstore.Damaged(err) { // the comparison reports a damaged key
+		if err != nil && !redisstore.Damaged(err) { // the reconciliation reports a damaged key
 			return l.explained(ctx, err)
 		}
 		s := newSale(id, buckets, versions[id])
@@ -108,7 +108,7 @@ func compareVersions(a, b reservation.VersionID) int {
 	return cmp.Or(cmp.Compare(a.ActivityID, b.ActivityID), cmp.Compare(a.SKUID, b.SKUID), cmp.Compare(a.Version, b.Version))
 }
 
-// newSale takes the keys as they are, unlike an import: what is wrong with them is for the comparison to say.
+// newSale takes the keys as they are, unlike an import: what is wrong with them is for the reconciliation to say.
 func newSale(id reservation.VersionID, buckets []redisstore.ScopeKeys, scanned int64) *sale {
 	count := min(max(int64(len(buckets)), scanned), redisstore.MaxBuckets)
 	s := &sale{id: id, version: reconcile.Version{Number: id.Version, Count: count}}
@@ -210,7 +210,7 @@ func sampleOf(sales []*sale) (sample []reservation.Reservation) {
 }
 
 // keepOurSales leaves out those whose orders are in another database, since environments share Redis servers.
-// A sale that a person has named is compared whatever its sample shows.
+// A sale that an operator has named is compared whatever its sample shows.
 func (l *checkRun) keepOurSales(ctx context.Context) error {
 	records, err := l.sampledRecords(ctx)
 	if err != nil {
@@ -332,7 +332,7 @@ func (r registry) SKUs(context.Context, string, string) (skus []reconcile.SKU, _
 		sku := reconcile.SKU{ActivityID: id.ActivityID, SKUID: id.SKUID, Newest: newest[id.ActivityID]}
 		for _, s := range versions {
 			v := s.version
-			v.Buckets = slices.Clone(v.Buckets) // a comparison changes them
+			v.Buckets = slices.Clone(v.Buckets) // a reconciliation changes them
 			sku.Versions = append(sku.Versions, v)
 		}
 		skus = append(skus, sku)

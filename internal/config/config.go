@@ -347,7 +347,7 @@ type Fencer struct {
 	// Delay between sending a message and the early check of its unexpired reservation. The
 	// check records an order or rejection in Redis, and resends a lost message once. 0: do
 	// nothing before expiry.
-	FirstLook time.Duration `yaml:"first_look" reload:"yes"`
+	EarlyCheck time.Duration `yaml:"first_look" reload:"yes"`
 	// How to handle a reservation whose message is proven absent. resend: resend up to
 	// max_resends times, then release. release: release immediately.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
@@ -702,7 +702,7 @@ func (c Config) Policy() reservation.Policy {
 		SendGrace:       c.Scanner.SendGrace,
 		Settle:          c.Fencer.Settle,
 		Recheck:         c.Fencer.Recheck,
-		FirstLook:       c.Fencer.FirstLook,
+		FirstLook:       c.Fencer.EarlyCheck,
 		LostMessage:     c.Fencer.LostMessage,
 		MaxResends:      c.Fencer.MaxResends,
 		DeadLetter:      c.Fencer.DeadLetter,

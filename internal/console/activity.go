@@ -108,14 +108,14 @@ type activityData struct {
 	activityRow
 	postgresOutage
 
-	Headline inspect.Headline
-	Versions []activityRow
-	List     salesList
-	Problems []unread
-	Tasks    groupedTasks
+	StatusSummary inspect.StatusSummary
+	Versions      []activityRow
+	List          salesList
+	Problems      []unread
+	Tasks         groupedTasks
 }
 
-// activity shows what Redis knows even while PostgreSQL is away, as a sale's page does.
+// activity shows what Redis knows even while PostgreSQL is down, as a sale's page does.
 func (c *Console) activity(w http.ResponseWriter, r *http.Request) error {
 	id, query := r.PathValue("activity"), r.URL.Query()
 	var data activityData
@@ -123,11 +123,11 @@ func (c *Console) activity(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	scopes, err := c.Daemon.Postgres.Registry.Scopes(listing, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: id}, Live: true})
 	if err != nil {
-		scopes, data.KnownAt, data.Away = c.Daemon.Monitor.LiveScopes(listing)
+		scopes, data.KnownAt, data.Outage = c.Daemon.Monitor.LiveScopes(listing)
 	}
 	var rows []*versionRow
 	scopes = only(scopes, func(s pgstore.RegisteredScope) bool { return s.Scope.ActivityID == id })
-	rows, data.Headline = c.readChosen(r.Context(), scopes, reservation.Selection{ActivityID: id}, data.Away)
+	rows, data.StatusSummary = c.readChosen(r.Context(), scopes, reservation.Selection{ActivityID: id}, data.Outage)
 	data.Versions = versionsOf(rows)
 	i := slices.IndexFunc(data.Versions, func(a activityRow) bool {
 		return query.Get("version") == "" || query.Get("version") == strconv.FormatInt(a.Version, 10)
@@ -136,7 +136,7 @@ func (c *Console) activity(w http.ResponseWriter, r *http.Request) error {
 		return cmp.Or(err, fmt.Errorf("activity %s: %w", id, pgstore.ErrNotFound))
 	}
 	data.activityRow = data.Versions[i]
-	if data.Away == nil {
+	if data.Outage == nil {
 		if data.Tasks, err = c.openTasks(r.Context(), taskFilter{Activity: id}, overviewTasks); err != nil {
 			return err
 		}

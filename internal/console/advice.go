@@ -161,7 +161,7 @@ func (c command) saleButton(verb string) button {
 		query["sku"] = strings.Split(named.Get("sku"), ",")
 	case err == nil && named.Has("sku"):
 		page, query = versionPath(reservation.VersionID{ActivityID: named.Get("activity"), SKUID: named.Get("sku"), Version: version}), c.query("bucket")
-	case c.flags.Has("sku") && !named.Has("sku") || verb == "supply": // the person has to choose, so the button must not choose all
+	case c.flags.Has("sku") && !named.Has("sku") || verb == "supply": // the operator has to choose, so the button must not choose all
 		return button{"sales", page + "#sales", false}
 	}
 	switch verb {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 )
 
 func TestAPageUsesOneReading(t *testing.T) {
@@ -17,8 +17,8 @@ func TestAPageUsesOneReading(t *testing.T) {
 	}
 	s.reserveFor("buyer", time.Hour)
 	const waited = 111 * time.Second
-	if err := s.daemon.Postgres.NoteWaits(t.Context(), pass.Waits{
-		Waits:  []pass.Wait{{Cause: pass.WaitQueued, Group: -1, Buyers: 1, Longest: waited, Sale: s.spec.ID()}},
+	if err := s.daemon.Postgres.NoteWaits(t.Context(), worker.Waits{
+		Waits:  []worker.Wait{{Cause: worker.WaitQueued, Group: -1, Buyers: 1, Longest: waited, Sale: s.spec.ID()}},
 		Scopes: map[string]time.Duration{s.scopeOf("buyer").Tag(): waited},
 	}); err != nil {
 		t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 	"strconv"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -24,29 +24,29 @@ type (
 		Error  string `json:"error"`
 	}
 	scopeList struct {
-		Schema int              `json:"schema"`
-		Scopes []view.LiveScope `json:"scopes"`
+		Schema int                  `json:"schema"`
+		Scopes []apitypes.LiveScope `json:"scopes"`
 	}
 	taskList struct {
-		Schema int         `json:"schema"`
-		Tasks  []view.Task `json:"tasks"`
+		Schema int             `json:"schema"`
+		Tasks  []apitypes.Task `json:"tasks"`
 	}
 	runList struct {
-		Schema int        `json:"schema"`
-		Runs   []view.Run `json:"runs"`
+		Schema int            `json:"schema"`
+		Runs   []apitypes.Run `json:"runs"`
 	}
 	modeAnswer struct {
-		Schema int       `json:"schema"`
-		Mode   view.Mode `json:"mode"`
+		Schema int           `json:"schema"`
+		Mode   apitypes.Mode `json:"mode"`
 	}
 	approved struct {
-		Schema int           `json:"schema"`
-		Error  string        `json:"error,omitempty"` // why it stopped before its end
-		Report view.Approval `json:"report"`
+		Schema int               `json:"schema"`
+		Error  string            `json:"error,omitempty"` // why it stopped before its end
+		Report apitypes.Approval `json:"report"`
 	}
 	decided struct {
-		Schema int       `json:"schema"`
-		Task   view.Task `json:"task"`
+		Schema int           `json:"schema"`
+		Task   apitypes.Task `json:"task"`
 	}
 )
 
@@ -98,7 +98,7 @@ func (c *Console) apiStatus(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, view.OfStatus(s))
+	writeJSON(w, http.StatusOK, apitypes.OfStatus(s))
 	return nil
 }
 
@@ -109,9 +109,9 @@ func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	live := make([]view.LiveScope, len(registered))
+	live := make([]apitypes.LiveScope, len(registered))
 	for i, s := range c.Daemon.Redis.Snapshots(r.Context(), pgstore.ScopesOf(registered)) {
-		live[i] = view.OfLiveScope(registered[i], s)
+		live[i] = apitypes.OfLiveScope(registered[i], s)
 	}
 	writeJSON(w, http.StatusOK, scopeList{1, live})
 	return nil
@@ -122,11 +122,11 @@ func (c *Console) apiJobs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	jobs := make([]view.ScheduledJob, len(rows))
+	jobs := make([]apitypes.ScheduledJob, len(rows))
 	for i, row := range rows {
 		jobs[i] = row.ScheduledJob
 	}
-	writeJSON(w, http.StatusOK, view.JobList{Schema: 1, Jobs: jobs})
+	writeJSON(w, http.StatusOK, apitypes.JobList{Schema: 1, Jobs: jobs})
 	return nil
 }
 
@@ -139,9 +139,9 @@ func (c *Console) apiTasks(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	views := make([]view.Task, len(tasks))
+	views := make([]apitypes.Task, len(tasks))
 	for i, t := range tasks {
-		views[i] = view.OfTask(t)
+		views[i] = apitypes.OfTask(t)
 	}
 	writeJSON(w, http.StatusOK, taskList{1, views})
 	return nil
@@ -157,7 +157,7 @@ func (c *Console) apiTask(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	plan, why := c.Daemon.Approver().Propose(r.Context(), t, sel)
-	v := view.OfProposed(t, plan, why)
+	v := apitypes.OfProposed(t, plan, why)
 	if why == nil {
 		if v.Fingerprint, err = plan.Fingerprint(); err != nil {
 			return err
@@ -174,7 +174,7 @@ func (c *Console) apiDecide(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			status, stopped = statusOf(err), err.Error()
 		}
-		writeJSON(w, status, approved{1, stopped, view.OfApproval(*report, false)})
+		writeJSON(w, status, approved{1, stopped, apitypes.OfApproval(*report, false)})
 		return nil
 	}
 	if err != nil {
@@ -183,7 +183,7 @@ func (c *Console) apiDecide(w http.ResponseWriter, r *http.Request) error {
 	if t, err = c.Daemon.Postgres.Tasks.Get(r.Context(), t.ID); err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, decided{1, view.OfTask(t)})
+	writeJSON(w, http.StatusOK, decided{1, apitypes.OfTask(t)})
 	return nil
 }
 
@@ -222,7 +222,7 @@ func (c *Console) apiReservation(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, view.OfExplanation(e, c.Hasher))
+	writeJSON(w, http.StatusOK, apitypes.OfExplanation(e, c.Hasher))
 	return nil
 }
 
@@ -231,6 +231,6 @@ func (c *Console) apiRequest(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, view.OfRequest(f, c.Hasher))
+	writeJSON(w, http.StatusOK, apitypes.OfRequest(f, c.Hasher))
 	return nil
 }

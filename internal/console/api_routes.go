@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/account"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -57,22 +57,22 @@ func (c *Console) readingRoutes() []route {
 	return []route{
 		{
 			id: "getStatus", pattern: "GET /api/v1/status", summary: "The status summary and pending work, as `reconciler status`",
-			serve: c.apiStatus, answer: view.Status{}, query: []field{optional("most", "Look at so many undecided reservations at most: 0 to 100000, by default 2000.")},
+			serve: c.apiStatus, answer: apitypes.Status{}, query: []field{optional("most", "Look at so many undecided reservations at most: 0 to 100000, by default 2000.")},
 		},
 		{id: "getMode", pattern: "GET /api/v1/mode", summary: "The mode, as `reconciler mode show`", serve: c.apiMode, answer: modeAnswer{}},
 		{id: "listScopes", pattern: "GET /api/v1/scopes", summary: "The scopes with their live numbers", serve: c.apiScopes, answer: scopeList{}, query: scopeFilter},
 		{
 			id: "listSupplies", pattern: "GET /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "The changes of a version's stock, one transfer for each bucket",
-			serve: c.apiSupplies, answer: supplyList{},
+			serve: c.apiAdjustments, answer: adjustmentList{},
 		},
-		{id: "listJobs", pattern: "GET /api/v1/jobs", summary: "The jobs, as `reconciler job list`", serve: c.apiJobs, answer: view.JobList{}},
+		{id: "listJobs", pattern: "GET /api/v1/jobs", summary: "The jobs, as `reconciler job list`", serve: c.apiJobs, answer: apitypes.JobList{}},
 		{id: "listTasks", pattern: "GET /api/v1/tasks", summary: "The open tasks", serve: c.apiTasks, answer: taskList{}, query: []field{
 			optional("activity", "List only those that may concern this activity."), optional("severity", "List only this severity.", "critical", "error", "warning", "info"),
 			optional("kind", "List only this kind."), optional("cause", "List only this cause."),
 		}},
 		{
 			id: "getTask", pattern: "GET /api/v1/tasks/{id}", summary: "A task with its proposals, and the fingerprint that approves them",
-			serve: c.apiTask, answer: view.Proposed{}, query: []field{
+			serve: c.apiTask, answer: apitypes.Proposed{}, query: []field{
 				optional("reservation", "Propose only for this reservation."),
 				optional("action", "Propose this action, where the task's advice offers it.", "accept", "resend", "release"),
 				optional("max", "Propose for at most so many reservations: 100 by default, and up to 5000."),
@@ -82,17 +82,17 @@ func (c *Console) readingRoutes() []route {
 		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "Get a reconciliation report", serve: c.apiReport, answer: reconcile.Report{}},
 		{
 			id: "getAccount", pattern: "GET /api/v1/accounts/{activity}", summary: "A sale report, as `reconciler report sale`",
-			serve: c.apiAccount, answer: account.Account{},
+			serve: c.apiSaleReport, answer: salereport.Report{},
 			query: []field{optional("sku", "Only this SKU."), optional("turned_away", "With 1, it also counts the requests that got no reservation.")},
 		},
 		{
 			id: "getReservation", pattern: "GET /api/v1/reservations/{id}", summary: "A reservation, as `reconciler show reservation`",
-			serve: c.apiReservation, answer: view.Explanation{},
+			serve: c.apiReservation, answer: apitypes.Explanation{},
 		},
-		{id: "getRequest", pattern: "GET /api/v1/requests/{id}", summary: "A buyer's request, as `reconciler show request`", serve: c.apiRequest, answer: view.RequestFinding{}},
+		{id: "getRequest", pattern: "GET /api/v1/requests/{id}", summary: "A buyer's request, as `reconciler show request`", serve: c.apiRequest, answer: apitypes.RequestFinding{}},
 		{
 			id: "listAudit", pattern: "GET /api/v1/audit", summary: "100 entries of the audit trail, the newest first",
-			serve: c.apiAudit, answer: view.AuditList{}, query: []field{
+			serve: c.apiAudit, answer: apitypes.AuditList{}, query: []field{
 				optional("before", "Only entries below this id."), optional("by", "Only entries under this name."), optional("action", "Only entries of this action."),
 				optional("activity", "Only entries about this activity."), optional("sku", "Only entries about this SKU."),
 			},
@@ -107,7 +107,7 @@ func (c *Console) operatingRoutes() []route {
 			body: []field{required("mode", "The new mode.", "observe", "act"), reasonField},
 		},
 		{
-			id: "changeJob", pattern: "POST /api/v1/jobs/{name}", summary: "Pause, resume or run a job", serve: c.apiChangeJob, answer: view.JobList{},
+			id: "changeJob", pattern: "POST /api/v1/jobs/{name}", summary: "Pause, resume or run a job", serve: c.apiChangeJob, answer: apitypes.JobList{},
 			body: []field{required("action", "What to do.", "pause", "resume", "run"), optional(reasonField.name, reasonField.means)},
 		},
 		{
@@ -133,7 +133,7 @@ func (c *Console) saleRoutes() []route {
 		},
 		{
 			id: "createVersion", pattern: "POST /api/v1/scopes", summary: "Create a version, as `reconciler scope create`; it can be repeated",
-			serve: c.apiCreate, answer: view.Creation{}, body: []field{
+			serve: c.apiCreate, answer: apitypes.Creation{}, body: []field{
 				required("activity", "The activity's id."), required("sku", "The SKU's id. For several, one in each line, optionally with its units, or the text of a CSV file."), required("version", "The version's number."),
 				optional("total", "The units to sell, for each SKU that has none of its own."), required("starts", "The start: "+aTime+"."), required("ends", "The end: "+aTime+"."),
 				optional("sku_column", "The CSV column that holds the SKUs: its header, or its position from 1."),
@@ -145,7 +145,7 @@ func (c *Console) saleRoutes() []route {
 		},
 		{
 			id: "rescheduleVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/reschedule", summary: "Move a version's start or end, as `reconciler scope reschedule`",
-			serve: c.apiChange("reschedule", rescheduledOf), answer: view.Rescheduled{}, body: slices.Concat(timeFields, previewFields),
+			serve: c.apiChange("reschedule", rescheduledOf), answer: apitypes.Rescheduled{}, body: slices.Concat(timeFields, previewFields),
 		},
 		{
 			id: "closeVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/close", summary: "Close a version permanently and report its unsold stock",
@@ -153,7 +153,7 @@ func (c *Console) saleRoutes() []route {
 		},
 		{
 			id: "supplyVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "Add or withdraw stock, as `reconciler scope supply`; it can be repeated",
-			serve: c.apiSupply, answer: supplyAnswer{}, body: []field{
+			serve: c.apiAdjustment, answer: adjustmentAnswer{}, body: []field{
 				required("action", "What to do.", "add", "withdraw"), required("units", "How many."), optional("bucket", "Change only this bucket."),
 				optional("id", "The name by which a repetition is recognised; by default, by its units, bucket and reason."),
 				optional("total_raised", "Your own stock table has the added units.", "true", "false"), optional(reasonField.name, reasonField.means), dryRunField,

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 // auditPage is how many entries of the trail are shown at once.
@@ -87,6 +87,6 @@ func (c *Console) apiAudit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, view.OfAudit(entries))
+	writeJSON(w, http.StatusOK, apitypes.OfAudit(entries))
 	return nil
 }

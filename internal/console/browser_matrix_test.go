@@ -185,7 +185,7 @@ func (b *tab) scheme(name string) {
 	}
 }
 
-// signIn signs in as a person does, with the keyboard.
+// signIn signs in as an operator does, with the keyboard.
 func (b *tab) signIn(token, next string) {
 	b.t.Helper()
 	b.visit(next)
@@ -216,7 +216,7 @@ type staged struct {
 	axe     string
 	orphan  string
 	task    int64
-	run     string // of the comparison
+	run     string // of the reconciliation
 	pages   []string
 }
 

@@ -37,7 +37,7 @@ type campaign struct {
 	ends     time.Time
 }
 
-// A manager runs a campaign from its creation to its account, with nothing but the console.
+// A manager runs a campaign from its creation to its sale report, with nothing but the console.
 func TestMatrixConsoleCampaign(t *testing.T) {
 	t.Parallel()
 	chromium, axe := stacktest.Browser(t)
@@ -59,7 +59,7 @@ func TestMatrixConsoleCampaign(t *testing.T) {
 			c.surviveHalt()
 			c.decideGroup()
 			c.end()
-			c.readAccount()
+			c.readSaleReport()
 		})
 	}
 }
@@ -247,7 +247,7 @@ func (c *campaign) end() {
 	c.wantInRedis(lua.StateClosed, campaignSKUs)
 }
 
-func (c *campaign) readAccount() {
+func (c *campaign) readSaleReport() {
 	c.follow(`a[href^="/account?"]`)
 	c.sees("account", "Asia/Shanghai", c.scope(0).SKUID)
 }

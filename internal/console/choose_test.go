@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A person chooses the action on the task's page, and a program in the address. Both then approve what they were shown.
+// An operator chooses the action on the task's page, and a program in the address. Both then approve what they were shown.
 func TestChooseAnAction(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/account/statement"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/chart"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/salereport/statement"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 )
@@ -42,8 +42,8 @@ type Console struct {
 	pages  map[pageKey]lazyPage
 	assets http.Handler
 
-	accountTurn chan struct{} // held while a page reads a whole sale
-	rebuilds    rebuilds
+	saleReportTurn chan struct{} // held while a page reads a whole sale
+	rebuilds       rebuilds
 }
 
 // New prepares a console; [Console.Register] puts it on a server.
@@ -54,7 +54,7 @@ func New(o Options) (*Console, error) {
 	if o.Patience <= 0 {
 		o.Patience = 3 * time.Second
 	}
-	c := &Console{accountTurn: make(chan struct{}, 1), Options: o}
+	c := &Console{saleReportTurn: make(chan struct{}, 1), Options: o}
 	var err error
 	if c.pages, err = listPages(); err != nil {
 		return nil, err
@@ -99,14 +99,14 @@ func (c *Console) Register(s Server) {
 	read("GET /reports", c.reports)
 	read("GET /reports/{id}", c.report)
 	read("GET /reports/{id}/download", c.download)
-	read("GET /account", c.account)
-	read("GET /account/download", c.downloadAccount)
+	read("GET /account", c.saleReport)
+	read("GET /account/download", c.downloadSaleReport)
 	read("GET /jobs", c.jobs)
 	read("GET /audit", c.audit)
 	read("GET /", func(http.ResponseWriter, *http.Request) error { return errNoPage })
 	change("POST /scopes/{activity}/{sku}/{version}", c.changeVersion)
-	change("GET /scopes/{activity}/{sku}/{version}/supply", c.supply)
-	change("POST /scopes/{activity}/{sku}/{version}/supply", c.supply)
+	change("GET /scopes/{activity}/{sku}/{version}/supply", c.adjustment)
+	change("POST /scopes/{activity}/{sku}/{version}/supply", c.adjustment)
 	for _, page := range []string{
 		"GET /scopes/{activity}/{sku}/{version}/reschedule", "POST /scopes/{activity}/{sku}/{version}/reschedule",
 		"GET /scopes/{activity}/{sku}/{version}/close", "POST /scopes/{activity}/{sku}/{version}/close",

@@ -196,7 +196,7 @@ func (s *shop) reserveFor(user string, ttl time.Duration) string {
 	return id
 }
 
-// orphan makes a reservation whose hash is gone. It also lets the daemon open a task for it and a comparison find it.
+// orphan makes a reservation whose hash is gone. It also lets the daemon open a task for it and a reconciliation find it.
 func (s *shop) orphan() (id string, task int64) {
 	s.t.Helper()
 	id = s.reserve("orphan-user")

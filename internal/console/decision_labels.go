@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
 // decisionLabel names a link to the preview of a decision. The number of reservations is 0 if unknown.
 func (s translator) decisionLabel(d approval.Decision, taskKind string, reservations int64) string {
-	traits := kind.Of(taskKind)
+	traits := taskkind.Of(taskKind)
 	switch action := d.Action(); {
 	case d == approval.Resolve && traits.LiftedByHand:
 		return s.must("lift_halt") + "…"

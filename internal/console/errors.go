@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
@@ -52,8 +52,8 @@ var refusals = []refusal{
 	{one(admin.ErrCrossOrigin), http.StatusForbidden, "origin", true},
 	{one(admin.ErrNoActor), http.StatusBadRequest, "name", true},
 
-	{one(sales.ErrSupplyUnfinished), http.StatusAccepted, "unfinished", false},
-	{one(sales.ErrSupplyShort), http.StatusConflict, "short", true},
+	{one(sales.ErrAdjustmentUnfinished), http.StatusAccepted, "unfinished", false},
+	{one(sales.ErrAdjustmentShort), http.StatusConflict, "short", true},
 	{one(pgstore.ErrTotalNotRaised), http.StatusConflict, "total", false},
 	{one(pgstore.ErrRolling), http.StatusConflict, "rolling", true},
 	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},
@@ -90,7 +90,7 @@ var refusals = []refusal{
 	{one(mode.ErrObserve), http.StatusConflict, "observe", false},
 	{one(mode.ErrCeiling), http.StatusConflict, "ceiling", false},
 	{isA[*pgstore.TaskDecidedError], http.StatusConflict, "decided", false},
-	{isA[*authority.FenceNotReadyError], http.StatusConflict, "fence", false},
+	{isA[*pgauthority.FenceNotReadyError], http.StatusConflict, "fence", false},
 	{isA[*compensator.NotReadyError], http.StatusConflict, "fence", false},
 	{one(pgstore.ErrNotLiftedByHand), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrNotOverruled), http.StatusConflict, "lifted", false},
@@ -101,7 +101,7 @@ var refusals = []refusal{
 	{isA[*rebuild.RefusedError], http.StatusConflict, "state", false},
 
 	{one(admin.ErrTooLarge), http.StatusRequestEntityTooLarge, "large", true},
-	{away, http.StatusServiceUnavailable, "away", false},
+	{down, http.StatusServiceUnavailable, "away", false},
 	{one(sales.ErrNothingLeft), http.StatusConflict, "nothing_left", true},
 }
 
@@ -120,11 +120,11 @@ func notText(err error) bool {
 	return is && refused.Code == "22021"
 }
 
-// away reports whether a service was unreachable or too slow.
-func away(err error) bool {
+// down reports whether a service was unreachable or too slow.
+func down(err error) bool {
 	return isA[*net.OpError](err) || slices.ContainsFunc([]error{
 		context.DeadlineExceeded, pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrReadOnly,
-		authority.ErrOtherServer, authority.ErrNoWitness, approval.ErrIncomplete,
+		pgauthority.ErrOtherServer, pgauthority.ErrNoWitness, approval.ErrIncomplete,
 		lua.ErrUnreachable, lua.ErrOutcomeUnknown, lua.ErrLoading, lua.ErrMasterDown, lua.ErrClusterDown,
 	}, func(cause error) bool { return errors.Is(err, cause) })
 }
@@ -217,7 +217,7 @@ func (c *Console) waysOn(r *http.Request) []link {
 		ways = []link{{"form", localPath(c.pageOf(r))}}
 	case section == "tasks" || section == "reports":
 		ways = []link{{section, "/" + section}}
-	case section == "activities": // a past one has left Redis, and still has its account
+	case section == "activities": // a past one has left Redis, and still has its sale report
 		ways = []link{{"sales", "/#sales"}, {"account", withQuery("/account", url.Values{"activity": {r.PathValue("activity")}})}}
 	case section == "scopes":
 		ways = []link{{"sales", salesList{Page: "/"}.With("q", r.PathValue("activity"))}}

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 func (c *Console) jobs(w http.ResponseWriter, r *http.Request) error {
@@ -62,12 +62,12 @@ func (c *Console) applyToJob(r *http.Request) error {
 
 // jobRow is a job with what its last run came to.
 type jobRow struct {
-	view.ScheduledJob
+	apitypes.ScheduledJob
 
 	State  string // scheduled, paused, requested or off
 	Off    string // the setting that keeps it off
 	Result string
-	Next   *time.Time // nil: paused, or only the instance that works knows it
+	Next   *time.Time // nil: paused, or only the leader knows it
 }
 
 func (c *Console) jobRows(ctx context.Context) ([]jobRow, error) {
@@ -78,9 +78,9 @@ func (c *Console) jobRows(ctx context.Context) ([]jobRow, error) {
 	next, settings := c.Daemon.NextRuns(), c.Daemon.Config()
 	rows := make([]jobRow, len(jobs))
 	for i, j := range jobs {
-		rows[i] = jobRow{ScheduledJob: view.OfScheduledJob(j, daemon.NextByClock(settings, j.Name, time.Now())), State: "scheduled", Result: view.Counts(j.LastResult)}
+		rows[i] = jobRow{ScheduledJob: apitypes.OfScheduledJob(j, daemon.NextByClock(settings, j.Name, time.Now())), State: "scheduled", Result: apitypes.Counts(j.LastResult)}
 		if at := next[j.Name]; !j.Paused {
-			rows[i].Next = cmp.Or(view.OrNull(at), rows[i].NextRunAt)
+			rows[i].Next = cmp.Or(apitypes.OrNull(at), rows[i].NextRunAt)
 		}
 		switch rows[i].Off, _, _ = strings.Cut(daemon.OffBy(settings, j.Name), " "); {
 		case rows[i].Off != "":
@@ -134,5 +134,5 @@ func (c *Console) apiChangeMode(w http.ResponseWriter, r *http.Request) error {
 }
 
 func writeMode(w http.ResponseWriter, now mode.State) {
-	writeJSON(w, http.StatusOK, modeAnswer{1, view.OfMode(now)})
+	writeJSON(w, http.StatusOK, modeAnswer{1, apitypes.OfMode(now)})
 }

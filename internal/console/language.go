@@ -29,7 +29,7 @@ func bestLanguage(accepted string) texts.Language {
 	return texts.English
 }
 
-// languageCookie holds the language that a person chose.
+// languageCookie holds the language that an operator chose.
 const languageCookie = "reconciler_language"
 
 func chosenLanguage(r *http.Request) string {

@@ -32,7 +32,7 @@ type front struct {
 	addr      string // of nginx
 	dir       string
 	instances [2]*instance
-	person    atomic.Pointer[string] // whom the sign-on service names; nil: nobody
+	operator  atomic.Pointer[string] // whom the sign-on service names; nil: nobody
 	signedOut atomic.Bool            // it answers 401
 }
 
@@ -59,7 +59,7 @@ func newFront(t *testing.T) *front {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		if name := f.person.Load(); name != nil {
+		if name := f.operator.Load(); name != nil {
 			w.Header().Set("X-Auth-Request-Email", *name)
 			w.Header().Set("X-Auth-Request-Groups", "staff,change")
 		}
@@ -195,9 +195,9 @@ func TestMatrixConsoleBehindNginx(t *testing.T) {
 	b.write("#ends", "+1h"+kb.Enter)
 	b.shows("What buyers will see")
 
-	working, standby := f.instances[0], f.instances[1]
-	working.Await("it works", func() bool { return working.lease() == "held" }) // it was started first
-	working.Kill()                                                              // between the preview and its confirmation
+	leader, standby := f.instances[0], f.instances[1]
+	leader.Await("it works", func() bool { return leader.lease() == "held" }) // it was started first
+	leader.Kill()                                                             // between the preview and its confirmation
 	b.click(`button[value="create"]`)
 	b.shows("Change applied")
 	standby.Await("the standby has taken over", func() bool { return standby.lease() == "held" })
@@ -208,9 +208,9 @@ func TestMatrixConsoleBehindNginx(t *testing.T) {
 	b.write("#reason", "a good day"+kb.Enter)
 	b.shows("Change applied")
 
-	f.start(working)
+	f.start(leader)
 	standby.Kill() // the session now rests on a process that was started after it
-	working.Await("nginx tries it again", func() bool { return evaluate[bool](b, `fetch("/seckill/jobs", {redirect: "manual"}).then(r => r.ok)`) })
+	leader.Await("nginx tries it again", func() bool { return evaluate[bool](b, `fetch("/seckill/jobs", {redirect: "manual"}).then(r => r.ok)`) })
 	b.heard() // nginx answers 502 while it has given up on both
 	b.click(`button[value="zh-Hans"]`)
 	b.until(`document.documentElement.lang === "zh-Hans" && location.pathname.startsWith("/seckill/") && document.readyState === "complete"`)
@@ -229,7 +229,7 @@ func TestMatrixConsoleBehindNginx(t *testing.T) {
 	if status := evaluate[int](b, `fetch("/seckill/api/v1/mode", {headers: {"X-Forwarded-User": "cfo", "X-Forwarded-Groups": "change"}}).then(r => r.status)`); status != http.StatusUnauthorized {
 		t.Errorf("nginx passes on the browser's own headers: %d", status)
 	}
-	f.person.Store(new("ann@example.com"))
+	f.operator.Store(new("ann@example.com"))
 	b.visit(f.versionPath() + "/close")
 	b.write("#reason", "sold enough"+kb.Enter)
 	b.shows("The sale is closed")

@@ -17,8 +17,8 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -74,8 +74,8 @@ func describeAPI(t *testing.T) object {
 	s := &schemas{t: t, named: object{}, types: map[string]reflect.Type{}}
 	paths, responses := map[string]object{}, object{}
 	for _, f := range failures {
-		// An approval or a supply that stopped half-way also says what was done.
-		responses[f.name] = object{"description": f.means, "content": content(s.ofAnswer(either{failure{}, approved{}, supplyAnswer{}}))}
+		// An approval or a stock adjustment that stopped half-way also says what was done.
+		responses[f.name] = object{"description": f.means, "content": content(s.ofAnswer(either{failure{}, approved{}, adjustmentAnswer{}}))}
 	}
 	for _, r := range new(Console).apiRoutes() {
 		method, address, _ := strings.Cut(r.pattern, " /api/v1")
@@ -111,7 +111,7 @@ func (f field) schema() object {
 
 func (s *schemas) operation(r route, post bool) object {
 	responses := object{"200": object{"description": "Done.", "content": content(s.ofAnswer(r.answer))}}
-	if _, is := r.answer.(supplyAnswer); is {
+	if _, is := r.answer.(adjustmentAnswer); is {
 		responses["202"] = object{"description": "Recorded but not finished. The daemon finishes it.", "content": content(s.ofAnswer(r.answer))}
 	}
 	for _, f := range failures {
@@ -169,7 +169,7 @@ func (s *schemas) of(t reflect.Type) object {
 	switch {
 	case t == reflect.TypeFor[reconcile.Report]():
 		return object{"$ref": "report.schema.json"}
-	case t == reflect.TypeFor[account.Account]():
+	case t == reflect.TypeFor[salereport.Report]():
 		return object{"$ref": "account.schema.json#/$defs/account"}
 	case t == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}

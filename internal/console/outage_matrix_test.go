@@ -18,7 +18,7 @@ import (
 	demoshop "github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -39,7 +39,7 @@ func (c *campaign) surviveOutage() {
 	c.awaitOrders(earlyBuyers)
 	stopConsumer()
 
-	c.purchase("late", lateBuyers, pass.LongWait)
+	c.purchase("late", lateBuyers, worker.LongWait)
 	group := c.daemon.Config().RocketMQ.ConsumerGroup
 	c.awaitNextStep(group)
 	c.b.visit("/")
@@ -131,14 +131,14 @@ func (c *campaign) awaitOrders(n int) {
 // awaitNextStep runs the daemon's checks until the next step of the status summary contains the text.
 func (c *campaign) awaitNextStep(text string) {
 	stacktest.Eventually(c.t, func() error {
-		for _, job := range []string{daemon.JobRefence, daemon.JobFirstLook, daemon.JobHarms, daemon.JobReconcileQuick, daemon.JobSamples} {
+		for _, job := range []string{daemon.JobRefence, daemon.JobEarlyCheck, daemon.JobImpact, daemon.JobReconcileQuick, daemon.JobSamples} {
 			if _, err := c.daemon.Step(c.t.Context(), job); err != nil {
 				return fmt.Errorf("%s: %w", job, err)
 			}
 		}
 		status, err := c.daemon.Inspector().Status(c.t.Context(), 1)
-		if next := status.Headline.Next.Detail.EN; err == nil && !strings.Contains(next, text) {
-			return fmt.Errorf("the next step lacks %q: %s %s", text, status.Headline.Summary(), next)
+		if next := status.StatusSummary.Next.Detail.EN; err == nil && !strings.Contains(next, text) {
+			return fmt.Errorf("the next step lacks %q: %s %s", text, status.StatusSummary.Summary(), next)
 		}
 		return err
 	})

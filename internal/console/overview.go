@@ -18,7 +18,7 @@ import (
 type overviewData struct {
 	postgresOutage
 
-	Headline      inspect.Headline
+	StatusSummary inspect.StatusSummary
 	Answers       []stores.Answer
 	Sales         salesList
 	Campaigns     []activityRow
@@ -37,14 +37,14 @@ func (d overviewData) Pausable() []activityRow {
 
 // postgresOutage is why a page shows only what Redis knows.
 type postgresOutage struct {
-	Away    error
+	Outage  error
 	KnownAt time.Time // when the list of sales was last read
 }
 
 // knownData is the part of the overview that needs PostgreSQL.
 type knownData struct {
 	Lease    pgstore.LeaseHolder
-	NotReady error // why the order fence holds releases back
+	NotReady error // why the order trigger holds releases back
 	Tasks    groupedTasks
 	Jobs     []jobRow // paused or failing
 	Compared compared
@@ -72,18 +72,18 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	var asked sync.WaitGroup
 	asked.Go(func() { data.Answers = c.Daemon.Answers(asking) })
-	asked.Go(func() { from.Scopes, data.KnownAt, data.Away = c.Daemon.Monitor.LiveScopes(asking) })
+	asked.Go(func() { from.Scopes, data.KnownAt, data.Outage = c.Daemon.Monitor.LiveScopes(asking) })
 	asked.Go(func() { from.Mode = c.modeFor(r, admin.CallerOf(r.Context())) })
 	asked.Wait()
 	asked.Go(func() { from.Snapshots = c.Daemon.Monitor.Snapshots(r.Context(), from.Scopes, c.Patience) })
-	if data.Away == nil {
+	if data.Outage == nil {
 		from.Postgres = c.Daemon.Postgres
-		data.Known, data.Away = c.known(r.Context())
+		data.Known, data.Outage = c.known(r.Context())
 	}
 	asked.Wait()
-	from.PostgresErr = data.Away
+	from.PostgresErr = data.Outage
 	var last compared
-	if data.Away == nil {
+	if data.Outage == nil {
 		last = data.Known.Compared
 		scopes := withUndecided(from)
 		asked.Go(func() {
@@ -98,14 +98,14 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	rows, h := c.readSales(r.Context(), from)
-	if data.Away == nil {
+	if data.Outage == nil {
 		data.Known.Trends = c.trends(r.Context(), c.translatorOf(r), reservation.Selection{}, rows, overviewTrend, soldSeries, backlogSeries, waitSeries)
 	}
 	asked.Wait()
 	for _, v := range rows {
 		v.Verdict = last.verdict(v)
 	}
-	data.Headline, data.Sales, data.Problems = h, listSales("/", rows, r.URL.Query()), unreadBuckets(rows)
+	data.StatusSummary, data.Sales, data.Problems = h, listSales("/", rows, r.URL.Query()), unreadBuckets(rows)
 	if data.Campaigns = campaignsOf(rows); r.FormValue("activities") == "" {
 		data.Campaigns, data.MoreCampaigns = firstN(data.Campaigns, overviewCampaigns)
 	}

@@ -154,7 +154,7 @@ func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.orphan()
-	now := time.Now().Add(time.Second) // newer than the comparison that found the orphan
+	now := time.Now().Add(time.Second) // newer than the reconciliation that found the orphan
 	narrow := &reconcile.Report{
 		Schema: reconcile.SchemaVersion, RunID: reconcile.NewRunID(), Mode: reconcile.ModeQuick, StartedAt: now, FinishedAt: now, Verdict: reconcile.VerdictConsistent,
 	}
@@ -209,7 +209,7 @@ func TestUnreadIsNotZero(t *testing.T) {
 	}
 }
 
-// An approval applies the plan that the person saw, and records their name.
+// An approval applies the plan that the operator saw, and records their name.
 func TestApprove(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -326,7 +326,7 @@ func TestApprovalThatStops(t *testing.T) {
 }
 
 // An approval covers exactly the reservations that were shown, even if the daemon defers them or new ones arrive while
-// the person reads. If a shown reservation has changed, the person must look again.
+// the operator reads. If a shown reservation has changed, the operator must look again.
 func TestApproveOnlyWhatWasShown(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -21,7 +21,7 @@ func trusting(address string) func(*config.Config) {
 	}
 }
 
-// named is a person as the proxy passes them on.
+// named is an operator as the proxy passes them on.
 func (s *shop) named(name, role string) *visitor {
 	v := s.stranger()
 	v.header.Set("X-Forwarded-User", name)

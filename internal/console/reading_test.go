@@ -34,7 +34,7 @@ func attribute(n *html.Node, name string) string {
 	return ""
 }
 
-// textOf returns the nodes' text as a person reads it, with one space between words.
+// textOf returns the nodes' text as an operator reads it, with one space between words.
 func textOf(nodes ...*html.Node) string {
 	var words []string
 	for _, node := range nodes {

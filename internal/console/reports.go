@@ -11,23 +11,23 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/changes"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// compared is the newest comparison that covers a selection with every check, and its verdict on each scope.
+// compared is the newest reconciliation that covers a selection with every check, and its verdict on each scope.
 type compared struct {
 	Run     *pgstore.StoredRun // nil: there is none
 	scopes  map[reservation.Scope]reconcile.Verdict
 	resting bool // it left out ended sales that were consistent and stand still
 }
 
-// comparedAll is the newest comparison of all that is selected.
+// comparedAll is the newest reconciliation of all that is selected.
 func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection) (compared, error) {
 	runs, err := c.Daemon.Postgres.Runs.List(ctx, pgstore.RunFilter{States: []pgstore.RunState{pgstore.RunFinished}, Covers: &selected, Limit: 1})
 	if err != nil || len(runs) == 0 {
@@ -76,15 +76,15 @@ func (c *Console) apiReports(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	runs := make([]view.Run, len(stored))
+	runs := make([]apitypes.Run, len(stored))
 	for i, run := range stored {
-		runs[i] = view.OfRun(run)
+		runs[i] = apitypes.OfRun(run)
 	}
 	writeJSON(w, http.StatusOK, runList{1, runs})
 	return nil
 }
 
-// reportData is one comparison with its findings, and what changed since the
+// reportData is one reconciliation with its findings, and what changed since the
 // one before.
 type reportData struct {
 	pgstore.StoredRun

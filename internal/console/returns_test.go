@@ -11,7 +11,7 @@ import (
 )
 
 //nolint:gosmopolitan // the Chinese pages are read too
-func TestPagesSayWhatReturnsWaitFor(t *testing.T) {
+func TestPagesSayWhatResellingWaitsFor(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, func(c *config.Config) { c.Returns.Enabled = true })
 	id := s.reserveFor("buyer", time.Hour)

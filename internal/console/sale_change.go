@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
 )
 
@@ -235,7 +235,7 @@ func (d *saleChange) Sum() *versionRow {
 	sum := &versionRow{}
 	for _, s := range d.Sales {
 		for _, b := range s.Live {
-			sum.add(bucketRow{LiveScope: view.OfLiveScope(b.RegisteredScope, b.Redis)})
+			sum.add(bucketRow{LiveScope: apitypes.OfLiveScope(b.RegisteredScope, b.Redis)})
 		}
 	}
 	return sum
@@ -259,7 +259,7 @@ func closingOf(d *saleChange) any {
 }
 
 func rescheduledOf(d *saleChange) any {
-	answer := view.OfRescheduled(d.Plans[0], d.DryRun)
+	answer := apitypes.OfRescheduled(d.Plans[0], d.DryRun)
 	answer.Warnings = d.Slips
 	return answer
 }

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -59,7 +59,7 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 	if err := c.applyCreation(r, &data); err != nil {
 		return err
 	}
-	answer := view.OfCreation(data.Preview, data.List, data.DryRun)
+	answer := apitypes.OfCreation(data.Preview, data.List, data.DryRun)
 	answer.Warnings = data.Warnings
 	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings(), data.Omitted.Warnings()) {
 		answer.Warnings = append(answer.Warnings, note.EN)
@@ -74,7 +74,7 @@ func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 		return err
 	}
 	ctx, m, specs := r.Context(), c.manager(), d.Specs
-	if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 		return err
 	}
 	// Without this right the creation would stop half-way, with a version that is registered and never opens.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,21 +38,21 @@ type versionRow struct {
 }
 
 type bucketRow struct {
-	view.LiveScope
+	apitypes.LiveScope
 
 	OldestWait time.Duration
 	lost       bool // Redis answers, and has no keys of it
 }
 
-// readSales reads the versions of from.Scopes, and the headline that rests on the same numbers.
-func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versionRow, inspect.Headline) {
+// readSales reads the versions of from.Scopes, and the status summary that rests on the same numbers.
+func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versionRow, inspect.StatusSummary) {
 	if from.Snapshots == nil {
 		from.Snapshots = c.Daemon.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(from.Scopes), c.Patience)
 	}
 	from.Redis, from.Config = c.Daemon.Redis, c.Daemon.Config()
 	judging, cancel := c.withPatience(ctx)
 	defer cancel()
-	h := inspect.ReadHeadline(judging, from)
+	h := inspect.ReadStatusSummary(judging, from)
 
 	var rows []*versionRow
 	byID := map[reservation.VersionID]*versionRow{}
@@ -63,7 +63,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 			rows = append(rows, byID[id])
 		}
 		live := from.Snapshots[i]
-		byID[id].add(bucketRow{view.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
+		byID[id].add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
 	}
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
@@ -77,15 +77,15 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 
 // oldestWait prefers the wait that the status summary names to Redis's own, which is a few seconds newer.
 func oldestWait(live redisstore.Snapshot, ofBuyers time.Duration) time.Duration {
-	if ofBuyers >= pass.LongWait && live.Expiry > 0 {
+	if ofBuyers >= worker.LongWait && live.Expiry > 0 {
 		return ofBuyers
 	}
 	return live.OldestWait(ofBuyers)
 }
 
-// readChosen is [Console.readSales] for a page about some sales. Its headline speaks only of those. Give it all versions
+// readChosen is [Console.readSales] for a page about some sales. Its status summary speaks only of those. Give it all versions
 // of their SKUs, since whether one sells depends on the others. away is why PostgreSQL cannot be read, if so.
-func (c *Console) readChosen(ctx context.Context, scopes []pgstore.RegisteredScope, chosen reservation.Selection, away error) ([]*versionRow, inspect.Headline) {
+func (c *Console) readChosen(ctx context.Context, scopes []pgstore.RegisteredScope, chosen reservation.Selection, away error) ([]*versionRow, inspect.StatusSummary) {
 	from := inspect.Sources{Scopes: scopes, PostgresErr: away, Only: func(id reservation.VersionID) bool { return chosen.Matches(id.Scope(0)) }}
 	if away == nil {
 		asking, cancel := c.withPatience(ctx)
@@ -132,7 +132,7 @@ func (v *versionRow) Any(state string) bool {
 // Sold counts the units whose order Redis knows, and has not taken back.
 func (v *versionRow) Sold() int64 { return max(v.Reserved-v.Undecided, 0) }
 
-// Closable reports whether a bucket is not closed for good yet. One that Redis has lost can be closed too.
+// Closable reports whether a bucket is not closed permanently yet. One that Redis has lost can be closed too.
 func (v *versionRow) Closable() bool {
 	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.State != reservation.ScopeClosed })
 }
@@ -143,7 +143,7 @@ func (v *versionRow) Lost() bool {
 }
 
 // WaitsLong reports whether a reservation has waited long enough to count as trouble.
-func (v *versionRow) WaitsLong() bool { return v.OldestWait >= pass.LongWait }
+func (v *versionRow) WaitsLong() bool { return v.OldestWait >= worker.LongWait }
 
 // troubles are the reasons to look at a sale, the worst first. Each needs a badge in the sale's row.
 func (v *versionRow) troubles() []bool {
@@ -199,7 +199,7 @@ func (b bucketRow) AddsUp() bool {
 
 func (b bucketRow) urgency() int {
 	selling := b.AddsUp() && b.Redis.State == reservation.ScopeActive
-	return slices.Index([]bool{!selling, b.OldestWait >= pass.LongWait, b.Hold != nil, true}, true)
+	return slices.Index([]bool{!selling, b.OldestWait >= worker.LongWait, b.Hold != nil, true}, true)
 }
 
 func unreadBuckets(rows []*versionRow) []unread {

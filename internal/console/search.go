@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/text/width"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -25,9 +25,9 @@ type search struct {
 	MoreSales     int
 	Tasks         []taskRow
 	Run           *pgstore.StoredRun
-	Results       []view.Result // of a request
-	Found         []view.Explanation
-	Earlier       []view.Story // a user's reservations beyond those
+	Results       []apitypes.Result // of a request
+	Found         []apitypes.Explanation
+	Earlier       []apitypes.Story // a user's reservations beyond those
 	Unread        []unread
 	BuyersSkipped bool
 
@@ -99,15 +99,15 @@ func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string
 func (c *Console) runFinders(ctx context.Context, s *search, kind string) {
 	for _, find := range finders[kind] {
 		if err := find(c, ctx, s); err != nil && statusOf(err) != http.StatusNotFound && statusOf(err) != http.StatusBadRequest {
-			s.add(nil, view.Unread{Source: inspect.SourcePostgres, Reason: err.Error()})
+			s.add(nil, apitypes.Unread{Source: inspect.SourcePostgres, Reason: err.Error()})
 		}
 	}
 }
 
 // add keeps each reservation once, and one failure of each source.
-func (s *search) add(found []view.Explanation, failures ...view.Unread) {
+func (s *search) add(found []apitypes.Explanation, failures ...apitypes.Unread) {
 	for _, e := range found {
-		if !slices.ContainsFunc(s.Found, func(known view.Explanation) bool { return known.ReservationID == e.ReservationID }) {
+		if !slices.ContainsFunc(s.Found, func(known apitypes.Explanation) bool { return known.ReservationID == e.ReservationID }) {
 			s.Found = append(s.Found, e)
 		}
 	}
@@ -171,17 +171,17 @@ func (c *Console) explain(ctx context.Context, s *search, id string) error {
 	if err != nil {
 		return err
 	}
-	v := view.OfExplanation(e, c.Hasher)
+	v := apitypes.OfExplanation(e, c.Hasher)
 	s.add(nil, v.Unread...)
 	if v.Scope != "" || v.Postgres.Claim != "" || len(v.Postgres.Orders) > 0 {
-		s.add([]view.Explanation{v})
+		s.add([]apitypes.Explanation{v})
 	}
 	return nil
 }
 
 func (c *Console) findRequest(ctx context.Context, s *search) error {
 	f, err := s.inspector.Request(ctx, s.ID, inspect.In{})
-	v := view.OfRequest(f, c.Hasher)
+	v := apitypes.OfRequest(f, c.Hasher)
 	s.Results = v.Results
 	s.add(v.Reservations, v.Unread...)
 	return err
@@ -199,10 +199,10 @@ func (c *Console) findOrder(ctx context.Context, s *search) error {
 // findUser must run last, because it takes the id off the page.
 func (c *Console) findUser(ctx context.Context, s *search) error {
 	f, err := s.inspector.User(ctx, s.ID, inspect.In{})
-	v := view.OfUser(s.ID, f, c.Hasher)
+	v := apitypes.OfUser(s.ID, f, c.Hasher)
 	s.add(v.Reservations, v.Unread...)
-	s.Earlier = only(v.Stories, func(story view.Story) bool {
-		return !slices.ContainsFunc(s.Found, func(e view.Explanation) bool { return e.ReservationID == story.ReservationID })
+	s.Earlier = only(v.Stories, func(story apitypes.Story) bool {
+		return !slices.ContainsFunc(s.Found, func(e apitypes.Explanation) bool { return e.ReservationID == story.ReservationID })
 	})
 	if len(v.Reservations) > 0 {
 		s.ID = ""

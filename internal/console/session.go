@@ -74,7 +74,7 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 }
 
-// language remembers the language that a person chose.
+// language remembers the language that an operator chose.
 func (c *Console) language(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{ //nolint:gosec // a preference; there may be no TLS
 		Name: languageCookie, Value: r.PostFormValue("language"), Path: c.Auth.CookiePath(), MaxAge: int((365 * 24 * time.Hour).Seconds()),

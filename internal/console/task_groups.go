@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -277,7 +277,7 @@ func (c *Console) decideGroup(w http.ResponseWriter, r *http.Request) error {
 			resent++
 			continue
 		}
-		row := unfinishedTask{taskRow: rowOfTask(result.Task), StillPaused: scopeOf(view.OfApproval(result.Report, false).StillPaused)}
+		row := unfinishedTask{taskRow: rowOfTask(result.Task), StillPaused: scopeOf(apitypes.OfApproval(result.Report, false).StillPaused)}
 		if row.Open = result.Err != nil || !decision.Ends() && !result.Report.Resolved; !row.Open {
 			done++
 		}

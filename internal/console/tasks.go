@@ -11,20 +11,20 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// actorOf is the person behind a change, as the audit trail names them.
+// actorOf is the operator behind a change, as the audit trail names them.
 func actorOf(r *http.Request) string { return admin.CallerOf(r.Context()).Actor }
 
 // taskRow is a task with its entry of the catalogue, or a group of tasks.
 type taskRow struct {
-	view.Task
+	apitypes.Task
 
 	Entry    texts.Entry
 	Severity reconcile.Severity
@@ -39,7 +39,7 @@ type taskRow struct {
 
 func rowOfTask(t pgstore.Task) taskRow {
 	row := taskRow{
-		Task: view.OfTask(t), Entry: texts.Kind(t.Kind, t.About()), Severity: t.Severity(),
+		Task: apitypes.OfTask(t), Entry: texts.Kind(t.Kind, t.About()), Severity: t.Severity(),
 		Open: slices.Contains(pgstore.Unresolved, t.State), OpenFor: time.Since(t.FirstSeenAt), Path: "/tasks/" + strconv.FormatInt(t.ID, 10),
 	}
 	if !row.Open {
@@ -73,17 +73,17 @@ func (c *Console) taskRows(ctx context.Context, filter pgstore.TaskFilter) ([]ta
 type taskData struct {
 	taskRow
 
-	Findings    []reconcile.Finding // of the last comparison: they have the values of both sides
+	Findings    []reconcile.Finding // of the last reconciliation: they have the values of both sides
 	Halts       bool                // resolving it lifts a halt
 	EndsItself  bool                // only the daemon can resolve it
 	NeedsPause  bool                // a recount is proposed only for a paused bucket
 	NoAction    bool                // there is nothing to approve in tasks of its kind
-	Single      bool                // a person must name a reservation, or how many
+	Single      bool                // an operator must name a reservation, or how many
 	Choices     []approval.Decision // the actions that can be chosen
 	Chosen      string              // one of them; empty: the plain approval
 	MostAtOnce  int
 	Selected    string // the reservation that is looked at, empty: all
-	Proposals   []view.Proposal
+	Proposals   []apitypes.Proposal
 	Actions     []approval.Proposal // those that do something
 	Truncated   bool
 	Unclear     int
@@ -179,7 +179,7 @@ func (c *Console) choices(ctx context.Context, t pgstore.Task) []approval.Action
 }
 
 func (d *taskData) take(plan approval.Plan) error {
-	d.Proposals, d.Truncated, d.Unclear = view.OfProposals(plan.Proposals), plan.Truncated, plan.Unclear
+	d.Proposals, d.Truncated, d.Unclear = apitypes.OfProposals(plan.Proposals), plan.Truncated, plan.Unclear
 	d.Warning = plan.Warning
 	for _, p := range plan.Proposals {
 		d.NeedsPause = d.NeedsPause || p.ID == d.Scope && p.NeedsPause
@@ -212,7 +212,7 @@ func (c *Console) decideTask(w http.ResponseWriter, r *http.Request) error {
 	case report == nil:
 		return c.seeOther(w, r, "/tasks", r.PostFormValue("action"))
 	}
-	status, data := http.StatusOK, map[string]any{"Task": rowOfTask(t), "Reason": r.PostFormValue("reason"), "Report": view.OfApproval(*report, false)}
+	status, data := http.StatusOK, map[string]any{"Task": rowOfTask(t), "Reason": r.PostFormValue("reason"), "Report": apitypes.OfApproval(*report, false)}
 	if err != nil {
 		status, data["Stopped"] = statusOf(err), describeError(err)
 	}
@@ -252,7 +252,7 @@ func decisionOf(name string) (approval.Decision, error) {
 	return decision, nil
 }
 
-// approve applies exactly the plan that the person saw, or nothing if the plan has changed.
+// approve applies exactly the plan that the operator saw, or nothing if the plan has changed.
 func (c *Console) approve(ctx context.Context, t pgstore.Task, action approval.Action, seen string, by approval.Act) (*approval.Report, error) {
 	approver := c.Daemon.Approver()
 	if err := c.Daemon.MayChange(ctx); err != nil {

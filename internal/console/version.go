@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
@@ -22,42 +22,42 @@ type versionData struct {
 	*versionRow
 	postgresOutage
 
-	Headline  inspect.Headline // of this version alone
-	Shown     []bucketRow      // the worst first, if some are cut off
-	More      int
-	Returns   bool            // returns.enabled
-	Cancelled returns.Outcome // the cancelled orders that still hold a unit
-	Trends    trends
-	Tasks     []taskRow
-	MoreTasks int
-	Supplies  []transfer.Transfer // the newest first
-	Run       *pgstore.StoredRun  // the last comparison that covers it, or nil
-	Checks    []checkGroup
+	StatusSummary inspect.StatusSummary // of this version alone
+	Shown         []bucketRow           // the worst first, if some are cut off
+	More          int
+	Reselling     bool              // returns.enabled
+	Cancelled     reselling.Outcome // the cancelled orders that still hold a unit
+	Trends        trends
+	Tasks         []taskRow
+	MoreTasks     int
+	Adjustments   []transfer.Transfer // the newest first
+	Run           *pgstore.StoredRun  // the last reconciliation that covers it, or nil
+	Checks        []checkGroup
 }
 
-// Suppliable reports whether it makes sense to add or withdraw stock.
-func (d *versionData) Suppliable() bool {
+// Adjustable reports whether it makes sense to add or withdraw stock.
+func (d *versionData) Adjustable() bool {
 	damaged := slices.ContainsFunc(d.Buckets, func(b bucketRow) bool { return !b.AddsUp() })
-	return d.Away == nil && !damaged && d.Status != inspect.SaleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
+	return d.Outage == nil && !damaged && d.Status != inspect.SaleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
 }
 
-// version shows what Redis knows even while PostgreSQL is away: the overview leads here.
+// version shows what Redis knows even while PostgreSQL is down: the overview leads here.
 func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	id, err := versionOf(r)
 	if err != nil {
 		return err
 	}
-	data := versionData{Returns: c.Daemon.Config().Returns.Enabled}
+	data := versionData{Reselling: c.Daemon.Config().Returns.Enabled}
 	// Whether a version sells depends on the other versions of its SKU.
 	sku := reservation.Selection{ActivityID: id.ActivityID, SKUID: id.SKUID}
 	listing, cancel := c.withPatience(r.Context())
 	defer cancel()
 	scopes, err := c.Daemon.Postgres.Registry.Scopes(listing, pgstore.ScopeFilter{Selection: sku})
 	if err != nil {
-		scopes, data.KnownAt, data.Away = c.Daemon.Monitor.LiveScopes(listing)
+		scopes, data.KnownAt, data.Outage = c.Daemon.Monitor.LiveScopes(listing)
 	}
-	rows, headline := c.readChosen(r.Context(), only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) }), id.Selection(), data.Away)
-	data.Headline = headline
+	rows, summary := c.readChosen(r.Context(), only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) }), id.Selection(), data.Outage)
+	data.StatusSummary = summary
 	i := slices.IndexFunc(rows, func(v *versionRow) bool { return v.VersionID == id })
 	if i < 0 {
 		return cmp.Or(err, fmt.Errorf("version %s: %w", id, pgstore.ErrNotFound))
@@ -66,7 +66,7 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	if len(data.Shown) > shownRows && r.URL.Query().Get("all") == "" {
 		data.Shown, data.More = first(slices.SortedStableFunc(slices.Values(data.Buckets), func(a, b bucketRow) int { return cmp.Compare(a.urgency(), b.urgency()) }))
 	}
-	if data.Away == nil {
+	if data.Outage == nil {
 		c.addReturns(r.Context(), &data)
 		if err := c.addHistory(r.Context(), c.translatorOf(r), &data); err != nil {
 			return err
@@ -78,12 +78,12 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 
 // addReturns adds the reasons why cancelled orders still hold their units.
 func (c *Console) addReturns(ctx context.Context, d *versionData) {
-	if !d.Returns {
+	if !d.Reselling {
 		return
 	}
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
-	d.Cancelled = returns.Look(ctx, c.Daemon.Redis, c.Daemon.Postgres, c.Daemon.Config(), d.Selection())
+	d.Cancelled = reselling.Look(ctx, c.Daemon.Redis, c.Daemon.Postgres, c.Daemon.Config(), d.Selection())
 }
 
 // addHistory adds what PostgreSQL knows of the version.
@@ -97,12 +97,12 @@ func (c *Console) addHistory(ctx context.Context, words translator, d *versionDa
 	}
 	ours := func(tag string) bool { return pathOfTag(tag) == versionPath(d.VersionID) }
 	d.Tasks, d.MoreTasks = first(only(tasks, func(t taskRow) bool { return ours(t.Scope) || slices.ContainsFunc(t.Scopes, ours) }))
-	supplies, err := store.Transfers(ctx, pgstore.TransferFilter{Selection: d.Selection(), Supplies: true})
+	adjustments, err := store.Transfers(ctx, pgstore.TransferFilter{Selection: d.Selection(), Adjustments: true})
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(supplies, func(a, b transfer.Transfer) int { return b.CreatedAt.Compare(a.CreatedAt) })
-	d.Supplies, _ = first(supplies)
+	slices.SortStableFunc(adjustments, func(a, b transfer.Transfer) int { return b.CreatedAt.Compare(a.CreatedAt) })
+	d.Adjustments, _ = first(adjustments)
 	last, err := c.comparedAll(ctx, pgstore.RunSelection{ActivityID: d.ActivityID, SKUID: d.SKUID, Version: &d.Version})
 	if err != nil || last.Run == nil {
 		return err

@@ -15,9 +15,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// limitRights lets the daemon log in to Redis with only the rights that deploy/redis/users.acl
+// limitPermissions lets the daemon log in to Redis with only the permissions that deploy/redis/users.acl
 // gives it. The test fails if Redis refuses it a command.
-func limitRights(t *testing.T, c *config.Config) {
+func limitPermissions(t *testing.T, c *config.Config) {
 	t.Helper()
 	user, password := "daemon-"+rand.Text(), rand.Text()
 	for _, addr := range c.Redis.Addrs {
@@ -33,7 +33,7 @@ func limitRights(t *testing.T, c *config.Config) {
 				t.Error(err)
 			}
 			for _, e := range refusals {
-				// The check "environment" asks for the login's own rights, and accepts a refusal.
+				// The check "environment" asks for the login's own permissions, and accepts a refusal.
 				if e.Username == user && e.Object != "acl|getuser" {
 					t.Errorf("users.acl lacks a right of the daemon: %s refused %s %s (%s)", addr, e.Reason, e.Object, e.Context)
 				}

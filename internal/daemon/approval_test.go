@@ -10,9 +10,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A person can approve the release of a held dead letter. The evidence comes from the real dead-letter topic, so a
+// An operator can approve the release of a held dead letter. The evidence comes from the real dead-letter topic, so a
 // message that is not there is not proposed.
-func TestHeldDeadLetterIsReleasedByAPerson(t *testing.T) {
+func TestHeldDeadLetterIsReleasedByAnOperator(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	id := s.sendAll(1)[0]
@@ -41,7 +41,7 @@ func TestHeldDeadLetterIsReleasedByAPerson(t *testing.T) {
 	if err := s.order(id); !fencedOff(err) {
 		t.Errorf("an order for the dead letter after its release: %v, want SK001", err)
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // Orphans are approved while a daemon keeps working. Every reservation is settled, and Redis agrees with PostgreSQL.
@@ -62,9 +62,9 @@ func TestOrphansAreApprovedBesideTheDaemon(t *testing.T) {
 	s.passes(d, 1)
 	task := s.tasksOf(reservation.TaskOrphanMember)[0]
 	other := s.open()
-	working := make(chan struct{})
+	leader := make(chan struct{})
 	go func() {
-		defer close(working)
+		defer close(leader)
 		for range 5 {
 			other.Once(t.Context())
 		}
@@ -74,12 +74,12 @@ func TestOrphansAreApprovedBesideTheDaemon(t *testing.T) {
 		t.Fatalf("%d proposals, %v; want the 10 orphans", len(plan.Proposals), err)
 	}
 	report, err := d.Approver().Apply(t.Context(), plan, approval.Act{Actor: "alice", Reason: "lost in a failover"})
-	<-working
+	<-leader
 	counts := report.Counts()
 	// Once a reservation has its hash again, the daemon may release it before the approval does.
 	if err != nil || counts[approval.Applied]+counts[approval.Already] != 10 || !report.Resolved {
 		t.Fatalf("%+v, %v", counts, err)
 	}
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
-	s.keepsPromises()
+	s.keepsGuarantees()
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A short sale runs on each set-up of RocketMQ, with only the documented rights. All reservations have expired, so only
+// A short sale runs on each set-up of RocketMQ, with only the documented permissions. All reservations have expired, so only
 // the evidence keeps them from being released.
 func TestMatrixSaleOnBrokers(t *testing.T) {
 	for _, setup := range stacktest.BrokerSetups(1) {
 		t.Run(setup.Name, func(t *testing.T) {
 			stack := stacktest.PartlyOwn(t, setup.Options)
 			s := newSale(t, stack, unhurried, busy, func(c *config.Config) {
-				account, err := stack.CreateAccount(t.Context(), devstack.DaemonRights(c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup))
+				account, err := stack.CreateAccount(t.Context(), devstack.DaemonPermissions(c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup))
 				if err != nil {
 					t.Fatal(err)
 				}

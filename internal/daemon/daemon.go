@@ -13,22 +13,22 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/consumerwatch"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/rebuild"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/schedule"
-	"github.com/seckill/reconciler/internal/silence"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/scanner"
 )
 
@@ -58,12 +58,12 @@ type Daemon struct {
 	metrics    *telemetry.Metrics
 	supervisor Supervisor
 	pages      func(*Daemon, *admin.Server) error
-	webhook    *notify.Webhook // nil without one
-	caller     *notify.Caller  // nil without a channel
+	webhook    *notify.Webhook  // nil without one
+	notifier   *notify.Notifier // nil without a channel
 
 	reloading  sync.Mutex                         // guards live
 	live       config.Config                      // cfg with the reloaded settings
-	working    atomic.Pointer[schedule.Scheduler] // while the lease is held
+	leading    atomic.Pointer[schedule.Scheduler] // while the lease is held
 	firstLease sync.Once
 	heldLast   atomic.Bool // it has held the lease, and has seen no other holder since
 
@@ -72,24 +72,24 @@ type Daemon struct {
 	helplessLimit time.Duration
 	stepDowns     int // in a row, without a time of work between them
 
-	scopes      *stores.Scopes
-	gate        *compensator.FenceGate
-	controls    *controls.Controls
-	dispatch    *scanner.Dispatcher
-	scanner     *scanner.Scanner
-	fencer      *fencer.Fencer
-	firstLook   *fencer.FirstLook
-	silence     *silence.Detector
-	compensator *compensator.Compensator
-	refencer    *fencer.Refencer
-	transfers   transfers
+	scopes        *stores.Scopes
+	gate          *compensator.FenceGate
+	sanityChecks  *sanitycheck.Checker
+	dispatch      *scanner.Dispatcher
+	scanner       *scanner.Scanner
+	fencer        *fencer.Fencer
+	earlyCheck    *fencer.FirstLook
+	consumerWatch *consumerwatch.Detector
+	compensator   *compensator.Compensator
+	refencer      *fencer.Refencer
+	transfers     transfers
 
-	// Comparisons have their own connections, so that the workers never wait for them.
-	comparing *stores.Stores
-	accounts  *account.Reader
-	runner    *runs.Runner
-	gauges    *runs.Gauges
-	discovery *sales.Discovery
+	// Reconciliations have their own connections, so that the workers never wait for them.
+	comparing   *stores.Stores
+	saleReports *salereport.Reader
+	runner      *reconcilerun.Runner
+	gauges      *reconcilerun.Gauges
+	discovery   *sales.Discovery
 }
 
 // Open connects as [stores.Open] does, and wires the jobs.
@@ -105,10 +105,10 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	}
 	d.Stores.Mode.Changed = d.modeChanged
 	if d.Monitor, err = monitor.Open(ctx, d.Stores, d.cfg, d.log, d.metrics); err == nil {
-		err = d.openComparison(ctx)
+		err = d.openReconciliation(ctx)
 	}
 	if err == nil {
-		d.caller, err = d.newCaller(ctx)
+		d.notifier, err = d.newNotifier(ctx)
 	}
 	if err != nil {
 		d.Close(context.WithoutCancel(ctx))
@@ -126,16 +126,16 @@ func (d *Daemon) wireWorkers() {
 	d.Limiter.HeldBack = d.metrics.HeldBack
 	d.metrics.HeldBack(0) // so that the first wait shows as an increase
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
-	actor := &pass.Actor{Effects: d.releasingKeeper(), Observe: d.Stores.Mode.Observes}
-	d.controls = &controls.Controls{
+	actor := &worker.Actor{Effects: d.releasingKeeper(), Observe: d.Stores.Mode.Observes}
+	d.sanityChecks = &sanitycheck.Checker{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Settings: d.cfg.RocketMQ,
 		Recheck: func() time.Duration { return d.Config().Fencer.Recheck },
 	}
-	worker := func(p config.Pass) pass.Worker {
-		return pass.Worker{
+	worker := func(p config.Pass) worker.Worker {
+		return worker.Worker{
 			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
-			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			Controls: d.controls, Start: pass.Start,
+			Tasks: d.Postgres, Policy: d.policy, Limits: worker.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
+			SanityChecks: d.sanityChecks, Start: worker.Start,
 		}
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}
@@ -148,13 +148,13 @@ func (d *Daemon) wireWorkers() {
 		Worker: worker(d.cfg.Fencer.Pass), Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics},
 		Settler: d.compensator, Resender: d.dispatch,
 	}
-	d.silence = &silence.Detector{
+	d.consumerWatch = &consumerwatch.Detector{
 		Redis: d.Redis, Postgres: d.Postgres, Scopes: registry, Fencer: d.fencer,
 		Limit: func() compensator.MaxRelease { return compensator.MaxRelease(d.Config().Fencer.MaxRelease) },
 	}
-	d.fencer.Silence = d.silence
-	d.firstLook = &fencer.FirstLook{
-		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: firstLookLimit}),
+	d.fencer.Silence = d.consumerWatch
+	d.earlyCheck = &fencer.FirstLook{
+		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: earlyCheckLimit}),
 		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,
 		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence,
 	}
@@ -190,16 +190,16 @@ func (d *Daemon) Inspector() *inspect.Inspector {
 	return &inspect.Inspector{Stores: d.Stores, Config: d.Config(), Sends: d.dispatch}
 }
 
-var _ approval.Controls = (*controls.Controls)(nil)
+var _ approval.SanityChecks = (*sanitycheck.Checker)(nil)
 
 // Approver carries out approvals through the workers' gate, so that they share its budget and halts.
 func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
-	checks, _ := d.fencer.Controls.(approval.Controls) // nil after [Daemon.Intercept]
+	checks, _ := d.fencer.SanityChecks.(approval.SanityChecks) // nil after [Daemon.Intercept]
 	consumers, _ := d.messages.(rebuild.Consumers)
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.messages, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate, Controls: checks, Resender: d.dispatch, Config: c,
+		Gate: d.gate, SanityChecks: checks, Resender: d.dispatch, Config: c,
 		Rebuilder: &rebuild.Rebuilder{Redis: d.Redis, Postgres: d.Postgres, Consumers: consumers, Config: c},
 	}
 }

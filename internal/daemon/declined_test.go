@@ -56,7 +56,7 @@ func TestOneApprovalReleasesAllDeclinedBuyersThatWait(t *testing.T) {
 	storm := s.tasksOf(reservation.TaskReleaseStorm)[0]
 	shown := s.proposed(d, storm, 5, 100)
 
-	// Another cause of a halt is not the person's to pass.
+	// Another cause of a halt is not the operator's to pass.
 	other := reservation.TaskReport{Kind: reservation.TaskReleaseStorm, Scope: s.scope.Tag(), Cause: "not_refenced", Count: 1}
 	if err := s.operator().ReportTasks(t.Context(), []reservation.TaskReport{other}); err != nil {
 		t.Fatal(err)

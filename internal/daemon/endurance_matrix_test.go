@@ -315,11 +315,11 @@ func (p *process) address() string {
 	return ""
 }
 
-// enduringFaults returns all the faults that the daemon resolves without a person.
+// enduringFaults returns all the faults that the daemon resolves without an operator.
 func enduringFaults() shop.Faults {
 	f := shop.Evenly(3, 0.025, shop.AllFaults...)
 	delete(f.Share, shop.None)
-	delete(f.Share, shop.DeletedHash) // needs a person
+	delete(f.Share, shop.DeletedHash) // needs an operator
 	return f
 }
 
@@ -385,9 +385,9 @@ func (w *watchdog) longest() time.Duration {
 	return <-w.late
 }
 
-// accounts checks the whole sale from outside. Every reservation that the gateway was told of must exist, and every
+// saleReports checks the whole sale from outside. Every reservation that the gateway was told of must exist, and every
 // order must have a reservation and a unit.
-func (s *sale) accounts(sold *shop.Sale) {
+func (s *sale) saleReports(sold *shop.Sale) {
 	s.t.Helper()
 	all, err := s.census()
 	if err != nil {
@@ -421,7 +421,7 @@ func (s *sale) accounts(sold *shop.Sale) {
 
 // While the daemon works under load, each service is restarted in turn, and then all at once. Each time the daemon
 // becomes ready and its jobs succeed again without help. In the end every reservation is decided, no unit is lost or
-// sold twice, and the daemon has leaked nothing.
+// oversold, and the daemon has leaked nothing.
 func TestMatrixRestartsUnderLoad(t *testing.T) {
 	t.Parallel()
 	program := stacktest.Program(t)
@@ -468,7 +468,7 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 	}
 	t.Logf("%d restarts; the sale: %v", restarts, stop())
 	s.settles(5 * time.Minute)
-	s.accounts(selling)
+	s.saleReports(selling)
 	after := s.quiet(p, address)
 	t.Logf("after %v and %d restarts:%v", time.Since(began).Round(time.Second), restarts, after)
 	s.eventually(patience, func() error { // a producer outlives its last send by up to 20 s
@@ -476,7 +476,7 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 	})
 	s.eventually(patience, func() error { // a task may stay open until the next deep pass
 		open := s.tasks()
-		delete(open, "send_blocked") // expected: a person should know that RocketMQ was down
+		delete(open, "send_blocked") // expected: an operator should know that RocketMQ was down
 		if len(open) > 0 {
 			return fmt.Errorf("tasks are open: %v", open)
 		}
@@ -517,7 +517,7 @@ func (s *sale) restart(p *process, address string, o outage) {
 		o.name, time.Since(up).Round(100*time.Millisecond), h[goroutines], h[files], h[toRedis], h[toPostgres], h[heap]/(1<<20))
 }
 
-// provenBy runs a final deep comparison with the program, and stops the daemon.
+// provenBy runs a final deep reconciliation with the program, and stops the daemon.
 func (s *sale) provenBy(program string, p *process) {
 	s.t.Helper()
 	unhurried(&s.config) // all services are up

@@ -12,5 +12,5 @@ func (d *Daemon) SetHelplessLimit(limit time.Duration) { d.helplessLimit = limit
 
 // ReviewSilence applies the release limit to the given result of an early check.
 func (d *Daemon) ReviewSilence(ctx context.Context, seen fencer.Seen) error {
-	return d.silence.Review(ctx, seen)
+	return d.consumerWatch.Review(ctx, seen)
 }

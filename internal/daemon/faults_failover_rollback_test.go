@@ -23,8 +23,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// leftToHand turns scheduled comparisons off, so that a run by hand is the only one. It also shortens the time that a
-// comparison waits for the data to settle.
+// leftToHand turns scheduled reconciliations off, so that a run by hand is the only one. It also shortens the time that a
+// reconciliation waits for the data to settle.
 func leftToHand(c *config.Config) {
 	c.Reconcile.Quick, c.Reconcile.Deep = "", ""
 	c.Reconcile.Settle = 200 * time.Millisecond
@@ -243,13 +243,13 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 	m.balanced()
 }
 
-// A failover frees ordered units, and other users take them before the repair can. The comparison reports the size of
-// the deficit. As units come free, routine repair runs heal it without a person.
+// A failover frees ordered units, and other users take them before the repair can. The reconciliation reports the size of
+// the deficit. As units come free, routine repair runs heal it without an operator.
 func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	// There is no consumer, so a message that the early check resent would stay queued and prevent its release.
-	noEarlyCheck := func(c *config.Config) { c.Fencer.FirstLook = 0 }
+	noEarlyCheck := func(c *config.Config) { c.Fencer.EarlyCheck = 0 }
 	m := newSale(t, stack, unhurried, busy, leftToHand, noEarlyCheck).market(20)
 	running := m.serve()
 	for range 6 {
@@ -359,7 +359,7 @@ func TestSlowPromotedReplicaLacksTheNewestWrites(t *testing.T) {
 	m.balanced()
 }
 
-// cutReplication stops the replica of the scope's slot from following, for good.
+// cutReplication stops the replica of the scope's slot from following, permanently.
 func (m *market) cutReplication() {
 	m.t.Helper()
 	ctx := m.t.Context()

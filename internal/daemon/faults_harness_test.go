@@ -195,7 +195,7 @@ func (s *sale) throughPasses(holds func() error) {
 type entry struct {
 	status  reservation.Status
 	user    string
-	marker  string // the reservation that the user's marker names
+	userKey string // the reservation that the user key names
 	claim   reservation.Outcome
 	orders  int // active ones
 	resends string
@@ -231,10 +231,10 @@ func (s *sale) census() (map[string]*entry, error) {
 
 func (s *sale) readHashes(ctx context.Context, all map[string]*entry) error {
 	pipe := s.redis.Pipeline()
-	hashes, markers := map[string]*redis.SliceCmd{}, map[string]*redis.StringCmd{}
+	hashes, userKeys := map[string]*redis.SliceCmd{}, map[string]*redis.StringCmd{}
 	for id, e := range all {
 		hashes[id] = pipe.HMGet(ctx, s.scope.ReservationKey(id), "status", "resend_count")
-		markers[id] = pipe.Get(ctx, s.scope.UserKey(e.user))
+		userKeys[id] = pipe.Get(ctx, s.scope.UserKey(e.user))
 	}
 	if _, err := pipe.Exec(ctx); err != nil && !errors.Is(err, redis.Nil) {
 		return fmt.Errorf("census: read the reservations: %w", err)
@@ -243,7 +243,7 @@ func (s *sale) readHashes(ctx context.Context, all map[string]*entry) error {
 		status, _ := hashes[id].Val()[0].(string)
 		e.status = reservation.Status(status)
 		e.resends, _ = hashes[id].Val()[1].(string)
-		e.marker = markers[id].Val()
+		e.userKey = userKeys[id].Val()
 	}
 	return nil
 }
@@ -269,16 +269,16 @@ func (s *sale) readClaims(ctx context.Context, all map[string]*entry) error {
 	return nil
 }
 
-// promised checks S1 and S2 of docs/learn/protocol.md over the whole scope. They must hold during a sale too, whenever no
+// guaranteed checks S1 and S2 of docs/learn/protocol.md over the whole scope. They must hold during a sale too, whenever no
 // pass is in the middle of a script.
-func (s *sale) promised(all map[string]*entry) error {
+func (s *sale) guaranteed(all map[string]*entry) error {
 	var errs []error
 	var held, released int64
 	for id, e := range all {
 		if e.status != reservation.StatusReleased {
 			held++
-			if e.marker != id {
-				errs = append(errs, fmt.Errorf("%s is %s and its user's marker names %q", id, e.status, e.marker))
+			if e.userKey != id {
+				errs = append(errs, fmt.Errorf("%s is %s and its user's marker names %q", id, e.status, e.userKey))
 			}
 			continue
 		}
@@ -289,7 +289,7 @@ func (s *sale) promised(all map[string]*entry) error {
 		if e.orders != 0 {
 			errs = append(errs, fmt.Errorf("S1: %s is RELEASED and has %d orders", id, e.orders))
 		}
-		if e.marker == id {
+		if e.userKey == id {
 			errs = append(errs, fmt.Errorf("%s is RELEASED and its user's marker is left", id))
 		}
 	}
@@ -336,23 +336,23 @@ func (s *sale) settled() error {
 	return nil
 }
 
-// keepsPromises fails the test unless S1 and S2 hold now.
-func (s *sale) keepsPromises() {
+// keepsGuarantees fails the test unless S1 and S2 hold now.
+func (s *sale) keepsGuarantees() {
 	s.t.Helper()
 	all, err := s.census()
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if err := s.promised(all); err != nil {
+	if err := s.guaranteed(all); err != nil {
 		s.brokenf("%v", err)
 	}
 }
 
-// settles waits for [sale.settled], and then checks [sale.keepsPromises].
+// settles waits for [sale.settled], and then checks [sale.keepsGuarantees].
 func (s *sale) settles(within time.Duration) {
 	s.t.Helper()
 	s.eventually(within, s.settled)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // is returns an error unless all the reservations have the wanted status.
@@ -446,12 +446,12 @@ func decidedBy(v daemon.Verdict, row int, cause string) (n int) {
 // operator returns a store that logs in as seckill_operator.
 func (s *sale) operator() *pgstore.Store {
 	s.t.Helper()
-	if s.person != nil {
-		return s.person
+	if s.operatorStore != nil {
+		return s.operatorStore
 	}
 	store := s.store(stacktest.LoginURL(s.t, s.stack, s.db.Config().ConnString(), "seckill_operator"))
 	if s.stack.Shared() { // on other stacks the server may change before the next call
-		s.person = store
+		s.operatorStore = store
 	}
 	return store
 }

@@ -51,7 +51,7 @@ func wantDecided(v daemon.Verdict, row int, cause string, n int) error {
 }
 
 // A message that failed twice waits for its second retry. Its reservation stays, however long ago it expired (row 11 of
-// the decision table). In the end the message is a dead letter (row 13). The daemon then asks a person, and releases
+// the decision table). In the end the message is a dead letter (row 13). The daemon then asks an operator, and releases
 // the unit only after dead_letter_after.
 func TestMessageInItsSecondRetryThenDeadLetter(t *testing.T) {
 	t.Parallel()
@@ -101,7 +101,7 @@ func TestMessageInItsSecondRetryThenDeadLetter(t *testing.T) {
 	if err := s.order(id); !fencedOff(err) {
 		t.Errorf("an order for the dead letter after its release: %v, want SK001", err)
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // The broker acknowledged two messages and lost them, so their positions hold another message. The
@@ -141,7 +141,7 @@ func TestLostMessageIsResentAndConsumed(t *testing.T) {
 	})
 	s.passesUntil(d, func(v daemon.Verdict) error { return wantDecided(v, 14, "consumed_without_claim", 1) })
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
-	s.keepsPromises()
+	s.keepsGuarantees()
 	if err := s.is(reservation.StatusOrderCreated, kept, other); err != nil {
 		t.Error(err)
 	}
@@ -155,7 +155,7 @@ func TestLostMessageIsResentAndConsumed(t *testing.T) {
 
 // Every broker refuses a message that is too large. That is not an outage: the refusals are counted and capped, a task
 // is opened, and the reservation is not released.
-func TestRefusedMessageIsForAPerson(t *testing.T) {
+func TestRefusedMessageIsForAnOperator(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.RocketMQ.Tag = strings.Repeat("x", 40_000) })
 	id := s.expired()
@@ -167,5 +167,5 @@ func TestRefusedMessageIsForAPerson(t *testing.T) {
 	if h := s.hash(id); h["status"] != "RESERVED" || h["send_count"] != "3" || s.fences() != 0 {
 		t.Errorf("%v, %d fences: want it RESERVED after 3 sends", h, s.fences())
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }

@@ -20,7 +20,7 @@ import (
 
 // PostgreSQL crashes or hangs while reservations are stuck in every way. All work stops: nothing is released, and no
 // status changes in Redis. When PostgreSQL is back, the running daemon regains its lease and finishes.
-func TestSlowPostgresAway(t *testing.T) {
+func TestSlowPostgresDown(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 	server, program := stack.Postgres(), stacktest.Program(t)

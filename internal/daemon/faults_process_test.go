@@ -249,7 +249,7 @@ func TestSlowStoppedInTheMiddle(t *testing.T) {
 		if err := s.db.QueryRow(t.Context(), `SELECT released_at IS NOT NULL FROM seckill.lease WHERE name = 'daemon'`).Scan(&released); err != nil || !released {
 			t.Errorf("the lease was not given back (%v)", err)
 		}
-		s.keepsPromises()
+		s.keepsGuarantees()
 	}
 	slices.Sort(took)
 	t.Logf("the stops took %s", took)
@@ -357,7 +357,7 @@ func TestSlowSecondSignal(t *testing.T) {
 	if status, _ := p.cmd.ProcessState.Sys().(syscall.WaitStatus); !status.Signaled() || status.Signal() != syscall.SIGTERM {
 		t.Errorf("the daemon ended with %v, want by the second signal", p.cmd.ProcessState)
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 	s.config.Postgres.URL = direct
 	next := s.start(program, "run", "--mode", "act")
 	s.settles(patience)
@@ -396,5 +396,5 @@ func TestSlowOnceBesideADaemon(t *testing.T) {
 	if cmp.Equal(before, s.statuses(byKind)) {
 		t.Error("run --once with the lease did nothing")
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 }

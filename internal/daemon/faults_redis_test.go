@@ -189,7 +189,7 @@ func TestSlowRedisOutOfMemory(t *testing.T) {
 		}
 		return nil
 	})
-	s.keepsPromises()
+	s.keepsGuarantees()
 	s.admin("CONFIG", "SET", "maxmemory", "0")
 	s.settles(patience)
 	s.wantEnds(byKind)

@@ -42,7 +42,7 @@ func (s *sale) claimed(id, outcome string) {
 func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 	t.Parallel()
 	const trigger = "TRIGGER zzz_seckill_order_insert"
-	enable := []string{ // the back-fill claims the order that has slipped by
+	enable := []string{ // the backfill claims the order that has slipped by
 		"ALTER TABLE shop.orders ENABLE ALWAYS " + trigger,
 		`SELECT seckill.restart_backfill('shop.orders')`, `CALL seckill.backfill_order_fence('shop.orders')`,
 	}
@@ -95,7 +95,7 @@ func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 			if got := s.taskCauses("fence_not_ready"); len(got) != 1 {
 				t.Errorf("tasks fence_not_ready by cause: %v, want one", got)
 			}
-			s.keepsPromises()
+			s.keepsGuarantees()
 
 			for _, statement := range sql.repair {
 				s.exec(statement)
@@ -106,7 +106,7 @@ func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 					t.Errorf("%s is %s after the repair, want RELEASED", kind, got)
 				}
 			}
-			s.keepsPromises()
+			s.keepsGuarantees()
 		})
 	}
 }
@@ -135,7 +135,7 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 		t.Fatalf("tasks release_storm: %+v, want one of the scope", tasks)
 	}
 
-	// A restart gives no new budget; the person's decision does, once.
+	// A restart gives no new budget; the operator's decision does, once.
 	d = s.open()
 	s.passes(d, 2)
 	s.wantReleased(ids, 0)
@@ -152,7 +152,7 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	s.subscribe(shop.Subscription{}, nil)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
 	s.wantReleased(ids, budget)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // A wrong topic loses every message, as far as the daemon can see.
@@ -178,7 +178,7 @@ func TestWrongTopicIsStoppedByMaxRelease(t *testing.T) {
 	s.subscribe(shop.Subscription{}, nil)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
 	s.wantReleased(ids, budget)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // sendAll makes n expired reservations whose messages the broker has stored.

@@ -30,7 +30,7 @@ type history struct {
 }
 
 // While the daemon runs, a base backup is restored or a lagging standby is promoted. Releases stop at once, and every
-// released reservation is fenced again. A task names the one whose late order beat the new fence. A comparison finds
+// released reservation is fenced again. A task names the one whose late order beat the new fence. A reconciliation finds
 // the contradictions, and releases resume.
 func TestSlowPostgresLosesItsNewestCommits(t *testing.T) {
 	t.Parallel()
@@ -224,7 +224,7 @@ func (s *sale) follow(host string) {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(s.db.Close)
-	s.person = s.store(u.String())
+	s.operatorStore = s.store(u.String())
 }
 
 // named returns nil if exactly one open task of the kind names the reservation.
@@ -237,7 +237,7 @@ func (s *sale) named(kind, id string) error {
 	return err
 }
 
-// foundAfterTheLoss checks that a deep comparison reports the contradictions that the daemon leaves
+// foundAfterTheLoss checks that a deep reconciliation reports the contradictions that the daemon leaves
 // alone, and no other errors.
 func (s *sale) foundAfterTheLoss(loser string, ordered []string) {
 	s.t.Helper()

@@ -83,7 +83,7 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 	if len(causes) > 3 {
 		t.Errorf("tasks send_blocked by cause: %v, want a few for %d reservations", causes, 2*each)
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 
 	for _, svc := range []*devstack.Service{names, broker} {
 		if err := svc.Start(t.Context()); err != nil {
@@ -101,7 +101,7 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 	running.end()
 }
 
-// One of two brokers is gone for good, with unread messages. Their reservations wait until an operator
+// One of two brokers is gone permanently, with unread messages. Their reservations wait until an operator
 // says that the broker will not come back. So do all reservations that need a search of every broker.
 // Those on the other broker go on.
 func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
@@ -148,7 +148,7 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 		}
 		return nil
 	})
-	s.keepsPromises()
+	s.keepsGuarantees()
 
 	if err := s.operator().Brokers.Forget(t.Context(), gone.Name(), "test", "its disk is gone"); err != nil {
 		t.Fatal(err)
@@ -211,7 +211,7 @@ func TestSlowFlowControl(t *testing.T) {
 			if tasks["send_refused"] != 0 {
 				t.Errorf("flow control was taken for a refusal of the messages: %v", tasks)
 			}
-			s.keepsPromises()
+			s.keepsGuarantees()
 
 			configureBroker(t, stack, refusing.off)
 			s.subscribe(shop.Subscription{}, nil)

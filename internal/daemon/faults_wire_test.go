@@ -53,7 +53,7 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 		time.Sleep(time.Duration(random.IntN(150)) * time.Millisecond)
 	}
 	running.end()
-	s.serve() // with time-outs that are long enough for a busy machine
+	s.serve() // with timeouts that are long enough for a busy machine
 	s.settles(patience)
 	if err := s.is("RELEASED", released...); err != nil {
 		t.Error(err)
@@ -79,7 +79,7 @@ func (s *sale) loseTheReplyOfARelease(wire *faultproxy.Proxy) {
 		s.t.Fatal(err)
 	}
 	id := s.expired("ENQUEUED", "REJECTED")
-	// Of the compensator's scripts, only the release names the user's marker.
+	// Of the compensator's scripts, only the release names the user key.
 	d.Intercept(stacktest.AroundPipelines(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}.around), nil)
 	if err := release(id); !strings.Contains(fmt.Sprint(err), "outcome unknown") {
 		s.t.Errorf("the pass that lost its reply ended with: %v", err)

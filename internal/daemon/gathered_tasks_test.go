@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// approves shows a task and then approves what was shown, as a person does.
+// approves shows a task and then approves what was shown, as an operator does.
 func (s *sale) approves(d *daemon.Daemon, task pgstore.Task, sel approval.Selection) approval.Report {
 	s.t.Helper()
 	ctx, approver := s.t.Context(), d.Approver()
@@ -61,9 +61,9 @@ func TestOneTaskForAllStuckScopesCanBeApproved(t *testing.T) {
 	if report := s.approves(d, tasks[0], approval.Selection{Many: true, Max: 10}); !report.Resolved {
 		t.Errorf("the task stays open: %+v", report)
 	}
-	s.holdsPromises([]string{a})
-	other.holdsPromises([]string{b, waiting})
-	third.holdsPromises([]string{c})
+	s.holdsGuarantees([]string{a})
+	other.holdsGuarantees([]string{b, waiting})
+	third.holdsGuarantees([]string{c})
 	if err := other.is(reservation.StatusEnqueued, waiting); err != nil || s.fences() != 3 {
 		t.Errorf("%v, %d fences", err, s.fences())
 	}
@@ -94,8 +94,8 @@ func TestCancelledOrdersAreAWarningOnlyInASoldOutSale(t *testing.T) {
 	warns(0)
 	buy()
 	task, d := warns(1)[0], s.open()
-	if calling, err := d.Postgres.Tasks.UnresolvedIDs(t.Context(), 10); err != nil || len(calling) > 0 || task.CallsSomebody() {
-		t.Errorf("somebody is called for %v, %v", calling, err)
+	if notifying, err := d.Postgres.Tasks.UnresolvedIDs(t.Context(), 10); err != nil || len(notifying) > 0 || task.Notifies() {
+		t.Errorf("somebody is called for %v, %v", notifying, err)
 	}
 	if report := s.approves(d, task, approval.Selection{Action: approval.Accept}); !report.Resolved {
 		t.Errorf("the task stays open: %+v", report)

@@ -10,11 +10,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -45,7 +45,7 @@ func TestOneCorruptStockHoldsUpNoOtherScope(t *testing.T) {
 
 // A release storm halts the scope with one task. Resolving the task grants another budget. Meanwhile the halted
 // reservations are deferred for longer each time.
-func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
+func TestReleaseStormIsLiftedByAnOperator(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
 		c.Fencer.MaxRelease.Min, c.Fencer.MaxRelease.Percent = 5, 0.1
@@ -94,7 +94,7 @@ func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
 	if tasks := s.tasks(); len(tasks) != 0 {
 		t.Errorf("tasks %v: the halt set itself again", tasks)
 	}
-	s.holdsPromises(ids)
+	s.holdsGuarantees(ids)
 }
 
 // forgetPosition makes PostgreSQL look as if its volume had been restored. Its identity row is deleted, and only Redis
@@ -102,7 +102,7 @@ func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
 func (s *sale) forgetPosition(d *daemon.Daemon) {
 	s.t.Helper()
 	s.exec(`DELETE FROM seckill.server_identity`)
-	server, err := d.Postgres.ReadNotes(s.t.Context(), d.Redis, nil)
+	server, err := d.Postgres.ReadAuthorityRecords(s.t.Context(), d.Redis, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func (s *sale) forgetPosition(d *daemon.Daemon) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	identity, err := authority.ParseIdentity(kept)
+	identity, err := pgauthority.ParseIdentity(kept)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func (s *sale) forgetPosition(d *daemon.Daemon) {
 	}
 }
 
-// PostgreSQL went back in time while nothing was due. Releases halt, and no person can lift the halt. They resume once
+// PostgreSQL went back in time while nothing was due. Releases halt, and no operator can lift the halt. They resume once
 // every released reservation is fenced again. A task names the one whose order beat its new fence.
 func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	t.Parallel()
@@ -289,7 +289,7 @@ func TestWithoutASavedIdentityNothingIsReleased(t *testing.T) {
 	waiting, ordered := s.expired("RELEASE_PENDING"), s.expired("ENQUEUED")
 	s.mustOrder(ordered)
 	d := s.open()
-	server, err := d.Postgres.ReadNotes(t.Context(), d.Redis, nil)
+	server, err := d.Postgres.ReadAuthorityRecords(t.Context(), d.Redis, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -303,7 +303,7 @@ func TestWithoutASavedIdentityNothingIsReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := s.passes(d, 2)
-	if err := v.Err(); err == nil || !strings.Contains(err.Error(), authority.ErrNoWitness.Error()) {
+	if err := v.Err(); err == nil || !strings.Contains(err.Error(), pgauthority.ErrNoWitness.Error()) {
 		t.Errorf("the pass: %v, want ErrNoWitness", err)
 	}
 	if status, claim := s.status(waiting), s.claim(waiting); status != reservation.StatusReleasePending || claim != "" {

@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reconcile"
@@ -31,7 +31,7 @@ var (
 )
 
 // hot is one scope under full load from a gateway and an order consumer. The daemon works on it, while
-// quick and deep comparisons run.
+// quick and deep reconciliations run.
 type hot struct {
 	*sale
 	reconciler *reconcile.Reconciler
@@ -59,7 +59,7 @@ func newHot(t *testing.T) *hot {
 		t.Fatal(err)
 	}
 	t.Cleanup(postgres.Close)
-	h.reconciler = runs.Reconciler(redis, postgres)
+	h.reconciler = reconcilerun.Reconciler(redis, postgres)
 	h.reconciler.Nodes, h.reconciler.Server = nil, nil // skip the checks of the servers' settings
 	return h
 }

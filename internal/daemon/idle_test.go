@@ -150,5 +150,5 @@ func TestOverlappingBatchesKeepTheReleaseLimit(t *testing.T) {
 	if err != nil || done["released"] != 25 || done["halted"] != 15 || s.fences() != 25 {
 		t.Errorf("%v, %v, %d fences; want 25 released and 15 halted", done, err, s.fences())
 	}
-	s.holdsPromises(ids)
+	s.holdsGuarantees(ids)
 }

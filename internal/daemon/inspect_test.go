@@ -68,7 +68,7 @@ func TestInspect(t *testing.T) {
 		row           int
 	}{
 		{young, "waits and checks again", "row 9", 9},
-		{sent, "sends its order message", "row 12", 10}, // the table waits, but the first look will find no message
+		{sent, "sends its order message", "row 12", 10}, // the table waits, but the early check will find no message
 		{lost, "resends its lost order message (resend 1 of 3)", "row 12", 12},
 		{behind, "marks it as ordered", "row 6", 6},
 		{done, "it is finished (`ORDER_CREATED`)", "row 1", 1},
@@ -173,7 +173,7 @@ func TestInspectRequestAndUser(t *testing.T) {
 	}
 
 	u, err := i.User(ctx, "u1", inspect.In{})
-	if err != nil || len(u.Markers) != 1 || u.Markers[0].ReservationID != id || len(u.Orders) != 0 || len(u.Reservations) != 1 {
+	if err != nil || len(u.UserKeys) != 1 || u.UserKeys[0].ReservationID != id || len(u.Orders) != 0 || len(u.Reservations) != 1 {
 		t.Errorf("u1: %+v, %v", u, err)
 	}
 	// Redis loses u2: PostgreSQL alone knows the order.
@@ -242,7 +242,7 @@ func TestInspectWithoutASource(t *testing.T) {
 		t.Errorf("without PostgreSQL, by request: %+v, %v", f, err)
 	}
 	u, err := i.User(ctx, "u1", named)
-	if err != nil || len(u.Markers) != 1 || !slices.Contains(unreadOf(u.Unread), "postgres") {
+	if err != nil || len(u.UserKeys) != 1 || !slices.Contains(unreadOf(u.Unread), "postgres") {
 		t.Errorf("without PostgreSQL, by user: %+v, %v", u, err)
 	}
 

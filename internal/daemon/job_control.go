@@ -44,7 +44,7 @@ func (g *jobGate) takeRequests(ctx context.Context) ([]string, error) {
 	return g.store.Jobs.TakeRunRequests(ctx)
 }
 
-// runRequested runs the jobs that people asked for by `job run`.
+// runRequested runs the jobs that operators asked for by `job run`.
 func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler, gate *jobGate) {
 	var runs sync.WaitGroup
 	defer runs.Wait()

@@ -9,50 +9,50 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/account"
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
-	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/purge"
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/scanner"
 	"github.com/seckill/reconciler/transfer"
 )
 
 var (
-	_ schedule.Skipping   = (*pass.SkippedError)(nil)
+	_ schedule.Skipping   = (*worker.SkippedError)(nil)
 	_ fencer.BlockedSends = (*scanner.Dispatcher)(nil)
 )
 
 // The names of the jobs.
 const (
 	JobRefence        = "refence" // restores fences after PostgreSQL has changed
-	JobScanner        = pass.JobScanner
-	JobFencer         = pass.JobFencer
-	JobCompensator    = pass.JobCompensator
-	JobFirstLook      = pass.JobFirstLook // looks at reservations before they expire, and measures the buyers' wait
-	JobTransfer       = "transfer"        // finishes transfers between buckets
-	JobRebalance      = "rebalance"       // plans transfers to sold-out buckets
-	JobReturns        = "returns"         // puts the units of cancelled orders on sale again
-	JobReconcileQuick = "reconcile-quick" // compares numbers, and members where the numbers differ
-	JobReconcileDeep  = "reconcile-deep"  // compares all members
-	JobSales          = "sales"           // finds the sales of the shop's own tool, and follows their changes
-	JobAccounts       = "accounts"        // stores the accounts of sales that have ended
-	JobBacklog        = "backlog"         // measures how much waits
-	JobHarms          = pass.JobHarms     // measures the units that stay unsold or that the shop lacks, and exports the conditions
-	JobSamples        = "samples"         // records the points of the console's charts
-	JobProbe          = "probe"           // measures the services, and ends the tasks of controls that pass
-	JobPurge          = "purge"           // deletes what is no longer kept
+	JobScanner        = worker.JobScanner
+	JobFencer         = worker.JobFencer
+	JobCompensator    = worker.JobCompensator
+	JobEarlyCheck     = worker.JobEarlyCheck // looks at reservations before they expire, and measures the buyers' wait
+	JobTransfer       = "transfer"           // finishes transfers between buckets
+	JobRebalance      = "rebalance"          // plans transfers to sold-out buckets
+	JobReselling      = "returns"            // puts the units of cancelled orders on sale again
+	JobReconcileQuick = "reconcile-quick"    // compares numbers, and members where the numbers differ
+	JobReconcileDeep  = "reconcile-deep"     // compares all members
+	JobSales          = "sales"              // finds the sales of the shop's own tool, and follows their changes
+	JobSaleReports    = "accounts"           // stores the sale reports of sales that have ended
+	JobBacklog        = "backlog"            // measures how much waits
+	JobImpact         = worker.JobImpact     // measures the units that stay unsold or that the shop lacks, and exports the conditions
+	JobSamples        = "samples"            // records the points of the console's charts
+	JobProbe          = "probe"              // measures the services, and ends the tasks of sanity checks that pass
+	JobPurge          = "purge"              // deletes what is no longer kept
 )
 
 // JobNames lists every job that a running daemon has.
 func JobNames() []string {
-	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobFirstLook, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobSales, JobAccounts, JobBacklog, JobHarms, JobSamples, JobProbe, JobPurge}
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobEarlyCheck, JobTransfer, JobRebalance, JobReselling, JobReconcileQuick, JobReconcileDeep, JobSales, JobSaleReports, JobBacklog, JobImpact, JobSamples, JobProbe, JobPurge}
 }
 
 // OffBy names the setting that switches a job off, or returns "".
@@ -60,7 +60,7 @@ func OffBy(c config.Config, job string) string {
 	switch {
 	case job == JobRebalance && !c.Rebalance.Enabled:
 		return "rebalance.enabled is false"
-	case job == JobReturns && !c.Returns.Enabled:
+	case job == JobReselling && !c.Returns.Enabled:
 		return "returns.enabled is false"
 	case job == JobReconcileQuick && c.Reconcile.Quick == "":
 		return "reconcile.quick is empty"
@@ -74,7 +74,7 @@ func OffBy(c config.Config, job string) string {
 }
 
 // NextByClock returns when the settings let a job run next. It is the zero time for a job that is off or runs at
-// intervals, since only the working instance knows when those are due.
+// intervals, since only the leader knows when those are due.
 func NextByClock(c config.Config, job string, now time.Time) time.Time {
 	specs := map[string]string{JobReconcileQuick: c.Reconcile.Quick, JobReconcileDeep: c.Reconcile.Deep, JobPurge: c.Purge.Schedule}
 	return schedule.NextByClock(specs[job], now)
@@ -95,17 +95,17 @@ func ListJobs(ctx context.Context, store *pgstore.Store) ([]pgstore.Job, error) 
 	return jobs, nil
 }
 
-// worker is a job that makes passes with a fixed pause between them.
-type worker struct {
+// periodicJob is a job that makes passes with a fixed pause between them.
+type periodicJob struct {
 	name         string
 	pause, limit time.Duration
-	pass         func(context.Context) (*pass.Tally, error)
+	pass         func(context.Context) (*worker.Tally, error)
 }
 
 // workers lists the workers in the order of `run --once`, so that each finishes the work left by the one before.
-func (d *Daemon) workers() []worker {
+func (d *Daemon) workers() []periodicJob {
 	c := d.cfg
-	return []worker{
+	return []periodicJob{
 		{JobRefence, 5 * time.Second, 10 * time.Minute, d.refencer.Pass},
 		{JobScanner, c.Scanner.Every, hardLimit(c.Scanner.PassLimit), d.scanner.Pass},
 		{JobFencer, c.Fencer.Every, hardLimit(c.Fencer.PassLimit), d.fencer.Pass},
@@ -117,9 +117,9 @@ func (d *Daemon) workers() []worker {
 // jobs are the jobs of [JobNames] that no setting switches off.
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
-	harms := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.Harms(ctx, d.scopes) }
-	// It stands first, and so runs at once: the headline is not complete without it.
-	jobs := []schedule.Job{{Name: JobHarms, Schedule: "@every " + monitor.HarmsEvery.String(), Limit: time.Minute, Run: harms}}
+	impacts := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.MeasureImpact(ctx, d.scopes) }
+	// It stands first, and so runs at once: the status summary is not complete without it.
+	jobs := []schedule.Job{{Name: JobImpact, Schedule: "@every " + monitor.ImpactInterval.String(), Limit: time.Minute, Run: impacts}}
 	for _, w := range d.workers() {
 		jobs = append(jobs, d.workerJob(w))
 	}
@@ -128,16 +128,16 @@ func (d *Daemon) jobs() []schedule.Job {
 	}
 	probe := func(ctx context.Context) (schedule.Result, error) {
 		result, err := d.Monitor.Probe(ctx, d.scopes)
-		return result, errors.Join(err, d.controls.Review(ctx))
+		return result, errors.Join(err, d.sanityChecks.Review(ctx))
 	}
 	jobs = append(jobs,
-		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
-		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
-		d.workerJob(worker{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
-		d.firstLookJob(),
-		d.returnsJob(),
+		d.reconciliationJob(&reconciliation{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
+		d.reconciliationJob(&reconciliation{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
+		d.workerJob(periodicJob{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
+		d.earlyCheckJob(),
+		d.resellingJob(),
 		d.salesJob(),
-		d.accountsJob(),
+		d.saleReportsJob(),
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},
@@ -145,7 +145,7 @@ func (d *Daemon) jobs() []schedule.Job {
 	return slices.DeleteFunc(jobs, func(j schedule.Job) bool { return OffBy(c, j.Name) != "" })
 }
 
-func (d *Daemon) workerJob(w worker) schedule.Job {
+func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 	run := func(ctx context.Context) (schedule.Result, error) {
 		began, work := time.Now(), &redisstore.Work{Sends: w.name == JobScanner}
 		tally, err := w.pass(work.In(ctx))
@@ -154,11 +154,11 @@ func (d *Daemon) workerJob(w worker) schedule.Job {
 		d.Monitor.Decided(tally)
 		counts := tally.Counts()
 		if held := int(work.HeldBack() / time.Second); held > 0 {
-			counts[pass.CountHeldBack] = held
+			counts[worker.CountHeldBack] = held
 		}
 		return counts, err
 	}
-	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
+	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: worker.QuietCounts(), Run: run}
 }
 
 // hardLimit is when a pass is cancelled. It leaves time for a batch that began just before the limit.
@@ -178,24 +178,24 @@ func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {
 	return result, err
 }
 
-// accountsPatience is for how long a pass begins further accounts. The rest is left to the next one.
-const accountsPatience = 20 * time.Second
+// saleReportsPatience is for how long a pass begins further sale reports. The rest is left to the next one.
+const saleReportsPatience = 20 * time.Second
 
-// Accounts reads the accounts of sales, on the connections of the comparisons.
-func (d *Daemon) Accounts() *account.Reader { return d.accounts }
+// SaleReports reads the sale reports of sales, on the connections of the reconciliations.
+func (d *Daemon) SaleReports() *salereport.Reader { return d.saleReports }
 
-// accountsJob writes only the daemon's own records, so it also runs in mode observe.
-func (d *Daemon) accountsJob() schedule.Job {
+// saleReportsJob writes only the daemon's own records, so it also runs in mode observe.
+func (d *Daemon) saleReportsJob() schedule.Job {
 	return schedule.Job{
-		Name: JobAccounts, Schedule: "@every 30s", Limit: d.cfg.Reconcile.DeepLimit + storeLimit, Quiet: []string{"samples_deleted"}, Run: d.storeAccounts,
+		Name: JobSaleReports, Schedule: "@every 30s", Limit: d.cfg.Reconcile.DeepLimit + storeLimit, Quiet: []string{"samples_deleted"}, Run: d.storeSaleReports,
 	}
 }
 
-func (d *Daemon) storeAccounts(ctx context.Context) (schedule.Result, error) {
+func (d *Daemon) storeSaleReports(ctx context.Context) (schedule.Result, error) {
 	if d.dryRun {
 		return schedule.Result{}, nil
 	}
-	stored, err := d.Accounts().StoreDue(ctx, accountsPatience)
+	stored, err := d.SaleReports().StoreDue(ctx, saleReportsPatience)
 	result := schedule.Result{"stored": stored}
 	if keep := d.cfg.Purge.SamplesAfter; keep > 0 {
 		deleted, failure := d.comparing.Postgres.Samples.DeleteAccounted(ctx, keep)
@@ -204,56 +204,56 @@ func (d *Daemon) storeAccounts(ctx context.Context) (schedule.Result, error) {
 	return result, err
 }
 
-// accountsOnce has no part in the verdict, which is about the state of the sales.
-func (d *Daemon) accountsOnce(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, d.accountsJob().Limit)
+// saleReportsOnce has no part in the verdict, which is about the state of the sales.
+func (d *Daemon) saleReportsOnce(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, d.saleReportsJob().Limit)
 	defer cancel()
-	if _, err := d.storeAccounts(ctx); err != nil {
+	if _, err := d.storeSaleReports(ctx); err != nil {
 		d.log.Warn("cannot store the account of a sale; the next run tries again, until Redis forgets the sale", "error", err)
 	}
 }
 
 const (
-	firstLookLimit = 40 * time.Second // no further page is read after it
-	// firstLookRest bounds the pause after a long look, so that a lost message still becomes an order within a minute.
-	firstLookRest = 15 * time.Second
+	earlyCheckLimit = 40 * time.Second // no further page is read after it
+	// earlyCheckRest bounds the pause after a long look, so that a lost message still becomes an order within a minute.
+	earlyCheckRest = 15 * time.Second
 )
 
-// firstLookJob rests after a long look, which then takes about a tenth of the time.
-func (d *Daemon) firstLookJob() schedule.Job {
+// earlyCheckJob rests after a long look, which then takes about a tenth of the time.
+func (d *Daemon) earlyCheckJob() schedule.Job {
 	var restUntil time.Time
 	scheduled := func(ctx context.Context) (schedule.Result, error) {
 		began := time.Now()
 		if began.Before(restUntil) {
 			return schedule.Result{}, nil
 		}
-		counts, err := d.lookAtBuyers(ctx)
+		counts, err := d.checkBuyers(ctx)
 		if err == nil { // else the runs that rest would count as successes
-			restUntil = time.Now().Add(min(9*time.Since(began), firstLookRest))
+			restUntil = time.Now().Add(min(9*time.Since(began), earlyCheckRest))
 		}
 		return counts, err
 	}
 	return schedule.Job{
-		Name: JobFirstLook, Schedule: "@every " + pass.FirstLookEvery.String(), Limit: hardLimit(firstLookLimit),
-		Quiet: pass.QuietCounts(), Run: scheduled, RunByHand: d.lookAtBuyers,
+		Name: JobEarlyCheck, Schedule: "@every " + worker.EarlyCheckEvery.String(), Limit: hardLimit(earlyCheckLimit),
+		Quiet: worker.QuietCounts(), Run: scheduled, RunByHand: d.checkBuyers,
 	}
 }
 
-func (d *Daemon) lookAtBuyers(ctx context.Context) (schedule.Result, error) {
+func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	began := time.Now()
-	seen, tally := d.firstLook.Pass(ctx)
-	tally.Failed(d.silence.Review(ctx, seen))
+	seen, tally := d.earlyCheck.Pass(ctx)
+	tally.Failed(d.consumerWatch.Review(ctx, seen))
 	d.Monitor.Decided(tally)
-	if err := d.Monitor.Looked(ctx, began, seen, d.policy()); err != nil {
+	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)
 	}
 	return tally.Counts(), tally.Err()
 }
 
-// firstLookOnce is listed only if it has changed something. What it fails to do is done when the reservation expires.
-func (d *Daemon) firstLookOnce(ctx context.Context) []JobVerdict {
-	seen, tally := d.firstLook.Pass(ctx)
-	tally.Failed(d.silence.Review(ctx, seen))
+// earlyCheckOnce is listed only if it has changed something. What it fails to do is done when the reservation expires.
+func (d *Daemon) earlyCheckOnce(ctx context.Context) []JobVerdict {
+	seen, tally := d.earlyCheck.Pass(ctx)
+	tally.Failed(d.consumerWatch.Review(ctx, seen))
 	d.Monitor.Decided(tally)
 	if tally.HasFailed() {
 		d.log.Warn("the first look at reservations that have not expired failed", "error", tally.Err())
@@ -261,7 +261,7 @@ func (d *Daemon) firstLookOnce(ctx context.Context) []JobVerdict {
 	if len(tally.Done) == 0 {
 		return nil
 	}
-	return []JobVerdict{{Job: JobFirstLook, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}}
+	return []JobVerdict{{Job: JobEarlyCheck, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}}
 }
 
 // paused counts a job as paused if that cannot be read.
@@ -270,33 +270,33 @@ func (d *Daemon) paused(ctx context.Context, job string) bool {
 	return err != nil || slices.Contains(control.Paused, job)
 }
 
-// returnsLimit is the time for one pass, without its wait for the grace.
-const returnsLimit = 2 * time.Minute
+// resellingLimit is the time for one pass, without its wait for the grace.
+const resellingLimit = 2 * time.Minute
 
-// returnsJob uses the connections of the comparisons, since it also counts orders.
-func (d *Daemon) returnsJob() schedule.Job {
-	r := &returns.Returner{
+// resellingJob uses the connections of the reconciliations, since it also counts orders.
+func (d *Daemon) resellingJob() schedule.Job {
+	r := &reselling.Reseller{
 		Redis: d.comparing.Redis, Postgres: d.comparing.Postgres, Effects: d.LogChanges(d.comparing.Redis),
 		Settings: d.Config, Observe: d.Stores.Mode.Observes, Actor: actor,
 	}
-	result := func(ctx context.Context, out returns.Outcome) (schedule.Result, error) {
+	result := func(ctx context.Context, out reselling.Outcome) (schedule.Result, error) {
 		d.metrics.Returned(len(out.Returned), out.Count(), out.Err == nil)
 		return schedule.Result{"returned": len(out.Returned), "waiting": out.Count()}, cmp.Or(out.Err, d.Monitor.Returned(ctx, out))
 	}
 	c := d.cfg.Returns
 	return schedule.Job{
-		Name: JobReturns, Schedule: "@every " + c.Every.String(), Limit: c.Grace + returnsLimit, Quiet: []string{"waiting"},
+		Name: JobReselling, Schedule: "@every " + c.Every.String(), Limit: c.Grace + resellingLimit, Quiet: []string{"waiting"},
 		Run:       func(ctx context.Context) (schedule.Result, error) { return result(ctx, r.Pass(ctx)) },
 		RunByHand: func(ctx context.Context) (schedule.Result, error) { return result(ctx, r.Twice(ctx)) },
 	}
 }
 
 func (d *Daemon) returnOnce(ctx context.Context) JobVerdict {
-	job := d.returnsJob()
+	job := d.resellingJob()
 	ctx, cancel := context.WithTimeout(ctx, job.Limit)
 	defer cancel()
 	counts, err := job.RunByHand(ctx)
-	verdict := JobVerdict{Job: job.Name, Counts: counts, Rows: map[string]int{}, Decisions: []pass.Counted{}}
+	verdict := JobVerdict{Job: job.Name, Counts: counts, Rows: map[string]int{}, Decisions: []worker.Counted{}}
 	if err != nil {
 		verdict.Error = err.Error()
 	}
@@ -320,7 +320,7 @@ func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
 	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, err)
 }
 
-// salesOnce is listed only if it has changed something. Its failure leaves the verdict to the comparison, which meets the same.
+// salesOnce is listed only if it has changed something. Its failure leaves the verdict to the reconciliation, which meets the same.
 func (d *Daemon) salesOnce(ctx context.Context) []JobVerdict {
 	counts, err := d.keepUpWithSales(ctx)
 	if err != nil {
@@ -329,7 +329,7 @@ func (d *Daemon) salesOnce(ctx context.Context) []JobVerdict {
 	if counts["followed"]+counts["imported"] == 0 {
 		return nil
 	}
-	return []JobVerdict{{Job: JobSales, Counts: counts, Rows: map[string]int{}, Decisions: []pass.Counted{}}}
+	return []JobVerdict{{Job: JobSales, Counts: counts, Rows: map[string]int{}, Decisions: []worker.Counted{}}}
 }
 
 // transfers are the workers that move units between buckets.
@@ -349,18 +349,18 @@ func (d *Daemon) newTransfers() transfers {
 }
 
 // keeper hands freed units over on the given connections, and logs what it changes.
-func (d *Daemon) keeper(on *stores.Stores) *offer.Keeper {
+func (d *Daemon) keeper(on *stores.Stores) *allocator.Keeper {
 	logged := d.LogChanges(on.Redis)
-	k := offer.New(on.Redis, on.Postgres, d.cfg, actor)
+	k := allocator.New(on.Redis, on.Postgres, d.cfg, actor)
 	k.Stocks, k.Effects = logged, logged
 	return k
 }
 
 // releasingKeeper is the workers' keeper. Giving a lost order its unit is a repair, so it searches only where those are allowed.
-func (d *Daemon) releasingKeeper() *offer.Keeper {
+func (d *Daemon) releasingKeeper() *allocator.Keeper {
 	k := d.keeper(d.Stores)
 	if d.cfg.Reconcile.Repair == config.RepairAuto {
-		k.Lost = &offer.LostOrders{}
+		k.Lost = &allocator.LostOrders{}
 	}
 	return k
 }

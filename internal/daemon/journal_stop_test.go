@@ -13,7 +13,7 @@ import (
 
 // PostgreSQL hangs when the daemon stops. The unwritten job runs share one time limit, so that they do
 // not each delay the stop.
-func TestNotesAreGivenUpTogether(t *testing.T) {
+func TestAuthorityRecordsAreAbandonedTogether(t *testing.T) {
 	t.Parallel()
 	hanging, err := net.Listen("tcp", "127.0.0.1:0") // nobody answers there
 	if err != nil {

@@ -80,7 +80,7 @@ const (
 	helplessLimit = time.Minute
 	// helplessChecks is how often the instance looks within that time.
 	helplessChecks = 6
-	// maxStepDownDoublings bounds the patience, which doubles each time: if the service is away for everybody, handing
+	// maxStepDownDoublings bounds the patience, which doubles each time: if the service is down for everybody, handing
 	// the lease to and fro helps nobody.
 	maxStepDownDoublings = 4
 )

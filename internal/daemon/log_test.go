@@ -83,7 +83,7 @@ func TestLog(t *testing.T) {
 
 	lost := reserve(7, reservation.StatusEnqueued)
 	s.mustOrder(lost)
-	s.forget(lost) // with all else that a failover would lose, so that a quick comparison finds it
+	s.forget(lost) // with all else that a failover would lose, so that a quick reconciliation finds it
 	s.redis.Del(t.Context(), s.scope.UserKey("customer-of-the-sale-7"))
 	s.redis.HDel(t.Context(), s.scope.RequestKey("q7"), "q7")
 	s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", 1)

@@ -24,7 +24,7 @@ func TestSlowModeIsSwitchedWhileMessagesWaitToBeSent(t *testing.T) {
 		ids = append(ids, s.reserve(time.Hour))
 	}
 	time.Sleep(s.config.Scanner.SendGrace)
-	working := s.serve()
+	leader := s.serve()
 	s.eventually(patience, func() error {
 		if s.messages() < 2 {
 			return errors.New("the first messages were not sent")
@@ -34,7 +34,7 @@ func TestSlowModeIsSwitchedWhileMessagesWaitToBeSent(t *testing.T) {
 	if _, err := s.operator().SwitchMode(t.Context(), config.ModeObserve, "carol", "odd numbers"); err != nil {
 		t.Fatal(err)
 	}
-	working.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
+	leader.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
 	s.passesEnd() // lets the sends in flight finish
 	sent := s.messages()
 	if sent >= int64(len(ids)) {

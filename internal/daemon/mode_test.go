@@ -13,11 +13,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -117,7 +117,7 @@ func (s *sale) gone(index reservation.Index, id string) func() error {
 func (s *sale) planned() func() error {
 	s.t.Helper()
 	b := s.buckets(2, 200)
-	row, _, err := offer.NewFiller(b.redis, b.postgres, "test").Planner.Plan(s.t.Context(), transfer.Request{
+	row, _, err := allocator.NewFiller(b.redis, b.postgres, "test").Planner.Plan(s.t.Context(), transfer.Request{
 		Key:   transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2},
 		Donor: 0, Receiver: 1, Amount: 7, Reason: "test", Actor: "test",
 	})
@@ -182,7 +182,7 @@ func TestModeIsSwitchedForEveryInstance(t *testing.T) {
 	})
 }
 
-// refusesByHand checks that a person's changes are refused in mode observe. The error must say who
+// refusesByHand checks that an operator's changes are refused in mode observe. The error must say who
 // switched the mode, and why.
 func (s *sale) refusesByHand(d *daemon.Daemon) {
 	s.t.Helper()
@@ -210,8 +210,8 @@ func (s *sale) refusesByHand(d *daemon.Daemon) {
 func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { c.Fencer.Batch, c.Compensator.Batch, c.Scanner.Batch = 4, 4, 4 })
-	working := s.serve()
-	working.awaitLog(1, logHolding)
+	leader := s.serve()
+	leader.awaitLog(1, logHolding)
 	standby := s.serve()
 
 	var ids []string
@@ -229,7 +229,7 @@ func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 	for !switched.Load() || len(ids) < 60 {
 		ids = append(ids, s.expired("RELEASE_PENDING"))
 	}
-	working.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
+	leader.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
 	for range 20 { // add more after the switch, so that some work is certainly left
 		ids = append(ids, s.expired("RELEASE_PENDING"))
 	}
@@ -242,10 +242,10 @@ func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 	if err := s.is(reservation.StatusReleased, ids...); err == nil {
 		t.Error("nothing was left to do: the test shows nothing")
 	}
-	s.keepsPromises()
+	s.keepsGuarantees()
 
 	// The standby takes over, and obeys the switch too.
-	working.end()
+	leader.end()
 	standby.awaitLog(1, logHolding)
 	standby.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
 	s.passesEnd()
@@ -257,8 +257,8 @@ func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.eventually(patience, func() error { return s.is(reservation.StatusReleased, ids...) })
-	s.keepsPromises()
-	s.holdsPromises(ids)
+	s.keepsGuarantees()
+	s.holdsGuarantees(ids)
 }
 
 // passesEnd waits for a run of each worker that began after the call. A job never

@@ -16,7 +16,7 @@ import (
 
 // The group's offsets are those of an earlier topic. The unread message keeps its
 // unit, and a task names the cause.
-func TestAnOffsetBeyondTheEndIsForAPerson(t *testing.T) {
+func TestAnOffsetBeyondTheEndIsForAnOperator(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.EscalateAfter = time.Millisecond })
 	id := s.sendAll(1)[0]

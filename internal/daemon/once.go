@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -15,20 +15,20 @@ type Verdict struct {
 	Jobs       []JobVerdict `json:"jobs"`
 	Incomplete bool         `json:"incomplete"` // some evidence could not be read
 	Drift      bool         `json:"drift"`      // Redis and PostgreSQL still disagree
-	// Reconciliation is the comparison after the workers, or nil if it failed.
+	// Reconciliation is the reconciliation after the workers, or nil if it failed.
 	Reconciliation *reconcile.Report `json:"reconciliation"`
 }
 
 // JobVerdict is one worker's part of a [Verdict].
 type JobVerdict struct {
-	Job       string         `json:"job"`
-	Counts    map[string]int `json:"counts"`
-	Rows      map[string]int `json:"rows"` // decisions by row of the table
-	Decisions []pass.Counted `json:"decisions"`
-	Error     string         `json:"error,omitempty"`
+	Job       string           `json:"job"`
+	Counts    map[string]int   `json:"counts"`
+	Rows      map[string]int   `json:"rows"` // decisions by row of the table
+	Decisions []worker.Counted `json:"decisions"`
+	Error     string           `json:"error,omitempty"`
 }
 
-// Once runs one pass of every worker, then a quick comparison, and stores the accounts that are due. Open tasks do not affect the verdict.
+// Once runs one pass of every worker, then a quick reconciliation, and stores the sale reports that are due. Open tasks do not affect the verdict.
 func (d *Daemon) Once(ctx context.Context) Verdict {
 	d.dispatch.TellFirstRefusal = true
 	v := Verdict{Jobs: d.salesOnce(ctx)}
@@ -42,8 +42,8 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Jobs = append(v.Jobs, job)
 		v.Incomplete = v.Incomplete || err != nil || tally.Unknown > 0
 	}
-	v.Jobs = append(v.Jobs, d.firstLookOnce(ctx)...)
-	if err := d.controls.Review(ctx); err != nil {
+	v.Jobs = append(v.Jobs, d.earlyCheckOnce(ctx)...)
+	if err := d.sanityChecks.Review(ctx); err != nil {
 		d.log.Warn("cannot tell whether a failed control passes now; its task stays open", "error", err)
 	}
 	if d.cfg.Returns.Enabled {
@@ -51,11 +51,11 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Jobs, v.Incomplete = append(v.Jobs, job), v.Incomplete || job.Error != ""
 	}
 	v = v.with(d.compareOnce(ctx))
-	d.accountsOnce(ctx)
+	d.saleReportsOnce(ctx)
 	return v
 }
 
-func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {
+func (d *Daemon) compareOnce(ctx context.Context) (reconcilerun.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Reconcile.QuickLimit)
 	defer cancel()
 	out, err := d.runner.Run(ctx, d.request(ctx, false))
@@ -65,9 +65,9 @@ func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {
 	return out, err
 }
 
-// with adds the result of the comparison.
-func (v Verdict) with(out runs.Outcome, err error) Verdict {
-	job := JobVerdict{Job: JobReconcileQuick, Counts: map[string]int{}, Rows: map[string]int{}, Decisions: []pass.Counted{}}
+// with adds the result of the reconciliation.
+func (v Verdict) with(out reconcilerun.Outcome, err error) Verdict {
+	job := JobVerdict{Job: JobReconcileQuick, Counts: map[string]int{}, Rows: map[string]int{}, Decisions: []worker.Counted{}}
 	if err == nil {
 		v.Reconciliation, job.Counts = out.Report, counted(out)
 		v.Drift = out.Report.Drift()

@@ -11,11 +11,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -25,7 +25,7 @@ import (
 func (s *sale) inNewDatabase() *sale {
 	s.t.Helper()
 	moved, url := *s, stacktest.Database(s.t, s.stack)
-	moved.config.Postgres.URL, moved.person = stacktest.LoginURL(s.t, s.stack, url, "seckill_daemon"), nil
+	moved.config.Postgres.URL, moved.operatorStore = stacktest.LoginURL(s.t, s.stack, url, "seckill_daemon"), nil
 	var err error
 	if moved.db, err = pgxpool.New(s.t.Context(), url); err != nil {
 		s.t.Fatal(err)
@@ -39,7 +39,7 @@ func (s *sale) inNewDatabase() *sale {
 // designate names the sale's PostgreSQL as the one that decides.
 func (s *sale) designate(d *daemon.Daemon) {
 	s.t.Helper()
-	server, err := d.Postgres.ReadNotes(s.t.Context(), d.Redis, nil)
+	server, err := d.Postgres.ReadAuthorityRecords(s.t.Context(), d.Redis, nil)
 	if err == nil {
 		err = s.operator().Designate(s.t.Context(), d.Redis, server.Name, "test", "a move")
 	}
@@ -101,7 +101,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 	waiting := moved.expired("RELEASE_PENDING")
 	moved.decidesNothing(newPod, waiting)
 	halts, err := newPod.Postgres.Tasks.Halts(t.Context())
-	if err != nil || len(halts) != 1 || halts[0].Cause != authority.CauseOtherServer {
+	if err != nil || len(halts) != 1 || halts[0].Cause != pgauthority.CauseOtherServer {
 		t.Fatalf("halts %+v, %v", halts, err)
 	}
 	if err := moved.operator().Tasks.Resolve(t.Context(), halts[0].ID, "test", ""); !errors.Is(err, pgstore.ErrNotLiftedByHand) {
@@ -121,7 +121,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 
 	sold := moved.expired("RELEASE_PENDING")
 	moved.mustOrder(sold)
-	if err := (stores.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, authority.ErrOtherServer) {
+	if err := (stores.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, pgauthority.ErrOtherServer) {
 		t.Errorf("a repair from a shell with the old URL: %v", err)
 	}
 	old.decidesNothing(oldPod, sold)
@@ -132,13 +132,13 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 	})
 }
 
-func TestANoteThatExcludesTheServerHaltsUntilItIsDesignated(t *testing.T) {
+func TestAnAuthorityRecordThatExcludesTheServerHaltsUntilItIsDesignated(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*sale, *daemon.Daemon){
 		"an earlier timeline": func(s *sale, d *daemon.Daemon) {
-			note, _ := d.Redis.Notes(s.t.Context(), []reservation.Scope{s.scope})[0].Note()
-			note.Server.Timeline++
-			s.redis.Set(s.t.Context(), s.scope.PostgresKey(), note.Encode(), patience)
+			record, _ := d.Redis.Records(s.t.Context(), []reservation.Scope{s.scope})[0].Record()
+			record.Server.Timeline++
+			s.redis.Set(s.t.Context(), s.scope.PostgresKey(), record.Encode(), patience)
 		},
 		"a copy from before the designation": func(s *sale, d *daemon.Daemon) {
 			s.designate(d)
@@ -163,7 +163,7 @@ func TestANoteThatExcludesTheServerHaltsUntilItIsDesignated(t *testing.T) {
 	}
 }
 
-func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
+func TestABucketWithoutAnAuthorityRecordIsFencedAgainIfItHasReleased(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	s.open(func(o *daemon.Options) { o.DryRun = true }).Once(t.Context())
@@ -209,7 +209,7 @@ func TestAnEmptiedTableOfClaimsIsNoticed(t *testing.T) {
 	if err := s.order(rejected); !fencedOff(err) {
 		t.Errorf("a late order: %v, want SK001", err)
 	}
-	if causes := s.changesOfPostgres(); !slices.Equal(causes, []string{authority.CauseClaimsLost}) {
+	if causes := s.changesOfPostgres(); !slices.Equal(causes, []string{pgauthority.CauseClaimsLost}) {
 		t.Errorf("halts: %v", causes)
 	}
 }
@@ -243,7 +243,7 @@ func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
 	s.exec(`ALTER DATABASE ` + s.db.Config().ConnConfig.Database + ` SET default_transaction_read_only = on`)
 	d := s.open()
 	s.doctorFinds(d, "writable", doctor.Broken, "read-only")
-	if next := d.Headline(t.Context()).Next.Detail.EN; !strings.Contains(next, "default_transaction_read_only") {
+	if next := d.StatusSummary(t.Context()).Next.Detail.EN; !strings.Contains(next, "default_transaction_read_only") {
 		t.Errorf("the next step: %s", next)
 	}
 	err := s.passes(d, 1).Err()
@@ -255,30 +255,30 @@ func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
 	}
 }
 
-var errNoteRefused = errors.New("NOREPLICAS")
+var errRecordRefused = errors.New("NOREPLICAS")
 
-// refusingNotes is a cluster in which only the node of the scopes refuses writes.
-type refusingNotes struct{ authority.Redis }
+// refusingRecords is a cluster in which only the node of the scopes refuses writes.
+type refusingRecords struct{ pgauthority.Redis }
 
-func (refusingNotes) RenewNotes(_ context.Context, changes []authority.Change) []error {
-	return slices.Repeat([]error{errNoteRefused}, len(changes))
+func (refusingRecords) RenewRecords(_ context.Context, changes []pgauthority.Change) []error {
+	return slices.Repeat([]error{errRecordRefused}, len(changes))
 }
 
-func TestARefusedNoteIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
+func TestARefusedAuthorityRecordIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	d, scopes := s.open(), []reservation.Scope{s.scope}
 	s.releasedBy(d, 1)
-	note, _ := d.Redis.Notes(t.Context(), scopes)[0].Note()
-	checkWith := func(lastFence string) (authority.IdentityCheck, error) {
-		note.LastFence = lastFence
-		s.redis.Set(t.Context(), s.scope.PostgresKey(), note.Encode(), patience)
-		return authority.New(d.Postgres, refusingNotes{d.Redis}).Check(t.Context(), scopes)
+	record, _ := d.Redis.Records(t.Context(), scopes)[0].Record()
+	checkWith := func(lastFence string) (pgauthority.IdentityCheck, error) {
+		record.LastFence = lastFence
+		s.redis.Set(t.Context(), s.scope.PostgresKey(), record.Encode(), patience)
+		return pgauthority.New(d.Postgres, refusingRecords{d.Redis}).Check(t.Context(), scopes)
 	}
 	if check, err := checkWith(""); err != nil || check.Halted {
 		t.Errorf("a note that is merely behind: %+v, %v", check, err)
 	}
-	if check, err := checkWith("lost"); !errors.Is(err, errNoteRefused) || !check.Halted {
+	if check, err := checkWith("lost"); !errors.Is(err, errRecordRefused) || !check.Halted {
 		t.Errorf("a note that names a lost fence: %+v, %v; want a halt and the refusal", check, err)
 	}
 	s.releasedBy(d, 1)

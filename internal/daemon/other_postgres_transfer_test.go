@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgauthority"
 )
 
 func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {
@@ -16,7 +16,7 @@ func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {
 	done, donor := s.planned(), s.scope
 	donor.Version = 2
 	s.redis.Set(t.Context(), donor.PostgresKey(), "another server", patience)
-	if _, err := d.Step(t.Context(), daemon.JobTransfer); !errors.Is(err, authority.ErrOtherServer) || done() == nil {
+	if _, err := d.Step(t.Context(), daemon.JobTransfer); !errors.Is(err, pgauthority.ErrOtherServer) || done() == nil {
 		t.Errorf("a pass before any other job has opened the task: %v", err)
 	}
 }

@@ -143,7 +143,7 @@ func TestTheShopsOwnMessageIsSentAndFoundOnItsRoute(t *testing.T) {
 	}
 }
 
-func TestWithoutABodyNothingIsSentAndAPersonReleases(t *testing.T) {
+func TestWithoutABodyNothingIsSentAndAnOperatorReleases(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.RocketMQ.Key, c.RocketMQ.Body = ownKey, reservation.NoBody })
 	unsent, lost, young, waiting := s.expired(), s.expired(reservation.StatusEnqueued), s.reserve(time.Hour), s.addressed(time.Millisecond)

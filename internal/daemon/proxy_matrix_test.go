@@ -31,7 +31,7 @@ func TestMatrixThroughAProxy(t *testing.T) {
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1, Proxy: true, RocketMQVersion: "5.5.0"})
 	consumers := startGRPCConsumers(t, stack)
 	for name, test := range map[string]func(*proxiedSale){
-		"short": shortSaleThroughAProxy, "away": consumerIsAway, "hangs": consumerHangs, "slow": consumerIsSlow,
+		"short": shortSaleThroughAProxy, "away": consumerIsDown, "hangs": consumerHangs, "slow": consumerIsSlow,
 		"fails": consumerFailsForAWhile, "gives up": consumerGivesUp, "sold out": soldOutWithALongestHold,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func shortSaleThroughAProxy(s *proxiedSale) {
 	if err := d.PingRocketMQ(s.t.Context()); err != nil {
 		s.t.Errorf("not ready: %v", err)
 	}
-	s.eventually(patience, func() error { // what the headline is told
+	s.eventually(patience, func() error { // what the status summary is told
 		g := d.Evidence.Groups(s.t.Context())[0]
 		return saletest.Replied(g, nil, g.Unread == "" && g.Opaque && g.Online == 1 && g.Lag == 0)
 	})
@@ -68,7 +68,7 @@ func shortSaleThroughAProxy(s *proxiedSale) {
 	}
 }
 
-func consumerIsAway(s *proxiedSale) {
+func consumerIsDown(s *proxiedSale) {
 	sent := s.expired()
 	s.serve()
 	s.reach(reservation.StatusEnqueued, sent)
@@ -118,7 +118,7 @@ func consumerIsSlow(s *proxiedSale) {
 	s.waitsFor(reservation.CauseNoLaterOrder, behind)
 	close(s.gate)
 	s.reach(reservation.StatusOrderCreated, behind)
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 // Other buyers get their orders while this message has failed, and its retry is in the consumer's hands.
@@ -151,7 +151,7 @@ func consumerGivesUp(s *proxiedSale) {
 	s.eventually(2*patience, func() error { return s.shows(reservation.TaskDeadLetter, "dead_letter") })
 	s.reach(reservation.StatusOrderCreated, s.expired())
 	s.throughPasses(func() error { return s.is(reservation.StatusEnqueued, failing) })
-	s.keepsPromises()
+	s.keepsGuarantees()
 }
 
 func soldOutWithALongestHold(s *proxiedSale) {

@@ -157,7 +157,7 @@ func TestOrdersRaceTheFence(t *testing.T) {
 	if counts["orders"] == 0 || counts["fences"] == 0 {
 		t.Errorf("no race: %v", counts)
 	}
-	s.holdsPromises(ids)
+	s.holdsGuarantees(ids)
 }
 
 // work runs passes one after another, as a daemon does.
@@ -199,7 +199,7 @@ func TestTwoDaemonsHaveOneEffect(t *testing.T) {
 		s.passes(last, 1)
 		return s.is("RELEASED", ids...)
 	})
-	s.holdsPromises(ids)
+	s.holdsGuarantees(ids)
 	if diff := cmp.Diff([4]int64{1000, 1000, 0, members}, s.stock()); diff != "" {
 		t.Errorf("stock: %s", diff)
 	}

@@ -9,40 +9,40 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 )
 
 // actor is the daemon's name in the audit trail.
 const actor = "reconciler"
 
-// comparisonConns is shared by comparisons, returns, accounts and the webhook. It must not grow: shops have fitted the
+// reconciliationConns is shared by reconciliations, returns, sale reports and the webhook. It must not grow: shops have fitted the
 // CONNECTION LIMIT of the daemon's login to it.
-const comparisonConns = 4
+const reconciliationConns = 4
 
-func (d *Daemon) openComparison(ctx context.Context) (err error) {
-	if d.comparing, err = d.Separate(ctx, "reconciler reconcile", comparisonConns); err != nil {
+func (d *Daemon) openReconciliation(ctx context.Context) (err error) {
+	if d.comparing, err = d.Separate(ctx, "reconciler reconcile", reconciliationConns); err != nil {
 		return err
 	}
 	redis, postgres := d.comparing.Redis, d.comparing.Postgres
-	d.accounts = account.ReaderOf(d.comparing, d.cfg)
-	d.gauges = &runs.Gauges{Metrics: d.metrics}
+	d.saleReports = salereport.ReaderOf(d.comparing, d.cfg)
+	d.gauges = &reconcilerun.Gauges{Metrics: d.metrics}
 	d.discovery = &sales.Discovery{Manager: &sales.Manager{Redis: redis, Postgres: postgres}, Policy: d.cfg.Scopes.Discover, Actor: actor}
-	d.runner = runs.NewRunner(postgres, d.cfg, holder(), d.log)
-	d.runner.Reconciler = runs.Repairer(redis, postgres, d.LogChanges(redis), d.keeper(d.comparing))
+	d.runner = reconcilerun.NewRunner(postgres, d.cfg, holder(), d.log)
+	d.runner.Reconciler = reconcilerun.Repairer(redis, postgres, d.LogChanges(redis), d.keeper(d.comparing))
 	d.runner.Sales = d.discovery
 	d.Monitor.DriftIsOver = d.runner.DriftIsOver
 	return nil
 }
 
-// comparison is the quick or the deep job.
-type comparison struct {
+// reconciliation is the quick or the deep job.
+type reconciliation struct {
 	name         string
 	schedule     string
 	limit        time.Duration
@@ -53,7 +53,7 @@ type comparison struct {
 // storeLimit is the extra time for storing the report.
 const storeLimit = time.Minute
 
-func (d *Daemon) comparisonJob(c *comparison) schedule.Job {
+func (d *Daemon) reconciliationJob(c *reconciliation) schedule.Job {
 	return schedule.Job{
 		Name: c.name, Schedule: c.schedule, Limit: c.limit + storeLimit, Quiet: []string{"scopes", "drift", "incomplete", "findings", "tasks"},
 		Run: func(ctx context.Context) (schedule.Result, error) { return d.compare(ctx, c) },
@@ -61,7 +61,7 @@ func (d *Daemon) comparisonJob(c *comparison) schedule.Job {
 }
 
 // compare makes one pass. Where another run holds the locks it steps aside.
-func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, error) {
+func (d *Daemon) compare(ctx context.Context, c *reconciliation) (schedule.Result, error) {
 	limited, cancel := limit(ctx, c)
 	defer cancel()
 	q := d.request(ctx, c.deep)
@@ -94,7 +94,7 @@ func (d *Daemon) keepCurrent(ctx context.Context) error {
 
 // limit bounds a pass. A quick one times out and reports what it missed. A deep one is cancelled, and the
 // next one continues it.
-func limit(ctx context.Context, c *comparison) (context.Context, context.CancelFunc) {
+func limit(ctx context.Context, c *reconciliation) (context.Context, context.CancelFunc) {
 	if !c.deep {
 		return context.WithTimeout(ctx, c.limit)
 	}
@@ -104,20 +104,20 @@ func limit(ctx context.Context, c *comparison) (context.Context, context.CancelF
 }
 
 // request is a pass of the daemon: all scopes, all checks, its own repairs.
-func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
+func (d *Daemon) request(ctx context.Context, deep bool) reconcilerun.Request {
 	c := d.Config()
-	q := runs.Request{
-		Options: runs.Options(c, reconcile.Filter{}, deep), ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: c.Fencer.EscalateAfter,
+	q := reconcilerun.Request{
+		Options: reconcilerun.Options(c, reconcile.Filter{}, deep), ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: c.Fencer.EscalateAfter,
 	}
 	if c.Reconcile.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
-		q.Options.Repair = runs.RepairOptions(c, d.keeper(d.comparing), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
+		q.Options.Repair = reconcilerun.RepairOptions(c, d.keeper(d.comparing), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
 		// Installed configuration files spell out the default, so only another value shows an operator's choice.
 		q.Options.Repair.UnlimitedRestores = c.Reconcile.MaxRepairs == config.Default().Reconcile.MaxRepairs
 	}
 	return q
 }
 
-func counted(out runs.Outcome) schedule.Result {
+func counted(out reconcilerun.Outcome) schedule.Result {
 	items := schedule.Result{"scopes": len(out.Report.Scopes), "tasks": out.Opened, "resolved": out.Resolved}
 	for _, s := range out.Report.Scopes {
 		if s.Verdict != reconcile.VerdictConsistent {
@@ -148,7 +148,7 @@ func verdictError(r *reconcile.Report) error {
 }
 
 // logFindings logs the drift if it has changed. Other findings, such as a cancelled order, are no disagreement.
-func (d *Daemon) logFindings(c *comparison, r *reconcile.Report) {
+func (d *Daemon) logFindings(c *reconciliation, r *reconcile.Report) {
 	var found []string
 	for _, check := range slices.Sorted(maps.Keys(r.Summary)) {
 		drifts := func(f reconcile.Finding) bool { return f.Check == check && f.Severity.Drift() && f.Stands() }
@@ -172,7 +172,7 @@ func (d *Daemon) logFindings(c *comparison, r *reconcile.Report) {
 func (d *Daemon) logReapplied(r *reconcile.Report) {
 	activities := map[string]bool{}
 	for _, f := range r.Findings {
-		if kind.Of(f.Check).Turn == kind.ReapplyTurn && !f.Stands() {
+		if taskkind.Of(f.Check).Turn == taskkind.ReapplyTurn && !f.Stands() {
 			activities[f.Scope.ActivityID] = true
 		}
 	}

@@ -258,7 +258,7 @@ func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 	}
 }
 
-// Findings that need a person become one task per kind, scope and cause. The task is resolved once a complete pass
+// Findings that need an operator become one task per kind, scope and cause. The task is resolved once a complete pass
 // looks for them and finds none. A quick pass looks for them too, but none counts that could not read everything.
 func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 	t.Parallel()

@@ -61,7 +61,7 @@ func (s *sale) holdUp() pgx.Tx {
 	return tx
 }
 
-// A job that is requested while it runs must run once more. The person may want it to see a change
+// A job that is requested while it runs must run once more. The operator may want it to see a change
 // that is newer than the current run.
 func TestARunIsAskedForDuringAnother(t *testing.T) {
 	t.Parallel()

@@ -123,7 +123,7 @@ func driveEveryRow(s *sale) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	s.holdsPromises(all)
+	s.holdsGuarantees(all)
 	if diff := cmp.Diff(map[string]int64{"order_missing": 1, "malformed_reservation": 1, "orphan_member": 1}, s.tasks()); diff != "" {
 		t.Errorf("tasks: %s", diff)
 	}
@@ -152,7 +152,7 @@ func TestLostMessageIsReleasedAfterItsResends(t *testing.T) {
 	if err := s.order(id); !fencedOff(err) {
 		t.Errorf("an order after the release: %v, want SK001", err)
 	}
-	s.holdsPromises([]string{id})
+	s.holdsGuarantees([]string{id})
 }
 
 func TestObserveChangesNothing(t *testing.T) {

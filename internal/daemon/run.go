@@ -42,8 +42,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 			}
 		}()
 	}
-	stopCalls := d.startCalls(ctx)
-	defer stopCalls()
+	stopNotifier := d.startNotifier(ctx)
+	defer stopNotifier()
 	d.log.Info("waiting for the lease", "mode", d.cfg.Mode)
 	d.supervisor.Status("waiting for the lease")
 	logged := &rate.Sometimes{Interval: logInterval}
@@ -128,8 +128,8 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped fu
 	if err := scheduler.Start(); err != nil {
 		return err
 	}
-	d.working.Store(scheduler)
-	defer d.working.Store(nil)
+	d.leading.Store(scheduler)
+	defer d.leading.Store(nil)
 	var background sync.WaitGroup
 	work, cancel := context.WithCancel(ctx)
 	journaling, stopJournal := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
@@ -198,7 +198,7 @@ func StopLimit(c config.Config) time.Duration {
 
 // Stalled returns an error for each job that makes no progress. A standby has no jobs.
 func (d *Daemon) Stalled() error {
-	if s := d.working.Load(); s != nil {
+	if s := d.leading.Load(); s != nil {
 		return s.Stalled()
 	}
 	return nil
@@ -207,7 +207,7 @@ func (d *Daemon) Stalled() error {
 // NextRuns is when each job runs next. It is empty on a standby.
 func (d *Daemon) NextRuns() map[string]time.Time {
 	next := map[string]time.Time{}
-	if s := d.working.Load(); s != nil {
+	if s := d.leading.Load(); s != nil {
 		for _, job := range s.Jobs() {
 			next[job.Name] = job.Next.UTC()
 		}
@@ -246,11 +246,11 @@ func (d *Daemon) SwitchMode(ctx context.Context, to, actor, reason string) (mode
 // MayChange returns a [*mode.ObserveError] while the mode is observe.
 func (d *Daemon) MayChange(ctx context.Context) error { return d.Stores.Mode.Permit(ctx) }
 
-// Refusal returns an error while a person has switched to observe.
+// Refusal returns an error while an operator has switched to observe.
 func (d *Daemon) Refusal(ctx context.Context) error { return d.Stores.Mode.Refusal(ctx) }
 
 func (d *Daemon) modeChanged(now mode.State) {
-	if d.working.Load() != nil {
+	if d.leading.Load() != nil {
 		d.supervisor.Status("working, mode " + now.Mode())
 	}
 }

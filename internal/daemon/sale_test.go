@@ -44,8 +44,8 @@ type sale struct {
 	users  int
 	env    []string // extra environment for its processes
 
-	sending *daemon.Daemon // cached by [sale.sender]
-	person  *pgstore.Store // cached by [sale.operator]
+	sending       *daemon.Daemon // cached by [sale.sender]
+	operatorStore *pgstore.Store // cached by [sale.operator]
 }
 
 // newSale prepares a sale of 1,000 units on the stack.
@@ -79,7 +79,7 @@ func newSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)
 		f(&c)
 	}
 	if stack.Shared() { // a Redis that is restarted forgets its users
-		limitRights(t, &c)
+		limitPermissions(t, &c)
 	}
 	s.config = c
 
@@ -97,7 +97,7 @@ func newSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)
 }
 
 // trustTopic records that the gateway's messages were once found on the topic. Most tests stage reservations without
-// any message, which the control of messages would take for a wrong topic.
+// any message, which the sanity check of messages would take for a wrong topic.
 func (s *sale) trustTopic() {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.scope_allocation SET messages_seen_on = $1`,
@@ -110,7 +110,7 @@ func (s *sale) doubtTopic() {
 	s.exec(`UPDATE seckill.scope_allocation SET messages_seen_on = DEFAULT`)
 }
 
-// unhurried sets long time-outs, and a lease that does not run out. Nothing fails by itself on the shared stack. A test
+// unhurried sets long timeouts, and a lease that does not run out. Nothing fails by itself on the shared stack. A test
 // that breaks a connection sets the limit that it tests.
 func unhurried(c *config.Config) {
 	saletest.Patient(c)
@@ -279,9 +279,9 @@ func (s *sale) tasks() map[string]int64 {
 	return tasks
 }
 
-// holdsPromises checks S1 and S2 of docs/learn/protocol.md for the whole scope, straight from Redis and PostgreSQL. ids must
+// holdsGuarantees checks S1 and S2 of docs/learn/protocol.md for the whole scope, straight from Redis and PostgreSQL. ids must
 // list every reservation that was ever made.
-func (s *sale) holdsPromises(ids []string) {
+func (s *sale) holdsGuarantees(ids []string) {
 	s.t.Helper()
 	stock := s.stock()
 	if stock[0] != stock[1]+stock[2] {
@@ -304,7 +304,7 @@ func (s *sale) holdsPromises(ids []string) {
 	}
 }
 
-// brokenf reports a broken promise, which no second run of the test can excuse.
+// brokenf reports a broken guarantee, which no second run of the test can excuse.
 func (s *sale) brokenf(format string, args ...any) {
 	s.t.Helper()
 	seeded.Property(s.t)

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -31,12 +31,12 @@ func (s *silentShop) wantTasks(kind string, want int) {
 func TestATrickleOfSilentBuyersReachesTheActivitysLimit(t *testing.T) {
 	t.Parallel()
 	s := newSilentShop(t, 5)
-	stale := map[reservation.Scope][]pass.Unanswered{}
+	stale := map[reservation.Scope][]worker.Unanswered{}
 	for i, sku := range s.skus[:2] {
 		ids := sku.sentAgo(1, 2*time.Minute)
 		sku.expireNow(ids)
 		s.wantAfterPass(0, i+1)
-		stale[sku.scope] = []pass.Unanswered{{ID: ids[0], SentAtMS: 1, Consumed: true, Overdue: true}}
+		stale[sku.scope] = []worker.Unanswered{{ID: ids[0], SentAtMS: 1, Consumed: true, Overdue: true}}
 	}
 	s.review(fencer.Seen{Complete: true, Unanswered: stale}) // a check that overlaps their release counts them once
 	s.wantTasks(reservation.TaskReleaseStorm, 0)
@@ -143,7 +143,7 @@ func TestARecurringHaltAdvisesALimitThatEndsIt(t *testing.T) {
 		}
 	}
 	advice := func() string {
-		for _, problem := range s.daemon.Headline(t.Context()).Todo {
+		for _, problem := range s.daemon.StatusSummary(t.Context()).Todo {
 			if strings.Contains(problem.Step.EN, "reject_reservation") {
 				return problem.Step.EN
 			}
@@ -179,7 +179,7 @@ func TestRejectionStormJudgesTheLastDistinctBuyers(t *testing.T) {
 		for _, id := range ids {
 			s.walk(id, reservation.StatusRejected)
 		}
-		s.step(daemon.JobFencer, daemon.JobFirstLook)
+		s.step(daemon.JobFencer, daemon.JobEarlyCheck)
 		s.wantTasks(reservation.TaskRejectionStorm, tasks)
 	}
 	retries := s.sentAgo(4, 9*time.Minute)

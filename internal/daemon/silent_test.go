@@ -90,7 +90,7 @@ func (s *silentShop) step(jobs ...string) {
 // wantAfterPass runs the fencer and the early check, and then counts the halts and all fences.
 func (s *silentShop) wantAfterPass(halts, fences int) {
 	s.t.Helper()
-	s.step(daemon.JobFencer, daemon.JobFirstLook)
+	s.step(daemon.JobFencer, daemon.JobEarlyCheck)
 	if open := s.tasksOf(reservation.TaskReleaseStorm); len(open) != halts || s.fences() != fences {
 		s.t.Fatalf("%d halts and %d fences, want %d and %d", len(open), s.fences(), halts, fences)
 	}
@@ -188,7 +188,7 @@ func TestOneResendSavesTheSilentBuyersOfSmallSKUs(t *testing.T) {
 	s.states.Clear()
 	s.expireNow(ids[0])
 	s.wantAfterPass(3, 0)
-	if halts := slices.DeleteFunc(s.daemon.Headline(t.Context()).Troubles(), func(t inspect.Trouble) bool { return t.Halt == 0 }); len(halts) != 1 {
+	if halts := slices.DeleteFunc(s.daemon.StatusSummary(t.Context()).Troubles(), func(t inspect.Trouble) bool { return t.Halt == 0 }); len(halts) != 1 {
 		t.Errorf("notified of %+v, want one halt", halts)
 	}
 

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/scanner"
@@ -29,11 +29,11 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 		clients.Reading.AddHook(hook)
 	}
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
-	d.firstLook.Messages, d.messages = broker, broker
-	d.firstLook.Consumers, _ = broker.(fencer.Consumers)
+	d.earlyCheck.Messages, d.messages = broker, broker
+	d.earlyCheck.Consumers, _ = broker.(fencer.Consumers)
 	d.rocketMQErr = func(context.Context) error { return nil }
-	// The controls keep their findings by the host's clock, and read the real topic.
-	d.fencer.Controls, d.compensator.Controls, d.firstLook.Controls = nil, nil, nil
+	// The sanity checks keep their findings by the host's clock, and read the real topic.
+	d.fencer.SanityChecks, d.compensator.SanityChecks, d.earlyCheck.SanityChecks = nil, nil, nil
 	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.
 	last := func(batch func()) (wait func()) { return batch }
@@ -41,11 +41,11 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 }
 
 // InterceptTopic switches the sanity checks back on after [Daemon.Intercept], and lets them read the given topic.
-func (d *Daemon) InterceptTopic(topic controls.Topic) {
-	d.controls.Messages = topic
-	d.fencer.Controls = d.controls
-	d.compensator.Controls = d.controls
-	d.firstLook.Controls = d.controls
+func (d *Daemon) InterceptTopic(topic sanitycheck.Topic) {
+	d.sanityChecks.Messages = topic
+	d.fencer.SanityChecks = d.sanityChecks
+	d.compensator.SanityChecks = d.sanityChecks
+	d.earlyCheck.SanityChecks = d.sanityChecks
 }
 
 // RunIntercepted runs the jobs on their schedules, and the calls, until ctx ends. Package histories uses it to live through
@@ -55,7 +55,7 @@ func (d *Daemon) RunIntercepted(ctx context.Context) error {
 	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}})
 	for _, job := range d.jobs() {
 		if job.Name == JobProbe {
-			job.Run = func(ctx context.Context) (schedule.Result, error) { return nil, d.controls.Review(ctx) }
+			job.Run = func(ctx context.Context) (schedule.Result, error) { return nil, d.sanityChecks.Review(ctx) }
 		}
 		if err := scheduler.Add(job); err != nil {
 			return err
@@ -65,8 +65,8 @@ func (d *Daemon) RunIntercepted(ctx context.Context) error {
 		return err
 	}
 	d.heldLast.Store(true)
-	stopCalls := d.startCalls(ctx)
-	defer stopCalls()
+	stopNotifier := d.startNotifier(ctx)
+	defer stopNotifier()
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { journal.write(ctx) })

@@ -9,12 +9,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -108,9 +108,9 @@ func (b *bucketed) click(users []string, turn int) (left []string) {
 	return left
 }
 
-// consistent returns nil if a deep comparison finds the version consistent.
+// consistent returns nil if a deep reconciliation finds the version consistent.
 func (b *bucketed) consistent() error {
-	r := runs.Reconciler(b.redis, b.postgres)
+	r := reconcilerun.Reconciler(b.redis, b.postgres)
 	r.Nodes, r.Server = nil, nil // skip the checks of the servers' settings
 	version := int64(2)
 	report, err := r.Run(b.t.Context(), reconcile.Options{
@@ -183,12 +183,12 @@ func TestLastUnitsOfASkewedSaleAreSold(t *testing.T) {
 }
 
 // Three goroutines drive each transfer at once, as two daemons and a command might. The units move only once, and a
-// comparison finds no difference afterwards.
+// reconciliation finds no difference afterwards.
 func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
-	parts := offer.NewFiller(b.redis, b.postgres, "test")
+	parts := allocator.NewFiller(b.redis, b.postgres, "test")
 	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{

@@ -54,13 +54,13 @@ func TestNoWalkCallsBackUp(t *testing.T) {
 	}
 	stacks.check(t, "approval compensator stores")
 
-	// The only unit of a bucket is sold twice, so the repair needs a transfer.
+	// The only unit of a bucket is oversold, so the repair needs a transfer.
 	s.scope = s.buckets(2, 2).activity.Scope(0)
 	lost := s.ordered()
 	s.undo(lost)
 	s.ordered()
 	stepUntil(daemon.JobReconcileQuick, func() error { return s.is(reservation.StatusOrderCreated, lost) })
-	stacks.check(t, "daemon runs reconcile transfer counting")
+	stacks.check(t, "daemon reconcilerun reconcile transfer stockcount")
 }
 
 // stackRecorder notes the packages on the stack at each call to Redis. Scripts run in goroutines of their own, so
@@ -105,7 +105,7 @@ func (r *stackRecorder) record() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// The loop over pages is in pass, and its body in the fencer.
-	r.ways[strings.Replace(strings.Join(slices.Compact(way), " "), "fencer pass fencer", "fencer", 1)] = true
+	r.ways[strings.Replace(strings.Join(slices.Compact(way), " "), "fencer worker fencer", "fencer", 1)] = true
 }
 
 // check verifies the call paths since the last check. One must begin with want, or the walk did not happen.

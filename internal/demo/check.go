@@ -8,16 +8,16 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Violation is a broken promise.
+// Violation is a broken guarantee.
 type Violation struct {
-	Promise string `json:"promise"` // S1, S2, L1, L2, stock, transfer, account
-	Scope   string `json:"scope"`   // tag; empty: the whole activity
-	Subject string `json:"subject"` // a reservation or order id; empty: the scope
-	Message string `json:"message"`
+	Guarantee string `json:"promise"` // S1, S2, L1, L2, stock, transfer, sale report
+	Scope     string `json:"scope"`   // tag; empty: the whole activity
+	Subject   string `json:"subject"` // a reservation or order id; empty: the scope
+	Message   string `json:"message"`
 }
 
 func (v Violation) String() string {
-	text := v.Promise + ": " + v.Message
+	text := v.Guarantee + ": " + v.Message
 	if v.Subject != "" {
 		text += " (" + v.Subject + ")"
 	}
@@ -27,8 +27,8 @@ func (v Violation) String() string {
 	return text
 }
 
-// Check lists the promises that the state breaks. With atRest, L1 and L2 must hold too.
-// orphans are the reservations that may still wait for a person.
+// Check lists the guarantees that the state breaks. With atRest, L1 and L2 must hold too.
+// orphans are the reservations that may still wait for an operator.
 func (s *State) Check(atRest bool, orphans []string) []Violation {
 	var all []Violation
 	users := map[string]string{} // user → live reservation, over all buckets
@@ -47,7 +47,7 @@ func (s *State) Check(atRest bool, orphans []string) []Violation {
 		all = append(all, s.checkOrphans(orphans)...)
 	}
 	slices.SortFunc(all, func(a, b Violation) int {
-		return cmp.Or(cmp.Compare(a.Promise, b.Promise), cmp.Compare(a.Scope, b.Scope),
+		return cmp.Or(cmp.Compare(a.Guarantee, b.Guarantee), cmp.Compare(a.Scope, b.Scope),
 			cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Message, b.Message))
 	})
 	return all
@@ -61,8 +61,8 @@ type checker struct {
 	found  []Violation
 }
 
-func (c *checker) brokenf(promise, subject, format string, args ...any) {
-	c.found = append(c.found, Violation{promise, c.scope.Scope.Tag(), subject, fmt.Sprintf(format, args...)})
+func (c *checker) brokenf(guarantee, subject, format string, args ...any) {
+	c.found = append(c.found, Violation{guarantee, c.scope.Scope.Tag(), subject, fmt.Sprintf(format, args...)})
 }
 
 // safety checks S1, and the part of S2 that single reservations show. Both hold at every moment, even while the sale
@@ -148,7 +148,7 @@ func (c *checker) ended(id string, r *Reservation) {
 func (s *State) checkTransfers(atRest bool) []Violation {
 	var found []Violation
 	brokenf := func(subject, format string, args ...any) {
-		found = append(found, Violation{Promise: "transfer", Subject: subject, Message: fmt.Sprintf(format, args...)})
+		found = append(found, Violation{Guarantee: "transfer", Subject: subject, Message: fmt.Sprintf(format, args...)})
 	}
 	var units, inTransit int64
 	for _, scope := range s.Scopes {
@@ -177,7 +177,7 @@ func (s *State) checkTransfers(atRest bool) []Violation {
 func (s *State) checkOrders() []Violation {
 	var found []Violation
 	brokenf := func(subject, format string, args ...any) {
-		found = append(found, Violation{Promise: "stock", Subject: subject, Message: fmt.Sprintf(format, args...)})
+		found = append(found, Violation{Guarantee: "stock", Subject: subject, Message: fmt.Sprintf(format, args...)})
 	}
 	users := map[string]string{}
 	for i := range s.Scopes {
@@ -199,7 +199,7 @@ func (s *State) checkOrders() []Violation {
 	if s.Active > s.Activity.Total || s.Sold > s.Total {
 		brokenf("", "oversold: %d orders for %d units", s.Active, s.Activity.Total)
 	}
-	for _, stray := range s.Strays {
+	for _, stray := range s.Unregistered {
 		brokenf(stray, "belongs to no bucket of the activity")
 	}
 	return found
@@ -212,19 +212,19 @@ func (s *State) checkOrphans(expected []string) []Violation {
 	got := s.Orphans()
 	for _, id := range got {
 		if !slices.Contains(expected, id) {
-			found = append(found, Violation{Promise: "L1", Subject: id, Message: "its hash is missing: the demo did not delete it, or approval did not resolve it"})
+			found = append(found, Violation{Guarantee: "L1", Subject: id, Message: "its hash is missing: the demo did not delete it, or approval did not resolve it"})
 		}
 	}
 	for _, id := range expected {
 		if !slices.Contains(got, id) {
-			found = append(found, Violation{Promise: "L1", Subject: id, Message: "its hash was deleted, but it is not waiting for an operator"})
+			found = append(found, Violation{Guarantee: "L1", Subject: id, Message: "its hash was deleted, but it is not waiting for an operator"})
 		}
 	}
 	for i := range s.Scopes {
 		scope := &s.Scopes[i]
 		if n := scope.count((*Reservation).Orphan); n > 0 && scope.OrphanTasks == 0 {
 			found = append(found, Violation{
-				Promise: "L1", Scope: scope.Scope.Tag(),
+				Guarantee: "L1", Scope: scope.Scope.Tag(),
 				Message: fmt.Sprintf("%d reservations are waiting for an operator without an orphan_member task", n),
 			})
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// books is a finished sale: some reservations became orders, one was released, one waits for a person, and some units
+// books is a finished sale: some reservations became orders, one was released, one waits for an operator, and some units
 // were moved.
 type books struct {
 	t        *testing.T
@@ -165,8 +165,8 @@ func (b *books) units(bucket int64, by int) {
 	}
 }
 
-// marker changes how many units a bucket's marker says were moved.
-func (b *books) marker(bucket int64, to int) {
+// userKey changes how many units a bucket's user key says were moved.
+func (b *books) userKey(bucket int64, to int) {
 	b.t.Helper()
 	b.redis("hset", b.activity.Scope(bucket).TransferKey(moved), "amount", to)
 }
@@ -190,7 +190,7 @@ func (b *books) redis(args ...any) {
 // check returns the violations that the demo finds in the books at rest.
 func (b *books) check() []demo.Violation {
 	b.t.Helper()
-	state, err := demo.Look(b.t.Context(), b.client, b.db, b.activity)
+	state, err := demo.Snapshot(b.t.Context(), b.client, b.db, b.activity)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -204,7 +204,7 @@ func TestBooksThatAgree(t *testing.T) {
 	}
 }
 
-// TestTampering changes one unit, row or field at a time. The check must name the promise that this breaks.
+// TestTampering changes one unit, row or field at a time. The check must name the guarantee that this breaks.
 func TestTampering(t *testing.T) {
 	t.Parallel()
 	hash := func(b *books, r reservation.Reservation) string { return b.scope(r).ReservationKey(r.ID) }
@@ -324,11 +324,11 @@ func TestTampering(t *testing.T) {
 			[]string{"L2: ORDER_CREATED, but there is no order", "L2: reserved is", "stock: belongs to no bucket"},
 		},
 		"a unit is in two buckets": {
-			func(b *books) { b.units(0, 1); b.marker(0, 2) },
+			func(b *books) { b.units(0, 1); b.userKey(0, 2) },
 			[]string{"transfer: 3 units came in and 2 went out: some are in two buckets (t-1)"},
 		},
 		"a unit is on its way for good": {
-			func(b *books) { b.units(1, -1); b.marker(1, 2) },
+			func(b *books) { b.units(1, -1); b.userKey(1, 2) },
 			[]string{"transfer: 3 units went out and 2 came in: some are lost in transit (t-1)"},
 		},
 		"a unit that left one bucket never came into the other": {
@@ -406,16 +406,16 @@ func TestTampering(t *testing.T) {
 	}
 }
 
-// TestUnitsOnTheirWay checks that an unfinished transfer breaks no promise. A missing or extra unit does, even during a
+// TestUnitsOnTheirWay checks that an unfinished transfer breaks no guarantee. A missing or extra unit does, even during a
 // transfer.
 func TestUnitsOnTheirWay(t *testing.T) {
 	t.Parallel()
 	b := open(t)
 	b.journal("t-2", "PLANNED")
 	b.units(1, -1)
-	b.marker(1, 2)
+	b.userKey(1, 2)
 	look := func() []demo.Violation {
-		state, err := demo.Look(t.Context(), b.client, b.db, b.activity)
+		state, err := demo.Snapshot(t.Context(), b.client, b.db, b.activity)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -425,15 +425,15 @@ func TestUnitsOnTheirWay(t *testing.T) {
 		t.Errorf("in motion: %v", got)
 	}
 	b.units(1, -1)
-	if got := look(); len(got) != 2 || got[1].Promise != "transfer" || !strings.HasPrefix(got[1].Message, "38 units in the buckets and 1 in transit") {
+	if got := look(); len(got) != 2 || got[1].Guarantee != "transfer" || !strings.HasPrefix(got[1].Message, "38 units in the buckets and 1 in transit") {
 		t.Errorf("a unit is lost in motion: %v", got)
 	}
 }
 
-// TestReportSaysBroken checks how a report shows a broken promise.
+// TestReportSaysBroken checks how a report shows a broken guarantee.
 func TestReportSaysBroken(t *testing.T) {
 	t.Parallel()
-	report := demo.Report{Verdict: demo.Broken, Violations: []demo.Violation{{Promise: "S1", Scope: "a:1:s:2:v:3:b:0", Subject: "r", Message: "RELEASED, but its claim is none"}}}
+	report := demo.Report{Verdict: demo.Broken, Violations: []demo.Violation{{Guarantee: "S1", Scope: "a:1:s:2:v:3:b:0", Subject: "r", Message: "RELEASED, but its claim is none"}}}
 	for name, text := range map[string]string{"text": report.Text(false), "markdown": report.Markdown()} {
 		for _, want := range []string{"BROKEN: 1 guarantee violations", "S1: RELEASED, but its claim is none (r) in a:1:s:2:v:3:b:0"} {
 			if !strings.Contains(text, want) {
@@ -446,7 +446,7 @@ func TestReportSaysBroken(t *testing.T) {
 func TestReportNamesAPhaseThatRanOutOfTime(t *testing.T) {
 	t.Parallel()
 	for _, timedOut := range []bool{false, true} {
-		report := demo.Report{Verdict: demo.Broken, TimedOut: timedOut, Violations: []demo.Violation{{Promise: "L1"}}}
+		report := demo.Report{Verdict: demo.Broken, TimedOut: timedOut, Violations: []demo.Violation{{Guarantee: "L1"}}}
 		if text := report.Text(false); strings.Contains(text, "--limit") != timedOut {
 			t.Errorf("timed out: %t\n%s", timedOut, text)
 		}
@@ -493,7 +493,7 @@ func TestOrderedMembersWithoutHashAreCountedBesideOrphans(t *testing.T) {
 	ordered := b.orders[0]
 	b.redis("del", b.scope(ordered).ReservationKey(ordered.ID))
 	b.redis("zadd", b.scope(ordered).IndexKey(reservation.ReservationExpiry), 1, ordered.ID)
-	state, err := demo.Look(t.Context(), b.client, b.db, b.activity)
+	state, err := demo.Snapshot(t.Context(), b.client, b.db, b.activity)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func Default() Options {
 }
 
 // MaxShare is the largest share that every fault can have. It is rounded down, so that
-// a person who types it is not refused.
+// an operator who types it is not refused.
 func MaxShare() float64 { return float64(1000/(len(shop.AllFaults)-1)) / 1000 }
 
 // MaxUnpaid bounds the share of users who do not pay: beyond it, selling every unit takes too many rounds.
@@ -83,7 +83,7 @@ const (
 	outageTime  = 3 * time.Second  // plus the broker's start-up: longer than a reservation lives
 	killPause   = time.Second      // before the daemon is started again
 
-	lookEvery          = 2 * time.Second
+	pollInterval       = 2 * time.Second
 	steadyLooks        = 3 // equal looks in a row that mean rest
 	repairPasses       = 5 // at most, after the approval
 	consumerGoroutines = 16
@@ -102,11 +102,11 @@ type play struct {
 	saleErr error         // once saleEnd is closed
 	lateErr error
 
-	approved bool // a person was asked, and said yes
+	approved bool // an operator was asked, and said yes
 	paying   bool // the payments have begun
 }
 
-// Run plays the demo. It always returns a report, whose verdict says if every promise was kept. An error means that the
+// Run plays the demo. It always returns a report, whose verdict says if every guarantee was kept. An error means that the
 // demo itself failed.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if err := o.Validate(); err != nil {
@@ -246,7 +246,7 @@ func (p *play) sell(ctx context.Context) error {
 	if err := p.watch(ctx, p.requestsMade); err != nil {
 		return err
 	}
-	before, err := p.look(ctx)
+	before, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -292,9 +292,9 @@ func (p *play) recover(ctx context.Context) error {
 	})
 }
 
-// ofTheRollback reports whether the rollback, which is not repaired yet, explains a broken promise.
+// ofTheRollback reports whether the rollback, which is not repaired yet, explains a broken guarantee.
 func (p *play) ofTheRollback(v Violation) bool {
-	return v.Promise == "L2" && v.Scope == p.sale.Rollback.Scope.Tag()
+	return v.Guarantee == "L2" && v.Scope == p.sale.Rollback.Scope.Tag()
 }
 
 // repair runs one reconciliation with repairs, as cron would, and records its findings. It restores the writes that the
@@ -307,7 +307,7 @@ func (p *play) repair(ctx context.Context) error {
 		p.report.Notes = append(p.report.Notes, "no bucket lost writes: the sale ended before the failover")
 		return nil
 	}
-	before, err := p.look(ctx)
+	before, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -334,7 +334,7 @@ func (p *play) approve(ctx context.Context) error {
 	if p.report.TimedOut {
 		return nil
 	}
-	s, err := p.look(ctx)
+	s, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -371,7 +371,7 @@ func (p *play) heal(ctx context.Context) error {
 	return nil
 }
 
-// waiting lists the reservations that should be waiting for a person.
+// waiting lists the reservations that should be waiting for an operator.
 func (p *play) waiting(s *State) []string {
 	if p.approved {
 		return nil
@@ -389,7 +389,7 @@ func (p *play) count(ctx context.Context) error {
 	if err := errors.Join(s.subscriber.Stop(stop), s.daemon.stop()); err != nil {
 		return err
 	}
-	after, err := p.look(ctx)
+	after, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}

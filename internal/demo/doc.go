@@ -12,6 +12,6 @@
 // Then a quarter of the orders is not paid and is cancelled, and some are paid late. Their units are
 // sold again, through another kill and another failover, until each is paid for or on sale.
 //
-// The check ([Look] and [State.Check]) reads Redis and PostgreSQL directly and
+// The check ([Snapshot] and [State.Check]) reads Redis and PostgreSQL directly and
 // shares only the names of keys with the daemon, so it does not share the daemon's mistakes.
 package demo

@@ -43,7 +43,7 @@ func (p *play) sellLast(ctx context.Context) error {
 		return nil
 	}
 	return p.limited(ctx, func(ctx context.Context) error {
-		before, err := p.look(ctx)
+		before, err := p.snapshot(ctx)
 		if err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func (p *play) breakTransfers(ctx context.Context, dump *shop.Dump, ended <-chan
 	if err := p.sale.Gateway.RestoreScope(ctx, dump, p.sale.Ledger().Of(dump.Scope)); err != nil {
 		return err
 	}
-	s, err := lookBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
+	s, err := readBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
 	if err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (p *play) breakTransfers(ctx context.Context, dump *shop.Dump, ended <-chan
 
 // killedMeanwhile notes what the daemon left behind when it was killed.
 func (p *play) killedMeanwhile(ctx context.Context) error {
-	s, err := lookBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
+	s, err := readBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
 	if err != nil {
 		return err
 	}
@@ -239,7 +239,7 @@ type LastBucket struct {
 	Orders  int    `json:"orders"` // of those who asked again
 	Unsold  int64  `json:"unsold"`
 
-	in, out int64 // the markers' sums before this phase
+	in, out int64 // the user keys' sums before this phase
 }
 
 // PlanRole is what `rebalance --plan` says of a bucket.

@@ -34,7 +34,7 @@ func (p *play) cashier() shop.Cashier {
 // takePayments cancels the unpaid orders and sells their units again. The earlier phases are
 // checked and counted first: a return deletes its reservation, and the daemon now repairs by itself.
 func (p *play) takePayments(ctx context.Context) error {
-	s, err := p.look(ctx)
+	s, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (p *play) payLate(ctx context.Context, orders []string, when string) error 
 // breakReturns kills the daemon when it has begun to return a bucket's units, and undoes these
 // returns by a failover. Then it waits until every unit is back.
 func (p *play) breakReturns(ctx context.Context, dump *shop.Dump) error {
-	s, err := p.look(ctx)
+	s, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (p *play) breakReturns(ctx context.Context, dump *shop.Dump) error {
 }
 
 func (p *play) undoReturns(ctx context.Context, dump *shop.Dump) error {
-	s, err := lookBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
+	s, err := readBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
 	if err != nil {
 		return err
 	}
@@ -143,17 +143,17 @@ func (p *play) resell(ctx context.Context) error {
 	var still stillness
 	return p.watch(ctx, func(ctx context.Context, s *State) (bool, error) {
 		nobodyAsks := over(ended)
-		looks := still.see(s.summary())
-		if s.Paid == s.Total || looks >= p.patience() {
+		polls := still.see(s.summary())
+		if s.Paid == s.Total || polls >= p.patience() {
 			stop()
 		}
 		_, err := p.collect(ctx)
-		return s.Paid == s.Total || nobodyAsks && s.Open() == 0 && looks > 0, err
+		return s.Paid == s.Total || nobodyAsks && s.Open() == 0 && polls > 0, err
 	})
 }
 
 // wrongReturns lists returned units whose order was never cancelled. The daemon's repair would
-// hide them by the end, so every look checks them.
+// hide them by the end, so every check checks them.
 func (s *State) wrongReturns(paysInTime func(userID string) bool) (found []Violation) {
 	for _, scope := range s.Scopes {
 		for id, r := range scope.Reservations {
@@ -169,10 +169,10 @@ func (s *State) wrongReturns(paysInTime func(userID string) bool) (found []Viola
 func (p *Payments) finish(s *State) (found []Violation) {
 	p.Paid, p.OnSale, p.Returned = s.Paid, s.Available(), s.Returned()
 	if p.Returned > int64(p.Cancelled) {
-		found = append(found, Violation{Promise: "S2", Message: fmt.Sprintf("%d units were returned for %d cancellations", p.Returned, p.Cancelled)})
+		found = append(found, Violation{Guarantee: "S2", Message: fmt.Sprintf("%d units were returned for %d cancellations", p.Returned, p.Cancelled)})
 	}
 	if p.Paid+p.OnSale != s.Total {
-		found = append(found, Violation{Promise: "L2", Message: fmt.Sprintf("of %d units, %d are paid for and %d on sale", s.Total, p.Paid, p.OnSale)})
+		found = append(found, Violation{Guarantee: "L2", Message: fmt.Sprintf("of %d units, %d are paid for and %d on sale", s.Total, p.Paid, p.OnSale)})
 	}
 	return found
 }

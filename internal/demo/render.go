@@ -62,7 +62,7 @@ func (r *Report) scopeSection() section {
 		b, a := one.Before, one.After
 		s.rows = append(s.rows, table.Row{
 			one.Scope, b.Units, b.Reserved, b.Orders, b.Undecided, b.Deviation,
-			a.Units, a.Reserved, a.Orders, a.Person, a.Available, a.Released, a.Deviation,
+			a.Units, a.Reserved, a.Orders, a.Operator, a.Available, a.Released, a.Deviation,
 		})
 		sum.Before = sum.Before.plus(b)
 		sum.After = sum.After.plus(a)
@@ -70,7 +70,7 @@ func (r *Report) scopeSection() section {
 	b, a := sum.Before, sum.After
 	s.footer = table.Row{
 		"all", b.Units, b.Reserved, b.Orders, b.Undecided, b.Deviation,
-		a.Units, a.Reserved, a.Orders, a.Person, a.Available, a.Released, a.Deviation,
+		a.Units, a.Reserved, a.Orders, a.Operator, a.Available, a.Released, a.Deviation,
 	}
 	return s
 }
@@ -78,7 +78,7 @@ func (r *Report) scopeSection() section {
 func (c ScopeCounts) plus(o ScopeCounts) ScopeCounts {
 	return ScopeCounts{
 		Units: c.Units + o.Units, Available: c.Available + o.Available, Reserved: c.Reserved + o.Reserved, Released: c.Released + o.Released,
-		Orders: c.Orders + o.Orders, Undecided: c.Undecided + o.Undecided, Person: c.Person + o.Person,
+		Orders: c.Orders + o.Orders, Undecided: c.Undecided + o.Undecided, Operator: c.Operator + o.Operator,
 		Deviation: c.Deviation + o.Deviation,
 	}
 }
@@ -152,17 +152,17 @@ func (r *Report) faultSection() section {
 	for _, f := range r.Faults {
 		s.rows = append(s.rows, table.Row{
 			f.Fault, f.Reservations, f.Before.Undecided, f.Before.Ordered, f.Before.Released,
-			f.After.Undecided, f.After.Ordered, f.After.Released, f.After.Person, f.After.Gone,
+			f.After.Undecided, f.After.Ordered, f.After.Released, f.After.Operator, f.After.Gone,
 		})
 		n += f.Reservations
 		b, a = b.plus(f.Before), a.plus(f.After)
 	}
-	s.footer = table.Row{"all", n, b.Undecided, b.Ordered, b.Released, a.Undecided, a.Ordered, a.Released, a.Person, a.Gone}
+	s.footer = table.Row{"all", n, b.Undecided, b.Ordered, b.Released, a.Undecided, a.Ordered, a.Released, a.Operator, a.Gone}
 	return s
 }
 
 func (e Ends) plus(o Ends) Ends {
-	return Ends{e.Undecided + o.Undecided, e.Ordered + o.Ordered, e.Released + o.Released, e.Person + o.Person, e.Gone + o.Gone}
+	return Ends{e.Undecided + o.Undecided, e.Ordered + o.Ordered, e.Released + o.Released, e.Operator + o.Operator, e.Gone + o.Gone}
 }
 
 func (r *Report) rowSection() section {
@@ -249,8 +249,8 @@ func (r *Report) Text(colour bool) string {
 		}
 		fmt.Fprintf(&b, "%s\n", s.writer().Render())
 	}
-	if r.Account != nil {
-		fmt.Fprintf(&b, "\n%s", r.accountAs(render.FormatTable))
+	if r.SaleReport != nil {
+		fmt.Fprintf(&b, "\n%s", r.saleReportAs(render.FormatTable))
 	}
 	fmt.Fprintf(&b, "\n%s\n%s\n", r.story(), r.VerdictLine(colour))
 	for _, v := range r.shownViolations() {
@@ -276,8 +276,8 @@ func (r *Report) Markdown() string {
 		}
 		fmt.Fprintf(&b, "%s\n", s.writer().RenderMarkdown())
 	}
-	if r.Account != nil {
-		b.WriteString(strings.ReplaceAll("\n"+r.accountAs(render.FormatMarkdown), "\n#", "\n##"))
+	if r.SaleReport != nil {
+		b.WriteString(strings.ReplaceAll("\n"+r.saleReportAs(render.FormatMarkdown), "\n#", "\n##"))
 	}
 	if len(r.Notes) > 0 {
 		b.WriteString("\n## Notes\n\n")
@@ -314,7 +314,7 @@ func (r *Report) story() string {
 		"after operator approval; %d spare units moved to other buckets, and %d of them were sold; "+
 		"%d unpaid orders were cancelled, and in the end %d units are paid for and %d on sale; %d consistency checks during the run. Seed %d.",
 		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold,
-		r.Payments.Cancelled, r.Payments.Paid, r.Payments.OnSale, r.Looks, r.Seed)
+		r.Payments.Cancelled, r.Payments.Paid, r.Payments.OnSale, r.Polls, r.Seed)
 }
 
 // VerdictLine is the verdict in one line.
@@ -323,13 +323,13 @@ func (r *Report) VerdictLine(colour bool) string {
 	var colours text.Colors
 	switch r.Verdict {
 	case Kept:
-		person := 0
+		operator := 0
 		for _, s := range r.Scopes {
-			person += s.After.Person
+			operator += s.After.Operator
 		}
 		line = "KEPT: every promise held. No unit was oversold or lost, and Redis and PostgreSQL agree"
-		if person > 0 {
-			line += fmt.Sprintf("; %d reservations whose hash was deleted are waiting for an operator, which explains the whole difference", person)
+		if operator > 0 {
+			line += fmt.Sprintf("; %d reservations whose hash was deleted are waiting for an operator, which explains the whole difference", operator)
 		}
 		line, colours = line+".", text.Colors{text.FgGreen, text.Bold}
 	case Broken:

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -22,7 +22,7 @@ type Verdict string
 
 // The verdicts.
 const (
-	Kept       Verdict = "kept"       // every promise, at every look and at the end
+	Kept       Verdict = "kept"       // every guarantee, at every check and at the end
 	Broken     Verdict = "broken"     // at least one was not
 	Incomplete Verdict = "incomplete" // the demo itself failed before the final check
 )
@@ -40,8 +40,8 @@ type Report struct {
 	Sale        shop.Tally         `json:"sale"`
 	Consumers   map[shop.Event]int `json:"deliveries"`
 	DaemonKills int                `json:"daemon_kills"`
-	Approved    int                `json:"approved"` // deleted hashes whose units the person had given back
-	Looks       int                `json:"looks"`    // checks of the promises that hold at every moment
+	Approved    int                `json:"approved"` // deleted hashes whose units the operator had given back
+	Polls       int                `json:"looks"`    // checks of the guarantees that hold at every moment
 	TimedOut    bool               `json:"timed_out"`
 	Scopes      []ScopeReport      `json:"scopes"`
 	Rollback    RollbackReport     `json:"rollback"`
@@ -50,7 +50,7 @@ type Report struct {
 	Faults      []FaultReport      `json:"faults"`
 	Rows        []RowCount         `json:"decisions"`
 	Done        []DoneCount        `json:"done"`
-	Account     *account.Account   `json:"account,omitempty"`
+	SaleReport  *salereport.Report `json:"account,omitempty"`
 	Violations  []Violation        `json:"violations"`
 	Notes       []string           `json:"notes"`
 	Error       string             `json:"error,omitempty"`
@@ -77,8 +77,8 @@ type ScopeCounts struct {
 	Released  int64 `json:"released_total"`
 	Orders    int   `json:"orders"`
 	Undecided int   `json:"undecided"`
-	Person    int   `json:"waiting_for_a_person"`
-	Deviation int64 `json:"deviation"` // reserved, less orders and those that wait for a person
+	Operator  int   `json:"waiting_for_a_person"`
+	Deviation int64 `json:"deviation"` // reserved, less orders and those that wait for an operator
 }
 
 // RollbackReport is the bucket that lost its last writes in the middle of the sale.
@@ -130,7 +130,7 @@ type Ends struct {
 	Undecided int `json:"undecided"`
 	Ordered   int `json:"ordered"`
 	Released  int `json:"released"`
-	Person    int `json:"waiting_for_a_person"`
+	Operator  int `json:"waiting_for_a_person"`
 	Gone      int `json:"gone"` // lost by the failover, without an order
 }
 
@@ -218,7 +218,7 @@ func (r *Report) faultReport(fault shop.Fault) *FaultReport {
 	return &r.Faults[len(r.Faults)-1]
 }
 
-// violated notes a broken promise once, however often it was seen.
+// violated notes a broken guarantee once, however often it was seen.
 func (r *Report) violated(found ...Violation) {
 	for _, v := range found {
 		if !slices.Contains(r.Violations, v) {
@@ -282,7 +282,7 @@ func rowCounts(counts map[sample]int) []RowCount {
 func (s *ScopeState) counts() ScopeCounts {
 	return ScopeCounts{
 		Units: s.Initial, Available: s.Available, Reserved: s.Reserved, Released: s.ReleasedTotal, Orders: s.Orders(),
-		Undecided: s.count((*Reservation).Open), Person: s.count((*Reservation).Orphan), Deviation: s.Deviation(),
+		Undecided: s.count((*Reservation).Open), Operator: s.count((*Reservation).Orphan), Deviation: s.Deviation(),
 	}
 }
 
@@ -304,7 +304,7 @@ func (s *State) ends(ledger *shop.Ledger) map[shop.Fault]Ends {
 		case r == nil || r.Gone():
 			e.Gone++
 		case r.Orphan():
-			e.Person++
+			e.Operator++
 		case r.Status == reservation.StatusReleased:
 			e.Released++
 		case r.Status == reservation.StatusOrderCreated:
@@ -348,8 +348,8 @@ func (r *Report) Save(dir string) error {
 		return fmt.Errorf("encode the report: %w", err)
 	}
 	files := map[string][]byte{jsonFile: append(raw, '\n'), markdownFile: []byte(r.Markdown())}
-	if r.Account != nil {
-		files[accountFile] = []byte(r.accountAs(render.FormatHTML))
+	if r.SaleReport != nil {
+		files[saleReportFile] = []byte(r.saleReportAs(render.FormatHTML))
 	}
 	for name, content := range files {
 		if err := writeFile(filepath.Join(dir, name), content); err != nil {

@@ -44,7 +44,7 @@ func TestSlowDemo(t *testing.T) {
 	}
 	for _, fault := range shop.AllFaults {
 		f := befell[fault]
-		if f.Reservations == 0 || f.After.Undecided != 0 || f.After.Person != 0 {
+		if f.Reservations == 0 || f.After.Undecided != 0 || f.After.Operator != 0 {
 			t.Errorf("%s: %+v", fault, f)
 		}
 	}

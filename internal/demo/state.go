@@ -22,7 +22,7 @@ import (
 type State struct {
 	Activity shop.Activity
 	Scopes   []ScopeState
-	// Transfers are the journal's transfers, with the amounts in their buckets' markers.
+	// Transfers are the journal's transfers, with the amounts in their buckets' user keys.
 	Transfers []Transfer
 	// Sold and Total are shop.stock's.
 	Sold, Total int64
@@ -30,8 +30,8 @@ type State struct {
 	Active int64
 	// Paid are those of them that are paid.
 	Paid int64
-	// Strays are orders and claims that name no bucket of the activity.
-	Strays []string
+	// Unregistered are orders and claims that name no bucket of the activity.
+	Unregistered []string
 }
 
 // ScopeState is one bucket on both sides.
@@ -39,7 +39,7 @@ type ScopeState struct {
 	Scope                                       reservation.Scope
 	Initial, Available, Reserved, ReleasedTotal int64
 	ReturnedTotal                               int64
-	In, Out                                     int64 // units that transfers brought and took, by the bucket's own markers
+	In, Out                                     int64 // units that transfers brought and took, by the bucket's own user keys
 	Reservations                                map[string]*Reservation
 	OrphanTasks                                 int64 // subjects of open orphan_member tasks
 }
@@ -81,7 +81,7 @@ type Order struct {
 }
 
 // Orphan reports whether the reservation's hash is gone, its index member is left
-// and there is no order: the daemon may not touch it, a person has to.
+// and there is no order: the daemon may not touch it, an operator has to.
 func (r *Reservation) Orphan() bool { return r.Status == "" && r.Indexed && len(r.Orders) == 0 }
 
 // Gone reports whether nothing is left of it in Redis but perhaps a receipt, and no
@@ -94,19 +94,19 @@ func (r *Reservation) Cancelled() bool { return len(r.Orders) == 1 && !r.Orders[
 // Open reports whether the daemon still has to decide it.
 func (r *Reservation) Open() bool { return r.Status != "" && !r.Status.Terminal() }
 
-// Look reads the state of the activity.
-func Look(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
+// Snapshot reads the state of the activity.
+func Snapshot(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
 	// Read the counters before the hashes: checker.stock relies on that order.
-	s, err := lookBuckets(ctx, client, db, activity)
+	s, err := readBuckets(ctx, client, db, activity)
 	if err != nil {
 		return nil, err
 	}
 	for i := range s.Scopes {
-		if err := s.Scopes[i].lookReservations(ctx, client); err != nil {
+		if err := s.Scopes[i].readReservations(ctx, client); err != nil {
 			return nil, fmt.Errorf("read %s from Redis: %w", s.Scopes[i].Scope, err)
 		}
 	}
-	if err := s.lookPostgres(ctx, db); err != nil {
+	if err := s.readPostgres(ctx, db); err != nil {
 		return nil, fmt.Errorf("read %s from PostgreSQL: %w", activity.ActivityID, err)
 	}
 	return s, nil
@@ -116,9 +116,9 @@ func Look(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, a
 // journalled.
 const journalTries = 20
 
-// lookBuckets reads each bucket's stock and transfer markers atomically. A transfer is journalled before
-// it moves a unit. So if the journal is the same before and after, no marker was missed.
-func lookBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
+// readBuckets reads each bucket's stock and transfer user keys atomically. A transfer is journalled before
+// it moves a unit. So if the journal is the same before and after, no user key was missed.
+func readBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
 	journal, err := readJournal(ctx, db, activity)
 	for range journalTries {
 		if err != nil {
@@ -175,9 +175,9 @@ func (s *State) readBuckets(ctx context.Context, client redis.UniversalClient) e
 	return nil
 }
 
-// lookReservations finds a scope's reservations through its request results and
+// readReservations finds a scope's reservations through its request results and
 // its indexes, all of which are keys of known names.
-func (s *ScopeState) lookReservations(ctx context.Context, client redis.UniversalClient) error {
+func (s *ScopeState) readReservations(ctx context.Context, client redis.UniversalClient) error {
 	if err := s.readRequests(ctx, client); err != nil {
 		return err
 	}
@@ -202,14 +202,14 @@ func (s *ScopeState) at(id string) *Reservation {
 	return r
 }
 
-// readNumbers reads the stock and, for each transfer, the amount in the bucket's marker by leg.
+// readNumbers reads the stock and, for each transfer, the amount in the bucket's user key by leg.
 func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClient, transfers []Transfer) ([]map[string]int64, error) {
 	var stock *redis.MapStringStringCmd
-	markers := make([]*redis.SliceCmd, len(transfers))
+	userKeys := make([]*redis.SliceCmd, len(transfers))
 	_, err := client.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
 		stock = pipe.HGetAll(ctx, s.Scope.StockKey())
 		for i, t := range transfers {
-			markers[i] = pipe.HMGet(ctx, s.Scope.TransferKey(t.ID), "leg", "amount")
+			userKeys[i] = pipe.HMGet(ctx, s.Scope.TransferKey(t.ID), "leg", "amount")
 		}
 		return nil
 	})
@@ -228,11 +228,11 @@ func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClie
 	}
 	moved := make([]map[string]int64, len(transfers))
 	for i, t := range transfers {
-		leg, there := markers[i].Val()[0].(string)
+		leg, there := userKeys[i].Val()[0].(string)
 		if !there {
 			continue
 		}
-		amount, _ := markers[i].Val()[1].(string) // a missing amount fails to parse
+		amount, _ := userKeys[i].Val()[1].(string) // a missing amount fails to parse
 		n, err := strconv.ParseInt(amount, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("the marker of transfer %s: %w", t.ID, err)
@@ -291,8 +291,8 @@ func (s *ScopeState) readHashes(ctx context.Context, client redis.UniversalClien
 	return nil
 }
 
-// lookPostgres adds orders, claims and tasks, in one snapshot of the database.
-func (s *State) lookPostgres(ctx context.Context, db *pgxpool.Pool) error {
+// readPostgres adds orders, claims and tasks, in one snapshot of the database.
+func (s *State) readPostgres(ctx context.Context, db *pgxpool.Pool) error {
 	options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
 	return pgx.BeginTxFunc(ctx, db, options, func(tx pgx.Tx) error {
 		return errors.Join(s.readSold(ctx, tx), s.readOrders(ctx, tx), s.readClaims(ctx, tx), s.readTasks(ctx, tx))
@@ -325,7 +325,7 @@ func (s *State) readOrders(ctx context.Context, tx pgx.Tx) error {
 		}
 		r := s.find(id, bucket)
 		if r == nil {
-			s.Strays = append(s.Strays, "order "+order.ID)
+			s.Unregistered = append(s.Unregistered, "order "+order.ID)
 			return nil
 		}
 		r.Orders = append(r.Orders, order)
@@ -346,7 +346,7 @@ func (s *State) readClaims(ctx context.Context, tx pgx.Tx) error {
 	_, err = pgx.ForEachRow(rows, []any{&id, &outcome, &bucket}, func() error {
 		r := s.find(id, bucket)
 		if r == nil {
-			s.Strays = append(s.Strays, "claim of "+id)
+			s.Unregistered = append(s.Unregistered, "claim of "+id)
 			return nil
 		}
 		r.Claim = outcome
@@ -384,7 +384,7 @@ func (s *State) Open() int {
 	return n
 }
 
-// Orphans are the ids of the reservations that wait for a person.
+// Orphans are the ids of the reservations that wait for an operator.
 func (s *State) Orphans() []string {
 	var ids []string
 	for _, scope := range s.Scopes {
@@ -471,7 +471,7 @@ func (s *ScopeState) Orders() int {
 }
 
 // Deviation is what Redis has reserved beyond the orders and the reservations
-// that wait for a person. At rest it is 0 (promise L2).
+// that wait for an operator. At rest it is 0 (guarantee L2).
 func (s *ScopeState) Deviation() int64 {
 	return s.Reserved - int64(s.Orders()) - int64(s.count((*Reservation).Orphan))
 }

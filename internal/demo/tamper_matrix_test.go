@@ -62,12 +62,12 @@ func TestMatrixDemoFindsATamperedUnit(t *testing.T) {
 		t.Fatalf("verdict %s, %v\n%s", report.Verdict, err, report.Text(false))
 	}
 	// The sale report's own reconciliation finds the unit too.
-	audited := slices.DeleteFunc(slices.Clone(report.Violations), func(v demo.Violation) bool { return v.Promise == "account" && v.Subject == "verdict" })
+	audited := slices.DeleteFunc(slices.Clone(report.Violations), func(v demo.Violation) bool { return v.Guarantee == "account" && v.Subject == "verdict" })
 	if len(audited) == 0 || len(audited) == len(report.Violations) {
 		t.Errorf("both the audit and the sale report must find it: %v", report.Violations)
 	}
 	for _, v := range audited {
-		if v.Promise != "L2" || v.Scope != "a:demo:s:88001:v:1:b:2" || v.Subject != "" {
+		if v.Guarantee != "L2" || v.Scope != "a:demo:s:88001:v:1:b:2" || v.Subject != "" {
 			t.Errorf("not expected: %s", v)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// identity names one process for good: a pid alone is reused by the kernel.
+// identity names one process permanently: a pid alone is reused by the kernel.
 type identity struct {
 	PID int `json:"pid"`
 	// Start is field 22 of /proc/PID/stat: clock ticks from boot to its start.

@@ -146,7 +146,7 @@ func (s *Stack) form(ctx context.Context, nodes RedisCluster) error {
 			return fmt.Errorf("reset %s before it joins the cluster: %w", node.Name(), err)
 		}
 	}
-	// A node that does not answer a handshake within the time-out is forgotten, and
+	// A node that does not answer a handshake within the timeout is forgotten, and
 	// redis-cli would wait for it for ever.
 	timeout, err := nodes.setTimeout(ctx, patientTimeout)
 	if err != nil {

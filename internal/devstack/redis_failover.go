@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// BePatient raises the node time-out to a minute, so that only [RedisCluster.TakeOver] causes a failover.
+// BePatient raises the node timeout to a minute, so that only [RedisCluster.TakeOver] causes a failover.
 func (c RedisCluster) BePatient(ctx context.Context) error {
 	_, err := c.setTimeout(ctx, patientTimeout)
 	return err

@@ -20,25 +20,25 @@ const (
 // Account signs requests to brokers. The zero value signs nothing.
 type Account struct{ AccessKey, SecretKey string }
 
-// Rights are all that an account may do.
-type Rights struct {
+// Permissions are all that an account may do.
+type Permissions struct {
 	Topic      string   // to send to and to read
 	ReadTopics []string // to read only
 	Groups     []string // to read as, with their retry topics
 	Statistics bool     // to read the brokers' counters; 4.x asks for no right
 }
 
-// DaemonRights are the rights that docs/adopt/rocketmq.md tells operators to grant on brokers.
-func DaemonRights(topic, group string) Rights {
-	return Rights{
+// DaemonPermissions are the permissions that docs/adopt/rocketmq.md tells operators to grant on brokers.
+func DaemonPermissions(topic, group string) Permissions {
+	return Permissions{
 		Topic: topic, ReadTopics: []string{"SCHEDULE_TOPIC_XXXX", "%DLQ%" + group},
 		Groups: []string{group, "TOOLS_CONSUMER"}, Statistics: true,
 	}
 }
 
-// DaemonRightsAtProxy are those that it tells them to grant at a proxy.
-func DaemonRightsAtProxy(topic, group string) Rights {
-	return Rights{
+// DaemonPermissionsAtProxy are those that it tells them to grant at a proxy.
+func DaemonPermissionsAtProxy(topic, group string) Permissions {
+	return Permissions{
 		Topic: topic, ReadTopics: []string{"%DLQ%" + group},
 		Groups: []string{group, group + "_" + topic, group + "+" + topic, "TOOLS_CONSUMER"},
 	}
@@ -75,9 +75,9 @@ var accountStores = []string{
 	"authorizationMetadataProvider=org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider",
 }
 
-// CreateAccount makes an account with these rights and no others on every broker.
+// CreateAccount makes an account with these permissions and no others on every broker.
 // Without [Options.BrokerACL] or [Options.ProxyACL] none is needed, and it returns the zero value.
-func (s *Stack) CreateAccount(ctx context.Context, rights Rights) (Account, error) {
+func (s *Stack) CreateAccount(ctx context.Context, permissions Permissions) (Account, error) {
 	if !s.opts.BrokerACL && !s.opts.ProxyACL {
 		return Account{}, nil
 	}
@@ -86,20 +86,20 @@ func (s *Stack) CreateAccount(ctx context.Context, rights Rights) (Account, erro
 		create = createPlainAccount
 	}
 	for _, broker := range s.Brokers() {
-		if err := create(ctx, broker, account, rights); err != nil {
+		if err := create(ctx, broker, account, permissions); err != nil {
 			return Account{}, fmt.Errorf("create an account on %s: %w", broker.Name(), err)
 		}
 	}
 	return account, nil
 }
 
-func createPlainAccount(ctx context.Context, broker *Service, account Account, rights Rights) error {
-	topics := []string{rights.Topic + "=PUB|SUB"}
-	for _, topic := range rights.ReadTopics {
+func createPlainAccount(ctx context.Context, broker *Service, account Account, permissions Permissions) error {
+	topics := []string{permissions.Topic + "=PUB|SUB"}
+	for _, topic := range permissions.ReadTopics {
 		topics = append(topics, topic+"=SUB")
 	}
 	var groups []string
-	for _, group := range rights.Groups {
+	for _, group := range permissions.Groups {
 		groups = append(groups, group+"=SUB")
 	}
 	return request(ctx, broker, requestCreatePlainAccount, map[string]string{
@@ -109,7 +109,7 @@ func createPlainAccount(ctx context.Context, broker *Service, account Account, r
 	}, nil)
 }
 
-func createUser(ctx context.Context, broker *Service, account Account, rights Rights) error {
+func createUser(ctx context.Context, broker *Service, account Account, permissions Permissions) error {
 	user := fmt.Appendf(nil, `{"password":%q,"userType":"Normal"}`, account.SecretKey)
 	if err := request(ctx, broker, requestCreateUser, map[string]string{"username": account.AccessKey}, user); err != nil {
 		return err
@@ -118,14 +118,14 @@ func createUser(ctx context.Context, broker *Service, account Account, rights Ri
 	allow := func(resource string, actions ...string) {
 		entries = append(entries, map[string]any{"resource": resource, "actions": actions, "decision": "Allow"})
 	}
-	allow("Topic:"+rights.Topic, "Pub", "Sub", "Get")
-	for _, topic := range rights.ReadTopics {
+	allow("Topic:"+permissions.Topic, "Pub", "Sub", "Get")
+	for _, topic := range permissions.ReadTopics {
 		allow("Topic:"+topic, "Sub", "Get")
 	}
-	for _, group := range rights.Groups {
+	for _, group := range permissions.Groups {
 		allow("Group:"+group, "Sub", "Get")
 	}
-	if rights.Statistics {
+	if permissions.Statistics {
 		allow("Cluster:"+clusterOfMQ, "Get")
 	}
 	subject := "User:" + account.AccessKey

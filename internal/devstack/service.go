@@ -241,7 +241,7 @@ const (
 	tryLimit     = 2 * time.Second
 )
 
-// poll repeats try until it succeeds, fails permanently or ctx ends. Each time-out doubles the limit of the next try.
+// poll repeats try until it succeeds, fails permanently or ctx ends. Each timeout doubles the limit of the next try.
 func poll(ctx context.Context, try func(context.Context) error) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()

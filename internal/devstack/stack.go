@@ -50,7 +50,7 @@ type Options struct {
 	// [Stack.BrokerAdmin] and [Stack.CreateAccount].
 	BrokerACL bool
 	// BrokerReplica gives the first broker of an owned stack a replica. From 5.0
-	// on, the route lists it as the master while its master is away.
+	// on, the route lists it as the master while its master is down.
 	BrokerReplica bool
 	// BrokerController lets a controller in the name server choose the master among
 	// the first broker and its replica. The controller listens on all addresses.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/connstring"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
 // renewWithin is how long before its end a certificate is a warning.
@@ -21,7 +21,7 @@ const renewWithin = 14 * 24 * time.Hour
 
 // examineCertificates judges the certificates in the settings' files, and those by which the servers are verified. One
 // that cannot be read is left to the row of its service.
-func examineCertificates(ctx context.Context, c config.Config, nodes []probe.RedisNode, postgres probe.Postgres, routes []probe.RocketMQ) (list []Row) {
+func examineCertificates(ctx context.Context, c config.Config, nodes []servicehealth.RedisNode, postgres servicehealth.Postgres, routes []servicehealth.RocketMQ) (list []Row) {
 	var mu sync.Mutex
 	judge := func(area, subject string, chain []*x509.Certificate) {
 		mu.Lock()

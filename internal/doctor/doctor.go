@@ -1,6 +1,6 @@
 // Package doctor judges the set-up of Redis, PostgreSQL and RocketMQ. [Examine] runs the probes that it relies on.
 //
-// Broken means that the daemon stops, waits for ever or cannot keep a promise. Anything unreadable counts as
+// Broken means that the daemon stops, waits for ever or cannot keep a guarantee. Anything unreadable counts as
 // broken, unless a table lock explains it. A warning is a risk that an installation may accept, such as having no replica.
 package doctor
 
@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -120,7 +120,7 @@ func (r *rows) skipped(check string, err error, remedy string) {
 	row.State, row.Unread = Warning, false
 }
 
-func timedOut(err error) bool { return pgstore.Cause(err) == probe.CauseSlow }
+func timedOut(err error) bool { return pgstore.Cause(err) == servicehealth.CauseSlow }
 
 // silent records a server that could not be asked, with the remedy for that cause.
 func (r *rows) silent(err error, cause string) { r.unreadable("answers", err, remedy(cause)) }

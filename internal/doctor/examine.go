@@ -10,7 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -20,28 +20,28 @@ import (
 // Examine asks all services at once, so that one that hangs holds up no other.
 func Examine(ctx context.Context, c config.Config) Report {
 	report := Report{StartedAt: time.Now().UTC()}
-	var nodes []probe.RedisNode
+	var nodes []servicehealth.RedisNode
 	var nodesErr error
-	var scripts, keys, controlRows []Row
-	var postgres probe.Postgres
+	var scripts, keys, sanityCheckRows []Row
+	var postgres servicehealth.Postgres
 	routes := c.RocketMQ.Routed()
-	messages, messagesErrs := make([]probe.RocketMQ, len(routes)), make([]error, len(routes))
+	messages, messagesErrs := make([]servicehealth.RocketMQ, len(routes)), make([]error, len(routes))
 	popSeen := make([]string, len(routes))
 	var asking sync.WaitGroup
 	asking.Go(func() { nodes, nodesErr = stores.ExamineRedis(ctx, c.Redis) })
 	asking.Go(func() { scripts = Scripts(stores.ExamineScripts(ctx, c.Redis)) })
 	asking.Go(func() {
-		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found probe.Postgres) {
+		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found servicehealth.Postgres) {
 			var controlling sync.WaitGroup
 			defer controlling.Wait()
-			controlling.Go(func() { controlRows = examineControls(ctx, c, store) })
+			controlling.Go(func() { sanityCheckRows = examineSanityChecks(ctx, c, store) })
 			for i, route := range routes {
 				popSeen[i], _, _ = store.Brokers.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
 			}
 			keys = examineKeys(ctx, c.Redis, store)
 			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store), examineRebuild(ctx, store))
 			if c.Returns.Enabled {
-				keys = append(keys, examineReturns(ctx, store)...)
+				keys = append(keys, examineReselling(ctx, store)...)
 			}
 			limits, err := store.PurchaseLimits(ctx)
 			keys = append(keys, PurchaseLimits(limits, err, c.Returns.Enabled)...)
@@ -69,7 +69,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 			})
 		}
 	}
-	report.Rows = append(report.Rows, unexplained(controlRows, report.Rows)...)
+	report.Rows = append(report.Rows, unexplained(sanityCheckRows, report.Rows)...)
 	attributeToLocks(report.Rows, postgres.Locks)
 	report.FinishedAt = time.Now().UTC()
 	report.Complete()
@@ -121,8 +121,8 @@ func examineKeys(ctx context.Context, c config.Redis, registry *pgstore.Store) [
 	return Keys(second, rates)
 }
 
-func measureKeys(ctx context.Context, store *redisstore.Store, scopes []reservation.Scope) []probe.KeySizes {
-	sizes := make([]probe.KeySizes, 0, len(scopes))
+func measureKeys(ctx context.Context, store *redisstore.Store, scopes []reservation.Scope) []servicehealth.KeySizes {
+	sizes := make([]servicehealth.KeySizes, 0, len(scopes))
 	for begin := 0; begin < len(scopes); begin += keysAtOnce {
 		sizes = append(sizes, store.KeySizes(ctx, scopes[begin:min(begin+keysAtOnce, len(scopes))])...)
 	}
@@ -130,10 +130,10 @@ func measureKeys(ctx context.Context, store *redisstore.Store, scopes []reservat
 }
 
 // examineAuthority compares PostgreSQL with the one that Redis names.
-func examineAuthority(ctx context.Context, c config.Redis, postgres *pgstore.Store) probe.Authority {
+func examineAuthority(ctx context.Context, c config.Redis, postgres *pgstore.Store) servicehealth.Authority {
 	redis, err := stores.OpenRedis(ctx, c)
 	if err != nil {
-		return probe.Authority{Err: err}
+		return servicehealth.Authority{Err: err}
 	}
 	defer redis.Close()
 	return postgres.ExamineAuthority(ctx, redis.Store)
@@ -145,13 +145,13 @@ const skewWarning = 500 * time.Millisecond
 const syncClock = "synchronize the hosts' clocks with NTP"
 
 // Clocks compares the clocks of Redis servers and brokers with PostgreSQL's, allowing for round trips.
-func Clocks(nodes []probe.RedisNode, p probe.Postgres, m probe.RocketMQ, sweepMargin time.Duration) []Row {
+func Clocks(nodes []servicehealth.RedisNode, p servicehealth.Postgres, m servicehealth.RocketMQ, sweepMargin time.Duration) []Row {
 	if p.Err != nil || p.ClockErr != nil {
 		return nil // PostgreSQL's own row says so
 	}
 	var list []Row
 	for _, n := range nodes {
-		if n.Err == nil && n.Role != probe.RoleSentinel {
+		if n.Err == nil && n.Role != servicehealth.RoleSentinel {
 			r := &rows{area: AreaClocks, subject: "redis " + n.Addr}
 			r.clock(n.Clock-p.Clock, n.ClockError+p.ClockError, 0)
 			list = append(list, r.list...)
@@ -185,7 +185,7 @@ func (r *rows) clock(offset, uncertain, blind time.Duration) {
 	}
 }
 
-// examineDaemon names the jobs that the working daemon does not get done. Doctor's own connections are new, and may work
+// examineDaemon names the jobs that the leader does not get done. Doctor's own connections are new, and may work
 // where the daemon's do not.
 func examineDaemon(ctx context.Context, c config.Config, store *pgstore.Store) (list []Row) {
 	lease, _ := store.LeaseHolder(ctx, pgstore.LeaseDaemon) // PostgreSQL's rows name a failure

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
 // locks names each lasting table lock and its holder. A queued lock blocks later statements just as a granted one does.
-func (r *rows) locks(p probe.Postgres) {
+func (r *rows) locks(p servicehealth.Postgres) {
 	const (
 		check  = "locks"
 		remedy = "let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
@@ -32,8 +32,8 @@ func (r *rows) locks(p probe.Postgres) {
 }
 
 // attributeToLocks leaves a lock as the one broken row, instead of every check that timed out behind it.
-func attributeToLocks(list []Row, locks []probe.TableLock) {
-	if !slices.ContainsFunc(locks, probe.TableLock.BlocksReads) {
+func attributeToLocks(list []Row, locks []servicehealth.TableLock) {
+	if !slices.ContainsFunc(locks, servicehealth.TableLock.BlocksReads) {
 		return
 	}
 	for i, row := range list {

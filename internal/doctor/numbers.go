@@ -9,14 +9,14 @@ import (
 
 	"github.com/seckill/reconciler/internal/check/ordertable"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // examineNumbers catches an installation whose view and trigger are on another table than the orders. It is one row for
 // all versions, since they have one view.
-func examineNumbers(ctx context.Context, c config.Postgres, all *controls.Controls, versions []reservation.VersionID) []Row {
+func examineNumbers(ctx context.Context, c config.Postgres, all *sanitycheck.Checker, versions []reservation.VersionID) []Row {
 	const check = "order-numbers"
 	r, compared := &rows{area: AreaPostgres}, 0
 	for _, v := range versions {

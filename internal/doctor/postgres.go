@@ -5,13 +5,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
 
 // Postgres judges the server, the schema and the evidence.
-func Postgres(p probe.Postgres) []Row {
+func Postgres(p servicehealth.Postgres) []Row {
 	r := &rows{area: AreaPostgres}
 	if p.Err != nil {
 		r.silent(p.Err, pgstore.Cause(p.Err))
@@ -19,7 +19,7 @@ func Postgres(p probe.Postgres) []Row {
 	}
 	r.ok("answers", "version "+p.Version)
 	if p.DiskErr != nil {
-		r.add("disk", Broken, "its disk is full, so no order can be created: "+p.DiskErr.Error(), remedy(probe.CauseDiskFull))
+		r.add("disk", Broken, "its disk is full, so no order can be created: "+p.DiskErr.Error(), remedy(servicehealth.CauseDiskFull))
 	}
 	r.locks(p)
 	r.serverSettings(p)
@@ -27,9 +27,9 @@ func Postgres(p probe.Postgres) []Row {
 		r.fence(p)
 		r.unreserved(p)
 		r.plans(p)
-		r.supplies(p)
+		r.adjustments(p)
 		r.backups(p)
-		r.postgresRights(p)
+		r.postgresPermissions(p)
 	}
 	r.judge("pooler", !p.TransactionPooler, "a dedicated session", Broken,
 		"postgres.url points at a transaction-mode pooler: the daemon cannot run through it", "connect directly to PostgreSQL, or through a pooler in session mode")
@@ -42,7 +42,7 @@ var serverChecks = []struct {
 	broken bool
 }{{"recovery", true}, {"synchronous_commit", true}, {"fsync", false}, {"full_page_writes", false}}
 
-func (r *rows) serverSettings(p probe.Postgres) {
+func (r *rows) serverSettings(p servicehealth.Postgres) {
 	if p.SettingsErr != nil {
 		r.unread("settings", p.SettingsErr, "check that the login can connect")
 		return
@@ -65,8 +65,8 @@ func (r *rows) serverSettings(p probe.Postgres) {
 }
 
 // schema reports whether the schema is usable. The other checks need it.
-func (r *rows) schema(p probe.Postgres) bool {
-	if timedOut(p.SchemaErr) || pgstore.Cause(p.SchemaErr) == probe.CauseDropped {
+func (r *rows) schema(p servicehealth.Postgres) bool {
+	if timedOut(p.SchemaErr) || pgstore.Cause(p.SchemaErr) == servicehealth.CauseDropped {
 		r.unread("schema", p.SchemaErr, "run doctor again")
 		return false
 	}
@@ -75,7 +75,7 @@ func (r *rows) schema(p probe.Postgres) bool {
 	return p.SchemaErr == nil
 }
 
-func (r *rows) fence(p probe.Postgres) {
+func (r *rows) fence(p servicehealth.Postgres) {
 	const remedy = "run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
@@ -93,8 +93,8 @@ func (r *rows) fence(p probe.Postgres) {
 	}
 }
 
-// unreserved warns of orders without a reservation id: no fence guards them and no comparison sees them.
-func (r *rows) unreserved(p probe.Postgres) {
+// unreserved warns of orders without a reservation id: no fence guards them and no reconciliation sees them.
+func (r *rows) unreserved(p servicehealth.Postgres) {
 	const name = "order-reservations"
 	if p.UnreservedErr != nil {
 		r.skipped(name, p.UnreservedErr,
@@ -124,7 +124,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 	}
 }
 
-func (r *rows) plans(p probe.Postgres) {
+func (r *rows) plans(p servicehealth.Postgres) {
 	if p.ScansErr != nil {
 		r.unread("evidence-indexes", p.ScansErr, "check that the login can read seckill.order_evidence (docs/adopt/adopting.md)")
 		return
@@ -137,7 +137,7 @@ func (r *rows) plans(p probe.Postgres) {
 		"create an index on the reservation id, and one that begins with activity and SKU")
 }
 
-func (r *rows) backups(p probe.Postgres) {
+func (r *rows) backups(p servicehealth.Postgres) {
 	if p.BackupErr != nil {
 		r.skipped("backups", p.BackupErr, "run doctor again, or try the shop's pg_dump")
 		return
@@ -146,18 +146,18 @@ func (r *rows) backups(p probe.Postgres) {
 		strings.Join(p.BackupWarnings, " Also, "), "run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md)")
 }
 
-func (r *rows) postgresRights(p probe.Postgres) {
-	if p.RightsErr != nil {
-		r.skipped("rights", p.RightsErr, "run doctor again")
+func (r *rows) postgresPermissions(p servicehealth.Postgres) {
+	if p.PermissionsErr != nil {
+		r.skipped("rights", p.PermissionsErr, "run doctor again")
 		return
 	}
-	r.judge("rights", len(p.LackedRights) == 0, "the login has the permissions that the daemon and the commands need", Warning,
-		"the login is missing "+strings.Join(p.LackedRights, ", ")+": a job or command fails once it needs one of them",
+	r.judge("rights", len(p.LackedPermissions) == 0, "the login has the permissions that the daemon and the commands need", Warning,
+		"the login is missing "+strings.Join(p.LackedPermissions, ", ")+": a job or command fails once it needs one of them",
 		"grant the role seckill_daemon to the daemon's login, and seckill_operator to operators' logins: upgrades keep these roles up to date (docs/adopt/adopting.md)")
 }
 
 // Authority judges whether this PostgreSQL is writable and is the one that decides.
-func Authority(a probe.Authority) []Row {
+func Authority(a servicehealth.Authority) []Row {
 	const decides = "decides"
 	r := &rows{area: AreaPostgres}
 	if a.Err != nil {
@@ -165,15 +165,15 @@ func Authority(a probe.Authority) []Row {
 		return r.list
 	}
 	r.judge("writable", !a.ReadOnly, "it accepts writes", Broken,
-		"it is the primary, but read-only: nothing can be fenced, so no unit is released", remedy(probe.CauseReadOnly))
+		"it is the primary, but read-only: nothing can be fenced, so no unit is released", remedy(servicehealth.CauseReadOnly))
 	r.judge("wal-functions", a.WALRefusal == "", "timeline and WAL position can be read", Warning,
 		"the server refuses them ("+a.WALRefusal+"): a counter detects restores instead, but cannot distinguish a clone from its original",
 		"run `reconciler postgres designate` after every move to a clone or a restored snapshot")
 	switch {
 	case a.Objection != "":
 		r.add(decides, Broken, a.Objection+": orders may be missing here, so nothing is released or compared", a.Remedy)
-	case a.NotesErr != nil:
-		r.unread(decides, a.NotesErr, "see the Redis rows")
+	case a.AuthorityErr != nil:
+		r.unread(decides, a.AuthorityErr, "see the Redis rows")
 	case a.Unfenced:
 		r.add(decides, Warning, "claims of released reservations may be missing: a late message could still become an order, and releases wait",
 			"let the daemon re-fence them in act mode, or run `reconciler run --once`")

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -30,11 +30,11 @@ const (
 )
 
 // Redis judges the servers. now is used to tell recent slow commands from old ones.
-func Redis(nodes []probe.RedisNode, now time.Time) []Row {
+func Redis(nodes []servicehealth.RedisNode, now time.Time) []Row {
 	all := &rows{area: AreaRedis}
 	masters := 0
 	for _, n := range nodes {
-		if n.Err == nil && n.Role == probe.RoleMaster {
+		if n.Err == nil && n.Role == servicehealth.RoleMaster {
 			masters++
 		}
 	}
@@ -50,14 +50,14 @@ func Redis(nodes []probe.RedisNode, now time.Time) []Row {
 	return list
 }
 
-func redisNode(n probe.RedisNode, now time.Time) []Row {
+func redisNode(n servicehealth.RedisNode, now time.Time) []Row {
 	r := &rows{area: AreaRedis, subject: n.Addr}
 	if n.Err != nil {
 		r.silent(n.Err, redisstore.Cause(n.Err))
 		return r.list
 	}
 	r.ok("answers", n.Role)
-	if n.Role == probe.RoleSentinel {
+	if n.Role == servicehealth.RoleSentinel {
 		return r.list
 	}
 	major, _, _ := strings.Cut(n.Version, ".")
@@ -67,10 +67,10 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 		r.add("writes", Broken, "it rejects writes, so nobody can buy: "+n.WriteErr.Error(), remedy(redisstore.Cause(n.WriteErr)))
 	}
 	r.settings(n)
-	r.redisRights(n)
+	r.redisPermissions(n)
 	r.memory(n)
 	r.persistence(n)
-	if n.Role == probe.RoleMaster {
+	if n.Role == servicehealth.RoleMaster {
 		r.replication(n)
 	} else {
 		r.judge("replica-link", n.LinkUp, "connected to its master", Broken, "it is disconnected from its master and falling behind", "check its log and its network connection to the master")
@@ -103,7 +103,7 @@ var settingChecks = []struct {
 	{"acl-user", false, "a user with limited permissions", false},
 }
 
-func (r *rows) settings(n probe.RedisNode) {
+func (r *rows) settings(n servicehealth.RedisNode) {
 	if n.Settings == nil {
 		return
 	}
@@ -129,9 +129,9 @@ func (r *rows) settings(n probe.RedisNode) {
 }
 
 // settingIssues returns the findings of package reconcile by setting.
-func settingIssues(n probe.RedisNode) map[string]reconcile.EnvironmentIssue {
+func settingIssues(n servicehealth.RedisNode) map[string]reconcile.EnvironmentIssue {
 	judged := *n.Settings
-	if n.Role == probe.RoleReplica && !n.Alone {
+	if n.Role == servicehealth.RoleReplica && !n.Alone {
 		// A regular replica is exempt from the checks for masters.
 		judged.Role, judged.Replicas, judged.MinReplicas = "master", 1, true
 	}
@@ -144,14 +144,14 @@ func settingIssues(n probe.RedisNode) map[string]reconcile.EnvironmentIssue {
 	return issues
 }
 
-func applies(name string, ofMasters bool, n probe.RedisNode) bool {
+func applies(name string, ofMasters bool, n servicehealth.RedisNode) bool {
 	if name == "min-replicas-to-write" && n.Settings.Replicas == 0 {
 		return false // judged with the replicas
 	}
-	return !ofMasters || n.Role == probe.RoleMaster || n.Alone
+	return !ofMasters || n.Role == servicehealth.RoleMaster || n.Alone
 }
 
-func (r *rows) aclUser(n probe.RedisNode) {
+func (r *rows) aclUser(n servicehealth.RedisNode) {
 	if _, unread := n.Settings.Unread["ACL WHOAMI"]; unread {
 		return
 	}
@@ -166,24 +166,24 @@ func (r *rows) aclUser(n probe.RedisNode) {
 	r.ok("acl-user", why)
 }
 
-// redisRights warns before a right is needed. A replica counts too, since a failover makes it the master.
-func (r *rows) redisRights(n probe.RedisNode) {
+// redisPermissions warns before a right is needed. A replica counts too, since a failover makes it the master.
+func (r *rows) redisPermissions(n servicehealth.RedisNode) {
 	if n.Settings == nil {
 		return
 	}
-	if n.RightsErr != nil {
-		r.note("rights", "the server does not report the login's permissions: compare them with deploy/redis/users.acl ("+n.RightsErr.Error()+")")
+	if n.PermissionsErr != nil {
+		r.note("rights", "the server does not report the login's permissions: compare them with deploy/redis/users.acl ("+n.PermissionsErr.Error()+")")
 		return
 	}
-	lacked, harm := strings.Join(n.LackedRights, " "), "a job or command fails once it needs one of them, and reservations wait"
+	lacked, impact := strings.Join(n.LackedPermissions, " "), "a job or command fails once it needs one of them, and reservations wait"
 	if lacked == "+scan" {
-		harm = "a recount that puts units on sale is refused, but everything else works"
+		impact = "a recount that puts units on sale is refused, but everything else works"
 	}
-	r.judge("rights", lacked == "", "the login has the permissions that the daemon needs", Warning, "the login is missing "+lacked+": "+harm,
+	r.judge("rights", lacked == "", "the login has the permissions that the daemon needs", Warning, "the login is missing "+lacked+": "+impact,
 		fmt.Sprintf("if the daemon uses this login, run `ACL SETUSER %s %s` on every server, and save it (deploy/redis/README.md)", cmp.Or(n.Settings.User, "NAME"), lacked))
 }
 
-func (r *rows) memory(n probe.RedisNode) {
+func (r *rows) memory(n servicehealth.RedisNode) {
 	r.judge("evicted-keys", n.EvictedKeys == 0, "none", Broken, fmt.Sprintf("%d keys were evicted since the server started: reservations or stock are lost", n.EvictedKeys),
 		"set maxmemory-policy noeviction, then run `reconciler reconcile --deep`")
 	if n.MaxMemory <= 0 {
@@ -198,7 +198,7 @@ func (r *rows) memory(n probe.RedisNode) {
 	r.judge("memory-use", used < memoryWarning, why, state, why+": when it is full, new reservations fail", "raise maxmemory if the machine has spare memory, or add masters; closing a version frees nothing, since its keys expire only when its retention ends")
 }
 
-func (r *rows) persistence(n probe.RedisNode) {
+func (r *rows) persistence(n servicehealth.RedisNode) {
 	if n.AOFEnabled {
 		r.judge("aof-rewrite", n.AOFRewriteOK, "the last rewrite succeeded", Warning, "the last rewrite of the append-only file failed: the file will keep growing", "check the server's log: it is low on disk space or memory")
 	}
@@ -207,7 +207,7 @@ func (r *rows) persistence(n probe.RedisNode) {
 		fmt.Sprintf("the last fork blocked the server for %.0f ms", n.ForkSeconds*1000), "use smaller servers, or turn transparent huge pages off")
 }
 
-func (r *rows) replication(n probe.RedisNode) {
+func (r *rows) replication(n servicehealth.RedisNode) {
 	if n.GoodReplicas >= 0 {
 		needed := int64(1) // where CONFIG GET is not allowed
 		if wanted, err := strconv.ParseInt(n.Config["min-replicas-to-write"], 10, 64); err == nil {
@@ -231,7 +231,7 @@ func (r *rows) replication(n probe.RedisNode) {
 	}
 }
 
-func (r *rows) cluster(n probe.RedisNode) {
+func (r *rows) cluster(n servicehealth.RedisNode) {
 	if slices.Contains(n.NotOffered, "CLUSTER INFO") {
 		r.note("cluster-state", "the server does not support CLUSTER INFO: check the cluster state with your provider")
 		return
@@ -250,7 +250,7 @@ func (r *rows) cluster(n probe.RedisNode) {
 	}
 }
 
-func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
+func (r *rows) slowLog(n servicehealth.RedisNode, now time.Time) {
 	if slices.Contains(n.NotOffered, "SLOWLOG GET") {
 		r.note("slow-log", "the server does not support SLOWLOG GET: check slow commands with your provider")
 		return
@@ -259,7 +259,7 @@ func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 		r.add("slow-log", Warning, "could not be read: "+err.Error(), "allow SLOWLOG GET to the daemon's user (deploy/redis/users.acl)")
 		return
 	}
-	var slowest probe.SlowCommand
+	var slowest servicehealth.SlowCommand
 	count := 0
 	for _, c := range n.Slow {
 		if now.Sub(c.At) < slowRecent {
@@ -279,7 +279,7 @@ func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 		"run SLOWLOG GET on the server to find the client, and check whether the command is one of the data contract's scripts")
 }
 
-func (r *rows) latency(n probe.RedisNode, now time.Time) {
+func (r *rows) latency(n servicehealth.RedisNode, now time.Time) {
 	if slices.Contains(n.NotOffered, "LATENCY LATEST") {
 		r.note("latency", "the server does not support LATENCY LATEST: check latency with your provider")
 		return
@@ -291,7 +291,7 @@ func (r *rows) latency(n probe.RedisNode, now time.Time) {
 	if threshold, known := n.Config["latency-monitor-threshold"]; known {
 		r.judge("latency-monitor-threshold", threshold != "0", threshold+" ms", Warning, "latency events are not recorded", "CONFIG SET latency-monitor-threshold 5")
 	}
-	var worst probe.LatencyEvent
+	var worst servicehealth.LatencyEvent
 	for _, e := range n.Latency {
 		if now.Sub(e.At) < latencyRecent && e.Latest > worst.Latest {
 			worst = e
@@ -302,15 +302,15 @@ func (r *rows) latency(n probe.RedisNode, now time.Time) {
 }
 
 const (
-	scriptsCheck  = "scripts"
-	scriptRights  = "allow SCRIPT LOAD, EVALSHA and EVALSHA_RO to the daemon's user, and the commands and keys of deploy/redis/users.acl"
-	scriptsHarm   = ", so purchases or repairs will fail: "
-	scriptProxies = "on Alibaba Cloud set the instance's parameter script_check_enable to 0; " +
+	scriptsCheck      = "scripts"
+	scriptPermissions = "allow SCRIPT LOAD, EVALSHA and EVALSHA_RO to the daemon's user, and the commands and keys of deploy/redis/users.acl"
+	scriptsImpact     = ", so purchases or repairs will fail: "
+	scriptProxies     = "on Alibaba Cloud set the instance's parameter script_check_enable to 0; " +
 		"or give gateways, consumers and redis.addrs the direct address instead of the proxy's"
 )
 
 // Scripts judges whether each master takes and runs the scripts. err says why the masters could not be listed.
-func Scripts(masters []probe.Scripts, err error) []Row {
+func Scripts(masters []servicehealth.Scripts, err error) []Row {
 	all := &rows{area: AreaRedis}
 	if err != nil {
 		all.unread(scriptsCheck, err, "see the other Redis rows")
@@ -323,15 +323,15 @@ func Scripts(masters []probe.Scripts, err error) []Row {
 	return all.list
 }
 
-func (r *rows) scripts(m probe.Scripts) {
+func (r *rows) scripts(m servicehealth.Scripts) {
 	failure := cmp.Or(m.LoadErr, m.RunErr)
 	if failure == nil {
 		r.ok(scriptsCheck, fmt.Sprintf("all %d are loaded, and a read-only script ran", m.Total))
 		return
 	}
-	why := "a read-only script failed" + scriptsHarm + failure.Error()
+	why := "a read-only script failed" + scriptsImpact + failure.Error()
 	if m.LoadErr != nil {
-		why = fmt.Sprintf("%d of %d scripts are refused, such as %s.lua%s%v", len(m.Refused), m.Total, m.Refused[0], scriptsHarm, failure)
+		why = fmt.Sprintf("%d of %d scripts are refused, such as %s.lua%s%v", len(m.Refused), m.Total, m.Refused[0], scriptsImpact, failure)
 	}
 	switch {
 	case errors.Is(m.RunErr, lua.ErrStandaloneClient):
@@ -339,9 +339,9 @@ func (r *rows) scripts(m probe.Scripts) {
 			"set redis.mode to auto or cluster")
 	case lacksRight(m.LoadErr, "script") && lacksRight(m.RunErr, "evalsha"):
 		r.add(scriptsCheck, Warning, "this login has no permission to run scripts, so they were not tested, and the daemon cannot repair anything with it",
-			"if this is a read-only login, run doctor again with the daemon's login; otherwise "+scriptRights)
+			"if this is a read-only login, run doctor again with the daemon's login; otherwise "+scriptPermissions)
 	case lacksRight(failure, "") || errors.Is(m.RunErr, lua.ErrScriptFailed):
-		r.add(scriptsCheck, Broken, why, scriptRights)
+		r.add(scriptsCheck, Broken, why, scriptPermissions)
 	case passing(m.RunErr) || !m.Answered:
 		r.unread(scriptsCheck, failure, "see the other rows of this server, then try again")
 	default:
@@ -358,7 +358,7 @@ func lacksRight(err error, command string) bool {
 	return denied && strings.Contains(reply, command)
 }
 
-// passing reports whether the failure says nothing about the scripts: the server is away, busy or refuses the login.
+// passing reports whether the failure says nothing about the scripts: the server is down, busy or refuses the login.
 func passing(err error) bool {
 	return errors.Is(err, lua.ErrOutcomeUnknown) || errors.Is(err, lua.ErrNoPermission) ||
 		lua.Classify(err) == lua.ClassNotExecuted && !errors.Is(err, lua.ErrNoScript)
@@ -374,10 +374,10 @@ const (
 )
 
 // Keys judges the sizes of the scopes' keys. rates[i] is the new requests per second of sizes[i].
-func Keys(sizes []probe.KeySizes, rates []float64) []Row {
+func Keys(sizes []servicehealth.KeySizes, rates []float64) []Row {
 	all := &rows{area: AreaKeys}
 	all.ok("scopes", fmt.Sprintf("%d live buckets measured, without SCAN or MONITOR", len(sizes)))
-	if slices.ContainsFunc(sizes, func(k probe.KeySizes) bool { return k.BytesUnknown }) {
+	if slices.ContainsFunc(sizes, func(k servicehealth.KeySizes) bool { return k.BytesUnknown }) {
 		all.note("memory", "MEMORY USAGE is unavailable to this login, so only the number of entries per key is checked")
 	}
 	list := all.list
@@ -387,7 +387,7 @@ func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 	return list
 }
 
-func scopeKeys(k probe.KeySizes, rate float64) []Row {
+func scopeKeys(k servicehealth.KeySizes, rate float64) []Row {
 	r := &rows{area: AreaKeys, subject: k.Scope.Tag()}
 	if k.Err != nil {
 		r.unread("sizes", k.Err, "see the rows of the server that holds the bucket")

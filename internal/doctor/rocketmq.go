@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
@@ -29,7 +29,7 @@ type Messaging struct {
 }
 
 // RocketMQ judges the name servers, the topic, the brokers and the consumers.
-func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
+func RocketMQ(m servicehealth.RocketMQ, c Messaging) []Row {
 	all := &rows{area: AreaRocketMQ}
 	var list []Row
 	for _, addr := range slices.Sorted(maps.Keys(m.NameServers)) {
@@ -65,7 +65,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 		all.add("dead-letter-topic", Broken, "rocketmq.dead_letter_topic has no route: expired reservations wait and keep their units",
 			"create the topic, or correct rocketmq.dead_letter_topic")
 	}
-	if len(m.Brokers) > 0 && !slices.ContainsFunc(m.Brokers, func(b probe.Broker) bool { return !b.ReadOnly }) {
+	if len(m.Brokers) > 0 && !slices.ContainsFunc(m.Brokers, func(b servicehealth.Broker) bool { return !b.ReadOnly }) {
 		all.add("writable", Broken, "no broker accepts order messages, so no buyer gets an order", "see the row of each broker")
 	}
 	all.group(m, c)
@@ -78,7 +78,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 	return list
 }
 
-func (r *rows) group(m probe.RocketMQ, c Messaging) {
+func (r *rows) group(m servicehealth.RocketMQ, c Messaging) {
 	known, answered := false, false
 	for _, b := range m.Brokers {
 		known, answered = known || b.GroupKnown, answered || b.Err == nil
@@ -91,9 +91,9 @@ func (r *rows) group(m probe.RocketMQ, c Messaging) {
 }
 
 // consumers judges what the online members of the group have told the brokers.
-func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
+func (r *rows) consumers(m servicehealth.RocketMQ, c Messaging) {
 	var online []string
-	var first *probe.Consumers
+	var first *servicehealth.Consumers
 	for i, b := range m.Brokers {
 		if b.Err == nil && b.ConsumersErr != nil {
 			r.unread("consumers", b.ConsumersErr, "check the broker's ACL")
@@ -125,7 +125,7 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 }
 
 // protocol checks rocketmq.consumer_protocol against what the brokers have seen.
-func (r *rows) protocol(m probe.RocketMQ, first *probe.Consumers, c Messaging) {
+func (r *rows) protocol(m servicehealth.RocketMQ, first *servicehealth.Consumers, c Messaging) {
 	const check = "consumer-protocol"
 	sign, err := popSign(m)
 	if sign == "" && c.PopSeen != "" && c.Protocol != config.ProtocolPull {
@@ -158,7 +158,7 @@ func probedUntil(c Messaging) string {
 }
 
 // popSign returns a sign that the group uses POP, or an error that could hide one.
-func popSign(m probe.RocketMQ) (sign string, err error) {
+func popSign(m servicehealth.RocketMQ) (sign string, err error) {
 	if m.PopTopic != "" {
 		return "there is a retry topic of POP consumers, " + m.PopTopic, nil
 	}
@@ -171,7 +171,7 @@ func popSign(m probe.RocketMQ) (sign string, err error) {
 	return "", err
 }
 
-func (r *rows) subscription(online probe.Consumers, c Messaging) {
+func (r *rows) subscription(online servicehealth.Consumers, c Messaging) {
 	s, there := online.Subscribe[c.Topic]
 	if !there {
 		r.add("subscription", Broken, fmt.Sprintf("the online consumers of %s do not subscribe to %s", c.Group, c.Topic), "correct the consumer, or rocketmq.topic and rocketmq.consumer_group")
@@ -193,13 +193,13 @@ func (r *rows) subscription(online probe.Consumers, c Messaging) {
 	}
 }
 
-func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
+func (r *rows) knownBrokers(m servicehealth.RocketMQ, c Messaging) {
 	if c.KnownErr != nil { // PostgreSQL's rows name the failure
 		return
 	}
 	var missing []string
 	for _, name := range c.Known {
-		if !slices.ContainsFunc(m.Brokers, func(b probe.Broker) bool { return b.Name == name }) && !slices.Contains(missing, name) {
+		if !slices.ContainsFunc(m.Brokers, func(b servicehealth.Broker) bool { return b.Name == name }) && !slices.Contains(missing, name) {
 			missing = append(missing, name)
 		}
 	}
@@ -208,7 +208,7 @@ func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
 		"start them; if one was removed permanently, run `reconciler broker forget NAME`")
 }
 
-func broker(b probe.Broker, c Messaging) []Row {
+func broker(b servicehealth.Broker, c Messaging) []Row {
 	r := &rows{area: AreaRocketMQ, subject: b.Name}
 	switch {
 	case remoting.IsDenied(b.Err):
@@ -245,7 +245,7 @@ func broker(b probe.Broker, c Messaging) []Row {
 }
 
 // probeReads says which steps of the probe rule are left without the requests that failed.
-func (r *rows) probeReads(b probe.Broker, c Messaging) {
+func (r *rows) probeReads(b servicehealth.Broker, c Messaging) {
 	if len(b.FailedReads) == 0 {
 		r.ok("probe-reads", "offsets, order messages, retries and dead letters can be read")
 		return
@@ -256,7 +256,7 @@ func (r *rows) probeReads(b probe.Broker, c Messaging) {
 		step := "whether a message has failed"
 		switch {
 		case read.Topic != c.Topic:
-		case read.Request == probe.ReadOffset || read.Request == probe.ReadEnds:
+		case read.Request == servicehealth.ReadOffset || read.Request == servicehealth.ReadEnds:
 			step = "whether the group has caught up and passed a probe"
 		default:
 			step = "whether a probe was stored"
@@ -272,37 +272,37 @@ func (r *rows) probeReads(b probe.Broker, c Messaging) {
 }
 
 // writes judges whether the broker keeps the messages that it has, and takes more.
-func (r *rows) writes(b probe.Broker) {
+func (r *rows) writes(b servicehealth.Broker) {
 	if b.ReadOnly {
 		r.add("writable", Warning, "the broker or its order topic is read-only and rejects messages", "set the permission of both to 6, unless the broker is being drained")
 	}
 	used := fmt.Sprintf("its disk is %.0f %% full", b.DiskUsed*100)
 	switch {
-	case b.DiskUsed > probe.DiskRefusing:
-		r.add("disk", Broken, used+": it rejects new messages and deletes unread ones", remedy(probe.CauseDiskFull))
-	case b.DiskUsed > probe.DiskDeleting:
-		r.add("disk", Broken, used+": it deletes its oldest messages, read or not", remedy(probe.CauseDiskFull))
-	case b.DiskUsed >= probe.DiskFilling:
-		r.add("disk", Warning, used+": above 85 % it deletes unread messages", remedy(probe.CauseDiskFull))
+	case b.DiskUsed > servicehealth.DiskRefusing:
+		r.add("disk", Broken, used+": it rejects new messages and deletes unread ones", remedy(servicehealth.CauseDiskFull))
+	case b.DiskUsed > servicehealth.DiskDeleting:
+		r.add("disk", Broken, used+": it deletes its oldest messages, read or not", remedy(servicehealth.CauseDiskFull))
+	case b.DiskUsed >= servicehealth.DiskFilling:
+		r.add("disk", Warning, used+": above 85 % it deletes unread messages", remedy(servicehealth.CauseDiskFull))
 	case b.DiskUsed > 0:
 		r.ok("disk", used)
 	}
 }
 
-func (r *rows) reads(b probe.Broker) {
-	const harm = ": expired reservations wait and keep their units"
+func (r *rows) reads(b servicehealth.Broker) {
+	const impact = ": expired reservations wait and keep their units"
 	switch {
 	case b.ReadsErr != nil:
 		r.unread("read-rights", b.ReadsErr, "check the broker's log")
 	case len(b.DeniedTopics) > 0:
-		r.add("read-rights", Broken, fmt.Sprintf("the account may not read %s%s (%v)", strings.Join(b.DeniedTopics, ", "), harm, b.Denial),
+		r.add("read-rights", Broken, fmt.Sprintf("the account may not read %s%s (%v)", strings.Join(b.DeniedTopics, ", "), impact, b.Denial),
 			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/adopt/rocketmq.md")
 	case len(b.WriteOnlyTopics) > 0:
 		var commands []string
 		for _, topic := range b.WriteOnlyTopics {
 			commands = append(commands, fmt.Sprintf("`mqadmin updateTopicPerm -n NAME_SERVER -b %s -t '%s' -p 6`", b.Addr, topic))
 		}
-		r.add("read-rights", Broken, "nobody may read the write-only "+strings.Join(b.WriteOnlyTopics, ", ")+harm, strings.Join(commands, "; "))
+		r.add("read-rights", Broken, "nobody may read the write-only "+strings.Join(b.WriteOnlyTopics, ", ")+impact, strings.Join(commands, "; "))
 	default:
 		r.ok("read-rights", "the order, retry, delay and dead-letter topics can be read")
 	}
@@ -312,13 +312,13 @@ func (r *rows) reads(b probe.Broker) {
 	}
 }
 
-func (r *rows) delayLevels(b probe.Broker) {
+func (r *rows) delayLevels(b servicehealth.Broker) {
 	r.judge("delay-levels", b.UnreadableLevels == 0, "all can be read", Warning,
 		fmt.Sprintf("the last %d of the delay levels cannot be read: while any message waits there, expired reservations wait too", b.UnreadableLevels),
 		"keep the broker's messageDelayLevel to 18 values, or leave the extra levels unused")
 }
 
-func (r *rows) retention(b probe.Broker, c Messaging) {
+func (r *rows) retention(b servicehealth.Broker, c Messaging) {
 	switch {
 	case c.ClaimsAfter > 0 && b.Retention >= c.ClaimsAfter:
 		r.add("retention", Broken, fmt.Sprintf("messages are kept for %s, claims for %s: purge cannot honour that, and if claims are deleted by age alone (an older daemon, seckill.purge_claims) a late message could create an order for a released unit", b.Retention, c.ClaimsAfter),
@@ -340,7 +340,7 @@ func kept(d time.Duration) string {
 
 // everyRoute judges RocketMQ once for each route. found is in the order of [config.RocketMQ.Routed], and known holds
 // the brokers that were ever seen, by topic. popSeen has the noted sign of POP for each route. A row that an earlier route has too is left out.
-func everyRoute(c config.Config, found []probe.RocketMQ, postgres probe.Postgres, popSeen []string) []Row {
+func everyRoute(c config.Config, found []servicehealth.RocketMQ, postgres servicehealth.Postgres, popSeen []string) []Row {
 	var all, plain []Row
 	for i, route := range c.RocketMQ.Routed() {
 		for _, row := range RocketMQ(found[i], Messaging{
@@ -369,11 +369,11 @@ var inRoutes = strings.NewReplacer(
 )
 
 // allBrokers joins the brokers of all routes.
-func allBrokers(found []probe.RocketMQ) probe.RocketMQ {
-	var all probe.RocketMQ
+func allBrokers(found []servicehealth.RocketMQ) servicehealth.RocketMQ {
+	var all servicehealth.RocketMQ
 	for _, route := range found {
 		for _, b := range route.Brokers {
-			if !slices.ContainsFunc(all.Brokers, func(known probe.Broker) bool { return known.Name == b.Name }) {
+			if !slices.ContainsFunc(all.Brokers, func(known servicehealth.Broker) bool { return known.Name == b.Name }) {
 				all.Brokers = append(all.Brokers, b)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	salesScan       = 10 * time.Second // a person waits for it
+	salesScan       = 10 * time.Second // an operator waits for it
 	otherSalesNamed = 10
 )
 
@@ -55,8 +55,8 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	return r.list
 }
 
-// examineReturns checks that returns can see whether the shop has its stock back.
-func examineReturns(ctx context.Context, store *pgstore.Store) []Row {
+// examineReselling checks that returns can see whether the shop has its stock back.
+func examineReselling(ctx context.Context, store *pgstore.Store) []Row {
 	r := &rows{area: AreaPostgres}
 	visible, err := store.HasStockView(ctx)
 	if err != nil {
@@ -69,14 +69,14 @@ func examineReturns(ctx context.Context, store *pgstore.Store) []Row {
 	return r.list
 }
 
-// supplies checks that the shop's total has followed what was added and withdrawn.
-func (r *rows) supplies(p probe.Postgres) {
+// adjustments checks that the shop's total has followed what was added and withdrawn.
+func (r *rows) adjustments(p servicehealth.Postgres) {
 	const name = "supplies"
-	if p.SuppliesErr != nil {
-		r.unread(name, p.SuppliesErr, "check that the login can read seckill.stock_evidence")
+	if p.AdjustmentsErr != nil {
+		r.unread(name, p.AdjustmentsErr, "check that the login can read seckill.stock_evidence")
 		return
 	}
-	for _, v := range p.Supplies {
+	for _, v := range p.Adjustments {
 		has := fmt.Sprintf("%s has %d units (%d added, %d withdrawn)", v.VersionID, v.Total, v.Added, v.Withdrawn)
 		switch {
 		case v.Unfinished > 0:

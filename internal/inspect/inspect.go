@@ -96,7 +96,7 @@ func (i *Inspector) candidates(ctx context.Context, in In) ([]candidate, error) 
 	case err != nil && len(named) == 0:
 		return nil, fmt.Errorf("cannot list the scopes to search in Redis; name one with --scope: %w", err)
 	case err != nil:
-		return named, nil //nolint:nilerr // later reads report that PostgreSQL is away
+		return named, nil //nolint:nilerr // later reads report that PostgreSQL is down
 	}
 	all := make([]candidate, len(registered))
 	for k, r := range registered {

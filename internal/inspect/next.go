@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Next is what the daemon does next with a reservation, in words for people.
+// Next is what the daemon does next with a reservation, in words for operators.
 type Next struct {
 	Does     texts.Text   // what
 	Why      texts.Text   // the evidence that it rests on, and the row of the decision table
@@ -31,7 +31,7 @@ type situation struct {
 	running  bool // some instance holds the lease
 	paused   []pgstore.Job
 	halts    []pgstore.Task
-	notReady bool // the order fence is not ready
+	notReady bool // the order trigger is not ready
 }
 
 // situation reads the conditions that could block work. Without PostgreSQL they are unknown, and no work is done
@@ -72,8 +72,8 @@ func (now situation) next(e Explanation, c config.Config) Next {
 		return contradicted(e)
 	}
 	n := Next{Does: does(e), Why: why(e)}
-	worker, every := firstWorker(e, c)
-	n.When, n.At = when(e, worker, every)
+	job, every := firstWorker(e, c)
+	n.When, n.At = when(e, job, every)
 	early := e.Input
 	early.NowMS = max(early.NowMS, early.Member.Reservation.UpdatedAtMS+early.Policy.FirstLook.Milliseconds())
 	if a, ok := reservation.DecideEarly(early); ok && early.Member.InExpiry && early.Member.ExpiryScoreMS > early.NowMS {
@@ -82,9 +82,9 @@ func (now situation) next(e Explanation, c config.Config) Next {
 			n.Does, n.Why = texts.Say("next.send"), why(e)
 		}
 		e.Input.Member.ExpiryScoreMS = early.NowMS
-		n.When, n.At = when(e, pass.JobFirstLook, pass.FirstLookEvery)
+		n.When, n.At = when(e, worker.JobEarlyCheck, worker.EarlyCheckEvery)
 	}
-	n.HeldBack = now.heldBack(e, worker)
+	n.HeldBack = now.heldBack(e, job)
 	return n
 }
 
@@ -161,7 +161,7 @@ func why(e Explanation) texts.Text {
 		name = malformed.Error()
 	}
 	cause := cmp.Or(texts.Cause(name), texts.Say("next.other_cause", "cause", name))
-	return texts.Say("next.why", "row", pass.RowName(e.Action.Row), "cause", texts.Clauses(cause, texts.Mismatches(e.Input.Member, e.Record)))
+	return texts.Say("next.why", "row", worker.RowName(e.Action.Row), "cause", texts.Clauses(cause, texts.Mismatches(e.Input.Member, e.Record)))
 }
 
 // firstWorker is the job that comes to the reservation first.
@@ -170,18 +170,18 @@ func firstWorker(e Explanation, c config.Config) (name string, every time.Durati
 	scanners := row == 1 || row == 2 || row == 6 || row == 9 && e.Action.Verb != reservation.VerbRelease
 	switch {
 	case scanners && m.InPending && (!m.InExpiry || m.PendingScoreMS <= m.ExpiryScoreMS || e.Action.Verb == reservation.VerbSend):
-		return pass.JobScanner, c.Scanner.Every
+		return worker.JobScanner, c.Scanner.Every
 	case row >= 3 && row <= 5:
-		return pass.JobCompensator, c.Compensator.Every
+		return worker.JobCompensator, c.Compensator.Every
 	default:
-		return pass.JobFencer, c.Fencer.Every
+		return worker.JobFencer, c.Fencer.Every
 	}
 }
 
-func when(e Explanation, worker string, every time.Duration) (texts.Text, time.Time) {
+func when(e Explanation, job string, every time.Duration) (texts.Text, time.Time) {
 	m, now := e.Input.Member, e.Input.NowMS
 	due, listed := m.ExpiryScoreMS, m.InExpiry
-	if worker == pass.JobScanner {
+	if job == worker.JobScanner {
 		due, listed = m.PendingScoreMS, m.InPending
 	}
 	if !listed {
@@ -190,9 +190,9 @@ func when(e Explanation, worker string, every time.Duration) (texts.Text, time.T
 		}
 		return texts.Say("next.unindexed"), time.Time{}
 	}
-	text, at := texts.Say("next.soon", "job", worker, "every", every), max(due, now)
+	text, at := texts.Say("next.soon", "job", job, "every", every), max(due, now)
 	if due > now {
-		text = texts.Say("next.later", "due", duration(due-now), "job", worker, "every", every)
+		text = texts.Say("next.later", "due", duration(due-now), "job", job, "every", every)
 	}
 	if e.Action.Verb == reservation.VerbWait && e.Action.DeferMS > at {
 		text = texts.Clauses(text, texts.Say("next.again", "after", duration(e.Action.DeferMS-at)))
@@ -206,7 +206,7 @@ func duration(ms int64) time.Duration {
 }
 
 // heldBack lists what keeps the worker from acting.
-func (now situation) heldBack(e Explanation, worker string) (back []texts.Text) {
+func (now situation) heldBack(e Explanation, job string) (back []texts.Text) {
 	add := func(applies bool, text texts.Text) {
 		if applies {
 			back = append(back, text)
@@ -221,7 +221,7 @@ func (now situation) heldBack(e Explanation, worker string) (back []texts.Text) 
 		if j.PausedReason != "" {
 			by += " (" + j.PausedReason + ")"
 		}
-		add(j.Name == worker, texts.Say("held.job", "job", worker, "by", by))
+		add(j.Name == job, texts.Say("held.job", "job", job, "by", by))
 	}
 	releases := e.Action.Verb == reservation.VerbRelease || e.Action.Verb == reservation.VerbCompensate
 	for _, t := range now.halts {

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -106,7 +106,7 @@ func TestHeldBack(t *testing.T) {
 	e.Input.Member.InExpiry = true
 	now := situation{
 		mode:  mode.State{Configured: config.ModeAct, Switch: mode.Turn{Mode: config.ModeObserve, By: "carol", Reason: "odd numbers"}},
-		known: true, paused: []pgstore.Job{{Name: pass.JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: pass.JobScanner}}, notReady: true,
+		known: true, paused: []pgstore.Job{{Name: worker.JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: worker.JobScanner}}, notReady: true,
 		halts: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
 	}
 	got := fmt.Sprint(now.next(e, config.Default()).HeldBack)

@@ -27,7 +27,7 @@ type ResultFinding struct {
 	Malformed string // why the value cannot be parsed
 }
 
-// maxExplained bounds one look-up, since each reservation costs a search of RocketMQ.
+// maxExplained bounds one lookup, since each reservation costs a search of RocketMQ.
 const maxExplained = 20
 
 // Request finds a request's results in Redis and its orders in PostgreSQL.

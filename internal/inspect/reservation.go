@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/account"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -71,9 +71,9 @@ func (i *Inspector) story(ctx context.Context, e Explanation, m reservation.Memb
 	if hasUnread(e, SourcePostgres) || hasUnread(e, SourceRedis) && !inPostgres(e.Record) {
 		return texts.Text{}
 	}
-	p := account.PurchaseOf(m, e.Record)
-	if p.Outcome == account.Cancelled && !p.HoldsUnit && !hasUnread(e, SourceRedis) {
-		p.ReturnedAt, _ = i.Stores.Postgres.Accounts.ReturnedAt(ctx, p.Ref) // without it the story ends with the cancellation
+	p := salereport.PurchaseOf(m, e.Record)
+	if p.Outcome == salereport.Cancelled && !p.HoldsUnit && !hasUnread(e, SourceRedis) {
+		p.ReturnedAt, _ = i.Stores.Postgres.SaleReports.ReturnedAt(ctx, p.Ref) // without it the story ends with the cancellation
 	}
 	return p.Story(i.zone())
 }

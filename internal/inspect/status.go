@@ -10,23 +10,23 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/probe"
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/reselling"
 	salesfinder "github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
 
 // Status is the live state of the installation. What could not be read is listed in Incomplete.
 type Status struct {
-	Headline Headline
-	// PostgresErr and RedisErr are set if the service is away. What only it knows is empty then.
+	StatusSummary StatusSummary
+	// PostgresErr and RedisErr are set if the service is down. What only it knows is empty then.
 	PostgresErr, RedisErr error
 
 	Lease       pgstore.LeaseHolder
@@ -40,11 +40,11 @@ type Status struct {
 	Scopes      []reservation.Scope
 	Backlogs    []redisstore.Backlog  // of Scopes
 	Stocks      []redisstore.Snapshot // of Scopes
-	Waiting     []pass.Counted        // undecided reservations by row, verb and cause
-	Looked      int                   // reservations that Waiting counts
+	Waiting     []worker.Counted      // undecided reservations by row, verb and cause
+	Checked     int                   // reservations that Waiting counts
 	Truncated   bool                  // there are more than it looked at
-	Returns     []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
-	Supplies    []probe.SuppliedVersion
+	Reselling   []reselling.Wait      // cancelled orders that hold a unit; only with returns.enabled
+	Adjustments []servicehealth.AdjustedVersion
 	Leftovers   []pgstore.Leftover // units of orders that were cancelled after a roll
 	Incomplete  []string
 }
@@ -53,7 +53,7 @@ type Status struct {
 func (s Status) HeldBack() (jobs []string) {
 	for _, job := range s.Jobs {
 		var counts map[string]int
-		if s.Lease.Held && !job.Paused && json.Unmarshal(job.LastResult, &counts) == nil && counts[pass.CountHeldBack] > 0 {
+		if s.Lease.Held && !job.Paused && json.Unmarshal(job.LastResult, &counts) == nil && counts[worker.CountHeldBack] > 0 {
 			jobs = append(jobs, job.Name)
 		}
 	}
@@ -64,7 +64,7 @@ func (s Status) HeldBack() (jobs []string) {
 // While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
 func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
 	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
-	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Config: i.Config}, now: time.Now(), postgresAway: true}
+	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Config: i.Config}, now: time.Now(), postgresDown: true}
 	if s.PostgresErr == nil {
 		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}
@@ -87,7 +87,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	if s.RedisErr == nil && s.PostgresErr == nil {
 		f.readBoth(ctx, len(s.Scopes))
 		i.countWaiting(ctx, s.Scopes, most, &s)
-		i.readReturns(ctx, &s)
+		i.readReselling(ctx, &s)
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
 		i.readLeftovers(ctx, &s)
@@ -96,13 +96,13 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		s.NotReady = err.Error()
 	}
 	f.Mode = s.Mode
-	s.Headline = f.headline()
+	s.StatusSummary = f.summary()
 	return s, nil
 }
 
 func (i *Inspector) readPostgres(ctx context.Context, f *facts, s *Status) (err error) {
 	store := i.Stores.Postgres
-	if s.Supplies, err = store.SuppliedVersions(ctx); err != nil {
+	if s.Adjustments, err = store.AdjustedVersions(ctx); err != nil {
 		return err
 	}
 	live, err := store.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
@@ -114,7 +114,7 @@ func (i *Inspector) readPostgres(ctx context.Context, f *facts, s *Status) (err 
 	}
 	f.Scopes, s.Scopes = live, pgstore.ScopesOf(live)
 	s.Mode, s.Lease, s.Jobs, s.Tasks = i.Stores.Mode.Now(ctx), f.lease, f.jobs, f.tasks
-	s.Halts, s.ReturnHalts = ofKinds(f.tasks, kind.Where(kind.Traits.HoldsReleases)...), ofKinds(f.tasks, reservation.TaskReturnStorm)
+	s.Halts, s.ReturnHalts = ofKinds(f.tasks, taskkind.Where(taskkind.Traits.HoldsReleases)...), ofKinds(f.tasks, reservation.TaskReturnStorm)
 	return nil
 }
 
@@ -143,14 +143,14 @@ func (i *Inspector) readRedis(ctx context.Context, s *Status) {
 	}
 }
 
-func (i *Inspector) readReturns(ctx context.Context, s *Status) {
+func (i *Inspector) readReselling(ctx context.Context, s *Status) {
 	if !i.Config.Returns.Enabled {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	out := returns.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config, reservation.Selection{})
-	if s.Returns = out.Waiting; out.Err != nil {
+	out := reselling.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config, reservation.Selection{})
+	if s.Reselling = out.Waiting; out.Err != nil {
 		s.Incomplete = append(s.Incomplete, out.Err.Error())
 	}
 }
@@ -169,7 +169,7 @@ func (i *Inspector) readLeftovers(ctx context.Context, s *Status) {
 // countWaiting counts what the daemon would do with the undecided reservations.
 func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope, most int, s *Status) {
 	const index = reservation.ReservationExpiry
-	waits, tally := Waits{Redis: i.Stores.Redis, Orders: i.Stores.Postgres, Messages: i.Stores.Evidence, Config: i.Config}, pass.NewTally()
+	waits, tally := Waits{Redis: i.Stores.Redis, Orders: i.Stores.Postgres, Messages: i.Stores.Evidence, Config: i.Config}, worker.NewTally()
 	if i.SkipDelayed {
 		waits.Messages = rocketmq.WithoutDelayed{Evidence: i.Stores.Evidence}
 	}
@@ -181,11 +181,11 @@ func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope
 		}
 		return !has || err != nil
 	})
-	waits.each(ctx, cmp.Or(i.Sends, &scanner.Dispatcher{}), scopes, most, tally, func(in reservation.Input, tally *pass.Tally) { pass.Decide(in, index, tally) })
+	waits.each(ctx, cmp.Or(i.Sends, &scanner.Dispatcher{}), scopes, most, tally, func(in reservation.Input, tally *worker.Tally) { worker.Decide(in, index, tally) })
 	if err := tally.Err(); err != nil {
 		s.Incomplete = append(s.Incomplete, err.Error())
 	}
-	s.Waiting, s.Looked = tally.Sorted(), tally.Seen
+	s.Waiting, s.Checked = tally.Sorted(), tally.Seen
 	s.Truncated = !tally.Complete && tally.Seen >= most
 }
 

@@ -8,28 +8,28 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/account"
+	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // UserFinding is everything that is known of one user.
 type UserFinding struct {
-	Markers      []MarkerFinding
+	UserKeys     []UserKeyFinding
 	Orders       []pgstore.FoundOrder
-	Zone         *time.Location     // for the stories of Released
-	Released     []account.Purchase // the reservations that ended without an order, the newest first
-	Reservations []Explanation      // of some; each has its story
+	Zone         *time.Location        // for the stories of Released
+	Released     []salereport.Purchase // the reservations that ended without an order, the newest first
+	Reservations []Explanation         // of some; each has its story
 	Unread       []Unread
 }
 
-// MarkerFinding is the live reservation that a user has in a scope.
-type MarkerFinding struct {
+// UserKeyFinding is the live reservation that a user has in a scope.
+type UserKeyFinding struct {
 	Scope         reservation.Scope
 	ReservationID string
 }
 
-// User finds a user's markers in Redis, orders in PostgreSQL, and the reservations that ended without an order.
+// User finds a user's user keys in Redis, orders in PostgreSQL, and the reservations that ended without an order.
 func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding, error) {
 	var f UserFinding
 	if err := reservation.ValidateBuyerID(userID); err != nil {
@@ -40,25 +40,25 @@ func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding
 		own = slices.DeleteFunc(slices.Clone(where), func(c candidate) bool {
 			return c.buckets > 0 && reservation.BucketOf(c.scope.ActivityID, c.scope.SKUID, userID, c.buckets) != c.scope.Bucket
 		})
-		i.markers(ctx, &f, userID, own, homes)
+		i.userKeys(ctx, &f, userID, own, homes)
 	})
 	if i.Stores.PostgresErr == nil {
 		i.released(ctx, &f, userID, in, own)
 	}
-	if len(f.Markers)+len(f.Orders)+len(f.Released) == 0 && len(f.Unread) == 0 {
+	if len(f.UserKeys)+len(f.Orders)+len(f.Released) == 0 && len(f.Unread) == 0 {
 		return f, fmt.Errorf("the user has no reservation in any registered scope, and no order: %w", pgstore.ErrNotFound)
 	}
 	return f, nil
 }
 
-func (i *Inspector) markers(ctx context.Context, f *UserFinding, userID string, own []candidate, homes map[string][]candidate) {
+func (i *Inspector) userKeys(ctx context.Context, f *UserFinding, userID string, own []candidate, homes map[string][]candidate) {
 	scopes := scopesOf(own)
-	for k, reply := range i.Stores.Redis.Markers(ctx, scopes, userID) {
+	for k, reply := range i.Stores.Redis.UserKeys(ctx, scopes, userID) {
 		switch {
 		case reply.Err != nil:
 			addUnread(&f.Unread, SourceRedis, reply.Err)
 		case reply.ReservationID != "":
-			f.Markers = append(f.Markers, MarkerFinding{scopes[k], reply.ReservationID})
+			f.UserKeys = append(f.UserKeys, UserKeyFinding{scopes[k], reply.ReservationID})
 			homes[reply.ReservationID] = append(homes[reply.ReservationID], own[k])
 		}
 	}
@@ -74,13 +74,13 @@ func scopesOf(candidates []candidate) []reservation.Scope {
 
 // released adds the reservations that ended without an order, and explains as many as there is room for.
 func (i *Inspector) released(ctx context.Context, f *UserFinding, userID string, in In, own []candidate) {
-	found, err := account.ReaderOf(i.Stores, i.Config).ReleasedOf(ctx, userID, scopesOf(own))
-	if errors.Is(err, account.ErrRedis) {
+	found, err := salereport.ReaderOf(i.Stores, i.Config).ReleasedOf(ctx, userID, scopesOf(own))
+	if errors.Is(err, salereport.ErrRedis) {
 		addUnread(&f.Unread, SourceRedis, err)
 	} else {
 		addUnread(&f.Unread, SourcePostgres, err)
 	}
-	slices.SortFunc(found, func(a, b account.Purchase) int { return b.DecidedAt.Compare(a.DecidedAt) })
+	slices.SortFunc(found, func(a, b salereport.Purchase) int { return b.DecidedAt.Compare(a.DecidedAt) })
 	f.Zone = i.zone()
 	now := sync.OnceValue(func() situation { return i.situation(ctx) })
 	for _, p := range found {

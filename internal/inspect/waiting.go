@@ -9,7 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
@@ -23,8 +23,8 @@ const (
 
 // Waits says in a report which reservations are undecided, and what the daemon would do with them.
 type Waits struct {
-	Redis    pass.Pager
-	Orders   pass.Claims
+	Redis    worker.Pager
+	Orders   worker.Claims
 	Messages fencer.Messages // nil: RocketMQ is not asked
 	Config   config.Config
 }
@@ -46,8 +46,8 @@ func (w Waits) AddAll(ctx context.Context, report *reconcile.Report) {
 	if w.Messages == nil {
 		w.Messages = noMessages{}
 	}
-	tally := pass.NewTally()
-	w.each(ctx, &scanner.Dispatcher{}, scopes, mostWaiting, tally, func(in reservation.Input, _ *pass.Tally) { report.Waiting = withWaiting(report.Waiting, in) })
+	tally := worker.NewTally()
+	w.each(ctx, &scanner.Dispatcher{}, scopes, mostWaiting, tally, func(in reservation.Input, _ *worker.Tally) { report.Waiting = withWaiting(report.Waiting, in) })
 	slices.SortFunc(report.Waiting, func(a, b reconcile.Waiting) int { return cmp.Compare(b.LongestMS, a.LongestMS) })
 	if err := tally.Err(); err != nil {
 		report.WaitingUnread = err.Error()
@@ -57,10 +57,10 @@ func (w Waits) AddAll(ctx context.Context, report *reconcile.Report) {
 }
 
 // each gathers the evidence of the undecided reservations, as the fencer would. reservation_expiry holds them all.
-func (w Waits) each(ctx context.Context, sends *scanner.Dispatcher, scopes []reservation.Scope, most int, tally *pass.Tally, do func(reservation.Input, *pass.Tally)) {
-	reader := fencer.Fencer{Worker: pass.Worker{Claims: w.Orders, Policy: w.Config.Policy}, Messages: w.Messages, Resender: sends}
-	walk, limits := pass.Walk{Index: reservation.ReservationExpiry, All: true}, pass.Limits{Batch: w.Config.Fencer.Batch, Items: most, Time: statusLimit}
-	walk.Each(ctx, w.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
+func (w Waits) each(ctx context.Context, sends *scanner.Dispatcher, scopes []reservation.Scope, most int, tally *worker.Tally, do func(reservation.Input, *worker.Tally)) {
+	reader := fencer.Fencer{Worker: worker.Worker{Claims: w.Orders, Policy: w.Config.Policy}, Messages: w.Messages, Resender: sends}
+	walk, limits := worker.Walk{Index: reservation.ReservationExpiry, All: true}, worker.Limits{Batch: w.Config.Fencer.Batch, Items: most, Time: statusLimit}
+	walk.Each(ctx, w.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 		for _, in := range reader.Inputs(ctx, pages, tally) {
 			do(in, tally)
 		}

@@ -2,7 +2,7 @@
 //
 // No policy can loosen these rules. A claim stays while its order exists, while a broker may
 // hold its message, and until its version is CLOSED and past its retention. The journal stays
-// until the retention is over. Whatever is undecided stays, and so do the audit trail and the accounts of sales.
+// until the retention is over. Whatever is undecided stays, and so do the audit trail and the sale reports of sales.
 package purge
 
 import (
@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
@@ -28,7 +28,7 @@ type Policy struct {
 	Claims    time.Duration
 	Tasks     time.Duration
 	Reports   time.Duration // and files
-	Transfers time.Duration // and supplies
+	Transfers time.Duration // and stock adjustments
 	Jobs      time.Duration
 	Samples   time.Duration
 	Buyers    time.Duration
@@ -58,7 +58,7 @@ type Amount struct {
 	// KeptBack counts the claims that the policy lets go, and that stay because a broker could not
 	// be asked.
 	KeptBack int64
-	Warning  string // tells a person what stays although it is old enough
+	Warning  string // tells an operator what stays although it is old enough
 }
 
 // kinds lists the kinds in the order in which they are purged.
@@ -70,7 +70,7 @@ func (p Policy) kinds() []Amount {
 	all := []Amount{
 		{Kind: pgstore.PurgeClaims, Keep: p.Claims, Skipped: observed},
 		{Kind: pgstore.PurgeTransfers, Keep: p.Transfers, Skipped: observed},
-		{Kind: pgstore.PurgeSupplies, Keep: p.Transfers, Skipped: observed},
+		{Kind: pgstore.PurgeAdjustments, Keep: p.Transfers, Skipped: observed},
 		{Kind: pgstore.PurgeTasks, Keep: p.Tasks},
 		{Kind: pgstore.PurgeReports, Keep: p.Reports},
 		{Kind: pgstore.PurgeJobs, Keep: p.Jobs},
@@ -90,10 +90,10 @@ func (p Policy) kinds() []Amount {
 	return all
 }
 
-// excuse turns a missing right on the supplies into a warning. A login that was given single rights for release 0.1.0
+// excuse turns a missing right on the stock adjustments into a warning. A login that was given single permissions for release 0.1.0
 // has none there, and its purge must go on working.
 func excuse(a Amount, err error) (Amount, error) {
-	if a.Kind != pgstore.PurgeSupplies || !pgstore.LacksRight(err) {
+	if a.Kind != pgstore.PurgeAdjustments || !pgstore.LacksRight(err) {
 		return a, err
 	}
 	a.Skipped = "the login lacks the right"
@@ -131,7 +131,7 @@ func count(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy,
 }
 
 func countFiles(dir string, keep time.Duration) (pgstore.Purgeable, error) {
-	files, err := runs.Older(dir, time.Now().Add(-keep))
+	files, err := reconcilerun.Older(dir, time.Now().Add(-keep))
 	if err != nil || len(files) == 0 {
 		return pgstore.Purgeable{}, err
 	}
@@ -208,7 +208,7 @@ func purgeRows(ctx context.Context, store *pgstore.Store, batch int, a Amount) (
 }
 
 func purgeFiles(ctx context.Context, dir string, keep time.Duration) (int64, error) {
-	files, err := runs.Older(dir, time.Now().Add(-keep))
+	files, err := reconcilerun.Older(dir, time.Now().Add(-keep))
 	var total int64
 	for _, f := range files {
 		if ctx.Err() != nil {

@@ -120,9 +120,9 @@ func TestPlanAndApply(t *testing.T) {
 	if diff := cmp.Diff([]string{"claims=1", "transfers=1", "supplies=1", "tasks=0", "reports=0", "jobs=1", "samples=0", "report_files=0"}, counts(done)); diff != "" {
 		t.Errorf("in act (-want +got):\n%s", diff)
 	}
-	var accounts int
-	if err := super.QueryRow(ctx, `SELECT count(*) FROM seckill.released_reservation, seckill.version_account WHERE account ? 'waits_ms'`).Scan(&accounts); err != nil || accounts != 1 {
-		t.Errorf("the account of an old sale lost its released buyer or its waits: %d, %v", accounts, err)
+	var saleReports int
+	if err := super.QueryRow(ctx, `SELECT count(*) FROM seckill.released_reservation, seckill.version_account WHERE account ? 'waits_ms'`).Scan(&saleReports); err != nil || saleReports != 1 {
+		t.Errorf("the account of an old sale lost its released buyer or its waits: %d, %v", saleReports, err)
 	}
 	var trail []string
 	found, err := super.Query(ctx, `SELECT concat_ws(' ', actor, action, reason, detail -> 'deleted' ->> 'claims', detail ->> 'complete') FROM seckill.audit_log ORDER BY id`)
@@ -211,7 +211,7 @@ func TestOneKindFails(t *testing.T) {
 	}
 }
 
-// A login that was given single rights for release 0.1.0 has none on later tables.
+// A login that was given single permissions for release 0.1.0 has none on later tables.
 func TestALoginOfAnEarlierReleaseStillPurges(t *testing.T) {
 	t.Parallel()
 	store, super, policy := filled(t)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/offer"
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -85,7 +85,7 @@ func missingColumn(o reservation.Order) string {
 type skuOrders struct {
 	*Rebuilder
 
-	reading  *counting.SKUReading
+	reading  *stockcount.SKUReading
 	versions map[int64]*Version
 }
 
@@ -111,7 +111,7 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 		if planned[sku.SKUID] == nil {
 			continue
 		}
-		s := skuOrders{Rebuilder: b, reading: counting.NewReading(sku), versions: planned[sku.SKUID]}
+		s := skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}
 		if err := s.read(ctx, withoutOrder[sku.SKUID]); err != nil {
 			return err
 		}
@@ -126,7 +126,7 @@ func (s skuOrders) read(ctx context.Context, ids []string) error {
 	for number, v := range s.versions {
 		numbers = append(numbers, number)
 		for _, scope := range v.Scopes {
-			s.reading.Add(&counting.ScopeReading{Scope: scope})
+			s.reading.Add(&stockcount.ScopeReading{Scope: scope})
 		}
 	}
 	for _, accepted := range sku.Accepted {
@@ -160,10 +160,10 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 		return err
 	}
 	orders := s.holding(ids, records)
-	if err := offer.NewReader(s.Redis, s.Postgres).Counter().FindVersions(ctx, s.reading, orders); err != nil {
+	if err := allocator.NewReader(s.Redis, s.Postgres).Counter().FindVersions(ctx, s.reading, orders); err != nil {
 		return err
 	}
-	var lost []counting.MemberQuery
+	var lost []stockcount.MemberQuery
 	for _, o := range orders {
 		owner, placed := s.reading.OwnerOf(o)
 		if !placed {
@@ -175,21 +175,21 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 		v := s.versions[owner.Scope.Version]
 		v.add(holder{o.ReservationID, owner.Scope.Bucket}, records[o.ReservationID])
 		if slices.Contains(v.lost, owner.Scope) {
-			lost = append(lost, counting.MemberQuery{Ref: reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
+			lost = append(lost, stockcount.MemberQuery{Ref: reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
 		}
 	}
 	return s.refuseSurvivors(ctx, lost)
 }
 
 // holding returns the orders that hold a unit of the SKU. One with an invalid id is left to the verification.
-func (s skuOrders) holding(ids []string, records map[string]reservation.Record) (orders []counting.Order) {
+func (s skuOrders) holding(ids []string, records map[string]reservation.Record) (orders []stockcount.Order) {
 	for _, id := range ids {
 		o, kind, ordered := purchaseOf(records[id])
 		ours := o.ActivityID == s.reading.SKU.ActivityID && o.SKUID == s.reading.SKU.SKUID
 		if !ordered || !ours || kind == cancelledOrder && s.Config.Returns.Enabled || reservation.ValidateID(id) != nil {
 			continue
 		}
-		order := counting.Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Version: o.Version, Bucket: o.Bucket}
+		order := stockcount.Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Version: o.Version, Bucket: o.Bucket}
 		if claim := records[id].Claim; claim != nil {
 			order.ClaimedAt = claim.ClaimedAt
 		}
@@ -198,7 +198,7 @@ func (s skuOrders) holding(ids []string, records map[string]reservation.Record) 
 	return orders
 }
 
-func (s skuOrders) unplacedIn(scope reservation.Scope) *counting.Unplaced {
+func (s skuOrders) unplacedIn(scope reservation.Scope) *stockcount.Unplaced {
 	if bucket := s.reading.ByName[scope]; bucket != nil {
 		return &bucket.Unplaced
 	}
@@ -220,7 +220,7 @@ func (v *Version) add(h holder, record reservation.Record) {
 }
 
 // refuseSurvivors finds reservations that have outlived their bucket's stock. restore.lua would take no unit for them.
-func (s skuOrders) refuseSurvivors(ctx context.Context, queries []counting.MemberQuery) error {
+func (s skuOrders) refuseSurvivors(ctx context.Context, queries []stockcount.MemberQuery) error {
 	for i, state := range s.Redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return state.Err

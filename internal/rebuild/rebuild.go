@@ -12,21 +12,21 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 )
 
 // Consumers reads the backlog of an activity's consumer group.
 type Consumers interface {
-	Backlog(ctx context.Context, activityID string) pass.Group
+	Backlog(ctx context.Context, activityID string) worker.Group
 }
 
 var _ Consumers = (*rocketmq.RoutedEvidence)(nil)
@@ -76,8 +76,8 @@ type run struct {
 	id, actor, reason string
 	plan              *Plan
 	sales             *sales.Manager
-	keeper            *offer.Keeper
-	guard             *authority.Guard
+	keeper            *allocator.Keeper
+	guard             *pgauthority.Guard
 
 	moved    []string // see [pgstore.Registry.BeginRebuild]
 	restored int
@@ -95,8 +95,8 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	}
 	defer unlock()
 	r := &run{
-		Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, guard: authority.New(b.Postgres, b.Redis),
-		sales: &sales.Manager{Redis: b.Redis, Postgres: b.Postgres}, keeper: offer.New(b.Redis, b.Postgres, b.Config, actor),
+		Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, guard: pgauthority.New(b.Postgres, b.Redis),
+		sales: &sales.Manager{Redis: b.Redis, Postgres: b.Postgres}, keeper: allocator.New(b.Redis, b.Postgres, b.Config, actor),
 	}
 	if r.plan, err = b.Preview(ctx, activityID); err != nil || !r.plan.Approvable() {
 		return r.plan, err

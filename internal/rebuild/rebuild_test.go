@@ -26,10 +26,10 @@ const busyStock = "ACTIVE 3/6, ACTIVE 1/2, ACTIVE 7/21"
 // busySale has a chain of transfers, stock adjustments in both directions, and a cancelled order.
 func (s *shop) busySale() []reservation.Scope {
 	b := s.create("busy", 3)
-	s.supply(b[0], 2)
+	s.adjustment(b[0], 2)
 	s.transfer(b[0], b[1], 6)
 	s.transfer(b[1], b[2], 14)
-	s.supply(b[2], -3)
+	s.adjustment(b[2], -3)
 	s.cancel(s.sell(b[0], 3)[0])
 	s.sell(b[1], 1)
 	s.sell(b[2], 14)

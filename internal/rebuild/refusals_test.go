@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -104,19 +104,19 @@ func TestTheWaitForTheConsumer(t *testing.T) {
 	s.Patience = time.Nanosecond
 	b := s.create("sku", 2)
 	s.lose(b[0])
-	for says, group := range map[string]pass.Group{
+	for says, group := range map[string]worker.Group{
 		"backlog of 3":   {Lag: 3, OldestMS: time.Now().Add(-time.Hour).UnixMilli()},
 		"backlog of 4":   {Lag: 4, Unread: "group_absent", Absent: true},
 		"broker_missing": {Unread: "broker_missing"},
 	} {
-		s.backlog = func() pass.Group { return group }
+		s.backlog = func() worker.Group { return group }
 		_, err := s.run()
 		s.wantText(err, says)
 	}
 	s.wantRows(0, started)
 
 	// Other sales keep the topic busy, and the surviving bucket sells. These claims are new whenever they are read.
-	s.backlog = func() pass.Group { return pass.Group{Lag: 100, OldestMS: time.Now().Add(time.Second).UnixMilli()} }
+	s.backlog = func() worker.Group { return worker.Group{Lag: 100, OldestMS: time.Now().Add(time.Second).UnixMilli()} }
 	s.exec(`ALTER TABLE seckill.reservation_claim ALTER claimed_at SET DEFAULT now() + interval '1 hour'`)
 	s.sell(b[1], 1)
 	s.rebuild(rebuild.Rebuilt)
@@ -166,7 +166,7 @@ func TestNothingIsRebuiltWithoutTheOrderTrigger(t *testing.T) {
 	s := newShop(t)
 	s.lose(s.create("sku", 1)...)
 	s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER zzz_seckill_order_insert`)
-	if _, err := s.run(); !errors.As(err, new(*authority.FenceNotReadyError)) {
+	if _, err := s.run(); !errors.As(err, new(*pgauthority.FenceNotReadyError)) {
 		t.Errorf("got %v, want the guard's objection", err)
 	}
 	s.wantRows(0, started)

@@ -11,17 +11,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/rebuild"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -40,7 +40,7 @@ type shop struct {
 	db       *pgxpool.Pool
 	daemon   *daemon.Daemon
 	sales    *sales.Manager
-	backlog  func() pass.Group
+	backlog  func() worker.Group
 	buyers   int
 }
 
@@ -58,7 +58,7 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	for _, change := range changes {
 		change(&c)
 	}
-	s := &shop{t: t, ctx: t.Context(), activity: stacktest.Scope(t).ActivityID, backlog: func() pass.Group { return pass.Group{} }}
+	s := &shop{t: t, ctx: t.Context(), activity: stacktest.Scope(t).ActivityID, backlog: func() worker.Group { return worker.Group{} }}
 	s.redis = stacktest.RedisTarget{Addrs: c.Redis.Addrs}.Client(t)
 	s.scripts = saletest.Scripts(t, s.redis)
 	var err error
@@ -74,7 +74,7 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	return s
 }
 
-func (s *shop) Backlog(context.Context, string) pass.Group { return s.backlog() }
+func (s *shop) Backlog(context.Context, string) worker.Group { return s.backlog() }
 
 func (s *shop) must(err error) {
 	s.t.Helper()
@@ -135,7 +135,7 @@ func (s *shop) cancel(p saletest.Purchase) { s.exec(`SELECT shop.cancel_order($1
 
 func (s *shop) planTransfer(from, to reservation.Scope, units int64) transfer.Transfer {
 	s.t.Helper()
-	planned, _, err := offer.NewFiller(s.Redis, s.Postgres, "test").Planner.Plan(s.ctx, transfer.Request{
+	planned, _, err := allocator.NewFiller(s.Redis, s.Postgres, "test").Planner.Plan(s.ctx, transfer.Request{
 		Key: from.VersionID(), Donor: from.Bucket, Receiver: to.Bucket, Amount: units, Actor: "test", Reason: "demand",
 	})
 	s.must(err)
@@ -147,9 +147,9 @@ func (s *shop) transfer(from, to reservation.Scope, units int64) {
 	s.work(daemon.JobTransfer)
 }
 
-func (s *shop) supply(to reservation.Scope, units int64) {
+func (s *shop) adjustment(to reservation.Scope, units int64) {
 	s.t.Helper()
-	_, err := s.sales.Supply(s.ctx, sales.Supply{SupplyRequest: transfer.SupplyRequest{
+	_, err := s.sales.Adjustment(s.ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
 		Key: to.VersionID(), Bucket: &to.Bucket, Units: units, Actor: "test", Reason: fmt.Sprint("delivery of ", units),
 	}})
 	s.must(err)
@@ -227,7 +227,7 @@ func (s *shop) wantStock(want string, scopes ...reservation.Scope) {
 
 func (s *shop) reconcile() *reconcile.Report {
 	s.t.Helper()
-	report, err := runs.Reconciler(s.Redis, s.Postgres).Run(s.ctx, runs.Options(s.Config, reconcile.Filter{}, true))
+	report, err := reconcilerun.Reconciler(s.Redis, s.Postgres).Run(s.ctx, reconcilerun.Options(s.Config, reconcile.Filter{}, true))
 	s.must(err)
 	return report
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Choice names the sales of one activity that a person wants to see or change.
+// Choice names the sales of one activity that an operator wants to see or change.
 type Choice struct {
 	ActivityID string
 	SKUs       []string // none: all
@@ -32,7 +32,7 @@ type Chosen struct {
 	LeftOut []LeftOut
 	Lifted  []SKUPause // those that a resume ends
 
-	named bool // the person named the SKUs
+	named bool // the operator named the SKUs
 }
 
 // Sale is one version of one SKU, with its chosen buckets as they are now.
@@ -210,7 +210,7 @@ func (c Chosen) ForState(target lua.State) (Chosen, error) {
 	})
 }
 
-// Lost keeps only the buckets that Redis has lost, and that are not given up yet.
+// Lost keeps only the buckets that Redis has lost, and that are not abandoned yet.
 func (c Chosen) Lost() Chosen {
 	lost := Chosen{named: c.named}
 	for _, s := range c.Sales {

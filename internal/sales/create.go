@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -232,7 +232,7 @@ func (m *Manager) stillThere(ctx context.Context, scopes []reservation.Scope) er
 	return nil
 }
 
-// activate opens the PREPARED buckets, unless a person has stopped their sale. It updates the
+// activate opens the PREPARED buckets, unless an operator has stopped their sale. It updates the
 // registry only where that says PREPARED. Any other difference means that Redis went back, and
 // must stay visible as state_regressed.
 func (m *Manager) activate(ctx context.Context, actor string, versions ...reservation.VersionID) error {
@@ -311,7 +311,7 @@ func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reserv
 			behind = append(behind, v)
 			if change {
 				// An outdated registry may name a version that has a successor.
-				if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+				if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 					return behind, err
 				}
 				err = m.setCurrent(ctx, v)

@@ -29,11 +29,11 @@ type Discovery struct {
 const (
 	// commitLag is how long after its claim an order may be committed and still be met by the next pass.
 	commitLag = 30 * time.Second
-	// ordersOfAPass is more than a shop makes between two passes. It bounds a pass after an outage or a back-fill.
+	// ordersOfAPass is more than a shop makes between two passes. It bounds a pass after an outage or a backfill.
 	ordersOfAPass = 200_000
-	// importPatience is how long the shop's tool may take to finish a sale before a person is asked.
+	// importPatience is how long the shop's tool may take to finish a sale before an operator is asked.
 	importPatience = time.Minute
-	// deepScan bounds the scan of a deep comparison.
+	// deepScan bounds the scan of a deep reconciliation.
 	deepScan = 10 * time.Minute
 )
 
@@ -135,7 +135,7 @@ func (d *Discovery) keepForNextPass(sales, done []reservation.VersionID) {
 // Looks reports whether unregistered sales are looked for at all.
 func (d *Discovery) Looks() bool { return d.Policy != config.DiscoverOff }
 
-// AddTo names the unregistered sales in the report of a comparison of everything. The next pass takes up ours.
+// AddTo names the unregistered sales in the report of a reconciliation of everything. The next pass takes up ours.
 func (d *Discovery) AddTo(ctx context.Context, report *reconcile.Report) {
 	search := QuickSearch()
 	if report.Mode == reconcile.ModeDeep {

@@ -25,7 +25,7 @@ type Search struct {
 	ScanFor time.Duration
 }
 
-// QuickSearch costs a few look-ups by index. It is for callers that do not remember an earlier search.
+// QuickSearch costs a few lookups by index. It is for callers that do not remember an earlier search.
 func QuickSearch() Search { return Search{Within: DefaultRetention, Orders: 2000} }
 
 // FullSearch is a [QuickSearch] with a scan.
@@ -225,7 +225,7 @@ func (m *Manager) determineOwner(ctx context.Context, sale *Found, l *lead) erro
 			sold = append(sold, scopes[i])
 		}
 	}
-	notes, err := m.Postgres.ReadNotes(ctx, m.Redis, scopes)
+	notes, err := m.Postgres.ReadAuthorityRecords(ctx, m.Redis, scopes)
 	if err = cmp.Or(err, notes.Unread()); err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (m *Manager) ImportCounted(ctx context.Context, id reservation.VersionID, a
 	return m.register(ctx, id, keys, actor)
 }
 
-// ImportFound is [Manager.ImportCounted] for a sale that no person has named. A registration is final, so it waits
+// ImportFound is [Manager.ImportCounted] for a sale that no operator has named. A registration is final, so it waits
 // until the tool has finished: all buckets are open and in one state, and the version has become the current one.
 func (m *Manager) ImportFound(ctx context.Context, id reservation.VersionID, actor string) error {
 	current, known, err := m.Redis.CurrentVersion(ctx, id.ActivityID)
@@ -217,12 +217,12 @@ func (r *bucketReader) expiry(key string, expiresAtMS int64, retention time.Time
 }
 
 // FollowOwners takes over the states and times that the shop's own tool has written into imported versions, and returns
-// how many versions had changed. An empty id matches all. What cannot be taken over is left to the comparisons.
+// how many versions had changed. An empty id matches all. What cannot be taken over is left to the reconciliations.
 func (m *Manager) FollowOwners(ctx context.Context, activityID, skuID, actor string) (followed int, err error) {
 	return m.follow(ctx, reservation.VersionID{ActivityID: activityID, SKUID: skuID, Version: -1}, actor)
 }
 
-// AcceptRetention is [Manager.FollowOwners] for a person who agrees to a longer retention that the version has in Redis.
+// AcceptRetention is [Manager.FollowOwners] for an operator who agrees to a longer retention that the version has in Redis.
 func (m *Manager) AcceptRetention(ctx context.Context, id reservation.VersionID, actor string) error {
 	err := m.Postgres.Registry.NoteDropped(ctx, []reservation.VersionID{id}, false) // Redis may have been restored
 	if err == nil {

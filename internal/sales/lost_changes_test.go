@@ -9,7 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -22,7 +22,7 @@ func (b bench) repair(meanwhile ...func()) *reconcile.Report {
 	c := config.Default()
 	c.Reconcile.Settle = time.Millisecond
 	c.Postgres = saletest.Postgres(b.owner.Config().ConnString())
-	out, err := runs.Manual{
+	out, err := reconcilerun.Manual{
 		Redis: b.Redis, Postgres: b.Postgres, Config: c, Actor: "test", Repair: true, NoStore: true,
 		Approve: func(int) bool {
 			for _, do := range meanwhile {
@@ -30,7 +30,7 @@ func (b bench) repair(meanwhile ...func()) *reconcile.Report {
 			}
 			return true
 		},
-	}.Run(b.t.Context(), runs.NewRunner(b.Postgres, c, "test", slog.Default()))
+	}.Run(b.t.Context(), reconcilerun.NewRunner(b.Postgres, c, "test", slog.Default()))
 	b.succeeds(err)
 	return out.Report
 }

@@ -27,7 +27,7 @@ func (m *Manager) readAssignments(ctx context.Context, sales []Found) error {
 	for i, sale := range sales {
 		scopes[i] = sale.VersionID().Scope(0)
 	}
-	notes, err := m.Postgres.ReadNotes(ctx, m.Redis, scopes)
+	notes, err := m.Postgres.ReadAuthorityRecords(ctx, m.Redis, scopes)
 	if err = cmp.Or(err, notes.Unread()); err != nil && !redisstore.Damaged(err) {
 		return err
 	}
@@ -41,7 +41,7 @@ func (m *Manager) readAssignments(ctx context.Context, sales []Found) error {
 // restoreReferenceStock recreates the row of shop.stock that a restore has lost with the registration. Without it, the
 // consumer would reject every resent message. Where the row stays missing, offers_too_few reports it.
 func (m *Manager) restoreReferenceStock(ctx context.Context, v reservation.Version) error {
-	note := m.Redis.Notes(ctx, []reservation.Scope{v.Scope(0)})[0]
+	note := m.Redis.Records(ctx, []reservation.Scope{v.Scope(0)})[0]
 	if note.Err != nil && !redisstore.Damaged(note.Err) {
 		return note.Err
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -207,15 +207,15 @@ func (p Rescheduled) validate(purchases int64, instead alternatives) error {
 // SetTimes moves the start or the end of some versions of one activity, all or none.
 //
 // The registry is written first. So times in Redis that differ from it always mean that the change is unfinished or
-// that a failover undid it, which comparisons report as times_changed. A call without times finishes it.
+// that a failover undid it, which reconciliations report as times_changed. A call without times finishes it.
 func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t Times, actor, reason string) ([]Rescheduled, error) {
 	if err := t.check(ids); err != nil {
 		return nil, err
 	}
-	if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 		return nil, err
 	}
-	unlock, err := m.Postgres.LockSupply(ctx, ids[0].ActivityID) // a roll copies the times
+	unlock, err := m.Postgres.LockAdjustment(ctx, ids[0].ActivityID) // a roll copies the times
 	if err != nil {
 		return nil, err
 	}

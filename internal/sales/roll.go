@@ -9,9 +9,9 @@ import (
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -27,7 +27,7 @@ type Roll struct {
 	TimesOf    []string      // the SKUs that get these times; none: all
 	Buckets    int64         // 0: as many as before; fewer where each would get less than MinPerBucket units
 	Prepare    bool          // stop when everything is PREPARED
-	// Reopen names SKUs that go on although a person paused or closed their sale, or
+	// Reopen names SKUs that go on although an operator paused or closed their sale, or
 	// although it has ended.
 	Reopen []string
 	// LeaveLost gives up the units of buckets that Redis has lost since the roll began.
@@ -39,7 +39,7 @@ type Roll struct {
 	Wait time.Duration
 	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
 	Reconcile config.Reconcile
-	// Permit returns an error if no supply may be finished now, as in mode observe. It may be nil.
+	// Permit returns an error if no stock adjustment may be finished now, as in mode observe. It may be nil.
 	Permit func(context.Context) error
 	// Messages tells silent reservations from those in the consumer's backlog. If it is nil, the roll waits for both.
 	Messages fencer.Messages
@@ -141,7 +141,7 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 			},
 		}
 	}
-	if err := m.giveUpLost(ctx, old, plan.present, actor, reason); err != nil {
+	if err := m.abandonLost(ctx, old, plan.present, actor, reason); err != nil {
 		return nil, err
 	}
 	// Most of this work is done here, while the old versions still sell.
@@ -175,11 +175,11 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	return begun, nil
 }
 
-// noteSuccessors ends the supplies of the old versions, and keeps new ones from beginning.
+// noteSuccessors ends the stock adjustments of the old versions, and keeps new ones from beginning.
 func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
 	books := make([]transfer.Books, len(old))
 	err := m.eachSKU(old, func(i int, v ending) (err error) { // all of them first, so that a refusal here cancels nothing
-		if books[i], err = m.driveSupplies(ctx, r, v.last.VersionID); err != nil {
+		if books[i], err = m.driveAdjustments(ctx, r, v.last.VersionID); err != nil {
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 		return nil
@@ -188,7 +188,7 @@ func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, step
 		return err
 	}
 	for i, v := range old {
-		if err := m.cancelSupplies(ctx, r, books[i], actor); err != nil {
+		if err := m.cancelAdjustments(ctx, r, books[i], actor); err != nil {
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
@@ -197,7 +197,7 @@ func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, step
 
 // eachSKU works on several SKUs concurrently, because buyers wait for a roll's round trips.
 func (m *Manager) eachSKU(versions []ending, do func(i int, v ending) error) error {
-	return pass.Each(len(versions), m.Postgres.Concurrency(), func(i int) error { return do(i, versions[i]) })
+	return worker.Each(len(versions), m.Postgres.Concurrency(), func(i int) error { return do(i, versions[i]) })
 }
 
 // after names the versions that follow the old ones.
@@ -259,8 +259,8 @@ func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) erro
 var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
 	"then open it, with --old-stock-capped if there is no seckill.stock_evidence view")
 
-// giveUpLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
-func (m *Manager) giveUpLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {
+// abandonLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
+func (m *Manager) abandonLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {
 	var lost []reservation.Scope
 	for i, v := range versions {
 		for _, b := range v.buckets {

@@ -11,7 +11,7 @@ import (
 
 func TestDoctorAndThePreviewJudgeTheIndexOnBuyers(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.exec(`ALTER TABLE shop.orders ADD tenant int; ALTER TABLE shop.orders RENAME user_id TO "Buyer";
 		UPDATE seckill.order_table SET columns = columns || '{"user_id": "Buyer"}'`)
 	const (

@@ -58,7 +58,7 @@ func TestWhomARollWaitsFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newSupplyBench(t, 1)
+			b := newAdjustmentBench(t, 1)
 			b.reservedAgo("ann", c.age)
 			if c.ownTable {
 				b.adoptStock()
@@ -86,7 +86,7 @@ func TestWhomARollWaitsFor(t *testing.T) {
 
 func TestARollCountsTheSilentBuyersThatItDrops(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.reservedAgo("ann", time.Hour)
 	b.reservedAgo("bob", time.Hour)
 	b.reserve(b.spec, "eve")
@@ -117,7 +117,7 @@ func TestARollCountsTheSilentBuyersThatItDrops(t *testing.T) {
 func TestARollResumesTheSaleForAReservationThatOutlastsItsPause(t *testing.T) {
 	t.Parallel()
 	for declines := 1; declines <= 3; declines++ {
-		b := newSupplyBench(t, 1)
+		b := newAdjustmentBench(t, 1)
 		b.adoptStock()
 		b.reserve(b.spec, "buyer1")
 		var waits, remedies int
@@ -145,7 +145,7 @@ func (b bench) duringFirstReconciliation(do func()) {
 
 func TestARollLooksForOldReservationsAgainBeforeItPauses(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.adoptStock()
 	b.duringFirstReconciliation(func() { b.reservedAgo("ann", time.Minute) })
 	rolled, err := b.rollWhile(t.Context(), func() {

@@ -44,7 +44,7 @@ func TestARollLeavesAlonePausesThatOnlyRedisHas(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newSupplyBench(t, 1)
+			b := newAdjustmentBench(t, 1)
 			b.succeeds(b.createOnly(b.second()))
 			stage(b, func() { b.setByShop(b.second(), lua.StatePaused) })
 			if _, err := b.roll(); err == nil || !strings.Contains(err.Error(), "the new version would sell it") {
@@ -61,7 +61,7 @@ func TestARollLeavesAlonePausesThatOnlyRedisHas(t *testing.T) {
 
 func TestARollWhoseResumeARepairBlocksCanStillBeAborted(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.adoptStock()
 	b.reserve(b.spec, "ann")
 	r := sales.Roll{ActivityID: b.spec.ActivityID}.WithLongestPause(time.Nanosecond)
@@ -78,7 +78,7 @@ func TestARollWhoseResumeARepairBlocksCanStillBeAborted(t *testing.T) {
 
 func TestARollThatAnOlderReleaseLeftPausedIsFinished(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.exec(`UPDATE seckill.scope_allocation SET successor = 8`)
 	b.writeMeta("state", "PAUSED") // without an announcement
 	b.succeeds(b.Postgres.Registry.PauseScopes(t.Context(), b.spec.Scopes(), pgstore.PauseOfRoll, "test", ""))
@@ -89,7 +89,7 @@ func TestARollThatAnOlderReleaseLeftPausedIsFinished(t *testing.T) {
 
 func TestARollLeavesOutASKUThatOnlyRedisHasClosed(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.succeeds(b.createOnly(b.second()))
 	b.setByShop(b.second(), lua.StateClosed)
 	if rolled, err := b.roll(); err != nil || len(rolled) != 1 || rolled[0].SKUID != b.spec.SKUID {

@@ -62,7 +62,7 @@ type PlannedSKU struct {
 	Stragglers int  // old reservations that any other roll waits for before it pauses
 }
 
-// PlanRoll makes those checks of [Manager.Roll] that need no lock and no comparison. It changes nothing.
+// PlanRoll makes those checks of [Manager.Roll] that need no lock and no reconciliation. It changes nothing.
 func (m *Manager) PlanRoll(ctx context.Context, r Roll) ([]PlannedSKU, error) {
 	plan, err := m.readPlan(ctx, &r)
 	if err != nil {
@@ -190,7 +190,7 @@ func (r Roll) checkNamed(last map[string]*ending) error {
 	return nil
 }
 
-// continuing leaves out SKUs whose sale a person stopped, so that a roll meant for other SKUs does
+// continuing leaves out SKUs whose sale an operator stopped, so that a roll meant for other SKUs does
 // not reopen them.
 func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]pgstore.Pauses) ([]ending, error) {
 	var versions []ending
@@ -258,7 +258,7 @@ func (m *Manager) presentBuckets(ctx context.Context, r Roll, versions []ending)
 	return scopes, left, nil
 }
 
-// present is [Manager.presentBuckets] for one version. A lost bucket stops the roll until a person gives it up by
+// present is [Manager.presentBuckets] for one version. A lost bucket stops the roll until an operator gives it up by
 // closing it. If the roll has closed it already, that takes LeaveLost.
 func (r Roll) present(v ending, snapshots []redisstore.Snapshot) (scopes []reservation.Scope, left int64, err error) {
 	all := pgstore.ScopesOf(v.buckets)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// pollInterval is the pause between two looks at what is undecided.
+	// pollInterval is the pause between two checks at what is undecided.
 	pollInterval = 500 * time.Millisecond
 	// maxProofs is how often one roll proves versions whose numbers keep changing.
 	maxProofs = 5
@@ -78,7 +78,7 @@ func scopesOf(versions []ending) (scopes []reservation.Scope) {
 	return scopes
 }
 
-// closeAll closes the versions, with the lost buckets that were given up.
+// closeAll closes the versions, with the lost buckets that were abandoned.
 func (c closing) closeAll(ctx context.Context, versions []ending) error {
 	if err := c.refuseNewPause(ctx, versions); err != nil {
 		return err
@@ -258,8 +258,8 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	return bySKU, err
 }
 
-// unheld is how many units the buckets have by registry and journal, less those that orders hold. A comparison passes
-// over damage that a person has accepted, so the available units may be more.
+// unheld is how many units the buckets have by registry and journal, less those that orders hold. A reconciliation passes
+// over damage that an operator has accepted, so the available units may be more.
 func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []reservation.Scope) (units int64, _ error) {
 	reader := c.reader()
 	r, err := reader.Read(ctx, reader.Counter(), v, nil)

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -43,7 +43,7 @@ func (q *queue) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if overdue, _ := pass.Split(left, (*undecided).overdue); len(overdue) > 0 && time.Since(q.searchedAt) >= searchEvery {
+	if overdue, _ := worker.Split(left, (*undecided).overdue); len(overdue) > 0 && time.Since(q.searchedAt) >= searchEvery {
 		q.messages = q.roll.searchMessages(ctx, overdue)
 		q.searchedAt = time.Now()
 		if left, err = q.manager.unanswered(ctx, left); err != nil { // the consumer may have answered during the search
@@ -51,7 +51,7 @@ func (q *queue) refresh(ctx context.Context) error {
 		}
 	}
 	halted, err := q.halted(ctx, left)
-	q.silent, q.awaited = pass.Split(left, func(u *undecided) bool {
+	q.silent, q.awaited = worker.Split(left, func(u *undecided) bool {
 		return q.messages[u.record.MessageID].State == reservation.MessageConsumed && u.overdue() && !halted[u.Scope]
 	})
 	return err
@@ -60,7 +60,7 @@ func (q *queue) refresh(ctx context.Context) error {
 // halted tells in which of the buyers' buckets releases are halted.
 func (q *queue) halted(ctx context.Context, buyers []undecided) (map[reservation.Scope]bool, error) {
 	halts, err := q.manager.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
-		States: pgstore.Unresolved, ActivityID: q.roll.ActivityID, Kinds: kind.Where(kind.Traits.HoldsReleases),
+		States: pgstore.Unresolved, ActivityID: q.roll.ActivityID, Kinds: taskkind.Where(taskkind.Traits.HoldsReleases),
 	})
 	halted := map[reservation.Scope]bool{}
 	for i := range buyers {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -114,7 +114,7 @@ func driftChecks() (ids []string) {
 // endsWithPause names the checks that are skipped while a version sells. A lagging status would also keep a late
 // payment from explaining its bucket's count.
 func endsWithPause(check string) bool {
-	return check == reconcile.CheckStateRegressed || kind.Of(check).Turn == kind.StatusTurn
+	return check == reconcile.CheckStateRegressed || taskkind.Of(check).Turn == taskkind.StatusTurn
 }
 
 func setOf[T comparable](items []T) map[T]bool {
@@ -125,12 +125,12 @@ func setOf[T comparable](items []T) map[T]bool {
 	return set
 }
 
-// beyondLag reports whether the comparison of a version that sells has found what a pause will not end.
+// beyondLag reports whether the reconciliation of a version that sells has found what a pause will not end.
 func beyondLag(r *reconcile.Report) bool {
 	busy := slices.ContainsFunc(r.Scopes, func(s reconcile.ScopeReport) bool { return s.InMotion })
 	return len(r.Incomplete) > 0 || slices.ContainsFunc(r.Findings, func(f reconcile.Finding) bool {
-		switch kind.Of(f.Check).Turn {
-		case kind.TransferTurn, kind.FollowTurn: // the workers settle these, and a rolled version offers nothing
+		switch taskkind.Of(f.Check).Turn {
+		case taskkind.TransferTurn, taskkind.FollowTurn: // the workers settle these, and a rolled version offers nothing
 			return false
 		default: // a shop may count a sale before or after it writes the order
 			return f.Severity.Drift() && (!busy || f.Check != reconcile.CheckSoldMismatch)

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -42,7 +42,7 @@ func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(u undecided) bool { return !u.olderThan(stragglerAge) })
-	old, doubtful := pass.Split(all, func(u *undecided) bool { return u.olderThan(longestPause) })
+	old, doubtful := worker.Split(all, func(u *undecided) bool { return u.olderThan(longestPause) })
 	messages := r.searchMessages(ctx, doubtful)
 	doubtful = slices.DeleteFunc(doubtful, func(u undecided) bool { return messages[u.record.MessageID].State == reservation.MessagePending })
 	doubtful, err = m.unanswered(ctx, doubtful)
@@ -153,7 +153,7 @@ func holds(t pgstore.Task, scope reservation.Scope, ids []string) bool {
 	if !t.Covers(scope) {
 		return false
 	}
-	if kind.Of(t.Kind).HoldsReleases() {
+	if taskkind.Of(t.Kind).HoldsReleases() {
 		return true
 	}
 	ofScope := t.Scope != "" || slices.Contains(t.Scopes, scope.Tag())

@@ -377,7 +377,7 @@ func TestRollToACreatedVersion(t *testing.T) {
 	}
 }
 
-// A roll for one SKU does not reopen another SKU that a person stopped or whose sale is over. It opens no sale early.
+// A roll for one SKU does not reopen another SKU that an operator stopped or whose sale is over. It opens no sale early.
 func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -418,7 +418,7 @@ func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 	}
 }
 
-// A bucket that Redis has lost stops the roll before anything is closed, until a person gives it up.
+// A bucket that Redis has lost stops the roll before anything is closed, until an operator gives it up.
 // Only shop.stock knows how many units that bucket had left.
 func TestRollWithALostBucket(t *testing.T) {
 	t.Parallel()
@@ -455,7 +455,7 @@ func TestRollWithALostBucket(t *testing.T) {
 	}
 }
 
-// An interrupted roll has paused its versions itself. If Redis loses a bucket then, no person has given it up yet.
+// An interrupted roll has paused its versions itself. If Redis loses a bucket then, no operator has given it up yet.
 // A SKU whose sale ends meanwhile does not hold up the others.
 func TestRollGoesOnAfterItsOwnPause(t *testing.T) {
 	t.Parallel()

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -37,7 +37,7 @@ func (u *undecided) expectsOrder() bool {
 
 // overdue reports whether the reservation is silent once its message is consumed.
 func (u *undecided) overdue() bool {
-	return pass.UnansweredOf(&reservation.Input{Member: reservation.Member{Reservation: u.record}, NowMS: u.nowMS()}).Overdue
+	return worker.UnansweredOf(&reservation.Input{Member: reservation.Member{Reservation: u.record}, NowMS: u.nowMS()}).Overdue
 }
 
 func refsOf(all []undecided) []reservation.Ref {

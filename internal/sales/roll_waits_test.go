@@ -20,7 +20,7 @@ func (b bench) rollWhile(ctx context.Context, do func()) ([]sales.RolledSKU, err
 
 func TestARollLetsTheQueueDrain(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.reserve(b.spec, "ann")
 	rolled, err := b.rollWhile(t.Context(), func() {
 		b.wantStates("PAUSED")
@@ -36,19 +36,19 @@ func TestARollLetsTheQueueDrain(t *testing.T) {
 
 func TestAnInterruptedDrainResumesTheSale(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.reserve(b.spec, "ann")
 	ctx, interrupt := context.WithCancel(t.Context())
 	if _, err := b.rollWhile(ctx, interrupt); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	b.wantStates("ACTIVE")
-	b.supply(1) // which a roll that has begun would refuse
+	b.adjustment(1) // which a roll that has begun would refuse
 }
 
 func TestARollDoesNotReopenASKUThatIsPausedMeanwhile(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.succeeds(b.createOnly(b.second()))
 	b.reserve(b.spec, "ann")
 	_, err := b.rollWhile(t.Context(), func() {
@@ -64,7 +64,7 @@ func TestARollDoesNotReopenASKUThatIsPausedMeanwhile(t *testing.T) {
 
 func TestARollWaitsForOldReservationsWhileTheSaleGoesOn(t *testing.T) {
 	t.Parallel()
-	b := newSupplyBench(t, 1)
+	b := newAdjustmentBench(t, 1)
 	b.adoptStock()
 	old := purchase(b.spec, "old")
 	b.reserve(b.spec, "old")
@@ -87,7 +87,7 @@ func TestARollWaitsForOldReservationsWhileTheSaleGoesOn(t *testing.T) {
 		}
 		b.wantStates("ACTIVE")
 		b.exec(`UPDATE shop.stock SET total = total + 1`)
-		b.supply(1)
+		b.adjustment(1)
 		b.consume(old)
 	})
 	if err != nil || rolled[0].Left != 9 {

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
@@ -27,7 +27,7 @@ type bench struct {
 	proofs *proofHook
 }
 
-// newBench makes a manager with minimal rights in PostgreSQL. It uses a Redis cluster, so buckets are on several nodes.
+// newBench makes a manager with minimal permissions in PostgreSQL. It uses a Redis cluster, so buckets are on several nodes.
 func newBench(t *testing.T) bench {
 	t.Helper()
 	stack := stacktest.Shared(t)
@@ -382,7 +382,7 @@ func TestOnlyTheDecidingPostgresKeepsAVersionCurrent(t *testing.T) {
 	b.create()
 	b.redis.Set(t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID), 6, time.Hour)
 	b.redis.Set(t.Context(), b.spec.Scopes()[0].PostgresKey(), "another server", time.Hour)
-	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, authority.ErrOtherServer) || b.current() != "6" {
+	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, pgauthority.ErrOtherServer) || b.current() != "6" {
 		t.Errorf("%v, and the current version is %s", err, b.current())
 	}
 }

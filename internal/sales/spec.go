@@ -76,7 +76,7 @@ func (s Spec) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Instant is a point in time as people write it: RFC 3339, `now`, or `+10m`
+// Instant is a point in time as operators write it: RFC 3339, `now`, or `+10m`
 // from now. It is a flag's value and a value of a file.
 type Instant struct {
 	At       time.Time

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -43,7 +43,7 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 	}
 	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
 	if target == lua.StateActive {
-		if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+		if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 			return err
 		}
 	}
@@ -198,8 +198,8 @@ func notAllClosed(buckets []pgstore.RegisteredScope) bool {
 	return slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed })
 }
 
-// callOffRolls ends unfinished rolls after a person resumed or closed the version. Otherwise the
-// next roll would mistake that person's pause or close for its own.
+// callOffRolls ends unfinished rolls after an operator resumed or closed the version. Otherwise the
+// next roll would mistake that operator's pause or close for its own.
 func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.RegisteredScope) error {
 	var rolling []reservation.VersionID
 	for _, buckets := range versions {
@@ -213,19 +213,19 @@ func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.Registe
 // Close is [Manager.ForceClose] for sales that this database decides. A copy of production's database knows
 // production's sales, and must not end them by accident.
 func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
-	notes, err := m.Postgres.ReadNotes(ctx, m.Redis, scopes)
+	notes, err := m.Postgres.ReadAuthorityRecords(ctx, m.Redis, scopes)
 	if err != nil {
 		return nil, err
 	}
 	if objection := notes.Objection(); objection != "" {
 		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
-			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `scope close` command with --force", authority.ErrOtherServer, objection)
+			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `scope close` command with --force", pgauthority.ErrOtherServer, objection)
 	}
 	return m.ForceClose(ctx, scopes, actor, reason)
 }
 
-// ForceClose ends the sale in the scopes for good. Scopes that Redis has lost are given up: workers
-// stop reporting them, and they are returned so that the person can be told. Closing a whole
+// ForceClose ends the sale in the scopes permanently. Scopes that Redis has lost are abandoned: workers
+// stop reporting them, and they are returned so that the operator can be told. Closing a whole
 // version calls off its unfinished roll.
 func (m *Manager) ForceClose(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
 	if lost, err = m.closeScopes(ctx, scopes, actor, reason); err != nil {

@@ -15,7 +15,7 @@ import (
 const (
 	// unsentPatience is how long a message may be due for sending before its buyer counts as overdue.
 	unsentPatience = 20 * time.Second
-	// droppedWatched is how many past sales are watched for a next version. A deep comparison finds those of older ones.
+	// droppedWatched is how many past sales are watched for a next version. A deep reconciliation finds those of older ones.
 	droppedWatched = 200
 )
 
@@ -69,7 +69,7 @@ func (m *Manager) heldSuccessors(ctx context.Context, also []reservation.Version
 		sku := &skus[len(skus)-1]
 		sku.Newest, sku.Versions = v.Version, append(sku.Versions, reconcile.Version{Number: v.Version})
 	}
-	// Comparisons report a current_version that cannot be read.
+	// Reconciliations report a current_version that cannot be read.
 	for i, reply := range m.Redis.Unregistered(ctx, skus) {
 		tried = append(tried, reservation.VersionID{ActivityID: skus[i].ActivityID, SKUID: skus[i].SKUID, Version: skus[i].Newest + 1})
 		for _, scope := range reply.Scopes {
@@ -100,7 +100,7 @@ func (m *Manager) overdueIn(ctx context.Context, v reservation.VersionID) (overd
 	return overdue, nil
 }
 
-// unlessDisowned returns 0 if a person has rejected the version's task, and so said that it is another environment's.
+// unlessDisowned returns 0 if an operator has rejected the version's task, and so said that it is another environment's.
 func (m *Manager) unlessDisowned(ctx context.Context, v reservation.VersionID, overdue int) (int, error) {
 	rejected, err := m.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: []pgstore.TaskState{pgstore.TaskRejected}, Kinds: []string{reservation.TaskUnregisteredScope}, Scope: new(v.Scope(0).Tag()),

@@ -28,7 +28,7 @@ type Job struct {
 	Quiet []string
 	// Run does one pass and returns soon after its context ends. Its result counts even with an error.
 	Run func(ctx context.Context) (Result, error)
-	// RunByHand, if set, replaces Run when a person asks for the job.
+	// RunByHand, if set, replaces Run when an operator asks for the job.
 	RunByHand func(ctx context.Context) (Result, error)
 }
 

@@ -26,7 +26,7 @@ func (s *Stores) LogChanges(store *redisstore.Store) ChangeLog {
 	return ChangeLog{store, s.log, s.Users}
 }
 
-// Apply is part of [pass.Effects].
+// Apply is part of [worker.Effects].
 func (e ChangeLog) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	began := time.Now()
 	applied := e.Store.Apply(ctx, chains)

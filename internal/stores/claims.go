@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -36,7 +36,7 @@ func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope
 	return notReady(c.scopes.guard.MayMoveStock(ctx, scopes))
 }
 
-// HaltOnly narrows the halt of a changed PostgreSQL: see [authority.Guard].Waiting. Call it before any pass.
+// HaltOnly narrows the halt of a changed PostgreSQL: see [pgauthority.Guard].Waiting. Call it before any pass.
 func (c Claims) HaltOnly(waiting func(map[int64]time.Time, []reservation.Scope) []reservation.Scope) {
 	c.scopes.guard.Waiting = waiting
 }
@@ -124,13 +124,13 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 
 // notReady turns the guard's halts into a [compensator.NotReadyError].
 func notReady(err error) error {
-	if _, ok := errors.AsType[*authority.FenceNotReadyError](err); ok {
+	if _, ok := errors.AsType[*pgauthority.FenceNotReadyError](err); ok {
 		return &compensator.NotReadyError{Kind: reservation.TaskFenceNotReady, Err: err}
 	}
-	if partly, ok := errors.AsType[*authority.PartlyRefencedError](err); ok {
+	if partly, ok := errors.AsType[*pgauthority.PartlyRefencedError](err); ok {
 		return &compensator.NotReadyError{Kind: reservation.TaskPostgresChanged, Err: err, Only: partly.Waiting}
 	}
-	if errors.Is(err, authority.ErrPostgresChanged) {
+	if errors.Is(err, pgauthority.ErrPostgresChanged) {
 		return &compensator.NotReadyError{Kind: reservation.TaskPostgresChanged, Err: err}
 	}
 	return err

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -33,18 +33,18 @@ func (s *Scopes) snapshots(ctx context.Context, v *survey, positions []int, fail
 
 // check reads some scopes, checks PostgreSQL's identity against their notes, and sorts them by condition.
 // It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
-func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (pass.Workable, error) {
+func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (worker.Workable, error) {
 	names, snapshots := s.snapshots(ctx, v, positions, failed)
 	_, err := s.guard.Check(ctx, Answering(names, snapshots))
-	if errors.Is(err, authority.ErrNoWitness) {
+	if errors.Is(err, pgauthority.ErrNoWitness) {
 		s.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
 	} else if err != nil {
 		s.last.Store(nil) // idle passes must fail too
-		return pass.Workable{}, err
+		return worker.Workable{}, err
 	}
-	w := pass.Workable{Unanswered: map[reservation.Scope]error{}}
+	w := worker.Workable{Unanswered: map[reservation.Scope]error{}}
 	lists := map[Condition]*[]reservation.Scope{
-		ScopeWorkable: &w.Scopes, ScopeHeld: &w.Held, ScopeHeldMissing: &w.HeldMissing, ScopeGivenUp: &w.GivenUp, ScopeMissing: &w.Missing,
+		ScopeWorkable: &w.Scopes, ScopeHeld: &w.Held, ScopeHeldMissing: &w.HeldMissing, ScopeAbandoned: &w.Abandoned, ScopeMissing: &w.Missing,
 	}
 	for k, snapshot := range snapshots {
 		condition := ConditionOf(v.registered[positions[k]], snapshot)
@@ -76,19 +76,19 @@ func Answering(scopes []reservation.Scope, snapshots []redisstore.Snapshot) []re
 }
 
 // Workable checks every scope. CLOSED versions stay workable until their retention ends.
-func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
+func (s *Scopes) Workable(ctx context.Context) (worker.Workable, error) {
 	v, err := s.survey(ctx)
 	if err != nil {
-		return pass.Workable{}, err
+		return worker.Workable{}, err
 	}
 	return s.check(ctx, v, v.pick(func(int) bool { return true }), nil)
 }
 
-// Due is part of [pass.Scopes].
-func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
+// Due is part of [worker.Scopes].
+func (s *Scopes) Due(ctx context.Context, index reservation.Index) (worker.Workable, error) {
 	v, err := s.survey(ctx)
 	if err != nil {
-		return pass.Workable{}, err
+		return worker.Workable{}, err
 	}
 	due := s.redis.Due(ctx, index, v.unsettled())
 	w, err := s.checkDue(ctx, v, due)
@@ -103,10 +103,10 @@ func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workabl
 
 // checkDue checks the due scopes, and those that need it. At a start these are all, so the workers then take turns:
 // the first one does it for the others.
-func (s *Scopes) checkDue(ctx context.Context, v *survey, due map[reservation.Scope]error) (pass.Workable, error) {
+func (s *Scopes) checkDue(ctx context.Context, v *survey, due map[reservation.Scope]error) (worker.Workable, error) {
 	if len(v.pick(func(i int) bool { return v.condition(i) == unseen })) > patrolSize {
 		if err := s.checkingAll.Acquire(ctx, 1); err != nil {
-			return pass.Workable{}, err
+			return worker.Workable{}, err
 		}
 		defer s.checkingAll.Release(1)
 	}
@@ -115,7 +115,7 @@ func (s *Scopes) checkDue(ctx context.Context, v *survey, due map[reservation.Sc
 		return isDue || v.needsCheck(i)
 	})
 	if len(positions) == 0 {
-		return pass.Workable{}, nil
+		return worker.Workable{}, nil
 	}
 	return s.check(ctx, v, positions, due)
 }
@@ -193,14 +193,14 @@ func (s *Scopes) patrol(ctx context.Context) error {
 
 // Undecided is [Scopes.Workable] without the scopes that have no undecided reservation. A scope that awaits its first
 // fencing counts as held.
-func (s *Scopes) Undecided(ctx context.Context) (pass.Workable, error) {
+func (s *Scopes) Undecided(ctx context.Context) (worker.Workable, error) {
 	v, err := s.survey(ctx)
 	if err != nil {
-		return pass.Workable{}, err
+		return worker.Workable{}, err
 	}
 	undecided := s.redis.WithMembers(ctx, reservation.ReservationExpiry, v.unsettled())
 	if len(undecided) == 0 {
-		return pass.Workable{}, nil
+		return worker.Workable{}, nil
 	}
 	w, err := s.check(ctx, v, v.pick(func(i int) bool {
 		_, has := undecided[v.registered[i].Scope]

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/controls"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/sanitycheck"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -14,7 +14,7 @@ import (
 )
 
 // ExamineRedis asks every server how it is set up. An error means wrong settings.
-func ExamineRedis(ctx context.Context, c config.Redis) ([]probe.RedisNode, error) {
+func ExamineRedis(ctx context.Context, c config.Redis) ([]servicehealth.RedisNode, error) {
 	prober, err := OpenProber(c)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func ExamineRedis(ctx context.Context, c config.Redis) ([]probe.RedisNode, error
 }
 
 // ExamineScripts loads the scripts on every master, and runs one that only reads.
-func ExamineScripts(ctx context.Context, c config.Redis) ([]probe.Scripts, error) {
+func ExamineScripts(ctx context.Context, c config.Redis) ([]servicehealth.Scripts, error) {
 	redis, err := OpenRedis(ctx, c)
 	if err != nil {
 		return nil, err
@@ -35,10 +35,10 @@ func ExamineScripts(ctx context.Context, c config.Redis) ([]probe.Scripts, error
 
 // ExaminePostgres asks the server how it is set up. If the server answers and the
 // schema fits, it also calls more with the open store.
-func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.Store, probe.Postgres)) probe.Postgres {
+func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.Store, servicehealth.Postgres)) servicehealth.Postgres {
 	store, err := pgstore.Open(ctx, c.Postgres, pgstore.Named("reconciler-doctor"), pgstore.ShortLockWaits)
 	if err != nil {
-		return probe.Postgres{Err: err}
+		return servicehealth.Postgres{Err: err}
 	}
 	defer store.Close()
 	found := store.Examine(ctx)
@@ -47,7 +47,7 @@ func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.St
 	}
 	if found.SchemaErr == nil {
 		found.BackupWarnings, found.BackupErr = migrations.BackupWarnings(ctx, c.Postgres.URL)
-		found.LackedRights, found.RightsErr = store.LackedRights(ctx)
+		found.LackedPermissions, found.PermissionsErr = store.LackedPermissions(ctx)
 		more(store, found)
 	}
 	if len(found.Locks) == 0 { // one may have been taken since
@@ -57,17 +57,17 @@ func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.St
 }
 
 // ExamineRocketMQ asks every name server and broker how it is set up. An error means wrong settings.
-func ExamineRocketMQ(ctx context.Context, c config.RocketMQ) (probe.RocketMQ, error) {
+func ExamineRocketMQ(ctx context.Context, c config.RocketMQ) (servicehealth.RocketMQ, error) {
 	evidence, err := rocketmq.NewEvidence(c, nil, slog.Default())
 	if err != nil {
-		return probe.RocketMQ{}, err
+		return servicehealth.RocketMQ{}, err
 	}
 	defer evidence.Close()
 	return evidence.Examine(ctx), nil
 }
 
-// ExamineControls calls examine with controls that change nothing.
-func ExamineControls(ctx context.Context, c config.Config, postgres *pgstore.Store, examine func(*controls.Controls)) error {
+// ExamineSanityChecks calls examine with sanity checks that change nothing.
+func ExamineSanityChecks(ctx context.Context, c config.Config, postgres *pgstore.Store, examine func(*sanitycheck.Checker)) error {
 	redis, err := OpenRedis(ctx, c.Redis)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func ExamineControls(ctx context.Context, c config.Config, postgres *pgstore.Sto
 		return err
 	}
 	defer messages.Close()
-	examine(&controls.Controls{Redis: redis.Store, Postgres: postgres, Messages: messages, Settings: c.RocketMQ, ReadOnly: true})
+	examine(&sanitycheck.Checker{Redis: redis.Store, Postgres: postgres, Messages: messages, Settings: c.RocketMQ, ReadOnly: true})
 	return nil
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/controls"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// RepairGuard is the [authority.Guard] as comparisons and their repairs ask it, with what else they need of PostgreSQL.
+// RepairGuard is the [pgauthority.Guard] as reconciliations and their repairs ask it, with what else they need of PostgreSQL.
 type RepairGuard struct {
 	Store   *pgstore.Store
 	Witness *redisstore.Store
@@ -64,12 +64,12 @@ func (g RepairGuard) MayMoveStock(ctx context.Context) error {
 
 // MayMoveStockIn is part of [reconcile.ScopedGuard].
 func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error {
-	return authority.New(g.Store, g.Witness).MayMoveStock(ctx, scopes)
+	return pgauthority.New(g.Store, g.Witness).MayMoveStock(ctx, scopes)
 }
 
 // NumbersMostlyDiffer is part of [reconcile.NumberGuard].
 func (g RepairGuard) NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error) {
-	numbers, err := (&controls.Controls{Redis: g.Witness, Postgres: g.Store}).Numbers(ctx, v)
+	numbers, err := (&sanitycheck.Checker{Redis: g.Witness, Postgres: g.Store}).Numbers(ctx, v)
 	return numbers.MostlyDiffer(), err
 }
 
@@ -80,7 +80,7 @@ func (g RepairGuard) RecreatedOrders(ctx context.Context, v reservation.VersionI
 
 // Decides is part of [reconcile.Authority].
 func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
-	return authority.New(g.Store, g.Witness).MayCompare(ctx, scopes)
+	return pgauthority.New(g.Store, g.Witness).MayCompare(ctx, scopes)
 }
 
 // AfterRelease reports whether an unresolved task order_after_release names the
@@ -102,7 +102,7 @@ func (g RepairGuard) AfterReleaseIn(ctx context.Context, scope reservation.Scope
 }
 
 // MayRelease refuses while orders lack their claims. A repair releases only what has a claim here, so it rests on no
-// other control.
+// other sanity check.
 func (g RepairGuard) MayRelease(ctx context.Context) error {
 	tasks, err := g.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskControlFailed}, Scope: new(string)})
 	if len(tasks) > 0 {
@@ -130,7 +130,7 @@ func (j CheckedJournal) Versions(ctx context.Context, f transfer.Filter) ([]tran
 			scopes = append(scopes, v.Key.Scope(b.ID))
 		}
 	}
-	if err := authority.New(j.Store, j.Redis).MayChangeIn(ctx, scopes); err != nil {
+	if err := pgauthority.New(j.Store, j.Redis).MayChangeIn(ctx, scopes); err != nil {
 		return nil, err
 	}
 	return versions, nil

@@ -3,10 +3,10 @@ package stores
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -16,8 +16,8 @@ type MeteredPager struct {
 	Metrics *telemetry.Metrics
 }
 
-// Pages is part of [pass.Pager].
-func (p MeteredPager) Pages(ctx context.Context, requests []pass.PageRequest) []pass.PageReply {
+// Pages is part of [worker.Pager].
+func (p MeteredPager) Pages(ctx context.Context, requests []worker.PageRequest) []worker.PageReply {
 	replies := p.Store.Pages(ctx, requests)
 	failed := 0
 	for _, r := range replies {
@@ -45,8 +45,8 @@ type MeteredScopes struct {
 	Metrics *telemetry.Metrics
 }
 
-// Due is part of [pass.Scopes].
-func (s MeteredScopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
+// Due is part of [worker.Scopes].
+func (s MeteredScopes) Due(ctx context.Context, index reservation.Index) (worker.Workable, error) {
 	w, err := s.Scopes.Due(ctx, index)
 	s.Metrics.Asked(telemetry.SourceRedis, len(w.Unanswered), failures(len(w.Unanswered)))
 	return w, err

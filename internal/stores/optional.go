@@ -3,12 +3,12 @@ package stores
 import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -27,7 +27,7 @@ var (
 	_ reconcile.LatePayments    = RepairGuard{}
 	_ reconcile.DeficitRecorder = RepairGuard{}
 	_ reconcile.ClaimCorrector  = RepairGuard{}
-	_ pass.RecoveryGuard        = RepairGuard{}
+	_ worker.RecoveryGuard      = RepairGuard{}
 	_ reconcile.NumberGuard     = RepairGuard{}
 
 	_ reconcile.ImportRegistry = RetainedRegistry{}
@@ -36,12 +36,12 @@ var (
 	_ reconcile.OrderRows      = (*pgstore.ShopOrders)(nil)
 	_ transfer.SupplyJournal   = CheckedJournal{}
 
-	_ authority.ReleaseAccounts = (*redisstore.Store)(nil)
-	_ counting.VersionFinder    = (*redisstore.Store)(nil)
-	_ fencer.ReleaseCounters    = (*redisstore.Store)(nil)
-	_ reconcile.OwnerReader     = (*redisstore.Store)(nil)
-	_ reconcile.ScannedMembers  = (*redisstore.Store)(nil)
-	_ reconcile.ShardSizes      = (*redisstore.Store)(nil)
+	_ pgauthority.ReleaseAccounts = (*redisstore.Store)(nil)
+	_ stockcount.VersionFinder    = (*redisstore.Store)(nil)
+	_ fencer.ReleaseCounters      = (*redisstore.Store)(nil)
+	_ reconcile.OwnerReader       = (*redisstore.Store)(nil)
+	_ reconcile.ScannedMembers    = (*redisstore.Store)(nil)
+	_ reconcile.ShardSizes        = (*redisstore.Store)(nil)
 
 	_ fencer.Consumers = (*rocketmq.RoutedEvidence)(nil)
 )

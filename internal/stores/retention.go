@@ -94,7 +94,7 @@ func (r RetainedRegistry) SKUs(ctx context.Context, activityID, skuID string) ([
 	return r.Postgres.Registry.RetainedSKUs(ctx, activityID, skuID, pastBefore(ctx, r.Redis))
 }
 
-// ImportedVersions lets a comparison tell the changes of the shop's own tool from a failover.
+// ImportedVersions lets a reconciliation tell the changes of the shop's own tool from a failover.
 func (r RetainedRegistry) ImportedVersions(ctx context.Context, activityID, skuID string) ([]reservation.ImportedVersion, error) {
 	return r.Postgres.Registry.ImportedVersions(ctx, activityID, skuID)
 }

@@ -46,7 +46,7 @@ func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
 // registry keeps in PostgreSQL what was seen of queues and consumer groups.
 type registry struct {
 	store *pgstore.Store
-	redis *redisstore.Store // nil if it is away
+	redis *redisstore.Store // nil if it is down
 }
 
 // Record is part of [rocketmq.QueueRegistry].
@@ -113,7 +113,7 @@ func (q registry) NewestClaimed(ctx context.Context, fits func(activityID string
 	clocks := map[reservation.Scope]int64{}
 	for i, m := range q.redis.Members(ctx, refs) {
 		if m.Err != nil || m.Missing || m.Malformed != nil || m.Reservation.ReservedAtMS <= newestMS {
-			continue // a node that is away must not hide the reservations of the others
+			continue // a node that is down must not hide the reservations of the others
 		}
 		if clocks[m.Scope] == 0 {
 			if clocks[m.Scope], err = q.redis.Now(ctx, m.Scope); err != nil {
@@ -126,7 +126,7 @@ func (q registry) NewestClaimed(ctx context.Context, fits func(activityID string
 	return newestMS, nil
 }
 
-// Forgetting is a person's request to give up a broker.
+// Forgetting is an operator's request to give up a broker.
 type Forgetting struct {
 	Broker, Actor, Reason string
 	LostQueues            bool // the broker may answer: only queues that it had are gone

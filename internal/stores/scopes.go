@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -22,7 +22,7 @@ import (
 type Scopes struct {
 	registry *pgstore.Store
 	redis    *redisstore.Store
-	guard    *authority.Guard
+	guard    *pgauthority.Guard
 	log      *slog.Logger
 	mark     retentionMark
 	last     atomic.Pointer[survey]
@@ -33,7 +33,7 @@ type Scopes struct {
 
 // ForWorkers returns the scopes and the claims as the workers use them. They share one guard.
 func (s *Stores) ForWorkers() (*Scopes, Claims) {
-	guard := &authority.Guard{Postgres: s.Postgres, Redis: s.Redis, Observes: s.Mode.Observes}
+	guard := &pgauthority.Guard{Postgres: s.Postgres, Redis: s.Redis, Observes: s.Mode.Observes}
 	scopes := &Scopes{registry: s.Postgres, redis: s.Redis, guard: guard, log: s.log, surveying: semaphore.NewWeighted(1), checkingAll: semaphore.NewWeighted(1)}
 	return scopes, Claims{Store: s.Postgres, scopes: scopes}
 }
@@ -46,10 +46,10 @@ const (
 	ScopeOver        Condition = iota + 1 // its retention has passed
 	ScopeUnopened                         // it was never seen in Redis
 	ScopeWorkable                         // also where its node does not answer
-	ScopeHeld                             // a person holds it
+	ScopeHeld                             // an operator holds it
 	ScopeMissing                          // Redis has lost it
-	ScopeHeldMissing                      // the same, and a person holds it
-	ScopeGivenUp                          // the same, and a person has closed it
+	ScopeHeldMissing                      // the same, and an operator holds it
+	ScopeAbandoned                        // the same, and an operator has closed it
 )
 
 // ConditionOf classifies a scope.
@@ -67,13 +67,13 @@ func ConditionOf(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) Condit
 	case r.Hold != nil:
 		return ScopeHeldMissing
 	case r.State == reservation.ScopeClosed:
-		return ScopeGivenUp
+		return ScopeAbandoned
 	default:
 		return ScopeMissing
 	}
 }
 
-// Held is part of [pass.Scopes].
+// Held is part of [worker.Scopes].
 func (s *Scopes) Held(ctx context.Context) (map[reservation.Scope]bool, error) {
 	held, err := s.registry.Registry.HeldScopes(ctx)
 	if err != nil {

@@ -159,7 +159,7 @@ func (s *Stores) traced() bool { return s.settings.Tracing.Endpoint != "" }
 
 // Answer reports whether a service answers.
 type Answer struct {
-	Service string // as people call it
+	Service string // as operators call it
 	Err     error  // why not
 }
 

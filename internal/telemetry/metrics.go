@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/worker"
 )
 
 const namespace = "seckill"
@@ -21,34 +21,34 @@ const namespace = "seckill"
 type Metrics struct {
 	registry *prometheus.Registry
 
-	runs        *prometheus.CounterVec
-	duration    *prometheus.HistogramVec
-	waited      *prometheus.HistogramVec // without labels, so that it is absent until set
-	lastSuccess *prometheus.GaugeVec
-	items       *prometheus.CounterVec
-	backlog     *prometheus.GaugeVec
-	oldestAge   *prometheus.GaugeVec
-	skipped     *prometheus.GaugeVec
-	halted      *prometheus.GaugeVec
-	acting      *prometheus.GaugeVec // without labels, so that it is absent until set
-	decisions   *prometheus.CounterVec
-	pending     *prometheus.GaugeVec // without labels, so that they are absent until set
-	pendingAge  *prometheus.GaugeVec
-	expired     *prometheus.GaugeVec
-	expiredAge  *prometheus.GaugeVec
-	evidence    evidence
-	lease       lease
-	board       *board
-	compared    *prometheus.GaugeVec
-	findings    *prometheus.GaugeVec
-	invariant   *prometheus.GaugeVec
-	deviation   *prometheus.GaugeVec
-	deliveries  *prometheus.CounterVec
-	calls       *prometheus.CounterVec
-	heldBack    *prometheus.CounterVec
-	droppedLog  *prometheus.CounterVec
-	returned    *prometheus.CounterVec
-	holding     *prometheus.GaugeVec
+	runs          *prometheus.CounterVec
+	duration      *prometheus.HistogramVec
+	waited        *prometheus.HistogramVec // without labels, so that it is absent until set
+	lastSuccess   *prometheus.GaugeVec
+	items         *prometheus.CounterVec
+	backlog       *prometheus.GaugeVec
+	oldestAge     *prometheus.GaugeVec
+	skipped       *prometheus.GaugeVec
+	halted        *prometheus.GaugeVec
+	acting        *prometheus.GaugeVec // without labels, so that it is absent until set
+	decisions     *prometheus.CounterVec
+	pending       *prometheus.GaugeVec // without labels, so that they are absent until set
+	pendingAge    *prometheus.GaugeVec
+	expired       *prometheus.GaugeVec
+	expiredAge    *prometheus.GaugeVec
+	evidence      evidence
+	lease         lease
+	board         *board
+	compared      *prometheus.GaugeVec
+	findings      *prometheus.GaugeVec
+	invariant     *prometheus.GaugeVec
+	deviation     *prometheus.GaugeVec
+	deliveries    *prometheus.CounterVec
+	notifications *prometheus.CounterVec
+	heldBack      *prometheus.CounterVec
+	droppedLog    *prometheus.CounterVec
+	returned      *prometheus.CounterVec
+	holding       *prometheus.GaugeVec
 }
 
 var _ schedule.Recorder = (*Metrics)(nil)
@@ -79,7 +79,7 @@ func NewMetrics(version string) *Metrics {
 	m.invariant = gauge("stock_invariant_deviation", "Units by which the buckets' initial stock differed from available plus reserved units in the last reconciliation.")
 	m.deviation = gauge("stock_count_deviation", "Units by which the buckets' reserved stock differed from their reservations and orders in the last reconciliation.")
 	m.deliveries = counter("webhook_requests_total", "Requests to the webhook by how they ended.", "result")
-	m.calls = counter("calls_total", "Attempts to send a notification to a chat service, Alertmanager or the webhook, by result.", "channel", "result")
+	m.notifications = counter("calls_total", "Attempts to send a notification to a chat service, Alertmanager or the webhook, by result.", "channel", "result")
 	m.heldBack = counter("redis_held_back_seconds_total", "Time that round trips to Redis waited, in sum, because buyers were busy on their node.")
 	m.droppedLog = counter("log_lines_dropped_total", "Lines of the log that were dropped, because nobody read it for five seconds.")
 	m.returned = counter("returns_total", "Units of cancelled orders that this instance put on sale again.")
@@ -92,7 +92,7 @@ func NewMetrics(version string) *Metrics {
 
 	m.registry.MustRegister(
 		m.runs, m.duration, m.waited, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.skipped, m.halted, m.acting, m.decisions,
-		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.calls, m.heldBack, m.droppedLog, m.returned, m.holding, build,
+		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.notifications, m.heldBack, m.droppedLog, m.returned, m.holding, build,
 		m.evidence.queries, m.evidence.failures, m.evidence.complete, m.lease.held, m.lease.since, m.lease.losses, m.board,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -207,9 +207,9 @@ func (m *Metrics) SetDeviation(invariant, count int64) {
 // WebhookAnswered counts a request to the webhook.
 func (m *Metrics) WebhookAnswered(result string) { m.deliveries.WithLabelValues(result).Inc() }
 
-// CallAnswered counts an attempt to call a channel.
-func (m *Metrics) CallAnswered(channel, result string) {
-	m.calls.WithLabelValues(channel, result).Inc()
+// NotificationAnswered counts an attempt to call a channel.
+func (m *Metrics) NotificationAnswered(channel, result string) {
+	m.notifications.WithLabelValues(channel, result).Inc()
 }
 
 // HeldBack counts a wait for the limiter.
@@ -245,7 +245,7 @@ func newWaitHistogram() *prometheus.HistogramVec {
 }
 
 // SetWaits shows who waits now, and counts the waits that have ended.
-func (m *Metrics) SetWaits(now pass.Waits, ended []time.Duration) {
+func (m *Metrics) SetWaits(now worker.Waits, ended []time.Duration) {
 	histogram := m.waited.WithLabelValues()
 	for _, wait := range ended {
 		histogram.Observe(wait.Seconds())
@@ -255,11 +255,11 @@ func (m *Metrics) SetWaits(now pass.Waits, ended []time.Duration) {
 		buyers[w.Cause], longest[w.Cause] = buyers[w.Cause]+w.Buyers, max(longest[w.Cause], w.Longest)
 	}
 	s := m.board.sample()
-	for _, cause := range pass.WaitCauses() {
+	for _, cause := range worker.WaitCauses() {
 		s.set("buyers_waiting", float64(buyers[cause]), cause)
 		s.set("buyer_longest_wait_seconds", longest[cause].Seconds(), cause)
 	}
-	s.set("buyers_unanswered", float64(now.Declined+now.Delivered+buyers[pass.WaitHalted]))
+	s.set("buyers_unanswered", float64(now.Declined+now.Delivered+buyers[worker.WaitHalted]))
 	for _, g := range now.Groups {
 		if g.Unread != "" {
 			continue
@@ -272,7 +272,7 @@ func (m *Metrics) SetWaits(now pass.Waits, ended []time.Duration) {
 	m.board.show(groupWaits, s)
 }
 
-// SetConditions shows the status of each condition of the headline, by its type, and how many sales are paused on purpose.
+// SetConditions shows the status of each condition of the status summary, by its type, and how many sales are paused on purpose.
 func (m *Metrics) SetConditions(conditions map[string]string, paused int) {
 	s := m.board.sample()
 	s.set("sales_paused", float64(paused))

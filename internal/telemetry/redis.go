@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
 var redisMetrics = []metric{
@@ -36,11 +36,11 @@ var redisMetrics = []metric{
 }
 
 // SetRedis records the servers' state. If known, postgres is PostgreSQL's clock minus the local one.
-func (m *Metrics) SetRedis(nodes []probe.RedisNode, postgres time.Duration, known bool) {
+func (m *Metrics) SetRedis(nodes []servicehealth.RedisNode, postgres time.Duration, known bool) {
 	s := m.board.sample()
 	for _, n := range nodes {
 		s.flag("redis_up", n.Err == nil, n.Addr)
-		if n.Err != nil || n.Role == probe.RoleSentinel {
+		if n.Err != nil || n.Role == servicehealth.RoleSentinel {
 			continue
 		}
 		s.redisNode(n)
@@ -52,20 +52,20 @@ func (m *Metrics) SetRedis(nodes []probe.RedisNode, postgres time.Duration, know
 }
 
 // SetEvictions records which servers have evicted keys since the last deep reconciliation.
-func (m *Metrics) SetEvictions(nodes []probe.RedisNode, risen []string) {
+func (m *Metrics) SetEvictions(nodes []servicehealth.RedisNode, risen []string) {
 	s := m.board.sample()
 	for _, addr := range risen {
 		s.flag("evictions_unreconciled", true, addr)
 	}
 	for _, n := range nodes {
-		if n.Err == nil && n.Role != probe.RoleSentinel && !slices.Contains(risen, n.Addr) {
+		if n.Err == nil && n.Role != servicehealth.RoleSentinel && !slices.Contains(risen, n.Addr) {
 			s.flag("evictions_unreconciled", false, n.Addr)
 		}
 	}
 	m.board.show(groupEvictions, s)
 }
 
-func (s *samples) redisNode(n probe.RedisNode) {
+func (s *samples) redisNode(n servicehealth.RedisNode) {
 	s.set("redis_node_info", 1, n.Addr, n.Role, n.Version)
 	s.set("redis_uptime_seconds", float64(n.UptimeSeconds), n.Addr)
 	s.set("redis_connected_clients", float64(n.ConnectedClients), n.Addr)
@@ -92,14 +92,14 @@ func (s *samples) redisNode(n probe.RedisNode) {
 	for _, e := range n.Latency {
 		s.set("redis_latency_event_max_seconds", e.Max.Seconds(), n.Addr, e.Event)
 	}
-	if n.Role == probe.RoleMaster {
+	if n.Role == servicehealth.RoleMaster {
 		s.redisMaster(n)
 		return
 	}
 	s.flag("redis_replica_link_up", n.LinkUp, n.Addr)
 }
 
-func (s *samples) redisMaster(n probe.RedisNode) {
+func (s *samples) redisMaster(n servicehealth.RedisNode) {
 	s.set("connected_replicas", float64(n.ConnectedReplicas), n.Addr)
 	if n.GoodReplicas >= 0 {
 		s.set("redis_good_replicas", float64(n.GoodReplicas), n.Addr)

@@ -8,17 +8,17 @@ import (
 
 // Groups of samples.
 const (
-	groupRedis     = "redis"
-	groupEvictions = "evictions"
-	groupStock     = "stock"
-	groupKeys      = "keys"
-	groupTransfers = "transfers"
-	groupSupplies  = "supplies"
-	groupTasks     = "tasks"
-	groupReconcile = "reconcile"
-	groupServices  = "services"
-	groupReports   = "reports"
-	groupPurge     = "purge"
+	groupRedis       = "redis"
+	groupEvictions   = "evictions"
+	groupStock       = "stock"
+	groupKeys        = "keys"
+	groupTransfers   = "transfers"
+	groupAdjustments = "supplies"
+	groupTasks       = "tasks"
+	groupReconcile   = "reconcile"
+	groupServices    = "services"
+	groupReports     = "reports"
+	groupPurge       = "purge"
 )
 
 var stockMetrics = []metric{
@@ -101,12 +101,12 @@ func (m *Metrics) SetTransfers(pending int, oldest time.Duration) {
 	m.board.show(groupTransfers, s)
 }
 
-// SetSupplied shows how many units were ever added and withdrawn.
-func (m *Metrics) SetSupplied(added, withdrawn float64) {
+// SetAdjusted shows how many units were ever added and withdrawn.
+func (m *Metrics) SetAdjusted(added, withdrawn float64) {
 	s := m.board.sample()
 	s.set("supplied_units_total", added, "added")
 	s.set("supplied_units_total", withdrawn, "withdrawn")
-	m.board.show(groupSupplies, s)
+	m.board.show(groupAdjustments, s)
 }
 
 // OpenTasks are the open tasks of one kind.
@@ -261,7 +261,7 @@ func newLease() lease {
 	}
 }
 
-// SetLease records whether this instance works. A standby drops its samples, since the working instance exports
+// SetLease records whether this instance works. A standby drops its samples, since the leader exports
 // newer ones.
 func (m *Metrics) SetLease(held, lost bool) {
 	m.lease.since.WithLabelValues().SetToCurrentTime()

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
 // only keeps the scraped lines of the named metrics.
@@ -31,22 +31,22 @@ func only(text string, names ...string) string {
 func sampled() *Metrics {
 	m := NewMetrics("v1")
 	m.SetLease(true, false)
-	m.SetRedis([]probe.RedisNode{
+	m.SetRedis([]servicehealth.RedisNode{
 		{
-			Addr: "r1", Role: probe.RoleMaster, SlowTotal: 4, Clock: time.Second,
-			RedisInfo: probe.RedisInfo{Version: "8.2.3", EvictedKeys: 2, MaxMemory: 100, UsedMemory: 70, GoodReplicas: 1, ConnectedReplicas: 1},
-			Replicas:  []probe.RedisReplica{{Addr: "r2", BehindBytes: 5, AckSeconds: 1}, {Addr: "r4", BehindBytes: 9}},
-			Cluster:   probe.ClusterState{Known: true, OK: true},
-			Latency:   []probe.LatencyEvent{{Event: "fork", Max: 50 * time.Millisecond}},
+			Addr: "r1", Role: servicehealth.RoleMaster, SlowTotal: 4, Clock: time.Second,
+			RedisInfo: servicehealth.RedisInfo{Version: "8.2.3", EvictedKeys: 2, MaxMemory: 100, UsedMemory: 70, GoodReplicas: 1, ConnectedReplicas: 1},
+			Replicas:  []servicehealth.RedisReplica{{Addr: "r2", BehindBytes: 5, AckSeconds: 1}, {Addr: "r4", BehindBytes: 9}},
+			Cluster:   servicehealth.ClusterState{Known: true, OK: true},
+			Latency:   []servicehealth.LatencyEvent{{Event: "fork", Max: 50 * time.Millisecond}},
 		},
-		{Addr: "r2", Role: probe.RoleReplica, RedisInfo: probe.RedisInfo{GoodReplicas: -1, LinkUp: true}, SlowTotal: -1},
-		{Addr: "r3", Role: probe.RoleUnknown, Err: errors.New("refused")},
-		{Addr: "s1", Role: probe.RoleSentinel},
+		{Addr: "r2", Role: servicehealth.RoleReplica, RedisInfo: servicehealth.RedisInfo{GoodReplicas: -1, LinkUp: true}, SlowTotal: -1},
+		{Addr: "r3", Role: servicehealth.RoleUnknown, Err: errors.New("refused")},
+		{Addr: "s1", Role: servicehealth.RoleSentinel},
 	}, 400*time.Millisecond, true)
 	m.SetEvictions(nil, []string{"r1"})
 	m.SetStock(Stock{States: map[string]int{"ACTIVE": 2, "missing": 1}, SoldOut: 1, Deviating: 1, MostVariance: 2.5, MostSpread: 4, SoldOutUneven: time.Minute})
 	m.SetKeys(Keys{MaxFields: 10, Skew: 1.5, Pending: 1, Expiry: 2, ShardBytes: 3, PendingBytes: 4, ExpiryBytes: 5, HottestRate: 6})
-	m.SetSupplied(5, 3)
+	m.SetAdjusted(5, 3)
 	m.SetTransfers(2, time.Hour)
 	m.SetTasks([]OpenTasks{{"dead_letter", 3, time.Minute}})
 	m.SetReconciliations([]Reconciliation{{Mode: "quick", Verdict: "drift", FinishedAt: time.Unix(1000, 0), Incomplete: 1}}, map[string]time.Duration{"deep": time.Hour})

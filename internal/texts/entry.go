@@ -16,7 +16,7 @@ type Risk string
 
 // The risks.
 const (
-	DoubleSale   Risk = "double_sale"    // an existing order may have no unit of its own
+	Oversold     Risk = "double_sale"    // an existing order may have no unit of its own
 	Oversell     Risk = "oversell"       // more may be sold than there is
 	OrderInDoubt Risk = "order_in_doubt" // a buyer may have paid for an order that is missing or wrong
 	BuyersWait   Risk = "buyers_wait"
@@ -26,7 +26,7 @@ const (
 
 // Rank orders risks, the worst first.
 func (r Risk) Rank() int {
-	return slices.Index([]Risk{DoubleSale, Oversell, OrderInDoubt, BuyersWait, StockHeld, NoRisk}, r)
+	return slices.Index([]Risk{Oversold, Oversell, OrderInDoubt, BuyersWait, StockHeld, NoRisk}, r)
 }
 
 // Money reports whether the shop may take money for something that it cannot deliver.

@@ -146,7 +146,7 @@ func values(source string, evidence map[string]any) Text {
 	return Say("labelled", "label", source, "text", join(Text{", ", "，"}, parts))
 }
 
-// MaxTyped is the most characters of a free text that a person types, such as a reason. The audit trail keeps it for good.
+// MaxTyped is the most characters of a free text that an operator types, such as a reason. The audit trail keeps it permanently.
 const MaxTyped = 10_000
 
 // ErrTooLong refuses a free text of more than [MaxTyped] characters.

@@ -27,7 +27,7 @@ const (
 	rowIncomplete   = "incomplete"   // what could not be read: an empty file must mean that nothing is wrong
 	rowNotMade      = "not_made"     // a check that had nothing to compare
 	rowUnregistered = "unregistered" // a sale of ours that was not compared
-	rowAccepted     = "accepted"     // a difference that a person has accepted
+	rowAccepted     = "accepted"     // a difference that an operator has accepted
 	rowOverdue      = "overdue"      // reservations that should have been decided by now
 	rowOmitted      = "omitted"      // findings that a stored report counts and does not contain
 )

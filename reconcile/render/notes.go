@@ -7,10 +7,10 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// acceptedNamed is how many accepted differences a person is shown.
+// acceptedNamed is how many accepted differences an operator is shown.
 const acceptedNamed = 20
 
-// AcceptedTexts has a line for each difference that a person has accepted.
+// AcceptedTexts has a line for each difference that an operator has accepted.
 func AcceptedTexts(r *reconcile.Report) []texts.Text { return AcceptedTextsIn(r, time.UTC) }
 
 // AcceptedTextsIn is [AcceptedTexts] with its times in a zone.
@@ -32,7 +32,7 @@ func acceptedText(a reconcile.Accepted, zone *time.Location) texts.Text {
 		"what", texts.Named(texts.Kind(a.Check, texts.About{}).Title, a.Check))
 }
 
-// PresumedTexts says what a comparison has taken for archived orders without looking. It is one line, or none.
+// PresumedTexts says what a reconciliation has taken for archived orders without looking. It is one line, or none.
 func PresumedTexts(r *reconcile.Report) []texts.Text {
 	var units int64
 	for _, s := range r.Scopes {
@@ -44,7 +44,7 @@ func PresumedTexts(r *reconcile.Report) []texts.Text {
 	return []texts.Text{texts.Say("report.presumed_archived", "n", units)}
 }
 
-// otherSalesNamed is how many sales of other environments a person is shown.
+// otherSalesNamed is how many sales of other environments an operator is shown.
 const otherSalesNamed = 5
 
 // UnregisteredTexts says which sales were not compared because nobody has registered them.

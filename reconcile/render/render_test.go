@@ -561,7 +561,7 @@ func TestPageIsBounded(t *testing.T) {
 	}
 }
 
-func TestReturnedAndSuppliedUnits(t *testing.T) {
+func TestReturnedAndAdjustedUnits(t *testing.T) {
 	markup := regexp.MustCompile(`(<[^>]*>|[|│\s])+`)
 	for _, format := range []string{render.FormatTable, render.FormatMarkdown, render.FormatHTML} {
 		r := drifted()

@@ -25,7 +25,7 @@ func SalesHeader(language string) []string {
 		"account.activity", "sales.sku", "account.version", "sales.result", "sales.units", "account.sold", "sales.cancelled", "account.waiting", "account.left")
 }
 
-// Sales lists the sales of a report, those that need a look first.
+// Sales lists the sales of a report, those that need a check first.
 func Sales(r *reconcile.Report, language string) []Sale {
 	buckets, troubles := map[reservation.VersionID][]reconcile.ScopeReport{}, map[reservation.VersionID][]string{}
 	var sales []Sale

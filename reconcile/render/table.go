@@ -146,12 +146,12 @@ func findingRow(f reconcile.Finding) table.Row {
 }
 
 // columns are the numbers in a table of scopes. Returned and supplied units appear only if some scope has any.
-type columns struct{ returned, supplied bool }
+type columns struct{ returned, adjusted bool }
 
 func columnsOf(r *reconcile.Report) columns {
 	return columns{
 		returned: slices.ContainsFunc(r.Scopes, func(s reconcile.ScopeReport) bool { return s.Redis != nil && s.Redis.ReturnedTotal != 0 }),
-		supplied: slices.ContainsFunc(r.Scopes, func(s reconcile.ScopeReport) bool { return s.Supplied != 0 }),
+		adjusted: slices.ContainsFunc(r.Scopes, func(s reconcile.ScopeReport) bool { return s.Supplied != 0 }),
 	}
 }
 
@@ -161,7 +161,7 @@ func (c columns) heads() []string {
 	if c.returned {
 		heads = append(heads, "RETURNED")
 	}
-	if c.supplied {
+	if c.adjusted {
 		heads = append(heads, "SUPPLIED")
 	}
 	return heads
@@ -187,7 +187,7 @@ func (c columns) cells(s reconcile.ScopeReport) (cells []string) {
 		}
 		cells = append(cells, numberText(returned))
 	}
-	if c.supplied {
+	if c.adjusted {
 		cells = append(cells, fmt.Sprintf("%+d", s.Supplied))
 	}
 	return cells

@@ -2,7 +2,7 @@
 //
 // Values decide: a column is the user's id if it holds the users of the sampled reservations. A name only chooses among
 // columns that all hold the right values, or vouches for one whose value could fit by chance. What the values leave open
-// is returned as a question for a person.
+// is returned as a question for an operator.
 package ordertable
 
 import (
@@ -150,7 +150,7 @@ const unsafeName = `[[:cntrl:]]|\$seckill`
 
 // readCatalog returns the tables that the login may read. Each is described on its own, so that one that is locked
 // costs only itself.
-func (l *looker) readCatalog(ctx context.Context) (tables []*Table, _ error) {
+func (l *sampler) readCatalog(ctx context.Context) (tables []*Table, _ error) {
 	var readable []Relation
 	err := l.db.Read(ctx, "list the tables", func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, listSQL)

@@ -84,14 +84,14 @@ func Find(ctx context.Context, db Database, s Search) (*Mapping, error) {
 }
 
 type finder struct {
-	*looker
+	*sampler
 	tables []*Table
 	sales  []reservation.VersionID
 	sample map[string]reservation.Reservation
 }
 
 func newFinder(db Database, s Search) *finder {
-	f := &finder{looker: &looker{db: db, whole: s.Whole}, sales: s.Sales, sample: map[string]reservation.Reservation{}}
+	f := &finder{sampler: &sampler{db: db, whole: s.Whole}, sales: s.Sales, sample: map[string]reservation.Reservation{}}
 	for _, r := range s.Sample {
 		f.sample[r.ID] = r
 	}
@@ -184,7 +184,7 @@ func (m *Mapping) Since(ctx context.Context, db Database, since time.Time) (cond
 
 var errNoUse = errors.New("the key would not leave out most of the table")
 
-// firstKeySince bisects the keys, with one look-up by index for each step.
+// firstKeySince bisects the keys, with one lookup by index for each step.
 func firstKeySince(ctx context.Context, tx pgx.Tx, key, created Value, since time.Time) (int64, error) {
 	var low, high int64
 	if err := tx.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(min(%[1]s), 0), coalesce(max(%[1]s), 0) FROM %[2]s`, key.In(""), key.Table.Name)).Scan(&low, &high); err != nil {

@@ -183,7 +183,7 @@ func (m *Mapping) wanted(j Join) []string {
 	return slices.DeleteFunc(fields, func(name string) bool { return m.Fields[name].Found() })
 }
 
-func (l *looker) joined(ctx context.Context, j Join, own byID) byID {
+func (l *sampler) joined(ctx context.Context, j Join, own byID) byID {
 	by := j.On[max(slices.IndexFunc(j.On, func(pair [2]Value) bool { return pair[1].Indexed() }), 0)]
 	var keys []string
 	for _, rows := range own {

@@ -21,7 +21,7 @@ type Mapping struct {
 	// OtherValuesUnread: the search for Placeholders and SharedColumn has failed.
 	OtherValuesUnread bool
 
-	// Unproved says why Table is only a guess. It is empty if the data prove it, or a person's SELECT decides it.
+	// Unproved says why Table is only a guess. It is empty if the data prove it, or an operator's SELECT decides it.
 	Unproved   []texts.Text
 	Candidates []texts.Text // the evidence for each table that holds the ids, beginning with the likeliest
 	Doubts     []Doubt

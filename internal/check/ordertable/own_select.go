@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-// Trace maps a person's own SELECT: what it reads, and which table and columns the order trigger needs. The sample of
+// Trace maps an operator's own SELECT: what it reads, and which table and columns the order trigger needs. The sample of
 // the search is what the SELECT shows, and may be empty. An error says what cannot be adopted, and what to change.
 func Trace(ctx context.Context, db Database, query string, s Search) (*Mapping, error) {
 	f := newFinder(db, s)

@@ -53,7 +53,7 @@ func (f *finder) numbersIn(m *Mapping) (Value, int) {
 	return mostHit(hits)
 }
 
-// oneEach bears a few duplicates: they are what a comparison is there to find.
+// oneEach bears a few duplicates: they are what a reconciliation is there to find.
 func (b byID) oneEach() bool {
 	several := 0
 	for _, rows := range b {
@@ -96,7 +96,7 @@ func (f *finder) likeliestFirst(all []*Mapping) []*Mapping {
 	return all
 }
 
-// evidence is what a person needs to judge a table.
+// evidence is what an operator needs to judge a table.
 func (f *finder) evidence(m *Mapping) texts.Text {
 	rows := 0
 	for _, own := range m.rows[m.Table] {

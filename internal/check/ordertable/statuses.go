@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Status is a column with few values, some of which may mean that an order is cancelled. Only a person knows.
+// Status is a column with few values, some of which may mean that an order is cancelled. Only an operator knows.
 // Of a time, only "set" and "null" are told apart.
 type Status struct {
 	Name   string
@@ -115,7 +115,7 @@ func (s *Status) addKnownValues(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// likeliness only orders the list that a person chooses from.
+// likeliness only orders the list that an operator chooses from.
 func (s *Status) likeliness() int {
 	name := strings.ToLower(s.Name)
 	return 2*one(len(s.Orders) > 1) + one(s.value.Column.Kind == kindEnum) + 3*one(strings.Contains(name, "stat") || strings.Contains(name, "cancel"))

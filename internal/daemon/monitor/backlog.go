@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -21,7 +21,7 @@ import (
 // drops cached messages that are older than every live version.
 func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy reservation.Policy) (schedule.Result, error) {
 	observing := m.stores.Mode.Observes(ctx)
-	m.metrics.SetActing(!observing) // first, so that it is also set while PostgreSQL is away
+	m.metrics.SetActing(!observing) // first, so that it is also set while PostgreSQL is down
 	if observing {
 		m.Progress.Reset()
 	}
@@ -35,7 +35,7 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 			oldestStart = r.StartsAt
 		}
 	}
-	tally := pass.NewTally()
+	tally := worker.NewTally()
 	read := make([]reservation.Scope, 0, len(backlogs))
 	var pending, pendingDue, due int64
 	var pendingAge, dueAge time.Duration
@@ -53,15 +53,15 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 	if len(read) > 0 || len(backlogs) == 0 {
 		m.metrics.SetSendPending(pending, pendingAge)
 		m.metrics.SetReservationExpired(due, dueAge)
-		m.metrics.SetBacklog(pass.JobScanner, int(pendingDue), pendingAge)
-		m.metrics.SetBacklog(pass.JobFencer, int(due), dueAge)
+		m.metrics.SetBacklog(worker.JobScanner, int(pendingDue), pendingAge)
+		m.metrics.SetBacklog(worker.JobFencer, int(due), dueAge)
 	} else {
 		m.metrics.BacklogUnknown()
 	}
 	halted, err := m.haltedScopes(ctx, len(registered))
 	tally.Failed(err)
 	if err == nil {
-		m.metrics.SetHalted(pass.JobCompensator, halted)
+		m.metrics.SetHalted(worker.JobCompensator, halted)
 	}
 	tally.Failed(m.resolveOutages(ctx, policy, read))
 	if !oldestStart.IsZero() {
@@ -84,20 +84,20 @@ func (m *Monitor) logHalts(halts []pgstore.Task) {
 
 // haltedScopes counts the scopes whose releases are halted.
 func (m *Monitor) haltedScopes(ctx context.Context, all int) (int, error) {
-	halts, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: kind.Where(kind.Traits.Halts)})
+	halts, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: taskkind.Where(taskkind.Traits.Halts)})
 	if err != nil {
 		return 0, err
 	}
 	m.logHalts(halts)
 	storms := 0
-	for _, task := range slices.DeleteFunc(halts, func(t pgstore.Task) bool { return !kind.Of(t.Kind).HoldsReleases() }) {
+	for _, task := range slices.DeleteFunc(halts, func(t pgstore.Task) bool { return !taskkind.Of(t.Kind).HoldsReleases() }) {
 		if task.EndsOnlyItself() {
 			return all, nil
 		}
 		storms++
 	}
 	err = m.stores.Postgres.FenceReady(ctx)
-	if _, missing := errors.AsType[*authority.FenceNotReadyError](err); missing {
+	if _, missing := errors.AsType[*pgauthority.FenceNotReadyError](err); missing {
 		return all, nil
 	}
 	return storms, err

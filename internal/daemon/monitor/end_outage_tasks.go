@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/kind"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -34,7 +34,7 @@ func (s *Progress) Reset() {
 }
 
 // Passed records a pass of a worker.
-func (s *Progress) Passed(job string, began time.Time, acting bool, tally *pass.Tally, err error) {
+func (s *Progress) Passed(job string, began time.Time, acting bool, tally *worker.Tally, err error) {
 	s.record(job, began, acting && leftNothing(tally, err))
 }
 
@@ -54,7 +54,7 @@ func (s *Progress) record(job string, began time.Time, complete bool) {
 func (s *Progress) reportedUntil() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.MinFunc([]time.Time{s.latest[pass.JobScanner], s.latest[pass.JobFencer]}, time.Time.Compare)
+	return slices.MinFunc([]time.Time{s.latest[worker.JobScanner], s.latest[worker.JobFencer]}, time.Time.Compare)
 }
 
 // JobStarted is part of [schedule.Recorder].
@@ -89,7 +89,7 @@ func (s *Progress) track(worked []reservation.Scope) {
 func (s *Progress) keptUp(scope reservation.Scope, from time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	times := []time.Time{s.since[pass.JobScanner], s.since[pass.JobFencer]}
+	times := []time.Time{s.since[worker.JobScanner], s.since[worker.JobFencer]}
 	if scope != (reservation.Scope{}) {
 		times = append(times, s.scopes[scope])
 	}
@@ -105,7 +105,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	quietFrom := m.Progress.reportedUntil().Add(-quiet) // read first, so that the tasks include those reports
 	tasks, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: []pgstore.TaskState{pgstore.TaskOpen},
-		Kinds:  kind.Where(func(t kind.Traits) bool { return t.EndsWhenQuiet }),
+		Kinds:  taskkind.Where(func(t taskkind.Traits) bool { return t.EndsWhenQuiet }),
 	})
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 }
 
 // leftNothing reports whether a pass handled all that was due and RocketMQ took every message.
-func leftNothing(tally *pass.Tally, err error) bool {
-	_, skipped := errors.AsType[*pass.SkippedError](err)
-	return (err == nil || skipped) && !tally.HasFailed() && tally.Complete && tally.Done[pass.DoneSendBlocked] == 0
+func leftNothing(tally *worker.Tally, err error) bool {
+	_, skipped := errors.AsType[*worker.SkippedError](err)
+	return (err == nil || skipped) && !tally.HasFailed() && tally.Complete && tally.Done[worker.DoneSendBlocked] == 0
 }

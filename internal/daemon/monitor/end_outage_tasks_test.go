@@ -6,9 +6,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -23,7 +23,7 @@ func TestATaskOutlastsASlowPass(t *testing.T) {
 	m := &Monitor{stores: &stores.Stores{Postgres: store}}
 	m.Progress.Reset()
 	openAfterPass := func(job string) int {
-		m.Progress.Passed(job, time.Now(), true, &pass.Tally{Complete: true}, nil)
+		m.Progress.Passed(job, time.Now(), true, &worker.Tally{Complete: true}, nil)
 		if err := m.resolveOutages(t.Context(), reservation.Policy{Recheck: time.Nanosecond}, []reservation.Scope{scope}); err != nil {
 			t.Fatal(err)
 		}
@@ -33,10 +33,10 @@ func TestATaskOutlastsASlowPass(t *testing.T) {
 		}
 		return len(open)
 	}
-	openAfterPass(pass.JobScanner)
-	openAfterPass(pass.JobFencer)
+	openAfterPass(worker.JobScanner)
+	openAfterPass(worker.JobFencer)
 
-	for quick, slow := range map[string]string{pass.JobScanner: pass.JobFencer, pass.JobFencer: pass.JobScanner} {
+	for quick, slow := range map[string]string{worker.JobScanner: worker.JobFencer, worker.JobFencer: worker.JobScanner} {
 		if err := store.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskDeadLetter, Scope: scope.Tag(), Count: 1}}); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -27,7 +27,7 @@ func (m *Monitor) ReadEvictions(ctx context.Context) {
 }
 
 // noteEvictions stores each node's eviction counter, and which evictions no deep reconciliation has covered yet.
-func (m *Monitor) noteEvictions(ctx context.Context, nodes []probe.RedisNode) error {
+func (m *Monitor) noteEvictions(ctx context.Context, nodes []servicehealth.RedisNode) error {
 	seen, err := m.stores.Postgres.Observations(ctx)
 	if err != nil {
 		return err
@@ -67,12 +67,12 @@ func (m *Monitor) withoutReconciled(ctx context.Context, e pgstore.Evictions) (p
 }
 
 // withReadings adds the counters of the nodes that answered. Replicas have a baseline too, for when they are promoted.
-func withReadings(e pgstore.Evictions, nodes []probe.RedisNode, now time.Time) pgstore.Evictions {
+func withReadings(e pgstore.Evictions, nodes []servicehealth.RedisNode, now time.Time) pgstore.Evictions {
 	stored := e.Keys
 	e.Keys = map[string]int64{}
 	maps.Copy(e.Keys, stored)
 	for _, n := range nodes {
-		if n.Err != nil || n.Role == probe.RoleSentinel {
+		if n.Err != nil || n.Role == servicehealth.RoleSentinel {
 			continue
 		}
 		e.Keys[n.Addr] = n.EvictedKeys

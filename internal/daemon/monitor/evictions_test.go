@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
@@ -22,11 +22,11 @@ func TestOnlyEvictionsAfterTheFirstReadingAreARise(t *testing.T) {
 		{[]int64{5, 0, 5}, true, true},
 	} {
 		var e pgstore.Evictions
-		role := probe.RoleReplica
+		role := servicehealth.RoleReplica
 		for _, n := range c.readings {
-			e = withReadings(e, []probe.RedisNode{{Addr: "r", Role: role, RedisInfo: probe.RedisInfo{EvictedKeys: n}}}, time.Now())
+			e = withReadings(e, []servicehealth.RedisNode{{Addr: "r", Role: role, RedisInfo: servicehealth.RedisInfo{EvictedKeys: n}}}, time.Now())
 			e = withReadings(e, nil, time.Now()) // the node is down for a probe, and comes back as master
-			role = probe.RoleMaster
+			role = servicehealth.RoleMaster
 		}
 		if e.At.IsZero() == c.risen || (len(e.Risen) == 1) != c.risen || e.UndatedAt.IsZero() == c.undated {
 			t.Errorf("%v: %+v", c.readings, e)

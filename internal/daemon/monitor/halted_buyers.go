@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // haltedBuyer is a consumed, unanswered reservation that a halt keeps undecided.
 type haltedBuyer struct {
-	pass.Unanswered
+	worker.Unanswered
 
 	scope     reservation.Scope
 	haltCause string
@@ -47,7 +47,7 @@ func (m *Monitor) countHalted(ctx context.Context, seen *fencer.Seen) error {
 
 // heldBy lists the buyers behind the halts. The release limit doubts that they were declined, so they wait from the
 // start. Any other halt only delays a release, which is due at the expiry.
-func heldBy(halts []pgstore.Task, unanswered map[reservation.Scope][]pass.Unanswered) (buyers []haltedBuyer) {
+func heldBy(halts []pgstore.Task, unanswered map[reservation.Scope][]worker.Unanswered) (buyers []haltedBuyer) {
 	byTag := map[string]*pgstore.Task{}
 	for i, t := range halts {
 		if byTag[t.Scope] == nil || t.HaltsByLimit() {
@@ -70,12 +70,12 @@ func heldBy(halts []pgstore.Task, unanswered map[reservation.Scope][]pass.Unansw
 	return buyers
 }
 
-func addHalted(waits *pass.Waits, buyers []haltedBuyer) {
-	sums := map[pass.Wait]pass.Wait{}
+func addHalted(waits *worker.Waits, buyers []haltedBuyer) {
+	sums := map[worker.Wait]worker.Wait{}
 	for _, b := range buyers {
 		waited := time.Duration(b.SeenAtMS-b.ReservedAtMS) * time.Millisecond
 		left := time.Duration(b.ExpiresAtMS-b.SeenAtMS) * time.Millisecond
-		key := pass.Wait{Cause: pass.WaitHalted, Why: b.haltCause, Sale: b.scope.VersionID()}
+		key := worker.Wait{Cause: worker.WaitHalted, Why: b.haltCause, Sale: b.scope.VersionID()}
 		sum := cmp.Or(sums[key], key)
 		if sum.Buyers == 0 || left < sum.Left {
 			sum.Left = left
@@ -87,5 +87,5 @@ func addHalted(waits *pass.Waits, buyers []haltedBuyer) {
 	}
 	waits.Declined -= len(buyers)
 	waits.Waits = slices.AppendSeq(waits.Waits, maps.Values(sums))
-	slices.SortStableFunc(waits.Waits, func(a, b pass.Wait) int { return cmp.Compare(b.Longest, a.Longest) })
+	slices.SortStableFunc(waits.Waits, func(a, b worker.Wait) int { return cmp.Compare(b.Longest, a.Longest) })
 }

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -17,7 +17,7 @@ import (
 type inheritance struct {
 	mu     sync.Mutex
 	at     time.Time // zero: not read yet under this lease
-	groups []pass.Group
+	groups []worker.Group
 }
 
 // BeginLeading makes the next measurements start from the stored ones. No job may be running.
@@ -39,16 +39,16 @@ func (m *Monitor) inherit(ctx context.Context) error {
 	}
 	now := time.Now()
 	m.inherited.at = now
-	m.inherited.groups = cmp.Or(seen.Waits, &pass.Waits{}).Groups
-	m.harms.inherit(*cmp.Or(seen.Stock, &pgstore.StockHarms{}), now)
+	m.inherited.groups = cmp.Or(seen.Waits, &worker.Waits{}).Groups
+	m.impacts.inherit(*cmp.Or(seen.Stock, &pgstore.StockImpact{}), now)
 	if c := m.cfg.Returns; c.Enabled {
-		m.returns = blockedReturns{inherited: seen.Returns, inheritedAt: now, startup: c.Grace + 3*c.Every}
-		m.harms.blocked = unitsBySale(seen.Returns)
+		m.returns = blockedReselling{inherited: seen.Reselling, inheritedAt: now, startup: c.Grace + 3*c.Every}
+		m.impacts.blocked = unitsBySale(seen.Reselling)
 	}
 	return nil
 }
 
-func (w *stockWatch) inherit(stored pgstore.StockHarms, now time.Time) {
+func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 	*w = stockWatch{
 		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: map[reservation.VersionID]time.Time{},
 		unwatched: map[reservation.VersionID]bool{}, expired: map[reservation.VersionID]int64{}, waiting: map[reservation.VersionID]int64{},
@@ -70,10 +70,10 @@ func (w *stockWatch) inherit(stored pgstore.StockHarms, now time.Time) {
 const speedKnownAfter = 20 * time.Second
 
 // continueGroups adds what takes several readings: a consumer group's speed, and how long it has been stuck.
-func (h *inheritance) continueGroups(groups []pass.Group, now time.Time) []pass.Group {
+func (h *inheritance) continueGroups(groups []worker.Group, now time.Time) []worker.Group {
 	groups = slices.Clone(groups)
 	for i, g := range groups {
-		at := slices.IndexFunc(h.groups, func(old pass.Group) bool { return old.Name == g.Name && old.Topic == g.Topic })
+		at := slices.IndexFunc(h.groups, func(old worker.Group) bool { return old.Name == g.Name && old.Topic == g.Topic })
 		if at < 0 || g.Lag == 0 {
 			continue
 		}

@@ -11,19 +11,19 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Monitor holds what the jobs backlog, harms, samples and probe remember between their runs.
 type Monitor struct {
 	Progress Progress
-	// DriftIsOver reports whether all drift of a deep comparison has been disproved since.
+	// DriftIsOver reports whether all drift of a deep reconciliation has been disproved since.
 	DriftIsOver func(runID string) bool
 
 	stores  *stores.Stores
@@ -33,8 +33,8 @@ type Monitor struct {
 	known   atomic.Pointer[knownScopes]
 	still   stillScopes
 	waits   lastWaits
-	returns blockedReturns
-	harms   stockWatch
+	returns blockedReselling
+	impacts stockWatch
 	halts   map[int64]bool // the tasks that the log has named
 
 	inherited inheritance
@@ -45,7 +45,7 @@ type Monitor struct {
 	// Only the probe uses the rest. It has its own connections, so that no worker waits for it.
 	prober  *redisstore.Prober
 	redis   *stores.Redis
-	sizes   map[reservation.Scope]probe.KeySizes
+	sizes   map[reservation.Scope]servicehealth.KeySizes
 	rates   map[reservation.Scope]float64   // requests per second
 	after   reservation.Scope               // the last scope measured
 	uneven  map[reservation.Scope]time.Time // by a version's bucket 0: since when only some buckets are sold out
@@ -53,7 +53,7 @@ type Monitor struct {
 	down    map[string]bool                 // by server
 	filling bool                            // a broker's disk was, at the last probe
 	began   time.Time
-	looked  time.Time // the last search for old reports
+	checked time.Time // the last search for old reports
 
 	unsoldRest time.Time // until then, sold-out sales are not searched for cancelled orders
 }
@@ -71,7 +71,7 @@ func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logg
 	}
 	return &Monitor{
 		stores: s, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
-		sizes: map[reservation.Scope]probe.KeySizes{}, rates: map[reservation.Scope]float64{},
+		sizes: map[reservation.Scope]servicehealth.KeySizes{}, rates: map[reservation.Scope]float64{},
 		uneven: map[reservation.Scope]time.Time{}, slow: map[string]int64{}, down: map[string]bool{},
 	}, nil
 }
@@ -89,7 +89,7 @@ func (m *Monitor) StartCounters() {
 		14: {reservation.VerbRelease},
 	} {
 		for _, verb := range verbs {
-			m.metrics.Decided(pass.RowName(row), string(verb), 0)
+			m.metrics.Decided(worker.RowName(row), string(verb), 0)
 		}
 	}
 	m.metrics.DroppedLines(0)
@@ -99,8 +99,8 @@ func (m *Monitor) StartCounters() {
 }
 
 // Decided exports the decisions of a pass.
-func (m *Monitor) Decided(tally *pass.Tally) {
+func (m *Monitor) Decided(tally *worker.Tally) {
 	for decision, n := range tally.Decisions {
-		m.metrics.Decided(pass.RowName(decision.Row), string(decision.Verb), n)
+		m.metrics.Decided(worker.RowName(decision.Row), string(decision.Verb), n)
 	}
 }

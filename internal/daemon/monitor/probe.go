@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -61,13 +61,13 @@ func (m *Monitor) noteDisks(ctx context.Context, health rocketmq.Health) error {
 	return m.stores.Postgres.NoteDisks(ctx, filling)
 }
 
-func mastersAnswer(nodes []probe.RedisNode) bool {
+func mastersAnswer(nodes []servicehealth.RedisNode) bool {
 	masters := 0
 	for _, n := range nodes {
-		if n.Err != nil && n.Role != probe.RoleReplica && n.Role != probe.RoleSentinel {
+		if n.Err != nil && n.Role != servicehealth.RoleReplica && n.Role != servicehealth.RoleSentinel {
 			return false
 		}
-		if n.Err == nil && n.Role == probe.RoleMaster {
+		if n.Err == nil && n.Role == servicehealth.RoleMaster {
 			masters++
 		}
 	}
@@ -96,7 +96,7 @@ func (m *Monitor) postgresClock(ctx context.Context) (time.Duration, error) {
 }
 
 // logNodes logs servers that went down or came back, and new slow log entries. It never resets that log.
-func (m *Monitor) logNodes(nodes []probe.RedisNode) {
+func (m *Monitor) logNodes(nodes []servicehealth.RedisNode) {
 	for _, n := range nodes {
 		log := m.log.With(telemetry.FieldRedisNode, n.Addr)
 		if was := m.down[n.Addr]; was != (n.Err != nil) {
@@ -118,12 +118,12 @@ func (m *Monitor) logNodes(nodes []probe.RedisNode) {
 		}
 	}
 	maps.DeleteFunc(m.down, func(addr string, _ bool) bool {
-		return !slices.ContainsFunc(nodes, func(n probe.RedisNode) bool { return n.Addr == addr })
+		return !slices.ContainsFunc(nodes, func(n servicehealth.RedisNode) bool { return n.Addr == addr })
 	})
 }
 
 // newlySlow is the slowest command since entry seen. A restarted server counts from 0 again.
-func newlySlow(n probe.RedisNode, seen int64) (slowest probe.SlowCommand, ok bool) {
+func newlySlow(n servicehealth.RedisNode, seen int64) (slowest servicehealth.SlowCommand, ok bool) {
 	if n.SlowTotal < seen {
 		seen = 0
 	}
@@ -199,7 +199,7 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 		available[version] = append(available[version], snapshot.Available)
 	}
 	for version, buckets := range available {
-		spread := probe.SpreadOf(buckets)
+		spread := servicehealth.SpreadOf(buckets)
 		s.MostVariance, s.MostSpread = max(s.MostVariance, spread.Variance), max(s.MostSpread, spread.Max-spread.Min)
 		if spread.Min > 0 || spread.Max == 0 {
 			delete(m.uneven, version)
@@ -220,11 +220,11 @@ func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error
 	for _, scope := range scopes {
 		live[scope] = true
 	}
-	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ probe.KeySizes) bool { return !live[scope] })
+	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ servicehealth.KeySizes) bool { return !live[scope] })
 	var errs []error
 	for _, k := range m.redis.KeySizes(ctx, m.turn(scopes)) {
 		if k.Err != nil {
-			if !redisstore.Damaged(k.Err) { // workers and comparisons report damage
+			if !redisstore.Damaged(k.Err) { // workers and reconciliations report damage
 				errs = append(errs, k.Err)
 			}
 			continue
@@ -258,7 +258,7 @@ func (m *Monitor) turn(scopes []reservation.Scope) []reservation.Scope {
 	return next
 }
 
-// sampleWork exports open tasks, open transfers and the last comparisons.
+// sampleWork exports open tasks, open transfers and the last reconciliations.
 func (m *Monitor) sampleWork(ctx context.Context) error {
 	ages, err := m.stores.Postgres.Tasks.Ages(ctx)
 	if err != nil {
@@ -274,11 +274,11 @@ func (m *Monitor) sampleWork(ctx context.Context) error {
 		return err
 	}
 	m.metrics.SetTransfers(pending, oldest)
-	added, withdrawn, err := m.stores.Postgres.SuppliedUnits(ctx)
+	added, withdrawn, err := m.stores.Postgres.AdjustedUnits(ctx)
 	if err != nil {
 		return err
 	}
-	m.metrics.SetSupplied(added, withdrawn)
+	m.metrics.SetAdjusted(added, withdrawn)
 	last, err := m.stores.Postgres.Runs.Last(ctx)
 	if err != nil {
 		return err
@@ -308,10 +308,10 @@ func (m *Monitor) samplePurge(ctx context.Context) error {
 const reportsInterval = time.Hour
 
 // sampleReports exports for how long reports have outlived reconcile.retention:
-// without purge.schedule, all but the routine ones pile up until a person purges.
+// without purge.schedule, all but the routine ones pile up until an operator purges.
 func (m *Monitor) sampleReports(ctx context.Context) error {
 	keep, dir := m.cfg.Reconcile.Retention, m.cfg.Reconcile.ReportDir
-	if keep <= 0 || time.Since(m.looked) < reportsInterval {
+	if keep <= 0 || time.Since(m.checked) < reportsInterval {
 		return nil
 	}
 	late := func(oldest time.Time) time.Duration { return max(time.Since(oldest)-keep, 0) }
@@ -324,7 +324,7 @@ func (m *Monitor) sampleReports(ctx context.Context) error {
 		overdue["postgres"] = late(stored.Oldest)
 	}
 	if dir != "" {
-		files, err := runs.Older(dir, time.Now().Add(-keep))
+		files, err := reconcilerun.Older(dir, time.Now().Add(-keep))
 		if err != nil {
 			return err
 		}
@@ -332,7 +332,7 @@ func (m *Monitor) sampleReports(ctx context.Context) error {
 			overdue["report_dir"] = late(files[0].At)
 		}
 	}
-	m.looked = time.Now()
+	m.checked = time.Now()
 	m.metrics.SetReports(overdue)
 	return nil
 }

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 )
 
 // Samples reads the numbers of every live version, and records those that have changed, for the console's charts.
@@ -20,7 +20,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	scopes := pgstore.ScopesOf(registered)
 	var samples []pgstore.VersionSample
 	waits := m.waits.byScope()
-	tally, answered := pass.NewTally(), true
+	tally, answered := worker.NewTally(), true
 	for i, s := range m.still.snapshots(ctx, registered, m.stores.Redis.Snapshots) { // the buckets of a version follow each other
 		if s.Err != nil || !s.Configured() {
 			tally.Unread(scopes[i], s.Err, redisstore.Damaged(s.Err))

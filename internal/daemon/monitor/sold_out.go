@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -25,7 +25,7 @@ func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.Registe
 		if began.Before(m.unsoldRest) || slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
 			return nil // nothing new is known, so the tasks stay as they are
 		}
-		defer func() { m.unsoldRest = began.Add(min(30*time.Since(began), 5*time.Minute)) }() // a warning that calls nobody must cost little
+		defer func() { m.unsoldRest = began.Add(min(30*time.Since(began), 5*time.Minute)) }() // a warning that notifies nobody must cost little
 		var err error
 		if reports, err = m.unsold(ctx, soldOut(registered, snapshots)); err != nil {
 			return err
@@ -50,13 +50,13 @@ func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.Registe
 	return err
 }
 
-// unsold returns the reports for the versions whose number of unsold units no person has accepted.
+// unsold returns the reports for the versions whose number of unsold units no operator has accepted.
 func (m *Monitor) unsold(ctx context.Context, soldOut map[reservation.VersionID]int64) (reports []reservation.TaskReport, _ error) {
 	const kind = reconcile.CheckCancelledHoldsStock
 	if len(soldOut) == 0 {
 		return nil, nil
 	}
-	units, err := returns.Unsold(ctx, m.stores.Redis, m.stores.Postgres, soldOut)
+	units, err := reselling.Unsold(ctx, m.stores.Redis, m.stores.Postgres, soldOut)
 	if err != nil || len(units) == 0 {
 		return nil, err
 	}

@@ -14,12 +14,12 @@ const (
 	endedFor  = time.Hour       // before a scope may count as still
 	stillKept = 5 * time.Minute // how far metrics and charts may lag for such a scope
 	// alwaysRead is how many scopes a page reads afresh in any case. So a small shop sees no old number, and a large one
-	// notices when Redis is away.
+	// notices when Redis is down.
 	alwaysRead = 200
 )
 
 // stillScopes spares Redis the scopes of ended sales that stand still, which are most scopes of a shop. Nothing is
-// decided from an old reading, and the headline does not judge the numbers of a sale that has ended.
+// decided from an old reading, and the status summary does not judge the numbers of a sale that has ended.
 type stillScopes struct {
 	mu   sync.Mutex
 	last map[reservation.Scope]endedReading
@@ -34,7 +34,7 @@ type endedReading struct {
 // goodForJobs reports whether a job may use the reading in place of a new one.
 func (e endedReading) goodForJobs() bool { return e.still && time.Since(e.at) < stillKept }
 
-// goodForPages allows more, so that a job has mostly renewed a reading before a person would have to wait for that.
+// goodForPages allows more, so that a job has mostly renewed a reading before an operator would have to wait for that.
 func (e endedReading) goodForPages() bool {
 	return time.Since(e.at) < time.Minute || e.still && time.Since(e.at) < 2*stillKept
 }

@@ -13,7 +13,7 @@ import (
 // noteUnreleased takes an early check's counts of expired reservations. If they have fallen, the stored unsold
 // units are corrected at once: they would otherwise outlast the halt that explained them, and notify.
 func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
-	w := &m.harms
+	w := &m.impacts
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.expired = seen.Unreleased
@@ -31,7 +31,7 @@ func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
 		return nil
 	}
 	w.stored.Unsold = unsold
-	return m.stores.Postgres.NoteStockHarms(ctx, w.stored)
+	return m.stores.Postgres.NoteStockImpact(ctx, w.stored)
 }
 
 // expiredWithoutClaim ignores where the messages are: a message that leaves the queue, or cannot be read, frees no unit.
@@ -47,7 +47,7 @@ func expiredWithoutClaim(seen fencer.Seen) map[reservation.VersionID]int64 {
 	return counts
 }
 
-func stillUnsold(measured []pgstore.SaleHarm, before, now map[reservation.VersionID]int64) (unsold []pgstore.SaleHarm) {
+func stillUnsold(measured []pgstore.SaleImpact, before, now map[reservation.VersionID]int64) (unsold []pgstore.SaleImpact) {
 	for _, h := range measured {
 		gone := min(max(before[h.Sale]-now[h.Sale], 0), h.Expired)
 		h.Units -= gone

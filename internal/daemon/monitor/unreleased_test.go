@@ -4,21 +4,21 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAUnitStaysUnsoldUntilItsReservationHasAClaim(t *testing.T) {
 	scope := reservation.Scope{ActivityID: "1", SKUID: "2", Version: 1}
-	count := func(unanswered ...pass.Unanswered) map[reservation.VersionID]int64 {
+	count := func(unanswered ...worker.Unanswered) map[reservation.VersionID]int64 {
 		for i := range unanswered {
 			unanswered[i].SeenAtMS = unanswered[i].ExpiresAtMS + 1
 		}
-		return expiredWithoutClaim(fencer.Seen{Unanswered: map[reservation.Scope][]pass.Unanswered{scope: unanswered}})
+		return expiredWithoutClaim(fencer.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: unanswered}})
 	}
-	measured := []pgstore.SaleHarm{{Sale: scope.VersionID(), Units: 1, Expired: 1}}
-	states := []pass.Unanswered{{Queued: true}, {Consumed: true}, {Unread: true}, {}}
+	measured := []pgstore.SaleImpact{{Sale: scope.VersionID(), Units: 1, Expired: 1}}
+	states := []worker.Unanswered{{Queued: true}, {Consumed: true}, {Unread: true}, {}}
 	for _, before := range states {
 		if unsold := stillUnsold(measured, count(before), count()); len(unsold) != 0 {
 			t.Errorf("%+v, then claimed: %+v, want no unsold unit", before, unsold)
@@ -34,12 +34,12 @@ func TestAUnitStaysUnsoldUntilItsReservationHasAClaim(t *testing.T) {
 func TestAnIncompleteCheckDoesNotHideALaterDecrease(t *testing.T) {
 	sale := reservation.VersionID{ActivityID: "1", SKUID: "2", Version: 1}
 	var m Monitor
-	m.harms.stored.Unsold = []pgstore.SaleHarm{{Sale: sale, Units: 24, Expired: 24}}
-	m.harms.waiting = map[reservation.VersionID]int64{sale: 24}
+	m.impacts.stored.Unsold = []pgstore.SaleImpact{{Sale: sale, Units: 24, Expired: 24}}
+	m.impacts.waiting = map[reservation.VersionID]int64{sale: 24}
 	if err := m.noteUnreleased(t.Context(), fencer.Seen{Complete: false}); err != nil {
 		t.Fatal(err)
 	}
-	if unsold := stillUnsold(m.harms.stored.Unsold, m.harms.waiting, nil); len(unsold) != 0 {
+	if unsold := stillUnsold(m.impacts.stored.Unsold, m.impacts.waiting, nil); len(unsold) != 0 {
 		t.Errorf("after every buyer has a claim: %+v, want no unsold unit", unsold)
 	}
 }
@@ -47,13 +47,13 @@ func TestAnIncompleteCheckDoesNotHideALaterDecrease(t *testing.T) {
 func TestADecreaseDuringIncompleteChecksIsNotSubtractedTwice(t *testing.T) {
 	scope := reservation.Scope{ActivityID: "1", SKUID: "2", Version: 1}
 	var m Monitor
-	m.harms.waiting = map[reservation.VersionID]int64{scope.VersionID(): 100}
-	seen := fencer.Seen{Unanswered: map[reservation.Scope][]pass.Unanswered{scope: make([]pass.Unanswered, 24)}}
+	m.impacts.waiting = map[reservation.VersionID]int64{scope.VersionID(): 100}
+	seen := fencer.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: make([]worker.Unanswered, 24)}}
 	if err := m.noteUnreleased(t.Context(), seen); err != nil {
 		t.Fatal(err)
 	}
-	measured := []pgstore.SaleHarm{{Sale: scope.VersionID(), Units: 24, Expired: 24}}
-	if unsold := stillUnsold(measured, m.harms.waiting, expiredWithoutClaim(seen)); len(unsold) != 1 || unsold[0].Units != 24 {
+	measured := []pgstore.SaleImpact{{Sale: scope.VersionID(), Units: 24, Expired: 24}}
+	if unsold := stillUnsold(measured, m.impacts.waiting, expiredWithoutClaim(seen)); len(unsold) != 1 || unsold[0].Units != 24 {
 		t.Errorf("got %+v, want 24 unsold units", unsold)
 	}
 }

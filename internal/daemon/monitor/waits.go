@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,9 +30,9 @@ type lastWaits struct {
 	quietAt time.Time // when "nobody waits" was last stored; zero if something else was stored since
 }
 
-// Looked exports and stores what a look at the buyers has seen, and ends the tasks whose cause has gone.
-// A look that missed some buyers may say that others wait, but never that nobody does.
-func (m *Monitor) Looked(ctx context.Context, began time.Time, seen fencer.Seen, policy reservation.Policy) error {
+// RecordCheck exports and stores what a look at the buyers has seen, and ends the tasks whose cause has gone.
+// A check that missed some buyers may say that others wait, but never that nobody does.
+func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.Seen, policy reservation.Policy) error {
 	if err := m.countHalted(ctx, &seen); err != nil {
 		m.metrics.WaitsUnknown()
 		return err
@@ -53,12 +53,12 @@ func (m *Monitor) Looked(ctx context.Context, began time.Time, seen fencer.Seen,
 	return errors.Join(err, m.resolveAnswered(ctx, began.Add(-fencer.CountedFrom(policy)), seen))
 }
 
-func (m *Monitor) noteWaits(ctx context.Context, waits pass.Waits) error {
+func (m *Monitor) noteWaits(ctx context.Context, waits worker.Waits) error {
 	last := &m.waits
 	last.mu.Lock()
 	last.scopes, last.at = waits.Scopes, time.Now()
 	last.mu.Unlock()
-	quiet := len(waits.Waits)+waits.Declined+waits.Delivered == 0 && !slices.ContainsFunc(waits.Groups, func(g pass.Group) bool { return g.Absent })
+	quiet := len(waits.Waits)+waits.Declined+waits.Delivered == 0 && !slices.ContainsFunc(waits.Groups, func(g worker.Group) bool { return g.Absent })
 	if quiet && time.Since(last.quietAt) < renewAfter {
 		return nil
 	}
@@ -71,10 +71,10 @@ func (m *Monitor) noteWaits(ctx context.Context, waits pass.Waits) error {
 }
 
 // bounded keeps the first n waits, and sums up the others by cause alone. Such a sum counts for every sale.
-func bounded(all []pass.Wait, n int) []pass.Wait {
+func bounded(all []worker.Wait, n int) []worker.Wait {
 	kept := slices.Clone(all[:min(len(all), n)])
 	for _, w := range all[len(kept):] {
-		i := slices.IndexFunc(kept[n:], func(sum pass.Wait) bool { return sum.Cause == w.Cause && sum.Why == w.Why && sum.Group == w.Group })
+		i := slices.IndexFunc(kept[n:], func(sum worker.Wait) bool { return sum.Cause == w.Cause && sum.Why == w.Why && sum.Group == w.Group })
 		if w.Sale = (reservation.VersionID{}); i < 0 {
 			kept = append(kept, w)
 		} else {
@@ -95,7 +95,7 @@ func longest(all map[string]time.Duration, n int) map[string]time.Duration {
 	return kept
 }
 
-// byScope returns the longest wait of a buyer in each scope, unless the last look is old.
+// byScope returns the longest wait of a buyer in each scope, unless the last check is old.
 func (w *lastWaits) byScope() map[string]time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -105,7 +105,7 @@ func (w *lastWaits) byScope() map[string]time.Duration {
 	return w.scopes
 }
 
-// resolveAnswered ends the tasks of outages for which no buyer waits any more. The look has covered the reservations
+// resolveAnswered ends the tasks of outages for which no buyer waits any more. The check has covered the reservations
 // that were made until covered, and so all that a task reported by then can be about.
 func (m *Monitor) resolveAnswered(ctx context.Context, covered time.Time, seen fencer.Seen) error {
 	waiting := map[string]map[reservation.Scope]bool{reservation.TaskSendBlocked: seen.Unsent, reservation.TaskEvidenceStuck: seen.Stuck}

@@ -36,8 +36,8 @@ type alert struct {
 // https://prometheus.io/docs/alerting/latest/alerts_api
 func alertmanager(to config.Alertmanager, member int) channel {
 	return channel{
-		name: "alertmanager", client: newClient(callTimeout, nil), refresh: alertRefresh,
-		write: func(c call) request {
+		name: "alertmanager", client: newClient(notificationTimeout, nil), refresh: alertRefresh,
+		write: func(c notification) request {
 			members := to.Members()
 			address := members[member%len(members)] // the file may have fewer by now
 			if u, err := url.Parse(address); err == nil && !strings.HasSuffix(u.Path, alertsPath) {
@@ -45,12 +45,12 @@ func alertmanager(to config.Alertmanager, member int) channel {
 			}
 			return request{url: address, body: encode(c.alerts(time.Now()))}
 		},
-		refuses: func(_ call, answer codes) bool { return answer.ofChatService() },
+		refuses: func(_ notification, answer codes) bool { return answer.ofChatService() },
 	}
 }
 
 // alerts are the troubles that last, and those that have lately ended.
-func (c call) alerts(now time.Time) []alert {
+func (c notification) alerts(now time.Time) []alert {
 	if c.test {
 		return []alert{c.alert(map[string]string{"alertname": "SeckillTest", "severity": "warning"}, c.lines()[0], nil, now, now.Add(testLifetime))}
 	}
@@ -59,7 +59,7 @@ func (c call) alerts(now time.Time) []alert {
 
 // overLately returns the ended alerts that are still to be repeated. Alertmanager keeps the later of two ends unless
 // the new one has passed by its own clock, so it asks its clients to repeat them.
-func (c call) overLately(now time.Time) map[string]alert {
+func (c notification) overLately(now time.Time) map[string]alert {
 	over, firing := c.alertsOf(c.before, now), c.alertsOf(c.situation, now)
 	maps.Copy(over, c.over)
 	maps.DeleteFunc(over, func(labels string, a alert) bool {
@@ -73,7 +73,7 @@ func (c call) overLately(now time.Time) map[string]alert {
 func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
 	all := map[string]alert{}
 	var lines []string
-	for _, line := range in.headline.Lines() {
+	for _, line := range in.summary.Lines() {
 		lines = append(lines, plain(texts.Sentences(line.Short, line.Detail).In(s.language)))
 	}
 	for _, r := range in.troubles {

@@ -46,7 +46,7 @@ func startAlertmanager(t *testing.T, receiver string) (url string) {
 	return "http://" + address
 }
 
-func TestSlowAlertmanagerPassesCallsOn(t *testing.T) {
+func TestSlowAlertmanagerForwardsNotifications(t *testing.T) {
 	t.Parallel()
 	var passedOn sync.Map
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -83,10 +83,10 @@ func TestSlowAlertmanagerPassesCallsOn(t *testing.T) {
 
 	var letters atomic.Value
 	letters.Store("w")
-	caller := NewCaller(CallerOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
-	caller.read = func(context.Context) reading { return readingOf(letters.Load().(string)) }
+	notifier := NewNotifier(NotifierOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+	notifier.read = func(context.Context) reading { return readingOf(letters.Load().(string)) }
 	var running sync.WaitGroup
-	running.Go(func() { caller.Run(t.Context()) })
+	running.Go(func() { notifier.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 	passes("firing SeckillNeedsYou warning w")
 	if said, _ := passedOn.Load("firing SeckillNeedsYou warning w"); !strings.HasPrefix(said.(string), "https://ops.example.com/ seen:w") {

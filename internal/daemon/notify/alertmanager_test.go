@@ -37,17 +37,17 @@ func TestEveryMemberOfAClusterLearnsOfTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, members := config.Default(), &lateMembers{fired: map[string]bool{}, ended: map[string]bool{}}
 		c.Notify.Alertmanager.URL = "http://ann:a,b@one.invalid, http://two.invalid"
-		caller := NewCaller(CallerOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
-		for _, ch := range caller.channels {
+		notifier := NewNotifier(NotifierOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+		for _, ch := range notifier.channels {
 			ch.client.Transport = members
 		}
 		began := time.Now()
-		caller.read = func(context.Context) reading {
+		notifier.read = func(context.Context) reading {
 			return readingOf(map[bool]string{true: "h"}[time.Since(began) < time.Minute])
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 		defer cancel()
-		caller.Run(ctx)
+		notifier.Run(ctx)
 		if len(members.fired) != 2 || !members.ended["one.invalid"] || !members.ended["two.invalid"] || time.Since(members.last) < 10*time.Minute {
 			t.Errorf("fired %v, ended %v, last request %s ago", members.fired, members.ended, time.Since(members.last))
 		}

@@ -36,18 +36,18 @@ const (
 type object = map[string]any
 
 // chat is a channel on the internet, which many servers reach only through the proxy that HTTPS_PROXY names.
-func chat(name string, gap time.Duration, write func(call) request, refuses func(call, codes) bool) channel {
-	return channel{name: name, client: newClient(callTimeout, http.ProxyFromEnvironment), gap: gap, write: write, refuses: refuses}
+func chat(name string, gap time.Duration, write func(notification) request, refuses func(notification, codes) bool) channel {
+	return channel{name: name, client: newClient(notificationTimeout, http.ProxyFromEnvironment), gap: gap, write: write, refuses: refuses}
 }
 
 // lacksErrCodeZero also minds an answer without a code: then the URL leads to something else.
-func lacksErrCodeZero(_ call, answer codes) bool {
+func lacksErrCodeZero(_ notification, answer codes) bool {
 	return answer.ErrCode == nil || refuses(answer.ErrCode)
 }
 
 // https://open.dingtalk.com/document/group/custom-robot-access
 func dingTalk(to config.SignedRobot) channel {
-	return chat("dingtalk", slowChatPause, func(c call) request {
+	return chat("dingtalk", slowChatPause, func(c notification) request {
 		r := request{
 			url: to.URLFile.Current(to.URL), secret: to.SecretFile.Current(to.Secret),
 			body: encode(object{"msgtype": "text", "text": object{"content": c.text(chatLength)}}),
@@ -65,7 +65,7 @@ func dingTalk(to config.SignedRobot) channel {
 
 // https://open.feishu.cn/document/client-docs/bot-v3/add-custom-bot
 func feishu(to config.SignedRobot) channel {
-	return chat("feishu", fastChatPause, func(c call) request {
+	return chat("feishu", fastChatPause, func(c notification) request {
 		body := object{"msg_type": "text", "content": object{"text": c.text(chatLength)}}
 		secret := to.SecretFile.Current(to.Secret)
 		if secret != "" {
@@ -73,7 +73,7 @@ func feishu(to config.SignedRobot) channel {
 			body["timestamp"], body["sign"] = now, digest(now+"\n"+secret, "") // here the text is the key
 		}
 		return request{url: to.URLFile.Current(to.URL), secret: secret, body: encode(body)}
-	}, func(_ call, answer codes) bool {
+	}, func(_ notification, answer codes) bool {
 		code := cmp.Or(answer.Code, answer.StatusCode)
 		return code == nil || refuses(code)
 	})
@@ -81,16 +81,16 @@ func feishu(to config.SignedRobot) channel {
 
 // https://developer.work.weixin.qq.com/document/path/91770
 func weCom(to config.Robot) channel {
-	return chat("wecom", slowChatPause, func(c call) request {
+	return chat("wecom", slowChatPause, func(c notification) request {
 		return request{url: to.URLFile.Current(to.URL), body: encode(object{"msgtype": "text", "text": object{"content": c.text(weComLength)}})}
 	}, lacksErrCodeZero)
 }
 
 // https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks
 func slack(to config.Robot) channel {
-	return chat("slack", fastChatPause, func(c call) request {
+	return chat("slack", fastChatPause, func(c notification) request {
 		return request{url: to.URLFile.Current(to.URL), body: encode(object{"text": c.text(chatLength), "mrkdwn": false, "unfurl_links": false})}
-	}, func(_ call, answer codes) bool { return answer.ofChatService() }) // Slack itself refuses by status
+	}, func(_ notification, answer codes) bool { return answer.ofChatService() }) // Slack itself refuses by status
 }
 
 func digest(key, text string) string {
@@ -102,8 +102,8 @@ func digest(key, text string) string {
 // keyword begins every chat message. Robots that are secured by a keyword take only messages that have it.
 const keyword = "[seckill] "
 
-// text is the call as a chat message of at most limit bytes. The longest lines give way, and the link stays whole.
-func (c call) text(limit int) string {
+// text is the notification as a chat message of at most limit bytes. The longest lines give way, and the link stays whole.
+func (c notification) text(limit int) string {
 	lines := c.lines()
 	last := c.link()
 	if last == "" {

@@ -18,7 +18,7 @@ func onLoopback(t *testing.T, h http.Handler) config.Config {
 	t.Helper()
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	return calling(server.URL)
+	return notifying(server.URL)
 }
 
 func TestEachServiceTakesItsFormat(t *testing.T) {
@@ -60,17 +60,17 @@ func TestAnAnswerWithoutACodeIsNoDeliveryAndShowsNoToken(t *testing.T) {
 	}
 }
 
-func TestALongCallFitsAndKeepsItsHaltsAndItsLink(t *testing.T) {
+func TestALongNotificationFitsAndKeepsItsHaltsAndItsLink(t *testing.T) {
 	t.Parallel()
 	s := newServices()
 	c := onLoopback(t, s)
 	long := texts.Verbatim(strings.Repeat(`库存"<&`, 3000))
-	in := situation{level: inspect.Bad, headline: inspect.Headline{Selling: inspect.Line{Short: long}, Money: inspect.Line{Short: long}, Next: inspect.Line{Short: long}}}
+	in := situation{level: inspect.Bad, summary: inspect.StatusSummary{Selling: inspect.Line{Short: long}, Money: inspect.Line{Short: long}, Next: inspect.Line{Short: long}}}
 	for i := range 100 {
 		in.troubles = append(in.troubles, record{Trouble: inspect.Trouble{Key: fmt.Sprintf("%03d", i), Title: texts.Sentences(texts.Verbatim(strconv.Itoa(i)), long), Halt: 1}})
 	}
 	for _, ch := range channelsOf(c.Notify, false) {
-		answer := ch.send(t.Context(), call{situation: in, sender: senderOf(c)})
+		answer := ch.send(t.Context(), notification{situation: in, sender: senderOf(c)})
 		if ch.client.CloseIdleConnections(); answer.Result != Delivered {
 			t.Fatalf("%s: %s", ch.name, answer)
 		}

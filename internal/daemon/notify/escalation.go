@@ -37,7 +37,7 @@ func (e *extent) observe(affected map[string]int64) {
 	}
 	e.peak = larger(e.peak, affected)
 	e.polls++
-	if e.polls < looksToKeep {
+	if e.polls < pollsToKeep {
 		return
 	}
 	for activity, n := range e.reported {
@@ -75,8 +75,8 @@ func total(affected map[string]int64) (sum int64) {
 // notification, and the pause before the next doubles each time.
 func (w *watch) escalate(began bool) bool {
 	w.quiet++
-	if w.quiet > 2*looksToKeep || len(w.now.troubles) == 0 {
-		w.pause = looksToEnd
+	if w.quiet > 2*pollsToKeep || len(w.now.troubles) == 0 {
+		w.pause = pollsToEnd
 	}
 	if began {
 		w.quiet = 0
@@ -85,7 +85,7 @@ func (w *watch) escalate(began bool) bool {
 	var spread []*record
 	outage := w.inOutage()
 	for _, known := range w.records {
-		if !known.since.IsZero() && known.missed == 0 && known.extent.exceeded >= looksToBegin && (!outage || known.newsInOutage()) {
+		if !known.since.IsZero() && known.missed == 0 && known.extent.exceeded >= pollsToBegin && (!outage || known.newsInOutage()) {
 			spread = append(spread, known)
 		}
 	}
@@ -96,7 +96,7 @@ func (w *watch) escalate(began bool) bool {
 		known.extent.report(known.Affected)
 		known.escalation++
 	}
-	w.quiet, w.pause = 0, min(2*w.pause, looksToKeep)
+	w.quiet, w.pause = 0, min(2*w.pause, pollsToKeep)
 	return true
 }
 

@@ -16,13 +16,13 @@ type counts = map[string]int64
 func polls(n int, affected counts) []counts { return slices.Repeat([]counts{affected}, n) }
 
 // notified returns the notifications about one incident that has these counts, poll by poll.
-func notified(script ...[]counts) (sent []call) {
+func notified(script ...[]counts) (sent []notification) {
 	w := watch{records: map[string]*record{}}
-	next := call{sender: sender{language: texts.English}, before: situation{level: inspect.Good}}
+	next := notification{sender: sender{language: texts.English}, before: situation{level: inspect.Good}}
 	for _, affected := range slices.Concat(script...) {
 		r := readingOf("b")
 		r.troubles[0].Affected = affected
-		next.situation = w.look(r, true)
+		next.situation = w.poll(r, true)
 		if next.news() {
 			sent = append(sent, next)
 		}
@@ -39,7 +39,7 @@ func TestAnIncidentThatSpreadsNotifiesAgain(t *testing.T) {
 		creeping = append(creeping, polls(4, counts{strconv.Itoa(activity): 1})...)
 	}
 	for name, c := range map[string]struct {
-		sent []call
+		sent []notification
 		want int
 	}{
 		"another activity":         {notified(one, two), 2},
@@ -72,9 +72,9 @@ func TestAnEscalationNamesTheActivitiesAndIsANewAlert(t *testing.T) {
 func TestBuyersWhoMoveToTheNextHaltAreNoEscalation(t *testing.T) {
 	t.Parallel()
 	w := watch{records: map[string]*record{}}
-	w.look(reading{troubles: []inspect.Trouble{{Key: "1", Halt: 1, Affected: counts{"a": 2000}}, {Key: "2", Halt: 2, Affected: counts{"a": 20}}}}, true)
+	w.poll(reading{troubles: []inspect.Trouble{{Key: "1", Halt: 1, Affected: counts{"a": 2000}}, {Key: "2", Halt: 2, Affected: counts{"a": 20}}}}, true)
 	for range 50 {
-		w.look(reading{troubles: []inspect.Trouble{{Key: "2", Halt: 2, Affected: counts{"a": 1980}}}}, true)
+		w.poll(reading{troubles: []inspect.Trouble{{Key: "2", Halt: 2, Affected: counts{"a": 1980}}}}, true)
 	}
 	if n := w.records["2"].escalation; n != 0 {
 		t.Errorf("%d escalations", n)

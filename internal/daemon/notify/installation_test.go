@@ -24,7 +24,7 @@ func TestAlertLabelsDifferBetweenInstallationsOnly(t *testing.T) {
 		if c.Notify.Alertmanager.Installation, err = DefaultInstallation(t.Context(), c, store); err != nil {
 			t.Fatal(err)
 		}
-		return testCall(c).alerts(time.Now())[0].Labels["installation"]
+		return testNotification(c).alerts(time.Now())[0].Labels["installation"]
 	}
 	stack := stacktest.Shared(t)
 	url := stacktest.EmptyDatabase(t, stack)

@@ -23,20 +23,20 @@ const robotSecret = "SEC0123456789abcdef"
 // services stands in for the four chat services. Each refuses what its documentation says that it refuses, in its own way.
 type services struct {
 	mu       sync.Mutex
-	away     map[string]bool
+	down     map[string]bool
 	taken    map[string][]string
 	takenAt  map[string][]time.Time
 	refusals []string
 }
 
 func newServices() *services {
-	return &services{away: map[string]bool{}, taken: map[string][]string{}, takenAt: map[string][]time.Time{}}
+	return &services{down: map[string]bool{}, taken: map[string][]string{}, takenAt: map[string][]time.Time{}}
 }
 
 var chatServices = []string{"dingtalk", "feishu", "wecom", "slack"}
 
-// calling is a configuration with all four at an address.
-func calling(base string) config.Config {
+// notifying is a configuration with all four at an address.
+func notifying(base string) config.Config {
 	c := config.Default()
 	c.Admin.PublicURL = "https://ops.example.com/seckill"
 	c.Notify.DingTalk = config.SignedRobot{Robot: config.Robot{URL: base + "/dingtalk?access_token=t0kent0ken"}, Secret: robotSecret}
@@ -51,10 +51,10 @@ func (s *services) messages(service string) []string {
 	return slices.Clone(s.taken[service])
 }
 
-func (s *services) setAway(service string, away bool) {
+func (s *services) setDown(service string, down bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.away[service] = away
+	s.down[service] = down
 }
 
 // RoundTrip serves without a socket, for tests with a clock of their own.
@@ -68,7 +68,7 @@ func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	name := strings.Split(r.URL.Path, "/")[1]
-	if s.away[name] {
+	if s.down[name] {
 		w.WriteHeader(http.StatusBadGateway)
 		return
 	}

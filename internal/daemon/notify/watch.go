@@ -9,28 +9,28 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 )
 
-// Times, counted in looks at the headline. A look takes place every five seconds, by default.
+// Times, counted in looks at the status summary. A poll takes place every five seconds, by default.
 const (
-	looksToBegin = 3   // a pause for a roll, or a quick failover, is shorter
-	looksToDoubt = 24  // for a harm that merely cannot be ruled out
-	looksToEnd   = 12  // without the trouble
-	looksToKeep  = 120 // a trouble that returns within so many is one that flaps, and ends more slowly
+	pollsToBegin = 3   // a pause for a roll, or a quick failover, is shorter
+	pollsToDoubt = 24  // for a harm that merely cannot be ruled out
+	pollsToEnd   = 12  // without the trouble
+	pollsToKeep  = 120 // a trouble that returns within so many is one that flaps, and ends more slowly
 )
 
-// badKey is the key of the trouble that the headline is bad, whatever makes it so.
+// badKey is the key of the trouble that the status summary is bad, whatever makes it so.
 const badKey = "bad"
 
-// reading is one look at the headline.
+// reading is one look at the status summary.
 type reading struct {
-	Headline inspect.Headline
-	troubles []inspect.Trouble
+	StatusSummary inspect.StatusSummary
+	troubles      []inspect.Trouble
 }
 
 // record is what the watch knows of one trouble.
 type record struct {
 	inspect.Trouble
 
-	met    time.Time // when the first of the looks that are counted in seen took place
+	met    time.Time // when the first of the polls that are counted in seen took place
 	since  time.Time // when it was found to last; zero while it does not count
 	told   bool      // it counts, or has counted
 	seen   int       // looks that found it, since it last was over
@@ -41,12 +41,12 @@ type record struct {
 	escalation int    // how often it was reported again for having spread
 }
 
-// situation is what people should know.
+// situation is what operators should know.
 type situation struct {
 	level     string
 	troubles  []record // those that count, by key
-	headline  inspect.Headline
-	faultless bool      // the headline shows no trouble other than reminders
+	summary   inspect.StatusSummary
+	faultless bool      // the status summary shows no trouble other than reminders
 	changedAt time.Time // when a trouble last began or ended
 }
 
@@ -60,20 +60,20 @@ func (s situation) find(key string) (_ record, found bool) {
 
 // watch turns readings into a situation that does not flap.
 type watch struct {
-	every   time.Duration // the pause between two looks
+	every   time.Duration // the pause between two polls
 	records map[string]*record
 	now     situation
 	quiet   int // polls since a trouble last began or escalated
 	pause   int // polls between that and the next escalation
 }
 
-// look takes in a reading. Unless onDuty, it only follows the known troubles to their end.
-func (w *watch) look(r reading, onDuty bool) situation {
+// poll takes in a reading. Unless onDuty, it only follows the known troubles to their end.
+func (w *watch) poll(r reading, onDuty bool) situation {
 	found := map[string]inspect.Trouble{}
 	for _, t := range r.troubles {
 		found[t.Key] = t
 	}
-	if r.Headline.Level == inspect.Bad && slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Doubt && !t.Reminder }) {
+	if r.StatusSummary.Level == inspect.Bad && slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Doubt && !t.Reminder }) {
 		found[badKey] = inspect.Trouble{Key: badKey}
 	}
 	ended := w.miss(r, found)
@@ -94,9 +94,9 @@ func (w *watch) look(r reading, onDuty bool) situation {
 	if began || ended {
 		w.now.changedAt = time.Now()
 	}
-	// A call that is late must not show the good moment of a trouble that flaps.
+	// A notification that is late must not show the good moment of a trouble that flaps.
 	if began || ended || !slices.ContainsFunc(w.now.troubles, func(known record) bool { return known.missed > 0 }) {
-		w.now.headline = r.Headline
+		w.now.summary = r.StatusSummary
 		w.now.faultless = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
 	}
 	return w.now
@@ -113,7 +113,7 @@ func (w *watch) miss(r reading, found map[string]inspect.Trouble) (ended bool) {
 		switch _, there := found[key]; {
 		case there:
 			continue
-		case r.Headline.PostgresAway: // what it knows is unknown, and not over
+		case r.StatusSummary.PostgresDown: // what it knows is unknown, and not over
 			continue
 		}
 		known.missed++
@@ -121,17 +121,17 @@ func (w *watch) miss(r reading, found map[string]inspect.Trouble) (ended bool) {
 			ended = ended || !known.since.IsZero()
 			known.since, known.seen = time.Time{}, 0
 		}
-		if known.missed >= max(known.calm, looksToKeep) {
+		if known.missed >= max(known.calm, pollsToKeep) {
 			delete(w.records, key)
 		}
 	}
 	return ended
 }
 
-// inOutage reports whether a service is away, or was until a moment ago.
+// inOutage reports whether a service is down, or was until a moment ago.
 func (w *watch) inOutage() bool {
 	for _, known := range w.records {
-		if known.Outage && (known.missed == 0 || known.told && known.missed < looksToEnd) {
+		if known.Outage && (known.missed == 0 || known.told && known.missed < pollsToEnd) {
 			return true
 		}
 	}
@@ -142,7 +142,7 @@ func (w *watch) inOutage() bool {
 func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool) {
 	var fresh []*record
 	for key, t := range found {
-		known := cmp.Or(w.records[key], &record{calm: looksToEnd})
+		known := cmp.Or(w.records[key], &record{calm: pollsToEnd})
 		w.records[key] = known
 		known.found(t)
 		if known.since.IsZero() && onDuty {
@@ -154,7 +154,7 @@ func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool)
 	if !slices.ContainsFunc(fresh, w.due) {
 		return false
 	}
-	for _, known := range fresh { // the call names all of them, so they need none of their own
+	for _, known := range fresh { // the notification names all of them, so they need none of their own
 		known.since, known.told = time.Now(), true
 		known.extent, known.escalation = extent{}, 0
 		known.extent.report(known.Affected)
@@ -165,13 +165,13 @@ func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool)
 // newsInOutage is false for what an outage causes, such as waiting buyers and tasks. That is news only if it outlasts the outage.
 func (r *record) newsInOutage() bool { return r.Outage || r.Halt != 0 || r.Money || r.Key == badKey }
 
-// found counts a look that has found the trouble.
+// found counts a poll that has found the trouble.
 func (r *record) found(t inspect.Trouble) {
 	if r.told {
-		r.calm = max(r.calm, min(r.missed, looksToKeep)+looksToEnd)
+		r.calm = max(r.calm, min(r.missed, pollsToKeep)+pollsToEnd)
 	}
 	continues := t.Halt >= r.Halt && t.Halt <= max(r.Halt, r.LastHalt) // one of its known tasks is still open
-	if !continues && t.Halt > 0 && r.Halt > 0 {                        // the same scope is halted anew
+	if !continues && t.Halt > 0 && r.Halt > 0 {                        // the same scope is halted again
 		r.since = time.Time{}
 	}
 	if r.seen == 0 || t.Doubt && r.missed > 0 {
@@ -186,7 +186,7 @@ func (r *record) found(t inspect.Trouble) {
 // service hangs.
 func (w *watch) due(r *record) bool {
 	if r.Doubt {
-		return time.Since(r.met) >= looksToDoubt*w.every
+		return time.Since(r.met) >= pollsToDoubt*w.every
 	}
-	return r.Halt != 0 || r.seen >= looksToBegin
+	return r.Halt != 0 || r.seen >= pollsToBegin
 }

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -44,7 +44,7 @@ type WebhookOptions struct {
 // Limits of one poll.
 const (
 	maxKnown  = 10_000 // unresolved tasks that are looked at, and ends that wait for the receiver
-	maxQueued = 100    // events that are posted before the next look
+	maxQueued = 100    // events that are posted before the next poll
 )
 
 // Webhook posts each new task. It polls the tasks in PostgreSQL, so an outage of the receiver loses nothing. Delivery is
@@ -56,7 +56,7 @@ type Webhook struct {
 	delivered map[int64]Task // of those that are unresolved
 	ended     map[int64]Task // delivered and resolved since, while the end is still to be posted
 	paused    map[int64]*pause
-	away      pause // of the receiver as a whole
+	down      pause // of the receiver as a whole
 	misfit    rate.Sometimes
 }
 
@@ -73,7 +73,7 @@ func NewWebhook(o WebhookOptions) *Webhook {
 func (w *Webhook) Run(ctx context.Context) {
 	defer w.client.CloseIdleConnections()
 	repeat(ctx, w.o.Settings.Every, func() {
-		if w.away.lasts() {
+		if w.down.lasts() {
 			return
 		}
 		events, err := w.due(ctx)
@@ -90,7 +90,7 @@ func (w *Webhook) Run(ctx context.Context) {
 
 // due returns the events that are not delivered yet: halts, other tasks, and then the ends.
 func (w *Webhook) due(ctx context.Context) (events []Event, err error) {
-	ids, err := w.o.Tasks.UnresolvedIDs(ctx, maxKnown, kind.Where(kind.Traits.Halts)...)
+	ids, err := w.o.Tasks.UnresolvedIDs(ctx, maxKnown, taskkind.Where(taskkind.Traits.Halts)...)
 	if err != nil {
 		return nil, err
 	}
@@ -165,10 +165,10 @@ func (w *Webhook) deliver(ctx context.Context, e Event) bool {
 		}
 	} else {
 		w.o.Delivered(Failed)
-		if w.away.failures == 0 { // one line, however long it is away
+		if w.down.failures == 0 { // one line, however long it is down
 			w.o.Log.Warn("the webhook is failing; tasks are delivered once it recovers", "error", answer.String())
 		}
-		w.away.extend(w.o.BackoffMin, w.o.BackoffMax)
+		w.down.extend(w.o.BackoffMin, w.o.BackoffMax)
 	}
 	p.extend(w.o.BackoffMin, w.o.BackoffMax)
 	return refused
@@ -187,9 +187,9 @@ func (w *Webhook) taken(e Event, answer Answer) {
 				"move the address from notify.webhook.url to the url of notify.dingtalk, notify.feishu or notify.wecom", "answer", answer.String())
 		})
 	}
-	if w.away.failures > 0 {
-		w.o.Log.Info("the webhook takes tasks again", "failures", w.away.failures)
-		w.away = pause{}
+	if w.down.failures > 0 {
+		w.o.Log.Info("the webhook takes tasks again", "failures", w.down.failures)
+		w.down = pause{}
 	}
 	w.o.Delivered(Delivered)
 }
@@ -203,7 +203,7 @@ const (
 	EventHalt       = "halt_opened" // the task holds back releases or returns
 	EventTaskClosed = "task_closed"
 	EventHaltClosed = "halt_closed"
-	EventHeadline   = "headline_changed"
+	EventSummary    = "headline_changed"
 	EventTest       = "test" // of `reconciler notify test`
 )
 
@@ -238,11 +238,11 @@ type endEvent struct {
 	Task Task `json:"task"`
 }
 
-// HeadlineEvent is the body of a call, or of a test.
-type HeadlineEvent struct {
+// SummaryEvent is the body of a notification, or of a test.
+type SummaryEvent struct {
 	Envelope
 
-	Headline Headline `json:"headline"`
+	StatusSummary StatusSummary `json:"headline"`
 }
 
 // Task is the task that an event announces.
@@ -257,9 +257,9 @@ type Task struct {
 	LastSeenAt  time.Time `json:"last_seen_at"`
 }
 
-// Headline is a call, as the webhook gets it.
-type Headline struct {
-	Level string   `json:"level"` // good once nothing calls for a person
+// StatusSummary is a notification, as the webhook gets it.
+type StatusSummary struct {
+	Level string   `json:"level"` // good once nothing calls for an operator
 	Lines []string `json:"lines"`
 	URL   string   `json:"url"` // of the console; empty without admin.public_url
 }
@@ -273,7 +273,7 @@ func taskOf(t pgstore.Task) Task {
 	}
 }
 
-func (t Task) halts() bool { return kind.Of(t.Kind).Halts() }
+func (t Task) halts() bool { return taskkind.Of(t.Kind).Halts() }
 
 func opened(t pgstore.Task, lang texts.Language) Event {
 	e := Event{Envelope{Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID)}, taskOf(t), texts.Kind(t.Kind, t.About()).In(lang)}
@@ -322,13 +322,13 @@ func Sign(secret, timestamp string, body []byte) string {
 func webhookChannel(to config.Webhook) channel {
 	return channel{
 		name: "webhook", client: newClient(to.Timeout, nil),
-		write: func(c call) request {
-			e := Envelope{Event: EventHeadline, ID: fmt.Sprintf("headline-%d", c.changedAt.UnixMilli())}
+		write: func(c notification) request {
+			e := Envelope{Event: EventSummary, ID: fmt.Sprintf("headline-%d", c.changedAt.UnixMilli())}
 			if c.test {
 				e.Event, e.ID = EventTest, fmt.Sprintf("test-%d", c.changedAt.UnixMilli())
 			}
-			return e.signed(to, func(stamped Envelope) any { return HeadlineEvent{stamped, Headline{c.level, c.lines(), c.link()}} })
+			return e.signed(to, func(stamped Envelope) any { return SummaryEvent{stamped, StatusSummary{c.level, c.lines(), c.link()}} })
 		},
-		refuses: func(c call, answer codes) bool { return c.test && answer.ofChatService() },
+		refuses: func(c notification, answer codes) bool { return c.test && answer.ofChatService() },
 	}
 }

@@ -157,11 +157,11 @@ func (r *receiver) takes(want ...string) func() error {
 // watched counts the polls for new tasks.
 type watched struct {
 	notify.Tasks
-	looks atomic.Int64
+	polls atomic.Int64
 }
 
 func (w *watched) UnresolvedIDs(ctx context.Context, limit int, first ...string) ([]int64, error) {
-	w.looks.Add(1)
+	w.polls.Add(1)
 	return w.Tasks.UnresolvedIDs(ctx, limit, first...)
 }
 
@@ -177,9 +177,9 @@ func TestEachTaskOnce(t *testing.T) {
 	stacktest.Eventually(t, r.takes("task_opened dead_letter"))
 	o.report("dead_letter", reservation.TaskReleaseStorm)
 	stacktest.Eventually(t, r.takes("halt_opened release_storm", "task_opened dead_letter"))
-	seen := tasks.looks.Load()
+	seen := tasks.polls.Load()
 	stacktest.Eventually(t, func() error {
-		if tasks.looks.Load() < seen+3 {
+		if tasks.polls.Load() < seen+3 {
 			return errors.New("it looks no more")
 		}
 		return r.takes("halt_opened release_storm", "task_opened dead_letter")()
@@ -215,7 +215,7 @@ func TestEachTaskOnce(t *testing.T) {
 
 // A receiver that fails or has moved causes one line in the log. Once it is back, it gets every task that is still
 // unresolved.
-func TestReceiverAway(t *testing.T) {
+func TestReceiverDown(t *testing.T) {
 	t.Parallel()
 	for name, broken := range map[string]int{"500": http.StatusInternalServerError, "404": http.StatusNotFound, "redirect": http.StatusFound} {
 		t.Run(name, func(t *testing.T) {

@@ -35,7 +35,7 @@ type Event string
 const (
 	EventOrdered   Event = "ordered"   // an order was created
 	EventDuplicate Event = "duplicate" // the order was there
-	EventRejected  Event = "rejected"  // refused for good
+	EventRejected  Event = "rejected"  // refused permanently
 	EventFenced    Event = "fenced"    // the claim forbade it: nothing was created
 	EventDropped   Event = "dropped"   // acknowledged without doing anything
 	EventCrashed   Event = "crashed"   // died half way: delivered again

@@ -10,7 +10,7 @@ import (
 // Fault is what goes wrong with one reservation.
 type Fault string
 
-// The faults. The daemon brings each to ORDER_CREATED or RELEASED. Only [DeletedHash] needs a person.
+// The faults. The daemon brings each to ORDER_CREATED or RELEASED. Only [DeletedHash] needs an operator.
 const (
 	// None: everything goes as it should.
 	None Fault = "none"
@@ -51,7 +51,7 @@ const (
 	// CrashAfterCommit: RESERVED stands beside an order, until the late note makes
 	// it ENQUEUED.
 	LateAndCrash Fault = "late_enqueued_and_consumer_crash"
-	// RejectClaimed: the consumer refuses the order for good, says so by
+	// RejectClaimed: the consumer refuses the order permanently, says so by
 	// reject_reservation and in Redis. A consumer without the claim calls
 	// says it in Redis alone.
 	RejectClaimed Fault = "reject_with_claim"

@@ -392,7 +392,7 @@ func TestUnavailableStaysReserved(t *testing.T) {
 }
 
 // TestSale sells to more users than there are units, with all faults, to both
-// kinds of consumer at once: nothing is sold twice, whatever goes wrong.
+// kinds of consumer at once: nothing is oversold, whatever goes wrong.
 func TestSale(t *testing.T) {
 	t.Parallel()
 	const units, users = 400, 1200
@@ -496,9 +496,9 @@ func TestRollback(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				marker, err := s.client.Exists(t.Context(), scope.UserKey(sold.Reservation.UserID)).Result()
-				if err != nil || marker != n {
-					t.Fatalf("marker of %s: %d beside %d, %v", sold.Reservation.UserID, marker, n, err)
+				userKey, err := s.client.Exists(t.Context(), scope.UserKey(sold.Reservation.UserID)).Result()
+				if err != nil || userKey != n {
+					t.Fatalf("marker of %s: %d beside %d, %v", sold.Reservation.UserID, userKey, n, err)
 				}
 				kept += int(n)
 			}
@@ -516,7 +516,7 @@ func TestRollback(t *testing.T) {
 	}
 }
 
-// TestRollbackTakesTransfersBack checks that a rollback undoes the transfers since the dump and removes their markers,
+// TestRollbackTakesTransfersBack checks that a rollback undoes the transfers since the dump and removes their user keys,
 // in this scope only.
 func TestRollbackTakesTransfersBack(t *testing.T) {
 	t.Parallel()

@@ -30,7 +30,7 @@ type Gateway struct {
 	Redis  redis.UniversalClient // with [client.RedisOptions]
 	Sender Sender
 
-	// Transfers lists the activity's transfers, whose markers are among a scope's keys; nil means none. Only dumps and
+	// Transfers lists the activity's transfers, whose user keys are among a scope's keys; nil means none. Only dumps and
 	// rollbacks of a scope need it.
 	Transfers func(context.Context) ([]string, error)
 

@@ -32,7 +32,7 @@ type tables struct {
 	client *client.Consumer
 }
 
-// Reasons for which an order is refused for good.
+// Reasons for which an order is refused permanently.
 const (
 	reasonNoStock  = "out_of_stock"
 	reasonHasOrder = "user_has_order"
@@ -170,7 +170,7 @@ func (t tables) find(ctx context.Context, reservationID string) (orderID string,
 
 const uniqueViolation = "23505" // SQLSTATE
 
-// refusal is the reason for which a claiming consumer refuses for good; "" when
+// refusal is the reason for which a claiming consumer refuses permanently; "" when
 // there is none.
 func refusal(err error) string {
 	switch {

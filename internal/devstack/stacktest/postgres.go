@@ -137,7 +137,7 @@ var migrationsHash = sync.OnceValues(func() (string, error) {
 })
 
 // LoginURL is the URL of the same database for a login role that is a member
-// of the group roles, such as seckill_consumer, and has no other rights. Roles
+// of the group roles, such as seckill_consumer, and has no other permissions. Roles
 // that are absent are created; all tests of the stack share them.
 func LoginURL(tb testing.TB, stack *devstack.Stack, databaseURL string, groups ...string) string {
 	tb.Helper()

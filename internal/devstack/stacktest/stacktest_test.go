@@ -59,7 +59,7 @@ func TestDatabasesAreApart(t *testing.T) {
 	}
 }
 
-func TestLoginHasOnlyTheGroupsRights(t *testing.T) {
+func TestLoginHasOnlyTheGroupsPermissions(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)

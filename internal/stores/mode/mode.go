@@ -1,6 +1,6 @@
 // Package mode reports whether anything may be changed now.
 //
-// The setting is the upper limit. If it is act, a person can stop all instances at once
+// The setting is the upper limit. If it is act, an operator can stop all instances at once
 // with a switch in PostgreSQL:
 //
 //	settings   switch            in force
@@ -29,7 +29,7 @@ import (
 )
 
 // fresh is how long a reading is reused, counted from its start. It spares a batch several
-// queries, and is too short for a person to notice.
+// queries, and is too short for an operator to notice.
 const fresh = 50 * time.Millisecond
 
 // unreadFor is how long a failed reading is reused, to spare a PostgreSQL that is down.
@@ -55,7 +55,7 @@ func (e *ObserveError) Is(target error) bool { return target == ErrObserve }
 // Unwrap is why the switch could not be read, if that is the reason.
 func (e *ObserveError) Unwrap() error { return e.State.Unread }
 
-// Turn is the mode that a person chose for every instance. It can restrict the setting
+// Turn is the mode that an operator chose for every instance. It can restrict the setting
 // `mode`, but never widen it.
 type Turn struct {
 	Mode   string // [config.ModeObserve] or [config.ModeAct]; empty: never switched
@@ -86,7 +86,7 @@ func (s State) Mode() string {
 // Switched reports whether the switch is what keeps this installation from acting.
 func (s State) Switched() bool { return s.Configured == config.ModeAct && s.Switch.Observes() }
 
-// Why says why the mode is observe, for people; empty: it is act.
+// Why says why the mode is observe, for operators; empty: it is act.
 func (s State) Why() string {
 	switch {
 	case s.DryRun:

@@ -21,7 +21,7 @@ import (
 type store struct {
 	mu    sync.Mutex
 	now   mode.Turn
-	away  error
+	down  error
 	hangs bool // until the caller's context ends
 	reads int
 }
@@ -29,7 +29,7 @@ type store struct {
 func (s *store) ModeSwitch(ctx context.Context) (mode.Turn, error) {
 	s.mu.Lock()
 	s.reads++
-	now, err, hangs := s.now, s.away, s.hangs
+	now, err, hangs := s.now, s.down, s.hangs
 	s.mu.Unlock()
 	if hangs {
 		<-ctx.Done()
@@ -49,24 +49,24 @@ var quiet = slog.New(slog.DiscardHandler)
 // The settings are the upper limit, and the switch can only restrict them. An unreadable switch means observe.
 func TestModeInForce(t *testing.T) {
 	t.Parallel()
-	away := errors.New("no connection")
+	down := errors.New("no connection")
 	for name, tt := range map[string]struct {
 		configured, switched string
 		dryRun               bool
-		away                 error
+		down                 error
 		want                 string
 		why                  string
 	}{
 		"act, never switched":    {configured: config.ModeAct, want: config.ModeAct},
 		"act, opened again":      {configured: config.ModeAct, switched: config.ModeAct, want: config.ModeAct},
 		"act, narrowed":          {configured: config.ModeAct, switched: config.ModeObserve, want: config.ModeObserve, why: "switched to observe by ann at "},
-		"act, unreadable":        {configured: config.ModeAct, away: away, want: config.ModeObserve, why: "cannot be read"},
+		"act, unreadable":        {configured: config.ModeAct, down: down, want: config.ModeObserve, why: "cannot be read"},
 		"act, a dry run":         {configured: config.ModeAct, dryRun: true, want: config.ModeObserve, why: "--dry-run"},
 		"observe":                {configured: config.ModeObserve, want: config.ModeObserve, why: "in the settings"},
 		"observe, switch at act": {configured: config.ModeObserve, switched: config.ModeAct, want: config.ModeObserve, why: "in the settings"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &store{away: tt.away}
+			s := &store{down: tt.down}
 			if tt.switched != "" {
 				s.now = mode.Turn{Mode: tt.switched, By: "ann", Reason: "odd numbers"}
 			}
@@ -79,12 +79,12 @@ func TestModeInForce(t *testing.T) {
 				t.Errorf("observes: %v", observes)
 			}
 			err := sw.Permit(t.Context())
-			if errors.Is(err, mode.ErrObserve) != (tt.want == config.ModeObserve) || errors.Is(err, away) != (tt.away != nil) {
+			if errors.Is(err, mode.ErrObserve) != (tt.want == config.ModeObserve) || errors.Is(err, down) != (tt.down != nil) {
 				t.Errorf("permit: %v", err)
 			}
-			// A command is refused only if a person has switched to observe, or the switch is unreadable.
+			// A command is refused only if an operator has switched to observe, or the switch is unreadable.
 			refused := sw.Refusal(t.Context()) != nil
-			if want := tt.configured == config.ModeAct && (tt.switched == config.ModeObserve || tt.away != nil); refused != want {
+			if want := tt.configured == config.ModeAct && (tt.switched == config.ModeObserve || tt.down != nil); refused != want {
 				t.Errorf("refused by hand: %v, want %v", refused, want)
 			}
 		})
@@ -116,12 +116,12 @@ func TestSwitchIsSeenAtOnce(t *testing.T) {
 		if !sw.Observes(t.Context()) {
 			t.Error("acts after the switch")
 		}
-		s.away = errors.New("no connection")
+		s.down = errors.New("no connection")
 		time.Sleep(time.Second)
 		if !sw.Observes(t.Context()) {
 			t.Error("acts although the switch cannot be read")
 		}
-		s.away = nil
+		s.down = nil
 		time.Sleep(time.Second)
 		if _, err := sw.Set(t.Context(), config.ModeAct, "bob", "all is well"); err != nil {
 			t.Fatal(err)
@@ -258,7 +258,7 @@ func TestARefusalSaysWhy(t *testing.T) {
 // Set returns the state that it wrote, even if the switch cannot be read back.
 func TestSetIsToldByWhatItWrote(t *testing.T) {
 	t.Parallel()
-	s := &store{away: errors.New("no connection")}
+	s := &store{down: errors.New("no connection")}
 	now, err := mode.New(s, config.Config{Mode: config.ModeAct}, false, quiet).Set(t.Context(), config.ModeObserve, "ann", "odd numbers")
 	if err != nil || now.Switch != s.now || now.Mode() != config.ModeObserve {
 		t.Errorf("%+v, %v", now, err)

@@ -10,12 +10,12 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Accept records that a person has accepted the differences, all or none, each with an entry in the audit trail. It
+// Accept records that an operator has accepted the differences, all or none, each with an entry in the audit trail. It
 // replaces earlier acceptances of the same findings, and deletes those of SKUs that are past their retention.
 func (s *Store) Accept(ctx context.Context, all []reconcile.Acceptance) error {
 	return s.change(ctx, "accept differences", func(tx pgx.Tx) error {
 		var batch pgx.Batch
-		// Two people who accept the same at once would otherwise both find nothing to replace.
+		// Two operators who accept the same at once would otherwise both find nothing to replace.
 		batch.Queue(`LOCK TABLE seckill.accepted_difference IN SHARE ROW EXCLUSIVE MODE`)
 		batch.Queue(`DELETE FROM seckill.accepted_difference AS a WHERE NOT EXISTS (SELECT FROM seckill.scope AS s
 			WHERE (s.activity_id, s.sku_id) IN ((a.activity_id, a.sku_id), (a.order_activity_id, a.order_sku_id))
@@ -57,7 +57,7 @@ func (s Registry) Acceptances(ctx context.Context, check string) ([]reconcile.Ac
 	}, `SELECT `+acceptanceColumns+` FROM seckill.accepted_difference WHERE $1 IN ('', check_id) ORDER BY accepted_at, subject`, check)
 }
 
-// DropAcceptances deletes acceptances that are over, unless a person has renewed them since they were read.
+// DropAcceptances deletes acceptances that are over, unless an operator has renewed them since they were read.
 func (s *Store) DropAcceptances(ctx context.Context, over []reconcile.Acceptance) error {
 	if len(over) == 0 {
 		return nil

@@ -15,10 +15,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// AuditEntry records one action of a person or of the daemon. The server adds role and time.
+// AuditEntry records one action of an operator or of the daemon. The server adds role and time.
 // Entries cannot be changed or deleted, and never hold a raw user id.
 type AuditEntry struct {
-	Actor   string         `json:"actor"`   // the person, as the command was told
+	Actor   string         `json:"actor"`   // the operator, as the command was told
 	Action  string         `json:"action"`  // a stable name
 	Scope   string         `json:"scope"`   // a tag, or empty
 	Subject string         `json:"subject"` // a reservation, task, broker or job, or empty

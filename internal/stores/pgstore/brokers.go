@@ -53,7 +53,7 @@ func (s Brokers) ExpectedQueues(ctx context.Context) ([]ExpectedQueue, error) {
 		`SELECT broker, topic, queues FROM seckill.expected_queue ORDER BY broker, topic`)
 }
 
-// Forgotten lists the brokers that a person has given up, and that have not been seen since.
+// Forgotten lists the brokers that an operator has given up, and that have not been seen since.
 func (s Brokers) Forgotten(ctx context.Context) ([]string, error) {
 	return collect(ctx, s, "list the forgotten brokers", pgx.RowTo[string], `SELECT broker FROM seckill.forgotten_broker ORDER BY broker`)
 }
@@ -116,7 +116,7 @@ type ConsumerClaim struct {
 
 // The bounds of [Store.NewestConsumerClaims].
 const (
-	claimsLookedAt    = 2000 // of each outcome
+	claimsChecked     = 2000 // of each outcome
 	claimsPerActivity = 16
 	mostClaimRefs     = 4096
 )
@@ -143,5 +143,5 @@ func (s *Store) NewestConsumerClaims(ctx context.Context) ([]ConsumerClaim, erro
 		  ON (s.activity_id, s.sku_id, s.activity_version, s.bucket_id) = (coalesce(c.activity_id, s.activity_id), coalesce(c.sku_id, s.sku_id),
 		      coalesce(c.activity_version, s.activity_version), coalesce(c.bucket_id, s.bucket_id))
 		WHERE c.place <= $2
-		ORDER BY c.place, c.claimed_at BETWEEN s.starts_at AND s.ends_at DESC, c.claimed_at DESC LIMIT $3`, claimsLookedAt, claimsPerActivity, mostClaimRefs)
+		ORDER BY c.place, c.claimed_at BETWEEN s.starts_at AND s.ends_at DESC, c.claimed_at DESC LIMIT $3`, claimsChecked, claimsPerActivity, mostClaimRefs)
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -69,25 +69,25 @@ func sqlState(err error) string {
 	return ""
 }
 
-// Cause says why a statement or a login has failed, as a cause of package probe.
+// Cause says why a statement or a login has failed, as a cause of package servicehealth.
 func Cause(err error) string {
 	switch code := sqlState(err); {
 	case errors.Is(err, ErrInRecovery):
-		return probe.CauseReplica
+		return servicehealth.CauseReplica
 	case code == "57P01", err != nil && connectionClosed(err): // the server has ended the session
-		return probe.CauseDropped
+		return servicehealth.CauseDropped
 	case code == "":
-		return probe.CauseOnTheWire(err)
+		return servicehealth.CauseOnTheWire(err)
 	default:
-		return cmp.Or(stateCauses[code], probe.CauseRefused)
+		return cmp.Or(stateCauses[code], servicehealth.CauseRefused)
 	}
 }
 
 var stateCauses = map[string]string{
-	"28000": probe.CauseLoginRefused, "28P01": probe.CauseLoginRefused, "3D000": probe.CauseLoginRefused, "42501": probe.CauseLoginRefused,
-	"53100": probe.CauseDiskFull, "53200": probe.CauseMemoryFull, "53300": probe.CauseNoConnection,
-	"57014": probe.CauseSlow, stateLockTimeout: probe.CauseSlow, "57P03": probe.CauseStarting,
-	stateReadOnly: probe.CauseReadOnly,
+	"28000": servicehealth.CauseLoginRefused, "28P01": servicehealth.CauseLoginRefused, "3D000": servicehealth.CauseLoginRefused, "42501": servicehealth.CauseLoginRefused,
+	"53100": servicehealth.CauseDiskFull, "53200": servicehealth.CauseMemoryFull, "53300": servicehealth.CauseNoConnection,
+	"57014": servicehealth.CauseSlow, stateLockTimeout: servicehealth.CauseSlow, "57P03": servicehealth.CauseStarting,
+	stateReadOnly: servicehealth.CauseReadOnly,
 }
 
 // LacksRight reports whether the server refused a statement because the login may not make it.

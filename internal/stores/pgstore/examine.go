@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
@@ -22,8 +22,8 @@ import (
 )
 
 // Examine reads how PostgreSQL is set up, for doctor.
-func (s *Store) Examine(ctx context.Context) probe.Postgres {
-	var p probe.Postgres
+func (s *Store) Examine(ctx context.Context) servicehealth.Postgres {
+	var p servicehealth.Postgres
 	if p.Err = s.pool.QueryRow(ctx, `SHOW server_version`).Scan(&p.Version); p.Err != nil {
 		p.Err = failed("reach PostgreSQL", p.Err)
 		return p
@@ -38,13 +38,13 @@ func (s *Store) Examine(ctx context.Context) probe.Postgres {
 	p.ClockErr, p.ClockError = err, time.Since(began)/2
 	p.Clock = at.Sub(began.Add(p.ClockError))
 	err = s.FenceReady(ctx)
-	if notReady, ok := errors.AsType[*authority.FenceNotReadyError](err); ok {
+	if notReady, ok := errors.AsType[*pgauthority.FenceNotReadyError](err); ok {
 		p.FenceProblems, err = notReady.Problems, nil
 	}
 	p.FenceErr = err
 	p.FenceWarnings, p.FenceWarningsErr = collect(ctx, s, "examine the order tables", pgx.RowTo[string], `SELECT seckill.fence_warnings()`)
 	p.Scans, p.ScansErr = s.tableScans(ctx)
-	p.Supplies, p.SuppliesErr = s.shopTotals(ctx)
+	p.Adjustments, p.AdjustmentsErr = s.shopTotals(ctx)
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
 	p.Brokers, p.BrokersErr = s.knownBrokers(ctx)
 	return p
@@ -67,7 +67,7 @@ func (s *Store) tryDisk(ctx context.Context) (certificates []*x509.Certificate, 
 		}
 	}
 	_, err = tx.Exec(ctx, `CREATE TEMPORARY TABLE doctor_disk AS SELECT repeat('x', 1000) FROM generate_series(1, 1000)`)
-	if err != nil && Cause(err) == probe.CauseDiskFull {
+	if err != nil && Cause(err) == servicehealth.CauseDiskFull {
 		return certificates, err
 	}
 	return certificates, nil
@@ -82,16 +82,16 @@ func (s *Store) knownBrokers(ctx context.Context) (map[string][]string, error) {
 	return names, err
 }
 
-func (s *Store) shopTotals(ctx context.Context) ([]probe.ShopTotal, error) {
-	versions, err := s.SuppliedVersions(ctx)
-	totals := make([]probe.ShopTotal, len(versions))
+func (s *Store) shopTotals(ctx context.Context) ([]servicehealth.ShopTotal, error) {
+	versions, err := s.AdjustedVersions(ctx)
+	totals := make([]servicehealth.ShopTotal, len(versions))
 	for i, v := range versions {
 		stock, err := s.ShopStock(ctx, v.VersionID)
 		if err != nil {
 			return nil, err
 		}
 		v.Total = stock.Registered // withheld units are part of the shop's total
-		totals[i] = probe.ShopTotal{SuppliedVersion: v, Visible: stock.Visible, InShop: stock.Total}
+		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.Total}
 	}
 	return totals, err
 }
@@ -110,8 +110,8 @@ var examined = []struct {
 
 // tableScans are the tables that the evidence queries read whole. The pool's
 // sessions avoid that wherever an index serves, however small the table.
-func (s *Store) tableScans(ctx context.Context) ([]probe.TableScan, error) {
-	var found []probe.TableScan
+func (s *Store) tableScans(ctx context.Context) ([]servicehealth.TableScan, error) {
+	var found []servicehealth.TableScan
 	for _, q := range examined {
 		action := "explain the query for " + q.name
 		var text []byte
@@ -138,7 +138,7 @@ func (s *Store) tableScans(ctx context.Context) ([]probe.TableScan, error) {
 		}
 		slices.Sort(tables)
 		for _, table := range slices.Compact(tables) {
-			found = append(found, probe.TableScan{Query: q.name, Table: table})
+			found = append(found, servicehealth.TableScan{Query: q.name, Table: table})
 		}
 	}
 	return found, nil
@@ -192,31 +192,31 @@ func (s *Store) Server(ctx context.Context) (reconcile.PostgresServer, error) {
 }
 
 // ExamineAuthority asks what a check before a release would find. It changes nothing.
-func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) probe.Authority {
-	var a probe.Authority
+func (s *Store) ExamineAuthority(ctx context.Context, records pgauthority.Keeper) servicehealth.Authority {
+	var a servicehealth.Authority
 	err := s.pool.QueryRow(ctx, `
 		SELECT current_setting('transaction_read_only')::boolean, refusal,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))
 		FROM seckill.wal_state()`, reservation.TaskPostgresChanged).Scan(&a.ReadOnly, &a.WALRefusal, &a.Unfenced)
 	if err != nil {
-		return probe.Authority{Err: failed("ask whether PostgreSQL takes writes", err)}
+		return servicehealth.Authority{Err: failed("ask whether PostgreSQL takes writes", err)}
 	}
-	st, err := s.ReadLiveNotes(ctx, notes)
+	st, err := s.ReadLiveAuthorityRecords(ctx, records)
 	if err != nil {
-		return probe.Authority{Err: err}
+		return servicehealth.Authority{Err: err}
 	}
 	fences, err := s.NewestFences(ctx, st)
 	if err != nil {
-		return probe.Authority{Err: err}
+		return servicehealth.Authority{Err: err}
 	}
-	a.Objection, a.Remedy, a.NotesErr = st.Objection(), st.Remedy(), st.Unread()
-	a.Unfenced = a.Unfenced || len(st.PlanRenewal(fences).Doubts) > 0 || slices.ContainsFunc(st.Readings, authority.Reading.NeverFenced)
+	a.Objection, a.Remedy, a.AuthorityErr = st.Objection(), st.Remedy(), st.Unread()
+	a.Unfenced = a.Unfenced || len(st.PlanRenewal(fences).Doubts) > 0 || slices.ContainsFunc(st.Readings, pgauthority.Reading.NeverFenced)
 	return a
 }
 
-// LackedRights lists the rights in schema seckill that both seckill_daemon and seckill_operator have, and
-// this login has not. A login that was given single rights in place of a role misses those of later steps.
-func (s *Store) LackedRights(ctx context.Context) ([]string, error) {
+// LackedPermissions lists the permissions in schema seckill that both seckill_daemon and seckill_operator have, and
+// this login has not. A login that was given single permissions in place of a role misses those of later steps.
+func (s *Store) LackedPermissions(ctx context.Context) ([]string, error) {
 	return collect(ctx, s, "read the login's privileges", pgx.RowTo[string], `
 		SELECT format('%s on %s', string_agg(privilege, '/'), c.oid::regclass)
 		FROM pg_class AS c, unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS privilege

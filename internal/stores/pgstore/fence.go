@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -27,8 +27,8 @@ const fenceRetries = 5
 // wins. An id that has an order comes back as ORDER. Known is false if a consumer's open
 // transaction holds the id, or if its orders contradict its claim.
 //
-// After a lock time-out each id gets its own transaction, so that one hung consumer holds up no
-// other. With an error, the results still show what was committed. Errors: [*authority.FenceNotReadyError],
+// After a lock timeout each id gets its own transaction, so that one hung consumer holds up no
+// other. With an error, the results still show what was committed. Errors: [*pgauthority.FenceNotReadyError],
 // [ErrInRecovery], [ErrUnavailable].
 func (s *Store) Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results := make([]reservation.FenceResult, len(requests))
@@ -114,9 +114,9 @@ func fenceError(err error) error {
 			if json.Unmarshal([]byte(refused.Detail), &problems) != nil {
 				problems = []string{refused.Message}
 			}
-			return fmt.Errorf("fence reservations: %w", &authority.FenceNotReadyError{Problems: problems})
+			return fmt.Errorf("fence reservations: %w", &pgauthority.FenceNotReadyError{Problems: problems})
 		case stateNoEvidence:
-			return fmt.Errorf("fence reservations: %w", &authority.FenceNotReadyError{Problems: []string{refused.Message}})
+			return fmt.Errorf("fence reservations: %w", &pgauthority.FenceNotReadyError{Problems: []string{refused.Message}})
 		}
 	}
 	return failed("fence reservations", err)
@@ -184,8 +184,8 @@ func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []res
 	return known, nil
 }
 
-// FenceReady checks that every order table has the trigger and its back-fill, and that
-// order_evidence reads no other table. It returns a [*authority.FenceNotReadyError] or [ErrInRecovery].
+// FenceReady checks that every order table has the trigger and its backfill, and that
+// order_evidence reads no other table. It returns a [*pgauthority.FenceNotReadyError] or [ErrInRecovery].
 func (s *Store) FenceReady(ctx context.Context) error {
 	const action = "check the order fence"
 	if err := mustBePrimary(ctx, s.pool); err != nil {
@@ -196,7 +196,7 @@ func (s *Store) FenceReady(ctx context.Context) error {
 		return err
 	}
 	if len(problems) > 0 {
-		return &authority.FenceNotReadyError{Problems: problems}
+		return &pgauthority.FenceNotReadyError{Problems: problems}
 	}
 	return nil
 }

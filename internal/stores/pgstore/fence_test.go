@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -501,7 +501,7 @@ func TestFenceNotReady(t *testing.T) {
 		},
 	} {
 		err := check()
-		notReady, ok := errors.AsType[*authority.FenceNotReadyError](err)
+		notReady, ok := errors.AsType[*pgauthority.FenceNotReadyError](err)
 		if !ok || len(notReady.Problems) != 6 {
 			t.Errorf("%s: %v; want six problems", name, err)
 		}
@@ -519,7 +519,7 @@ func TestEvidenceThatIsNotInstalled(t *testing.T) {
 	if _, err := db.store.Records(t.Context(), []string{"r1"}); err == nil || !strings.Contains(err.Error(), "no view over the orders") {
 		t.Errorf("Records: %v", err)
 	}
-	if err := db.store.FenceReady(t.Context()); !errors.As(err, new(*authority.FenceNotReadyError)) {
+	if err := db.store.FenceReady(t.Context()); !errors.As(err, new(*pgauthority.FenceNotReadyError)) {
 		t.Errorf("FenceReady: %v", err)
 	}
 }
@@ -581,7 +581,7 @@ func TestDaemonFences(t *testing.T) {
 	}
 }
 
-// The server's clock is put back after a person lifted a scope's halt. Fences made before the clock
+// The server's clock is put back after an operator lifted a scope's halt. Fences made before the clock
 // has caught up must still count.
 func TestDaemonFencesWhileTheClockCatchesUp(t *testing.T) {
 	t.Parallel()

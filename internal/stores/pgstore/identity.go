@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,10 +30,10 @@ SELECT system_identifier, coalesce(database_oid, 0), timeline, (wal_position - '
 )
 
 // readIdentity reads one row, or the zero Identity where there is none.
-func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i authority.Identity, err error) {
+func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i pgauthority.Identity, err error) {
 	err = tx.QueryRow(ctx, sql).Scan(&i.SystemIdentifier, &i.Database, &i.Timeline, &i.WALPosition)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return authority.Identity{}, nil
+		return pgauthority.Identity{}, nil
 	}
 	return i, err
 }
@@ -46,14 +46,14 @@ func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i authority.Ident
 // A restore takes the row back in time even if the server's WAL is further on. So the row is
 // compared with the other identities too. Each of them was committed to the row first, and the row
 // only grows. A row that is missing or behind one of them was therefore restored.
-func (s *Store) CompareIdentity(ctx context.Context, server authority.Server, seenElsewhere []authority.Identity, doubts []reservation.TaskReport) (authority.IdentityCheck, error) {
+func (s *Store) CompareIdentity(ctx context.Context, server pgauthority.Server, seenElsewhere []pgauthority.Identity, doubts []reservation.TaskReport) (pgauthority.IdentityCheck, error) {
 	const action = "check PostgreSQL's identity"
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()
 	if s.server.identity != nil {
 		seenElsewhere = append(seenElsewhere, *s.server.identity)
 	}
-	var check authority.IdentityCheck
+	var check pgauthority.IdentityCheck
 	err := s.write(ctx, action, func(tx pgx.Tx) error {
 		if err := mustBePrimary(ctx, tx); err != nil {
 			return err
@@ -63,7 +63,7 @@ func (s *Store) CompareIdentity(ctx context.Context, server authority.Server, se
 		return err
 	})
 	if err != nil {
-		return authority.IdentityCheck{}, err
+		return pgauthority.IdentityCheck{}, err
 	}
 	s.server.identity = &check.Identity
 	if check.Changed != "" {
@@ -79,30 +79,30 @@ func lockIdentity(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-func checkIdentity(ctx context.Context, tx pgx.Tx, server authority.Server, seen []authority.Identity, doubts []reservation.TaskReport) (authority.IdentityCheck, error) {
+func checkIdentity(ctx context.Context, tx pgx.Tx, server pgauthority.Server, seen []pgauthority.Identity, doubts []reservation.TaskReport) (pgauthority.IdentityCheck, error) {
 	if err := lockIdentity(ctx, tx); err != nil {
-		return authority.IdentityCheck{}, err
+		return pgauthority.IdentityCheck{}, err
 	}
-	var check authority.IdentityCheck
+	var check pgauthority.IdentityCheck
 	stored, err := readIdentity(ctx, tx, storedIdentitySQL)
 	if err == nil {
 		check.Identity, err = readIdentity(ctx, tx, identitySQL)
 	}
 	if err != nil {
-		return authority.IdentityCheck{}, err
+		return pgauthority.IdentityCheck{}, err
 	}
 	if check.Identity.Timeline == 0 {
-		check.Identity.WALPosition = authority.NextCount(stored, seen)
+		check.Identity.WALPosition = pgauthority.NextCount(stored, seen)
 	}
 	now := check.Identity
-	var before authority.Identity
+	var before pgauthority.Identity
 	if check.Changed, before = now.ChangedSince(stored, seen); check.Changed != "" {
 		report := reservation.TaskReport{
 			Kind: reservation.TaskPostgresChanged, Cause: check.Changed, Count: 1,
 			Sample: []string{"before: " + before.String(), "now: " + now.String()},
 		}
 		if err := reportTasks(ctx, tx, []reservation.TaskReport{report}); err != nil {
-			return authority.IdentityCheck{}, err
+			return pgauthority.IdentityCheck{}, err
 		}
 	}
 	if _, err := tx.Exec(ctx, `
@@ -111,13 +111,13 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, server authority.Server, seen
 		ON CONFLICT (only_row) DO UPDATE SET system_identifier = excluded.system_identifier, timeline = excluded.timeline,
 			wal_position = excluded.wal_position, database_oid = excluded.database_oid, checked_at = clock_timestamp()`,
 		now.SystemIdentifier, now.Timeline, strconv.FormatUint(now.WALPosition, 10), now.Database); err != nil {
-		return authority.IdentityCheck{}, err
+		return pgauthority.IdentityCheck{}, err
 	}
 	if err := stillServer(ctx, tx, server); err != nil {
-		return authority.IdentityCheck{}, err
+		return pgauthority.IdentityCheck{}, err
 	}
 	if err := reportDoubts(ctx, tx, doubts); err != nil {
-		return authority.IdentityCheck{}, err
+		return pgauthority.IdentityCheck{}, err
 	}
 	err = tx.QueryRow(ctx, `SELECT `+serverNameSQL+`, jsonb_object_agg(id, last_seen_at) FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved')`,
 		reservation.TaskPostgresChanged).Scan(&check.Server, &check.Changes)
@@ -156,39 +156,39 @@ func (s *Store) Database(ctx context.Context) (name string, system int64, err er
 var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of a check; the check will be repeated", ErrUnavailable)
 
 // describeServer fills in what PostgreSQL says about itself.
-func describeServer(ctx context.Context, db querier) (n authority.ServerAndNotes, err error) {
+func describeServer(ctx context.Context, db querier) (n pgauthority.ServerAndRecords, err error) {
 	err = db.QueryRow(ctx, `
 		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
 		       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
 		       coalesce((SELECT designation FROM seckill.server_designation), ''),
 		       pg_relation_filenode('seckill.reservation_claim'), `+subscribedSQL+`,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
-		FROM seckill.wal_state()`, reservation.TaskPostgresChanged, authority.CauseOtherServer).
+		FROM seckill.wal_state()`, reservation.TaskPostgresChanged, pgauthority.CauseOtherServer).
 		Scan(&n.Name, &n.Server.System, &n.Server.Database, &n.Server.Timeline, &n.Server.Designation, &n.ClaimsFile, &n.Subscribed, &n.Excluded)
 	return n, err
 }
 
-// ReadNotes asks which server this is, and reads the notes of the scopes. It changes nothing.
-func (s *Store) ReadNotes(ctx context.Context, keeper authority.Keeper, scopes []reservation.Scope) (authority.ServerAndNotes, error) {
-	// The server first: whoever sees a designation then also sees its notes.
+// ReadAuthorityRecords asks which server this is, and reads the authority records of the scopes. It changes nothing.
+func (s *Store) ReadAuthorityRecords(ctx context.Context, keeper pgauthority.Keeper, scopes []reservation.Scope) (pgauthority.ServerAndRecords, error) {
+	// The server first: whoever sees a designation then also sees its authority records.
 	n, err := describeServer(ctx, s.pool)
 	if err != nil {
-		return authority.ServerAndNotes{}, failed("ask which PostgreSQL this is", err)
+		return pgauthority.ServerAndRecords{}, failed("ask which PostgreSQL this is", err)
 	}
-	n.Scopes, n.Readings = scopes, keeper.Notes(ctx, scopes)
+	n.Scopes, n.Readings = scopes, keeper.Records(ctx, scopes)
 	return n, nil
 }
 
-// ReadLiveNotes is [Store.ReadNotes] for all live scopes.
-func (s *Store) ReadLiveNotes(ctx context.Context, keeper authority.Keeper) (authority.ServerAndNotes, error) {
+// ReadLiveAuthorityRecords is [Store.ReadAuthorityRecords] for all live scopes.
+func (s *Store) ReadLiveAuthorityRecords(ctx context.Context, keeper pgauthority.Keeper) (pgauthority.ServerAndRecords, error) {
 	scopes, err := s.LiveScopes(ctx)
 	if err != nil {
-		return authority.ServerAndNotes{}, err
+		return pgauthority.ServerAndRecords{}, err
 	}
-	return s.ReadNotes(ctx, keeper, scopes)
+	return s.ReadAuthorityRecords(ctx, keeper, scopes)
 }
 
-func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error {
+func stillServer(ctx context.Context, tx pgx.Tx, server pgauthority.Server) error {
 	now, err := describeServer(ctx, tx)
 	if err == nil && now.Server != server {
 		return errServerSwapped
@@ -198,13 +198,13 @@ func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error 
 
 // ReportOtherServer opens the task that only a designation ends. A subscriber gets none: the
 // row would collide with a replicated one and stop the subscription.
-func (s *Store) ReportOtherServer(ctx context.Context, n authority.ServerAndNotes) error {
+func (s *Store) ReportOtherServer(ctx context.Context, n pgauthority.ServerAndRecords) error {
 	defer s.pool.Reset() // the address may lead to the right server by now
 	if n.Excluded || n.Subscribed {
 		return nil
 	}
 	return s.write(ctx, "open the task for it", func(tx pgx.Tx) error {
-		// The lock waits for a designation under way, whose notes may be what was read.
+		// The lock waits for a designation under way, whose authority records may be what was read.
 		if err := lockIdentity(ctx, tx); err != nil {
 			return err
 		}
@@ -212,20 +212,20 @@ func (s *Store) ReportOtherServer(ctx context.Context, n authority.ServerAndNote
 			return err
 		}
 		return reportTasks(ctx, tx, []reservation.TaskReport{{
-			Kind: reservation.TaskPostgresChanged, Cause: authority.CauseOtherServer, Count: 1, Sample: []string{n.Objection()},
+			Kind: reservation.TaskPostgresChanged, Cause: pgauthority.CauseOtherServer, Count: 1, Sample: []string{n.Objection()},
 		}})
 	})
 }
 
 // NewestFences returns an entry for each scope of n.
-func (s *Store) NewestFences(ctx context.Context, n authority.ServerAndNotes) ([]authority.ScopeFences, error) {
-	noted := make([]string, len(n.Scopes))
+func (s *Store) NewestFences(ctx context.Context, n pgauthority.ServerAndRecords) ([]pgauthority.ScopeFences, error) {
+	recorded := make([]string, len(n.Scopes))
 	for i, r := range n.Readings {
-		note, _ := r.Note()
-		noted[i] = storable(note.LastFence)
+		record, _ := r.Record()
+		recorded[i] = storable(record.LastFence)
 	}
 	parts := splitScopes(n.Scopes)
-	return collect(ctx, s, "read the newest fences", pgx.RowToStructByPos[authority.ScopeFences], `
+	return collect(ctx, s, "read the newest fences", pgx.RowToStructByPos[pgauthority.ScopeFences], `
 		SELECT coalesce((SELECT c.reservation_id FROM seckill.reservation_claim AS c
 		                 WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		                   AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
@@ -233,7 +233,7 @@ func (s *Store) NewestFences(ctx context.Context, n authority.ServerAndNotes) ([
 		       coalesce((SELECT c.outcome = 'FENCED' FROM seckill.reservation_claim AS c WHERE c.reservation_id = s.noted), false)
 		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::text[])
 		     WITH ORDINALITY AS s (activity_id, sku_id, activity_version, bucket_id, noted, place)
-		ORDER BY s.place`, parts.activities, parts.skus, parts.versions, parts.buckets, noted)
+		ORDER BY s.place`, parts.activities, parts.skus, parts.versions, parts.buckets, recorded)
 }
 
 // ErrStillSubscribed refuses to designate a logical replica: a fence made there
@@ -242,11 +242,11 @@ var ErrStillSubscribed = errors.New("this database still receives its claims fro
 	"finish the switch, drop or disable the subscription, and run the command again")
 
 // Designate makes this server the one that decides all live scopes. The caller must give its name.
-// Every other server, and every earlier copy of this one, is [authority.ErrOtherServer] from then on.
+// Every other server, and every earlier copy of this one, is [pgauthority.ErrOtherServer] from then on.
 // Releases resume once everything is fenced again. If it fails half way, no server decides until
 // it is repeated. It needs seckill_operator.
-func (s *Store) Designate(ctx context.Context, notes authority.Keeper, name, actor, reason string) error {
-	before, err := s.ReadLiveNotes(ctx, notes)
+func (s *Store) Designate(ctx context.Context, records pgauthority.Keeper, name, actor, reason string) error {
+	before, err := s.ReadLiveAuthorityRecords(ctx, records)
 	if err != nil {
 		return err
 	}
@@ -256,34 +256,34 @@ func (s *Store) Designate(ctx context.Context, notes authority.Keeper, name, act
 	if err := before.Unread(); err != nil {
 		return fmt.Errorf("nothing was changed, since every scope has to be told: %w", err)
 	}
-	note := authority.Note{Server: before.Server, ClaimsFile: before.ClaimsFile}
-	note.Server.Designation = strings.ToLower(rand.Text()[:12])
-	changes := make([]authority.Change, len(before.Scopes))
+	record := pgauthority.Record{Server: before.Server, ClaimsFile: before.ClaimsFile}
+	record.Server.Designation = strings.ToLower(rand.Text()[:12])
+	changes := make([]pgauthority.Change, len(before.Scopes))
 	for i, scope := range before.Scopes {
-		changes[i] = authority.Change{Scope: scope, Note: note}
+		changes[i] = pgauthority.Change{Scope: scope, Record: record}
 	}
-	var notesErr error
+	var authorityErr error
 	err = s.write(ctx, "designate this PostgreSQL", func(tx pgx.Tx) error {
 		if err := mayDesignate(ctx, tx, before.Server); err != nil {
 			return err
 		}
-		if err := recordDesignation(ctx, tx, note.Server, AuditEntry{
+		if err := recordDesignation(ctx, tx, record.Server, AuditEntry{
 			Actor: actor, Action: "postgres_designated", Subject: name, Reason: reason,
-			Detail: map[string]any{"server": note.Server.String(), "scopes": len(changes), "objection": before.Objection()},
+			Detail: map[string]any{"server": record.Server.String(), "scopes": len(changes), "objection": before.Objection()},
 		}); err != nil {
 			return err
 		}
-		// Before the commit: a daemon that sees the designation must find its notes.
-		notesErr = cmp.Or(notes.ForceNotes(ctx, changes)...)
-		return notesErr
+		// Before the commit: a daemon that sees the designation must find its authority records.
+		authorityErr = cmp.Or(records.ForceRecords(ctx, changes)...)
+		return authorityErr
 	})
-	if notesErr != nil {
-		return fmt.Errorf("not every scope was told, and releases may be halted until the command is run again: %w", notesErr)
+	if authorityErr != nil {
+		return fmt.Errorf("not every scope was told, and releases may be halted until the command is run again: %w", authorityErr)
 	}
 	return err
 }
 
-func mayDesignate(ctx context.Context, tx pgx.Tx, server authority.Server) error {
+func mayDesignate(ctx context.Context, tx pgx.Tx, server pgauthority.Server) error {
 	if err := lockIdentity(ctx, tx); err != nil {
 		return err
 	}
@@ -302,8 +302,8 @@ const subscribedSQL = `EXISTS (
 	SELECT FROM pg_subscription_rel AS r JOIN pg_subscription AS s ON s.oid = r.srsubid
 	WHERE r.srrelid = 'seckill.reservation_claim'::regclass AND s.subenabled)`
 
-// recordDesignation replaces the halt that waits for a person by one that the job refence ends.
-func recordDesignation(ctx context.Context, tx pgx.Tx, server authority.Server, entry AuditEntry) error {
+// recordDesignation replaces the halt that waits for an operator by one that the job refence ends.
+func recordDesignation(ctx context.Context, tx pgx.Tx, server pgauthority.Server, entry AuditEntry) error {
 	if _, err := tx.Exec(ctx, `
 		INSERT INTO seckill.server_designation (designation) VALUES ($1)
 		ON CONFLICT (only_row) DO UPDATE SET designation = excluded.designation`, server.Designation); err != nil {
@@ -315,11 +315,11 @@ func recordDesignation(ctx context.Context, tx pgx.Tx, server authority.Server, 
 	if _, err := tx.Exec(ctx, `
 		UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = 'this server was designated'
 		WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved')`,
-		reservation.TaskPostgresChanged, authority.CauseOtherServer, storable(entry.Actor)); err != nil {
+		reservation.TaskPostgresChanged, pgauthority.CauseOtherServer, storable(entry.Actor)); err != nil {
 		return err
 	}
 	if err := reportTasks(ctx, tx, []reservation.TaskReport{{
-		Kind: reservation.TaskPostgresChanged, Cause: authority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()},
+		Kind: reservation.TaskPostgresChanged, Cause: pgauthority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()},
 	}}); err != nil {
 		return err
 	}

@@ -12,23 +12,23 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func checkIdentity(t *testing.T, store *pgstore.Store, elsewhere ...authority.Identity) authority.IdentityCheck {
+func checkIdentity(t *testing.T, store *pgstore.Store, elsewhere ...pgauthority.Identity) pgauthority.IdentityCheck {
 	t.Helper()
 	w := &witness{}
 	if len(elsewhere) > 0 {
 		w.kept = elsewhere[0].Encode()
 	}
-	check, err := (&authority.Guard{Postgres: store, Redis: w, Observes: observing}).Check(t.Context(), nil)
+	check, err := (&pgauthority.Guard{Postgres: store, Redis: w, Observes: observing}).Check(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestIdentityOfOneServer(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	consumer := connect(t, db.as(t, "seckill_consumer"))
-	var before authority.Identity
+	var before pgauthority.Identity
 	for i, id := range []string{"r1", "r2", "r3"} {
 		check := checkIdentity(t, db.store)
 		if check.Changed != "" || check.Halted {
@@ -117,7 +117,7 @@ func TestIdentityOfARestoreThatTheWALOutgrew(t *testing.T) {
 			t.Parallel()
 			for _, restarted := range []bool{true, false} {
 				db := newDatabase(t)
-				seen := []authority.Identity{checkIdentity(t, db.store).Identity}
+				seen := []pgauthority.Identity{checkIdentity(t, db.store).Identity}
 				store := db.store
 				exec(t, connect(t, db.url), restore)
 				if restarted {
@@ -202,9 +202,9 @@ func TestIdentityOfSeveralProcesses(t *testing.T) {
 func observing(context.Context) bool { return true }
 
 // noScopes is the rest of Redis for a check that names no scope.
-type noScopes struct{ authority.Redis }
+type noScopes struct{ pgauthority.Redis }
 
-func (noScopes) Notes(context.Context, []reservation.Scope) []authority.Reading { return nil }
+func (noScopes) Records(context.Context, []reservation.Scope) []pgauthority.Reading { return nil }
 
 // witness stands in for Redis.
 type witness struct {
@@ -230,34 +230,34 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	db := newDatabase(t)
 	away := errors.New("away")
 	w := &witness{}
-	if check, err := authority.New(db.store, w).Check(t.Context(), nil); err != nil || check.Changed != "" || w.kept == "" {
+	if check, err := pgauthority.New(db.store, w).Check(t.Context(), nil); err != nil || check.Changed != "" || w.kept == "" {
 		t.Fatalf("the first check: %+v, %v, kept %q", check, err, w.kept)
 	}
 	first := w.kept
-	if _, err := (&authority.Guard{Postgres: db.store, Redis: w, Observes: observing}).Check(t.Context(), nil); err != nil || w.kept != first {
+	if _, err := (&pgauthority.Guard{Postgres: db.store, Redis: w, Observes: observing}).Check(t.Context(), nil); err != nil || w.kept != first {
 		t.Errorf("a check that keeps nothing: %v, kept %q", err, w.kept)
 	}
 	w.write = away
-	if _, err := authority.New(db.store, w).Check(t.Context(), nil); !errors.Is(err, authority.ErrNoWitness) || !errors.Is(err, away) {
+	if _, err := pgauthority.New(db.store, w).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) || !errors.Is(err, away) {
 		t.Errorf("an identity that cannot be saved: %v, want ErrNoWitness", err)
 	}
 	w.write = nil
-	if _, err := authority.New(db.store, w).Check(t.Context(), nil); err != nil {
+	if _, err := pgauthority.New(db.store, w).Check(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, connect(t, db.url), `UPDATE seckill.server_identity SET wal_position = wal_position - 1`) // the restore
 	restarted := db.open(t, "seckill_daemon")
 	kept := w.kept
 	w.read = away
-	if _, err := authority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, authority.ErrNoWitness) {
+	if _, err := pgauthority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) {
 		t.Errorf("an identity that cannot be read: %v, want ErrNoWitness", err)
 	}
 	w.read, w.kept = nil, "no identity"
-	if _, err := authority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, authority.ErrNoWitness) {
+	if _, err := pgauthority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) {
 		t.Errorf("a malformed identity: %v, want ErrNoWitness", err)
 	}
 	w.kept = kept
-	if check, err := authority.New(restarted, w).Check(t.Context(), nil); err != nil || check.Changed != "row_went_back" || !check.Halted {
+	if check, err := pgauthority.New(restarted, w).Check(t.Context(), nil); err != nil || check.Changed != "row_went_back" || !check.Halted {
 		t.Errorf("once it is there: %+v, %v; want row_went_back and a halt", check, err)
 	}
 }
@@ -284,12 +284,12 @@ func TestAnIdentityIsSavedUnderTheNameOfTheServerThatWasMet(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	kept := witnessByName{byName: map[string]string{"1/before": "1,1,5"}}
-	check, err := (&authority.Guard{Postgres: db.store, Redis: kept, LastServer: "1/before"}).Check(t.Context(), nil)
+	check, err := (&pgauthority.Guard{Postgres: db.store, Redis: kept, LastServer: "1/before"}).Check(t.Context(), nil)
 	if err != nil || check.Changed != "system_identifier_changed" {
 		t.Fatalf("%+v, %v; want system_identifier_changed", check, err)
 	}
-	notes, err := db.store.ReadNotes(t.Context(), kept, nil)
-	name := notes.Name
+	records, err := db.store.ReadAuthorityRecords(t.Context(), kept, nil)
+	name := records.Name
 	if err != nil || check.Server != name {
 		t.Errorf("the server met is %q, its name %q, %v", check.Server, name, err)
 	}
@@ -326,13 +326,13 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if err := standby.FenceReady(t.Context()); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("FenceReady on the standby: %v", err)
 	}
-	if err := standby.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskDeadLetter, Count: 1}}); pgstore.Cause(err) != probe.CauseReplica {
+	if err := standby.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskDeadLetter, Count: 1}}); pgstore.Cause(err) != servicehealth.CauseReplica {
 		t.Errorf("a write on the standby: %v", err)
 	}
 	if _, err := pgstore.AcquireLease(t.Context(), pgstore.LeaseOptions{URL: standbyURL}); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("the lease on the standby: %v", err)
 	}
-	if _, err := (&authority.Guard{Postgres: standby, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); !errors.Is(err, pgstore.ErrInRecovery) {
+	if _, err := (&pgauthority.Guard{Postgres: standby, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("a check on the standby: %v", err)
 	}
 

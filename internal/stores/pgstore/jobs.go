@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/mode"
 )
 
-// Jobs is what is recorded of the daemon's jobs, and what people ask of them.
+// Jobs is what is recorded of the daemon's jobs, and what operators ask of them.
 type Jobs struct{ database }
 
 // Job is the stored state of one of the daemon's jobs. Times that never happened are zero.

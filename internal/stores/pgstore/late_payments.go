@@ -23,7 +23,7 @@ func (s *Store) VersionsWithWaitingOrders(ctx context.Context) ([]reservation.Ve
 		`SELECT DISTINCT activity_id, sku_id, activity_version FROM seckill.order_without_unit`)
 }
 
-// Returned lists the reservations that [Store.NoteReturns] has recorded in the scopes.
+// Returned lists the reservations that [Store.NoteReselling] has recorded in the scopes.
 func (s *Store) Returned(ctx context.Context, scopes []reservation.Scope) ([]reservation.Ref, error) {
 	tags := make([]string, len(scopes))
 	for i, scope := range scopes {

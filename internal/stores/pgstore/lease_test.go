@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
-// ask is AcquireLease with a long connect time-out, unless o sets one.
+// ask is AcquireLease with a long connect timeout, unless o sets one.
 func ask(ctx context.Context, o pgstore.LeaseOptions) (*pgstore.Lease, error) {
 	if o.ConnectTimeout == 0 {
 		o.ConnectTimeout = stacktest.Patience

@@ -82,13 +82,13 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		return s.NoteTransfers(ctx, []transfer.Change{{ID: "t1", From: transfer.Planned, To: transfer.Done}})
 	},
 	"BeginSupply": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.BeginSupply(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
+		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
 	},
 	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
 	},
 	"Book": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.Book(ctx, pgstore.Booking{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID()}})
+		return s.CommitCorrection(ctx, pgstore.StockCorrection{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID()}})
 	},
 	"NoteLatePayments": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteLatePayments(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, "test")
@@ -100,7 +100,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		return s.ForgetOrdersWithoutUnit(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, nil, "test")
 	},
 	"NoteReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.NoteReturns(ctx, scope, []string{"r1"}, "test")
+		return s.NoteReselling(ctx, scope, []string{"r1"}, "test")
 	},
 	"NoteSkippedReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteSkippedReturns(ctx, scope, []string{"r1"}, "test")
@@ -119,7 +119,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	},
 }
 
-// free lists all other methods: reads, the daemon's own records (tasks, reports, registries), and a person's decisions.
+// free lists all other methods: reads, the daemon's own records (tasks, reports, registries), and an operator's decisions.
 // A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
@@ -129,7 +129,7 @@ var free = []string{
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
-	// The registry of activities and scopes, which a person changes.
+	// The registry of activities and scopes, which an operator changes.
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
 	"AnnounceRollPause", "PausesWithAnnounced", "PurchaseLimits", "EverPausedAsActivity", "PauseScopes", "RollRunning",
@@ -148,11 +148,11 @@ var free = []string{
 
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
-	// The accounts of sales.
+	// The sale reports of sales.
 	"Accounts.Due", "Accounts.NoteLookedAt", "Accounts.OrderMarks", "Accounts.StockOfSKU", "Samples.DeleteAccounted", "Accounts.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
 	"ReturnedAt", "Accounts.Save", "Accounts.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
-	// What the daemon has seen, for the headline.
+	// What the daemon has seen, for the status summary.
 	"NoteBlockedReturns", "NoteWaits", "Observations", "LastObservations",
 	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteStockHarms", "Pauses", "TakenOffSale",
 
@@ -176,7 +176,7 @@ var free = []string{
 	// Which imported sales Redis still holds.
 	"LatelyImported", "NoteDropped",
 
-	// What the controls read and remember.
+	// What the sanity checks read and remember.
 	"ControlOverruled", "EndControlTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
 
 	// Tasks.
@@ -187,18 +187,18 @@ var free = []string{
 	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims",
 	"RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
 
-	// Runs of comparisons, reports and proposals.
+	// Runs of reconciliations, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",
 	"ProposedIDs", "Proposals", "Runs.RecordProgress", "Report", "Runs.Get", "Runs.List", "SaveProposals", "ScopeVerdicts",
 
 	// Transfers, read or given up.
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
 
-	// Reads for returns and supplies.
+	// Reads for returns and stock adjustments.
 	"CancelledLines", "CheckSupply", "HasStockView", "LockSupply", "ReturnUse", "ShopStock", "SuppliedUnits", "SuppliedVersions",
 	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
-	// Records kept for people.
+	// Records kept for operators.
 	"Audit", "AuditEach", "AuditTrail", "Purge.Plan", "Samples.Record", "Trend",
 }
 

@@ -8,34 +8,34 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // ObservationLasts is how long an observation counts. The daemon renews each one well within that time.
 const ObservationLasts = 90 * time.Second
 
-// Observations are what the working daemon has seen lately. Apart from the evictions, what is older than
+// Observations are what the leader has seen lately. Apart from the evictions, what is older than
 // [ObservationLasts] is left out.
 type Observations struct {
-	Waits     *pass.Waits // nil: nobody has looked lately
-	Stock     *StockHarms // the same
-	Returns   []BlockedReturns
+	Waits     *worker.Waits // nil: nobody has looked lately
+	Stock     *StockImpact  // the same
+	Reselling []BlockedReselling
 	Disks     map[string]float64 // the used share of each broker's disk that is filling up
 	Evictions Evictions
 }
 
-// StockHarms are the sales in which Redis has long offered other units than the shop has free.
-type StockHarms struct {
-	Unsold  []SaleHarm `json:"unsold"`  // the shop has them, and nobody can buy them
-	Lacking []SaleHarm `json:"lacking"` // Redis offers them, and the shop would refuse their orders
+// StockImpact are the sales in which Redis has long offered other units than the shop has free.
+type StockImpact struct {
+	Unsold  []SaleImpact `json:"unsold"`  // the shop has them, and nobody can buy them
+	Lacking []SaleImpact `json:"lacking"` // Redis offers them, and the shop would refuse their orders
 	// Unwatched are versions that gateways sell and the registry lacks. Their units are the undecided reservations.
-	Unwatched []SaleHarm `json:"unwatched"`
+	Unwatched []SaleImpact `json:"unwatched"`
 }
 
-// SaleHarm is how many units of a sale are concerned, and for how long.
-type SaleHarm struct {
+// SaleImpact is how many units of a sale are concerned, and for how long.
+type SaleImpact struct {
 	Sale    reservation.VersionID `json:"sale"`
 	Units   int64                 `json:"units"`
 	Lasted  time.Duration         `json:"lasted"`
@@ -53,8 +53,8 @@ type Evictions struct {
 	UndatedAt time.Time `json:"undated_at,omitzero"`
 }
 
-// BlockedReturns are the cancelled orders of one sale whose units have long been kept from sale for one reason.
-type BlockedReturns struct {
+// BlockedReselling are the cancelled orders of one sale whose units have long been kept from sale for one reason.
+type BlockedReselling struct {
 	Reason  string                `json:"reason"`
 	Units   int                   `json:"units"`
 	Longest time.Duration         `json:"longest"`
@@ -63,25 +63,25 @@ type BlockedReturns struct {
 
 const (
 	subjectWaits     = "waits"
-	subjectReturns   = "returns"
+	subjectReselling = "returns"
 	subjectStock     = "stock"
 	subjectDisks     = "disks"
 	subjectEvictions = "evictions"
 )
 
 // NoteWaits replaces what is known of the buyers who wait.
-func (s *Store) NoteWaits(ctx context.Context, waits pass.Waits) error {
+func (s *Store) NoteWaits(ctx context.Context, waits worker.Waits) error {
 	return s.observe(ctx, subjectWaits, waits)
 }
 
-// NoteBlockedReturns replaces what is known of the returns that are blocked.
-func (s *Store) NoteBlockedReturns(ctx context.Context, blocked []BlockedReturns) error {
-	return s.observe(ctx, subjectReturns, blocked)
+// NoteBlockedReselling replaces what is known of the returns that are blocked.
+func (s *Store) NoteBlockedReselling(ctx context.Context, blocked []BlockedReselling) error {
+	return s.observe(ctx, subjectReselling, blocked)
 }
 
-// NoteStockHarms replaces what is known of the sales' stock.
-func (s *Store) NoteStockHarms(ctx context.Context, harms StockHarms) error {
-	return s.observe(ctx, subjectStock, harms)
+// NoteStockImpact replaces what is known of the sales' stock.
+func (s *Store) NoteStockImpact(ctx context.Context, impacts StockImpact) error {
+	return s.observe(ctx, subjectStock, impacts)
 }
 
 // NoteDisks replaces what is known of the brokers' disks.
@@ -120,7 +120,7 @@ func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Ob
 	if err == nil {
 		var subject, value string
 		into := map[string]any{
-			subjectWaits: &o.Waits, subjectStock: &o.Stock, subjectReturns: &o.Returns, subjectDisks: &o.Disks, subjectEvictions: &o.Evictions,
+			subjectWaits: &o.Waits, subjectStock: &o.Stock, subjectReselling: &o.Reselling, subjectDisks: &o.Disks, subjectEvictions: &o.Evictions,
 		}
 		_, err = pgx.ForEachRow(rows, []any{&subject, &value}, func() error {
 			if into[subject] == nil { // of a newer release
@@ -151,19 +151,19 @@ func (s *Store) TakenOffSale(ctx context.Context, versions []reservation.Version
 }
 
 // CountOrders counts the orders of each version by bucket, with those of its SKU that name no version.
-func (s *Store) CountOrders(ctx context.Context, versions []reservation.VersionID) ([][]counting.OrderCount, error) {
+func (s *Store) CountOrders(ctx context.Context, versions []reservation.VersionID) ([][]stockcount.OrderCount, error) {
 	snapshot, err := s.freeze(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer snapshot.Close()
-	walks := make([]counting.OrderWalk, len(versions))
+	walks := make([]stockcount.OrderWalk, len(versions))
 	for i, v := range versions {
-		walks[i] = counting.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}, Since: v.Version}
+		walks[i] = stockcount.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}, Since: v.Version}
 	}
 	counts, err := snapshot.CountEach(ctx, walks)
 	for i := range counts {
-		counts[i] = slices.DeleteFunc(counts[i], func(n counting.OrderCount) bool { return n.Version >= 0 && n.Version != versions[i].Version })
+		counts[i] = slices.DeleteFunc(counts[i], func(n stockcount.OrderCount) bool { return n.Version >= 0 && n.Version != versions[i].Version })
 	}
 	return counts, err
 }

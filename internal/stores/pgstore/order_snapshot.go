@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -58,9 +58,9 @@ type frozenOrders struct {
 }
 
 var (
-	_ counting.Together = (*frozenOrders)(nil)
-	_ counting.Records  = (*frozenOrders)(nil)
-	_ counting.Records  = shopSnapshot{}
+	_ stockcount.Together = (*frozenOrders)(nil)
+	_ stockcount.Records  = (*frozenOrders)(nil)
+	_ stockcount.Records  = shopSnapshot{}
 )
 
 // Close gives the connection back.
@@ -105,7 +105,7 @@ func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, vers
 	return counts[0], err
 }
 
-// CountEach is part of [counting.Together]. The database reads the orders by activity, SKU and version; nothing
+// CountEach is part of [stockcount.Together]. The database reads the orders by activity, SKU and version; nothing
 // but the counts is sent.
 func (f *frozenOrders) CountEach(ctx context.Context, of []reconcile.OrderWalk) ([][]reconcile.OrderCount, error) {
 	counts, err := forEach(ctx, f.tx.runBatch, of, f.shop.bySKU(`
@@ -150,7 +150,7 @@ func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]re
 	return orders, failed(action, err)
 }
 
-// Records implements [counting.Records].
+// Records implements [stockcount.Records].
 func (f *frozenOrders) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
 	records, err := claims.ReadWithEdits(ctx, f.tx, ids)
 	return records, failed("read claims and orders", err)
@@ -162,7 +162,7 @@ const walkSQL = `SELECT ` + oneOrder + ` FROM seckill.order_evidence AS o WHERE 
 
 func walkArgs(w reconcile.OrderWalk) []any { return append(skuArgs(w), w.Bucketless, w.Versionless) }
 
-// ListEach is part of [counting.Together].
+// ListEach is part of [stockcount.Together].
 func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk) ([][]reconcile.Order, error) {
 	orders, err := forEach(ctx, f.tx.runBatch, walks, f.shop.bySKU(walkSQL), walkArgs, scanOrder)
 	return orders, failed("read the orders one by one", err)
@@ -221,7 +221,7 @@ func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (coun
 	return all[0], *f.hasCounters, nil
 }
 
-// SoldEach is part of [counting.Together].
+// SoldEach is part of [stockcount.Together].
 func (f *frozenOrders) SoldEach(ctx context.Context, of []reconcile.OrderWalk) (counters [][]reconcile.SoldCounter, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
 	if f.hasCounters == nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -211,9 +211,9 @@ const (
 
 // OrdersWithoutReservation counts, in each order table, the orders of live activities that name no
 // reservation. No fence guards them and no check sees them.
-func (s *Store) OrdersWithoutReservation(ctx context.Context) ([]probe.UnreservedOrders, error) {
+func (s *Store) OrdersWithoutReservation(ctx context.Context) ([]servicehealth.UnreservedOrders, error) {
 	const action = "count the orders without a reservation"
-	var found []probe.UnreservedOrders
+	var found []servicehealth.UnreservedOrders
 	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SELECT set_config('statement_timeout', $1, true)`, strconv.FormatInt(unreservedLimit.Milliseconds(), 10)); err != nil {
 			return err
@@ -222,8 +222,8 @@ func (s *Store) OrdersWithoutReservation(ctx context.Context) ([]probe.Unreserve
 		if err != nil {
 			return err
 		}
-		found, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (probe.UnreservedOrders, error) {
-			var u probe.UnreservedOrders
+		found, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (servicehealth.UnreservedOrders, error) {
+			var u servicehealth.UnreservedOrders
 			err := row.Scan(&u.Table, &u.Count, &u.Problem)
 			u.More = u.Count >= unreservedMost
 			return u, err

@@ -11,11 +11,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// UnitPatience is for how long an order may wait for the next free unit before the headline names it. With the time to
+// UnitPatience is for how long an order may wait for the next free unit before the status summary names it. With the time to
 // notice the payment and to make the call, that stays under two minutes.
 const UnitPatience = 80 * time.Second
 
-// unitWaitsRead bounds [Store.LongUnitWaits], which each reading of the headline calls.
+// unitWaitsRead bounds [Store.LongUnitWaits], which each reading of the status summary calls.
 const unitWaitsRead = 1000
 
 // UnitWait is an order that was noted as lacking a unit.
@@ -53,7 +53,7 @@ func (s *Store) NoteLatePayments(ctx context.Context, refs []reservation.Ref, ac
 	return s.noteWaiting(ctx, refs, actor, 0)
 }
 
-// NoteOrdersWithoutUnit is [Store.NoteLatePayments] for orders that a comparison has found. Nobody knows since when they
+// NoteOrdersWithoutUnit is [Store.NoteLatePayments] for orders that a reconciliation has found. Nobody knows since when they
 // wait, so those that have no note yet count as having waited too long.
 func (s *Store) NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error {
 	return s.noteWaiting(ctx, refs, actor, UnitPatience)
@@ -68,7 +68,7 @@ func (s *Store) noteWaiting(ctx context.Context, refs []reservation.Ref, actor s
 		if err != nil {
 			return err
 		}
-		return changeNotes(ctx, tx, refs, AuditEntry{Actor: actor, Action: "order_lacks_unit", Reason: "the order is active, and Redis holds no unit for it"}, `
+		return changeAuthorityRecords(ctx, tx, refs, AuditEntry{Actor: actor, Action: "order_lacks_unit", Reason: "the order is active, and Redis holds no unit for it"}, `
 			INSERT INTO seckill.order_without_unit (activity_id, sku_id, activity_version, bucket_id, reservation_id, noted_at)
 			SELECT $1, $2, $3, $4, unnest($5::text[]), clock_timestamp() - make_interval(secs => $6)
 			ON CONFLICT DO NOTHING RETURNING reservation_id`, waited.Seconds())
@@ -79,15 +79,15 @@ func (s *Store) noteWaiting(ctx context.Context, refs []reservation.Ref, actor s
 func (s *Store) ForgetOrdersWithoutUnit(ctx context.Context, served, others []reservation.Ref, actor string) error {
 	const forget = `DELETE FROM seckill.order_without_unit WHERE ` + ofVersion + ` AND bucket_id = $4 AND reservation_id = ANY ($5) RETURNING reservation_id`
 	return s.change(ctx, "forget the orders that lacked a unit", func(tx pgx.Tx) error {
-		if err := changeNotes(ctx, tx, others, AuditEntry{}, forget); err != nil {
+		if err := changeAuthorityRecords(ctx, tx, others, AuditEntry{}, forget); err != nil {
 			return err
 		}
-		return changeNotes(ctx, tx, served, AuditEntry{Actor: actor, Action: "order_got_unit", Reason: "it came before any buyer"}, forget)
+		return changeAuthorityRecords(ctx, tx, served, AuditEntry{Actor: actor, Action: "order_got_unit", Reason: "it came before any buyer"}, forget)
 	})
 }
 
-// changeNotes runs the statement for each scope. Unless the entry is empty, it is written with the ids that changed.
-func changeNotes(ctx context.Context, tx pgx.Tx, refs []reservation.Ref, entry AuditEntry, statement string, more ...any) error {
+// changeAuthorityRecords runs the statement for each scope. Unless the entry is empty, it is written with the ids that changed.
+func changeAuthorityRecords(ctx context.Context, tx pgx.Tx, refs []reservation.Ref, entry AuditEntry, statement string, more ...any) error {
 	byTag := map[string][]reservation.Ref{}
 	for _, ref := range refs {
 		byTag[ref.Scope.Tag()] = append(byTag[ref.Scope.Tag()], ref)

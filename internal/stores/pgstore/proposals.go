@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Proposal is an action that a person was shown for one reservation, and the state it relies on.
+// Proposal is an action that an operator was shown for one reservation, and the state it relies on.
 type Proposal struct {
 	ReservationID string          `json:"reservation_id"`
 	Action        string          `json:"action"`

@@ -16,17 +16,17 @@ type Purge struct{ database }
 type PurgeKind string
 
 // The kinds. A claim's age counts from when it was made, a task's from its decision, and a report's from the start of
-// its run. That of a transfer, a supply or a released buyer counts from the end of its version's retention, a job's from its last run, and a
+// its run. That of a transfer, a stock adjustment or a released buyer counts from the end of its version's retention, a job's from its last run, and a
 // sample's from when it was taken.
 const (
-	PurgeClaims    PurgeKind = "claims"
-	PurgeTasks     PurgeKind = "tasks"
-	PurgeReports   PurgeKind = "reports"
-	PurgeTransfers PurgeKind = "transfers"
-	PurgeSupplies  PurgeKind = "supplies"
-	PurgeJobs      PurgeKind = "jobs"
-	PurgeSamples   PurgeKind = "samples"
-	PurgeBuyers    PurgeKind = "released_buyers"
+	PurgeClaims      PurgeKind = "claims"
+	PurgeTasks       PurgeKind = "tasks"
+	PurgeReports     PurgeKind = "reports"
+	PurgeTransfers   PurgeKind = "transfers"
+	PurgeAdjustments PurgeKind = "supplies"
+	PurgeJobs        PurgeKind = "jobs"
+	PurgeSamples     PurgeKind = "samples"
+	PurgeBuyers      PurgeKind = "released_buyers"
 )
 
 // Purgeable counts the rows that may be deleted.
@@ -76,9 +76,9 @@ var purgeRules = map[PurgeKind]purgeRule{
 			ELSE EXISTS (SELECT FROM seckill.reconcile_run AS n
 			             WHERE n.verdict IS NOT NULL AND n.mode = t.mode AND n.selection = t.selection
 			               AND (n.started_at, n.run_id) > (t.started_at, t.run_id)) END`, 100},
-	PurgeTransfers: {"seckill.bucket_transfer", "transfer_id", "updated_at", pastRetention, 1},
-	PurgeSupplies:  {"seckill.stock_supply", "supply_id", "updated_at", pastRetention, 1},
-	PurgeBuyers:    {"seckill.released_reservation", "ctid", "decided_at", pastRetention, 1},
+	PurgeTransfers:   {"seckill.bucket_transfer", "transfer_id", "updated_at", pastRetention, 1},
+	PurgeAdjustments: {"seckill.stock_supply", "supply_id", "updated_at", pastRetention, 1},
+	PurgeBuyers:      {"seckill.released_reservation", "ctid", "decided_at", pastRetention, 1},
 	// The newest of a live version stays: it is still true, and no other is written while it is.
 	PurgeSamples: {"seckill.version_sample", "id", "at", `
 		t.at < statement_timestamp() - $1::interval AND (
@@ -139,7 +139,7 @@ func (s Purge) Page(ctx context.Context, kind PurgeKind, keep time.Duration, bat
 		return 0, "", failed(action, errUnknownKind)
 	}
 	write := s.write
-	if kind == PurgeTransfers || kind == PurgeSupplies {
+	if kind == PurgeTransfers || kind == PurgeAdjustments {
 		write = s.change
 	}
 	batch = max(batch/rule.share, 1)

@@ -22,7 +22,7 @@ type Registry struct{ database }
 type RegisteredScope struct {
 	Scope          reservation.Scope
 	Initial        int64
-	Added          int64 // by supplies
+	Added          int64 // by stock adjustments
 	Withdrawn      int64
 	State          string
 	StartsAt       time.Time
@@ -30,7 +30,7 @@ type RegisteredScope struct {
 	RetentionUntil time.Time
 	ConfirmedAt    time.Time // zero: never seen in Redis
 	Hold           *Hold     // nil: workers may change it
-	Total          int64     // of the whole version, before any supply
+	Total          int64     // of the whole version, before any stock adjustment
 	Buckets        int64     // of the whole version
 	Successor      int64     // the version that a roll has begun after it; 0: none
 	Moved          bool      // the successor has the units that were left
@@ -175,7 +175,7 @@ const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, 
 	coalesce(a.allocated, a.total), a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at,
 	s.added, s.withdrawn, s.imported, s.rescheduled, coalesce(a.roll_flags, ''), s.rebuild_transfers IS NOT NULL`
 
-// scopesWithVersions is each scope s with its version a. OFFSET 0 forces one look-up for each scope that is wanted.
+// scopesWithVersions is each scope s with its version a. OFFSET 0 forces one lookup for each scope that is wanted.
 // A plain join reads the versions of all past sales.
 const scopesWithVersions = `seckill.scope AS s CROSS JOIN LATERAL (
 	SELECT total, allocated, buckets, successor, moved_at, current_since, roll_flags FROM seckill.scope_allocation
@@ -224,7 +224,7 @@ func ScopesOf(registered []RegisteredScope) []reservation.Scope {
 	return scopes
 }
 
-// HeldScopes lists the scopes that a person holds.
+// HeldScopes lists the scopes that an operator holds.
 func (s Registry) HeldScopes(ctx context.Context) ([]reservation.Scope, error) {
 	return collect(ctx, s, "list the held scopes", pgx.RowToStructByPos[reservation.Scope],
 		`SELECT activity_id, sku_id, activity_version, bucket_id FROM seckill.scope WHERE held_at IS NOT NULL`)
@@ -349,13 +349,13 @@ func (s Registry) Revision(ctx context.Context, retainedAfter time.Time) (revisi
 	return revision, failed("list the registered scopes", err)
 }
 
-// JobControl is what people have asked of the jobs.
+// JobControl is what operators have asked of the jobs.
 type JobControl struct {
 	Paused    []string
 	Requested bool // [Jobs.TakeRunRequests] has something to take
 }
 
-// Control reads the pauses and requests of all jobs.
+// Sanity check reads the pauses and requests of all jobs.
 func (s Jobs) Control(ctx context.Context) (c JobControl, err error) {
 	err = s.pool.QueryRow(ctx, `
 		SELECT array_agg(name) FILTER (WHERE paused), count(run_requested_at) > 0 FROM seckill.job`).Scan(&c.Paused, &c.Requested)

@@ -19,7 +19,7 @@ const (
 	// maxStoredFindings keeps a flood of findings, seen every minute, from filling the disk.
 	maxStoredFindings = 20_000
 	// findingBatch bounds the rows of one COPY, so that each ends within the
-	// statement time-out.
+	// statement timeout.
 	findingBatch = 2_000
 	// silentAfter is when a silent run counts as interrupted.
 	silentAfter = 2 * time.Minute

@@ -22,7 +22,7 @@ func (s *Store) CancelledLines(ctx context.Context, versions []reservation.Versi
 	found := map[reservation.VersionID][]OrderRef{}
 	// Compiling the query would take longer than running it.
 	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
-		// OFFSET 0 forces one look-up for each version. A plain join reads the whole table of orders.
+		// OFFSET 0 forces one lookup for each version. A plain join reads the whole table of orders.
 		rows, err := tx.Query(ctx, `
 			SELECT v.place, o.reservation_id, coalesce(o.user_id, ''), coalesce(e.bucket_id, o.bucket_id, -1)
 			FROM unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, number, place)
@@ -46,8 +46,8 @@ func (s *Store) CancelledLines(ctx context.Context, versions []reservation.Versi
 	return found, failed("look for cancelled orders", err)
 }
 
-// NoteReturns writes the audit entry that comes before the return of these reservations' units.
-func (s *Store) NoteReturns(ctx context.Context, scope reservation.Scope, ids []string, actor string) error {
+// NoteReselling writes the audit entry that comes before the return of these reservations' units.
+func (s *Store) NoteReselling(ctx context.Context, scope reservation.Scope, ids []string, actor string) error {
 	return s.change(ctx, "write the audit trail", func(tx pgx.Tx) error {
 		return addAudit(ctx, tx, AuditEntry{
 			Actor: actor, Action: "return", Scope: scope.Tag(), Reason: "the orders are cancelled", Detail: map[string]any{"reservations": ids},
@@ -55,7 +55,7 @@ func (s *Store) NoteReturns(ctx context.Context, scope reservation.Scope, ids []
 	})
 }
 
-// NoteSkippedReturns corrects an entry of [Store.NoteReturns], which is written first so that a crash hides no return.
+// NoteSkippedReturns corrects an entry of [Store.NoteReselling], which is written first so that a crash hides no return.
 func (s *Store) NoteSkippedReturns(ctx context.Context, scope reservation.Scope, ids []string, actor string) error {
 	if len(ids) == 0 {
 		return nil
@@ -74,7 +74,7 @@ type ReturnUse struct {
 	Halted bool     // a task return_storm is open
 }
 
-// ReturnUse counts the entries of [Store.NoteReturns], so that a restart gives no new budget.
+// ReturnUse counts the entries of [Store.NoteReselling], so that a restart gives no new budget.
 func (s *Store) ReturnUse(ctx context.Context, scope reservation.Scope, window time.Duration, ids []string) (ReturnUse, error) {
 	var use ReturnUse
 	err := s.pool.QueryRow(ctx, `

@@ -29,7 +29,7 @@ type Rolled struct {
 	Left int64 // units of the new version
 }
 
-// ErrRolling means that a roll, a supply or a rescheduling of the activity is under way.
+// ErrRolling means that a roll, a stock adjustment or a rescheduling of the activity is under way.
 var ErrRolling = errors.New("the activity is being rolled by somebody else, or its stock or times are being changed: try again when that is over")
 
 // LockRoll admits one roll of an activity at a time. The lock also ends with its connection.
@@ -37,8 +37,8 @@ func (s *Store) LockRoll(ctx context.Context, activityID string) (unlock func(),
 	return s.lockActivity(ctx, activityID, "scope roll", 0)
 }
 
-// LockSupply takes the same lock. It waits a moment, because another supply is soon over.
-func (s *Store) LockSupply(ctx context.Context, activityID string) (unlock func(), err error) {
+// LockAdjustment takes the same lock. It waits a moment, because another stock adjustment is soon over.
+func (s *Store) LockAdjustment(ctx context.Context, activityID string) (unlock func(), err error) {
 	return s.lockActivity(ctx, activityID, "scope supply", 2*time.Second)
 }
 
@@ -96,7 +96,7 @@ func (s Registry) BeginRoll(ctx context.Context, steps []RollStep) error {
 	})
 }
 
-// ErrRollCalledOff means that a person resumed or closed a version while it was rolled.
+// ErrRollCalledOff means that an operator resumed or closed a version while it was rolled.
 var ErrRollCalledOff = errors.New("somebody resumed or closed the old version, which calls off its roll: " +
 	"see `reconciler scope list`, and roll again if it is to go on (with --reopen if it is closed)")
 
@@ -143,7 +143,7 @@ func (r *rolling) named(err error) error {
 }
 
 // queueLock locks the old version's row, since the lock of [Store.LockRoll] can be lost. It refuses a successor that
-// was not noted, and an open supply. If the units have moved, it reads how many they were.
+// was not noted, and an open stock adjustment. If the units have moved, it reads how many they were.
 func (r *rolling) queueLock(batch *pgx.Batch) {
 	var successor *int64
 	r.read(batch.Queue(`SELECT successor, moved_at IS NOT NULL FROM seckill.scope_allocation WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...),
@@ -158,8 +158,8 @@ func (r *rolling) queueLock(batch *pgx.Batch) {
 		func(row pgx.Row) error {
 			var otherVersion bool
 			var units *int64
-			var openSupply *string
-			switch err := row.Scan(&otherVersion, &units, &openSupply); {
+			var openAdjustment *string
+			switch err := row.Scan(&otherVersion, &units, &openAdjustment); {
 			case err != nil:
 				return err
 			case successor == nil:
@@ -168,8 +168,8 @@ func (r *rolling) queueLock(batch *pgx.Batch) {
 				return ErrRolledMeanwhile
 			case r.moved:
 				r.Left = *units
-			case openSupply != nil:
-				return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrSupplyOpen, *openSupply)
+			case openAdjustment != nil:
+				return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrAdjustmentOpen, *openAdjustment)
 			}
 			return nil
 		})
@@ -298,7 +298,7 @@ type Leftover struct {
 }
 
 // rolledSQL pairs each version on sale with those that were rolled into it, and are within their retention.
-// OFFSET 0 forces one look-up for each of those. A plain join reads the versions of all past sales.
+// OFFSET 0 forces one lookup for each of those. A plain join reads the versions of all past sales.
 //
 //nolint:unqueryvet // the outer query names the columns
 func rolledSQL(activityID, skuID string) string {
@@ -351,7 +351,7 @@ func leftovers(ctx context.Context, db querier, activityID, skuID string) (found
 		switch {
 		case !visible:
 			v.Kept -= v.Withheld
-		case v.Reference: // an adopter may lower the old total before or after the supply
+		case v.Reference: // an adopter may lower the old total before or after the stock adjustment
 			v.Kept = min(v.Kept, stock.Total)
 		}
 		units, err := v.unitsLeft(ctx, db, stock.Sold)
@@ -383,7 +383,7 @@ func (v rolledVersion) unitsLeft(ctx context.Context, db querier, sold int64) (i
 }
 
 // checkLeftover refuses more units than the rolled version has left for this one. Only one version can be at the end
-// of its rolls, so the lock of that one keeps two supplies apart.
+// of its rolls, so the lock of that one keeps two stock adjustments apart.
 func checkLeftover(ctx context.Context, db querier, r transfer.SupplyRequest) error {
 	found, err := leftovers(ctx, db, r.Key.ActivityID, r.Key.SKUID)
 	if err != nil {
@@ -400,7 +400,7 @@ func checkLeftover(ctx context.Context, db querier, r transfer.SupplyRequest) er
 	return nil
 }
 
-// carry takes a supply's units from the rolled version. In shop.stock it also moves them.
+// carry takes a stock adjustment's units from the rolled version. In shop.stock it also moves them.
 func carry(ctx context.Context, tx pgx.Tx, r transfer.SupplyRequest, reference bool) error {
 	from := r.Key
 	from.Version = *r.From

@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Runs holds the runs of comparisons, with their reports and findings.
+// Runs holds the runs of reconciliations, with their reports and findings.
 type Runs struct{ database }
 
 // RunState is how far a reconciliation has come.

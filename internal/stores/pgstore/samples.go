@@ -62,10 +62,10 @@ func (s Samples) NoteRound(ctx context.Context, keep time.Duration) error {
 	return failed("note a round of samples", err)
 }
 
-// DeleteAccounted deletes the samples that are older than keep, of versions whose account is stored. A version's
+// DeleteAccounted deletes the samples that are older than keep, of versions whose sale report is stored. A version's
 // newest stays, and so do those of earlier releases. It goes by the earlier of PostgreSQL's clock and ours.
 //
-// Each account notes when its next sample will be old enough, so that past sales are never read again.
+// Each sale report notes when its next sample will be old enough, so that past sales are never read again.
 func (s Samples) DeleteAccounted(ctx context.Context, keep time.Duration) (deleted int, err error) {
 	err = s.pool.QueryRow(ctx, `
 		WITH due AS (

@@ -84,7 +84,7 @@ func (s *Shop) ReplayedUntil(ctx context.Context) (time.Time, error) {
 
 const replayPoll = 10 * time.Millisecond
 
-// catchUp waits until a standby shows all that it has received by now. A comparison reads Redis first, and takes
+// catchUp waits until a standby shows all that it has received by now. A reconciliation reads Redis first, and takes
 // PostgreSQL's answer for the newer one.
 func (s *Shop) catchUp(ctx context.Context) error {
 	var received *string
@@ -154,7 +154,7 @@ type ShopStock struct {
 	Reference   bool  // the table is shop.stock, which we keep up to date
 	Visible     bool  // seckill.stock_evidence shows the version
 	Total, Sold int64 // if Visible
-	Registered  int64 // what Total should be: the registry's total, with all supplies and withheld units
+	Registered  int64 // what Total should be: the registry's total, with all stock adjustments and withheld units
 }
 
 // ShopStock reads a registered version's stock.
@@ -208,7 +208,7 @@ func mayRaiseReferenceStock(ctx context.Context, db querier) error {
 	return fmt.Errorf("%w: adding to shop.stock needs a login that is a member of seckill_operator", transfer.ErrSupplyRefused)
 }
 
-// ReadWhole names the tables that a comparison would read whole for lack of an index, and their size in bytes.
+// ReadWhole names the tables that a reconciliation would read whole for lack of an index, and their size in bytes.
 // It reads no order: it only has the two kinds of statements explained.
 func (o *ShopOrders) ReadWhole(ctx context.Context, of reservation.VersionID, ids []string) (tables []string, bytes int64, _ error) {
 	err := o.shop.Read(ctx, "explain the query for the orders", func(tx pgx.Tx) error {

@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ShopOrders answers a comparison from a SELECT instead of the view order_evidence, and as if there were no claim.
+// ShopOrders answers a reconciliation from a SELECT instead of the view order_evidence, and as if there were no claim.
 // It runs the statements of [Store], with the SELECT in a WITH clause: a standby refuses even temporary objects.
 type ShopOrders struct {
 	shop       *Shop

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -23,7 +23,7 @@ func (s *Store) SilentReleases(ctx context.Context, scopes []reservation.Scope, 
 		      WHERE scope = ANY ($4) AND kind = $5 AND cause = $6 AND state IN ('rejected', 'resolved')
 		        AND decided_at <= statement_timestamp() AND decided_by IS DISTINCT FROM $7)
 		  AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id)`,
-		scopes[0].ActivityID, window, pass.CauseConsumed, splitScopes(scopes).tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
+		scopes[0].ActivityID, window, worker.CauseConsumed, splitScopes(scopes).tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
 }
 
 // CountSilentReleases counts all fences of an activity's silent reservations by bucket, including approved ones.
@@ -31,7 +31,7 @@ func (s *Store) CountSilentReleases(ctx context.Context, activityID string) (map
 	counts := map[reservation.Scope]int{}
 	rows, err := s.pool.Query(ctx, `
 		SELECT sku_id, activity_version, bucket_id, count(*) FROM seckill.reservation_claim
-		WHERE outcome = 'FENCED' AND activity_id = $1 AND reason = $2 GROUP BY 1, 2, 3`, activityID, pass.CauseConsumed)
+		WHERE outcome = 'FENCED' AND activity_id = $1 AND reason = $2 GROUP BY 1, 2, 3`, activityID, worker.CauseConsumed)
 	if err == nil {
 		scope := reservation.Scope{ActivityID: activityID}
 		var n int

@@ -16,9 +16,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 )
 
@@ -45,14 +45,14 @@ type database struct {
 // parts, one for each other subject. It is safe for concurrent use.
 type Store struct {
 	database
-	Jobs     Jobs
-	Purge    Purge
-	Runs     Runs
-	Accounts Accounts
-	Brokers  Brokers
-	Samples  Samples
-	Tasks    Tasks
-	Registry Registry
+	Jobs        Jobs
+	Purge       Purge
+	Runs        Runs
+	SaleReports SaleReports
+	Brokers     Brokers
+	Samples     Samples
+	Tasks       Tasks
+	Registry    Registry
 
 	server *lastSeen
 	// snapshots has a place for each snapshot that may be open, one fewer than the pool has connections. Whoever holds
@@ -66,7 +66,7 @@ type Store struct {
 // lastSeen is the server as the last check of this process met it.
 type lastSeen struct {
 	mu       sync.Mutex
-	identity *authority.Identity // nil: not yet
+	identity *pgauthority.Identity // nil: not yet
 }
 
 // Guarded returns a store that asks permit before it changes claims or the journal. That is how
@@ -81,7 +81,7 @@ func over(db database, s Store) *Store {
 	s.Jobs = Jobs{db}
 	s.Purge = Purge{db}
 	s.Runs = Runs{db}
-	s.Accounts = Accounts{db}
+	s.SaleReports = SaleReports{db}
 	s.Brokers = Brokers{db}
 	s.Samples = Samples{db}
 	s.Tasks = Tasks{db}
@@ -233,7 +233,7 @@ func onlyIf(set bool, condition string) string {
 }
 
 // forEach runs a query once for each of some subjects, all in one round trip. Separate statements keep the plan of a
-// single subject, whatever the shop's view is, and each has its own time-out.
+// single subject, whatever the shop's view is, and each has its own timeout.
 func forEach[S, T any](
 	ctx context.Context, run func(context.Context, *pgx.Batch) error, of []S, sql string, args func(S) []any, scan pgx.RowToFunc[T],
 ) ([][]T, error) {

@@ -14,10 +14,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -49,7 +49,7 @@ func (db database) open(t *testing.T, group string) *pgstore.Store {
 	return open(t, config.Postgres{URL: db.as(t, group)}, pgstore.Named(t.Name()))
 }
 
-// open opens a store with long time-outs, unless c sets them.
+// open opens a store with long timeouts, unless c sets them.
 func open(t *testing.T, c config.Postgres, options ...pgstore.Option) *pgstore.Store {
 	t.Helper()
 	if c.ConnectTimeout == 0 {
@@ -186,7 +186,7 @@ func TestPostgresThatCannotBeReachedIsUnavailable(t *testing.T) {
 }
 
 // A locked table must not block a worker for ever.
-// Comparisons and accounts each hold a snapshot while they make other queries, and there are more of them than connections.
+// Reconciliations and sale reports each hold a snapshot while they make other queries, and there are more of them than connections.
 func TestSnapshotsLeaveAConnectionFree(t *testing.T) {
 	t.Parallel()
 	store := open(t, config.Postgres{URL: newDatabase(t).url, MaxConns: 2})
@@ -308,7 +308,7 @@ func TestASilentTransactionEnds(t *testing.T) {
 	if _, err := silent.Exec(t.Context(), `BEGIN; LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (&authority.Guard{Postgres: db.store, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); err != nil {
+	if _, err := (&pgauthority.Guard{Postgres: db.store, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); err != nil {
 		t.Errorf("behind the silent one: %v", err)
 	}
 	if err := view.Fix(t.Context()); err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/pgsession"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
 // lastingLock is how long a lock must last to be reported.
@@ -36,12 +36,12 @@ var tableLocksSQL = `
 
 type transactionLock struct {
 	Transaction string
-	probe.TableLock
+	servicehealth.TableLock
 }
 
 // LastingLocks lists the table locks that block the daemon or the orders. If there are any, it waits a second to see
 // which of them last.
-func (s *Store) LastingLocks(ctx context.Context) ([]probe.TableLock, error) {
+func (s *Store) LastingLocks(ctx context.Context) ([]servicehealth.TableLock, error) {
 	const action = "look for table locks"
 	before, err := collect(ctx, s, action, pgx.RowToStructByPos[transactionLock], tableLocksSQL)
 	if len(before) == 0 {
@@ -52,7 +52,7 @@ func (s *Store) LastingLocks(ctx context.Context) ([]probe.TableLock, error) {
 	case <-time.After(lastingLock):
 	}
 	after, err := collect(ctx, s, action, pgx.RowToStructByPos[transactionLock], tableLocksSQL)
-	var lasting []probe.TableLock
+	var lasting []servicehealth.TableLock
 	for _, lock := range after {
 		if slices.ContainsFunc(before, func(earlier transactionLock) bool { return earlier.Transaction == lock.Transaction }) {
 			lasting = append(lasting, lock.TableLock)

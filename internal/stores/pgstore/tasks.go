@@ -12,20 +12,20 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Tasks holds the tasks for people, and the proposals that they were shown.
+// Tasks holds the tasks for operators, and the proposals that they were shown.
 type Tasks struct{ database }
 
 // CauseMaxRelease is the only cause of a release_storm whose end gives the scope a new budget.
 const CauseMaxRelease = "max_release"
 
-// TaskState is how far a person has got with a task.
+// TaskState is how far an operator has got with a task.
 type TaskState string
 
 // The states of a task.
@@ -39,7 +39,7 @@ const (
 // Unresolved are the states of a task that is not over.
 var Unresolved = []TaskState{TaskOpen, TaskApproved}
 
-// Task asks for a person: one per (kind, scope, cause) while it is unresolved.
+// Task asks for an operator: one per (kind, scope, cause) while it is unresolved.
 type Task struct {
 	ID          int64
 	Kind        string
@@ -64,7 +64,7 @@ type Task struct {
 func (t Task) About() texts.About {
 	about := texts.About{
 		Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself(),
-		FirstStep: t.recurrenceAdvice(), OneByOne: kind.Of(t.Kind).Halts(),
+		FirstStep: t.recurrenceAdvice(), OneByOne: taskkind.Of(t.Kind).Halts(),
 	}
 	if len(t.Sample) > 0 {
 		about.Example = t.Sample[0]
@@ -72,12 +72,12 @@ func (t Task) About() texts.About {
 	return about
 }
 
-// LiftedByHand reports whether the task is a halt that a person lifts by resolving it.
+// LiftedByHand reports whether the task is a halt that an operator lifts by resolving it.
 func (t Task) LiftedByHand() bool {
-	return kind.Of(t.Kind).LiftedByHand && !t.EndsOnlyItself()
+	return taskkind.Of(t.Kind).LiftedByHand && !t.EndsOnlyItself()
 }
 
-// EndsOnlyItself reports whether the task is a halt that no person can lift.
+// EndsOnlyItself reports whether the task is a halt that no operator can lift.
 func (t Task) EndsOnlyItself() bool {
 	return t.Kind == reservation.TaskPostgresChanged || t.Cause == reservation.CauseOrdersUnclaimed
 }
@@ -159,7 +159,7 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 
 // Halts lists the open tasks that hold releases back.
 func (s Tasks) Halts(ctx context.Context) ([]Task, error) {
-	return s.List(ctx, TaskFilter{States: Unresolved, Kinds: kind.Where(kind.Traits.HoldsReleases)})
+	return s.List(ctx, TaskFilter{States: Unresolved, Kinds: taskkind.Where(taskkind.Traits.HoldsReleases)})
 }
 
 // TaskAge is how many tasks of a kind are open, and how long the oldest has been.
@@ -169,16 +169,16 @@ type TaskAge struct {
 	Oldest time.Duration
 }
 
-// CallsSomebody is false for a task that is only listed. It agrees with the condition callsSomebody.
-func (t Task) CallsSomebody() bool {
+// Notifies is false for a task that is only listed. It agrees with the condition notifies.
+func (t Task) Notifies() bool {
 	return t.Cause != reservation.CauseSoldOut && (t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0)
 }
 
-// callsSomebody leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
+// notifies leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
 // its sales. If an import was tried, the sample says why it failed. A shop may also leave its cancelled orders unsold.
-const callsSomebody = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0 OR cause = '` + reservation.CauseSoldOut + `')`
+const notifies = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0 OR cause = '` + reservation.CauseSoldOut + `')`
 
-// Ages counts the unresolved tasks by kind, with the age of the oldest that calls somebody, by the server's clock.
+// Ages counts the unresolved tasks by kind, with the age of the oldest that notifies somebody, by the server's clock.
 func (s Tasks) Ages(ctx context.Context) ([]TaskAge, error) {
 	return collect(ctx, s, "count open tasks", func(row pgx.CollectableRow) (TaskAge, error) {
 		var t TaskAge
@@ -186,14 +186,14 @@ func (s Tasks) Ages(ctx context.Context) ([]TaskAge, error) {
 		err := row.Scan(&t.Kind, &t.Count, &seconds)
 		t.Oldest = time.Duration(seconds * float64(time.Second))
 		return t, err
-	}, `SELECT kind, count(*), coalesce(extract(epoch FROM clock_timestamp() - min(first_seen_at) FILTER (WHERE `+callsSomebody+`)), 0)::float8
+	}, `SELECT kind, count(*), coalesce(extract(epoch FROM clock_timestamp() - min(first_seen_at) FILTER (WHERE `+notifies+`)), 0)::float8
 		FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind ORDER BY kind`)
 }
 
-// UnresolvedIDs lists the unresolved tasks that call somebody: those of the given kinds first, and then the oldest.
+// UnresolvedIDs lists the unresolved tasks that notify somebody: those of the given kinds first, and then the oldest.
 func (s Tasks) UnresolvedIDs(ctx context.Context, limit int, first ...string) ([]int64, error) {
 	return collect(ctx, s, "list unresolved tasks", pgx.RowTo[int64],
-		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') AND `+callsSomebody+` ORDER BY kind = ANY ($2) DESC, id LIMIT $1`, limit, first)
+		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') AND `+notifies+` ORDER BY kind = ANY ($2) DESC, id LIMIT $1`, limit, first)
 }
 
 // TasksOf returns those of the tasks that are unresolved, by id.
@@ -206,7 +206,9 @@ func (s Tasks) TasksOf(ctx context.Context, ids []int64) ([]Task, error) {
 }
 
 // Gathered reports whether the task stands for the same trouble in several scopes.
-func (t Task) Gathered() bool { return kind.Of(t.Kind).Gathered && (t.Scope == "" || t.ofVersion()) }
+func (t Task) Gathered() bool {
+	return taskkind.Of(t.Kind).Gathered && (t.Scope == "" || t.ofVersion())
+}
 
 func (t Task) ofVersion() bool { return reservation.Task{Kind: t.Kind, Cause: t.Cause}.OfVersion() }
 
@@ -224,7 +226,7 @@ func gather(ctx context.Context, tx pgx.Tx, reports []reservation.TaskReport) (s
 		key := trouble{r.Kind, storable(r.Cause)}
 		if first, known := scopes[key]; known && first != r.Scope {
 			scopes[key] = ""
-		} else if !known && kind.Of(r.Kind).Gathered && !(Task{Kind: r.Kind, Cause: r.Cause}).ofVersion() {
+		} else if !known && taskkind.Of(r.Kind).Gathered && !(Task{Kind: r.Kind, Cause: r.Cause}).ofVersion() {
 			scopes[key] = r.Scope
 		}
 	}
@@ -359,7 +361,7 @@ func (s Tasks) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refen
 			UPDATE seckill.manual_task AS t SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
 			FROM unnest($1::bigint[], $2::timestamptz[]) AS done (id, last_seen_at)
 			WHERE (t.id, t.last_seen_at) = (done.id, done.last_seen_at) AND t.kind = $5 AND t.cause <> $6 AND t.state IN ('open', 'approved')
-			RETURNING t.id`, ids, reported, actor, decision, reservation.TaskPostgresChanged, authority.CauseOtherServer)
+			RETURNING t.id`, ids, reported, actor, decision, reservation.TaskPostgresChanged, pgauthority.CauseOtherServer)
 		if err != nil || len(lifted) == 0 {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestASaleThatWasMerelyFoundCallsNobody(t *testing.T) {
+func TestASaleThatWasMerelyFoundNotifiesNobody(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	report := reservation.TaskReport{Kind: reservation.TaskUnregisteredScope, Scope: db.scope.Tag(), Cause: reservation.CauseDiscovered, Count: 1}

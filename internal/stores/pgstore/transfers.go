@@ -73,7 +73,7 @@ func (s *Store) transfersOf(ctx context.Context, versions []transfer.Version) ([
 		ORDER BY created_at, transfer_id`, activities, skus, numbers)
 }
 
-// journal is transfers and supplies as one table. The bucket −1 is [transfer.Shop].
+// journal is transfers and stock adjustments as one table. The bucket −1 is [transfer.Shop].
 const journal = `(
 	SELECT transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, state, reason,
 	       created_by, created_at, updated_at, 0::bigint AS booked, '' AS request_id, '' AS refund_of, '' AS kind
@@ -89,7 +89,7 @@ type TransferFilter struct {
 	reservation.Selection // its bucket is ignored
 	ID                    string
 	Open                  bool // only rows that the journal shows as unfinished
-	Supplies              bool // only supplies
+	Adjustments           bool // only stock adjustments
 	Limit                 int  // 0: no limit
 }
 
@@ -101,7 +101,7 @@ func (s *Store) Transfers(ctx context.Context, f TransferFilter) ([]transfer.Tra
 		WHERE `+chosenSKUs(f.ActivityID, f.SKUID)+` AND `+onlyIf(f.ID != "", `transfer_id = $3`)+`
 		  AND `+onlyIf(f.Version != nil, `activity_version = $4`)+` AND (NOT $5 OR state IN ('PLANNED', 'OUT')) AND (NOT $7 OR request_id <> '')
 		ORDER BY created_at DESC, transfer_id DESC LIMIT nullif($6, 0)`,
-		f.ActivityID, f.SKUID, f.ID, f.Version, f.Open, f.Limit, f.Supplies)
+		f.ActivityID, f.SKUID, f.ID, f.Version, f.Open, f.Limit, f.Adjustments)
 }
 
 // Transfer is one row of the journal, or [ErrNotFound].

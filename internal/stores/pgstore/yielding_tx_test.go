@@ -28,7 +28,7 @@ func awaitTrue(t *testing.T, conn *pgx.Conn, sql string) {
 	t.Fatalf("waited in vain for %s", sql)
 }
 
-// The comparison hangs elsewhere, and the server's time-outs are far away.
+// The reconciliation hangs elsewhere, and the server's timeouts are far away.
 func TestASnapshotGivesWayToTheShop(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -56,7 +56,7 @@ func TestASnapshotGivesWayToTheShop(t *testing.T) {
 	}
 }
 
-// The comparison is in the middle of a statement that would take an hour.
+// The reconciliation is in the middle of a statement that would take an hour.
 func TestASlowReadingGivesWayToTheShop(t *testing.T) {
 	t.Parallel()
 	slowReadingGivesWay(t, func(url string) string { return url })
@@ -89,7 +89,7 @@ func slowReadingGivesWay(t *testing.T, through func(url string) string) {
 	}
 }
 
-// A server that waits to write heeds neither statement_timeout nor the time-out of idle transactions.
+// A server that waits to write heeds neither statement_timeout nor the timeout of idle transactions.
 func TestASessionThatStopsReadingEnds(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)

@@ -27,7 +27,7 @@ type Clients struct {
 	// Mutating runs scripts that change something. It never repeats a command
 	// whose reply was lost: a repeated script is a second execution.
 	Mutating redis.UniversalClient
-	// Reading runs pages, look-ups and notices.
+	// Reading runs pages, lookups and notices.
 	Reading redis.UniversalClient
 	// Keys is the prefix of all keys.
 	Keys reservation.Keyspace

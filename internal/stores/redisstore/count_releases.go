@@ -9,14 +9,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // EachReleased calls do with pages of the scope's RELEASED reservations. It finds them through the request
 // results, which outlive a release. A shard of the wrong type is skipped and reported at the end as a
-// *[pass.UnreadableError].
+// *[worker.UnreadableError].
 func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error {
 	_, err := s.walkReleased(ctx, scope, do)
 	return err
@@ -130,7 +130,7 @@ func (s *Store) AccountForReleases(ctx context.Context, scope reservation.Scope,
 }
 
 func isUnreadable(err error) bool {
-	_, is := errors.AsType[*pass.UnreadableError](err)
+	_, is := errors.AsType[*worker.UnreadableError](err)
 	return is
 }
 
@@ -146,7 +146,7 @@ func (s *Store) stockCounter(ctx context.Context, scope reservation.Scope, field
 	}
 	total, err := reservation.ParseNumber(reply.Val())
 	if err != nil {
-		return 0, &pass.UnreadableError{Key: s.keys.Stock(scope), Err: err}
+		return 0, &worker.UnreadableError{Key: s.keys.Stock(scope), Err: err}
 	}
 	return total, nil
 }
@@ -155,7 +155,7 @@ func (s *Store) stockCounter(ctx context.Context, scope reservation.Scope, field
 func (s *Store) vanished(ctx context.Context, scope reservation.Scope, ids []string, users map[string]string) ([]reservation.Vanished, error) {
 	type traces struct {
 		pending, expiry *redis.FloatCmd
-		marker          *redis.StringCmd
+		userKey         *redis.StringCmd
 	}
 	pipe := s.reading.Pipeline()
 	all := make([]traces, len(ids))
@@ -169,11 +169,11 @@ func (s *Store) vanished(ctx context.Context, scope reservation.Scope, ids []str
 	s.exec(ctx, pipe)
 	var vanished []reservation.Vanished
 	for i, t := range all {
-		if err := unanswered(t.pending, t.expiry, t.marker); err != nil {
+		if err := unanswered(t.pending, t.expiry, t.userKey); err != nil {
 			return nil, fmt.Errorf("look for traces of %s of %s: %w", ids[i], scope, err)
 		}
 		if errors.Is(t.pending.Err(), redis.Nil) && errors.Is(t.expiry.Err(), redis.Nil) {
-			vanished = append(vanished, reservation.Vanished{ID: ids[i], Marked: t.marker.Val() == ids[i]})
+			vanished = append(vanished, reservation.Vanished{ID: ids[i], Marked: t.userKey.Val() == ids[i]})
 		}
 	}
 	return vanished, nil

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -83,7 +83,7 @@ func TestReleasedBesideAShardThatIsNone(t *testing.T) {
 			met = append(met, page...)
 			return nil
 		})
-		unreadable, ok := errors.AsType[*pass.UnreadableError](err)
+		unreadable, ok := errors.AsType[*worker.UnreadableError](err)
 		if !ok || unreadable.Key != scope.RequestShardKey(7) || !strings.Contains(err.Error(), scope.RequestShardKey(200)) {
 			t.Errorf("got %v, want both keys", err)
 		}

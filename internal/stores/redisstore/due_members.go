@@ -9,12 +9,12 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // start is the lowest score to read after a cursor. It includes the cursor's own score.
-func start(c pass.Cursor) string {
+func start(c worker.Cursor) string {
 	if !c.Started {
 		return "-inf"
 	}
@@ -22,15 +22,15 @@ func start(c pass.Cursor) string {
 }
 
 // passed reports whether the cursor is at or beyond z.
-func passed(c pass.Cursor, z redis.Z, id string) bool {
+func passed(c worker.Cursor, z redis.Z, id string) bool {
 	return c.Started && (z.Score < c.Score || (z.Score == c.Score && id <= c.Member))
 }
 
 // Pages reads one page for each request, all of them in a few round trips.
 // Members come with their hashes, read after the page's NowMS, and with their place in the page's index.
 // Their place in the other index is read only if they are unsent or have no hash: no other decision needs it.
-func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.PageReply {
-	replies := make([]pass.PageReply, len(requests))
+func (s *Store) Pages(ctx context.Context, requests []worker.PageRequest) []worker.PageReply {
+	replies := make([]worker.PageReply, len(requests))
 	for i, r := range requests {
 		replies[i].Page = reservation.Page{Scope: r.Scope, Index: r.Index}
 		replies[i].Next = r.After
@@ -55,7 +55,7 @@ func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.P
 }
 
 // eachMember visits the members of the pages. An error fails the member's page.
-func eachMember(replies []pass.PageReply, visit func(index reservation.Index, m *reservation.Member) error) {
+func eachMember(replies []worker.PageReply, visit func(index reservation.Index, m *reservation.Member) error) {
 	for i := range replies {
 		page := &replies[i]
 		for j := range page.Members {
@@ -66,7 +66,7 @@ func eachMember(replies []pass.PageReply, visit func(index reservation.Index, m 
 	}
 }
 
-func (s *Store) readHashes(ctx context.Context, replies []pass.PageReply) {
+func (s *Store) readHashes(ctx context.Context, replies []worker.PageReply) {
 	pipe := s.reading.Pipeline()
 	var cmds []*redis.MapStringStringCmd
 	eachMember(replies, func(_ reservation.Index, m *reservation.Member) error {
@@ -81,7 +81,7 @@ func (s *Store) readHashes(ctx context.Context, replies []pass.PageReply) {
 	})
 }
 
-func (s *Store) readOtherIndex(ctx context.Context, replies []pass.PageReply) {
+func (s *Store) readOtherIndex(ctx context.Context, replies []worker.PageReply) {
 	pipe, cmds := s.reading.Pipeline(), map[*reservation.Member]*redis.FloatCmd{}
 	var last reservation.Scope
 	eachMember(replies, func(index reservation.Index, m *reservation.Member) error {
@@ -119,7 +119,7 @@ func place(m *reservation.Member, index reservation.Index, scoreMS int64) {
 
 // readIDs fills in the members' ids, ordered by score and name. Redis cannot start a range at a name, so members
 // that share the cursor's score are read again and dropped. If they fill a page, reading continues by offset.
-func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replies []pass.PageReply) {
+func (s *Store) readIDs(ctx context.Context, requests []worker.PageRequest, replies []worker.PageReply) {
 	offsets := make([]int64, len(requests))
 	open := make([]int, 0, len(requests))
 	for i := range requests {
@@ -161,7 +161,7 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 
 // takeAt is take for a read at an offset, which it moves on. If members ahead of the offset were removed
 // meanwhile, others have slipped past it, and reading starts over.
-func takeAt(offset *int64, p *pass.PageReply, request pass.PageRequest, read []redis.Z) bool {
+func takeAt(offset *int64, p *worker.PageReply, request worker.PageRequest, read []redis.Z) bool {
 	if *offset > 0 {
 		if len(read) == 0 || !passed(request.After, read[0], fmt.Sprint(read[0].Member)) {
 			*offset = 0
@@ -174,7 +174,7 @@ func takeAt(offset *int64, p *pass.PageReply, request pass.PageRequest, read []r
 }
 
 // take adds the members beyond the cursor to the reply. It returns false if there were none and more may follow.
-func take(p *pass.PageReply, request pass.PageRequest, read []redis.Z) bool {
+func take(p *worker.PageReply, request worker.PageRequest, read []redis.Z) bool {
 	p.Members = slices.Grow(p.Members, len(read))
 	for _, z := range read {
 		id, _ := z.Member.(string)
@@ -183,7 +183,7 @@ func take(p *pass.PageReply, request pass.PageRequest, read []redis.Z) bool {
 		}
 		p.Members = append(p.Members, reservation.Member{Scope: request.Scope, ID: id})
 		place(&p.Members[len(p.Members)-1], request.Index, int64(z.Score))
-		p.Next = pass.Cursor{Score: z.Score, Member: id, Started: true}
+		p.Next = worker.Cursor{Score: z.Score, Member: id, Started: true}
 	}
 	p.End = len(read) < request.Limit
 	return len(p.Members) > 0 || p.End

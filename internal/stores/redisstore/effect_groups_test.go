@@ -67,10 +67,10 @@ func drawPage(t *rapid.T, scope reservation.Scope) (chains [][]reservation.Effec
 	mix := rapid.SliceOfN(rapid.SampledFrom(journeys), 1, 3).Draw(t, "journeys")
 	for i := range rapid.IntRange(1, 2*lua.MaxFinish+1).Draw(t, "reservations") {
 		id, user, journey := fmt.Sprint("r", i), fmt.Sprint("u", i), mix[i%len(mix)]
-		hash, marker := scope.ReservationKey(id), scope.UserKey(user)
-		keys = append(keys, hash, marker)
+		hash, userKey := scope.ReservationKey(id), scope.UserKey(user)
+		keys = append(keys, hash, userKey)
 		setup = append(setup, []any{"hset", hash, "reservation_id", id, "user_id", user, "status", string(journey[0])},
-			[]any{"set", marker, id}, []any{"zadd", pending, 1, id}, []any{"zadd", expiry, 1, id})
+			[]any{"set", userKey, id}, []any{"zadd", pending, 1, id}, []any{"zadd", expiry, 1, id})
 		faults := [][]any{{"zrem", expiry, id}}
 		for _, field := range []string{"reservation_id", "user_id", "order_id", "status"} {
 			faults = append(faults, []any{"hdel", hash, field}, []any{"hset", hash, field, ""}, []any{"hset", hash, field, "other"})
@@ -78,7 +78,7 @@ func drawPage(t *rapid.T, scope reservation.Scope) (chains [][]reservation.Effec
 		for _, status := range []string{"RESERVED", "ENQUEUED", "REJECTED", "RELEASE_PENDING", "ORDER_CREATED", "RELEASED"} {
 			faults = append(faults, []any{"hset", hash, "status", status})
 		}
-		maybe(2, []string{hash, marker}, faults...)
+		maybe(2, []string{hash, userKey}, faults...)
 		chain := chainOf(scope, id, user, rapid.SampledFrom([]string{"detail", ""}).Draw(t, "detail"), journey[1:]...)
 		switch rapid.IntRange(0, 12).Draw(t, "twist") {
 		case 10:

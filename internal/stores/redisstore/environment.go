@@ -43,18 +43,18 @@ func readNode(ctx context.Context, client *redis.Client) reconcile.RedisNode {
 	} else if err := parseInfo(info, &n); err != nil {
 		n.Unread["INFO"] = err.Error()
 	}
-	readRights(ctx, client, &n)
+	readPermissions(ctx, client, &n)
 	return n
 }
 
-// readRights finds out whether the login may do everything.
-func readRights(ctx context.Context, client *redis.Client, n *reconcile.RedisNode) {
-	var rights any
+// readPermissions finds out whether the login may do everything.
+func readPermissions(ctx context.Context, client *redis.Client, n *reconcile.RedisNode) {
+	var permissions any
 	var err error
 	command := "ACL WHOAMI"
 	if n.User, err = client.Do(ctx, "acl", "whoami").Text(); err == nil {
 		command = "ACL GETUSER"
-		rights, err = client.Do(ctx, "acl", "getuser", n.User).Result()
+		permissions, err = client.Do(ctx, "acl", "getuser", n.User).Result()
 	}
 	switch {
 	case redis.HasErrorPrefix(err, "NOPERM"): // so the user is restricted
@@ -64,7 +64,7 @@ func readRights(ctx context.Context, client *redis.Client, n *reconcile.RedisNod
 	case err != nil:
 		n.Unread[command] = err.Error()
 	default:
-		n.AllRights = allRights(rights)
+		n.AllRights = allPermissions(permissions)
 	}
 }
 
@@ -89,9 +89,9 @@ func parseInfo(info string, n *reconcile.RedisNode) error {
 	return errors.Join(errs[:]...)
 }
 
-// allRights reports whether ACL GETUSER shows every command on every key. The
+// allPermissions reports whether ACL GETUSER shows every command on every key. The
 // reply is a map, or its pairs one after another in the older protocol.
-func allRights(reply any) bool {
+func allPermissions(reply any) bool {
 	text := func(name string) string {
 		switch r := reply.(type) {
 		case map[any]any:

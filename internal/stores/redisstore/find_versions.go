@@ -96,7 +96,7 @@ func (s *Store) describeHeld(ctx context.Context, held reconcile.UnregisteredRep
 // neighbours of the current one and of the SKU's own.
 func numbersNear(k reconcile.SKU, current int64) []int64 {
 	near := map[int64]bool{current - 1: true, current: true, current + 1: true}
-	for back := range int64(versionsLooked + 1) {
+	for back := range int64(versionsChecked + 1) {
 		near[max(current, k.Newest)+1-back] = true
 	}
 	for _, v := range k.Versions {
@@ -108,8 +108,8 @@ func numbersNear(k reconcile.SKU, current int64) []int64 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(near)), func(n int64) bool { return n < 0 })
 }
 
-// versionsLooked is how many version numbers are tried, from current_version down. Redis has no list of versions.
-const versionsLooked = 100
+// versionsChecked is how many version numbers are tried, from current_version down. Redis has no list of versions.
+const versionsChecked = 100
 
 // Unregistered finds versions that exist in Redis but not in the registry, by meta or stock of their bucket 0. It
 // tries current_version and the 99 numbers below, but none below the oldest registered version: a restored
@@ -152,15 +152,15 @@ func (c currentVersion) unregistered(k reconcile.SKU) ([]int64, error) {
 		registered[v.Number], oldest = true, min(oldest, v.Number)
 	}
 	var numbers []int64
-	for n := max(c.number-versionsLooked+1, oldest); n <= c.number; n++ {
+	for n := max(c.number-versionsChecked+1, oldest); n <= c.number; n++ {
 		if !registered[n] {
 			numbers = append(numbers, n)
 		}
 	}
-	if c.number-k.Newest > versionsLooked {
+	if c.number-k.Newest > versionsChecked {
 		return numbers, fmt.Errorf(
 			"the current version of activity %s is %d in Redis, more than %d above %d, the newest that is registered: correct the key, or import that version with `reconciler scope import`",
-			k.ActivityID, c.number, versionsLooked, k.Newest)
+			k.ActivityID, c.number, versionsChecked, k.Newest)
 	}
 	return numbers, nil
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -69,10 +69,10 @@ func (s *Store) Due(ctx context.Context, index reservation.Index, scopes []reser
 	if len(due) == 0 {
 		return due
 	}
-	var times []pass.PageReply
+	var times []worker.PageReply
 	for scope, err := range due {
 		if err == nil {
-			times = append(times, pass.PageReply{Page: reservation.Page{Scope: scope}})
+			times = append(times, worker.PageReply{Page: reservation.Page{Scope: scope}})
 		}
 	}
 	s.readTimes(ctx, times)
@@ -112,7 +112,7 @@ type Backlog struct {
 
 // Backlogs measures the scopes, one reply for each.
 func (s *Store) Backlogs(ctx context.Context, scopes []reservation.Scope) []Backlog {
-	replies := make([]pass.PageReply, len(scopes))
+	replies := make([]worker.PageReply, len(scopes))
 	for i, scope := range scopes {
 		replies[i].Scope = scope
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -55,8 +55,8 @@ func TestAPageMissesNothingWhileTheIndexShrinks(t *testing.T) {
 		}
 		return send()
 	}))
-	page := store.Pages(t.Context(), []pass.PageRequest{{
-		Scope: scope, Index: reservation.SendPending, Limit: 2, After: pass.Cursor{Score: 1, Member: "b", Started: true},
+	page := store.Pages(t.Context(), []worker.PageRequest{{
+		Scope: scope, Index: reservation.SendPending, Limit: 2, After: worker.Cursor{Score: 1, Member: "b", Started: true},
 	}})[0]
 	if !slices.EqualFunc(page.Members, []string{"c", "d"}, func(m reservation.Member, id string) bool { return m.ID == id }) {
 		t.Errorf("got %+v, want c and d", page)

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -24,7 +24,7 @@ func TestSlowReadsFollowAFailover(t *testing.T) {
 	store, _ := saletest.Store(t, saletest.Redis(nodes.Addrs()...), stacktest.Patience)
 	scope := stacktest.Scope(t)
 	saletest.Provision(t, store.Writer(), scope, 10)
-	request := []pass.PageRequest{{Scope: scope, Index: reservation.SendPending, Limit: 10}}
+	request := []worker.PageRequest{{Scope: scope, Index: reservation.SendPending, Limit: 10}}
 	read := func() error { return store.Pages(t.Context(), request)[0].Err }
 	if err := read(); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -54,14 +54,14 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 		return err
 	},
 	"RenewNotes": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
-		return all(s.RenewNotes(ctx, []authority.Change{{Scope: scope}}))
+		return all(s.RenewRecords(ctx, []pgauthority.Change{{Scope: scope}}))
 	},
 	"SaveIdentity": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return s.SaveIdentity(ctx, "guard-test-"+scope.ActivityID, "", "x")
 	},
 }
 
-// reads lists the methods that change nothing. control lists a person's actions on scopes, and notices that no stock
+// reads lists the methods that change nothing. control lists an operator's actions on scopes, and notices that no stock
 // depends on. A new method that changes data belongs in changes, and must run its batch through Store.change.
 var (
 	reads = []string{

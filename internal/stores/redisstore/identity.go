@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,7 +38,7 @@ func (s *Store) identityKeys(server string) []string {
 }
 
 // stragglersWait is how long the other keys are waited for once a majority has answered. A master that hangs would
-// otherwise cost each check its whole time-out, and all workers queue for the checks.
+// otherwise cost each check its whole timeout, and all workers queue for the checks.
 const stragglersWait = 100 * time.Millisecond
 
 // onIdentityKeys calls do for all keys at once, each with a round trip of its own. It returns the identities that do
@@ -107,9 +107,9 @@ func (s *Store) SavedIdentity(ctx context.Context, server string) (string, error
 
 // latestIdentity returns the identity that is furthest on. A damaged one comes first, for the caller to refuse.
 func latestIdentity(texts []string) (latest string) {
-	var furthest authority.Identity
+	var furthest pgauthority.Identity
 	for _, text := range texts {
-		switch identity, err := authority.ParseIdentity(text); {
+		switch identity, err := pgauthority.ParseIdentity(text); {
 		case err != nil:
 			return text
 		case cmp.Or(cmp.Compare(identity.Timeline, furthest.Timeline), cmp.Compare(identity.WALPosition, furthest.WALPosition)) >= 0:
@@ -134,32 +134,32 @@ func (s *Store) SaveIdentity(ctx context.Context, server, before, identity strin
 	return err
 }
 
-// Notes implements [authority.Keeper].
-func (s *Store) Notes(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
-	readings := make([]authority.Reading, 0, len(scopes))
+// Records implements [pgauthority.Keeper].
+func (s *Store) Records(ctx context.Context, scopes []reservation.Scope) []pgauthority.Reading {
+	readings := make([]pgauthority.Reading, 0, len(scopes))
 	for page := range slices.Chunk(scopes, scopesAtOnce) {
-		readings = append(readings, s.notePage(ctx, page)...)
+		readings = append(readings, s.recordPage(ctx, page)...)
 	}
 	return readings
 }
 
-func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
+func (s *Store) recordPage(ctx context.Context, scopes []reservation.Scope) []pgauthority.Reading {
 	pipe := s.reading.Pipeline()
-	stocks, notes := make([]*redis.SliceCmd, len(scopes)), make([]*redis.StringCmd, len(scopes))
+	stocks, records := make([]*redis.SliceCmd, len(scopes)), make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {
-		// Read the stock first. A note is written before a release, so it is then seen for every release shown.
+		// Read the stock first. An authority record is written before a release, so it is then seen for every release shown.
 		stocks[i] = pipe.HMGet(ctx, s.keys.Stock(scope), "initial", "released_total")
-		notes[i] = pipe.Get(ctx, s.keys.Postgres(scope))
+		records[i] = pipe.Get(ctx, s.keys.Postgres(scope))
 	}
 	s.exec(ctx, pipe)
-	readings := make([]authority.Reading, len(scopes))
+	readings := make([]pgauthority.Reading, len(scopes))
 	for i, scope := range scopes {
-		if err := unanswered(stocks[i], notes[i]); err != nil {
+		if err := unanswered(stocks[i], records[i]); err != nil {
 			readings[i].Err = fmt.Errorf("read which PostgreSQL decides %s: %w", scope, err)
 			continue
 		}
-		r := authority.Reading{Text: notes[i].Val()}
-		if isWrongType(notes[i].Err()) {
+		r := pgauthority.Reading{Text: records[i].Val()}
+		if isWrongType(records[i].Err()) {
 			r.Text = "no string"
 		}
 		if stock := stocks[i].Val(); len(stock) == 2 {
@@ -170,32 +170,32 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 	return readings
 }
 
-// RenewNotes implements [authority.Keeper].
-func (s *Store) RenewNotes(ctx context.Context, changes []authority.Change) []error {
+// RenewRecords implements [pgauthority.Keeper].
+func (s *Store) RenewRecords(ctx context.Context, changes []pgauthority.Change) []error {
 	if err := s.permitted(ctx); err != nil {
 		return slices.Repeat([]error{err}, len(changes))
 	}
-	return s.setNotes(ctx, changes, false)
+	return s.setRecords(ctx, changes, false)
 }
 
-// ForceNotes implements [authority.Keeper].
-func (s *Store) ForceNotes(ctx context.Context, changes []authority.Change) []error {
-	return s.setNotes(ctx, changes, true)
+// ForceRecords implements [pgauthority.Keeper].
+func (s *Store) ForceRecords(ctx context.Context, changes []pgauthority.Change) []error {
+	return s.setRecords(ctx, changes, true)
 }
 
-func (s *Store) setNotes(ctx context.Context, changes []authority.Change, force bool) []error {
+func (s *Store) setRecords(ctx context.Context, changes []pgauthority.Change, force bool) []error {
 	errs := make([]error, 0, len(changes))
 	for page := range slices.Chunk(changes, scopesAtOnce) {
 		pipe := s.reading.Pipeline()
 		replies := make([]*redis.Cmd, len(page))
 		for i, c := range page {
-			replies[i] = pipe.Eval(ctx, lua.SetNoteSource, []string{s.keys.Postgres(c.Scope), s.keys.Stock(c.Scope)}, c.Before.Text, c.Note.Encode(), force)
+			replies[i] = pipe.Eval(ctx, lua.SetNoteSource, []string{s.keys.Postgres(c.Scope), s.keys.Stock(c.Scope)}, c.Before.Text, c.Record.Encode(), force)
 		}
 		s.exec(ctx, pipe)
 		for i, reply := range replies {
 			written, err := reply.Bool()
 			if err == nil && !written {
-				err = authority.ErrTaken
+				err = pgauthority.ErrTaken
 			}
 			if err != nil {
 				err = fmt.Errorf("note which PostgreSQL decides %s: %w", page[i].Scope, err)

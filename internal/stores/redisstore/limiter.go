@@ -115,7 +115,7 @@ func (h limitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 				failAll(slices.Concat(trip, cmds), err)
 				break
 			}
-			// A node that hangs must not cost one time-out for each round trip.
+			// A node that hangs must not cost one timeout for each round trip.
 			if _, replied := errors.AsType[redis.Error](err); err != nil && !replied {
 				failAll(cmds, err)
 				break
@@ -187,8 +187,8 @@ func (h limitHook) heldSince(began time.Time, work *Work) {
 }
 
 const (
-	busyRate  = 100                   // scripts a second that others run on a node; each purchase is one or more
-	lookEvery = 50 * time.Millisecond // while the process wants more than its share; so soon is the start or end of a rush noticed
+	busyRate     = 100                   // scripts a second that others run on a node; each purchase is one or more
+	pollInterval = 50 * time.Millisecond // while the process wants more than its share; so soon is the start or end of a rush noticed
 	// An average over a longer time could hide a rush that has just begun.
 	longestWindow = time.Second
 )
@@ -225,8 +225,8 @@ func (b *buyers) leaveOut(cmds ...redis.Cmder) (answered func()) {
 // proxies, always counts as busy.
 func (b *buyers) busy(ctx context.Context, node *redis.Client) bool {
 	if b.mu.TryLock() { // nobody waits for another's reading
-		if time.Since(b.last.at) >= lookEvery {
-			b.lookAgain(ctx, node)
+		if time.Since(b.last.at) >= pollInterval {
+			b.recheck(ctx, node)
 		}
 		b.mu.Unlock()
 	}
@@ -234,7 +234,7 @@ func (b *buyers) busy(ctx context.Context, node *redis.Client) bool {
 	return until == nil || time.Now().After(*until)
 }
 
-func (b *buyers) lookAgain(ctx context.Context, node *redis.Client) {
+func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 	before, now := b.last, scriptCount{answered: b.answered.Load()}
 	now.scripts = scriptsRun(ctx, node)
 	now.at = time.Now()

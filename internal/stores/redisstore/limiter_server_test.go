@@ -10,8 +10,8 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -43,7 +43,7 @@ func TestTheLimiterChangesNoReply(t *testing.T) {
 		scope := stacktest.Scope(t)
 		saletest.Provision(t, plain.Writer(), scope, n)
 		sale{t: t, store: limited}.reserve(scope, n)
-		request := []pass.PageRequest{{Scope: scope, Index: reservation.SendPending, All: true, Limit: n}}
+		request := []worker.PageRequest{{Scope: scope, Index: reservation.SendPending, All: true, Limit: n}}
 		want, got := plain.Pages(t.Context(), request)[0], limited.Pages(t.Context(), request)[0]
 		if diff := cmp.Diff(want.Members, got.Members); diff != "" || len(got.Members) != n || largest == 0 || largest >= n {
 			t.Errorf("%s: %d members, %v, up to %d commands a round trip; -plain +limited:\n%s", target.Name, len(got.Members), got.Err, largest, diff)

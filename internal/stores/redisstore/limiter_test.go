@@ -96,7 +96,7 @@ func TestOnlyABusyNodeHoldsTheDaemonToItsShare(t *testing.T) {
 			run(t.Context(), neighbour, work/10)
 			told = 0
 			took, _ := run(w.In(t.Context()), c.node.client(t, limiter, "127.0.0.1:1"), work)
-			if (took-c.want).Abs() > lookEvery || w.HeldBack() != took-work || told != took-work {
+			if (took-c.want).Abs() > pollInterval || w.HeldBack() != took-work || told != took-work {
 				t.Errorf("%s: took %s, want %s; held back for %s, and the metric got %s", name, took, c.want, w.HeldBack(), told)
 			}
 			if trips := c.node.trips.Load(); trips != int64(work/longestTrip) {

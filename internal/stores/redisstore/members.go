@@ -15,7 +15,7 @@ import (
 // neverExpires is what PTTL replies for a key without an expiry.
 const neverExpires = -1
 
-// MemberStates reads reservations with their index entries, user markers and request results. User and request
+// MemberStates reads reservations with their index entries, user keys and request results. User and request
 // come from the hash, or from the query if the hash is missing or malformed.
 func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
 	return s.ScannedStates(ctx, queries, make([]string, len(queries)))
@@ -25,8 +25,8 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, scanned []string) []reconcile.MemberState {
 	states := s.hashStates(ctx, queries)
 	type commands struct {
-		markerExpiry *redis.IntCmd
-		marker       *redis.StringCmd
+		userKeyExpiry *redis.IntCmd
+		userKey       *redis.StringCmd
 	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]commands, len(queries))
@@ -39,7 +39,7 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 		}
 		if user != "" {
 			key := s.keys.User(q.Scope, user)
-			cmds[i].marker, cmds[i].markerExpiry = pipe.Get(ctx, key), pttl(ctx, pipe, key)
+			cmds[i].userKey, cmds[i].userKeyExpiry = pipe.Get(ctx, key), pttl(ctx, pipe, key)
 		}
 		if scanned[i] != "" && request == q.RequestID {
 			states[i].Request = scanned[i]
@@ -55,10 +55,10 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 			continue
 		}
 		var errs [3]error
-		if cmd := cmds[i].markerExpiry; cmd != nil {
+		if cmd := cmds[i].userKeyExpiry; cmd != nil {
 			state.MarkerNoExpiry, errs[2] = cmd.Val() == neverExpires, cmd.Err()
 		}
-		state.Marker, errs[0] = stringOf(cmds[i].marker)
+		state.Marker, errs[0] = stringOf(cmds[i].userKey)
 		if requests[i] != "" {
 			state.Request, errs[1] = results[i].value()
 		}
@@ -233,15 +233,15 @@ func (s *Store) Held(ctx context.Context, refs []reservation.Ref) []reconcile.He
 	return replies
 }
 
-// MarkerReply is a user's marker, or why it could not be read.
-type MarkerReply struct {
+// UserKeyReply is a user key, or why it could not be read.
+type UserKeyReply struct {
 	ReservationID string // "": the user has no live reservation there
 	Err           error
 }
 
-// Markers reads the user's marker in each of the scopes.
-func (s *Store) Markers(ctx context.Context, scopes []reservation.Scope, userID string) []MarkerReply {
-	replies := make([]MarkerReply, len(scopes))
+// UserKeys reads the user key in each of the scopes.
+func (s *Store) UserKeys(ctx context.Context, scopes []reservation.Scope, userID string) []UserKeyReply {
+	replies := make([]UserKeyReply, len(scopes))
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {

@@ -24,7 +24,7 @@ type Mendable interface {
 // Automatic repairs and approvals decide whether to; the Mender knows how. Each call is one batch, and each reply has its own error.
 type Mender struct{ Mendable }
 
-// MarkUsers points users' markers at reservations, unless a marker has changed since it was read.
+// MarkUsers points user keys at reservations, unless a marker has changed since it was read.
 func (m Mender) MarkUsers(ctx context.Context, requests []reservation.MarkRequest) []reservation.MarkReply {
 	results := make([]*lua.Result[lua.MarkUserReply], len(requests))
 	m.Change(ctx, func(batch *lua.Batch) {
@@ -75,7 +75,7 @@ func (m Mender) Restore(ctx context.Context, requests []reservation.RestoreReque
 }
 
 // TakeUnits turns RELEASED reservations with an active order into ORDER_CREATED, and takes a unit for each.
-// It needs a person's approval.
+// It needs an operator's approval.
 func (m Mender) TakeUnits(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
 	return m.restore(ctx, requests, lua.RestoreOperator, lua.RestoreCancelled)
 }
@@ -135,7 +135,7 @@ func (m Mender) creationTimes(ctx context.Context) func(reservation.RestoreReque
 	}
 }
 
-// RestoreOrders is [Mender.Restore] with the replies that a comparison reports.
+// RestoreOrders is [Mender.Restore] with the replies that a reconciliation reports.
 func (m Mender) RestoreOrders(ctx context.Context, requests []reservation.RestoreRequest) []reservation.RestoreReply {
 	replies := make([]reservation.RestoreReply, len(requests))
 	for i, r := range m.Restore(ctx, requests) {
@@ -163,7 +163,7 @@ type AdoptReply struct {
 }
 
 // AdoptOrphans runs adopt_orphan.lua for each reservation of the scope. The
-// claim of each is FENCED or REJECTED, and a person has approved it.
+// claim of each is FENCED or REJECTED, and an operator has approved it.
 func (s *Store) AdoptOrphans(ctx context.Context, scope reservation.Scope, args []lua.AdoptOrphanArgs) []AdoptReply {
 	batch := s.writer.Batch()
 	results := make([]*lua.Result[lua.AdoptOrphanReply], len(args))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -131,10 +131,10 @@ func (s *Store) Clocks(ctx context.Context) (map[string]time.Duration, error) {
 
 // readTimes sets each reply's NowMS from its scope's node, asking each node once. It does not use snapshots, so
 // that a damaged stock cannot stop work that needs no stock.
-func (s *Store) readTimes(ctx context.Context, replies []pass.PageReply) {
+func (s *Store) readTimes(ctx context.Context, replies []worker.PageReply) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	onNode := map[*redis.Client][]*pass.PageReply{}
+	onNode := map[*redis.Client][]*worker.PageReply{}
 	for i := range replies {
 		node, err := s.node(bound, replies[i].Scope)
 		if err != nil {
@@ -160,7 +160,7 @@ func (s *Store) readTimes(ctx context.Context, replies []pass.PageReply) {
 
 // Now is the time of the scope's own node, in milliseconds since 1970.
 func (s *Store) Now(ctx context.Context, scope reservation.Scope) (int64, error) {
-	reply := []pass.PageReply{{Page: reservation.Page{Scope: scope}}}
+	reply := []worker.PageReply{{Page: reservation.Page{Scope: scope}}}
 	s.readTimes(ctx, reply)
 	return reply[0].NowMS, reply[0].Err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 )
 
@@ -24,9 +24,9 @@ type Prober struct {
 	options redis.UniversalOptions
 
 	mu      sync.Mutex
-	mode    string                   // "" until detected
-	clients map[string]*redis.Client // by address
-	known   []probe.ClusterNode      // as last listed: a node that has left is no longer asked
+	mode    string                      // "" until detected
+	clients map[string]*redis.Client    // by address
+	known   []servicehealth.ClusterNode // as last listed: a node that has left is no longer asked
 }
 
 // Depth says how much a probe asks of each server.
@@ -35,7 +35,7 @@ type Depth int
 // The depths.
 const (
 	Vital Depth = iota // cheap enough for every half minute
-	Full               // its settings and its login's rights too
+	Full               // its settings and its login's permissions too
 )
 
 // NewProber prepares the connections; the first probe makes them.
@@ -79,11 +79,11 @@ func (p *Prober) client(addr string) *redis.Client {
 }
 
 // forget ends the connections to servers that are not asked any more.
-func (p *Prober) forget(asked []probe.ClusterNode) {
+func (p *Prober) forget(asked []servicehealth.ClusterNode) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for addr, client := range p.clients {
-		if !slices.ContainsFunc(asked, func(n probe.ClusterNode) bool { return n.Addr == addr }) && !slices.Contains(p.config.Addrs, addr) {
+		if !slices.ContainsFunc(asked, func(n servicehealth.ClusterNode) bool { return n.Addr == addr }) && !slices.Contains(p.config.Addrs, addr) {
 			_ = client.Close() // nothing is in flight
 			delete(p.clients, addr)
 		}
@@ -94,48 +94,48 @@ func (p *Prober) limit(ctx context.Context) (context.Context, context.CancelFunc
 	return context.WithTimeout(ctx, p.config.DialTimeout+cmp.Or(p.config.CommandTimeout, defaultTimeout))
 }
 
-// Nodes probes every server within a few command time-outs. Results are sorted by address, each with its own
+// Nodes probes every server within a few command timeouts. Results are sorted by address, each with its own
 // error.
-func (p *Prober) Nodes(ctx context.Context, depth Depth) []probe.RedisNode {
+func (p *Prober) Nodes(ctx context.Context, depth Depth) []servicehealth.RedisNode {
 	listed := p.list(ctx)
 	p.forget(listed)
-	nodes := make([]probe.RedisNode, len(listed))
+	nodes := make([]servicehealth.RedisNode, len(listed))
 	var asking sync.WaitGroup
 	for i, n := range listed {
 		asking.Go(func() {
-			if n.Role == probe.RoleSentinel {
+			if n.Role == servicehealth.RoleSentinel {
 				nodes[i] = p.sentinel(ctx, n)
 			} else {
 				nodes[i] = p.node(ctx, n, depth)
 			}
-			if Cause(nodes[i].Err) == probe.CauseDropped {
+			if Cause(nodes[i].Err) == servicehealth.CauseDropped {
 				nodes[i].Err = cmp.Or(p.rejection(ctx, n.Addr), nodes[i].Err)
 			}
 		})
 	}
 	asking.Wait()
-	slices.SortFunc(nodes, func(a, b probe.RedisNode) int { return cmp.Compare(a.Addr, b.Addr) })
+	slices.SortFunc(nodes, func(a, b servicehealth.RedisNode) int { return cmp.Compare(a.Addr, b.Addr) })
 	return nodes
 }
 
 // list discovers the servers. If none answers, it returns the last known or the configured ones.
-func (p *Prober) list(ctx context.Context) []probe.ClusterNode {
+func (p *Prober) list(ctx context.Context) []servicehealth.ClusterNode {
 	switch p.findMode(ctx) {
 	case config.RedisCluster:
 		return p.listCluster(ctx)
 	case config.RedisSentinel:
 		return p.listSentinel(ctx)
 	case config.RedisStandalone:
-		return []probe.ClusterNode{{Addr: p.config.Addrs[0], Role: probe.RoleUnknown}}
+		return []servicehealth.ClusterNode{{Addr: p.config.Addrs[0], Role: servicehealth.RoleUnknown}}
 	default:
-		return p.configured(probe.RoleUnknown)
+		return p.configured(servicehealth.RoleUnknown)
 	}
 }
 
-func (p *Prober) configured(role string) []probe.ClusterNode {
-	nodes := make([]probe.ClusterNode, len(p.config.Addrs))
+func (p *Prober) configured(role string) []servicehealth.ClusterNode {
+	nodes := make([]servicehealth.ClusterNode, len(p.config.Addrs))
 	for i, addr := range p.config.Addrs {
-		nodes[i] = probe.ClusterNode{Addr: addr, Role: role}
+		nodes[i] = servicehealth.ClusterNode{Addr: addr, Role: role}
 	}
 	return nodes
 }
@@ -158,7 +158,7 @@ func (p *Prober) findMode(ctx context.Context) string {
 }
 
 // listCluster returns the nodes as listed by the first one that answers.
-func (p *Prober) listCluster(ctx context.Context) []probe.ClusterNode {
+func (p *Prober) listCluster(ctx context.Context) []servicehealth.ClusterNode {
 	p.mu.Lock()
 	known := slices.Clone(p.known)
 	p.mu.Unlock()
@@ -176,7 +176,7 @@ func (p *Prober) listCluster(ctx context.Context) []probe.ClusterNode {
 			continue
 		}
 		host, _, _ := net.SplitHostPort(addr) // it has just been dialled
-		nodes := probe.ParseClusterNodes(text, host)
+		nodes := servicehealth.ParseClusterNodes(text, host)
 		p.mu.Lock()
 		p.known = nodes
 		p.mu.Unlock()
@@ -185,12 +185,12 @@ func (p *Prober) listCluster(ctx context.Context) []probe.ClusterNode {
 	if len(known) > 0 {
 		return known
 	}
-	return p.configured(probe.RoleUnknown)
+	return p.configured(servicehealth.RoleUnknown)
 }
 
 // listSentinel returns the sentinels, and the servers known to the first one that answers.
-func (p *Prober) listSentinel(ctx context.Context) []probe.ClusterNode {
-	nodes := p.configured(probe.RoleSentinel)
+func (p *Prober) listSentinel(ctx context.Context) []servicehealth.ClusterNode {
+	nodes := p.configured(servicehealth.RoleSentinel)
 	for _, addr := range p.config.Addrs {
 		servers, err := p.askSentinel(ctx, addr)
 		if err == nil {
@@ -214,7 +214,7 @@ func (p *Prober) sentinelClient(addr string) *redis.SentinelClient {
 	})
 }
 
-func (p *Prober) askSentinel(ctx context.Context, addr string) ([]probe.ClusterNode, error) {
+func (p *Prober) askSentinel(ctx context.Context, addr string) ([]servicehealth.ClusterNode, error) {
 	bound, cancel := p.limit(ctx)
 	defer cancel()
 	client := p.sentinelClient(addr)
@@ -226,15 +226,15 @@ func (p *Prober) askSentinel(ctx context.Context, addr string) ([]probe.ClusterN
 	if len(master) != 2 {
 		return nil, fmt.Errorf("sentinel %s knows no master %s", addr, p.config.Sentinel.Master)
 	}
-	nodes := []probe.ClusterNode{{Addr: net.JoinHostPort(master[0], master[1]), Role: probe.RoleMaster}}
+	nodes := []servicehealth.ClusterNode{{Addr: net.JoinHostPort(master[0], master[1]), Role: servicehealth.RoleMaster}}
 	replicas, err := client.Replicas(bound, p.config.Sentinel.Master).Result()
 	for _, r := range replicas {
-		nodes = append(nodes, probe.ClusterNode{Addr: net.JoinHostPort(r["ip"], r["port"]), Role: probe.RoleReplica})
+		nodes = append(nodes, servicehealth.ClusterNode{Addr: net.JoinHostPort(r["ip"], r["port"]), Role: servicehealth.RoleReplica})
 	}
 	return nodes, err
 }
 
-func (p *Prober) sentinel(ctx context.Context, n probe.ClusterNode) probe.RedisNode {
+func (p *Prober) sentinel(ctx context.Context, n servicehealth.ClusterNode) servicehealth.RedisNode {
 	bound, cancel := p.limit(ctx)
 	defer cancel()
 	client := p.sentinelClient(n.Addr)
@@ -243,15 +243,15 @@ func (p *Prober) sentinel(ctx context.Context, n probe.ClusterNode) probe.RedisN
 	if errors.Is(err, redis.Nil) {
 		err = fmt.Errorf("it knows no master set %q", p.config.Sentinel.Master)
 	}
-	return probe.RedisNode{Addr: n.Addr, Role: n.Role, Err: err}
+	return servicehealth.RedisNode{Addr: n.Addr, Role: n.Role, Err: err}
 }
 
 // slowEntries is how many entries of the slow log are read at a time.
 const slowEntries = 16
 
 // node asks one server, in one pipeline.
-func (p *Prober) node(ctx context.Context, listed probe.ClusterNode, depth Depth) probe.RedisNode {
-	n := probe.RedisNode{Addr: listed.Addr, Role: listed.Role, Alone: listed.Role == probe.RoleUnknown, Refused: map[string]error{}, SlowTotal: -1}
+func (p *Prober) node(ctx context.Context, listed servicehealth.ClusterNode, depth Depth) servicehealth.RedisNode {
+	n := servicehealth.RedisNode{Addr: listed.Addr, Role: listed.Role, Alone: listed.Role == servicehealth.RoleUnknown, Refused: map[string]error{}, SlowTotal: -1}
 	client := p.client(listed.Addr)
 	bound, cancel := p.limit(ctx)
 	defer cancel()
@@ -272,7 +272,7 @@ func (p *Prober) node(ctx context.Context, listed probe.ClusterNode, depth Depth
 		n.Err = err
 		return n
 	}
-	if n.RedisInfo, n.Role, n.Replicas, n.Err = probe.ParseRedisInfo(text); n.Err != nil {
+	if n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(text); n.Err != nil {
 		return n
 	}
 	readSlow(slow, &n)
@@ -280,18 +280,18 @@ func (p *Prober) node(ctx context.Context, listed probe.ClusterNode, depth Depth
 	if n.ClusterEnabled {
 		text, err := client.ClusterInfo(bound).Result()
 		refused(&n, "CLUSTER INFO", err)
-		n.Cluster = probe.ParseClusterInfo(text)
+		n.Cluster = servicehealth.ParseClusterInfo(text)
 	}
 	if depth == Full {
 		readSettings(bound, client, &n)
 		n.WriteErr = client.Ping(bound).Err()
-		n.LackedRights, n.RightsErr = lackedRights(bound, client, p.config, n.ClusterEnabled)
+		n.LackedPermissions, n.PermissionsErr = lackedPermissions(bound, client, p.config, n.ClusterEnabled)
 	}
 	return n
 }
 
 // refused notes that a command failed on a server that answers others.
-func refused(n *probe.RedisNode, command string, err error) {
+func refused(n *servicehealth.RedisNode, command string, err error) {
 	if err != nil {
 		n.Refused[command] = err
 	}
@@ -301,7 +301,7 @@ func refused(n *probe.RedisNode, command string, err error) {
 }
 
 // clock compares the server's clock with ours, around half the round trip.
-func clock(ctx context.Context, client *redis.Client, n *probe.RedisNode) error {
+func clock(ctx context.Context, client *redis.Client, n *servicehealth.RedisNode) error {
 	began := time.Now()
 	at, err := client.Time(ctx).Result()
 	if err != nil {
@@ -314,7 +314,7 @@ func clock(ctx context.Context, client *redis.Client, n *probe.RedisNode) error 
 
 // readSlow keeps the newest entries, without their arguments. The log is never reset, so its ids count all
 // entries.
-func readSlow(cmd *redis.SlowLogCmd, n *probe.RedisNode) {
+func readSlow(cmd *redis.SlowLogCmd, n *servicehealth.RedisNode) {
 	entries, err := cmd.Result()
 	refused(n, "SLOWLOG GET", err)
 	if err != nil {
@@ -323,7 +323,7 @@ func readSlow(cmd *redis.SlowLogCmd, n *probe.RedisNode) {
 	n.SlowTotal = 0
 	for _, e := range entries {
 		n.SlowTotal = max(n.SlowTotal, e.ID+1)
-		slow := probe.SlowCommand{ID: e.ID, At: e.Time.UTC(), Took: e.Duration}
+		slow := servicehealth.SlowCommand{ID: e.ID, At: e.Time.UTC(), Took: e.Duration}
 		if len(e.Args) > 0 {
 			slow.Command = strings.ToUpper(e.Args[0])
 		}
@@ -331,17 +331,17 @@ func readSlow(cmd *redis.SlowLogCmd, n *probe.RedisNode) {
 	}
 }
 
-func readLatency(cmd *redis.LatencyCmd, n *probe.RedisNode) {
+func readLatency(cmd *redis.LatencyCmd, n *servicehealth.RedisNode) {
 	events, err := cmd.Result()
 	refused(n, "LATENCY LATEST", err)
 	for _, e := range events {
-		n.Latency = append(n.Latency, probe.LatencyEvent{Event: e.Name, At: e.Time.UTC(), Latest: e.Latest, Max: e.Max})
+		n.Latency = append(n.Latency, servicehealth.LatencyEvent{Event: e.Name, At: e.Time.UTC(), Latest: e.Latest, Max: e.Max})
 	}
 }
 
 var observedSettings = []string{"slowlog-log-slower-than", "latency-monitor-threshold", "min-replicas-to-write", "min-replicas-max-lag"}
 
-func readSettings(ctx context.Context, client *redis.Client, n *probe.RedisNode) {
+func readSettings(ctx context.Context, client *redis.Client, n *servicehealth.RedisNode) {
 	settings := readNode(ctx, client)
 	n.Settings, n.Config = &settings, map[string]string{}
 	for _, name := range observedSettings {

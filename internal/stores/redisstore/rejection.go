@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
 const (
@@ -43,7 +43,7 @@ func (p *Prober) rejection(ctx context.Context, addr string) error {
 	if reason, isError := strings.CutPrefix(line, "-"); isError {
 		return rejectionError(strings.TrimSpace(reason))
 	}
-	if probe.CauseOnTheWire(err) == probe.CauseCertificate { // TLS 1.3 rejects a client certificate after the handshake
+	if servicehealth.CauseOnTheWire(err) == servicehealth.CauseCertificate { // TLS 1.3 rejects a client certificate after the handshake
 		return err
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -256,7 +256,7 @@ func (s *Store) shards(ctx context.Context, scope reservation.Scope, numbers []i
 func (w *shardWalk) take(reply scanned) {
 	switch {
 	case errors.Is(reply.err, lua.ErrWrongData):
-		w.err = &pass.UnreadableError{Key: w.key, Err: reply.err}
+		w.err = &worker.UnreadableError{Key: w.key, Err: reply.err}
 	case reply.err != nil:
 		w.err = fmt.Errorf("read the request results %s: %w", w.key, reply.err)
 	case reply.cursor.Anew > w.cursor.Anew:
@@ -312,7 +312,7 @@ func (s *Store) FindRequests(ctx context.Context, scope reservation.Scope, ids [
 }
 
 // EachResult calls do with every request result of a scope, refusals too. A damaged value gives what can be read of it.
-// A shard of the wrong type is skipped and reported at the end as a *[pass.UnreadableError].
+// A shard of the wrong type is skipped and reported at the end as a *[worker.UnreadableError].
 func (s *Store) EachResult(ctx context.Context, scope reservation.Scope, do func(reservation.RequestResult)) error {
 	return s.eachShard(ctx, scope, func(_ int, fields []string) error {
 		seen := make(map[string]bool, len(fields)/2) // HSCAN may give a field twice

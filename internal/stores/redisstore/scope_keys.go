@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -139,8 +139,8 @@ func missingOf(key string, fields []string, values []any) []string {
 // KeySizes measures the keys of the scopes that can grow big: the shards of
 // request results and the indexes. It costs about 260 commands of constant time
 // for each scope, so ask for a few at a time.
-func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []probe.KeySizes {
-	sizes := make([]probe.KeySizes, len(scopes))
+func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []servicehealth.KeySizes {
+	sizes := make([]servicehealth.KeySizes, len(scopes))
 	if len(scopes) == 0 {
 		return sizes
 	}
@@ -156,7 +156,7 @@ func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []prob
 	}
 	pipeline.Run(bound, pipe)
 	for i, scope := range scopes {
-		k := probe.KeySizes{
+		k := servicehealth.KeySizes{
 			Scope: scope, Err: snapshots[i].Err, AtMS: snapshots[i].TimeMS,
 			Pending: max(snapshots[i].Pending, 0), Expiry: max(snapshots[i].Expiry, 0),
 		}
@@ -176,7 +176,7 @@ func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []prob
 const memorySamples = 5
 
 // measureMemory asks for the bytes of the biggest shard and of the indexes.
-func (s *Store) measureMemory(ctx context.Context, sizes []probe.KeySizes) {
+func (s *Store) measureMemory(ctx context.Context, sizes []servicehealth.KeySizes) {
 	pipe := s.reading.Pipeline()
 	cmds := make([][3]*redis.IntCmd, len(sizes))
 	for i, k := range sizes {

@@ -142,7 +142,7 @@ func (s Snapshot) Purchases() int64 {
 	return s.Reserved + max(s.ReleasedTotal, 0) + max(s.ReturnedTotal, 0)
 }
 
-// Snapshots reads the scopes' numbers. Each batch of scopes has its own time-out.
+// Snapshots reads the scopes' numbers. Each batch of scopes has its own timeout.
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))
 	for page := range slices.Chunk(scopes, scopesAtOnce) {

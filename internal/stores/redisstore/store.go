@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -28,7 +28,7 @@ type Store struct {
 }
 
 // Guarded returns a store that calls permit before every batch of changes. If permit fails, nothing is sent and
-// each result is [lua.ErrNotAllowed]. [Store.Writer] is not guarded, because people manage scopes in either mode.
+// each result is [lua.ErrNotAllowed]. [Store.Writer] is not guarded, because operators manage scopes in either mode.
 func (s *Store) Guarded(permit func(context.Context) error) *Store {
 	guarded := *s
 	guarded.permit = permit
@@ -96,7 +96,7 @@ func (s *Store) Writer() *lua.Runner { return s.writer }
 
 const (
 	defaultTimeout = 2 * time.Second
-	// roundTrips is how many command time-outs one page's round trip may take:
+	// roundTrips is how many command timeouts one page's round trip may take:
 	// a page is several pipelines, one after another on each node.
 	roundTrips = 4
 )
@@ -106,7 +106,7 @@ func (s *Store) bound(ctx context.Context) (context.Context, context.CancelFunc)
 	return context.WithTimeout(ctx, roundTrips*s.timeout)
 }
 
-// scopesAtOnce bounds what one batch asks for, and so what one time-out covers.
+// scopesAtOnce bounds what one batch asks for, and so what one timeout covers.
 const scopesAtOnce = 200
 
 // Redis says "unknown command" for a removed command. Proxies word it differently.
@@ -123,23 +123,23 @@ func withheld(err error) bool { return notOffered(err) || redis.HasErrorPrefix(e
 
 // refusals are the codes with which a server that runs turns a command down. The first four refuse only writes.
 var refusals = []struct{ code, cause string }{
-	{"OOM", probe.CauseMemoryFull},
-	{"NOREPLICAS", probe.CauseTooFewReplicas},
-	{"MISCONF", probe.CauseDiskFull},
-	{"READONLY", probe.CauseReplica},
-	{"MASTERDOWN", probe.CauseReplica},
-	{"LOADING", probe.CauseStarting},
-	{"BUSY", probe.CauseSlow},
-	{"CLUSTERDOWN", probe.CauseClusterDown},
-	{"NOAUTH", probe.CauseLoginRefused},
-	{"WRONGPASS", probe.CauseLoginRefused},
-	{"NOPERM", probe.CauseLoginRefused},
-	{"max number of clients", probe.CauseNoConnection},
+	{"OOM", servicehealth.CauseMemoryFull},
+	{"NOREPLICAS", servicehealth.CauseTooFewReplicas},
+	{"MISCONF", servicehealth.CauseDiskFull},
+	{"READONLY", servicehealth.CauseReplica},
+	{"MASTERDOWN", servicehealth.CauseReplica},
+	{"LOADING", servicehealth.CauseStarting},
+	{"BUSY", servicehealth.CauseSlow},
+	{"CLUSTERDOWN", servicehealth.CauseClusterDown},
+	{"NOAUTH", servicehealth.CauseLoginRefused},
+	{"WRONGPASS", servicehealth.CauseLoginRefused},
+	{"NOPERM", servicehealth.CauseLoginRefused},
+	{"max number of clients", servicehealth.CauseNoConnection},
 }
 
 const writeRefusals = 4
 
-// Cause says why a command has failed, as a cause of package probe.
+// Cause says why a command has failed, as a cause of package servicehealth.
 func Cause(err error) string {
 	for _, r := range refusals {
 		if redis.HasErrorPrefix(err, r.code) {
@@ -147,13 +147,13 @@ func Cause(err error) string {
 		}
 	}
 	if _, answered := errors.AsType[redis.Error](err); answered {
-		return probe.CauseRefused
+		return servicehealth.CauseRefused
 	}
-	switch cause := probe.CauseOnTheWire(err); {
+	switch cause := servicehealth.CauseOnTheWire(err); {
 	case errors.Is(err, redis.ErrPoolTimeout):
-		return probe.CauseSlow
-	case cause == probe.CauseRefused && errors.Is(err, lua.ErrUnreachable):
-		return probe.CauseUnreachable
+		return servicehealth.CauseSlow
+	case cause == servicehealth.CauseRefused && errors.Is(err, lua.ErrUnreachable):
+		return servicehealth.CauseUnreachable
 	default:
 		return cause
 	}
@@ -166,7 +166,7 @@ func CauseOfCode(code string) string {
 			return r.cause
 		}
 	}
-	return probe.CauseRefused
+	return servicehealth.CauseRefused
 }
 
 // ping fails unless the server can be read. One that cannot write its disk refuses PING, so that monitors notice,

@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -77,10 +77,10 @@ func (s sale) do(args ...any) {
 func (s sale) walk(index reservation.Index, limit int) map[reservation.Scope][]string {
 	s.t.Helper()
 	met := map[reservation.Scope][]string{}
-	walk := pass.Walk{Index: index}
-	tally := pass.NewTally()
-	walk.Each(s.t.Context(), s.store, s.scopes, pass.Limits{Batch: limit, Items: 1_000_000, Time: time.Hour}, tally,
-		func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
+	walk := worker.Walk{Index: index}
+	tally := worker.NewTally()
+	walk.Each(s.t.Context(), s.store, s.scopes, worker.Limits{Batch: limit, Items: 1_000_000, Time: time.Hour}, tally,
+		func(_ context.Context, pages []reservation.Page, _ *worker.Tally) {
 			for _, p := range pages {
 				for _, m := range p.Members {
 					met[p.Scope] = append(met[p.Scope], m.ID)
@@ -130,7 +130,7 @@ func TestPagesShowWhatTheScriptsWrote(t *testing.T) {
 		s.do("del", scope.ReservationKey(ids[1]))
 		s.do("set", scope.ReservationKey("not-a-hash"), "x")
 		s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), 5, "not-a-hash")
-		reply := s.store.Pages(t.Context(), []pass.PageRequest{{Scope: scope, Index: reservation.ReservationExpiry, Limit: 10}})[0]
+		reply := s.store.Pages(t.Context(), []worker.PageRequest{{Scope: scope, Index: reservation.ReservationExpiry, Limit: 10}})[0]
 		if reply.Err != nil || !reply.End {
 			t.Fatalf("end %v, %v", reply.End, reply.Err)
 		}
@@ -164,9 +164,9 @@ func TestPagesDoNotTakeABrokenIndexForAnEmptyOne(t *testing.T) {
 		t := s.t
 		s.reserve(s.scopes[1], 2)
 		s.do("set", s.scopes[0].IndexKey(reservation.SendPending), "x")
-		var requests []pass.PageRequest
+		var requests []worker.PageRequest
 		for _, scope := range s.scopes {
-			requests = append(requests, pass.PageRequest{Scope: scope, Index: reservation.SendPending, Limit: 10})
+			requests = append(requests, worker.PageRequest{Scope: scope, Index: reservation.SendPending, Limit: 10})
 		}
 		replies := s.store.Pages(t.Context(), requests)
 		if replies[0].Err == nil {
@@ -356,7 +356,7 @@ func TestUnreachable(t *testing.T) {
 		t.Fatal(err)
 	}
 	scope := stacktest.Scope(t)
-	if reply := store.Pages(t.Context(), []pass.PageRequest{{Scope: scope, Index: reservation.SendPending, Limit: 1}})[0]; reply.Err == nil || reply.End {
+	if reply := store.Pages(t.Context(), []worker.PageRequest{{Scope: scope, Index: reservation.SendPending, Limit: 1}})[0]; reply.Err == nil || reply.End {
 		t.Errorf("a page of nobody: %+v", reply)
 	}
 	applied := store.Apply(t.Context(), [][]reservation.Effect{{{Op: reservation.OpReindex, Scope: scope, ID: "r"}}})

@@ -19,7 +19,7 @@ type Durability struct {
 }
 
 // AwaitDurability waits until replicas have the writes to the scopes and their current_version, or until the
-// time-out. With aof the writes must also be on disk. It changes no data.
+// timeout. With aof the writes must also be on disk. It changes no data.
 func (s *Store) AwaitDurability(ctx context.Context, scopes []reservation.Scope, replicas int, aof bool, timeout time.Duration) []Durability {
 	var all []Durability
 	asked := map[string]bool{}
@@ -41,7 +41,7 @@ func (s *Store) AwaitDurability(ctx context.Context, scopes []reservation.Scope,
 	return all
 }
 
-// waitGrace is how long the reply to WAIT may take beyond its time-out.
+// waitGrace is how long the reply to WAIT may take beyond its timeout.
 const waitGrace = 10 * time.Second
 
 // awaitNode first rewrites the key's expiry unchanged, because WAIT covers only up to its connection's last write.

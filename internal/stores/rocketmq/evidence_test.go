@@ -155,18 +155,18 @@ func TestAGroupOrTopicThatDoesNotExistIsUnknown(t *testing.T) {
 }
 
 // A broker acknowledged a message and vanished before any pass saw it.
-// Only that message is UNKNOWN, until a person forgets the broker.
+// Only that message is UNKNOWN, until an operator forgets the broker.
 func TestAPositionOnABrokerNobodySaw(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
 	sent := b.send(2)
-	away := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1, Position: "broker-that-died,0,5,7F0000010000278F0000000000000ABC"}
-	again := away
+	down := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1, Position: "broker-that-died,0,5,7F0000010000278F0000000000000ABC"}
+	again := down
 	again.MessageID, again.Sends = b.ids(1)[0], 4
-	wantAway := func(state reservation.MessageState, cause string) {
+	wantDown := func(state reservation.MessageState, cause string) {
 		t.Helper()
-		found := b.gather(append([]rocketmq.Query{away, again}, sent...))
-		for _, q := range []rocketmq.Query{away, again} {
+		found := b.gather(append([]rocketmq.Query{down, again}, sent...))
+		for _, q := range []rocketmq.Query{down, again} {
 			if e := found[q.MessageID]; e.State != state || e.Cause != cause {
 				t.Errorf("after %d sends: %+v, want %s %s", q.Sends, e, state, cause)
 			}
@@ -175,11 +175,11 @@ func TestAPositionOnABrokerNobodySaw(t *testing.T) {
 			t.Errorf("its neighbour: %+v, want PENDING", e)
 		}
 	}
-	wantAway(reservation.MessageUnknown, rocketmq.UnknownBrokerMissing)
+	wantDown(reservation.MessageUnknown, rocketmq.UnknownBrokerMissing)
 	b.registry.forget("broker-that-died")
-	wantAway(reservation.MessageAbsent, "")
+	wantDown(reservation.MessageAbsent, "")
 	b.registry.breakWith(errors.New("away"))
-	wantAway(reservation.MessageUnknown, rocketmq.UnknownRegistry)
+	wantDown(reservation.MessageUnknown, rocketmq.UnknownRegistry)
 }
 
 func TestPassedOffsetsProveNothingForPOP(t *testing.T) {
@@ -325,7 +325,7 @@ func TestABrokerThatHangsIsBounded(t *testing.T) {
 	}
 }
 
-// withShortestTimeout doubles the request time-out until the healthy servers meet it and try succeeds.
+// withShortestTimeout doubles the request timeout until the healthy servers meet it and try succeeds.
 // That keeps the wait for a hanging server as short as this machine allows.
 func (b *bench) withShortestTimeout(cfg config.RocketMQ, try func(e *rocketmq.Evidence) error) {
 	b.t.Helper()

@@ -11,14 +11,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
 // Examine reads the set-up of every name server and every broker of the topic. It changes nothing and does not
 // wait for a running pass.
-func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
-	var r probe.RocketMQ
+func (e *Evidence) Examine(ctx context.Context) servicehealth.RocketMQ {
+	var r servicehealth.RocketMQ
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, pop := range e.cfg.popRetryTopics() {
@@ -46,12 +46,12 @@ func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
 		})
 	}
 	asking.Wait()
-	slices.SortFunc(r.Brokers, func(a, b probe.Broker) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(r.Brokers, func(a, b servicehealth.Broker) int { return cmp.Compare(a.Name, b.Name) })
 	return r
 }
 
-func (e *Evidence) examineBroker(ctx context.Context, name, addr string, queues int32) probe.Broker {
-	b := probe.Broker{Name: name, Addr: addr, Queues: queues}
+func (e *Evidence) examineBroker(ctx context.Context, name, addr string, queues int32) servicehealth.Broker {
+	b := servicehealth.Broker{Name: name, Addr: addr, Queues: queues}
 	if addr == "" {
 		b.Err = fmt.Errorf("broker %s has %w", name, errNoMaster)
 		return b
@@ -91,7 +91,7 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string, queues 
 }
 
 // examineThroughProxy tries each request of the probe rule. A managed service may refuse any of them.
-func (e *Evidence) examineThroughProxy(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+func (e *Evidence) examineThroughProxy(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker) {
 	b.Proxied = true
 	if _, b.Err = peer.MaxOffset(ctx, e.cfg.Topic, 0); b.Err != nil {
 		return
@@ -102,44 +102,44 @@ func (e *Evidence) examineThroughProxy(ctx context.Context, peer *remoting.Peer,
 }
 
 // tryProbeReads makes the requests of the probe rule on the topics, and notes those that fail.
-func (e *Evidence) tryProbeReads(ctx context.Context, peer *remoting.Peer, b *probe.Broker, topics []string) {
+func (e *Evidence) tryProbeReads(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker, topics []string) {
 	for _, topic := range topics {
 		note := func(request string, err error) {
 			if err != nil && !remoting.IsCode(err, remoting.TopicNotExist) && !e.cfg.dispensable(topic) {
-				b.FailedReads = append(b.FailedReads, probe.FailedRead{Request: request, Topic: topic, Err: err})
+				b.FailedReads = append(b.FailedReads, servicehealth.FailedRead{Request: request, Topic: topic, Err: err})
 			}
 		}
 		_, err := e.servers.route(ctx, topic)
 		if !errors.Is(err, errNoRoute) {
-			note(probe.ReadRoute, err)
+			note(servicehealth.ReadRoute, err)
 		}
 		if !e.cfg.isDead(topic) {
 			_, _, err = peer.ConsumerOffset(ctx, e.cfg.ConsumerGroup, topic, 0)
-			note(probe.ReadOffset, err)
+			note(servicehealth.ReadOffset, err)
 		}
 		kept, err := queueRange(ctx, peer, topic, 0)
-		note(probe.ReadEnds, err)
+		note(servicehealth.ReadEnds, err)
 		_, err = peer.SearchOffset(ctx, topic, 0, time.Now().UnixMilli())
-		note(probe.ReadByTime, err)
+		note(servicehealth.ReadByTime, err)
 		_, err = peer.Pull(ctx, topic, 0, kept.Max, 1)
-		note(probe.ReadMessages, err)
+		note(servicehealth.ReadMessages, err)
 	}
 }
 
-func (e *Evidence) examineConsumers(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+func (e *Evidence) examineConsumers(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker) {
 	online, err := peer.Consumers(ctx, e.cfg.ConsumerGroup)
 	b.ConsumersErr = err
-	b.Consumers = probe.Consumers{Model: online.MessageModel, Subscribe: map[string]probe.Subscription{}}
+	b.Consumers = servicehealth.Consumers{Model: online.MessageModel, Subscribe: map[string]servicehealth.Subscription{}}
 	for _, c := range online.Connections {
 		b.Consumers.Clients = append(b.Consumers.Clients, c.ClientID)
 	}
 	slices.Sort(b.Consumers.Clients)
 	for topic, s := range online.Subscriptions {
-		b.Consumers.Subscribe[topic] = probe.Subscription{Type: s.ExpressionType, Expression: s.SubString}
+		b.Consumers.Subscribe[topic] = servicehealth.Subscription{Type: s.ExpressionType, Expression: s.SubString}
 	}
 }
 
-func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker) {
 	settings, err := masterSettings(ctx, peer)
 	if errors.Is(err, errReplica) {
 		b.Err = err
@@ -156,7 +156,7 @@ func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *
 
 // examineReads tries on each topic what evidence will ask of it. A pass pulls only
 // where a message lies, so a missing right would otherwise show in the middle of a sale.
-func (e *Evidence) examineReads(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+func (e *Evidence) examineReads(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker) {
 	for _, topic := range e.cfg.sweptTopics() {
 		beyond, err := e.tryTopic(ctx, peer, topic)
 		b.OffsetsBeyondEnd = append(b.OffsetsBeyondEnd, beyond...)

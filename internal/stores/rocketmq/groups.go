@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/seckill/reconciler/internal/config"
-	workers "github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	workers "github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -213,12 +213,12 @@ type GroupRegistry interface {
 // progress is how far the group had got at some moments. A broker only tells where the group is now, and the probe
 // rule asks since when. Losing any part of it only makes reservations wait longer.
 type progress struct {
-	Looks []queueOffsets `json:"looks"` // the oldest first
+	Samples []queueOffsets `json:"looks"` // the oldest first
 	// WitnessMS is the highest [GroupRegistry.NewestClaimed] so far.
 	WitnessMS int64 `json:"witness_ms"`
 }
 
-// queueOffsets is one look: the group's offsets and the ends of its queues at one moment, by [queueKey.name].
+// queueOffsets is one check: the group's offsets and the ends of its queues at one moment, by [queueKey.name].
 type queueOffsets struct {
 	AtMS   int64            `json:"at_ms"` // Redis time
 	Passed map[string]int64 `json:"passed"`
@@ -233,27 +233,27 @@ func readProgress(text []byte, nowMS int64) progress {
 	if json.Unmarshal(text, &g) != nil {
 		return progress{}
 	}
-	g.Looks = slices.DeleteFunc(g.Looks, func(l queueOffsets) bool { return l.AtMS > nowMS })
+	g.Samples = slices.DeleteFunc(g.Samples, func(l queueOffsets) bool { return l.AtMS > nowMS })
 	if g.WitnessMS > nowMS {
 		g.WitnessMS = 0
 	}
 	return g
 }
 
-// firstSince returns the first look that is not older than ms. The last look is the present one.
+// firstSince returns the early check that is not older than ms. The last check is the present one.
 func (g *progress) firstSince(ms int64) queueOffsets {
-	i := slices.IndexFunc(g.Looks, func(l queueOffsets) bool { return l.AtMS >= ms })
+	i := slices.IndexFunc(g.Samples, func(l queueOffsets) bool { return l.AtMS >= ms })
 	if i < 0 {
-		i = len(g.Looks) - 1
+		i = len(g.Samples) - 1
 	}
-	return g.Looks[i]
+	return g.Samples[i]
 }
 
 // reachedSince returns since when the group has been at or beyond the offsets without a break; 0 if it is not there
 // now. Queues that no longer exist are left out.
 func (g *progress) reachedSince(offsets map[string]int64) (sinceMS int64) {
-	now := g.Looks[len(g.Looks)-1]
-	for _, l := range slices.Backward(g.Looks) {
+	now := g.Samples[len(g.Samples)-1]
+	for _, l := range slices.Backward(g.Samples) {
 		for queue, offset := range offsets {
 			if _, exists := now.Passed[queue]; exists && l.Passed[queue] < offset {
 				return sinceMS
@@ -264,23 +264,23 @@ func (g *progress) reachedSince(offsets map[string]int64) (sinceMS int64) {
 	return sinceMS
 }
 
-// oldestLook bounds the looks together with thin: there are never more than about a hundred.
-const oldestLook = 7 * 24 * time.Hour
+// oldestSample bounds the checks together with thin: there are never more than about a hundred.
+const oldestSample = 7 * 24 * time.Hour
 
-// thin drops each look whose neighbours are closer to each other than a quarter of their age. That delays a
+// thin drops each check whose neighbours are closer to each other than a quarter of their age. That delays a
 // conclusion by a quarter at most.
 func (g *progress) thin(nowMS int64) {
 	var kept []queueOffsets
-	for i, l := range g.Looks {
-		if i+1 < len(g.Looks) {
-			nextMS := g.Looks[i+1].AtMS
-			if nowMS-nextMS > oldestLook.Milliseconds() || len(kept) > 0 && nextMS-kept[len(kept)-1].AtMS < (nowMS-nextMS)/4 {
+	for i, l := range g.Samples {
+		if i+1 < len(g.Samples) {
+			nextMS := g.Samples[i+1].AtMS
+			if nowMS-nextMS > oldestSample.Milliseconds() || len(kept) > 0 && nextMS-kept[len(kept)-1].AtMS < (nowMS-nextMS)/4 {
 				continue
 			}
 		}
 		kept = append(kept, l)
 	}
-	g.Looks = kept
+	g.Samples = kept
 }
 
 // readOffsets reads what must be read before the sweeps: the group's offsets,

@@ -28,7 +28,7 @@ import (
 // testLimit bounds each call and each wait of a test. It is long, so that no test depends on a fast machine.
 const testLimit = 2 * time.Minute
 
-// patient sets time-outs that are long enough for a busy machine, unless the test has set its own.
+// patient sets timeouts that are long enough for a busy machine, unless the test has set its own.
 // DialTimeout is always replaced, because the library has one for the whole process.
 func patient(cfg config.RocketMQ) config.RocketMQ {
 	cfg.DialTimeout = testLimit / 4

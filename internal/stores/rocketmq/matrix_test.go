@@ -74,7 +74,7 @@ func TestMatrixBrokers(t *testing.T) {
 			if !stack.RocketMQ4() {
 				t.Run("too few replicas", func(t *testing.T) { testTooFewReplicas(benchOn(t, stack, 1)) })
 			}
-			t.Run("master away", func(t *testing.T) { testMasterAway(benchOn(t, stack, 1)) })
+			t.Run("master away", func(t *testing.T) { testMasterDown(benchOn(t, stack, 1)) })
 		})
 	}
 }
@@ -139,7 +139,7 @@ func testTooFewReplicas(b *bench) {
 }
 
 // Only the replica is left, and nobody knows which messages it lacks.
-func testMasterAway(b *bench) {
+func testMasterDown(b *bench) {
 	master := b.stack.Brokers()[0]
 	sent := b.sendTo(master, 0)
 	b.want(reservation.MessagePending, "", sent)

@@ -26,7 +26,7 @@ func testFullSetup(t *testing.T, stack *devstack.Stack) {
 	t.Helper()
 	t.Run("wrong keys", func(t *testing.T) { testWrongKeys(benchOn(t, stack, 1)) })
 	t.Run("rotated key", func(t *testing.T) { testRotatedKey(benchOn(t, stack, 1)) })
-	t.Run("rights", func(t *testing.T) { testRights(benchOn(t, stack, 1)) })
+	t.Run("rights", func(t *testing.T) { testPermissions(benchOn(t, stack, 1)) })
 	t.Run("transient store", func(t *testing.T) { testTransientStore(benchOn(t, stack, 1)) })
 	t.Run("delay level 19", func(t *testing.T) { testDelayLevel19(benchOn(t, stack, 1)) })
 }
@@ -81,19 +81,19 @@ func testRotatedKey(b *bench) {
 	}
 }
 
-// The documented rights are enough. doctor reports each missing right, even before any message needs it.
-func testRights(b *bench) {
-	grant := func(rights devstack.Rights) config.RocketMQ {
-		account, err := b.stack.CreateAccount(b.t.Context(), rights)
+// The documented permissions are enough. doctor reports each missing right, even before any message needs it.
+func testPermissions(b *bench) {
+	grant := func(permissions devstack.Permissions) config.RocketMQ {
+		account, err := b.stack.CreateAccount(b.t.Context(), permissions)
 		if err != nil {
 			b.t.Fatal(err)
 		}
 		b.evidence = b.newEvidence(b.signedBy(account))
 		return b.signedBy(account)
 	}
-	documented := devstack.DaemonRights(b.cfg.Topic, b.cfg.ConsumerGroup)
+	documented := devstack.DaemonPermissions(b.cfg.Topic, b.cfg.ConsumerGroup)
 	for _, missing := range slices.Concat(documented.ReadTopics, documented.Groups) {
-		fewer := devstack.DaemonRights(b.cfg.Topic, b.cfg.ConsumerGroup)
+		fewer := devstack.DaemonPermissions(b.cfg.Topic, b.cfg.ConsumerGroup)
 		isMissing := func(name string) bool { return name == missing }
 		fewer.ReadTopics, fewer.Groups = slices.DeleteFunc(fewer.ReadTopics, isMissing), slices.DeleteFunc(fewer.Groups, isMissing)
 		grant(fewer)

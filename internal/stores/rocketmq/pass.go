@@ -16,7 +16,7 @@ import (
 // problem is why evidence is UNKNOWN.
 type problem struct {
 	cause  string // stable name
-	detail string // for people
+	detail string // for operators
 }
 
 func (p problem) evidence() reservation.MessageEvidence {

@@ -105,7 +105,7 @@ func (p *pass) distrustPOP(e reservation.MessageEvidence) reservation.MessageEvi
 	return problem{UnknownPOP, "a POP consumer's offsets do not say what was acknowledged, and rocketmq.consumer_protocol is pop"}.evidence()
 }
 
-// watchPause is the least time between two looks of [Evidence.watchPOP].
+// watchPause is the least time between two checks of [Evidence.watchPOP].
 const watchPause = 30 * time.Second
 
 // watchPOP keeps the registry's sign of POP true. A pass alone would not do: the broker may restart, and lose its

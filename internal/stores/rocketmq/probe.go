@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -46,30 +46,30 @@ func (h Health) Err() error {
 
 var errNoMaster = errors.New("no master in the route")
 
-// Cause says why a request has failed, as a cause of package probe, or as [UnknownNoRoute].
+// Cause says why a request has failed, as a cause of package servicehealth, or as [UnknownNoRoute].
 func Cause(err error) string {
 	_, answered := errors.AsType[*remoting.CodeError](err)
 	switch {
 	case errors.Is(err, errNoRoute):
 		return UnknownNoRoute
 	case errors.Is(err, errNoMaster):
-		return probe.CauseUnreachable
+		return servicehealth.CauseUnreachable
 	case errors.Is(err, errReplica):
-		return probe.CauseReplica
+		return servicehealth.CauseReplica
 	case remoting.IsDenied(err):
-		return probe.CauseLoginRefused
+		return servicehealth.CauseLoginRefused
 	case remoting.IsCode(err, remoting.SystemBusy):
-		return probe.CauseSlow
+		return servicehealth.CauseSlow
 	case answered, errors.Is(err, remoting.ErrProtocol), errors.Is(err, remoting.ErrGRPC):
-		return probe.CauseRefused
-	case errors.Is(err, remoting.ErrLost) && probe.CauseOnTheWire(err) == probe.CauseRefused: // we closed a silent connection
-		return probe.CauseSlow
+		return servicehealth.CauseRefused
+	case errors.Is(err, remoting.ErrLost) && servicehealth.CauseOnTheWire(err) == servicehealth.CauseRefused: // we closed a silent connection
+		return servicehealth.CauseSlow
 	default:
-		return probe.CauseOnTheWire(err)
+		return servicehealth.CauseOnTheWire(err)
 	}
 }
 
-// FillingDisks returns the used share of the disk of each broker that has reached [probe.DiskFilling]. It leaves out a
+// FillingDisks returns the used share of the disk of each broker that has reached [servicehealth.DiskFilling]. It leaves out a
 // broker that does not tell, as none does behind a proxy.
 func (e *RoutedEvidence) FillingDisks(ctx context.Context) map[string]float64 {
 	filling := map[string]float64{}
@@ -77,7 +77,7 @@ func (e *RoutedEvidence) FillingDisks(ctx context.Context) map[string]float64 {
 		route, _ := reader.servers.route(ctx, reader.cfg.Topic) // [Evidence.Probe] reports what does not answer
 		for name, addr := range route.masters {
 			peer := reader.cfg.brokerPeer(name, addr)
-			if info, err := peer.BrokerRuntimeInfo(ctx); err == nil && info.DiskUsed >= probe.DiskFilling {
+			if info, err := peer.BrokerRuntimeInfo(ctx); err == nil && info.DiskUsed >= servicehealth.DiskFilling {
 				filling[name] = info.DiskUsed
 			}
 			peer.Close()
@@ -86,7 +86,7 @@ func (e *RoutedEvidence) FillingDisks(ctx context.Context) map[string]float64 {
 	return filling
 }
 
-func (h Health) answered() bool { return probe.RocketMQ{NameServers: h.NameServers}.Answers() }
+func (h Health) answered() bool { return servicehealth.RocketMQ{NameServers: h.NameServers}.Answers() }
 
 // Probe checks that name servers and brokers answer. It records the queues that it sees, so that a broker that
 // vanishes before the first sweep is noticed. It does not wait for a running pass.
@@ -277,7 +277,7 @@ func (r *probeRule) retrying(m *probedMessage) (reservation.MessageEvidence, boo
 			continue
 		}
 		var sinceMS int64
-		if _, seen := r.progress.Looks[len(r.progress.Looks)-1].Passed[c.queue.name()]; seen { // its topic may be newer than the look
+		if _, seen := r.progress.Samples[len(r.progress.Samples)-1].Passed[c.queue.name()]; seen { // its topic may be newer than the check
 			sinceMS = r.progress.reachedSince(map[string]int64{c.queue.name(): c.offset + 1})
 		}
 		if !r.heldTooLong(sinceMS) {

@@ -40,18 +40,18 @@ func TestAGRPCPortIsNamed(t *testing.T) {
 	}
 }
 
-func TestTheLooksStayFewAndDelayLittle(t *testing.T) {
+func TestThePollsStayFewAndDelayLittle(t *testing.T) {
 	t.Parallel()
 	var g progress
 	const step = 20 * time.Second
 	nowMS := int64(0)
 	for offset := range int64(10 * 24 * time.Hour / step) {
 		nowMS += step.Milliseconds()
-		g.Looks = append(g.Looks, queueOffsets{AtMS: nowMS, Passed: map[string]int64{"q": offset + 1}})
+		g.Samples = append(g.Samples, queueOffsets{AtMS: nowMS, Passed: map[string]int64{"q": offset + 1}})
 		g.thin(nowMS)
 	}
-	if len(g.Looks) > 100 {
-		t.Errorf("%d looks", len(g.Looks))
+	if len(g.Samples) > 100 {
+		t.Errorf("%d looks", len(g.Samples))
 	}
 	for _, age := range []time.Duration{time.Minute, time.Hour, 5 * time.Hour, 24 * time.Hour} {
 		passedMS := nowMS - age.Milliseconds()

@@ -16,11 +16,11 @@ import (
 )
 
 // runProbing reads what [probeRule] needs, with only the requests that a proxy passes on. The message of a reservation
-// that is decided is searched for in the order topic instead, and so is one of which the controls ask who sent it.
+// that is decided is searched for in the order topic instead, and so is one of which the sanity checks ask who sent it.
 func (p *pass) runProbing(ctx context.Context) {
 	p.beginProbing()
 	p.each(ctx, (*brokerPass).readGroup)
-	p.noteLook()
+	p.recordSample()
 	if !p.anyRefusal() && !p.knowsGroup() {
 		return
 	}
@@ -133,8 +133,8 @@ func (b *brokerPass) readEnds(ctx context.Context, topic string) error {
 	return b.unlessExcused(topic, err)
 }
 
-// noteLook makes the pass's look of what the brokers have answered.
-func (p *pass) noteLook() {
+// recordSample makes the pass's look of what the brokers have answered.
+func (p *pass) recordSample() {
 	p.look = queueOffsets{AtMS: p.nowMS + time.Since(p.began).Milliseconds(), Passed: map[string]int64{}, Ends: map[string]int64{}}
 	for _, b := range p.brokers {
 		for topic, ranges := range b.ranges {
@@ -201,9 +201,9 @@ func (p *pass) readWitness(ctx context.Context, history *progress) error {
 	return nil
 }
 
-// applyRule concludes on each message that was read completely, and keeps this look if a later one will need it.
+// applyRule concludes on each message that was read completely, and keeps this check if a later one will need it.
 func (p *pass) applyRule(ctx context.Context, history progress, witnessErr error) {
-	history.Looks = append(history.Looks, p.look)
+	history.Samples = append(history.Samples, p.look)
 	rule := &probeRule{cfg: p.e.cfg, progress: &history, nowMS: p.look.AtMS}
 	for i, q := range p.queries {
 		if m := p.messages[i].probed; m != nil && p.incomplete(i) == nil {
@@ -223,7 +223,7 @@ func (p *pass) applyRule(ctx context.Context, history progress, witnessErr error
 	}
 }
 
-// readAll reports whether the look has every queue.
+// readAll reports whether the check has every queue.
 func (p *pass) readAll() bool {
 	return p.sweeping == nil && !slices.ContainsFunc(p.brokers, func(b *brokerPass) bool { return b.problem != nil })
 }

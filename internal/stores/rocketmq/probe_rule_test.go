@@ -108,7 +108,7 @@ func (p *probing) fails(topic, send string) {
 func TestAProbeNeedsEveryStep(t *testing.T) {
 	t.Parallel()
 	p := newProbing(t)
-	p.is(reservation.MessagePending, "", reservation.NoProbe) // the consumer is away
+	p.is(reservation.MessagePending, "", reservation.NoProbe) // the consumer is down
 	p.passAll()
 	p.is(reservation.MessageUnknown, reservation.CauseNotProbed, reservation.ProbeNeeded)
 
@@ -215,7 +215,7 @@ func TestAFailedCopyCountsBeforeItsTopicHasARoute(t *testing.T) {
 	}).addr()}
 	p.passedAndWaited()
 	p.registry.claimedMS = p.q.Of.LastSentAtMS + 1
-	denied.Store(true) // an account that has never needed the rights, since nothing has failed yet
+	denied.Store(true) // an account that has never needed the permissions, since nothing has failed yet
 	p.is(reservation.MessageConsumed, "", reservation.ProbeAllowed)
 	denied.Store(false)
 	p.fails(retry, "first")
@@ -294,7 +294,7 @@ func TestBehindAProxyTheOtherReadsWork(t *testing.T) {
 	p.wantDoctor("probe-reads", doctor.OK)
 	p.wantDoctor("consumer-protocol", doctor.OK, "behind a proxy")
 
-	// The controls ask for the messages of orders.
+	// The sanity checks ask for the messages of orders.
 	ordered, elsewhere := p.q, p.neverSent()
 	ordered.Of.Status, elsewhere.Of.Status = reservation.StatusOrderCreated, reservation.StatusOrderCreated
 	found := p.gather([]rocketmq.Query{ordered, elsewhere})

@@ -17,18 +17,18 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A real proxy with ACL 2.0, a namespace in every name, and only the documented rights.
+// A real proxy with ACL 2.0, a namespace in every name, and only the documented permissions.
 func TestMatrixProxy(t *testing.T) {
 	stack := stacktest.Own(t, devstack.Options{Brokers: 1, Proxy: true, ProxyACL: true, RocketMQVersion: "5.5.0"})
-	open := func(t *testing.T, messageType string, change func(*devstack.Rights)) *bench {
+	open := func(t *testing.T, messageType string, change func(*devstack.Permissions)) *bench {
 		t.Helper()
 		const namespace = "MQ_INST_1%"
 		name := stacktest.Scope(t).ActivityID
 		topic, group, reader := namespace+name, namespace+"g"+name, namespace+"reader"
-		rights := devstack.DaemonRightsAtProxy(topic, group)
-		rights.Groups[len(rights.Groups)-1] = reader
-		change(&rights)
-		account, err := stack.CreateAccount(t.Context(), rights)
+		permissions := devstack.DaemonPermissionsAtProxy(topic, group)
+		permissions.Groups[len(permissions.Groups)-1] = reader
+		change(&permissions)
+		account, err := stack.CreateAccount(t.Context(), permissions)
 		if err := errors.Join(err, stack.CreateTypedTopic(t.Context(), topic, 1, messageType), stack.CreateGroup(t.Context(), group)); err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +39,7 @@ func TestMatrixProxy(t *testing.T) {
 		b.sender, b.evidence = b.newSender(b.cfg), b.newEvidence(b.cfg)
 		return b
 	}
-	documented := func(*devstack.Rights) {}
+	documented := func(*devstack.Permissions) {}
 
 	for _, messageType := range []string{"NORMAL", "FIFO", "TRANSACTION"} {
 		t.Run(messageType, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestMatrixProxy(t *testing.T) {
 		})
 	}
 	t.Run("no right to send", func(t *testing.T) {
-		b := open(t, "NORMAL", func(r *devstack.Rights) { r.Topic, r.ReadTopics = "another", append(r.ReadTopics, r.Topic) })
+		b := open(t, "NORMAL", func(r *devstack.Permissions) { r.Topic, r.ReadTopics = "another", append(r.ReadTopics, r.Topic) })
 		b.wantNoPermission("has no permission")
 	})
 	t.Run("wrong key", func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestMatrixProxy(t *testing.T) {
 		b.wantDoctor("answers", doctor.Broken, "rejects the credentials")
 	})
 	t.Run("no right on the retry topics", func(t *testing.T) {
-		b := open(t, "NORMAL", func(r *devstack.Rights) { r.Groups = []string{r.Groups[0], r.Groups[3]} })
+		b := open(t, "NORMAL", func(r *devstack.Permissions) { r.Groups = []string{r.Groups[0], r.Groups[3]} })
 		b.passAll()
 		b.want(reservation.MessageUnknown, rocketmq.UnknownRefused, b.send(1)...)
 		b.wantDoctor("probe-reads", doctor.Broken, "%RETRY%", "has failed")

@@ -70,7 +70,7 @@ func newSendBrokers(cfg setup) *sendBrokers {
 }
 
 // readRoute brings the brokers up to date. It fails only while the topic has never had a route: brokers go on storing
-// messages while the name servers are away.
+// messages while the name servers are down.
 func (s *sendBrokers) readRoute(ctx context.Context) error {
 	if err := s.reading.Acquire(ctx, 1); err != nil {
 		return err

@@ -104,7 +104,7 @@ func testKilledBroker(b *bench, sent []rocketmq.Query) {
 	}
 
 	b.registry.forget(killed.Name())
-	for id, e := range b.gather(unplaced(pending)) { // an operator said that it is gone for good
+	for id, e := range b.gather(unplaced(pending)) { // an operator said that it is gone permanently
 		position, _ := rocketmq.ParsePosition(positionOf(pending, id))
 		want := reservation.MessagePending
 		if position.Broker == killed.Name() {

@@ -387,7 +387,7 @@ type hit struct {
 	offset      int64
 }
 
-// wanted is a set of fingerprints. A bitmap rejects most records without a map look-up.
+// wanted is a set of fingerprints. A bitmap rejects most records without a map lookup.
 type wanted struct {
 	bits [1 << 10]uint64 // 65,536 bits
 	set  map[uint64]struct{}

@@ -37,7 +37,7 @@ func TestAdoption(t *testing.T) {
 		name string
 		run  func(*laden)
 	}{
-		{"the least rights", (*laden).leastRights},
+		{"the least rights", (*laden).leastPermissions},
 		{"stuck reservations settle", (*laden).stuckReservationsSettle},
 		{"an unknown status is held", (*laden).unknownStatusIsHeld},
 		{"drift", (*laden).drift},
@@ -53,9 +53,9 @@ func TestAdoption(t *testing.T) {
 	}
 }
 
-// leastRights checks that the daemon's login sees orders only through the view, and that the consumer's login reaches
+// leastPermissions checks that the daemon's login sees orders only through the view, and that the consumer's login reaches
 // claims only through the functions.
-func (l *laden) leastRights() {
+func (l *laden) leastPermissions() {
 	for role, statements := range map[string][]string{
 		"seckill_reconciler": {
 			`SELECT FROM retail.orders`, `SELECT FROM retail.purchase_lines`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,

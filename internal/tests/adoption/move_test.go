@@ -153,8 +153,8 @@ func (m *move) stockOfAll(field string) (sum int) {
 	return sum
 }
 
-// promisesHeld lets the sale go on, and then counts both sides.
-func (m *move) promisesHeld() {
+// guaranteesHeld lets the sale go on, and then counts both sides.
+func (m *move) guaranteesHeld() {
 	m.t.Helper()
 	m.trade()
 	m.want(0, "run", "--once")

@@ -24,7 +24,7 @@ func TestSlowRestoreFromADump(t *testing.T) {
 	m.want(1, "postgres", "designate", guideServer)
 	m.nameTheServer()
 	m.oldServerIsOut(oldURL)
-	m.promisesHeld()
+	m.guaranteesHeld()
 }
 
 // The restore goes into the same database, and brings back the identity row exactly as it was last seen.
@@ -41,14 +41,14 @@ func TestSlowRestoreOfDataOnly(t *testing.T) {
 		t.Errorf("the guide's way keeps %d of %d fences", got, len(m.unsold))
 	}
 	m.switchTo(m.url)
-	m.promisesHeld()
+	m.guaranteesHeld()
 
 	m.shell(emptied+`! pg_restore --data-only --dbname="$NEW" data.dump`, "NEW="+m.url)
 	if got := m.fences(); got != 0 {
 		t.Fatalf("the plain way keeps %d fences, so this test shows nothing", got)
 	}
 	m.switchTo(m.url)
-	m.promisesHeld()
+	m.guaranteesHeld()
 
 	m.shell(emptied+`pg_restore --data-only --disable-triggers --dbname="$NEW" data.dump`, "NEW="+m.url)
 	if !one[bool](m.laden, `SELECT EXISTS (SELECT FROM seckill.fence_problems())`) {
@@ -83,7 +83,7 @@ func TestSlowMoveByAMigrationService(t *testing.T) {
 	}
 	m.nameTheServer()
 	m.oldServerIsOut(oldURL)
-	m.promisesHeld()
+	m.guaranteesHeld()
 }
 
 // The old primary keeps running beside the promoted standby.
@@ -102,7 +102,7 @@ func TestSlowRestoreByPromotionRulesTheOldPrimaryOut(t *testing.T) {
 	m.want(0, "run", "--once") // a release that the standby lacks
 	oldURL := m.url
 	m.switchTo("postgres://postgres@" + standby.Addr() + "/" + m.super.Config().Database + "?sslmode=disable")
-	m.want(0, "run", "--once") // no person is needed
+	m.want(0, "run", "--once") // no operator is needed
 	m.oldServerIsOut(oldURL)
-	m.promisesHeld()
+	m.guaranteesHeld()
 }

@@ -85,7 +85,7 @@ func TestMatrixUpgradeByLogicalReplication(t *testing.T) {
 	}
 	m.nameTheServer()
 	m.oldServerIsOut(oldURL)
-	m.promisesHeld()
+	m.guaranteesHeld()
 }
 
 func TestMatrixUpgradeByPgUpgrade(t *testing.T) {
@@ -118,5 +118,5 @@ func TestMatrixUpgradeByPgUpgrade(t *testing.T) {
 	m.nameTheServer()
 	m.purge()
 	m.oldServerIsOut(oldURL)
-	m.promisesHeld()
+	m.guaranteesHeld()
 }

@@ -3,12 +3,12 @@
 
 - name: skip the fence
   file: compensator/compensator.go
-  find: c.fence(ctx, releases, tally, givenBack)
+  find: c.fence(ctx, releases, tally, released)
   replace: "Fenced{Won: releases}"
   package: internal/daemon
   test: TestEveryRowIsDrivenToItsEnd
 
-- name: let the first look act on all evidence of messages
+- name: let the early check act on all evidence of messages
   file: reservation/decide.go
   find: "(in.Messages.State == MessageAbsent || in.Messages.Deleted()) &&"
   replace: "in.Messages.State != MessageUnknown &&"
@@ -23,11 +23,11 @@
   test: TestDecideEarly
 
 - name: book a difference of 10 % without asking
-  file: internal/counting/offer_change.go
+  file: internal/stockcount/offer_change.go
   find: total/100
   replace: total/10
-  package: internal/counting
-  test: TestMayBookUnasked
+  package: internal/stockcount
+  test: TestMayCorrectAutomatically
 
 - name: lift the shop's own pause when an activity resumes
   file: internal/sales/pause.go
@@ -37,7 +37,7 @@
   test: TestResumingAnActivityKeepsTheShopsOwnPause
 
 - name: reapply a pause from before a PostgreSQL restore
-  file: internal/runs/reapply.go
+  file: internal/reconcilerun/reapply.go
   find: "c.RestoredAt.After(madeAt)"
   replace: "false"
   package: internal/sales
@@ -51,25 +51,25 @@
   test: TestAResumeOutlastsARepair
 
 - name: believe a counter that is below the orders
-  file: internal/counting/offer_change.go
+  file: internal/stockcount/offer_change.go
   find: max(o.Sold, o.Active)
   replace: o.Sold
-  package: internal/counting
+  package: internal/stockcount
   test: TestOfferChange
 
 - name: put units back after an unsteady reading
-  file: internal/counting/offer_change.go
+  file: internal/stockcount/offer_change.go
   find: "case o.Unsteady:"
   replace: "case false:"
-  package: internal/counting
+  package: internal/stockcount
   test: TestOfferChange
 
 - name: ignore the unsold units of a sold-out sale
-  file: internal/inspect/headline_symptoms.go
+  file: internal/inspect/summary_symptoms.go
   find: " || s.status[h.Sale] == SaleSoldOut"
   replace: ""
   package: internal/inspect
-  test: TestStockHarms
+  test: TestStockImpact
 
 - name: resolve a task while the pass that reports it still runs
   file: internal/daemon/monitor/end_outage_tasks.go
@@ -78,12 +78,12 @@
   package: internal/daemon/monitor
   test: TestATaskOutlastsASlowPass
 
-- name: begin with the account that has failed
-  file: internal/account/store.go
+- name: begin with the sale report that has failed
+  file: internal/salereport/store.go
   find: failedAt[a.VersionID].Compare(failedAt[b.VersionID])
   replace: "0"
-  package: internal/account
-  test: TestAnAccountThatFailsStarvesNoOther
+  package: internal/salereport
+  test: TestASaleReportThatFailsStarvesNoOther
 
 - name: let snapshots take every connection
   file: internal/stores/pgstore/store.go
@@ -93,18 +93,18 @@
   test: TestSnapshotsLeaveAConnectionFree
 
 - name: export real user ids to any login
-  file: internal/account/released.go
+  file: internal/salereport/released.go
   find: list.RealIDs, err = r.Postgres.IsOperator(ctx)
   replace: list.RealIDs = true
-  package: internal/account
-  test: TestTheAccountOutlivesRedis
+  package: internal/salereport
+  test: TestTheSaleReportOutlivesRedis
 
-- name: let archived orders spoil a stored account
-  file: internal/account/version.go
+- name: let archived orders spoil a stored sale report
+  file: internal/salereport/version.go
   find: c.orders() < v.stored.orders()
   replace: c.orders() < 0
-  package: internal/account
-  test: TestALossNeverReplacesAStoredAccount
+  package: internal/salereport
+  test: TestALossNeverReplacesAStoredSaleReport
 
 - name: release a lost order without a fence
   file: internal/approval/remedy_lost_order.go
@@ -170,7 +170,7 @@
   test: TestThePlanProvesItsTableOrAsks
 
 - name: overwrite the order numbers with those of a log
-  file: internal/controls/numbers.go
+  file: internal/sanitycheck/numbers.go
   find: "&& 2*len(n.Differing) > n.Compared"
   replace: "&& len(n.Differing) > n.Compared"
   package: internal/tests/fiveshops
@@ -191,10 +191,10 @@
   test: TestGateSortsByOutcome
 
 - name: move stock while PostgreSQL has changed
-  file: internal/authority/guard.go
+  file: internal/pgauthority/guard.go
   find: "err != nil || !check.Halted"
   replace: "err != nil || !check.Halted || true"
-  package: internal/authority
+  package: internal/pgauthority
   test: TestAfterASwapTheIdentityIsSavedUnderTheNewName
 
 - name: leave the commands of a refused round trip without an error
@@ -213,13 +213,13 @@
 
 - name: read the orders before the messages
   file: fencer/fencer.go
-  find: "messages := f.Messages.Gather(ctx, nowMS, queries)\n\torders := pass.ReadOrders(ctx, f.Claims, ids, tally)"
-  replace: "orders := pass.ReadOrders(ctx, f.Claims, ids, tally)\n\tmessages := f.Messages.Gather(ctx, nowMS, queries)"
+  find: "messages := f.Messages.Gather(ctx, nowMS, queries)\n\torders := worker.ReadOrders(ctx, f.Claims, ids, tally)"
+  replace: "orders := worker.ReadOrders(ctx, f.Claims, ids, tally)\n\tmessages := f.Messages.Gather(ctx, nowMS, queries)"
   package: fencer
   test: TestAnOrderMadeWhileMessagesAreReadIsSeen
 
 - name: take unreadable orders for no orders
-  file: internal/pass/worker.go
+  file: internal/worker/worker.go
   find: 'return Evidence{cause: "orders_unreadable"}'
   replace: return Evidence{}
   package: fencer
@@ -244,7 +244,7 @@
   find: "RAISE EXCEPTION 'reservation % is %: no order can be created for it', claim."
   replace: "RAISE DEBUG 'reservation % is %', claim."
   package: migrations
-  test: TestOrderFenceByStatement
+  test: TestOrderTriggerByStatement
 
 - name: compensate from ENQUEUED
   file: lua/compensate.lua
@@ -303,7 +303,7 @@
   test: TestSendLeavesAloneWhatMovedOn
 
 - name: trust an empty index of a Redis that has lost the scope
-  file: internal/pass/worker.go
+  file: internal/worker/worker.go
   find: range workable.Missing {
   replace: range workable.Missing[:0] {
   package: internal/daemon
@@ -366,49 +366,49 @@
   test: TestRandomHistories
 
 - name: add units to Redis that the shop does not have
-  file: internal/stores/pgstore/supplies.go
+  file: internal/stores/pgstore/adjustments.go
   find: "if !stock.Reference || r.Units < 0 {"
   replace: "if !stock.Reference || r.Units != 0 {"
   package: internal/sales
-  test: TestSupplyKilledAtEveryStep
+  test: TestAdjustmentKilledAtEveryStep
 
 - name: revive a cancelled withdrawal
-  file: internal/stores/pgstore/supplies.go
+  file: internal/stores/pgstore/adjustments.go
   find: "if w.State != transfer.Cancelled {"
   replace: "if true {"
   package: internal/sales
   test: TestCancelledWithdrawalPutsBackALateLeg
 
 - name: keep sold units withdrawn
-  file: internal/stores/pgstore/supplies.go
+  file: internal/stores/pgstore/adjustments.go
   find: "if refund > 0 {"
   replace: "if false {"
   package: internal/sales
   test: TestWithdrawalPutsBackWhatIsSold
 
-- name: let an older daemon recount a version with supplies
-  file: internal/stores/pgstore/supplies.go
+- name: let an older daemon recount a version with stock adjustments
+  file: internal/stores/pgstore/adjustments.go
   find: "coalesce(allocated, total), total = 0"
   replace: "coalesce(allocated, total)"
   package: internal/sales
-  test: TestFirstSupplyLocksOlderReleasesOut
+  test: TestFirstAdjustmentLocksOlderReleasesOut
 
-- name: roll beside an open supply
+- name: roll beside an open stock adjustment
   file: internal/stores/pgstore/roll.go
-  find: "case openSupply != nil:"
+  find: "case openAdjustment != nil:"
   replace: "case false:"
   package: internal/sales
   test: TestRollIsRefusedBesideUnbookedUnits
 
 - name: roll units that a failover put back on sale
-  file: internal/sales/roll_supplies.go
+  file: internal/sales/roll_adjustments.go
   find: "case p.InTransit() != 0:"
   replace: "case false:"
   package: internal/sales
   test: TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal
 
 - name: roll units that a withdrawal still waits for
-  file: internal/sales/roll_supplies.go
+  file: internal/sales/roll_adjustments.go
   find: "owed -= p.InTransit()"
   replace: "owed = 0"
   package: internal/sales
@@ -475,7 +475,7 @@
   find: r.Header.Get(p.UserHeader) != "" && p.sent(r)
   replace: r.Header.Get(p.UserHeader) != ""
   package: internal/admin
-  test: TestOnlyTheProxyNamesPeople
+  test: TestOnlyTheProxyNamesOperators
 
 - name: sign sessions without the token's hash
   file: internal/admin/session.go
@@ -505,12 +505,12 @@
   package: internal/daemon/notify
   test: TestARefusalWithStatus200IsNoDelivery
 
-- name: say that a halt is over because PostgreSQL is away
+- name: say that a halt is over because PostgreSQL is down
   file: internal/daemon/notify/watch.go
-  find: "case r.Headline.PostgresAway:"
+  find: "case r.StatusSummary.PostgresDown:"
   replace: "case false:"
   package: internal/daemon/notify
-  test: TestWhenACallGoesOut
+  test: TestWhenANotificationIsSent
 
 - name: ship a Redis user that may not announce released units
   file: deploy/redis/users.acl
@@ -537,175 +537,175 @@
   file: lua/return.lua
   find: "'10|' .. rid"
   replace: "'0|' .. rid"
-  package: internal/returns
+  package: internal/reselling
   test: TestALatePaymentTakesAUnitAgain
 
 - name: keep the marker of a returned order
   file: lua/return.lua
   find: "deleted = redis.call('DEL', KEYS[3])"
   replace: "deleted = 1"
-  package: internal/returns
+  package: internal/reselling
   test: TestALatePaymentTakesAUnitAgain
 
 - name: return the unit of a newer hash
   file: lua/return.lua
   find: "(num(r[5]) or 0) ~= seen"
   replace: "false"
-  package: internal/returns
+  package: internal/reselling
   test: TestALateCallReturnsNothing
 
 - name: return before the shop has its stock back
-  file: internal/returns/gate.go
-  find: "r.Difference() != r.Booked.Difference"
-  replace: "r.Difference() < r.Booked.Difference"
-  package: internal/returns
+  file: internal/reselling/gate.go
+  find: "r.Difference() != r.Corrections.Difference"
+  replace: "r.Difference() < r.Corrections.Difference"
+  package: internal/reselling
   test: TestTheShopMustHaveAllItsStockBack
 
 - name: return an order without a version
-  file: internal/returns/decide.go
+  file: internal/reselling/decide.go
   find: "case lacksVersion(records[m.ID]):"
   replace: "case false:"
-  package: internal/returns
+  package: internal/reselling
   test: TestPostgreSQLMustNameTheVersion
 
 - name: trust the list of cancelled orders that was read before the hashes
-  file: internal/returns/decide.go
+  file: internal/reselling/decide.go
   find: "case order.State == reservation.OrderExists && order.Active:"
   replace: "case false:"
-  package: internal/returns
+  package: internal/reselling
   test: TestTheHashIsReadBeforePostgreSQL
 
 - name: remember a return across a failover
-  file: internal/returns/find.go
+  file: internal/reselling/find.go
   find: "returnedTotal < before.returnedTotal"
   replace: "false"
-  package: internal/returns
+  package: internal/reselling
   test: TestAFailoverUndoesAReturn
 
 - name: put a unit on sale whose taker was served meanwhile
   file: lua/hand_over.lua
   find: "if #lacking == 0 then return replies end"
   replace: ""
-  package: internal/returns
+  package: internal/reselling
   test: TestOrdersThatAFailoverLostGetTheNextUnits
 
 - name: hand a unit to an order that is cancelled again
-  file: internal/offer/offer.go
+  file: internal/allocator/offer.go
   find: "&& evidence.Active &&"
   replace: "&&"
-  package: internal/returns
+  package: internal/reselling
   test: TestTheOrderIsReadAgainBeforeItGetsAUnit
 
 - name: restore an order whose reservation is in another bucket
   file: reconcile/member_reader.go
   find: "if elsewhere[i].There {"
   replace: "if false {"
-  package: internal/returns
+  package: internal/reselling
   test: TestAnOrderWithAnOwnerOfAnotherBucketTakesNoSecondUnit
 
 - name: book on numbers that were booked since
-  file: internal/stores/pgstore/bookings.go
+  file: internal/stores/pgstore/corrections.go
   find: "AND bookings = $6"
   replace: "AND bookings >= $6"
-  package: internal/returns
-  test: TestTwoPassesBookADifferenceOnce
+  package: internal/reselling
+  test: TestTwoPassesCorrectADifferenceOnce
 
-- name: put withheld units back with the first booking
-  file: internal/counting/offer_change.go
-  find: "case returns && o.Difference() == o.Booked.Difference:"
+- name: put withheld units back with the first stock correction
+  file: internal/stockcount/offer_change.go
+  find: "case returns && o.Difference() == o.Corrections.Difference:"
   replace: "case returns:"
-  package: internal/returns
-  test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsBooked
+  package: internal/reselling
+  test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected
 
-- name: raise Redis without a person
-  file: internal/counting/offer_change.go
+- name: raise Redis without an operator
+  file: internal/stockcount/offer_change.go
   find: "case may.Raise:"
   replace: "case true:"
-  package: internal/returns
+  package: internal/reselling
   test: TestRedisFollowsTheShopsTotal
 
 - name: change the stock beside orders of unknown status
-  file: internal/counting/offer.go
+  file: internal/stockcount/offer.go
   find: "case o.Unknown > 0:"
   replace: "case false:"
-  package: internal/returns
+  package: internal/reselling
   test: TestAnOrderOfUnknownStatusChangesNoStock
 
 - name: count a closed bucket as offered
-  file: internal/counting/offer.go
+  file: internal/stockcount/offer.go
   find: "if s.Closed() {"
   replace: "if false {"
-  package: internal/returns
+  package: internal/reselling
   test: TestAClosedBucketOffersNothing
 
 - name: trust an unchanged counter for ever
-  file: internal/returns/differences.go
+  file: internal/reselling/differences.go
   find: "time.Since(a.since) >= agreementLasts &&"
   replace: "false &&"
-  package: internal/returns
+  package: internal/reselling
   test: TestOrdersThatMoveNoCounterAreNoticed
 
 - name: judge orders and counter by two snapshots
-  file: internal/returns/decide.go
+  file: internal/reselling/decide.go
   find: "reading.Records != nil {"
   replace: "false {"
-  package: internal/returns
+  package: internal/reselling
   test: TestOrdersAndCounterAreOfOneSnapshot
 
 - name: put back what was never withheld
-  file: internal/counting/offer_change.go
-  find: "min(gap, max(o.Booked.Withheld, 0))"
+  file: internal/stockcount/offer_change.go
+  find: "min(gap, max(o.Corrections.Withheld, 0))"
   replace: "gap"
-  package: internal/returns
+  package: internal/reselling
   test: TestOnlyWhatWasWithheldIsPutBack
 
 - name: return although the shop's total is too low
-  file: internal/returns/gate.go
+  file: internal/reselling/gate.go
   find: ".Lacks() > 0:"
   replace: ".Lacks() < 0:"
-  package: internal/returns
-  test: TestReturnsWaitWhileTheShopsTotalIsTooLow
+  package: internal/reselling
+  test: TestResellingWaitsWhileTheShopsTotalIsTooLow
 
 - name: return into a bucket that is short
-  file: internal/returns/gate.go
+  file: internal/reselling/gate.go
   find: "case slices.Contains(r.Short, scope.Bucket):"
   replace: "case false:"
-  package: internal/returns
+  package: internal/reselling
   test: TestNoUnitIsAddedToABucketThatIsShort
 
 - name: put back beside a bucket that is short
-  file: internal/offer/book.go
+  file: internal/allocator/correct.go
   find: "if len(r.Short) > 0 {"
   replace: "if false {"
-  package: internal/returns
+  package: internal/reselling
   test: TestNoUnitIsAddedToABucketThatIsShort
 
 - name: let a withdrawal draw on its own bucket only
-  file: internal/offer/offer.go
+  file: internal/allocator/offer.go
   find: "if !t.isOrder() {"
   replace: "if false {"
-  package: internal/returns
+  package: internal/reselling
   test: TestAWithdrawalDrawsOnEveryOpenBucket
 
 - name: put added units on sale before every order has one
-  file: internal/offer/hand_over.go
+  file: internal/allocator/hand_over.go
   find: "min(in+t.lacks, m.Target)"
   replace: "m.Target"
-  package: internal/returns
+  package: internal/reselling
   test: TestNoBuyerOvertakesAWaitingOrder
 
 - name: take a unit for every evicted reservation
   file: reconcile/repair_evicted.go
   find: "int64(place) >= lacking"
   replace: "place < 0"
-  package: internal/returns
+  package: internal/reselling
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: take no unit where the count lacks one
   file: reconcile/repair_evicted.go
   find: "int64(place) >= lacking"
   replace: "place >= 0"
-  package: internal/returns
+  package: internal/reselling
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: roll damaged stock on
@@ -726,25 +726,25 @@
   file: internal/stores/pgstore/roll.go
   find: "if units < r.Units {"
   replace: "if units < 0 {"
-  package: internal/returns
-  test: TestAShopWithItsOwnTableMovesLeftoversByASupply
+  package: internal/reselling
+  test: TestAShopWithItsOwnTableMovesLeftoversByAnAdjustment
 
 - name: ignore max_return
-  file: internal/returns/give_back.go
+  file: internal/reselling/return_units.go
   find: "case left > 0:"
   replace: "case true:"
-  package: internal/returns
-  test: TestMaxReturnHaltsUntilAPersonResolves
+  package: internal/reselling
+  test: TestMaxReturnHaltsUntilAnOperatorResolves
 
 - name: count as if nothing were returned meanwhile
-  file: internal/counting/deviation.go
+  file: internal/stockcount/deviation.go
   find: "if returned > 0 {"
   replace: "if false {"
   package: reconcile
   test: TestRangeHoldsTheDeviation
 
 - name: keep a count across a failover
-  file: internal/counting/deviation.go
+  file: internal/stockcount/deviation.go
   find: "returned < 0 || lo > hi"
   replace: "lo > hi"
   package: reconcile
@@ -758,35 +758,35 @@
   test: TestRecountCountsAnUnindexedReservation
 
 - name: let a manual repair wait for the daemon
-  file: internal/runs/manual.go
+  file: internal/reconcilerun/manual.go
   find: "r.UpdatedAtMS > began.UnixMilli()"
   replace: "r.UpdatedAtMS < began.UnixMilli()"
   package: internal/tests/histories
-  test: TestSlowDays/operator_commands
+  test: TestSlowSimulations/operator_commands
 
 - name: refuse a roll for a status that only lags
   file: internal/sales/roll_reconcile.go
-  find: "kind.Of(check).Turn == kind.StatusTurn"
+  find: "taskkind.Of(check).Turn == taskkind.StatusTurn"
   replace: "false"
   package: internal/tests/histories
-  test: TestSlowDays/operator_commands
+  test: TestSlowSimulations/operator_commands
 
 - name: let a sanity check overlook the orders
-  file: internal/controls/orders.go
+  file: internal/sanitycheck/orders.go
   find: 'Result: Passed, Seen: "this database'
   replace: 'Result: Failed, Seen: "this database'
   package: internal/tests/histories
-  test: TestSlowDays/rejected_only_in_redis
+  test: TestSlowSimulations/rejected_only_in_redis
 
 - name: forget unsold units in a restart
   file: internal/daemon/monitor/inherit.go
   find: "inherited: true"
   replace: "inherited: false"
   package: internal/tests/histories
-  test: TestSlowDays/observing_without_the_view
+  test: TestSlowSimulations/observing_without_the_view
 
-- name: count donors through the comparison that asked for the transfer
-  file: internal/runs/wiring.go
+- name: count donors through the reconciliation that asked for the transfer
+  file: internal/reconcilerun/wiring.go
   find: "keeper.Filler()"
   replace: "func() reconcile.Mover { f := keeper.Filler(); f.Planner.Drift, f.Worker.Drift = reconciler, reconciler; return f }()"
   package: internal/daemon
@@ -821,35 +821,35 @@
   test: TestUnexplainedDriftAsksForARecount
 
 - name: put orders without a version into the registered one, beside an unregistered one
-  file: internal/counting/stocks.go
+  file: internal/stockcount/stocks.go
   find: " && len(k.others) == 0"
   replace: ""
   package: cmd/reconciler
   test: TestOrdersOfAnUnregisteredVersionAreNotRestoredIntoTheRegisteredOne
 
 - name: believe that there is no order where none is seen
-  file: internal/controls/orders.go
+  file: internal/sanitycheck/orders.go
   find: if len(sample) < enough {
   replace: if len(sample) < mostHashes {
   package: internal/daemon
-  test: TestAPersonOverrulesAControl
+  test: TestAnOperatorOverrulesASanityCheck
 
 - name: trust a trigger that has missed an order
-  file: internal/controls/orders.go
+  file: internal/sanitycheck/orders.go
   find: "case len(unclaimed) == 0:"
   replace: "case len(unclaimed) <= 1:"
   package: internal/daemon
   test: TestNothingIsReleasedWhileAnOrderLacksItsClaim
 
 - name: believe that there is no message on a topic that the sale does not use
-  file: internal/controls/messages.go
+  file: internal/sanitycheck/messages.go
   find: return e.Senders != 0
   replace: return true
   package: internal/daemon
   test: TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse
 
 - name: take an order from the gateway's copy for one from ours
-  file: internal/controls/compare_messages.go
+  file: internal/sanitycheck/compare_messages.go
   find: "&& e.Senders.OnlyDaemon() &&"
   replace: "&&"
   package: internal/daemon
@@ -877,7 +877,7 @@
   test: TestACopyYoungerThanAllThatWasDeletedIsJudged
 
 - name: take our own copy for a message of the gateway
-  file: internal/controls/messages.go
+  file: internal/sanitycheck/messages.go
   find: e.Senders&reservation.SentByGateway != 0
   replace: e.Senders != 0
   package: internal/daemon
@@ -898,28 +898,28 @@
   test: TestOneApprovalReleasesAllDeclinedBuyersThatWait
 
 - name: release silent buyers without counting their activity
-  file: internal/silence/before_release.go
+  file: internal/consumerwatch/before_release.go
   find: c.BeyondLimit || d.wasChecked(c)
   replace: "true"
   package: internal/daemon
   test: TestOneResendSavesTheSilentBuyersOfSmallSKUs
 
 - name: lift a halt after an incomplete check
-  file: internal/silence/detector.go
+  file: internal/consumerwatch/detector.go
   find: " && seen.Complete"
   replace: ""
   package: internal/daemon
   test: TestAnIncompleteCheckLiftsNoHalt
 
 - name: apply the release limit only to single buckets
-  file: internal/silence/limits.go
+  file: internal/consumerwatch/limits.go
   find: "l.exceededBy(sum) || "
   replace: ""
   package: internal/daemon
   test: TestATrickleOfSilentBuyersReachesTheActivitysLimit
 
 - name: lift a halt for other buyers' orders
-  file: internal/silence/recovery.go
+  file: internal/consumerwatch/recovery.go
   find: "2*answered > named"
   replace: "answered <= named"
   package: internal/daemon

@@ -84,7 +84,7 @@ func (s *shop) becomes(want reservation.Status, r reservation.Reservation) {
 	})
 }
 
-// ordersOfPastSales fill more than a page of the back-fill, and make the planner choose as in a real shop.
+// ordersOfPastSales fill more than a page of the backfill, and make the planner choose as in a real shop.
 const ordersOfPastSales = 2100
 
 func (s *shop) havePastSales() {

@@ -89,7 +89,7 @@ func sqlState(err error) string {
 	return ""
 }
 
-func TestPlanMarksWhatOnlyAPersonKnows(t *testing.T) {
+func TestPlanMarksWhatOnlyAnOperatorKnows(t *testing.T) {
 	t.Parallel()
 	const ordinary = `INSERT INTO tb_log (sku_id, memo) VALUES `
 	for name, c := range map[string]struct {

@@ -130,7 +130,7 @@ func TestCheckSaysWhatItTried(t *testing.T) {
 }
 
 // Neither last year's version of the sale nor another environment's sale is a fault of this one. But the other sale
-// may as well have lost its orders, so nothing is called consistent until a person says which sale is meant.
+// may as well have lost its orders, so nothing is called consistent until an operator says which sale is meant.
 func TestCheckLeavesOutWhatIsNotOfThisSale(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), plain, 100)
@@ -224,7 +224,7 @@ func TestCheckReadsNoLargeTableWholeUnasked(t *testing.T) {
 	}
 }
 
-func TestCheckNeedsOnlyTheRightsThatItNames(t *testing.T) {
+func TestCheckNeedsOnlyThePermissionsThatItNames(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), plain, 100)
 	lost := s.sell(6)[0]
@@ -238,7 +238,7 @@ func TestCheckNeedsOnlyTheRightsThatItNames(t *testing.T) {
 	defer s.redis.ACLDelUser(t.Context(), user)
 	s.set("REDIS_USERNAME="+user, "REDIS_PASSWORD=p")
 	s.url = stacktest.LoginURL(t, s.stack, s.url, "pg_read_all_data")
-	named := "on %R~* +select " + check.RedisRights
+	named := "on %R~* +select " + check.RedisPermissions
 	for _, rules := range []string{reader, named} {
 		s.must(s.redis.ACLSetUser(t.Context(), user, append(strings.Fields("reset "+rules), ">p")...).Err())
 		report, _ := s.check(2)
@@ -249,7 +249,7 @@ func TestCheckNeedsOnlyTheRightsThatItNames(t *testing.T) {
 	s.must(s.redis.ACLSetUser(t.Context(), user, "-scan").Err())
 	s.check(2, "--activity", s.sale.ActivityID, "--sku", sku)
 	_, said := s.run(1, append([]string{"check"}, s.addresses()...)...)
-	s.wantSaid(said, "--activity and --sku", check.RedisRights)
+	s.wantSaid(said, "--activity and --sku", check.RedisPermissions)
 }
 
 func TestCheckAsksWhichStatusesAreCancelled(t *testing.T) {

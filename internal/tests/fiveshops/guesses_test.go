@@ -337,7 +337,7 @@ func TestAWrongInstallationIsCaught(t *testing.T) {
 	s.set("POSTGRES_MIGRATE_URL=" + s.url)
 	s.wantSaid(doctor(), "Redis's numbers are in public.orders.no")
 
-	s.run(0, "reconcile", "--deep", "--repair", "--yes", "--checks", reconcile.CheckOrderRenumbered) // a person knows better
+	s.run(0, "reconcile", "--deep", "--repair", "--yes", "--checks", reconcile.CheckOrderRenumbered) // an operator knows better
 	if _, err := strconv.Atoi(inRedis(sold[0], "order_id")); err != nil {
 		t.Errorf("the number is still %s", inRedis(sold[0], "order_id"))
 	}

@@ -22,7 +22,7 @@ const maxAttempts = 2
 // fates are the values of the option send: what the sender is told, and what becomes of the message.
 var fates = map[string]struct {
 	told  reservation.SendOutcome
-	state reservation.MessageState // empty if it is gone for good
+	state reservation.MessageState // empty if it is gone permanently
 }{
 	"":            {reservation.SendStored, reservation.MessagePending},
 	"forgotten":   {reservation.SendStored, ""},

@@ -20,7 +20,7 @@ const settled = 15 * time.Second
 
 // within lets time pass until the condition holds, and reports whether it did so in time.
 func (c *campaign) within(limit time.Duration, holds func() bool) bool {
-	for end := time.Now().Add(limit); !holds(); c.pass(lookEvery * time.Second) {
+	for end := time.Now().Add(limit); !holds(); c.pass(pollInterval * time.Second) {
 		if time.Now().After(end) {
 			return false
 		}
@@ -28,14 +28,14 @@ func (c *campaign) within(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// newCalls lists the notifications that no incident accounts for yet, without the all-clears and due reminders.
-func (c *campaign) newCalls() (calls []call) {
+// newNotifications lists the notifications that no incident accounts for yet, without the all-clears and due reminders.
+func (c *campaign) newNotifications() (notifications []notification) {
 	for i, one := range c.noteReminders() {
-		if i >= c.callsJudged && one.Level != good && !c.dueReminders[i] {
-			calls = append(calls, one)
+		if i >= c.notificationsJudged && one.Level != good && !c.dueReminders[i] {
+			notifications = append(notifications, one)
 		}
 	}
-	return calls
+	return notifications
 }
 
 func (c *campaign) allTasks() []string {
@@ -46,20 +46,20 @@ func (c *campaign) allTasks() []string {
 func (c *campaign) judgeQuiet() {
 	tasks := c.allTasks()[len(c.opened):]
 	c.expectf(len(tasks) == 0, "calls: a task opens in a healthy campaign: %v", tasks)
-	c.expectf(len(c.newCalls()) == 0, "calls: a healthy campaign sends a notification: %v", c.newCalls())
+	c.expectf(len(c.newNotifications()) == 0, "calls: a healthy campaign sends a notification: %v", c.newNotifications())
 	c.expectf(c.warnings.Load() == c.warningsJudged, "calls: a healthy campaign logs warnings: %d", c.warnings.Load()-c.warningsJudged)
 }
 
-// awaitCall expects a notification of that level which contains the given text.
-func (c *campaign) awaitCall(limit time.Duration, level, about string) {
-	if !c.within(limit, func() bool { return len(c.newCalls()) > 0 }) {
-		c.expectf(false, "calls: nobody is notified of an incident: %s; %s", about, c.headline())
+// awaitNotification expects a notification of that level which contains the given text.
+func (c *campaign) awaitNotification(limit time.Duration, level, about string) {
+	if !c.within(limit, func() bool { return len(c.newNotifications()) > 0 }) {
+		c.expectf(false, "calls: nobody is notified of an incident: %s; %s", about, c.summary())
 		return
 	}
-	calls := c.newCalls()
-	c.notef("call: %v", calls)
-	c.callsJudged = len(c.phone.heard())
-	for _, one := range calls {
+	notifications := c.newNotifications()
+	c.notef("call: %v", notifications)
+	c.notificationsJudged = len(c.phone.heard())
+	for _, one := range notifications {
 		c.expectf(one.Level == level && strings.Contains(strings.Join(one.Lines, " "), about), "calls: a notification misses its incident: want %s about %q, got %v", level, about, one)
 	}
 }
@@ -84,8 +84,8 @@ func (c *campaign) awaitRecovery(kinds ...string) {
 		c.followReminder()
 		return len(c.tasks()) == 0 && !c.phone.rings()
 	})
-	c.expectf(over, "step: an incident outlasts its cause: %v; %s", c.tasks(), c.headline())
-	c.notef("recovered: %v", c.phone.heard()[c.callsJudged:])
+	c.expectf(over, "step: an incident outlasts its cause: %v; %s", c.tasks(), c.summary())
+	c.notef("recovered: %v", c.phone.heard()[c.notificationsJudged:])
 	for _, t := range c.allTasks()[len(c.opened):] {
 		c.expectf(slices.Contains(kinds, strings.Fields(t)[0]), "calls: an incident opens an unrelated task: %s", t)
 		c.opened = append(c.opened, t)
@@ -106,9 +106,9 @@ func (c *campaign) stopConsumer(s step) {
 		if len(c.crowd(stepf("rush activity=%s", id), 1)) == 0 {
 			continue
 		}
-		c.awaitCall(tooLong, critical, about)
+		c.awaitNotification(tooLong, critical, about)
 		about = "a0, a1"
-		next := c.headline().Next.Detail
+		next := c.summary().Next.Detail
 		c.expectf(strings.Contains(next, c.settings.RocketMQ.ConsumerGroup), "step: the next step is not about the stopped consumer: %s", next)
 	}
 	c.faults = nil
@@ -140,12 +140,12 @@ func (c *campaign) skipMany(s step) {
 	for _, r := range buyers {
 		c.mishandle(r, shop.Dropped)
 	}
-	c.resendAfterCall(s)
+	c.resendAfterNotification(s)
 }
 
-// resendAfterCall expects a notification about the activity's halts, and follows its advice.
-func (c *campaign) resendAfterCall(s step) {
-	c.awaitCall(tooLong, critical, s.option("activity"))
+// resendAfterNotification expects a notification about the activity's halts, and follows its advice.
+func (c *campaign) resendAfterNotification(s step) {
+	c.awaitNotification(tooLong, critical, s.option("activity"))
 	for _, t := range c.tasks() {
 		c.notef("resend: %s", c.approveTask(strconv.FormatInt(t.ID, 10), "resend", true))
 	}

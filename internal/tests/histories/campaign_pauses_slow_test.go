@@ -33,7 +33,7 @@ func (c *campaign) pause(s step) {
 		a.pauses = pauses{paused: true, byName: a.byName || named, everAsActivity: a.everAsActivity || !named}
 	}
 	c.switchTo(lua.StatePaused, s)
-	c.expectf(c.within(settled, func() bool { return c.headline().Level == warning }), "pause: the status is not a warning: %s", s)
+	c.expectf(c.within(settled, func() bool { return c.summary().Level == warning }), "pause: the status is not a warning: %s", s)
 }
 
 func (c *campaign) resume(s step) {
@@ -68,9 +68,9 @@ func (c *campaign) switchTo(target lua.State, s step) {
 			return err
 		}
 		if choice.ToPause {
-			return m.Pause(ctx, chosen, person, reason)
+			return m.Pause(ctx, chosen, operatorName, reason)
 		}
-		return m.Change(ctx, chosen.Scopes(), target, person, reason)
+		return m.Change(ctx, chosen.Scopes(), target, operatorName, reason)
 	})
 }
 

@@ -30,9 +30,9 @@ func (c *campaign) failQueues(s step) {
 	c.expectf(lost <= allowed(len(ofActivity)), "queue: too many buyers lose their purchase without an approval: %d of %d", lost, len(ofActivity))
 	if lost < len(dropped) {
 		c.expectf(!tolerable, "calls: releases within the limit are halted: %d of %d", len(dropped), buyers)
-		allClear := slices.ContainsFunc(c.phone.heard()[c.firstNewCall():], func(one call) bool { return one.Level == good })
+		allClear := slices.ContainsFunc(c.phone.heard()[c.firstNewNotification():], func(one notification) bool { return one.Level == good })
 		c.expectf(!allClear, "calls: an all-clear while buyers are unanswered: %d", len(dropped)-lost)
-		c.resendAfterCall(s)
+		c.resendAfterNotification(s)
 	}
 	c.judgeQuiet()
 	if lost > 0 {
@@ -40,10 +40,10 @@ func (c *campaign) failQueues(s step) {
 	}
 }
 
-// firstNewCall is the place of the first notification that no incident accounts for yet.
-func (c *campaign) firstNewCall() int {
-	calls, at := c.phone.heard(), c.callsJudged
-	for at < len(calls) && calls[at].Level == good {
+// firstNewNotification is the place of the first notification that no incident accounts for yet.
+func (c *campaign) firstNewNotification() int {
+	notifications, at := c.phone.heard(), c.notificationsJudged
+	for at < len(notifications) && notifications[at].Level == good {
 		at++
 	}
 	return at

@@ -10,13 +10,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func (q queue) Backlog(ctx context.Context, _ string) pass.Group { return q.Groups(ctx)[0] }
+func (q queue) Backlog(ctx context.Context, _ string) worker.Group { return q.Groups(ctx)[0] }
 
 // loseBuckets deletes an activity's buckets, or only those with one number, and rebuilds them. The first attempt may
 // be interrupted before one of its steps, or be killed before one of its writes.
@@ -39,7 +39,7 @@ func (c *campaign) loseBuckets(s step) {
 	c.judgeStates()
 	c.pass(time.Minute) // a reconciliation that has seen the loss may still be running
 	c.awaitRecovery(reservation.TaskConfigMissing)
-	c.callsJudged = len(c.phone.heard())
+	c.notificationsJudged = len(c.phone.heard())
 }
 
 // deleteBuckets also notes the records that no rebuild brings back: those of declined buyers and of closed versions.
@@ -60,13 +60,13 @@ func (c *campaign) rebuilding(s step) operation {
 	return func(ctx context.Context, _ *sales.Manager) error {
 		ctx, interrupt := context.WithCancel(ctx)
 		defer interrupt()
-		rebuilder := c.processes[person].daemon.Approver().Rebuilder
+		rebuilder := c.processes[operatorName].daemon.Approver().Rebuilder
 		rebuilder.Progress = func(p rebuild.Progress) {
 			if c.setClocks(); int64(p.Step) == s.number("interrupted") {
 				interrupt()
 			}
 		}
-		plan, err := rebuilder.Run(ctx, s.option("activity"), person, reason)
+		plan, err := rebuilder.Run(ctx, s.option("activity"), operatorName, reason)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ const remindAfter = 15 * time.Minute
 
 // noteReminders returns all notifications, and marks the new ones that are due reminders. A reminder is due at any
 // point of a campaign once a pause has lasted long enough. It must not make the status critical.
-func (c *campaign) noteReminders() []call {
+func (c *campaign) noteReminders() []notification {
 	if slices.ContainsFunc(c.articles, func(a *article) bool { return c.heldBack(a) && time.Since(a.pausedAt) >= remindAfter }) {
 		c.longPauseSeenAt = time.Now()
 	}
@@ -39,10 +39,10 @@ func (c *campaign) followReminder() {
 func (c *campaign) expectReminder() {
 	before := len(c.dueReminders)
 	reminded := c.within(time.Minute, func() bool {
-		return slices.ContainsFunc(c.phone.heard()[before:], func(one call) bool {
+		return slices.ContainsFunc(c.phone.heard()[before:], func(one notification) bool {
 			return one.Level == warning && strings.Contains(strings.Join(one.Lines, " "), reason)
 		})
 	})
-	c.expectf(reminded, "calls: nobody is reminded of a long pause: %s", c.headline())
+	c.expectf(reminded, "calls: nobody is reminded of a long pause: %s", c.summary())
 	c.followReminder()
 }

@@ -38,7 +38,7 @@ func (c *campaign) rollActivity(s step) {
 		return
 	}
 	roll := func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile, Messages: c.processes[person]}, person, reason)
+		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile, Messages: c.processes[operatorName]}, operatorName, reason)
 		return err
 	}
 	if slices.ContainsFunc(c.chosen(s), func(a *article) bool { return a.byName }) {
@@ -182,7 +182,7 @@ func (c *campaign) abandonRoll(s step, roll operation) {
 		c.notef("abandoned: %s", c.attempt(s, roll))
 		c.exec(`DROP FUNCTION shop.time_out CASCADE`)
 	}
-	c.awaitCall(time.Minute, critical, "scope roll --activity "+s.option("activity"))
+	c.awaitNotification(time.Minute, critical, "scope roll --activity "+s.option("activity"))
 	c.command(s, roll)
 	c.awaitRecovery()
 }

@@ -21,13 +21,13 @@ import (
 
 var campaigns = flag.Uint64("campaigns", 2, "how many random campaigns to play")
 
-// A campaign is a day of two activities whose SKUs share one consumer. Outside an incident nothing in it needs an
+// A campaign is a simulation of two activities whose SKUs share one consumer. Outside an incident nothing in it needs an
 // operator, so any notification, task or warning breaks a rule.
 type campaign struct {
-	*day
+	*simulation
 	articles       []*article
 	ended          map[string]bool    // by activity
-	declined       map[*purchase]bool // by the consumer, for good
+	declined       map[*purchase]bool // by the consumer, permanently
 	forgotten      map[*purchase]bool // lost by Redis, and not restored by a rebuild
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
@@ -113,8 +113,8 @@ func (d *dice) campaignSteps(sku int) history {
 	))
 }
 
-func playCampaign(d *day, h history) {
-	c := &campaign{day: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
+func playCampaign(d *simulation, h history) {
+	c := &campaign{simulation: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
 	c.open(h[0])
 	d.startDaemon()
 	defer func() { d.stopDaemon() }()
@@ -128,7 +128,7 @@ func playCampaign(d *day, h history) {
 			return
 		}
 	}
-	c.pass(twoComparisons)
+	c.pass(twoReconciliations)
 	c.resumeAll(step{"resume"})
 	c.judgeAtRest()
 }
@@ -150,7 +150,9 @@ func (c *campaign) open(s step) {
 		specs[a.activity] = append(specs[a.activity], spec)
 	}
 	for _, ofActivity := range specs {
-		outcome := c.invoke(s, func(ctx context.Context, m *sales.Manager) error { return m.CreateAll(ctx, ofActivity, person, nil) })
+		outcome := c.invoke(s, func(ctx context.Context, m *sales.Manager) error {
+			return m.CreateAll(ctx, ofActivity, operatorName, nil)
+		})
 		c.expectf(!failed(outcome), "step: a sale cannot be created: %s", outcome)
 	}
 	if c.has("table", "own") {
@@ -169,13 +171,13 @@ type operation func(context.Context, *sales.Manager) error
 
 func (c *campaign) invoke(s step, run operation) string {
 	c.setClocks()
-	return c.inDaemon(person, s, func(ctx context.Context, cli *daemon.Daemon) (any, error) { return "done", run(ctx, manager(cli)) })
+	return c.inDaemon(operatorName, s, func(ctx context.Context, cli *daemon.Daemon) (any, error) { return "done", run(ctx, manager(cli)) })
 }
 
 // attempt runs an operator's command while the consumer works.
 func (c *campaign) attempt(s step, run operation) string {
 	outcome := make(chan string, 1)
-	time.AfterFunc(personsOffset-shopsOffset, func() { outcome <- c.invoke(s, run) })
+	time.AfterFunc(operatorsOffset-shopsOffset, func() { outcome <- c.invoke(s, run) })
 	sleepUntilOffset(shopsOffset)
 	for len(outcome) == 0 {
 		if c.stopped(s) {
@@ -190,7 +192,7 @@ func (c *campaign) attempt(s step, run operation) string {
 // command is an attempt that must succeed. One that is killed halfway is run again.
 func (c *campaign) command(s step, run operation) {
 	outcome := c.attempt(s, run)
-	if failed(outcome) && c.processes[person].daemon == nil {
+	if failed(outcome) && c.processes[operatorName].daemon == nil {
 		c.notef("killed: %s", outcome)
 		c.lockout = 0 // the limits apply to each run of a command
 		c.pass(time.Second)
@@ -211,7 +213,7 @@ func (c *campaign) pass(span time.Duration) {
 				c.consume(r)
 			}
 		}
-		if c.second()%lookEvery == 0 {
+		if c.second()%pollInterval == 0 {
 			c.exec(`UPDATE seckill.lease SET heartbeat_at = now()`)
 		}
 	}
@@ -283,13 +285,13 @@ func (c *campaign) addStock(a *article, s step) {
 	if c.ended[a.activity] {
 		return
 	}
-	request := transfer.SupplyRequest{Key: c.current(a), Units: s.number("units"), Actor: person, Reason: fmt.Sprint("delivery ", c.second())}
+	request := transfer.SupplyRequest{Key: c.current(a), Units: s.number("units"), Actor: operatorName, Reason: fmt.Sprint("delivery ", c.second())}
 	a.granted += request.Units
 	if c.has("table", "own") {
 		c.exec(`UPDATE shop.stock SET total = total + $3 WHERE sku_id = $1 AND activity_version = $2`, a.sku, request.Key.Version, request.Units)
 	}
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.Supply(ctx, sales.Supply{SupplyRequest: request})
+		_, err := m.Adjustment(ctx, sales.Adjustment{SupplyRequest: request})
 		return err
 	})
 }
@@ -315,7 +317,7 @@ func (c *campaign) endActivity(s step) {
 	var versions []reservation.VersionID
 	eachArticle(func(c *campaign, a *article, _ step) { versions = append(versions, c.current(a)) })(c, s)
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.SetTimes(ctx, versions, sales.Times{Ends: &sales.Instant{At: time.Now().Truncate(time.Millisecond)}}, person, reason)
+		_, err := m.SetTimes(ctx, versions, sales.Times{Ends: &sales.Instant{At: time.Now().Truncate(time.Millisecond)}}, operatorName, reason)
 		return err
 	})
 }
@@ -336,7 +338,7 @@ func (c *campaign) restart(s step) {
 
 func (c *campaign) judgeAtRest() {
 	c.judgeQuiet()
-	h := c.headline()
+	h := c.summary()
 	c.expectf(h.Level == good, "calls: the status of a healthy campaign is not good: %s", h)
 
 	verdicts, sold := c.verdicts(), map[string]int64{}

@@ -26,7 +26,7 @@ type census struct {
 	*world
 	verdicts map[string]verdict
 	tasks    []task
-	// excused says that one of the exceptions applies, so a comparison rightly finds something.
+	// excused says that one of the exceptions applies, so a reconciliation rightly finds something.
 	excused bool
 	broken  []string
 }
@@ -53,9 +53,9 @@ type stock struct {
 	Reserved  int64 `redis:"reserved"`
 }
 
-// count returns the broken promises, each as "promise: rule: details".
-// comparison is the outcome of the daemon's last deep pass.
-func (w *world) count(comparison string) []string {
+// count returns the broken guarantees, each as "promise: rule: details".
+// reconciliation is the outcome of the daemon's last deep pass.
+func (w *world) count(reconciliation string) []string {
 	c := &census{world: w, verdicts: w.verdicts(), tasks: w.tasks()}
 	for _, r := range w.purchases {
 		c.countMoves(r)
@@ -79,8 +79,8 @@ func (w *world) count(comparison string) []string {
 	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded+w.withdrawnUnitsLostTwice(),
 		"L2: the shop has other units than people have granted: it has %d, and the ledger %+v", units, w.ledger)
 	if !c.excused {
-		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
-		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
+		alarmed := strings.Contains(reconciliation, "drift=") || strings.Contains(reconciliation, "incomplete=")
+		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", reconciliation)
 		c.expectf(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
 	}
 	return c.broken
@@ -102,7 +102,7 @@ func (c *census) excuse(applies bool) bool {
 	return applies
 }
 
-// asks reports whether a task of one of these kinds or causes puts the scope in front of a person.
+// asks reports whether a task of one of these kinds or causes puts the scope in front of an operator.
 func (c *census) asks(scope reservation.Scope, about ...string) bool {
 	return slices.ContainsFunc(c.tasks, func(t task) bool {
 		return t.Slot == slotOf(scope) && (slices.Contains(about, t.Kind) || slices.Contains(about, t.Cause))
@@ -114,7 +114,7 @@ func (c *census) countMoves(r *purchase) {
 	moves := c.redis.moves(r)
 	allowed := []int64{+1, -1}
 	if r.fenceLostAt > 0 {
-		allowed = append(allowed, +1) // an order came after the release, and a person gave it a unit
+		allowed = append(allowed, +1) // an order came after the release, and an operator gave it a unit
 	}
 	c.expectf(lives(moves, allowed) <= 1+r.forgotten, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
 
@@ -149,12 +149,12 @@ func (c *census) countBucket(b bucket, sums *books) {
 	sums.allocated += b.Initial
 	sums.initial += s.Initial
 
-	// Damage stays with a person where the recount is refused: in a closed bucket, and beside a lost order.
+	// Damage stays with an operator where the recount is refused: in a closed bucket, and beside a lost order.
 	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
 	refused := b.State == "CLOSED" || unnamed || s.Available == 0 && len(c.restoredAfterRelease(b)) > 0 || c.restored && c.asks(b.Scope, "order_created_without_order")
 	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
-		// Returns wait for the roll, and that for a person. But a deficit is what a return would end.
+		// Returns wait for the roll, and that for an operator. But a deficit is what a return would end.
 		if !c.excuse(c.pausedByRoll() && slices.ContainsFunc(c.tasks, func(t task) bool { return t.Kind != "deficit" })) {
 			c.countReturns(b)
 		}
@@ -233,7 +233,7 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	requestLost := status != "" && status != "RELEASED" && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
 	c.excuse(requestLost && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "request_result_mismatch"))
 	halfReleased := frozen && v.excluded() && (c.indexed(r) || status != "" && !reservation.Status(status).Terminal())
-	if c.excuse(c.indexed(r) && c.waitsForAPerson(r, status) || halfReleased) {
+	if c.excuse(c.indexed(r) && c.waitsForAnOperator(r, status) || halfReleased) {
 		sums.idle++
 		sums.undecided++
 		return true
@@ -268,22 +268,22 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	}
 }
 
-// waitsForAPerson reports whether a task rightly keeps the reservation from being released.
-func (c *census) waitsForAPerson(r *purchase, status string) bool {
+// waitsForAnOperator reports whether a task rightly keeps the reservation from being released.
+func (c *census) waitsForAnOperator(r *purchase, status string) bool {
 	ownerUnknown := r.nameless && status == "" && c.asks(r.scope, "orphan_member")
 	halted := c.restored && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "not_refenced")
 	return ownerUnknown || halted && !c.verdicts[r.id].ordered() && !reservation.Status(status).Terminal()
 }
 
 // namedByNothing reports whether a confirmed reservation has lost both its order and its request.
-// A comparison sees only its unit, and a recount is refused.
+// A reconciliation sees only its unit, and a recount is refused.
 func (c *census) namedByNothing(r *purchase) bool {
 	confirmed := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val() == "ORDER_CREATED"
 	return confirmed && r.orderLost && !c.verdicts[r.id].ordered() && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
 }
 
 // holdsUnprovedUnit reports whether the reservation still has its unit, although every key that
-// would prove it is gone. The daemon wants another unit for it and, finding none, asks a person.
+// would prove it is gone. The daemon wants another unit for it and, finding none, asks an operator.
 func (c *census) holdsUnprovedUnit(r *purchase) bool {
 	return r.nameless && slices.Equal(c.redis.moves(r), []int64{+1}) && c.asks(r.scope, "deficit")
 }
@@ -296,8 +296,8 @@ func (c *census) indexed(r *purchase) bool {
 
 // countVersion checks L2 across the buckets.
 func (c *census) countVersion(version int64, sums books) {
-	undone := c.countSupplies(version, sums)
-	sums.allocated += c.supplied(version) + undone
+	undone := c.countAdjustments(version, sums)
+	sums.allocated += c.adjusted(version) + undone
 	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
 	soldAgain := sums.available == 0 && int64(len(sums.deficits))+undone <= sums.idle

@@ -43,7 +43,7 @@ var repertoire = []struct {
 	{(*dice).repeatRequest, 3, true},
 	{(*dice).cancel, 3, true},
 	{(*dice).transfer, 4, true},
-	{(*dice).supply, 5, true},
+	{(*dice).adjustment, 5, true},
 	{(*dice).roll, 2, true},
 	{(*dice).intervene, 4, true},
 	{(*dice).turnClockBack, 2, true},
@@ -196,7 +196,7 @@ func (d *dice) takeTask() history {
 	if t.Kind == reservation.TaskPostgresChanged {
 		return history{stepf("pass refence by=%s", pick(d, daemons...))}
 	}
-	return d.by(person, d.w.runbook(t)...)
+	return d.by(operatorName, d.w.runbook(t)...)
 }
 
 func (d *dice) transfer() history {
@@ -205,16 +205,16 @@ func (d *dice) transfer() history {
 	if from == to || from.Version != to.Version {
 		return nil
 	}
-	return d.by(person, stepf("transfer %s to=%d units=%d", slotOf(from.Scope), to.Bucket, pick(d, 1, 1, 2, 4)), stepf("pass transfer by=%s", pick(d, daemons...)))
+	return d.by(operatorName, stepf("transfer %s to=%d units=%d", slotOf(from.Scope), to.Bucket, pick(d, 1, 1, 2, 4)), stepf("pass transfer by=%s", pick(d, daemons...)))
 }
 
 // roll helps an adopter along, whose roll takes two calls and needs every reservation decided.
 func (d *dice) roll() history {
 	roll := stepf("roll buckets=%d", pick(d, 1, 2))
 	if d.w.played[0].option("orders") == "" || d.oneIn(4) {
-		return d.by(person, roll)
+		return d.by(operatorName, roll)
 	}
-	return d.by(person, append(d.w.deliveries(), step{"clock", "1h"}, stepf("pass fencer by=%s", pick(d, daemons...)), roll, roll)...)
+	return d.by(operatorName, append(d.w.deliveries(), step{"clock", "1h"}, stepf("pass fencer by=%s", pick(d, daemons...)), roll, roll)...)
 }
 
 // intervene lets go more often than it stops something, or little else would happen.
@@ -223,10 +223,10 @@ func (d *dice) intervene() history {
 		return history{{"mode", "act"}}
 	}
 	if d.oneIn(3) {
-		return d.by(person, pick(d, step{"mode", "observe"}, step{"hold", d.slot()}, step{"state", d.slot(), "to=PAUSED"}))
+		return d.by(operatorName, pick(d, step{"mode", "observe"}, step{"hold", d.slot()}, step{"state", d.slot(), "to=PAUSED"}))
 	}
 	slot := d.slot()
-	return d.by(person, step{"unhold", slot}, step{"state", slot, "to=ACTIVE"})
+	return d.by(operatorName, step{"unhold", slot}, step{"state", slot, "to=ACTIVE"})
 }
 
 // failOver mostly loses a few writes, and now and then any number.

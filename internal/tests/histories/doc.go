@@ -1,4 +1,4 @@
-// Package histories tests the promises of docs/learn/promises.md on random mixtures of faults.
+// Package histories tests the guarantees of docs/learn/promises.md on random mixtures of faults.
 // It has only tests.
 //
 // A history is a text with one step in each line:
@@ -15,7 +15,7 @@
 // Redis moves only when a step says so. So nothing sleeps, and a history can be replayed.
 // Races are steps too: a process stalls at a call, and a later step resumes it.
 //
-// After the last step the faults end, the system comes to rest, and the promises are
+// After the last step the faults end, the system comes to rest, and the guarantees are
 // counted from the keys and tables alone. A history that breaks one is shrunk to the steps
 // that matter and printed. Save it under testdata, and it is a regression test.
 //
@@ -24,9 +24,9 @@
 //	go test ./internal/tests/histories -v -tags slow -run 'TestSlowRegressions/NAME'            replays a file, with what each step did
 //	go test ./internal/tests/histories -v -tags slow -run RandomHistories -seed 7 -histories 1 -shrink 3m   plays one seed
 //
-// # Days
+// # Simulations
 //
-// A history counts only at rest. A day is a history of a shop that is never at rest:
+// A history counts only at rest. A simulation is a history of a shop that is never at rest:
 //
 //	sale units=30 buckets=1 returns=on unpaid=3 consumer=unchanged
 //	wait 50s
@@ -34,14 +34,14 @@
 //	consumer for=200s
 //
 // The options of the first step are the variants in shop_test.go. A buyer comes each second, and one daemon runs its own
-// schedule on a simulated clock. A person follows the advice of the headline. Every five seconds the test counts keys and
-// tables against a ledger of what people have put on sale, and judges all that the daemon says by that count.
+// schedule on a simulated clock. An operator follows the advice of the status summary. Every five seconds the test counts keys and
+// tables against a ledger of what operators have put on sale, and judges all that the daemon says by that count.
 //
 // To read the code, begin with the events in day_events_slow_test.go, then day_count_slow_test.go and day_rules_slow_test.go.
 // Jobs that are due at the same instant run side by side, so a replay may differ in their order.
 //
-//	go test ./internal/tests/histories -v -tags slow -run 'TestSlowDays/NAME'            plays a file, with its diary
-//	go test ./internal/tests/histories -v -tags slow -run RandomDays -seed 7 -days 1 -shrink 3m   plays one seed
+//	go test ./internal/tests/histories -v -tags slow -run 'TestSlowSimulations/NAME'            plays a file, with its diary
+//	go test ./internal/tests/histories -v -tags slow -run RandomSimulations -seed 7 -days 1 -shrink 3m   plays one seed
 //
-// A day whose first step is "campaign" has two activities and many SKUs. Its steps and rules are in campaign_slow_test.go.
+// A simulation whose first step is "campaign" has two activities and many SKUs. Its steps and rules are in campaign_slow_test.go.
 package histories

@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The ledger is what people have put on sale. It is kept from their commands, and takes nothing from the daemon's records.
+// The ledger is what operators have put on sale. It is kept from their commands, and takes nothing from the daemon's records.
 type ledger struct {
 	first   int64 // the oldest version whose units rolls have handed on to the one on sale
 	granted int64 // to that version and all since
@@ -57,7 +57,7 @@ func (w *world) offersTooMany() bool {
 }
 
 // countOffer checks the version on sale against the shop's own tables, whatever the daemon has booked for it.
-// Units may be kept only by cancelled orders, or for a person to decide.
+// Units may be kept only by cancelled orders, or for an operator to decide.
 func (c *census) countOffer(version int64, sums books) {
 	row := first(c.shelves(), func(s shelf) bool { return s.Version == version })
 	if row.Version == 0 { // somebody has opened it before its roll was finished

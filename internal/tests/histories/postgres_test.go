@@ -27,7 +27,7 @@ type backup struct {
 	registry []string
 }
 
-// registrySQL lists what a restore must not lose. A person would have to put it back by hand.
+// registrySQL lists what a restore must not lose. An operator would have to put it back by hand.
 const registrySQL = `
 	SELECT transfer_id FROM seckill.bucket_transfer UNION SELECT supply_id FROM seckill.stock_supply
 	UNION SELECT concat_ws(' ', activity_version, bucket_id, state = 'CLOSED', state = 'PREPARED') FROM seckill.scope

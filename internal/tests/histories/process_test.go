@@ -28,12 +28,12 @@ var mishaps = []string{stalls, lateReply, lostCall, lostReply, lateCall, cutHalf
 
 var errConnection = errors.New("the connection was lost")
 
-// A process is a gateway, a consumer, a daemon, or the command line of a person. It does one
+// A process is a gateway, a consumer, a daemon, or the command line of an operator. It does one
 // thing at a time. It is the hook of its Redis clients, which is where mishaps happen.
 type process struct {
 	w      *world
 	name   string
-	daemon *daemon.Daemon // of the daemons and the person; nil until it is needed
+	daemon *daemon.Daemon // of the daemons and the operator; nil until it is needed
 	redis  *redis.Client  // of the gateway and the consumers; nil until it is needed
 	delays []func()       // late requests that have not arrived
 

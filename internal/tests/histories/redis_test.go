@@ -252,7 +252,7 @@ func (m *master) newestFirst(slot string) (names []string) {
 	return names
 }
 
-// failOver builds the slot anew without its newest writes, as a replica that lags has it.
+// failOver builds the slot again without its newest writes, as a replica that lags has it.
 func (m *master) failOver(slot string, lost int) {
 	for _, key := range m.Keys(m.w.ctx, "seckill:*").Val() {
 		if slotOfKey(key) == slot {

@@ -27,7 +27,7 @@ func (w *world) expectPlayedAsWritten(h history) {
 	}
 }
 
-// Each file in testdata is a history that once broke a promise, or a race that the protocol was made for.
+// Each file in testdata is a history that once broke a guarantee, or a race that the protocol was made for.
 func TestSlowRegressions(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.history")

@@ -14,7 +14,7 @@ const maxRounds = 10
 
 var workers = []string{daemon.JobRefence, daemon.JobScanner, daemon.JobFencer, daemon.JobCompensator, daemon.JobTransfer}
 
-// comeToRest ends the faults, lets everybody work, and notes the promises that stay broken.
+// comeToRest ends the faults, lets everybody work, and notes the guarantees that stay broken.
 func (w *world) comeToRest() {
 	w.endFaults()
 	var breaks []string
@@ -25,13 +25,13 @@ func (w *world) comeToRest() {
 			w.play(w.deliveries()...)
 		}
 		if w.settings.Returns.Enabled {
-			w.play(step{"pass", daemon.JobReturns, "by=A"})
+			w.play(step{"pass", daemon.JobReselling, "by=A"})
 		}
 		w.play(step{"pass", daemon.JobReconcileDeep, "by=A"})
-		comparison := w.outcomes[len(w.outcomes)-1]
+		reconciliation := w.outcomes[len(w.outcomes)-1]
 		chores := w.chores()
-		// A person gets a turn even if all is well, since an approval could still do harm.
-		if breaks = w.count(comparison); len(breaks) == 0 && (len(chores) == 0 || round > 0) {
+		// An operator gets a turn even if all is well, since an approval could still do harm.
+		if breaks = w.count(reconciliation); len(breaks) == 0 && (len(chores) == 0 || round > 0) {
 			break
 		}
 		if round > 1 {
@@ -40,7 +40,7 @@ func (w *world) comeToRest() {
 		w.play(chores...)
 	}
 	if w.breaks = append(w.breaks, breaks...); len(w.breaks) == 0 {
-		w.breaks = w.checkAccount()
+		w.breaks = w.checkSaleReport()
 	}
 }
 
@@ -72,7 +72,7 @@ func (w *world) deliveries() (steps history) {
 	return steps
 }
 
-// chores are the work of a person who knows only the open tasks. Nothing is approved unless keys
+// chores are the work of an operator who knows only the open tasks. Nothing is approved unless keys
 // or commits were lost, or the task needs an operator by design: the daemon has to mend everything else by itself.
 func (w *world) chores() (steps history) {
 	for _, t := range w.tasks() {
@@ -82,7 +82,7 @@ func (w *world) chores() (steps history) {
 	}
 	if w.rolling() || w.toldToFinishRoll() || w.settings.Returns.Enabled && w.pausedByRoll() {
 		roll := step{"roll"}
-		// A roll does not reopen what a person has closed or paused, unless that person says so.
+		// A roll does not reopen what an operator has closed or paused, unless that operator says so.
 		if slices.ContainsFunc(w.played, func(s step) bool { return s.verb() == "state" && s.option("to") != "ACTIVE" }) {
 			roll = roll.with("reopen", sku)
 		}
@@ -120,7 +120,7 @@ func (w *world) releaseLostOrders() (steps history) {
 // recounted are the tasks that a recount ends.
 var recounted = []string{reconcile.CheckInvariantBroken, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation}
 
-// runbook is what a person does about a task.
+// runbook is what an operator does about a task.
 func (w *world) runbook(t task) history {
 	registered := first(w.buckets(), func(b bucket) bool { return slotOf(b.Scope) == t.Slot }).State
 	approve, setState := stepf("approve %s in=%s", t.Kind, t.Slot), stepf("state %s to=%s", t.Slot, registered)
@@ -161,7 +161,7 @@ func (w *world) rolling() bool {
 	return column[bool](w, `SELECT bool_or(state = 'PREPARED') OR bool_and(state = 'CLOSED') FROM seckill.scope`)[0]
 }
 
-// pausedByRoll reports whether a roll has paused a bucket and was left there. Returns wait until a person finishes it.
+// pausedByRoll reports whether a roll has paused a bucket and was left there. Returns wait until an operator finishes it.
 func (w *world) pausedByRoll() bool {
 	return column[bool](w, `
 		SELECT EXISTS (SELECT FROM seckill.scope JOIN seckill.scope_allocation USING (activity_id, sku_id, activity_version)

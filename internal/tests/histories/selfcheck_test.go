@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// The count is worth something only if it can fail. Each case leaves a promise broken.
-func TestCountNoticesBrokenPromises(t *testing.T) {
+// The count is worth something only if it can fail. Each case leaves a guarantee broken.
+func TestCountNoticesBrokenGuarantees(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, ownRedis(t))
 	expect := func(rule, steps string) {

@@ -24,8 +24,8 @@ var settingVariants = []variant{
 	{"spare", []string{"", "", "500"}}, // units that the shop's row has beyond those of the sale
 }
 
-// dayVariants are the ways in which the shop of a day is built and trades.
-var dayVariants = []variant{
+// simulationVariants are the ways in which the shop of a simulation is built and trades.
+var simulationVariants = []variant{
 	{"returns", []string{"", "on", "on", "on"}},
 	{"view", []string{"", "", "", "", "", "none"}},         // there is no seckill.stock_evidence
 	{"table", []string{"", "", "", "own"}},                 // the daemon may not write the shop's stock table
@@ -36,7 +36,7 @@ var dayVariants = []variant{
 	{"unpaid", []string{"", "", "3", "10"}},                // orders that are cancelled in each wave
 	{"restock", []string{"", "", "", "", "late", "never"}}, // when a cancelled order's unit goes back into the shop's stock
 	{"expiry", []string{"", "", "2m"}},                     // of a reservation
-	{"polls", []string{"", "5s", "5s", "5s", "5s", "5s"}},  // the pause of the four workers, whose idle passes are most of what a day costs
+	{"polls", []string{"", "5s", "5s", "5s", "5s", "5s"}},  // the pause of the four workers, whose idle passes are most of what a simulation costs
 	{"person", []string{"", "", "slow"}},
 }
 
@@ -69,18 +69,18 @@ func (w *world) configure(s step) {
 func (w *world) createSale(s step) string {
 	w.configure(s)
 	spec := saleOf(1, s.number("units"), s.number("buckets"))
-	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		if w.has("maker", "tool") {
 			w.writeSale(spec)
-			w.must(manager(d).ImportCounted(ctx, spec.Scopes()[0].VersionID(), person))
+			w.must(manager(d).ImportCounted(ctx, spec.Scopes()[0].VersionID(), operatorName))
 		} else {
-			w.must(manager(d).CreateAll(ctx, []sales.Spec{spec}, person, nil))
+			w.must(manager(d).CreateAll(ctx, []sales.Spec{spec}, operatorName, nil))
 		}
 		w.ledger = ledger{first: 1, granted: spec.Total}
 		w.exec(`UPDATE shop.stock SET total = total + $1`, s.number("spare"))
 		if w.has("orders", "versionless") {
 			w.adoptOrders()
-			w.followSupplies()
+			w.followAdjustments()
 		}
 		if w.has("table", "own") {
 			w.exec(`DELETE FROM seckill.reference_version`)

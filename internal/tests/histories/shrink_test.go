@@ -32,7 +32,7 @@ func dropSteps(h history, size int, fails func(history) bool) history {
 }
 
 // optional are the options without which a step takes its plainest course.
-var optional = slices.Concat([]string{"send", "fault", "orders", "unsent", "lost_message", "n"}, mishaps, optionsOf(settingVariants), optionsOf(dayVariants))
+var optional = slices.Concat([]string{"send", "fault", "orders", "unsent", "lost_message", "n"}, mishaps, optionsOf(settingVariants), optionsOf(simulationVariants))
 
 func optionsOf(variants []variant) (options []string) {
 	for _, v := range variants {

@@ -27,16 +27,16 @@ import (
 // Every history sells the same thing, so that ids, buckets and back-offs are the same in a replay.
 const activity, sku = "sale", "sku"
 
-// forever is the limit of every call. A stalled process must not wake up by a time-out.
+// forever is the limit of every call. A stalled process must not wake up by a timeout.
 const forever = time.Hour
 
 // The names of the processes.
-const gateway, person = "gateway", "person"
+const gateway, operatorName = "gateway", "person"
 
 var (
 	daemons   = []string{"A", "B"}
 	consumers = []string{string(shop.Claiming), string(shop.Unmodified)}
-	everybody = slices.Concat([]string{gateway, person}, daemons, consumers)
+	everybody = slices.Concat([]string{gateway, operatorName}, daemons, consumers)
 )
 
 // A world is where one history is played.
@@ -165,7 +165,7 @@ func (w *world) redisClient(hooks ...redis.Hook) *redis.Client {
 	return client
 }
 
-// inDaemon runs a step in a daemon or in the person's command line. It starts the process if need be.
+// inDaemon runs a step in a daemon or in the operator's command line. It starts the process if need be.
 func (w *world) inDaemon(name string, s step, run func(context.Context, *daemon.Daemon) (any, error)) string {
 	p := w.processes[name]
 	if p.daemon == nil {
@@ -287,7 +287,7 @@ func (w *world) scopes(name string) (scopes []reservation.Scope) {
 	return scopes
 }
 
-// A task is one that waits for a person.
+// A task is one that waits for an operator.
 type task struct {
 	ID                int64
 	Kind, Cause, Slot string

@@ -32,16 +32,16 @@ type rule struct {
 
 var rules = []rule{
 	{why: "the decisions are pure", from: `\./reservation`, to: `.*\..*|net(/.*)?|os`},
-	{why: "scripts, texts and kinds know only the model", from: `\./(lua|internal/(texts|kind))`, to: ours, exceptTo: `\./reservation`},
+	{why: "scripts, texts and kinds know only the model", from: `\./(lua|internal/(texts|taskkind))`, to: ours, exceptTo: `\./reservation`},
 	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
-	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|kind))`},
-	{why: "what workers and stores share lies below both", from: `\./internal/(pass|authority)`, to: ours, exceptTo: `\./(reservation|internal/pass)`},
-	{why: "what a comparison calls does not call it back", from: `\./(transfer|compensator|internal/(counting|returns))`, to: `\./(reconcile|internal/runs)`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|taskkind))`},
+	{why: "what workers and stores share lies below both", from: `\./internal/(worker|pgauthority)`, to: ours, exceptTo: `\./(reservation|internal/worker)`},
+	{why: "what a reconciliation calls does not call it back", from: `\./(transfer|compensator|internal/(stockcount|reselling))`, to: `\./(reconcile|internal/reconcilerun)`},
 	{why: "the mode lies below the stores that ask it", from: `\./internal/stores/mode`, to: ours, exceptTo: `\./internal/config`},
-	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|sales|inspect|daemon/.*|view)`},
+	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|reconcilerun|approval|sales|inspect|daemon/.*|apitypes)`},
 	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},
 	{why: "only the program and its console know the daemon", from: everything, exceptFrom: `\./(cmd/reconciler|internal/console)`, to: `\./internal/daemon`},
-	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|view))`, to: drivers, exceptTo: `.*/pgconn`},
+	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|apitypes))`, to: drivers, exceptTo: `.*/pgconn`},
 	{why: "the product does not need the development tools", from: everything, exceptFrom: testTools, to: `\./internal/devstack(/.*)?|testing`},
 	{why: "examples use only what others can import", from: `\./examples/.*`, to: `\./internal/.*`},
 }

@@ -22,7 +22,7 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 // A second copy of the check before stock moves would sooner or later differ from the first.
 func TestOnlyTheGuardChecksPostgres(t *testing.T) {
 	t.Parallel()
-	readUses(t).forbid(t, `.*\.(CompareIdentity|ReportOtherServer|SaveIdentity|RenewNotes)\(\)`, outside(`internal/authority/.*`))
+	readUses(t).forbid(t, `.*\.(CompareIdentity|ReportOtherServer|SaveIdentity|RenewNotes)\(\)`, outside(`internal/pgauthority/.*`))
 }
 
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.

@@ -4,7 +4,7 @@ package model
 
 import "testing"
 
-// The quick comparison reads Redis, then PostgreSQL, then Redis again, while orders are made, cancelled and returned.
+// The quick reconciliation reads Redis, then PostgreSQL, then Redis again, while orders are made, cancelled and returned.
 // It finds a range for the deviation. The true one is 0 here, so the range must hold 0, and be no wider if nothing
 // moved. After a failover it may miss 0, which the next round corrects, but its ends must not be the wrong way round.
 func TestTheQuickCount(t *testing.T) {
@@ -45,7 +45,7 @@ type counted struct {
 	replicaStopped, failedOver bool
 	orders                     [countedReservations]order
 
-	// What the comparison has read so far.
+	// What the reconciliation has read so far.
 	reads                 int8
 	first, second         int8 // decided, before and after the orders
 	returnedAtFirst       int8

@@ -18,7 +18,7 @@ type rules[S comparable] interface {
 	start() S
 	// next offers every step that is possible in a state.
 	next(s *steps[S])
-	// violation says which promise is broken in a state, or at the rest that follows it; "" if none.
+	// violation says which guarantee is broken in a state, or at the rest that follows it; "" if none.
 	violation(state S) string
 }
 
@@ -191,7 +191,7 @@ const (
 	refused
 )
 
-// marker is a user's key: the number of the reservation that it names, plus one.
-type marker uint8
+// userKey is a user's key: the number of the reservation that it names, plus one.
+type userKey uint8
 
-func markerOf(i int) marker { return marker(i + 1) }
+func userKeyOf(i int) userKey { return userKey(i + 1) }

@@ -9,28 +9,28 @@ type offerDaemon struct {
 	*offerWorld
 	pause    func() // anything may happen meanwhile
 	older    bool   // it books as 0.3.0 does
-	approved bool   // a person has approved what it would ask
+	approved bool   // an operator has approved what it would ask
 }
 
-var offerJobs = [...]func(offerDaemon){offerDaemon.restore, offerDaemon.settle, offerDaemon.carryOut, offerDaemon.release, offerDaemon.giveBack}
+var offerJobs = [...]func(offerDaemon){offerDaemon.restore, offerDaemon.settle, offerDaemon.carryOut, offerDaemon.release, offerDaemon.putBack}
 
 // reading is the shop's numbers from one snapshot, with the journal and the count.
 type reading struct {
-	total, sold, active int
-	unknown             bool // some order's status is
-	units               int
-	withheld, followed  int // taken out, net
-	booked, bookings    int
-	olderWithheld       int
-	idle                int // unsold in a closed bucket, or reserved for nobody
-	holding             int // kept by cancelled orders
-	short               [2]bool
+	total, sold, active    int
+	unknown                bool // some order's status is
+	units                  int
+	withheld, followed     int // taken out, net
+	corrected, corrections int
+	olderWithheld          int
+	idle                   int // unsold in a closed bucket, or reserved for nobody
+	holding                int // kept by cancelled orders
+	short                  [2]bool
 }
 
 func (r reading) difference() int { return r.sold - r.active }
 func (r reading) free() int       { return max(r.total-max(r.sold, r.active), 0) }
 func (r reading) small() bool {
-	return min(r.booked, 0) <= r.difference() && r.difference() <= max(r.booked, bookedUnasked)
+	return min(r.corrected, 0) <= r.difference() && r.difference() <= max(r.corrected, correctedAutomatically)
 }
 
 // read begins again if the undecided reservations of a closed bucket change meanwhile.
@@ -51,7 +51,7 @@ func (d offerDaemon) read() reading {
 	}
 	r := reading{
 		total: d.total, sold: d.sold, active: len(d.where(d.active)), unknown: len(d.where(d.unknown)) > 0,
-		units: d.units(), withheld: -d.rows("withheld"), followed: -d.rows("followed"), booked: d.booked, bookings: d.bookings, olderWithheld: d.olderWithheld,
+		units: d.units(), withheld: -d.rows("withheld"), followed: -d.rows("followed"), corrected: d.corrected, corrections: d.corrections, olderWithheld: d.olderWithheld,
 	}
 	if d.older || d.fault == unknownIsCancelled {
 		r.active, r.unknown = len(d.where(d.active, not(d.unknown))), false
@@ -67,15 +67,15 @@ func (d offerDaemon) read() reading {
 	return r
 }
 
-type booking struct {
+type correction struct {
 	difference, withheld, followed int // the last two are units that Redis gains
 	tasks                          []string
 	mayReturn                      bool
 }
 
 // decide is the one change: Redis gives up what the shop lacks, and gains the smaller of the gap and what was withheld.
-func (d offerDaemon) decide(r reading) booking {
-	b := booking{difference: r.booked}
+func (d offerDaemon) decide(r reading) correction {
+	b := correction{difference: r.corrected}
 	ask := func(task string) { b.tasks = append(b.tasks, task) }
 	switch {
 	case r.unknown:
@@ -108,7 +108,7 @@ func (d offerDaemon) decide(r reading) booking {
 		withheld = gap
 	}
 	followed := min(gap-withheld, r.followed)
-	b.mayReturn = returning && (r.booked == r.difference() || d.fault == raisesWhileBooking)
+	b.mayReturn = returning && (r.corrected == r.difference() || d.fault == raisesWhileCorrecting)
 	if (b.mayReturn || !d.returns && d.approved) && r.short == [2]bool{} {
 		b.withheld = withheld
 	}
@@ -122,9 +122,9 @@ func (d offerDaemon) decide(r reading) booking {
 	return b
 }
 
-// book is one transaction. It is void if another has come since the reading.
-func (d offerDaemon) book(r reading, b booking) (done bool) {
-	stale := r.bookings != d.bookings || r.units != d.units()
+// correct is one transaction. It is void if another has come since the reading.
+func (d offerDaemon) correct(r reading, b correction) (done bool) {
+	stale := r.corrections != d.corrections || r.units != d.units()
 	// The trigger is for older daemons: the rules in force must hold without it.
 	refused := d.older && d.migrated && b.withheld > 0 && d.rows("withheld")+b.withheld > 0
 	if stale && d.fault != noRevisionCheck || refused && d.fault != noTrigger {
@@ -135,7 +135,7 @@ func (d offerDaemon) book(r reading, b booking) (done bool) {
 			d.journal = append(d.journal, row{change.kind, d.pick(d.selling()...), max(-1, min(change.units, 1))})
 		}
 	}
-	d.booked, d.bookings, d.olderWithheld = b.difference, d.bookings+1, max(-d.rows("withheld"), 0)
+	d.corrected, d.corrections, d.olderWithheld = b.difference, d.corrections+1, max(-d.rows("withheld"), 0)
 	return true
 }
 
@@ -147,31 +147,31 @@ func (d offerDaemon) settle() {
 		return
 	}
 	b := d.decide(r)
-	if d.tasks = b.tasks; b.withheld != 0 || b.followed != 0 || b.difference != r.booked {
-		d.book(r, b)
+	if d.tasks = b.tasks; b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
+		d.correct(r, b)
 	}
 }
 
-// settleAsBefore is the booking of 0.3.0, which has its own idea of what is withheld.
+// settleAsBefore is the stock correction of 0.3.0, which has its own idea of what is withheld.
 func (d offerDaemon) settleAsBefore(r reading) {
-	b, due := booking{difference: r.difference()}, max(r.difference(), 0)
+	b, due := correction{difference: r.difference()}, max(r.difference(), 0)
 	switch gap := r.free() - (r.units - r.active - r.idle); {
-	case !d.returns, !r.small(), b.difference == r.booked && r.olderWithheld <= due:
+	case !d.returns, !r.small(), b.difference == r.corrected && r.olderWithheld <= due:
 		return
 	case due > r.olderWithheld:
 		b.withheld = -min(due-r.olderWithheld, max(-gap, 0))
-	case b.difference == r.booked:
+	case b.difference == r.corrected:
 		b.withheld = min(r.olderWithheld-due, max(min(r.total-r.units-due, gap), 0))
 	default:
 		due = r.olderWithheld
 	}
-	if d.book(r, b) {
+	if d.correct(r, b) {
 		d.olderWithheld = due
 	}
 }
 
-// giveBack returns the units of cancelled orders.
-func (d offerDaemon) giveBack() {
+// putBack returns the units of cancelled orders.
+func (d offerDaemon) putBack() {
 	seen := map[int]offerRecord{}
 	for _, x := range d.where(d.holding, not(d.undecided), func(x int) bool { return !d.closed(d.purchases[x].bucket) }) {
 		seen[x] = d.home(x).records[x]
@@ -180,7 +180,7 @@ func (d offerDaemon) giveBack() {
 	due := d.where(d.cancelled, func(x int) bool { return seen[x].written > 0 })
 	d.pause()
 	r := d.read()
-	if !d.returns || d.older && r.difference() != r.booked || !d.older && !d.decide(r).mayReturn {
+	if !d.returns || d.older && r.difference() != r.corrected || !d.older && !d.decide(r).mayReturn {
 		return
 	}
 	for _, x := range due {
@@ -199,7 +199,7 @@ func (d offerDaemon) release() {
 func (d offerDaemon) drop(x int) {
 	b := d.home(x)
 	delete(b.records, x)
-	b.available, b.reserved, b.givenBack[x] = b.available+1, b.reserved-1, true
+	b.available, b.reserved, b.putBack[x] = b.available+1, b.reserved-1, true
 }
 
 func (d offerDaemon) carriedOut(i int) bool { return d.redis[d.journal[i].bucket].receipts[i] }
@@ -291,13 +291,13 @@ func (d offerDaemon) handOver(b int, isDue func() bool, free func()) {
 // restore takes only the units that the count lacks. Orders whose unit was given back come first, and always take one.
 func (d offerDaemon) restore() {
 	for b := range d.redis {
-		givenBack := func(x int) bool { return d.redis[b].givenBack[x] }
-		lost := append(d.where(d.in(b), d.lost, givenBack), d.where(d.in(b), d.lost, not(givenBack))...)
+		putBack := func(x int) bool { return d.redis[b].putBack[x] }
+		lost := append(d.where(d.in(b), d.lost, putBack), d.where(d.in(b), d.lost, not(putBack))...)
 		d.pause()
 		lacking := -d.deviation(b)
 		for place, x := range lost {
 			d.pause()
-			if place < lacking || givenBack(x) || d.fault == restoreAlwaysTakes {
+			if place < lacking || putBack(x) || d.fault == restoreAlwaysTakes {
 				d.purchases[x].waitsForAUnit = true
 			} else if !d.recorded(x) {
 				d.write(x, false, 0)

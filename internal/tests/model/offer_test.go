@@ -20,7 +20,7 @@ const (
 )
 
 // One version with two buckets, its shop, and two daemons. Whenever a job pauses, anything else may happen, and the
-// job may crash. Then the shop stops, the daemons come to rest, and a person approves every task. The grace is left
+// job may crash. Then the shop stops, the daemons come to rest, and an operator approves every task. The grace is left
 // out on purpose: nothing may depend on it. A bucket's count is taken as exact, and a transfer as one step.
 func TestWhatRedisOffers(t *testing.T) {
 	t.Parallel()
@@ -51,16 +51,16 @@ func TestWhatRedisOffers(t *testing.T) {
 		run(name, shop, "", histories, "")
 	}
 	for fault, in := range map[offerFault]struct{ shop, breaks string }{
-		noCapByTheJournal:   {"gentle", "granted"},
-		raisesWhileBooking:  {"late", "does not have back"},
-		noRevisionCheck:     {"gentle", "granted"},
-		debtOnlyInItsBucket: {"gentle", "does not have back"},
-		closedBucketOffers:  {"rough", "target"},
-		unknownIsCancelled:  {"healthy", "lowered"},
-		restoreAlwaysTakes:  {"evicting", "tasks"},
-		returnsWhenShort:    {"a job of its own", "does not have back"},
-		noTrigger:           {"beside a daemon 0.3.0", "granted"},
-		noTaskForTooFew:     {"rough", "no task is open"},
+		noCapByTheJournal:     {"gentle", "granted"},
+		raisesWhileCorrecting: {"late", "does not have back"},
+		noRevisionCheck:       {"gentle", "granted"},
+		debtOnlyInItsBucket:   {"gentle", "does not have back"},
+		closedBucketOffers:    {"rough", "target"},
+		unknownIsCancelled:    {"healthy", "lowered"},
+		restoreAlwaysTakes:    {"evicting", "tasks"},
+		returnsWhenShort:      {"a job of its own", "does not have back"},
+		noTrigger:             {"beside a daemon 0.3.0", "granted"},
+		noTaskForTooFew:       {"rough", "no task is open"},
 	} {
 		run(string(fault), shops[in.shop], fault, 20_000, in.breaks)
 	}
@@ -80,20 +80,20 @@ type offerShop struct {
 type offerFault string
 
 const (
-	noCapByTheJournal   offerFault = "more is put back than was withheld"
-	raisesWhileBooking  offerFault = "units come back with the booking"
-	noRevisionCheck     offerFault = "a stale booking counts"
-	debtOnlyInItsBucket offerFault = "a withdrawal waits for its own bucket"
-	closedBucketOffers  offerFault = "a closed bucket counts as offered"
-	unknownIsCancelled  offerFault = "an unknown status counts as cancelled"
-	restoreAlwaysTakes  offerFault = "a restore always takes a unit"
-	returnsWhenShort    offerFault = "returns go on in a short bucket"
-	noTrigger           offerFault = "nothing stops an older daemon"
-	noTaskForTooFew     offerFault = "no task offers followed units again"
+	noCapByTheJournal     offerFault = "more is put back than was withheld"
+	raisesWhileCorrecting offerFault = "units come back with the booking"
+	noRevisionCheck       offerFault = "a stale booking counts"
+	debtOnlyInItsBucket   offerFault = "a withdrawal waits for its own bucket"
+	closedBucketOffers    offerFault = "a closed bucket counts as offered"
+	unknownIsCancelled    offerFault = "an unknown status counts as cancelled"
+	restoreAlwaysTakes    offerFault = "a restore always takes a unit"
+	returnsWhenShort      offerFault = "returns go on in a short bucket"
+	noTrigger             offerFault = "nothing stops an older daemon"
+	noTaskForTooFew       offerFault = "no task offers followed units again"
 )
 
-// bookedUnasked is the largest difference that needs no approval.
-const bookedUnasked = 2
+// correctedAutomatically is the largest difference that needs no approval.
+const correctedAutomatically = 2
 
 type offerRecord struct {
 	undecided bool
@@ -103,12 +103,12 @@ type offerRecord struct {
 type offerBucket struct {
 	available, reserved int
 	records             map[int]offerRecord // by purchase
-	givenBack           map[int]bool        // by purchase
+	putBack             map[int]bool        // by purchase
 	receipts            map[int]bool        // by row of the journal
 }
 
 func (b offerBucket) clone() offerBucket {
-	b.records, b.givenBack, b.receipts = maps.Clone(b.records), maps.Clone(b.givenBack), maps.Clone(b.receipts)
+	b.records, b.putBack, b.receipts = maps.Clone(b.records), maps.Clone(b.putBack), maps.Clone(b.receipts)
 	return b
 }
 
@@ -121,7 +121,7 @@ type offerPurchase struct {
 
 // A row of the journal gives a bucket one unit, or takes one.
 type row struct {
-	kind          string // supply, withheld, followed or transfer
+	kind          string // stock adjustment, withheld, followed or transfer
 	bucket, units int
 }
 
@@ -132,14 +132,14 @@ type offerWorld struct {
 
 	returns, follow, migrated bool
 	allocated                 [2]int
-	granted                   int // by people; for the checks only
+	granted                   int // by operators; for the checks only
 	total, sold, unrestocked  int // the shop's stock
 	purchases                 []offerPurchase
 	redis                     [2]offerBucket
 	past                      [2][]offerBucket
 	secondClosed              bool
 	journal                   []row
-	booked, bookings          int
+	corrected, corrections    int
 	olderWithheld             int // the column that 0.3.0 reads
 	tasks                     []string
 	clock                     int
@@ -153,7 +153,7 @@ func newOfferWorld(shop offerShop, fault offerFault, seed uint64) *offerWorld {
 	for b := range w.redis {
 		w.allocated[b] = w.pick(1, 2, 3)
 		w.granted += w.allocated[b]
-		w.redis[b] = offerBucket{available: w.allocated[b], records: map[int]offerRecord{}, givenBack: map[int]bool{}, receipts: map[int]bool{}}
+		w.redis[b] = offerBucket{available: w.allocated[b], records: map[int]offerRecord{}, putBack: map[int]bool{}, receipts: map[int]bool{}}
 	}
 	w.total, w.returns, w.follow = w.granted+w.pick(0, 0, 0, 1, 50), w.chance(.75), w.chance(.5)
 	return w
@@ -228,10 +228,10 @@ func (w *offerWorld) write(x int, undecided bool, takes int) {
 	w.clock++
 	b := w.home(x)
 	b.records[x], b.available, b.reserved = offerRecord{undecided, w.clock}, b.available-takes, b.reserved+takes
-	delete(b.givenBack, x)
+	delete(b.putBack, x)
 }
 
-// event is one step of a buyer, the shop, a person or a fault.
+// event is one step of a buyer, the shop, an operator or a fault.
 func (w *offerWorld) event(name string) {
 	b, inStock := w.pick(0, 1), w.sold < w.total
 	one := func(do func(x int, p *offerPurchase), conditions ...func(int) bool) {
@@ -375,10 +375,10 @@ func (w *offerWorld) checked(do func()) {
 func (w *offerWorld) end() {
 	asks, onTarget := w.rest()
 	w.breaks(!asks && !onTarget, "at rest Redis misses the target, and no task is open")
-	traceless := w.where(w.cancelled, not(w.recorded), func(x int) bool { return !w.home(x).givenBack[x] }) // evicted, then cancelled
+	traceless := w.where(w.cancelled, not(w.recorded), func(x int) bool { return !w.home(x).putBack[x] }) // evicted, then cancelled
 	w.breaks(w.noTask && asks && len(w.where(w.unknown))+len(traceless) == 0, "a healthy shop gets tasks")
 	w.event("remap")
-	for range 4 { // a person recounts and approves
+	for range 4 { // an operator recounts and approves
 		for b := range w.redis {
 			s := &w.redis[b]
 			units := s.available + s.reserved
@@ -393,9 +393,9 @@ func (w *offerWorld) end() {
 	w.breaks(asks || !onTarget, "approving every task does not lead to the target")
 }
 
-// rest runs all jobs until nothing changes. The target is the smaller of what people granted and what the shop has.
+// rest runs all jobs until nothing changes. The target is the smaller of what operators granted and what the shop has.
 func (w *offerWorld) rest() (asks, onTarget bool) {
-	state := func() string { return fmt.Sprint(len(w.journal), w.bookings, w.clock, w.where(w.noted), w.redis) }
+	state := func() string { return fmt.Sprint(len(w.journal), w.corrections, w.clock, w.where(w.noted), w.redis) }
 	for round, before := 0, ""; before != state(); round++ {
 		if w.breaks(round == 12, neverRests); round == 12 {
 			break

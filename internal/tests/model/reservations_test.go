@@ -82,7 +82,7 @@ func (r *record) adoptOrphan() {
 
 type bucket struct {
 	records             [4]record
-	markers             [3]marker
+	userKeys            [3]userKey
 	available, reserved int8
 }
 
@@ -118,7 +118,7 @@ func (w *sale) take(i int) {
 	w.redis.available--
 	w.redis.reserved++
 	w.redis.records[i].took++
-	w.redis.markers[userOf[i]] = markerOf(i)
+	w.redis.userKeys[userOf[i]] = userKeyOf(i)
 }
 
 func (w *sale) reserve(i int) {
@@ -127,7 +127,7 @@ func (w *sale) reserve(i int) {
 		return
 	case r.answer == accepted, r.status != noRecord:
 		r.answer = accepted
-	case w.redis.markers[userOf[i]] != 0, w.redis.available == 0:
+	case w.redis.userKeys[userOf[i]] != 0, w.redis.available == 0:
 		r.answer = refused
 		return
 	default:
@@ -146,7 +146,7 @@ func (w *sale) compensate(i int) {
 	r.gave++
 	w.redis.available++
 	w.redis.reserved--
-	if marked := &w.redis.markers[userOf[i]]; *marked == markerOf(i) {
+	if marked := &w.redis.userKeys[userOf[i]]; *marked == userKeyOf(i) {
 		*marked = 0
 	}
 }
@@ -154,7 +154,7 @@ func (w *sale) compensate(i int) {
 // restore rebuilds the lost record of an order. It takes a unit unless another key shows that one was taken.
 func (m reservationRules) restore(w *sale, i int) {
 	r, p := &w.redis.records[i], w.purchases[i]
-	traced := w.redis.markers[userOf[i]] == markerOf(i) || r.answer == accepted || r.indexed()
+	traced := w.redis.userKeys[userOf[i]] == userKeyOf(i) || r.answer == accepted || r.indexed()
 	if r.status != noRecord || p.order == noOrder || p.order == cancelled && !traced {
 		return
 	}
@@ -167,11 +167,11 @@ func (m reservationRules) restore(w *sale, i int) {
 	r.status, r.answer = orderCreated, accepted
 }
 
-// mark mends a user's marker. The reservation of an active order takes it from any other.
+// mark mends a user key. The reservation of an active order takes it from any other.
 func (w *sale) mark(i int) {
-	r, marked := w.redis.records[i], &w.redis.markers[userOf[i]]
+	r, marked := w.redis.records[i], &w.redis.userKeys[userOf[i]]
 	if r.status == orderCreated && w.purchases[i].order == active || *marked == 0 && r.status != noRecord && !r.ended() {
-		*marked = markerOf(i)
+		*marked = userKeyOf(i)
 	}
 }
 
@@ -252,8 +252,8 @@ func (m reservationRules) faults(s *steps[sale]) {
 		if r.answer != noAnswer {
 			lose("Redis loses the answer to", names[i], func(b *bucket) { b.records[i].answer = noAnswer })
 		}
-		if s.from.redis.markers[userOf[i]] == markerOf(i) {
-			lose("Redis loses the marker of", names[i], func(b *bucket) { b.markers[userOf[i]] = 0 })
+		if s.from.redis.userKeys[userOf[i]] == userKeyOf(i) {
+			lose("Redis loses the marker of", names[i], func(b *bucket) { b.userKeys[userOf[i]] = 0 })
 		}
 	}
 	lose("Redis loses", "send_pending", func(b *bucket) {
@@ -306,7 +306,7 @@ func (m reservationRules) unsafe(w *sale) string {
 	return ""
 }
 
-// rest lets all jobs work until nothing changes. The consumer works or not, and the comparison comes first or last.
+// rest lets all jobs work until nothing changes. The consumer works or not, and the reconciliation comes first or last.
 func (m reservationRules) rest(w sale, consumes, backwards, comparesFirst bool) string {
 	each := func(do func(i int)) {
 		for i := range m.buyers {
@@ -318,7 +318,7 @@ func (m reservationRules) rest(w sale, consumes, backwards, comparesFirst bool) 
 	}
 	compare := func(i int) {
 		m.restore(&w, i)
-		if w.mark(i); w.redis.records[i].answer == accepted { // a comparison finds records by the stored answers
+		if w.mark(i); w.redis.records[i].answer == accepted { // a reconciliation finds records by the stored answers
 			w.redis.records[i].reindex()
 		}
 	}
@@ -348,7 +348,7 @@ func (m reservationRules) rest(w sale, consumes, backwards, comparesFirst bool) 
 	return m.atRest(&w)
 }
 
-// decide is one look of the decision table, and of the person who approves its tasks.
+// decide is one check of the decision table, and of the operator who approves its tasks.
 func (m reservationRules) decide(w *sale, i int, consumes bool) (guessed bool) {
 	switch r, p := &w.redis.records[i], &w.purchases[i]; {
 	case !r.indexed(): // the workers find a reservation only by the indexes
@@ -373,7 +373,7 @@ func (m reservationRules) decide(w *sale, i int, consumes bool) (guessed bool) {
 	case r.status == enqueued && p.deleted && m.deletedIsAwaited:
 	case r.status == enqueued && p.deleted && !p.resent:
 		p.stored, p.deleted, p.resent = true, false, true
-	case r.status == enqueued && p.deleted: // the copy has vanished too: a person decides
+	case r.status == enqueued && p.deleted: // the copy has vanished too: an operator decides
 		p.claim = claimFenced
 		return m.deletedIsAbsent
 	case r.status != enqueued || !consumes || !p.stored:
@@ -389,7 +389,7 @@ func (m reservationRules) atRest(w *sale) string {
 		holding += oneIf(r.status == orderCreated)
 		cancelledHolding += oneIf(r.status == orderCreated && p.order == cancelled)
 		lacking += oneIf(r.status == noRecord && p.order == active)
-		marked := w.redis.markers[userOf[i]] == markerOf(i)
+		marked := w.redis.userKeys[userOf[i]] == userKeyOf(i)
 		switch {
 		case r.status != noRecord && !r.ended() || r.indexed():
 			return "L1: a reservation is undecided at rest"

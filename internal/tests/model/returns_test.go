@@ -26,7 +26,7 @@ func TestReturns(t *testing.T) {
 
 		"a bare INCR":                    {breaks: "does not hold", model: m{stock: 1, cancels: 1, bareIncrement: true}},
 		"the stored answer is kept":      {breaks: neverRests, model: m{stock: 1, cancels: 1, payments: 1, keepsAnswer: true}},
-		"the marker is kept":             {breaks: neverRests, model: m{stock: 1, cancels: 1, payments: 1, keepsMarker: true}},
+		"the marker is kept":             {breaks: neverRests, model: m{stock: 1, cancels: 1, payments: 1, keepsUserKey: true}},
 		"any record will do":             {breaks: "twice", model: m{stock: 1, cancels: 1, payments: 1, unguarded: true}},
 		"PostgreSQL is read first":       {breaks: "twice", model: m{stock: 1, cancels: 1, payments: 1, postgresFirst: true}},
 		"before the shop has restocked":  {breaks: "shop has left", model: m{stock: 1, cancels: 1, restocksLate: true, early: true}},
@@ -48,9 +48,9 @@ type returnRules struct {
 	versions                      bool // two versions sell, and the shop's orders name none
 	ends                          bool // the sale may end
 
-	bareIncrement, keepsAnswer, keepsMarker, unguarded, postgresFirst bool // planted faults
-	early, noted, restoresForFree, unnamed, marksReleased             bool
-	stopsAtEnd, trustsWait                                            bool
+	bareIncrement, keepsAnswer, keepsUserKey, unguarded, postgresFirst bool // planted faults
+	early, noted, restoresForFree, unnamed, marksReleased              bool
+	stopsAtEnd, trustsWait                                             bool
 }
 
 const returnBuyers = 3
@@ -69,7 +69,7 @@ type returnRecord struct {
 
 type returnBucket struct {
 	records   [returnBuyers]returnRecord
-	markers   [2]marker
+	userKeys  [2]userKey
 	available int8
 }
 
@@ -131,16 +131,16 @@ func (w *shop) take(i int) {
 	}
 	// A stale call may take a unit for an order that is cancelled by now. That unit is to be returned too.
 	r.holds, r.credit = true, r.credit || w.postgres.orders[i].order == cancelled
-	w.redis.markers[userOf[i]] = markerOf(i)
+	w.redis.userKeys[userOf[i]] = userKeyOf(i)
 	w.redis.available--
 }
 
-func (w *shop) give(i int, keepMarker bool) {
+func (w *shop) give(i int, keepUserKey bool) {
 	if !w.redis.records[i].holds {
 		w.misstep = givesUnheld
 	}
 	w.redis.records[i].holds = false
-	if marked := &w.redis.markers[userOf[i]]; *marked == markerOf(i) && !keepMarker {
+	if marked := &w.redis.userKeys[userOf[i]]; *marked == userKeyOf(i) && !keepUserKey {
 		*marked = 0
 	}
 	w.redis.available++
@@ -149,7 +149,7 @@ func (w *shop) give(i int, keepMarker bool) {
 // traced reports whether a key beside the record shows that the reservation has taken a unit.
 func (w *shop) traced(i int) bool {
 	r := w.redis.records[i]
-	return w.redis.markers[userOf[i]] == markerOf(i) || r.answer == accepted || r.indexed
+	return w.redis.userKeys[userOf[i]] == userKeyOf(i) || r.answer == accepted || r.indexed
 }
 
 func (w *shop) reserve(i int) {
@@ -157,7 +157,7 @@ func (w *shop) reserve(i int) {
 	case r.answer == refused:
 		return
 	case r.answer == accepted, r.status != noRecord:
-	case w.redis.markers[userOf[i]] != 0, w.redis.available == 0, w.ended:
+	case w.redis.userKeys[userOf[i]] != 0, w.redis.available == 0, w.ended:
 		r.answer = refused
 		return
 	default:
@@ -202,7 +202,7 @@ func (w *shop) follow(i int) {
 	case r.status == releasePending:
 		w.give(i, false)
 		w.write(i, released, false)
-	case r.status == noRecord && r.indexed && r.answer == accepted: // an orphan, which a person approves
+	case r.status == noRecord && r.indexed && r.answer == accepted: // an orphan, which an operator approves
 		w.write(i, releasePending, true)
 	}
 }
@@ -222,8 +222,8 @@ func (m returnRules) restore(w *shop, i int, seenActive bool) {
 }
 
 func (w *shop) mark(i int, seenActive bool) {
-	if marked := &w.redis.markers[userOf[i]]; w.redis.records[i].status == orderCreated && seenActive || *marked == 0 && w.undecided(i) {
-		*marked = markerOf(i)
+	if marked := &w.redis.userKeys[userOf[i]]; w.redis.records[i].status == orderCreated && seenActive || *marked == 0 && w.undecided(i) {
+		*marked = userKeyOf(i)
 	}
 }
 
@@ -256,8 +256,8 @@ func (m returnRules) returnable(w *shop, i int) bool {
 	return !m.off && o.order == cancelled && restocked && (!m.versions || o.named || m.unnamed) && !w.notedAsReturned[i]
 }
 
-// giveBack is return.lua. It leaves no trace of the unit, so that a restore takes a new one.
-func (m returnRules) giveBack(w *shop, i int) {
+// returnUnits is return.lua. It leaves no trace of the unit, so that a restore takes a new one.
+func (m returnRules) returnUnits(w *shop, i int) {
 	r := &w.redis.records[i]
 	if r.status == noRecord && m.bareIncrement {
 		w.give(i, false)
@@ -265,7 +265,7 @@ func (m returnRules) giveBack(w *shop, i int) {
 	if r.status != orderCreated {
 		return
 	}
-	if w.give(i, m.keepsMarker); !r.credit {
+	if w.give(i, m.keepsUserKey); !r.credit {
 		w.misstep = returnsTwice
 	}
 	r.status, r.indexed, r.credit, w.notedAsReturned[i] = noRecord, false, false, m.noted
@@ -284,7 +284,7 @@ func (m returnRules) handOver(w *shop, from, to int) {
 		return
 	}
 	before := w.redis.available
-	m.giveBack(w, from)
+	m.returnUnits(w, from)
 	m.restore(w, to, true)
 	if w.redis.available > before {
 		w.misstep = returnsForNobody
@@ -315,7 +315,7 @@ func (m returnRules) endSale(s *steps[shop]) {
 func (m returnRules) returnAnew(w *shop, i int) {
 	w.redis.records[i].credit = true
 	if !w.ended {
-		m.giveBack(w, i)
+		m.returnUnits(w, i)
 		return
 	}
 	for to, o := range w.postgres.orders {
@@ -350,7 +350,7 @@ func (m returnRules) next(s *steps[shop]) {
 			w.redis.records[i].returnDecided = true
 			w.replica.records[i].returnDecided = w.replica.records[i].returnDecided || w.sameOnReplica[i]
 		})
-		when(r.returnDecided || m.unguarded && now.seenCancelled[i], "return.lua", func(w *shop) { m.giveBack(w, i) })
+		when(r.returnDecided || m.unguarded && now.seenCancelled[i], "return.lua", func(w *shop) { m.returnUnits(w, i) })
 
 		cancel := func(w *shop, restock bool) {
 			w.postgres.orders[i] = shopOrder{claim: claimOrder, order: cancelled, unrestocked: !restock, named: o.named}
@@ -374,7 +374,7 @@ func (m returnRules) next(s *steps[shop]) {
 		lose(r.status != noRecord, "Redis loses the record of", func(b *returnBucket) { b.records[i].status = noRecord })
 		lose(r.answer != noAnswer, "Redis loses the answer to", func(b *returnBucket) { b.records[i].answer = noAnswer })
 		lose(r.indexed, "Redis loses the index member of", func(b *returnBucket) { b.records[i].indexed = false })
-		lose(now.redis.markers[userOf[i]] == markerOf(i), "Redis loses the marker of", func(b *returnBucket) { b.markers[userOf[i]] = 0 })
+		lose(now.redis.userKeys[userOf[i]] == userKeyOf(i), "Redis loses the marker of", func(b *returnBucket) { b.userKeys[userOf[i]] = 0 })
 	}
 	m.endSale(s)
 	m.failOver(s)
@@ -487,7 +487,7 @@ func (m returnRules) atRest(w *shop, restocks bool) string {
 	for i, r := range w.redis.records {
 		if o := w.postgres.orders[i].order; o == active && r.status == released || o == noOrder && r.status == orderCreated {
 			if w.promotions < m.promotions {
-				return "" // PostgreSQL has lost commits: a task tells a person
+				return "" // PostgreSQL has lost commits: a task tells an operator
 			}
 			return "L2: Redis and PostgreSQL contradict each other"
 		}
@@ -502,7 +502,7 @@ func (m returnRules) atRest(w *shop, restocks bool) string {
 			return "L1: a reservation is undecided at rest"
 		case r.holds != (r.status == orderCreated):
 			return "L2: reserved is not the number of orders that hold a unit"
-		case ordered && r.holds && w.redis.markers[userOf[i]] != markerOf(i):
+		case ordered && r.holds && w.redis.userKeys[userOf[i]] != userKeyOf(i):
 			return "a user with an order can buy again"
 		case ordered && !r.holds && (w.redis.available > 0 || !oversoldByShop && !m.off && (restocks || !m.byCounter)):
 			return "L2: an order has no unit at rest"
@@ -513,7 +513,7 @@ func (m returnRules) atRest(w *shop, restocks bool) string {
 	switch {
 	case w.postgres.count(isUnrestocked) == 0 && !oversoldByShop && !m.off && !w.ended && w.redis.available != m.stock-w.postgres.sold:
 		return "at rest, Redis does not offer what the shop has left"
-	case mayBuy[0] && w.redis.markers[0] != 0, mayBuy[1] && w.redis.markers[1] != 0:
+	case mayBuy[0] && w.redis.userKeys[0] != 0, mayBuy[1] && w.redis.userKeys[1] != 0:
 		return "a user without an order can never buy again"
 	}
 	return m.unsafe(w)

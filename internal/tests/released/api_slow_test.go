@@ -48,7 +48,7 @@ func _() {
 }
 
 // Programs know the types of this package by their aliases in reconcile.
-const aliased = module + "internal/counting"
+const aliased = module + "internal/stockcount"
 
 func (w *apiWriter) qualify(p *types.Package) string {
 	if p.Path() == aliased {

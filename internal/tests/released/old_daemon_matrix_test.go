@@ -28,7 +28,7 @@ import (
 )
 
 // The released daemon keeps running through the migration, and keeps the lease. It knows neither
-// returns nor supplies, and must undo neither.
+// returns nor stock adjustments, and must undo neither.
 func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 	t.Parallel()
 	s := newMixedShop(t)
@@ -73,7 +73,7 @@ func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 	s.run(current, "reconcile --deep --wait 5m")
 }
 
-// expectNoRecount checks that the old daemon, which takes a supply for damage, offers nothing to approve.
+// expectNoRecount checks that the old daemon, which takes a stock adjustment for damage, offers nothing to approve.
 func (s *mixedShop) expectNoRecount(api string) {
 	s.t.Helper()
 	var id int64

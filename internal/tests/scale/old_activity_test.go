@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -31,7 +31,7 @@ func TestTheYearsOfAnActivityAreNotRead(t *testing.T) {
 	roll := func() error { return errOf(m.Roll(ctx, sales.Roll{ActivityID: s.activity}, "test", "a new day")) }
 	want("create", "scope%", func() error { s.create(skus, versions+1); return nil })
 	want("returns", "orders%", func() error {
-		return returns.Look(ctx, s.redis, s.postgres, config.Default(), reservation.Selection{}).Err
+		return reselling.Look(ctx, s.redis, s.postgres, config.Default(), reservation.Selection{}).Err
 	})
 	want("roll", "scope%", roll)
 	want("roll", "orders%", roll)

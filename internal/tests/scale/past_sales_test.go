@@ -75,7 +75,7 @@ func TestPastSalesAreNotRead(t *testing.T) {
 		"held scopes":      func() error { return errOf(store.Registry.HeldScopes(ctx)) },
 		"current versions": func() error { return errOf(store.Registry.CurrentVersions(ctx, time.Hour)) },
 		"transfers":        func() error { return errOf(store.Versions(ctx, transfer.Filter{Journalled: true})) },
-		"supplies":         func() error { return errOf(store.SuppliedVersions(ctx)) },
+		"supplies":         func() error { return errOf(store.AdjustedVersions(ctx)) },
 		"trend":            func() error { return errOf(store.Samples.Trend(ctx, reservation.Selection{}, time.Hour)) },
 		"leftovers":        func() error { return errOf(store.Leftovers(ctx)) },
 		"shop's counters":  func() error { return errOf(store.ShopCounters(ctx, onSale)) },
@@ -92,7 +92,7 @@ func TestPastSalesAreNotRead(t *testing.T) {
 	}
 }
 
-// A session that has listed everything a few times must not keep that plan for the look-up of one SKU.
+// A session that has listed everything a few times must not keep that plan for the lookup of one SKU.
 func TestALookUpAfterListsReadsOneSKU(t *testing.T) {
 	s := newShop(t)
 	const skus, versions = 1000, 3

@@ -6,19 +6,19 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // switchedOver is a halt after a switchover, over scopes that Redis and the registry have.
 type switchedOver struct {
-	pass.Scopes
+	worker.Scopes
 	scopes []reservation.Scope
 	lifted bool
 }
 
-func (c *switchedOver) Workable(context.Context) (pass.Workable, error) {
-	return pass.Workable{Scopes: c.scopes}, nil
+func (c *switchedOver) Workable(context.Context) (worker.Workable, error) {
+	return worker.Workable{Scopes: c.scopes}, nil
 }
 
 func (*switchedOver) Unregistered(context.Context) ([]reservation.Scope, []error) { return nil, nil }

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/returns"
-	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -14,7 +14,7 @@ var ordered = []reservation.Status{reservation.StatusEnqueued, reservation.Statu
 
 func (s *shop) compare(o reconcile.Options, scopes int) {
 	s.t.Helper()
-	r, err := runs.Reconciler(s.redis, s.postgres).Run(s.t.Context(), o)
+	r, err := reconcilerun.Reconciler(s.redis, s.postgres).Run(s.t.Context(), o)
 	s.must(err)
 	if r.Verdict != reconcile.VerdictConsistent || len(r.Scopes) != scopes {
 		s.t.Fatalf("%s over %d scopes, want %d: %+v %+v", r.Verdict, len(r.Scopes), scopes, r.Findings, r.Incomplete)
@@ -33,7 +33,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 	s.reserve(scopes, "waits", 1, reservation.StatusEnqueued)
 	s.wantEach("quick comparison, with cancelled and undecided ones", n, 0.5, quick)
 	s.wantEach("status with returns", n, 0.5, func() {
-		s.must(returns.Look(t.Context(), s.redis, s.postgres, config.Default(), reservation.Selection{}).Err)
+		s.must(reselling.Look(t.Context(), s.redis, s.postgres, config.Default(), reservation.Selection{}).Err)
 	})
 	s.exec(`ALTER TABLE shop.orders ALTER activity_version DROP NOT NULL; UPDATE shop.orders SET activity_version = NULL`)
 	s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row; UPDATE seckill.reservation_claim SET activity_version = NULL`)
@@ -43,7 +43,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 	s.wantEach("scope create of the next version", n, 2, func() { s.create(n, 2) })
 }
 
-func TestADeepComparisonOfSmallScopes(t *testing.T) {
+func TestADeepReconciliationOfSmallScopes(t *testing.T) {
 	s := newShop(t)
 	const n = 16
 	s.reserve(s.create(n, 1), "sold", 100, ordered...)

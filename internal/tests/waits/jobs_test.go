@@ -8,15 +8,15 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/taskkind"
 )
 
 // jobWaits are the waits outside the decision table. They need real services, so each names the test that stages it.
 var jobWaits = map[string]struct{ end, folder, test string }{
 	// Releases.
-	"release_storm":     {"its task asks at once", "internal/daemon", "TestReleaseStormIsLiftedByAPerson"},
+	"release_storm":     {"its task asks at once", "internal/daemon", "TestReleaseStormIsLiftedByAnOperator"},
 	"control_failed":    {"its task asks at once, and ends when the control passes", "internal/daemon", "TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse"},
-	"control_not_made":  {"evidence_stuck asks after escalate_after", "internal/daemon", "TestAControlThatGetsNoAnswerAsksInTheEnd"},
+	"control_not_made":  {"evidence_stuck asks after escalate_after", "internal/daemon", "TestASanityCheckThatGetsNoAnswerAsksInTheEnd"},
 	"silent, uncounted": {"the fencer fails, which notifies, until RocketMQ answers", "internal/daemon", "TestOneResendSavesTheSilentBuyersOfSmallSKUs"},
 	"fence_not_ready":   {"its task asks at once", "internal/daemon", "TestNothingIsReleasedWithoutTheOrderTrigger"},
 	"postgres_changed":  {"the job refence ends it", "internal/daemon", "TestChangedPostgresHaltsUntilEverythingIsFencedAgain"},
@@ -31,32 +31,32 @@ var jobWaits = map[string]struct{ end, folder, test string }{
 	"transfer_conflict":   {"its task asks at once", "transfer", "TestConflict"},
 
 	// Returns.
-	"due":                  {"the mode act ends it", "internal/returns", "TestWhatKeepsAUnit"},
-	"grace":                {"time ends it", "internal/returns", "TestAScheduledPassAwaitsAGraceThatIsNearlyOver"},
-	"status_lags":          {"the daemon marks the order", "internal/returns", "TestACrashedConsumerDoesNotDelayAReturn"},
-	"unclear_order":        {"mending the order ends it", "internal/returns", "TestWhatKeepsAUnit"},
-	"no_version":           {"recording the order's version ends it", "internal/returns", "TestPostgreSQLMustNameTheVersion"},
-	"sold_below_orders":    {"returns_waiting asks at once", "internal/returns", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
-	"sold_above_orders":    {"the daemon books it, or returns_waiting asks", "internal/returns", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
-	"no_stock_row":         {"the row ends it", "internal/returns", "TestWhatKeepsAUnit"},
-	"bucket_unreadable":    {"restoring or closing the bucket ends it", "internal/returns", "TestAnUnreadableBucketStopsTheReturnsOfItsVersion"},
-	"offers_too_many":      {"its task asks, and approving ends it", "internal/returns", "TestReturnsWaitWhileTheShopsTotalIsTooLow"},
-	"bucket_short":         {"it lasts while the bucket's count is short", "internal/returns", "TestNoUnitIsAddedToABucketThatIsShort"},
-	"withdrawal_waits":     {"it ends when the withdrawal can be served", "internal/returns", "TestAWithdrawalDrawsOnEveryOpenBucket"},
-	"unknown_order_status": {"mapping the status ends it", "internal/returns", "TestAnOrderOfUnknownStatusChangesNoStock"},
-	"scope_held":           {"whoever holds the bucket ends that", "internal/returns", "TestWhatKeepsAUnit"},
-	"being_counted":        {"it ends with the roll or recount", "internal/returns", "TestWhatKeepsAUnit"},
-	"halted":               {"it ends with the halt", "internal/returns", "TestWhatKeepsAUnit"},
-	"max_return":           {"return_storm asks at once", "internal/returns", "TestMaxReturnHaltsUntilAPersonResolves"},
-	"return_storm":         {"its task asks at once", "internal/returns", "TestMaxReturnHaltsUntilAPersonResolves"},
-	"redis_refused":        {"returns_waiting asks at once", "internal/returns", "TestARefusalIsATaskAndNoAuditEntry"},
+	"due":                  {"the mode act ends it", "internal/reselling", "TestWhatKeepsAUnit"},
+	"grace":                {"time ends it", "internal/reselling", "TestAScheduledPassAwaitsAGraceThatIsNearlyOver"},
+	"status_lags":          {"the daemon marks the order", "internal/reselling", "TestACrashedConsumerDoesNotDelayAReturn"},
+	"unclear_order":        {"mending the order ends it", "internal/reselling", "TestWhatKeepsAUnit"},
+	"no_version":           {"recording the order's version ends it", "internal/reselling", "TestPostgreSQLMustNameTheVersion"},
+	"sold_below_orders":    {"returns_waiting asks at once", "internal/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
+	"sold_above_orders":    {"the daemon books it, or returns_waiting asks", "internal/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
+	"no_stock_row":         {"the row ends it", "internal/reselling", "TestWhatKeepsAUnit"},
+	"bucket_unreadable":    {"restoring or closing the bucket ends it", "internal/reselling", "TestAnUnreadableBucketStopsResellingInItsVersion"},
+	"offers_too_many":      {"its task asks, and approving ends it", "internal/reselling", "TestResellingWaitsWhileTheShopsTotalIsTooLow"},
+	"bucket_short":         {"it lasts while the bucket's count is short", "internal/reselling", "TestNoUnitIsAddedToABucketThatIsShort"},
+	"withdrawal_waits":     {"it ends when the withdrawal can be served", "internal/reselling", "TestAWithdrawalDrawsOnEveryOpenBucket"},
+	"unknown_order_status": {"mapping the status ends it", "internal/reselling", "TestAnOrderOfUnknownStatusChangesNoStock"},
+	"scope_held":           {"whoever holds the bucket ends that", "internal/reselling", "TestWhatKeepsAUnit"},
+	"being_counted":        {"it ends with the roll or recount", "internal/reselling", "TestWhatKeepsAUnit"},
+	"halted":               {"it ends with the halt", "internal/reselling", "TestWhatKeepsAUnit"},
+	"max_return":           {"return_storm asks at once", "internal/reselling", "TestMaxReturnHaltsUntilAnOperatorResolves"},
+	"return_storm":         {"its task asks at once", "internal/reselling", "TestMaxReturnHaltsUntilAnOperatorResolves"},
+	"redis_refused":        {"returns_waiting asks at once", "internal/reselling", "TestARefusalIsATaskAndNoAuditEntry"},
 }
 
 func TestEveryWaitOfAJobHasATestOfItsEnd(t *testing.T) {
 	t.Parallel()
-	causes := kind.Where(kind.Traits.Halts)
+	causes := taskkind.Where(taskkind.Traits.Halts)
 	halts := len(causes)
-	inspect(t, "internal/returns/*.go", func(n ast.Node) {
+	inspect(t, "internal/reselling/*.go", func(n ast.Node) {
 		if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == 1 {
 			if typeName, ok := spec.Type.(*ast.Ident); ok && typeName.Name == "Reason" {
 				causes = append(causes, literalsIn(spec.Values[0])...)

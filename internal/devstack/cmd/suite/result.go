@@ -95,7 +95,7 @@ func (r *result) endTest(e event) string {
 	return strings.Join(output, "")
 }
 
-// end also returns the output of tests that never ended: it has the panic or the time-out.
+// end also returns the output of tests that never ended: it has the panic or the timeout.
 func (r *result) end(e event) string {
 	r.ended, r.failed, r.seconds = true, e.Action == "fail", e.Seconds
 	if e.FailedBuild != "" {

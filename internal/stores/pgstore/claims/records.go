@@ -15,7 +15,7 @@ import (
 // own filter, or a grouped view would be read whole. COLLATE allows any collation in the view.
 const RecordsSQL = recordColumns + `, NULL::text, NULL::text` + recordTables
 
-// recordsAndEditsSQL adds the edit of each order that a person has accepted.
+// recordsAndEditsSQL adds the edit of each order that an operator has accepted.
 const recordsAndEditsSQL = recordColumns + `, e.home, e.facts` + recordTables + `
 LEFT JOIN (SELECT subject, 'a:' || activity_id || ':s:' || sku_id || ':v:' || activity_version || ':b:' || bucket_id AS home, facts
            FROM seckill.accepted_difference WHERE check_id = 'order_scope_mismatch' AND subject = ANY ($1::text[])) AS e

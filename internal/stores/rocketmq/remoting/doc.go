@@ -18,5 +18,5 @@
 // that does not keep to the protocol. [ErrLost] is a connection that broke with
 // the request under way: the request may have been carried out. An error of
 // dialling wraps a [net.OpError] whose Op is "dial": nothing was sent. A
-// time-out wraps [context.DeadlineExceeded].
+// timeout wraps [context.DeadlineExceeded].
 package remoting

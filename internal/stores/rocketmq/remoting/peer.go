@@ -443,7 +443,7 @@ func (c *connection) write(ctx context.Context, frame []byte) error {
 	}
 	n, err := c.raw.Write(frame)
 	if _, plain := c.raw.(*net.TCPConn); plain && n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
-		return errTooLate // only for plain TCP: TLS cannot write again after a time-out
+		return errTooLate // only for plain TCP: TLS cannot write again after a timeout
 	}
 	return err
 }

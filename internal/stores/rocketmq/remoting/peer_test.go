@@ -119,7 +119,7 @@ func TestASilentServerIsBoundedAndLeftForANewConnection(t *testing.T) {
 	if _, err := patient.Call(ctx, 1, nil, nil); err != nil {
 		t.Errorf("another peer: %v", err)
 	}
-	for { // the peer reconnects; its time-out is short, so that may take several calls
+	for { // the peer reconnects; its timeout is short, so that may take several calls
 		if _, err := p.Call(ctx, 1, nil, nil); err == nil {
 			break
 		} else if ctx.Err() != nil {

@@ -107,7 +107,7 @@ func writing(raw []byte) func(net.Conn, int) {
 // patience bounds the wait for something that must happen.
 const patience = time.Minute
 
-// newPeer makes a peer whose default time-outs are long enough for a busy machine.
+// newPeer makes a peer whose default timeouts are long enough for a busy machine.
 func newPeer(t *testing.T, addr string, opts remoting.Options) *remoting.Peer {
 	t.Helper()
 	opts.DialTimeout, opts.CallTimeout = cmp.Or(opts.DialTimeout, patience), cmp.Or(opts.CallTimeout, patience)

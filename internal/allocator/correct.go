@@ -1,0 +1,155 @@
+package allocator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Plan is a change of Redis alone, with the reading that it rests on.
+type Plan struct {
+	stockcount.Change
+	Version reservation.VersionID
+	Seen    stockcount.Offer
+}
+
+// Refused reports whether an error of this package says that nothing was changed, for a reason that it names.
+func Refused(err error) bool {
+	return errors.Is(err, transfer.ErrSupplyRefused) || errors.Is(err, stockcount.ErrNoOffer)
+}
+
+// Plan counts a version, and plans to bring Redis in line with the shop as far as is permitted.
+func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcount.Permission) (Plan, error) {
+	counter := k.Counter()
+	counter.Authority = k.guard()
+	r, err := k.Read(ctx, counter, v, nil)
+	if err == nil {
+		err = r.Check()
+	}
+	if err != nil {
+		return Plan{}, err
+	}
+	p := Plan{r.Change(k.returns, may), v, r.Offer}
+	if len(r.Short) > 0 {
+		p.Withheld = min(p.Withheld, 0)
+	}
+	return p, nil
+}
+
+// Rows returns the rows that a plan adds to the journal of stock adjustments. It changes nothing.
+func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) (rows []transfer.Transfer, _ error) {
+	if p.Units() == 0 {
+		return nil, nil
+	}
+	books, err := k.Books(ctx, p.Version)
+	if err != nil {
+		return nil, err
+	}
+	coming := map[int64]int64{}
+	for id, b := range p.Seen.Buckets {
+		coming[id] = b.Coming
+	}
+	for _, part := range []struct {
+		kind  transfer.SupplyKind
+		units int64
+	}{{transfer.Withheld, p.Withheld}, {transfer.Followed, p.Followed}} {
+		if r.Key, r.Units = p.Version, part.units; r.Units == 0 {
+			continue
+		}
+		more, err := transfer.ProposeInRedis(books, r, part.kind, coming)
+		if err != nil {
+			return nil, err
+		}
+		rows, books.Version.Transfers = append(rows, more...), append(books.Version.Transfers, more...)
+	}
+	return rows, nil
+}
+
+// Correct records a plan, and moves the units that are available. Those that are not are taken as they come free.
+// It returns the new rows. A plan that is out of date is [pgstore.ErrCorrectedMeanwhile].
+func (k *Keeper) Correct(ctx context.Context, p Plan, reason string) ([]transfer.Transfer, error) {
+	if p.Units() == 0 && p.Difference == p.Seen.Corrections.Difference {
+		return nil, nil
+	}
+	r := transfer.SupplyRequest{Key: p.Version, Units: p.Units(), ID: transfer.NewID(), Actor: k.actor, Reason: reason}
+	rows, err := k.Rows(ctx, p, r)
+	if err == nil {
+		err = k.postgres.CommitCorrection(ctx, pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Change: p.Change, Rows: rows})
+	}
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	if err := k.finish(ctx, p.Version); err != nil {
+		return rows, fmt.Errorf("the change is booked, and the daemon finishes it: %w", err)
+	}
+	return rows, nil
+}
+
+// MostUnasked is the number of a bucket's transfers and stock adjustments from which the daemon takes no more units out by
+// itself. The rest, up to [transfer.MostPerBucket], is left to operators and to putting withheld units back.
+const MostUnasked = transfer.MostPerBucket * 4 / 5
+
+// ErrNeedsOperator means that a bucket has reached [MostUnasked].
+var ErrNeedsOperator = fmt.Errorf("%w: a bucket has %d transfers and stock adjustments, so further ones need an operator's approval", transfer.ErrSupplyRefused, MostUnasked)
+
+// CorrectAutomatically is [Keeper.Correct] for a plan that no operator has approved.
+func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
+	reason := "the shop no longer counts these units as sold"
+	switch {
+	case p.Followed < 0:
+		reason = "the shop has fewer units free than Redis offers"
+	case p.Withheld <= 0:
+		reason = "the shop's counter differs from its active orders"
+	}
+	if p.Units() < 0 {
+		books, err := k.Books(ctx, p.Version)
+		if err != nil {
+			return err
+		}
+		rows := map[int64]int{}
+		for _, t := range books.Version.Transfers {
+			rows[t.Donor]++
+			rows[t.Receiver]++
+		}
+		if slices.ContainsFunc(books.Version.Buckets, func(b transfer.Bucket) bool { return rows[b.ID] >= MostUnasked }) {
+			return ErrNeedsOperator
+		}
+	}
+	_, err := k.Correct(ctx, p, reason)
+	return err
+}
+
+// FollowDown is part of [reconcile.Follower]. It never adds a unit.
+func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, _ error) {
+	p, err := k.Plan(ctx, v, stockcount.Permission{Lower: k.followsDown})
+	if err != nil || p.Units() >= 0 {
+		return 0, err
+	}
+	return -p.Units(), k.CorrectAutomatically(ctx, p)
+}
+
+// Carry moves the units that a rolled version has left to the version on sale, in shop.stock and in Redis.
+func (k *Keeper) Carry(ctx context.Context, l pgstore.Leftover) error {
+	books, err := k.Books(ctx, l.To)
+	if err != nil {
+		return err
+	}
+	r := transfer.SupplyRequest{
+		Key: l.To, Units: l.Units, From: &l.From.Version, ID: transfer.NewID(), Actor: k.actor,
+		Reason: fmt.Sprintf("orders of version %d were cancelled after its roll", l.From.Version),
+	}
+	rows, err := k.Filler().Planner.ProposeSupply(ctx, books, r)
+	if err == nil {
+		err = k.postgres.BeginAdjustment(ctx, r, rows, false)
+	}
+	if err != nil {
+		return err
+	}
+	return k.finish(ctx, l.To)
+}

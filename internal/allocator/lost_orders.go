@@ -1,0 +1,121 @@
+package allocator
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// LostOrders lets a [Keeper] find the orders that a failover has left without a unit, before a reconciliation does. Until
+// then each of their units would be sold, refused and released every second, which soon halts the releases.
+//
+// The sign is a unit that comes free while the shop is sold out. That never happens in a healthy sale. The zero value
+// is ready, and only remembers when it has looked.
+type LostOrders struct {
+	mu       sync.Mutex
+	asked    time.Time
+	searched map[reservation.VersionID]time.Time
+}
+
+const (
+	askEvery    = time.Second      // the shop's counters, so that a backlog of releases is not slowed
+	searchEvery = 30 * time.Second // the orders of one version
+	// mostSearched is the largest version that is searched while releases wait. Larger ones are left to the
+	// reconciliation, and their limit on releases is high.
+	mostSearched = 50_000
+	searchPage   = 1000
+)
+
+func (l *LostOrders) mayAsk() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.asked) < askEvery {
+		return false
+	}
+	l.asked = time.Now()
+	return true
+}
+
+func (l *LostOrders) maySearch(v reservation.VersionID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.searched, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= searchEvery })
+	if _, recently := l.searched[v]; recently {
+		return false
+	}
+	if l.searched == nil {
+		l.searched = map[reservation.VersionID]time.Time{}
+	}
+	l.searched[v] = time.Now()
+	return true
+}
+
+// noteLostOrders is only a head start on the reconciliation, which meets and reports whatever fails here.
+func (k *Keeper) noteLostOrders(ctx context.Context, versions []reservation.VersionID) {
+	if k.Lost == nil || len(versions) == 0 || !k.Lost.mayAsk() {
+		return
+	}
+	counters, _ := k.postgres.ShopCounters(ctx, versions)
+	for v, c := range counters {
+		if c.Sold < c.Total || c.Sold > mostSearched || !k.Lost.maySearch(v) {
+			continue
+		}
+		_ = k.noteLacking(ctx, v)
+	}
+}
+
+// noteLacking notes the active orders without a reservation, in the buckets that lack a unit for each of them. Where
+// fewer are lacking, Redis has evicted reservations and kept their units, and the reconciliation sorts that out.
+func (k *Keeper) noteLacking(ctx context.Context, v reservation.VersionID) error {
+	r, err := k.Read(ctx, k.Counter(), v, nil)
+	if err != nil || len(r.Short) == 0 {
+		return err
+	}
+	lost, err := k.searchOrders(ctx, v, int64(len(r.Buckets)))
+	if err != nil {
+		return err
+	}
+	found := map[int64]int64{}
+	for _, ref := range lost {
+		found[ref.Scope.Bucket]++
+	}
+	return k.Note(ctx, slices.DeleteFunc(lost, func(ref reservation.Ref) bool {
+		return found[ref.Scope.Bucket] > r.Buckets[ref.Scope.Bucket].LackingAtMost
+	}))
+}
+
+// searchOrders finds the version's active orders that have no reservation.
+func (k *Keeper) searchOrders(ctx context.Context, v reservation.VersionID, buckets int64) (lost []reservation.Ref, _ error) {
+	for read, after := 0, ""; read < 2*mostSearched; read += searchPage { // the SKU's other orders come with them
+		ids, err := k.postgres.OrderPage(ctx, v.ActivityID, v.SKUID, after, searchPage)
+		if err != nil || len(ids) == 0 {
+			return lost, err
+		}
+		records, err := k.postgres.Records(ctx, ids)
+		if err != nil {
+			return nil, err
+		}
+		var suspects []reservation.Ref
+		for id, record := range records {
+			if len(record.Orders) == 0 || reservation.ValidateID(id) != nil {
+				continue
+			}
+			bucket := record.Orders[0].Bucket
+			if bucket < 0 {
+				bucket = reservation.BucketOf(v.ActivityID, v.SKUID, record.Orders[0].UserID, buckets)
+			}
+			if scope := v.Scope(bucket); bucket < buckets && restorableHere(scope, record) {
+				suspects = append(suspects, reservation.Ref{Scope: scope, ID: id})
+			}
+		}
+		if suspects, err = k.withoutHash(ctx, suspects); err != nil {
+			return nil, err
+		}
+		lost, after = append(lost, suspects...), ids[len(ids)-1]
+	}
+	return lost, nil
+}

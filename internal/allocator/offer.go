@@ -1,0 +1,332 @@
+// Package allocator keeps what Redis offers in line with what the shop really has (docs/operate/returns.md, docs/operate/supplies.md).
+//
+// It changes the units of a version only by rows in the journal of stock adjustments, which package transfer carries out and
+// repeats after a failover. It also stands between those who free a unit and Redis: a unit that an order lacks, or
+// that a booked withdrawal waits for, is handed over in the script that frees it, and never goes on sale.
+package allocator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Keeper is a [worker.Effects] and a [transfer.Stocks] that hands freed units over. It is safe for concurrent use.
+type Keeper struct {
+	*reader
+	transfer.Stocks                // runs the legs of transfers
+	Effects         worker.Effects // runs the scripts of reservations
+	Lost            *LostOrders    // nil: only reconciliations find the orders that a failover has lost
+
+	actor       string // for the audit trail
+	fillDeficit bool   // freed and available units may go to the orders of another bucket
+	returns     bool   // the units of cancelled orders are sold again
+	followsDown bool   // stock.follow is down
+}
+
+// reader embeds a [Reader] in an unexported field, so that only [New] can connect a keeper to the stores.
+type reader = Reader
+
+// New returns a keeper that runs its scripts directly in the store, and names actor in the audit trail.
+func New(redis *redisstore.Store, postgres *pgstore.Store, c config.Config, actor string) *Keeper {
+	return &Keeper{
+		reader: NewReader(redis, postgres), Stocks: redis, Effects: redis, actor: actor,
+		fillDeficit: c.Transfer.FillDeficit == config.FillAuto, returns: c.Returns.Enabled, followsDown: c.Stock.Follow == config.FollowDown,
+	}
+}
+
+// NewFiller is [Keeper.Filler] for callers that only carry out transfers and stock adjustments. No setting applies to
+// those: units that enter a bucket always go to waiting orders first.
+func NewFiller(redis *redisstore.Store, postgres *pgstore.Store, actor string) *transfer.Filler {
+	return New(redis, postgres, config.Config{}, actor).Filler()
+}
+
+func (k *Keeper) guard() stores.RepairGuard {
+	return stores.RepairGuard{Store: k.postgres, Witness: k.redis}
+}
+
+// Filler wires the planner and the worker of transfers. A counter of their own tells them whether a donor can spare its units.
+func (k *Keeper) Filler() *transfer.Filler {
+	drift := k.Counter()
+	drift.Authority = k.guard()
+	return &transfer.Filler{
+		Planner: &transfer.Planner{Journal: k.postgres, Stocks: k, Drift: drift},
+		Worker:  &transfer.Worker{Journal: k.postgres, Stocks: k, Drift: drift, Tasks: k.postgres},
+		Actor:   k.actor,
+	}
+}
+
+// finish carries out the version's stock adjustments, as far as units are available.
+func (k *Keeper) finish(ctx context.Context, v reservation.VersionID) error {
+	return k.Filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.fillDeficit)
+}
+
+// taker is an order that lacks a unit, or a booked withdrawal whose units are not all out.
+type taker struct {
+	scope reservation.Scope
+	order reservation.RestoreRequest // without an ID for a withdrawal
+	leg   reservation.TakerLeg
+	lacks int64
+	route bool // it only carries the units to a taker in another bucket
+}
+
+// name stays the same as long as the taker asks for the same.
+type name struct {
+	order reservation.Ref
+	leg   reservation.TakerLeg
+}
+
+func (t taker) name() name    { return name{t.order.Ref, t.leg} }
+func (t taker) isOrder() bool { return t.order.ID != "" }
+
+func (t taker) asTakers() *reservation.Takers {
+	if t.isOrder() {
+		return &reservation.Takers{Orders: []reservation.RestoreRequest{t.order}}
+	}
+	return &reservation.Takers{Legs: []reservation.TakerLeg{t.leg}}
+}
+
+// queue is the takers of a version, withdrawals first.
+type queue struct {
+	takers  []taker
+	version transfer.Version
+}
+
+// reaches reports whether a unit of a bucket may go to a taker in another. A withdrawal draws on every bucket that
+// can sell, or Redis would offer a unit that the shop lacks. An order does so only with fill.
+func (q *queue) reaches(from reservation.Scope, t taker, fill bool) bool {
+	if !t.isOrder() {
+		fill = !slices.ContainsFunc(q.version.Buckets, func(b transfer.Bucket) bool { return b.ID == from.Bucket && b.State == reservation.ScopeClosed })
+	}
+	return fill && q.version.MayTransfer(from.Bucket, t.scope.Bucket)
+}
+
+// readQueues reads the takers of the versions afresh. Where nothing is owed, that is one query for all.
+func (k *Keeper) readQueues(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]*queue, error) {
+	owed, err := k.postgres.Owed(ctx, versions)
+	if err != nil {
+		return nil, err
+	}
+	queues := map[reservation.VersionID]*queue{}
+	for id, o := range owed {
+		live, err := k.postgres.Versions(ctx, transfer.FilterOf(id))
+		if err != nil {
+			return nil, err
+		}
+		if len(live) == 0 {
+			continue
+		}
+		q := &queue{version: live[0]}
+		if q.takers, err = k.lackingOrders(ctx, o.Orders); err != nil {
+			return nil, err
+		}
+		if o.Withdrawals {
+			q.takers = append(k.owedWithdrawals(ctx, q.version), q.takers...)
+		}
+		if q.takers = slices.DeleteFunc(q.takers, q.held); len(q.takers) > 0 {
+			queues[id] = q
+		}
+	}
+	return queues, nil
+}
+
+func (q *queue) held(t taker) bool {
+	return slices.ContainsFunc(q.version.Buckets, func(b transfer.Bucket) bool { return b.ID == t.scope.Bucket && b.Held })
+}
+
+// owedWithdrawals passes over a bucket that cannot be read, so that its trouble holds up no other.
+func (k *Keeper) owedWithdrawals(ctx context.Context, v transfer.Version) (takers []taker) {
+	for _, p := range v.Keep(k.ReadTransfers(ctx, v.Queries())).Pairs() {
+		if t := p.Transfer; owes(p) {
+			takers = append(takers, taker{scope: t.Scope(), leg: reservation.TakerLeg{TransferID: t.ID, Target: t.Booked}, lacks: -p.InTransit()})
+		}
+	}
+	return takers
+}
+
+// owes reports whether the pair is a booked withdrawal whose bucket, as it was read, has not given all the units yet.
+func owes(p transfer.Pair) bool {
+	bucket := p.Donor
+	readable := bucket.Err == nil && bucket.WrongData == "" && bucket.State != "" && bucket.State != transfer.StateGivenUp
+	return p.Transfer.Receiver == transfer.Shop && readable && p.InTransit() < 0
+}
+
+// lackingOrders returns the noted orders that may take a unit now, and forgets those that no longer lack one.
+func (k *Keeper) lackingOrders(ctx context.Context, noted []reservation.Ref) (takers []taker, _ error) {
+	lacking, served, others, err := k.readOrders(ctx, noted, restorable)
+	if err == nil && len(served)+len(others) > 0 {
+		err = k.postgres.ForgetOrdersWithoutUnit(ctx, served, others, k.actor)
+	}
+	if err != nil {
+		return nil, err
+	}
+	rules := map[reservation.Scope]restoreRules{}
+	for _, r := range lacking {
+		if _, read := rules[r.Scope]; !read {
+			rules[r.Scope] = k.readRestoreRules(ctx, r.Scope)
+		}
+		if rules[r.Scope].allow(r.ID) {
+			r.Order.CreatedAt = cmp.Or(r.Order.CreatedAt, rules[r.Scope].now)
+			takers = append(takers, taker{scope: r.Scope, order: r, lacks: 1})
+		}
+	}
+	return takers, nil
+}
+
+// restorable reports whether the record is an active order of the scope that names its user and request.
+func restorable(scope reservation.Scope, record reservation.Record) bool {
+	if len(record.Orders) == 0 {
+		return false
+	}
+	o := record.Orders[0]
+	evidence := reservation.ClassifyOrders(scope, o.UserID, record)
+	return evidence.State == reservation.OrderExists && evidence.Active &&
+		reservation.ValidateBuyerID(o.UserID) == nil && reservation.ValidateBuyerID(o.RequestID) == nil
+}
+
+// restorableHere also asks that PostgreSQL names the version. Otherwise the order may have its unit in another.
+func restorableHere(scope reservation.Scope, record reservation.Record) bool {
+	return restorable(scope, record) && (record.Orders[0].Version >= 0 || record.Claim != nil && record.Claim.Version >= 0)
+}
+
+// restoreRules is what every restore in a scope obeys. The zero value allows none.
+type restoreRules struct {
+	now          time.Time            // of the scope's node
+	afterRelease func(id string) bool // those are left to an operator
+}
+
+func (r restoreRules) allow(id string) bool {
+	return !r.now.IsZero() && !r.afterRelease(id)
+}
+
+// readRestoreRules allows nothing during a halt or an outage. Whoever met that reports it, and the orders stay noted.
+func (k *Keeper) readRestoreRules(ctx context.Context, scope reservation.Scope) restoreRules {
+	if k.guard().MayMoveStockIn(ctx, []reservation.Scope{scope}) != nil {
+		return restoreRules{}
+	}
+	afterRelease, err := k.guard().AfterReleaseIn(ctx, scope)
+	nowMS, clockErr := k.redis.Now(ctx, scope)
+	if err != nil || clockErr != nil {
+		return restoreRules{}
+	}
+	return restoreRules{time.UnixMilli(nowMS), afterRelease}
+}
+
+// Note records those of the reservations whose order is active and has no unit. They get the next free ones.
+func (k *Keeper) Note(ctx context.Context, suspects []reservation.Ref) error {
+	refs, err := k.withoutHash(ctx, suspects)
+	if err != nil || len(refs) == 0 {
+		return err
+	}
+	return k.postgres.NoteLatePayments(ctx, refs, k.actor)
+}
+
+// withoutHash keeps the reservations whose order is active, and of which Redis has no hash.
+func (k *Keeper) withoutHash(ctx context.Context, suspects []reservation.Ref) (refs []reservation.Ref, _ error) {
+	const page = 500
+	for some := range slices.Chunk(suspects, page) {
+		lacking, _, _, err := k.readOrders(ctx, some, restorableHere)
+		if err == nil {
+			some, err = k.inNoOtherBucket(ctx, lacking)
+		}
+		if err != nil {
+			return nil, err
+		}
+		refs = append(refs, some...)
+	}
+	return refs, nil
+}
+
+// inNoOtherBucket drops the orders whose reservation is in another bucket, or may be. If an order names no bucket, its
+// user tells it, and staff may have changed the user. The reconciliation reports those.
+func (k *Keeper) inNoOtherBucket(ctx context.Context, lacking []reservation.RestoreRequest) (refs []reservation.Ref, _ error) {
+	buckets := map[reservation.VersionID]int64{}
+	var elsewhere []reservation.Ref
+	for _, r := range lacking {
+		if refs = append(refs, r.Ref); r.Order.Bucket >= 0 {
+			continue
+		}
+		id := r.Scope.VersionID()
+		if _, read := buckets[id]; !read {
+			live, err := k.postgres.Versions(ctx, transfer.FilterOf(id))
+			if err != nil {
+				return nil, err
+			}
+			if buckets[id] = 0; len(live) > 0 {
+				buckets[id] = live[0].Count
+			}
+		}
+		for bucket := range buckets[id] {
+			elsewhere = append(elsewhere, reservation.Ref{Scope: id.Scope(bucket), ID: r.ID})
+		}
+	}
+	there := map[string]bool{}
+	for i, reply := range k.redis.Held(ctx, elsewhere) {
+		if reply.There || reply.Err != nil {
+			there[elsewhere[i].ID] = true
+		}
+	}
+	return slices.DeleteFunc(refs, func(r reservation.Ref) bool { return there[r.ID] }), nil
+}
+
+// Serve gives the noted orders of the versions the units that are available.
+func (k *Keeper) Serve(ctx context.Context, versions []reservation.VersionID) error {
+	owed, err := k.postgres.Owed(ctx, versions)
+	maps.DeleteFunc(owed, func(_ reservation.VersionID, o pgstore.Owed) bool { return len(o.Orders) == 0 })
+	if err != nil || len(owed) == 0 {
+		return err
+	}
+	versions = slices.Collect(maps.Keys(owed))
+	queues, err := k.readQueues(ctx, versions)
+	if err != nil {
+		return err
+	}
+	for _, q := range queues {
+		err = errors.Join(err, k.serve(ctx, q))
+	}
+	_, afterErr := k.readQueues(ctx, versions) // forgets those that were served
+	return errors.Join(err, afterErr)
+}
+
+func (k *Keeper) serve(ctx context.Context, q *queue) (err error) {
+	var requests []reservation.RestoreRequest
+	for _, t := range q.takers {
+		if t.isOrder() {
+			requests = append(requests, t.order)
+		}
+	}
+	short := map[reservation.Scope]int64{}
+	var refused []reservation.Ref
+	for i, reply := range (redisstore.Mender{Mendable: k.redis}).RestoreOrders(ctx, requests) {
+		switch {
+		case reply.Err != nil:
+			err = reply.Err
+		case reply.Deficit:
+			short[requests[i].Scope]++
+		case !reply.Done: // damaged data, which the reconciliation reports
+			refused = append(refused, requests[i].Ref)
+		}
+	}
+	if len(refused) > 0 {
+		err = errors.Join(err, k.postgres.ForgetOrdersWithoutUnit(ctx, nil, refused, k.actor))
+	}
+	if !k.fillDeficit || q.version.Count == 1 {
+		return err
+	}
+	for scope, units := range short {
+		_, fillErr := k.Filler().FillDeficit(ctx, scope, units)
+		err = errors.Join(err, fillErr)
+	}
+	return err
+}

@@ -1,0 +1,129 @@
+package console
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/transfer"
+)
+
+var errUnits = errors.New("the units must be a whole number above 0")
+
+// adjustmentData is a change of stock: its preview, or its result.
+type adjustmentData struct {
+	step
+	sales.Adjusted
+
+	Request   sales.Adjustment
+	Action    string // add or withdraw
+	Asked     int64
+	NotRaised bool // the shop's own total must be raised first
+	Retry     bool // the form is offered again, with the same id
+}
+
+// adjustment previews a change of stock on GET and makes it on POST. The preview draws the request's id, so a form that
+// is sent twice changes the stock once.
+func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
+	data, err := adjustmentOf(r)
+	if wrong, is := errors.AsType[fieldError](err); is && wrong.field == "units" || is && wrong.field == "reason" {
+		data.Retry = wrong.field == "reason"
+		c.render(w, r, data.fail(err), "supply", &data)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if data.Request.DryRun {
+		data.Request.ID = transfer.NewID()
+	}
+	data.Adjusted, err = c.manager().Adjustment(r.Context(), data.Request)
+	status := http.StatusOK
+	if err != nil {
+		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
+		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
+		data.Retry = !data.Request.DryRun && len(data.Rows) == 0
+		if data.Retry && (status >= http.StatusInternalServerError || down(err)) {
+			data.Problem.Word = "supply_unknown"
+		}
+	}
+	c.render(w, r, status, "supply", &data)
+	return nil
+}
+
+func adjustmentOf(r *http.Request) (d adjustmentData, err error) {
+	s := &d.Request
+	d.r, d.Action = r, r.FormValue("action")
+	if s.Key, err = versionOf(r); err != nil {
+		return d, err
+	}
+	if d.Asked, err = config.Int(r.FormValue("units")); err != nil || d.Asked <= 0 {
+		return d, fieldError{"units", errors.Join(errUnits, err)}
+	}
+	switch d.Action {
+	case "add":
+		s.Units = d.Asked
+	case "withdraw":
+		s.Units = -d.Asked
+	default:
+		return d, failedWith(http.StatusBadRequest, "%q is not a change of stock: use add or withdraw", d.Action)
+	}
+	f := &form{r: r}
+	s.ID, s.Actor, s.TotalRaised, s.DryRun, s.Reason = r.PostFormValue("id"), actorOf(r), f.flag("total_raised"), f.dryRun(), f.reason()
+	f.check("id", nil, texts.CheckTyped("id", s.ID))
+	if f.text("bucket") != "" && isAPI(r) { // the page's form would not send it again
+		s.Bucket = new(f.number("bucket", ""))
+	}
+	return d, f.err
+}
+
+// adjustmentAnswer is a change of stock in JSON.
+type adjustmentAnswer struct {
+	apitypes.Adjusted
+
+	Error string `json:"error,omitempty"` // why it is unfinished, or smaller than asked for
+}
+
+func (c *Console) apiAdjustment(w http.ResponseWriter, r *http.Request) error {
+	data, err := adjustmentOf(r)
+	if err != nil {
+		return err
+	}
+	done, err := c.manager().Adjustment(r.Context(), data.Request)
+	status, answer := http.StatusOK, adjustmentAnswer{Adjusted: apitypes.OfAdjusted(done, data.Request.DryRun)}
+	switch {
+	case errors.Is(err, sales.ErrAdjustmentUnfinished) || errors.Is(err, sales.ErrAdjustmentShort):
+		status, answer.Error = statusOf(err), err.Error()
+	case err != nil:
+		return err
+	}
+	writeJSON(w, status, answer)
+	return nil
+}
+
+// adjustmentList is the changes of a version's stock in JSON.
+type adjustmentList struct {
+	Schema    int                 `json:"schema"`
+	Transfers []apitypes.Transfer `json:"transfers"`
+}
+
+func (c *Console) apiAdjustments(w http.ResponseWriter, r *http.Request) error {
+	version, err := c.readVersion(r)
+	if err != nil {
+		return err
+	}
+	adjustments, err := c.Daemon.Postgres.Transfers(r.Context(), pgstore.TransferFilter{Selection: version.Selection(), Adjustments: true})
+	if err != nil {
+		return err
+	}
+	list := adjustmentList{1, make([]apitypes.Transfer, len(adjustments))}
+	for i, t := range adjustments {
+		list.Transfers[i] = apitypes.OfTransfer(t)
+	}
+	writeJSON(w, http.StatusOK, list)
+	return nil
+}

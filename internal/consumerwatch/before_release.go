@@ -1,0 +1,184 @@
+package consumerwatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Hold is part of [worker.SanityChecks]. Before row 14 releases a reservation, it makes sure that the rules were applied with that
+// reservation counted, and holds it back if they cannot be. It also marks the releases that an operator has approved.
+func (d *Detector) Hold(ctx context.Context, cases []worker.Case, tally *worker.Tally) (free, held []worker.Case) {
+	silent, free := worker.Split(cases, func(c *worker.Case) bool {
+		return c.Action.Verb == reservation.VerbRelease && c.Action.Cause == worker.CauseConsumed && !c.Input.Member.Reservation.Status.Releasing()
+	})
+	if err := d.markApproved(ctx, silent); err != nil {
+		tally.Failed(err)
+		return free, silent
+	}
+	for len(silent) > 0 {
+		id := silent[0].Member().Scope.ActivityID
+		var alike []worker.Case
+		alike, silent = worker.Split(silent, func(c *worker.Case) bool { return c.Input.Member.Scope.ActivityID == id })
+		cleared, unchecked := worker.Split(alike, func(c *worker.Case) bool { return c.BeyondLimit || d.wasChecked(c) })
+		free = append(free, cleared...)
+		if err := d.check(ctx, id, unchecked); err != nil {
+			tally.Failed(fmt.Errorf("releases in activity %s wait until its silent reservations can be counted: %w", id, err))
+			held = append(held, unchecked...)
+		} else {
+			free = append(free, unchecked...)
+		}
+	}
+	return free, held
+}
+
+func (d *Detector) markApproved(ctx context.Context, cases []worker.Case) error {
+	ids := make([]string, len(cases))
+	for i := range cases {
+		ids[i] = cases[i].Input.Member.ID
+	}
+	approvals, err := d.Postgres.Tasks.ApprovedReleases(ctx, ids)
+	for i, id := range ids {
+		cases[i].BeyondLimit = approvals.Cover(id, cases[i].Input.Member.Reservation.LastAttemptMS())
+	}
+	return err
+}
+
+var errInconclusive = errors.New("RocketMQ cannot locate too many of its messages; run `reconciler doctor`")
+
+// check applies the rules for releases that no early check has counted, as after a restart or with POP consumers.
+func (d *Detector) check(ctx context.Context, id string, cases []worker.Case) error {
+	if len(cases) == 0 || d.Limit().Percent >= 100 {
+		return nil
+	}
+	tasks, err := d.openTasks(ctx)
+	if err != nil {
+		return err
+	}
+	a := d.activity(id, buckets{}, tasks[id])
+	running := slices.DeleteFunc(worker.ScopesOf(cases), a.halted)
+	if len(running) == 0 {
+		return nil
+	}
+	if err := a.readStock(ctx); err != nil {
+		return err
+	}
+	for _, s := range running {
+		if err := a.unreachable[s]; err != nil {
+			return err
+		}
+	}
+	_, err, _ = d.scans.Do(id, func() (any, error) { return nil, a.scanAndHalt(ctx) })
+	return err
+}
+
+func (a *activity) scanAndHalt(ctx context.Context) error {
+	occupied := slices.DeleteFunc(slices.Clone(a.scopes), func(s reservation.Scope) bool { return a.stock[s].Expiry == 0 })
+	indexed := 0
+	for _, s := range occupied {
+		indexed += int(a.stock[s].Expiry)
+	}
+	if err := a.readReleases(ctx); err != nil || a.limit.alwaysAllows(indexed+len(a.released)) {
+		return err
+	}
+	// If time runs out, the oldest reservations of each bucket stand for the rest.
+	limits := a.Fencer.Limits
+	limits.Items = math.MaxInt
+	reading := worker.NewTally()
+	walk := worker.Walk{Index: reservation.ReservationExpiry, All: true}
+	walk.Each(ctx, a.Fencer.Pager, occupied, limits, reading, a.addUnanswered)
+	if reading.HasFailed() {
+		return reading.Err()
+	}
+	for s, all := range a.unanswered { // a reservation that was deferred during the walk is met twice
+		slices.SortFunc(all, func(x, y worker.Unanswered) int { return strings.Compare(x.ID, y.ID) })
+		a.unanswered[s] = slices.CompactFunc(all, func(x, y worker.Unanswered) bool { return x.ID == y.ID })
+	}
+	conclusive, err := a.haltIfSilent(ctx)
+	if err != nil {
+		return err
+	}
+	if !conclusive {
+		return errInconclusive
+	}
+	a.remember(a)
+	return nil
+}
+
+func (a *activity) addUnanswered(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
+	var inputs []reservation.Input
+	var nowMS int64
+	policy := a.Fencer.Policy()
+	for _, page := range pages {
+		nowMS = max(nowMS, page.NowMS)
+		for _, m := range page.Members {
+			if m.Malformed == nil && (m.Reservation.Status == reservation.StatusEnqueued || m.Reservation.Status.Unsent()) {
+				inputs = append(inputs, reservation.Input{Member: m, NowMS: page.NowMS, Policy: policy})
+			}
+		}
+	}
+	inputs = a.unclaimed(ctx, inputs, tally)
+	var queries []reservation.MessageQuery
+	for i := range inputs {
+		if worker.UnansweredOf(&inputs[i]).Overdue {
+			queries = append(queries, inputs[i].Member.InScope().MessageQuery())
+		}
+	}
+	messages := a.Fencer.Messages.Gather(ctx, nowMS, queries)
+	for _, in := range a.unclaimed(ctx, inputs, tally) { // the consumer may have answered meanwhile
+		in.Messages = messages[in.Member.Reservation.MessageID]
+		a.unanswered[in.Member.Scope] = append(a.unanswered[in.Member.Scope], worker.UnansweredOf(&in))
+	}
+}
+
+func (a *activity) unclaimed(ctx context.Context, inputs []reservation.Input, tally *worker.Tally) []reservation.Input {
+	ids := make([]string, len(inputs))
+	for i := range inputs {
+		ids[i] = inputs[i].Member.ID
+	}
+	orders := worker.ReadOrders(ctx, a.Fencer.Claims, ids, tally)
+	return slices.DeleteFunc(inputs, func(in reservation.Input) bool { return orders.Of(in.Member).State != reservation.OrderNone })
+}
+
+// checked is the silent reservations that an activity's last check counted. It saves their releases another scan.
+type checked struct {
+	ids map[string]bool
+	at  time.Time
+}
+
+func (c checked) stale() bool { return time.Since(c.at) > 30*time.Second }
+
+func (d *Detector) remember(a *activity) {
+	counted := a.unanswered.where(func(s reservation.Scope, u worker.Unanswered) bool { return u.Silent() && a.unreachable[s] == nil })
+	c := checked{ids: counted.idSet(), at: time.Now()}
+	if len(c.ids) == 0 {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.checked == nil {
+		d.checked = map[string]checked{}
+	}
+	d.checked[a.id] = c
+}
+
+func (d *Detector) wasChecked(k *worker.Case) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := d.checked[k.Input.Member.Scope.ActivityID]
+	return c.ids[k.Input.Member.ID] && !c.stale()
+}
+
+func (d *Detector) forgetStale() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.checked, func(_ string, c checked) bool { return c.stale() })
+}

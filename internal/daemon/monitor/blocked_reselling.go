@@ -1,0 +1,109 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// blockedReselling remembers since when each cancelled order has been kept from returning its unit.
+type blockedReselling struct {
+	since   map[reservation.Ref]time.Time
+	cleared bool // the stored observation is known to name none
+
+	inherited   []pgstore.BlockedReselling // from the previous leader, while they still hold
+	inheritedAt time.Time
+	startup     time.Duration // after a restart, blocked orders may show as being in their grace for this long
+}
+
+// Returned stores which returns have long been blocked. Call it after each pass of the job returns.
+func (m *Monitor) Returned(ctx context.Context, out reselling.Outcome) error {
+	if out.Err != nil && len(out.Waiting) == 0 {
+		return nil // nothing was seen
+	}
+	if err := m.inherit(ctx); err != nil {
+		return err
+	}
+	blocked := m.returns.follow(out.Waiting, time.Now())
+	m.impacts.mu.Lock()
+	m.impacts.blocked = unitsBySale(blocked)
+	onlyLooks := out.Count(reselling.ReasonDue) > 0
+	// After a restart every order is in its grace, which does not show that returns work.
+	unproven := m.impacts.swept.IsZero() && len(out.Returned) == 0 && out.Count(reselling.ReasonGrace) > 0
+	if !onlyLooks && !unproven {
+		m.impacts.swept = time.Now()
+	}
+	m.impacts.mu.Unlock()
+	if len(blocked) == 0 && m.returns.cleared {
+		return nil
+	}
+	err := m.stores.Postgres.NoteBlockedReselling(ctx, blocked)
+	m.returns.cleared = len(blocked) == 0 && err == nil
+	return err
+}
+
+func (b *blockedReselling) follow(waits []reselling.Wait, now time.Time) []pgstore.BlockedReselling {
+	since, sums := map[reservation.Ref]time.Time{}, map[pgstore.BlockedReselling]pgstore.BlockedReselling{}
+	for _, w := range waits {
+		if w.Reason == reselling.ReasonGrace || w.Reason == reselling.ReasonDue { // by the settings, nothing is in their way
+			continue
+		}
+		for _, id := range w.IDs {
+			ref := reservation.Ref{Scope: w.Scope, ID: id}
+			since[ref] = cmp.Or(b.since[ref], now)
+			waited := now.Sub(since[ref])
+			if waited < worker.LongWait {
+				continue
+			}
+			key := pgstore.BlockedReselling{Reason: string(w.Reason), Sale: w.Scope.VersionID()}
+			sum := cmp.Or(sums[key], key)
+			sum.Units, sum.Longest = sum.Units+1, max(sum.Longest, waited)
+			sums[key] = sum
+		}
+	}
+	b.since = since
+	b.addInherited(sums, waits, now)
+	return slices.SortedFunc(maps.Values(sums), func(x, y pgstore.BlockedReselling) int {
+		return cmp.Or(cmp.Compare(x.Reason, y.Reason), cmp.Compare(x.Sale.String(), y.Sale.String()))
+	})
+}
+
+// addInherited keeps the previous leader's entries for as long as orders of their sale wait for the same reason.
+func (b *blockedReselling) addInherited(sums map[pgstore.BlockedReselling]pgstore.BlockedReselling, waits []reselling.Wait, now time.Time) {
+	waiting := map[pgstore.BlockedReselling]int{}
+	for _, w := range waits {
+		waiting[pgstore.BlockedReselling{Reason: string(w.Reason), Sale: w.Scope.VersionID()}] += len(w.IDs)
+	}
+	elapsed := now.Sub(b.inheritedAt)
+	var kept []pgstore.BlockedReselling
+	for _, old := range b.inherited {
+		key := pgstore.BlockedReselling{Reason: old.Reason, Sale: old.Sale}
+		presumed := 0
+		if elapsed < b.startup+worker.LongWait {
+			presumed = waiting[key]
+		}
+		if elapsed < b.startup {
+			presumed += waiting[pgstore.BlockedReselling{Reason: string(reselling.ReasonGrace), Sale: old.Sale}]
+		}
+		if units := max(sums[key].Units, min(presumed, old.Units)); units > 0 {
+			sums[key] = pgstore.BlockedReselling{Reason: old.Reason, Sale: old.Sale, Units: units, Longest: old.Longest + elapsed}
+			kept = append(kept, old)
+		}
+	}
+	b.inherited = kept
+}
+
+func unitsBySale(blocked []pgstore.BlockedReselling) map[reservation.VersionID]int64 {
+	units := map[reservation.VersionID]int64{}
+	for _, b := range blocked {
+		units[b.Sale] += int64(b.Units)
+	}
+	return units
+}

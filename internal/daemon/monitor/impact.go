@@ -1,0 +1,418 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// ImpactInterval is the pause between two runs of [Monitor.MeasureImpact].
+const ImpactInterval = 20 * time.Second
+
+// stockWatch sets Redis against the shop from outside. On purpose it shares no rule with the jobs that keep the two in
+// line, so that it also sees what they get wrong.
+type stockWatch struct {
+	stranded map[reservation.VersionID]*strandedUnits
+	lacking  map[reservation.VersionID]time.Time // since when Redis has offered more than the shop has free
+
+	searchedAt time.Time
+	unwatched  map[reservation.VersionID]bool // as the last search found them
+	named      []pgstore.SaleImpact           // those of them that the search before had found too
+
+	mu      sync.Mutex                      // other jobs write these:
+	stored  pgstore.StockImpact             // the last measurement
+	expired map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
+	waiting map[reservation.VersionID]int64 // see [expiredWithoutClaim]
+	blocked map[reservation.VersionID]int64 // cancelled orders whose return has long been blocked
+	swept   time.Time                       // when the job returns last dealt with the cancelled orders
+}
+
+// saleStock is the numbers of one version that is on sale.
+type saleStock struct {
+	granted   int64 // what operators have put on sale. The daemon's own withdrawals do not lower it
+	available int64 // in all buckets
+	offered   int64 // in those that are open
+	undecided int64 // reservations
+	overdue   int64 // those of them that should have been decided
+	holders   int64 // decided reservations that hold a unit
+	cameBack  int64 // units that were ever released or returned
+	returned  int64 // those of them that cancelled orders had held
+
+	closed map[int64]int64 // the holders of each closed bucket. There a cancelled order keeps its unit
+
+	shop    pgstore.ShopCounter
+	visible bool // the shop's counter is
+
+	unswept  bool  // returns are enabled, but their job has not run lately
+	accepted bool  // an operator has accepted that the numbers do not add up
+	blocked  int64 // cancelled orders whose return has long been blocked
+}
+
+// stranded is how many units the shop has free and no buyer can get, if so many are sold.
+func (s *saleStock) stranded(sold int64) int64 {
+	counted := max(sold, s.shop.Sold)
+	free := s.granted - counted
+	// The counter may include cancelled orders, which only the returns job reports. Without that job, rely on the
+	// order count, but only once the sale is sold out: until then the count is soon outdated.
+	if s.unswept && s.available == 0 && s.undecided <= s.overdue {
+		free = s.granted - sold
+	}
+	if s.visible {
+		free = min(free, s.shop.Total-counted)
+	}
+	return free - s.available - max(s.undecided-s.overdue, 0)
+}
+
+// strandedUnits follows a version for as long as some of its units are stranded.
+type strandedUnits struct {
+	since     time.Time
+	samples   []strandedAt // those within the patience, and one before it
+	orders    int64        // that hold a unit, as last counted
+	countedAt time.Time
+	inherited bool // the previous leader has waited out the patience
+}
+
+type strandedAt struct {
+	at                time.Time
+	units, cameBack   int64
+	decided, returned int64 // the part of each that is not about releases
+}
+
+// lasting adds a sample. It reports whether some unit has been stranded for all of the patience: in a busy sale there are
+// always a few on their way back, but never more than soon arrive. Releases must not hide returns that stand still.
+func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
+	u.samples = append(u.samples, now)
+	recent := slices.IndexFunc(u.samples, func(s strandedAt) bool { return !lasted(s.at, now.at, patience) })
+	if recent == 0 && !u.inherited {
+		return false
+	}
+	u.samples = u.samples[max(recent-1, 0):]
+	units, decided, first := now.units, now.decided, u.samples[0]
+	for _, s := range u.samples {
+		units, decided = min(units, s.units), min(decided, s.decided)
+	}
+	return units > now.cameBack-first.cameBack || decided > now.returned-first.returned
+}
+
+// lasted allows for the runs not being exactly [ImpactInterval] apart.
+func lasted(since, now time.Time, d time.Duration) bool { return now.Sub(since) >= d-ImpactInterval/10 }
+
+// MeasureImpact measures the stock of the sales that are on, stores what it finds for the status summary, and exports the status summary's
+// conditions.
+func (m *Monitor) MeasureImpact(ctx context.Context, scopes *stores.Scopes) (schedule.Result, error) {
+	from := inspect.Sources{Redis: m.stores.Redis, Config: m.cfg, Mode: m.stores.Mode.Now(ctx)}
+	registered, err := scopes.Registered(ctx)
+	if err == nil {
+		now := time.Now()
+		from.Postgres = m.stores.Postgres
+		from.Scopes = slices.DeleteFunc(slices.Clone(registered), func(r pgstore.RegisteredScope) bool { return now.Before(r.StartsAt) || now.After(r.EndsAt) })
+		from.Snapshots = m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(from.Scopes))
+		err = m.noteStock(ctx, registered, from)
+	}
+	conditions := map[string]string{}
+	summary := inspect.ReadStatusSummary(ctx, from)
+	for _, c := range summary.Conditions {
+		conditions[c.Type] = c.Status
+	}
+	m.metrics.SetConditions(conditions, summary.Paused())
+	return nil, err
+}
+
+func (m *Monitor) noteStock(ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources) error {
+	if err := m.inherit(ctx); err != nil {
+		return err
+	}
+	sales, err := m.readStock(ctx, on.Scopes, on.Snapshots)
+	if err != nil {
+		return err
+	}
+	impacts := pgstore.StockImpact{Lacking: m.lackingUnits(ctx, on.Scopes, sales), Unwatched: m.unwatchedVersions(ctx, registered)}
+	if impacts.Unsold, err = m.unsoldUnits(ctx, sales); err != nil {
+		return err
+	}
+	m.impacts.mu.Lock()
+	m.impacts.stored = impacts
+	m.impacts.mu.Unlock()
+	return m.stores.Postgres.NoteStockImpact(ctx, impacts)
+}
+
+// sumBuckets leaves out the versions that have no open bucket, or one that cannot be read. The status summary names those.
+func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) map[reservation.VersionID]*saleStock {
+	sales, open, unread := map[reservation.VersionID]*saleStock{}, map[reservation.VersionID]bool{}, map[reservation.VersionID]bool{}
+	for i, r := range scopes {
+		id, b := r.Scope.VersionID(), snapshots[i]
+		unread[id] = unread[id] || b.Err != nil || !b.Configured() || r.Successor != 0 && r.State != reservation.ScopeActive
+		s := cmp.Or(sales[id], &saleStock{closed: map[int64]int64{}})
+		sales[id] = s
+		s.granted, s.available, s.undecided = s.granted+b.Initial, s.available+b.Available, s.undecided+b.Expiry
+		s.holders, s.cameBack, s.returned = s.holders+b.Reserved-b.Expiry, s.cameBack+b.Purchases()-b.Reserved, s.returned+max(b.ReturnedTotal, 0)
+		if b.State == lua.StateActive {
+			open[id], s.offered = true, s.offered+b.Available
+		}
+		if b.State == lua.StateClosed {
+			s.closed[r.Scope.Bucket] = b.Reserved - b.Expiry
+		}
+	}
+	maps.DeleteFunc(sales, func(id reservation.VersionID, _ *saleStock) bool { return unread[id] || !open[id] })
+	return sales
+}
+
+// readStock reads the shop after Redis, so that an order that is made in between strands nothing.
+func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) (map[reservation.VersionID]*saleStock, error) {
+	sales, store := sumBuckets(scopes, snapshots), m.stores.Postgres
+	if len(sales) == 0 {
+		return sales, nil
+	}
+	if err := m.readUndecided(ctx, scopes, snapshots, sales); err != nil {
+		return nil, err
+	}
+	ids := slices.Collect(maps.Keys(sales))
+	counters, err := store.ShopCounters(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	taken, err := store.TakenOffSale(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	accepted, err := store.Registry.Acceptances(ctx, "")
+	m.impacts.mu.Lock()
+	defer m.impacts.mu.Unlock()
+	for id, s := range sales {
+		s.shop, s.visible = counters[id]
+		s.blocked = m.impacts.blocked[id]
+		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.impacts.expired[id]), s.holders-s.blocked
+	}
+	for _, a := range accepted {
+		if id := a.Scope.VersionID(); sales[id] != nil {
+			sales[id].accepted = true
+		}
+	}
+	return sales, err
+}
+
+// mostUndecided bounds the undecided reservations that one run looks up in PostgreSQL.
+const mostUndecided = 2000
+
+// readUndecided counts the overdue reservations, and takes those that have an order for decided. Until Redis learns of
+// such an order, its unit would count as both sold and reserved, and so hide one that is stranded.
+func (m *Monitor) readUndecided(ctx context.Context, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, sales map[reservation.VersionID]*saleStock) error {
+	var due []reservation.Scope
+	var requests []worker.PageRequest
+	room := int64(mostUndecided)
+	for i, b := range snapshots {
+		switch scope := scopes[i].Scope; {
+		case sales[scope.VersionID()] == nil || b.Expiry <= 0:
+		case b.Expiry <= room:
+			room -= b.Expiry
+			requests = append(requests, worker.PageRequest{Scope: scope, Index: reservation.ReservationExpiry, Limit: int(b.Expiry), All: true})
+		case b.ExpiryOldestMS <= b.TimeMS:
+			due = append(due, scope)
+		}
+	}
+	for _, b := range m.stores.Redis.Backlogs(ctx, due) {
+		sales[b.Scope.VersionID()].overdue += b.ExpiryDue
+	}
+	var ids []string
+	pages := m.stores.Redis.Pages(ctx, requests)
+	for _, page := range pages {
+		ids = append(ids, page.NeedOrders()...)
+	}
+	records, err := m.stores.Postgres.Records(ctx, ids)
+	for _, page := range pages {
+		sales[page.Scope.VersionID()].sortOut(page.Page, records)
+	}
+	return err
+}
+
+func (s *saleStock) sortOut(undecided reservation.Page, records map[string]reservation.Record) {
+	for _, member := range undecided.Members {
+		if len(records[member.ID].Orders) > 0 {
+			s.undecided, s.holders = s.undecided-1, s.holders+1
+			if _, closed := s.closed[member.Scope.Bucket]; closed {
+				s.closed[member.Scope.Bucket]++
+			}
+		} else if member.ExpiryScoreMS <= undecided.NowMS {
+			s.overdue++
+		}
+	}
+}
+
+// unsoldUnits returns the sales with units that have long been stranded. Orders are counted only before it says so: a
+// shop's counter may be missing, or too low.
+func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.VersionID]*saleStock) (impacts []pgstore.SaleImpact, _ error) {
+	patience, now := max(worker.LongWait, 3*m.cfg.Fencer.Every), time.Now()
+	if returns := m.cfg.Returns; returns.Enabled {
+		patience = max(patience, returns.Grace+3*returns.Every)
+	}
+	if err := m.followStranded(ctx, sales, now); err != nil {
+		return nil, err
+	}
+	followed := m.impacts.stranded
+	var lasting, uncounted []reservation.VersionID
+	for id, u := range followed {
+		s := sales[id]
+		units := s.stranded(s.holders)
+		long := u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience)
+		// Without the shop's counter, a blocked return shows here only once it has lasted.
+		if long = long || s.blocked > 0 && !s.visible; !long || s.accepted && s.blocked == 0 {
+			continue
+		}
+		if lasting = append(lasting, id); lasted(u.countedAt, now, worker.LongWait) {
+			uncounted = append(uncounted, id)
+		}
+	}
+	if err := m.countOrders(ctx, uncounted, sales); err != nil {
+		return nil, err
+	}
+	for _, id := range lasting {
+		if units := sales[id].stranded(max(sales[id].holders, followed[id].orders)); units > 0 {
+			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: units, Lasted: now.Sub(followed[id].since), Expired: sales[id].overdue})
+		} else {
+			delete(followed, id)
+		}
+	}
+	return inOrder(impacts), nil
+}
+
+// followStranded goes on with the sales that have stranded units now, and leaves each with the holders that are not stranded.
+func (m *Monitor) followStranded(ctx context.Context, sales map[reservation.VersionID]*saleStock, now time.Time) error {
+	returns := m.cfg.Returns
+	m.impacts.mu.Lock()
+	unswept := now.Sub(m.impacts.swept) > returns.Grace+3*returns.Every
+	m.impacts.mu.Unlock()
+	followed := map[reservation.VersionID]*strandedUnits{}
+	var partlyClosed []reservation.VersionID // only a count tells how many of their units cancelled orders keep permanently
+	for id, s := range sales {
+		s.unswept = returns.Enabled && unswept
+		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
+		if returns.Enabled && (s.visible || unswept) {
+			s.holders = 0
+		}
+		if s.stranded(s.holders) <= 0 {
+			continue
+		}
+		if followed[id] = cmp.Or(m.impacts.stranded[id], &strandedUnits{since: now}); len(s.closed) > 0 {
+			partlyClosed = append(partlyClosed, id)
+		}
+	}
+	m.impacts.stranded = followed
+	err := m.countOrders(ctx, partlyClosed, sales)
+	for _, id := range partlyClosed {
+		s := sales[id]
+		if s.holders = max(s.holders, followed[id].orders); s.stranded(s.holders) <= 0 {
+			delete(followed, id)
+		}
+	}
+	return err
+}
+
+func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID, sales map[reservation.VersionID]*saleStock) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	counts, err := m.stores.Postgres.CountOrders(ctx, ids)
+	if err != nil {
+		return err
+	}
+	for i, id := range ids {
+		u, closed := m.impacts.stranded[id], sales[id].closed
+		u.orders, u.countedAt = 0, time.Now()
+		for _, holders := range closed {
+			u.orders += holders
+		}
+		for _, n := range counts[i] {
+			if _, counted := closed[n.Bucket]; counted {
+				continue
+			}
+			if u.orders += n.Active + n.Unknown; !m.cfg.Returns.Enabled {
+				u.orders += n.Cancelled
+			}
+		}
+	}
+	return nil
+}
+
+// lackingUnits returns the sales of which Redis has long offered more than the shop has free. It reads Redis again for
+// those that seem to, since buyers have taken units while the shop was read.
+func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredScope, sales map[reservation.VersionID]*saleStock) (impacts []pgstore.SaleImpact) {
+	tooMany := func(id reservation.VersionID, offered int64) int64 {
+		return offered - max(sales[id].shop.Total-sales[id].shop.Sold, 0)
+	}
+	suspects := slices.DeleteFunc(slices.Clone(scopes), func(r pgstore.RegisteredScope) bool {
+		s := sales[r.Scope.VersionID()]
+		return s == nil || !s.visible || s.accepted || tooMany(r.Scope.VersionID(), s.offered) <= 0
+	})
+	since, now := map[reservation.VersionID]time.Time{}, time.Now()
+	for id, again := range sumBuckets(suspects, m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(suspects))) {
+		if units := tooMany(id, again.offered); units > 0 {
+			if since[id] = cmp.Or(m.impacts.lacking[id], now); lasted(since[id], now, pgstore.UnitPatience) {
+				impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: units, Lasted: now.Sub(since[id])})
+			}
+		}
+	}
+	m.impacts.lacking = since
+	return inOrder(impacts)
+}
+
+// unwatchedVersions looks once a minute for versions that gateways sell, that have undecided reservations, and that the
+// registry lacks. It names one at its second sighting, since the job sales imports most within seconds.
+func (m *Monitor) unwatchedVersions(ctx context.Context, registered []pgstore.RegisteredScope) []pgstore.SaleImpact {
+	w, now := &m.impacts, time.Now()
+	if !lasted(w.searchedAt, now, time.Minute) {
+		return w.named
+	}
+	scopes, found := m.unregisteredInUse(ctx, registered, now), map[reservation.VersionID]pgstore.SaleImpact{}
+	for i, b := range m.stores.Redis.Snapshots(ctx, scopes) {
+		if id := scopes[i].VersionID(); b.Err == nil && b.Expiry > 0 {
+			overdue := b.ExpiryOldestMS < b.TimeMS || b.Pending > 0 && b.PendingOldestMS < b.TimeMS-worker.LongWait.Milliseconds()
+			found[id] = pgstore.SaleImpact{Sale: id, Units: found[id].Units + b.Expiry, Overdue: found[id].Overdue || overdue}
+		}
+	}
+	before := w.unwatched
+	w.searchedAt, w.unwatched, w.named = now, map[reservation.VersionID]bool{}, nil
+	for id, h := range found {
+		if w.unwatched[id] = true; before[id] {
+			w.named = append(w.named, h)
+		}
+	}
+	return inOrder(w.named)
+}
+
+// unregisteredInUse guesses the scopes of the versions that gateways use and the registry lacks.
+func (m *Monitor) unregisteredInUse(ctx context.Context, registered []pgstore.RegisteredScope, now time.Time) []reservation.Scope {
+	known, activities := map[reservation.VersionID]bool{}, map[string]bool{}
+	for _, r := range registered {
+		if known[r.Scope.VersionID()] = true; r.Imported || now.Before(r.EndsAt) {
+			activities[r.Scope.ActivityID] = true
+		}
+	}
+	current, guesses := m.stores.Redis.KnownCurrentVersions(ctx, slices.Collect(maps.Keys(activities))), map[reservation.Scope]bool{}
+	for _, r := range registered {
+		guess := r.Scope // a new version mostly has the SKUs and buckets of an earlier one
+		if version, there := current[guess.ActivityID]; there {
+			if guess.Version = version; !known[guess.VersionID()] {
+				guesses[guess] = true
+			}
+		}
+	}
+	return slices.Collect(maps.Keys(guesses))
+}
+
+// inOrder sorts by sale, so that the next step does not change from one run to the next.
+func inOrder(impacts []pgstore.SaleImpact) []pgstore.SaleImpact {
+	slices.SortFunc(impacts, func(a, b pgstore.SaleImpact) int { return cmp.Compare(a.Sale.String(), b.Sale.String()) })
+	return impacts
+}

@@ -1,0 +1,45 @@
+package monitor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestUnitsAreStrandedOnlyIfMoreStayThanComeBack(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		units, cameBack []int64 // of each run
+		lasting         bool
+	}{
+		"not for a minute yet":       {[]int64{5, 5, 5}, []int64{0, 0, 0}, false},
+		"for a minute":               {[]int64{5, 5, 5, 5}, []int64{0, 0, 0, 0}, true},
+		"always some on their way":   {[]int64{9, 12, 8, 11, 10}, []int64{0, 10, 22, 30, 41}, false},
+		"many beside those":          {[]int64{59, 62, 58, 61}, []int64{0, 10, 22, 30}, true},
+		"a wave that has just begun": {[]int64{1, 1, 1, 80}, []int64{0, 1, 2, 3}, false},
+		"returns that have stopped":  {[]int64{9, 9, 9, 9, 9}, []int64{0, 50, 50, 50, 50}, true},
+	} {
+		var u strandedUnits
+		lasting, now := false, time.Now()
+		for i, units := range c.units {
+			lasting = u.lasting(strandedAt{now.Add(time.Duration(i) * ImpactInterval), units, c.cameBack[i], units, c.cameBack[i]}, time.Minute)
+		}
+		if lasting != c.lasting {
+			t.Errorf("%s: lasting is %t", name, lasting)
+		}
+	}
+}
+
+func TestTheWaitsOfManySalesAreSummedUp(t *testing.T) {
+	t.Parallel()
+	var all []worker.Wait
+	for i := range int64(5) {
+		all = append(all, worker.Wait{Cause: worker.WaitQueued, Buyers: 2, Left: time.Duration(9 - i), Sale: reservation.VersionID{Version: i + 1}})
+	}
+	got := bounded(all, 2)
+	if want := (worker.Wait{Cause: worker.WaitQueued, Buyers: 6, Left: 5}); len(got) != 3 || got[1] != all[1] || got[2] != want {
+		t.Errorf("%+v", got)
+	}
+}

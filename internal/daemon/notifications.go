@@ -1,0 +1,78 @@
+package daemon
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon/notify"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// newWebhook returns nil if none is set.
+func (d *Daemon) newWebhook() *notify.Webhook {
+	if d.cfg.Notify.Webhook.URL == "" {
+		return nil
+	}
+	return notify.NewWebhook(notify.WebhookOptions{
+		Settings: d.cfg.Notify.Webhook, Language: texts.Language(d.cfg.Language), Tasks: d.comparing.Postgres.Tasks,
+		Log: d.log, Delivered: d.metrics.WebhookAnswered,
+	})
+}
+
+// newNotifier names the installation at startup, so that its alerts keep their labels while PostgreSQL is down.
+func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error) {
+	c := d.cfg
+	if notify.NeedsInstallation(c) {
+		if c.Notify.Alertmanager.Installation, err = notify.DefaultInstallation(ctx, c, d.Postgres); err != nil {
+			return nil, err
+		}
+	}
+	return notify.NewNotifier(notify.NotifierOptions{
+		Config: c, Read: d.StatusSummary, OnDuty: d.heldLast.Load, Log: d.log, Answered: d.metrics.NotificationAnswered,
+	}), nil
+}
+
+// startNotifier runs the caller apart from the lease, which is lost just when a notification is needed most: without PostgreSQL.
+func (d *Daemon) startNotifier(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	if d.notifier != nil {
+		running.Go(func() { d.notifier.Run(ctx) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// summaryPatience is how long each step of [Daemon.StatusSummary] waits for a service.
+const summaryPatience = 10 * time.Second
+
+// StatusSummary reads the status summary of the whole installation. A service that is down is part of the answer.
+func (d *Daemon) StatusSummary(ctx context.Context) inspect.StatusSummary {
+	from := inspect.Sources{Redis: d.Redis, Config: d.cfg}
+	asking, cancel := context.WithTimeout(ctx, summaryPatience)
+	defer cancel()
+	var asked sync.WaitGroup
+	asked.Go(func() { from.RocketMQErr = d.rocketMQErr(asking) })
+	scopes, _, err := d.Monitor.LiveScopes(asking)
+	if from.Scopes, from.PostgresErr = scopes, err; err == nil {
+		from.Postgres, from.Mode = d.Postgres, d.Mode(asking)
+	}
+	from.Snapshots = d.Monitor.Snapshots(ctx, scopes, summaryPatience)
+	asked.Wait()
+
+	judging, cancel := context.WithTimeout(ctx, summaryPatience)
+	defer cancel()
+	return inspect.ReadStatusSummary(judging, from)
+}
+
+// RocketMQErr says why RocketMQ does not answer, if so.
+func (d *Daemon) RocketMQErr(ctx context.Context) error { return d.rocketMQErr(ctx) }
+
+func (d *Daemon) probeRocketMQ(ctx context.Context) error {
+	health, _ := d.Evidence.Probe(ctx) // its error is about PostgreSQL
+	return health.Err()
+}

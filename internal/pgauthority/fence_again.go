@@ -1,0 +1,188 @@
+package pgauthority
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// NotRefenced is the cause of the halt of a scope whose released reservations could not all be found.
+const NotRefenced = "not_refenced"
+
+// Done counts reservations whose fence is in force again.
+const Done = "refenced"
+
+// Released finds a scope's RELEASED reservations. If it skips damaged keys, it returns a
+// *[worker.UnreadableError].
+type Released interface {
+	EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+}
+
+// ReleaseAccounts is a [Released] that can tell whether it found them all. With a *[worker.UnreadableError],
+// the account covers the readable keys.
+type ReleaseAccounts interface {
+	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+}
+
+// Claims restores fences. They release nothing, so max_release does not apply.
+type Claims interface {
+	worker.Claims
+	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+}
+
+// Fences are the claims that released reservations must have.
+type Fences struct {
+	Claims   Claims
+	Released Released
+	// First says that the releases were made without fences, and not that PostgreSQL may have lost them.
+	First bool
+}
+
+// RestoreAndReport is [Fences.Restore] outside a pass: it stores the tasks itself.
+func (f Fences) RestoreAndReport(ctx context.Context, scope reservation.Scope, tasks worker.Tasks) error {
+	tally := worker.NewTally()
+	tally.Failed(f.Restore(ctx, scope, tally))
+	worker.Finish(ctx, tasks, tally)
+	return tally.Err()
+}
+
+// Restore fences every RELEASED reservation of the scope. If an order got there first, it adds a task to the
+// tally. A scope with damaged keys is halted instead of failing.
+func (f Fences) Restore(ctx context.Context, scope reservation.Scope, tally *worker.Tally) error {
+	err := f.refence(ctx, scope, tally)
+	if unreadable, ok := errors.AsType[*worker.UnreadableError](err); ok {
+		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, unreadable.Key)
+		return nil
+	}
+	return err
+}
+
+func (f Fences) refence(ctx context.Context, scope reservation.Scope, tally *worker.Tally) error {
+	fenceReleased := func(ctx context.Context, ids []string) error {
+		outcomes, err := f.fence(ctx, scope, ids, tally)
+		cancelled, readErr := f.cancelled(ctx, scope, outcomes, tally)
+		for _, id := range ids {
+			if outcomes[id] == reservation.OutcomeOrder && !cancelled[id] && readErr == nil {
+				tally.Task(scope, reservation.TaskOrderAfterRelease, f.causeOfLateOrder(), id)
+			}
+		}
+		return cmp.Or(err, readErr)
+	}
+	accounts, ok := f.Released.(ReleaseAccounts)
+	if !ok {
+		return f.Released.EachReleased(ctx, scope, fenceReleased)
+	}
+	account, readErr := accounts.AccountForReleases(ctx, scope, fenceReleased)
+	if _, partly := errors.AsType[*worker.UnreadableError](readErr); readErr != nil && !partly {
+		return readErr
+	}
+	missing, err := f.fenceVanished(ctx, scope, account, tally)
+	if err != nil {
+		return err
+	}
+	if missing > 0 && readErr == nil {
+		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, fmt.Sprintf("%d of %d released reservations were not found", missing, account.Total))
+	}
+	return readErr
+}
+
+func (f Fences) causeOfLateOrder() string {
+	if f.First { // as a reconciliation calls it
+		return string(reservation.StatusReleased) + "/" + string(reservation.OrderExists)
+	}
+	return reservation.TaskPostgresChanged
+}
+
+// cancelled picks the reservations whose order is cancelled. A shop may give their units back in Redis itself.
+func (f Fences) cancelled(ctx context.Context, scope reservation.Scope, outcomes map[string]reservation.Outcome, tally *worker.Tally) (map[string]bool, error) {
+	var ordered []string
+	for id, outcome := range outcomes {
+		if outcome == reservation.OutcomeOrder {
+			ordered = append(ordered, id)
+		}
+	}
+	orders, cancelled := worker.ReadOrders(ctx, f.Claims, ordered, tally), map[string]bool{}
+	for _, id := range ordered {
+		order := orders.Of(reservation.Member{Scope: scope, ID: id})
+		if order.State == reservation.OrderUnknown {
+			return nil, fmt.Errorf("cannot tell yet whether the order of %s of %s is cancelled", id, scope)
+		}
+		cancelled[id] = order.State == reservation.OrderExists && !order.Active
+	}
+	return cancelled, nil
+}
+
+// vanishedPage is how many vanished reservations are fenced in one call.
+const vanishedPage = 500
+
+// fenceVanished fences the reservations that may be the missing releases, and returns how many are still
+// missing. One with an order does not count: nobody can tell whether it was released. Where no claim can have been
+// lost, a cancelled one does: the shop has given its unit back and deleted the hash.
+func (f Fences) fenceVanished(ctx context.Context, scope reservation.Scope, account reservation.ReleaseAccount, tally *worker.Tally) (int64, error) {
+	missing := account.Missing()
+	for page := range slices.Chunk(account.Vanished, vanishedPage) {
+		ids := make([]string, len(page))
+		for i, v := range page {
+			ids[i] = v.ID
+		}
+		outcomes, err := f.fence(ctx, scope, ids, tally)
+		if err != nil {
+			return 0, err
+		}
+		cancelled, err := f.cancelled(ctx, scope, outcomes, tally)
+		if err != nil {
+			return 0, err
+		}
+		for _, v := range page {
+			if outcome, known := outcomes[v.ID]; known && (outcome != reservation.OutcomeOrder || f.First && cancelled[v.ID]) && !v.Marked {
+				missing--
+			}
+		}
+	}
+	return missing, nil
+}
+
+// fence fences one page again, and returns the claims in force as far as they are known.
+func (f Fences) fence(ctx context.Context, scope reservation.Scope, ids []string, tally *worker.Tally) (map[string]reservation.Outcome, error) {
+	requests := make([]reservation.FenceRequest, len(ids))
+	for i, id := range ids {
+		requests[i] = reservation.FenceRequest{ID: id, Scope: scope}
+	}
+	results, err := f.Claims.Refence(ctx, requests)
+	if err != nil {
+		return nil, fmt.Errorf("fence the released reservations of %s again: %w", scope, err)
+	}
+	outcomes := make(map[string]reservation.Outcome, len(results))
+	var unknown []string
+	for _, result := range results {
+		tally.Seen++
+		if !result.Known {
+			unknown = append(unknown, result.ID)
+			continue
+		}
+		outcomes[result.ID] = result.Outcome
+		if result.Won {
+			tally.Did(Done, 1)
+		}
+	}
+	return outcomes, f.reportUnfenced(ctx, scope, unknown, tally)
+}
+
+// reportUnfenced opens tasks for reservations whose order contradicts their claim. Any other unfenced one
+// is locked by an open transaction, so the halt stays for another pass.
+func (f Fences) reportUnfenced(ctx context.Context, scope reservation.Scope, unknown []string, tally *worker.Tally) error {
+	orders := worker.ReadOrders(ctx, f.Claims, unknown, tally)
+	for _, id := range unknown {
+		p := orders.Of(reservation.Member{Scope: scope, ID: id})
+		if p.State != reservation.OrderContradictory {
+			return fmt.Errorf("cannot tell yet whether %s of %s is fenced", id, scope)
+		}
+		tally.Task(scope, p.Cause, p.Cause, id)
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package reconcilerun
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// InProgress is [reconcile.Options.InProgress] for a daemon with that policy. It settles a reservation at the early check
+// or at the expiry, and is overdue a minute later.
+func InProgress(p reservation.Policy) func(reservation.Reservation) bool {
+	return func(r reservation.Reservation) bool {
+		dueMS := r.ExpiresAtMS
+		if p.FirstLook > 0 || r.Status != reservation.StatusEnqueued {
+			dueMS = min(dueMS, r.UpdatedAtMS+p.FirstLook.Milliseconds())
+		}
+		return time.Since(time.UnixMilli(dueMS)) < worker.LongWait
+	}
+}
+
+// CauseLasting is the cause of a task for drift that the daemon should have repaired, or that has no task of its own.
+const CauseLasting = "lasting"
+
+const (
+	// lastingAfter is how many routine reconciliations in a row must find a drift before it opens a task.
+	lastingAfter = 3
+	// recheckedAtOnce bounds the scopes of a deep reconciliation's drift that one routine reconciliation reads again.
+	recheckedAtOnce = 20
+)
+
+// driftMemory follows drift from one routine reconciliation to the next. After a restart it merely begins again.
+type driftMemory struct {
+	mu   sync.Mutex
+	seen map[findingName]int // by how many reconciliations in a row, while its sale had no task
+
+	deep string          // the last deep reconciliation, if it found drift
+	left []pgstore.Drift // what no routine one has disproved of that
+}
+
+type findingName struct {
+	scope          reconcile.Scope
+	check, subject string
+}
+
+// lasting adds a task for each sale in which drift lasts and that has none, so that no drift stays without a next step.
+// It reports such a task again for as long as its drift stands, whoever compares.
+func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reservation.TaskReport, open []pgstore.Task) []reservation.TaskReport {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range tasks {
+		open = append(open, pgstore.Task{Scope: t.Scope, Cause: t.Cause})
+	}
+	asked, seen := salesThatAsk(open), map[findingName]int{}
+	askedBefore := maps.Clone(asked)
+	for _, f := range harmfulDrift(report) {
+		scope, name := f.Scope.Reservation(), findingName{f.Scope, f.Check, f.Subject}
+		if !askedBefore[scope.VersionID()] { // after a decision, the job whose task it was gets its time to ask again
+			seen[name] = m.seen[name] + 1
+		}
+		own := reservation.TaskReport{Kind: f.Check, Scope: scope.Tag(), Cause: CauseLasting, Count: 1}
+		if f.Subject != own.Scope {
+			own.Sample = []string{f.Subject}
+		}
+		switch {
+		case slices.ContainsFunc(open, func(t pgstore.Task) bool {
+			return t.Kind == own.Kind && t.Scope == own.Scope && t.Cause == CauseLasting
+		}):
+		case q.Routine && seen[name] >= lastingAfter && !asked[scope.VersionID()]:
+			asked[scope.VersionID()], open = true, append(open, pgstore.Task{Kind: own.Kind, Scope: own.Scope, Cause: CauseLasting})
+		default:
+			continue
+		}
+		tasks = append(tasks, own)
+	}
+	if q.Routine {
+		m.seen = seen
+	}
+	return tasks
+}
+
+func salesThatAsk(open []pgstore.Task) map[reservation.VersionID]bool {
+	asked := map[reservation.VersionID]bool{}
+	for _, t := range open {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.Notifies() {
+			asked[scope.VersionID()] = true
+		}
+	}
+	return asked
+}
+
+// harmfulDrift lists the findings that may become such a task. A count that differs comes last, since another finding
+// mostly explains it. An order that waits for a unit is left out with its count: it has a task and a patience of its own.
+func harmfulDrift(report *reconcile.Report) []reconcile.Finding {
+	var first, last []reconcile.Finding
+	waiting := map[reconcile.Scope]bool{}
+	for _, f := range report.Findings {
+		switch {
+		case !f.Stands() || !f.Severity.Drift() || taskkind.Of(f.Check).OnlyReported || texts.Kind(f.Check, texts.About{}).Risk == texts.NoRisk:
+		case f.Check == reconcile.CheckDeficit:
+			waiting[f.Scope] = true
+		case f.Check == reconcile.CheckCountDrift:
+			last = append(last, f)
+		default:
+			first = append(first, f)
+		}
+	}
+	return append(first, slices.DeleteFunc(last, func(f reconcile.Finding) bool { return waiting[f.Scope] })...)
+}
+
+// deepScopes returns scopes in which the last deep reconciliation found drift that is not known to be over. A daemon that
+// repairs nothing does not read harmless drift again: it would find it in every run.
+func (m *driftMemory) deepScopes(ctx context.Context, store *pgstore.Store, q Request) (scopes []reservation.Scope) {
+	if !q.Routine {
+		return nil
+	}
+	runs, err := store.Runs.Last(ctx)
+	i := slices.IndexFunc(runs, func(r pgstore.RunSummary) bool {
+		return r.Mode == reconcile.ModeDeep && r.Verdict == reconcile.VerdictDrift
+	})
+	if err != nil || i < 0 { // without them the run is still right, and the next one asks again
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.deep != runs[i].ID {
+		left, err := store.Runs.Drifts(ctx, runs[i].ID)
+		if err != nil {
+			return nil
+		}
+		m.deep, m.left = runs[i].ID, left
+	}
+	for _, d := range m.left {
+		worthIt := q.Options.Repair != nil || texts.Kind(d.Check, texts.About{}).Risk != texts.NoRisk
+		if worthIt && reconcile.NeedsMembers(d.Check, "") && len(scopes) < recheckedAtOnce {
+			scopes = append(scopes, d.Scope)
+		}
+	}
+	return scopes
+}
+
+// disprove forgets the deep reconciliation's drift that the report has looked for and not found.
+func (m *driftMemory) disprove(report *reconcile.Report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.left = slices.DeleteFunc(m.left, func(d pgstore.Drift) bool {
+		return report.Disproves(d.Check, d.Scope) && !slices.ContainsFunc(report.Findings, func(f reconcile.Finding) bool {
+			return f.Check == d.Check && f.Scope.Reservation() == d.Scope && f.Stands()
+		})
+	})
+}
+
+// DriftIsOver reports whether routine reconciliations have since disproved all drift of that deep reconciliation.
+func (r *Runner) DriftIsOver(deepRunID string) bool {
+	r.drift.mu.Lock()
+	defer r.drift.mu.Unlock()
+	return r.drift.deep == deepRunID && len(r.drift.left) == 0
+}

@@ -1,0 +1,33 @@
+package reselling
+
+import (
+	"context"
+	"time"
+)
+
+// Sweep is one pass that neither rests nor waits.
+func (r *Reseller) Sweep(ctx context.Context) Outcome { return r.sweep(ctx, nil).out }
+
+// Age makes everything that the returner remembers older.
+func (r *Reseller) Age(by time.Duration) {
+	age(r.cancelledSince, by)
+	age(r.mismatchSince, by)
+	age(r.caughtUpAt, by)
+	for _, s := range r.settled {
+		age(s.readAt, by)
+	}
+	for v, st := range r.standing {
+		r.standing[v] = standing{st.units, st.since.Add(-by)}
+	}
+	for v, a := range r.agreed {
+		a.since = a.since.Add(-by)
+		r.agreed[v] = a
+	}
+	r.restUntil = r.restUntil.Add(-by)
+}
+
+func age[K comparable](times map[K]time.Time, by time.Duration) {
+	for k, t := range times {
+		times[k] = t.Add(-by)
+	}
+}

@@ -1,0 +1,126 @@
+package reselling
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// read counts a version, and reads the holders' orders in the same snapshot. It returns no reading if somebody has
+// booked meanwhile.
+func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Member) (*allocator.Reading, error) {
+	written := s.timeWriting()
+	defer written()
+	counter := s.reader.Counter()
+	counter.Stocks, counter.Tries = sparingSettled{s.Redis, s.stillSettled}, 2
+	r, err := s.reader.Read(ctx, counter, v.VersionID, idsOf(holders))
+	if err == nil && r.Unknown == 0 && r.Unread != nil && stockcount.SourceOf(r.Unread) == stockcount.SourcePostgres {
+		err = r.Unread
+	}
+	v.excess = r.Excess()
+	if err != nil || !r.HasRow {
+		return &r, err
+	}
+	// What is booked was read before the snapshot.
+	now, err := s.Postgres.ShopCounters(ctx, []reservation.VersionID{v.VersionID})
+	if err != nil || now[v.VersionID].Revision != r.Corrections.Revision {
+		return nil, err
+	}
+	v.proven = stockcount.MayCorrectAutomatically(r.Corrections.Difference, 0, r.Total)
+	return &r, nil
+}
+
+// passGate returns, by scope, the cancelled orders that are ripe and meet no obstacle. The others wait.
+func (s *sweep) passGate(cancelled []reservation.Member, r *allocator.Reading, ripe func(reservation.Member) bool) map[reservation.Scope][]reservation.Member {
+	due := map[reservation.Scope][]reservation.Member{}
+	for _, m := range cancelled {
+		switch o := s.obstacleIn(m.Scope, r); {
+		case o.reason != "":
+			s.wait(o.reason, o.detail, m)
+		case !ripe(m):
+			s.wait(ReasonGrace, "", m)
+		default:
+			due[m.Scope] = append(due[m.Scope], m)
+		}
+	}
+	return due
+}
+
+// obstacle is why no unit of a bucket may be returned. The zero value is none.
+type obstacle struct {
+	reason Reason
+	detail string
+}
+
+// obstacleIn is the gate of all returns: the shop's counter differs from its orders by just what is booked, Redis
+// offers no unit that the shop lacks, and the bucket is not short. Returning only as many as the shop has back would
+// not do, since two passes at once could each spend the same unit. Without the view of the shop's stock,
+// returns.enabled is the shop's word for the first two.
+func (s *sweep) obstacleIn(scope reservation.Scope, r *allocator.Reading) obstacle {
+	if r == nil {
+		return s.obstacleUnread(scope.VersionID())
+	}
+	unread := r.Buckets[scope.Bucket].Unread != nil || r.HasRow && r.Unread != nil
+	unbooked := r.HasRow && r.Difference() != r.Corrections.Difference
+	switch {
+	case r.LacksRow:
+		return obstacle{reason: ReasonNoStockRow}
+	case r.Unknown > 0 && (unread || unbooked):
+		return obstacle{reason: ReasonUnknownStatus}
+	case unread:
+		return obstacle{reason: ReasonUnreadable}
+	case s.closed[scope]:
+		return obstacleInClosed(scope, r)
+	case unbooked && r.Unplaced > 0:
+		return obstacle{reason: ReasonNoVersion}
+	case unbooked:
+		return obstacleOfCounter(r.Sold, r.Difference(), r.Corrections.Difference)
+	default:
+		return obstacleInRedis(scope, r)
+	}
+}
+
+// obstacleInClosed does not compare the counter with the orders, which may be archived. The unit never goes on sale, and
+// [sweep.dropUnneeded] compares both with the version's stock.
+func obstacleInClosed(scope reservation.Scope, r *allocator.Reading) obstacle {
+	if r.Unplaced > 0 {
+		return obstacle{reason: ReasonNoVersion}
+	}
+	if slices.Contains(r.Short, scope.Bucket) {
+		return obstacle{reason: ReasonShort}
+	}
+	return obstacle{}
+}
+
+func obstacleInRedis(scope reservation.Scope, r *allocator.Reading) obstacle {
+	switch {
+	case r.HasRow && r.Change(true, stockcount.Permission{}).Lacks() > 0:
+		return obstacle{reason: ReasonOffersTooMany}
+	case slices.Contains(r.Short, scope.Bucket):
+		return obstacle{reason: ReasonShort}
+	case r.Unreachable:
+		return obstacle{reason: ReasonWithdrawal}
+	default:
+		return obstacle{}
+	}
+}
+
+// obstacleUnread is what this pass knows of a version that it has not counted.
+func (s *sweep) obstacleUnread(v reservation.VersionID) obstacle {
+	if at := slices.IndexFunc(s.unbooked, func(u unbooked) bool { return u.version == v }); at >= 0 {
+		return s.unbooked[at].obstacle
+	}
+	return obstacle{reason: ReasonGrace}
+}
+
+func obstacleOfCounter(sold, difference, corrections int64) obstacle {
+	o := obstacle{ReasonSoldAbove, texts.SoldCounter(sold, sold-difference)}
+	if difference < corrections {
+		o.reason = ReasonSoldBelow
+	}
+	return o
+}

@@ -1,0 +1,148 @@
+package reselling
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// serveLatePayments finds the orders that were cancelled in the last pass and are not any more. If their unit was
+// returned, they get one that is available, or else the next that comes free.
+func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) error {
+	now := map[reservation.VersionID]map[reservation.Ref]int{}
+	var suspects []reservation.Ref
+	for _, v := range versions {
+		lines := map[reservation.Ref]int{} // counted, because one active line is enough to need a unit
+		for _, o := range v.lines {
+			lines[reservation.Ref{Scope: v.scopeOf(o), ID: o.ReservationID}]++
+		}
+		for ref, before := range s.cancelledLines[v.VersionID] {
+			if lines[ref] < before && reservation.ValidateID(ref.ID) == nil {
+				suspects = append(suspects, ref)
+			}
+		}
+		now[v.VersionID] = lines
+	}
+	if !s.act || len(versions) == 0 {
+		s.cancelledLines = nil
+		return nil
+	}
+	written := s.timeWriting()
+	defer written()
+	missed, err := s.paidUnwatched(ctx, versions, now)
+	if err != nil {
+		return err
+	}
+	if err := s.keeper.Note(ctx, s.withoutAbandoned(ctx, append(suspects, missed...))); err != nil {
+		return err // the next pass finds them again
+	}
+	s.cancelledLines = now
+	return s.keeper.Serve(ctx, idsOfVersions(versions))
+}
+
+// paidUnwatched covers the versions that the last pass did not watch, as after a restart. It lists their orders whose
+// unit was returned, and that are no longer cancelled.
+func (s *sweep) paidUnwatched(ctx context.Context, versions []*version, cancelled map[reservation.VersionID]map[reservation.Ref]int) ([]reservation.Ref, error) {
+	var scopes []reservation.Scope
+	for _, v := range versions {
+		if s.cancelledLines[v.VersionID] == nil {
+			scopes = append(scopes, v.selling...)
+			scopes = append(scopes, v.closed...)
+		}
+	}
+	if len(scopes) == 0 {
+		return nil, nil
+	}
+	returned, err := s.Postgres.Returned(ctx, scopes)
+	return slices.DeleteFunc(returned, func(ref reservation.Ref) bool { return cancelled[ref.Scope.VersionID()][ref] > 0 }), err
+}
+
+// withoutAbandoned drops the orders of closed buckets that Redis has lost. None of those has a hash, or can get one.
+func (s *sweep) withoutAbandoned(ctx context.Context, refs []reservation.Ref) []reservation.Ref {
+	lost := map[reservation.Scope]bool{}
+	for _, ref := range refs {
+		if s.closed[ref.Scope] {
+			lost[ref.Scope] = false
+		}
+	}
+	if len(lost) == 0 {
+		return refs
+	}
+	closed := slices.Collect(maps.Keys(lost))
+	for i, stock := range s.Redis.Snapshots(ctx, closed) {
+		lost[closed[i]] = stock.Err == nil && !stock.Configured()
+	}
+	return slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return lost[ref.Scope] })
+}
+
+// watchedAfterEnd is how long each pass still looks for late payments. Later ones are left to reconciliation, so that
+// past sales do not slow down the running ones.
+const watchedAfterEnd = time.Hour
+
+// watchedScopes omits ended and closed sales, except those in which an order waits for a unit or may soon do so.
+func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope, err error) {
+	if s.act {
+		if s.awaited, err = s.Postgres.VersionsWithWaitingOrders(ctx); err != nil {
+			return nil, err
+		}
+	}
+	filter := pgstore.ScopeFilter{Selection: s.in, States: opened, Live: true}
+	if len(s.awaited) == 0 {
+		filter.EndsAfter = s.began.Add(-watchedAfterEnd) // most of a shop's scopes ended earlier
+	}
+	registered, err := s.Postgres.Registry.Scopes(ctx, filter)
+	if !s.act {
+		return slices.DeleteFunc(registered, s.hasEnded), err
+	}
+	return slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool {
+		return s.began.Sub(stoppedAt(r)) > watchedAfterEnd && !slices.Contains(s.awaited, r.Scope.VersionID())
+	}), err
+}
+
+func (s *sweep) hasEnded(r pgstore.RegisteredScope) bool {
+	return r.State == reservation.ScopeClosed || !r.EndsAt.After(s.began)
+}
+
+// stoppedAt is when the scope stops selling, by its end or its close.
+func stoppedAt(r pgstore.RegisteredScope) time.Time {
+	if r.State == reservation.ScopeClosed && r.UpdatedAt.Before(r.EndsAt) {
+		return r.UpdatedAt
+	}
+	return r.EndsAt
+}
+
+// onlyForOrders reports whether nobody can buy the scope's units any more.
+func (s *sweep) onlyForOrders(v *version, scope reservation.Scope) bool {
+	return v.ended || s.closed[scope]
+}
+
+// dropUnneeded removes the due units that neither a buyer nor a waiting order can take.
+func (s *sweep) dropUnneeded(ctx context.Context, v *version, due map[reservation.Scope][]reservation.Member) error {
+	var spare []reservation.Member
+	for _, scope := range v.scopes {
+		if !s.onlyForOrders(v, scope) {
+			continue
+		}
+		// A unit that cannot move must not be chosen over one that can.
+		reason, detail, err := s.halt(ctx, scope)
+		s.fail(err)
+		if reason != "" {
+			s.wait(reason, detail, due[scope]...)
+		} else {
+			spare = append(spare, due[scope]...)
+		}
+		delete(due, scope)
+	}
+	if len(spare) == 0 {
+		return nil
+	}
+	places, err := s.keeper.NeededByOrders(ctx, v.VersionID, returnsOf(spare), v.excess)
+	for _, i := range places {
+		due[spare[i].Scope] = append(due[spare[i].Scope], spare[i])
+	}
+	return err
+}

@@ -1,0 +1,109 @@
+package reselling
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// updateTasks opens returns_waiting for versions whose counter needs an operator or has long been unsteady, and for
+// scopes in which Redis refuses a return. It resolves the task where that is over.
+func (s *sweep) updateTasks(ctx context.Context) error {
+	since, causes := map[reservation.VersionID]time.Time{}, map[string]Reason{}
+	if s.out.Err != nil { // what could not be read may still wait
+		maps.Copy(since, s.mismatchSince)
+	}
+	reports := s.refusals()
+	for _, u := range s.mismatches() {
+		tag := u.version.Scope(0).Tag()
+		since[u.version], causes[tag] = cmp.Or(s.mismatchSince[u.version], time.Now()), u.reason
+		if u.needsOperator && !s.mayCatchUp(u, since[u.version]) || time.Since(since[u.version]) >= s.Settings().Fencer.EscalateAfter {
+			reports = append(reports, reservation.TaskReport{
+				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
+			})
+		}
+	}
+	s.mismatchSince = since
+	maps.DeleteFunc(s.caughtUpAt, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= catchUpRemembered })
+	if err := s.Postgres.ReportTasks(ctx, reports); err != nil || s.out.Err != nil {
+		return err
+	}
+	open, err := s.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskReturnsWaiting}})
+	if err != nil {
+		return err
+	}
+	var over []int64
+	for _, t := range open {
+		if string(causes[t.Scope]) != t.Cause && !s.stillRefused(t) {
+			over = append(over, t.ID)
+			s.noteCatchUp(t)
+		}
+	}
+	_, err = s.Postgres.Tasks.ResolveOver(ctx, over, s.began, s.Actor, "returns no longer wait for this")
+	return err
+}
+
+const (
+	catchUpPatience   = 90 * time.Second
+	catchUpRemembered = time.Hour
+)
+
+// mayCatchUp reports whether a high counter gets time to come down, because its last task ended by itself. A shop that
+// restocks late would otherwise get a short-lived task for each batch of cancellations.
+func (s *sweep) mayCatchUp(u unbooked, since time.Time) bool {
+	_, caughtUp := s.caughtUpAt[u.version]
+	return caughtUp && u.reason == ReasonSoldAbove && u.waiting > 0 && time.Since(since) < catchUpPatience
+}
+
+func (s *sweep) noteCatchUp(over pgstore.Task) {
+	scope, err := reservation.ParseTag(over.Scope)
+	if err != nil || over.Cause != string(ReasonSoldAbove) {
+		return
+	}
+	if s.caughtUpAt == nil {
+		s.caughtUpAt = map[reservation.VersionID]time.Time{}
+	}
+	s.caughtUpAt[scope.VersionID()] = time.Now()
+}
+
+// mismatches lists each version once whose counter is not as booked, with the orders that wait for it.
+func (s *sweep) mismatches() []unbooked {
+	all := slices.Clone(s.unbooked)
+	for _, w := range s.out.Waiting {
+		if !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonNoStockRow}, w.Reason) {
+			continue
+		}
+		at := slices.IndexFunc(all, func(u unbooked) bool { return u.version == w.Scope.VersionID() })
+		if at < 0 {
+			at, all = len(all), append(all, unbooked{version: w.Scope.VersionID(), obstacle: obstacle{w.Reason, w.Detail}})
+		}
+		all[at].waiting += len(w.IDs)
+	}
+	return all
+}
+
+// refusals are reported at once, because damaged data does not mend itself.
+func (s *sweep) refusals() (reports []reservation.TaskReport) {
+	for _, w := range s.out.Waiting {
+		if w.Reason == ReasonRefused {
+			reports = append(reports, reservation.TaskReport{
+				Kind: reservation.TaskReturnsWaiting, Scope: w.Scope.Tag(), Cause: string(w.Reason), Count: len(w.IDs), Sample: w.IDs,
+			})
+		}
+	}
+	return reports
+}
+
+// stillRefused reports whether a refused reservation of the task still waits. Any reason counts: during a grace or
+// a halt, Redis is not asked.
+func (s *sweep) stillRefused(t pgstore.Task) bool {
+	sampled := func(id string) bool { return slices.Contains(t.Sample, id) }
+	return t.Cause == string(ReasonRefused) && slices.ContainsFunc(s.out.Waiting, func(w Wait) bool {
+		return w.Scope.Tag() == t.Scope && slices.ContainsFunc(w.IDs, sampled)
+	})
+}

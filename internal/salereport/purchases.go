@@ -1,0 +1,327 @@
+package salereport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Outcome is what became of a buyer who was told "queued".
+type Outcome string
+
+// The outcomes.
+const (
+	Ordered     Outcome = "ordered"
+	Cancelled   Outcome = "cancelled"
+	Refused     Outcome = "refused" // by the shop
+	Released    Outcome = "released"
+	Waiting     Outcome = "waiting"
+	Unexplained Outcome = "unexplained" // the records contradict each other, or are lost
+)
+
+// Purchase is one reservation, and how it ended. A time that is not known is zero.
+type Purchase struct { //nolint:recvcheck // templates call its methods on values
+	reservation.Ref
+	UserID     string
+	Outcome    Outcome
+	Reason     string // of a refusal or a release
+	OrderID    string
+	HoldsUnit  bool
+	ReservedAt time.Time
+	DecidedAt  time.Time // of the order, the refusal or the release
+	ReturnedAt time.Time // of a cancelled order's unit
+}
+
+// GotNothing reports whether the purchase has ended without an order.
+func (p Purchase) GotNothing() bool { return p.Outcome == Refused || p.Outcome == Released }
+
+// PurchaseOf joins what Redis and PostgreSQL hold of a reservation. Where they differ, PostgreSQL counts.
+func PurchaseOf(m reservation.Member, record reservation.Record) Purchase {
+	r := m.Reservation
+	p := Purchase{
+		Ref: reservation.Ref{Scope: m.Scope, ID: m.ID}, UserID: r.UserID, Outcome: Unexplained, ReservedAt: atMS(r.ReservedAtMS),
+		HoldsUnit: !m.Missing && r.Status != reservation.StatusReleased || m.Missing && (m.InExpiry || m.InPending),
+	}
+	claim := cmp.Or(record.Claim, &reservation.Claim{})
+	switch {
+	case len(record.Orders) > 0:
+		p.takeOrder(record.Orders[0])
+	case claim.Outcome == reservation.OutcomeOrder, r.Status == reservation.StatusOrderCreated: // its order is gone
+	case claim.Outcome != "", r.Status == reservation.StatusReleased:
+		p.takeRelease(r, *claim)
+	case p.HoldsUnit:
+		p.Outcome = Waiting
+	}
+	return p
+}
+
+func (p *Purchase) takeOrder(o reservation.Order) {
+	p.OrderID, p.DecidedAt, p.UserID = o.OrderID, o.CreatedAt, cmp.Or(p.UserID, o.UserID)
+	switch {
+	case !o.StatusKnown:
+	case o.Active:
+		p.Outcome = Ordered
+	default:
+		p.Outcome = Cancelled
+	}
+}
+
+func (p *Purchase) takeRelease(r reservation.Reservation, claim reservation.Claim) {
+	p.UserID, p.DecidedAt = cmp.Or(p.UserID, claim.UserID), cmp.Or(claim.ClaimedAt, atMS(r.ReleasedAtMS))
+	p.Outcome, p.Reason = Released, cmp.Or(r.ReleaseReason, claim.Reason)
+	switch {
+	case claim.Outcome == reservation.OutcomeRejected:
+		p.Outcome, p.Reason = Refused, claim.Reason
+	case p.Reason == "release_pending" && r.ErrorCode != "": // a consumer that marks its refusals in Redis alone
+		p.Outcome, p.Reason = Refused, r.ErrorCode
+	}
+}
+
+func atMS(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms).UTC()
+}
+
+// Story says in a sentence what happened, and when.
+func (p Purchase) Story(zone *time.Location) texts.Text {
+	began := texts.Say("story.began", "at", when(p.ReservedAt, zone))
+	at := when(p.DecidedAt, zone)
+	var ended texts.Text
+	switch p.Outcome {
+	case Ordered:
+		ended = texts.Say("story.ordered", "order", p.OrderID, "at", at)
+	case Cancelled:
+		ended = texts.Say("story.cancelled", "order", p.OrderID, "at", at)
+	case Refused:
+		ended = texts.Say("story.refused", "at", at, "reason", ReasonText(p.Outcome, p.Reason))
+	case Released:
+		ended = texts.Say("story.released", "at", at, "reason", ReasonText(p.Outcome, p.Reason))
+	case Waiting:
+		ended = texts.Say("story.waiting")
+	default:
+		ended = texts.Say("story.unexplained")
+	}
+	if p.Outcome == Cancelled && !p.HoldsUnit && !p.ReturnedAt.IsZero() {
+		ended = texts.Sentences(ended, texts.Say("story.returned", "at", when(p.ReturnedAt, zone)))
+	}
+	return texts.Sentences(began, ended)
+}
+
+func when(at time.Time, zone *time.Location) texts.Text {
+	if at.IsZero() {
+		return texts.Say("story.no_time")
+	}
+	return texts.Say("story.at", "time", at.In(zone).Format(time.DateTime), "zone", zone)
+}
+
+// releaseReasons has words that can be passed on to a buyer.
+var releaseReasons = map[string]string{
+	"message_lost": "reason.lost", "unsent_absent": "reason.unsent", "consumed_without_claim": "reason.no_order", "release_pending": "reason.declined",
+	"dead_letter": "reason.failed", "dead_letter_approved": "reason.failed_approved", "unsent_approved": "reason.unsent_approved",
+	"force_settled": "reason.forced", "orphan_approved": "reason.orphan", "leaked_approved": "reason.leaked", "lost_order_approved": "reason.order_lost",
+}
+
+// ReasonText explains why a buyer got nothing. The shop's own reasons, and rare ones, stay as they are.
+func ReasonText(outcome Outcome, reason string) texts.Text {
+	switch phrase, known := releaseReasons[reason]; {
+	case reason == "":
+		return texts.Say("reason.none")
+	case outcome == Released && known:
+		return texts.Say(phrase)
+	default:
+		return texts.Verbatim(reason)
+	}
+}
+
+// found is one reservation of a version.
+type found struct {
+	scope  reservation.Scope
+	userID string             // by its request, or by the stored sale report
+	order  *pgstore.SaleOrder // nil: the version's orders do not have it
+	loaded bool
+	member reservation.Member
+	record reservation.Record
+}
+
+func (v *version) meet(ref reservation.Ref) *found {
+	if v.found[ref.ID] == nil {
+		v.found[ref.ID] = &found{scope: ref.Scope}
+	}
+	return v.found[ref.ID]
+}
+
+func (s *skuReading) readIndexes(ctx context.Context, v *version) error {
+	v.found = map[string]*found{}
+	for i, b := range v.buckets {
+		for next := (reconcile.PageRequest{Scope: b.Scope, Limit: page}); v.stocks[i].Expiry > 0 && !next.Cursor.End; {
+			reply := s.Redis.ExpiryPages(ctx, []reconcile.PageRequest{next})[0]
+			if reply.Err != nil {
+				return reply.Err
+			}
+			for _, id := range reply.IDs {
+				v.meet(reservation.Ref{Scope: b.Scope, ID: id})
+			}
+			next.Cursor = reply.Cursor
+		}
+	}
+	return nil
+}
+
+// readPurchases finds and counts the reservations. Nearly each has an order, a claim or a member of an index. The request
+// results name them all, but lie among a hundred times as many refusals: they are read if the counters miss one.
+func (s *skuReading) readPurchases(ctx context.Context, v *version) error {
+	if err := s.meetDecided(ctx, v); err != nil {
+		return err
+	}
+	if err := s.load(ctx, v); err != nil {
+		return err
+	}
+	v.counted.Buyers.TurnedAway = Unknown
+	if s.everyRequest || v.missesSome() {
+		if err := s.readRequests(ctx, v); err != nil {
+			return err
+		}
+		if err := s.load(ctx, v); err != nil {
+			return err
+		}
+	}
+	v.count()
+	return nil
+}
+
+func (s *skuReading) meetDecided(ctx context.Context, v *version) error {
+	for i, o := range v.orders {
+		v.meet(v.refOf(o)).order = &v.orders[i]
+	}
+	claimed, err := s.Postgres.SaleReports.UnorderedClaims(ctx, v.VersionID)
+	for _, ref := range claimed {
+		ref.Scope.Bucket = max(ref.Scope.Bucket, 0)
+		v.meet(ref)
+	}
+	if err != nil || v.stored == nil {
+		return err
+	}
+	stored, err := s.Postgres.SaleReports.ReleasedOfVersion(ctx, v.VersionID)
+	for _, row := range stored {
+		v.meet(reservation.Ref{Scope: v.Scope(row.Bucket), ID: row.ReservationID}).userID = row.UserID
+	}
+	return err
+}
+
+// load reads both sides of the reservations that are new, and then looks whether the stock has changed meanwhile.
+func (s *skuReading) load(ctx context.Context, v *version) error {
+	var refs []reservation.Ref
+	for _, id := range slices.Sorted(maps.Keys(v.found)) {
+		switch f := v.found[id]; {
+		case f.order == nil && s.ordered[id]: // its order is counted in another version
+			delete(v.found, id)
+		case !f.loaded:
+			refs = append(refs, reservation.Ref{Scope: f.scope, ID: id})
+		}
+	}
+	for some := range slices.Chunk(refs, page) {
+		if err := s.loadPage(ctx, v, some); err != nil {
+			return err
+		}
+	}
+	for i, now := range s.Redis.Snapshots(ctx, pgstore.ScopesOf(v.buckets)) {
+		if before := v.stocks[i]; present(before) && !present(now) {
+			return fmt.Errorf("read the stock of %s again: %w", v.buckets[i].Scope, cmp.Or(now.Err, redisstore.ErrNoStock))
+		} else if numbersOf(before) != numbersOf(now) {
+			v.counted.InMotion = true
+		}
+	}
+	return nil
+}
+
+func (s *skuReading) loadPage(ctx context.Context, v *version, refs []reservation.Ref) error {
+	var unordered []string
+	for i, reply := range s.Redis.Members(ctx, refs) {
+		if reply.Err != nil {
+			return reply.Err
+		}
+		f := v.found[refs[i].ID]
+		if f.member, f.loaded = reply.Member, true; f.order == nil && reservation.ValidateID(refs[i].ID) == nil {
+			unordered = append(unordered, refs[i].ID)
+		}
+	}
+	records, err := s.Postgres.Records(ctx, unordered)
+	for id, record := range records {
+		v.found[id].record = record
+	}
+	return err
+}
+
+// missesSome reports whether the counters know of more units than the reservations that were found.
+func (v *version) missesSome() bool {
+	var reserved, released int64
+	for _, stock := range v.stocks {
+		reserved, released = reserved+max(stock.Reserved, 0), released+max(stock.ReleasedTotal, 0)
+	}
+	for _, f := range v.found {
+		if v.purchase(f).HoldsUnit {
+			reserved--
+		}
+		if r := f.member.Reservation; r.ReleasedAtMS != 0 || r.Status == reservation.StatusReleased {
+			released--
+		}
+	}
+	return released > 0 || reserved > 0 && !v.counted.InMotion
+}
+
+// returnedStatus is the result of a request whose unit was returned.
+const returnedStatus = "ORDER_CANCELLED"
+
+func accepted(r reservation.RequestResult) bool {
+	return r.Accepted() || r.ReservationID != "" && r.Status == returnedStatus
+}
+
+func (s *skuReading) readRequests(ctx context.Context, v *version) error {
+	v.counted.Buyers.TurnedAway = 0
+	for _, b := range v.buckets {
+		err := s.Redis.EachResult(ctx, b.Scope, func(r reservation.RequestResult) {
+			if !accepted(r) {
+				v.counted.Buyers.TurnedAway++
+				return
+			}
+			f := v.meet(reservation.Ref{Scope: b.Scope, ID: r.ReservationID})
+			if f.userID = r.UserID; f.scope != b.Scope && f.member.Missing {
+				f.scope, f.loaded = b.Scope, false
+			}
+		})
+		if _, damaged := errors.AsType[*worker.UnreadableError](err); damaged {
+			v.counted.Unread = append(v.counted.Unread, Unread{reconcile.SourceRedis, b.Scope.Tag(), err.Error()})
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *version) purchase(f *found) Purchase {
+	record := f.record
+	if o := f.order; o != nil {
+		record.Orders = []reservation.Order{{UserID: o.UserID, Active: o.Active > 0, StatusKnown: o.Active > 0 || o.Cancelled, CreatedAt: o.CreatedAt}}
+	}
+	p := PurchaseOf(f.member, record)
+	p.UserID = cmp.Or(p.UserID, f.userID)
+	if len(f.record.Orders) > 0 { // it was made a moment ago, or is counted elsewhere
+		if o := f.record.Orders[0]; o.ActivityID != v.ActivityID || o.SKUID != v.SKUID || o.Version >= 0 && o.Version != v.Version {
+			p.Outcome = Unexplained
+		}
+	}
+	return p
+}

@@ -1,0 +1,75 @@
+package salereport
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+)
+
+// timeline says when an activity's versions became current, and when its buckets were closed.
+type timeline struct {
+	currentSince map[int64]time.Time
+	firstClosed  map[string]time.Time // by tag
+}
+
+func (r *Reader) readTimeline(ctx context.Context, activityID string) (t timeline, err error) {
+	if t.currentSince, err = r.Postgres.SaleReports.CurrentSince(ctx, activityID); err != nil {
+		return t, err
+	}
+	t.firstClosed, err = r.Postgres.SaleReports.FirstClosed(ctx, activityID)
+	return t, err
+}
+
+// closedAt returns when the last bucket of a closed version was closed. UpdatedAt is only a fallback, because a hold or
+// a repeated close moves it.
+func (t timeline) closedAt(v *version) (last time.Time) {
+	for _, b := range v.buckets {
+		if at := cmp.Or(t.firstClosed[b.Scope.Tag()], b.UpdatedAt); at.After(last) {
+			last = at
+		}
+	}
+	return last.UTC()
+}
+
+// supersedes reports whether a later version was current by the given time.
+func (t timeline) supersedes(version int64, by time.Time) bool {
+	for later, since := range t.currentSince {
+		if later > version && !since.After(by) {
+			return true
+		}
+	}
+	return false
+}
+
+// retracted reports whether v was stopped before its start, or replaced without a roll, as when a SKU list is corrected.
+// A version that was on sale needs a successor of the same SKU before its end. Otherwise it was a sale of its own.
+func (s *skuReading) retracted(v *version) bool {
+	b := v.buckets[0]
+	if b.Moved {
+		return false
+	}
+	stopped := s.sellsUntil(v)
+	if !stopped.After(b.StartsAt) || s.timeline.supersedes(v.Version, b.StartsAt) {
+		return true
+	}
+	createdTooLate := !b.Imported && !b.CreatedAt.Before(b.EndsAt)
+	next := slices.IndexFunc(s.versions, func(later *version) bool { return later.Version > v.Version })
+	if createdTooLate {
+		return next >= 0 || s.timeline.supersedes(v.Version, b.RetentionUntil)
+	}
+	return next >= 0 && stopped.Before(b.EndsAt) && s.versions[next].buckets[0].CreatedAt.Before(b.EndsAt)
+}
+
+// dropIfRetracted takes the units and stock adjustments of a retracted version out of the report, unless one of its units
+// is sold, held or unexplained.
+func (s *skuReading) dropIfRetracted(sku *SKU, v *version, c *counted) {
+	u := &c.Units
+	untouched := c.orders() == 0 && u.SoldWithoutOrder == 0 && (u.Left == v.units() || u.Left == Unknown)
+	if !untouched || !s.retracted(v) {
+		return
+	}
+	u.Left = sum(u.Left, -v.units())
+	u.Offered, u.Added, u.Withdrawn = 0, 0, 0
+	sku.Adjustments = slices.DeleteFunc(sku.Adjustments, func(adjustment Adjustment) bool { return adjustment.Version == v.Version })
+}

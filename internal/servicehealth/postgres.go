@@ -1,0 +1,109 @@
+package servicehealth
+
+import (
+	"crypto/x509"
+	"time"
+
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Postgres is what PostgreSQL reported. Each part has its own error, so one failure does not hide the rest.
+type Postgres struct {
+	// Err says why it could not be asked at all. Nothing else is known then.
+	Err error
+
+	Version     string
+	Settings    reconcile.PostgresServer
+	SettingsErr error
+	// Clock is the server's time minus that of this process, ± ClockError.
+	Clock      time.Duration
+	ClockError time.Duration
+	ClockErr   error
+	// DiskErr is the server's refusal to write a page, if its disk is full.
+	DiskErr error
+	// Certificates are those by which the server was verified.
+	Certificates []*x509.Certificate
+	// SchemaErr says why this build cannot work with the schema.
+	SchemaErr error
+	// FenceProblems block releases.
+	FenceProblems []string
+	FenceErr      error
+	// FenceWarnings do not block releases.
+	FenceWarnings    []string
+	FenceWarningsErr error
+	// Scans are the tables that the evidence queries scan because an index is missing.
+	Scans          []TableScan
+	ScansErr       error
+	Unreserved     []UnreservedOrders
+	UnreservedErr  error
+	Adjustments    []ShopTotal
+	AdjustmentsErr error
+	// BackupWarnings name the logins that can dump the shop's tables and not ours.
+	BackupWarnings []string
+	BackupErr      error
+	// LackedPermissions are those that the daemon and the commands need, and this login lacks.
+	LackedPermissions []string
+	PermissionsErr    error
+	// TransactionPooler means that a lease cannot be held over this URL.
+	TransactionPooler bool
+	// Locks block reads or writes of the tables that the daemon uses.
+	Locks    []TableLock
+	LocksErr error
+	// Brokers are those that were ever seen and not forgotten, by topic.
+	Brokers    map[string][]string
+	BrokersErr error
+}
+
+// TableLock is a lock that one session holds or awaits on one or more tables.
+type TableLock struct {
+	Tables   []string
+	Mode     string // as in pg_locks
+	Session  string
+	WaitsFor []string // the sessions in its way; empty if the lock is granted
+}
+
+// BlocksReads reports whether even a SELECT waits for the lock.
+func (l TableLock) BlocksReads() bool { return l.Mode == "AccessExclusiveLock" }
+
+// UnreservedOrders counts a table's orders of live activities that have no reservation id.
+type UnreservedOrders struct {
+	Table   string
+	Count   int64
+	More    bool   // there may be more than Count
+	Problem string // why they cannot be told from others, or empty
+}
+
+// TableScan is a sequential scan in a query's plan.
+type TableScan struct {
+	Query string // what it is for
+	Table string
+}
+
+// Authority reports whether this PostgreSQL is writable and is the one that decides.
+type Authority struct {
+	// Err says why PostgreSQL could not be asked. Nothing else is known then.
+	Err error
+
+	ReadOnly   bool
+	WALRefusal string // the server's answer to its WAL functions, if it refuses them
+
+	Objection, Remedy string // why the server may not decide, if so
+	Unfenced          bool   // released reservations have to be fenced again
+	AuthorityErr      error
+}
+
+// AdjustedVersion is a version whose stock was changed, and that is not closed yet.
+type AdjustedVersion struct {
+	reservation.VersionID
+	Added, Withdrawn int64
+	Total            int64 // including both
+	Unfinished       int64 // rows of the journal
+}
+
+// ShopTotal sets a supplied version beside the shop's stock table.
+type ShopTotal struct {
+	AdjustedVersion
+	Visible bool  // seckill.stock_evidence shows the version
+	InShop  int64 // its total there
+}

@@ -1,0 +1,193 @@
+package stockcount
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Offer is one reading of what Redis offers of a version, and of what the shop's row has free.
+//
+// Available units change with every buyer, and cannot be read at the instant of the shop's row. So the offer is worked
+// out from what stands still: the version's units, less those of the orders in the snapshot of that row, less those
+// that nobody can buy. Undecided reservations and held buckets count as offered.
+type Offer struct {
+	Units       int64 // the allocation, with all stock adjustments
+	Corrections Corrections
+	Kept        *int64 // the units that have not moved to a later version; nil unless it was rolled
+
+	HasRow, LacksRow bool  // in seckill.stock_evidence; both are false without that view
+	Total, Sold      int64 // of the row
+	Active           int64 // orders, with those of unknown status
+	Unknown          int64 // orders whose status the view does not map
+	Unplaced         int64 // orders that may be of this version
+
+	Idle    int64 // units that are unsold in closed buckets, or reserved for nobody
+	Holding int64 // units that cancelled orders keep in the other buckets
+	Moved   int64 // units of orders that staff have moved away, less the orders that they have moved here
+	// Unsteady means that a closed bucket changed while it was read, so that Idle may be too high.
+	Unsteady bool
+
+	Buckets map[int64]BucketCount
+	Unread  error                         // why a bucket could not be counted; the sums above are then incomplete
+	Records map[string]reservation.Record // those that were asked for, from the same snapshot
+}
+
+// BucketCount is one bucket's part in an [Offer].
+type BucketCount struct {
+	Unread                 error
+	Lacking, LackingAtMost int64 // units that its orders and reservations hold beyond those that it has reserved
+	Coming                 int64 // reserved units that may come free
+	Unheld                 int64 // the units that the journal gives it, less those that its orders hold
+}
+
+// Difference is the shop's counter minus its active orders.
+func (o Offer) Difference() int64 { return o.Sold - o.Active }
+
+// Grant is what operators have given the version: its units, with those that were taken out to follow the shop.
+func (o Offer) Grant() int64 { return o.Units + o.Corrections.Withheld + o.Corrections.Followed }
+
+// Excess is how many more units are sold than the shop's row, or a roll, has left to the version. The counter includes
+// archived orders, so those free no unit.
+func (o Offer) Excess() (units int64) {
+	sold := max(o.Sold, o.Active)
+	if o.HasRow {
+		units = sold - o.Total
+	}
+	if o.Kept != nil {
+		units = max(units, sold-*o.Kept)
+	}
+	return max(units, 0)
+}
+
+// ErrNoOffer means that a version cannot be set against the shop's row.
+var ErrNoOffer = errors.New("the version cannot be compared with the shop's stock")
+
+// Check returns an [ErrNoOffer] unless the reading is complete enough to change the stock by it.
+func (o Offer) Check() error {
+	switch {
+	case o.Unknown > 0:
+		return fmt.Errorf("%w: %d orders have a status that seckill.order_evidence does not map: add it to the view", ErrNoOffer, o.Unknown)
+	case o.Unread != nil:
+		return fmt.Errorf("%w: %w", ErrNoOffer, o.Unread)
+	case !o.HasRow:
+		return fmt.Errorf("%w: seckill.stock_evidence does not show it", ErrNoOffer)
+	case o.Unplaced > 0:
+		return fmt.Errorf("%w: %d orders name no version: run `reconciler reconcile`", ErrNoOffer, o.Unplaced)
+	default:
+		return nil
+	}
+}
+
+// Offer returns the offer of a version that has so many units. books may be empty if it has no transfers.
+func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
+	sold, hasRow := k.Sold[v.Number]
+	o := Offer{
+		Units: units, Corrections: v.Booked, Kept: v.Kept, HasRow: hasRow, LacksRow: !hasRow && k.StockView,
+		Total: sold.Counter.Total, Sold: sold.Counter.Sold, Buckets: map[int64]BucketCount{}, Records: k.Records,
+	}
+	if int64(len(v.Buckets)) != v.Count {
+		o.Unread = fmt.Errorf("%d of its %d buckets are registered", len(v.Buckets), v.Count)
+	}
+	var active int64
+	for _, b := range v.Buckets {
+		scope := k.SKU.Scope(v, b)
+		orders := k.Orders[scope]
+		active, o.Unknown = active+orders.Active, o.Unknown+orders.Unknown
+		o.Buckets[b.ID] = addBucket(&o, scope, k.ByName[scope], orders, books)
+		o.Unread = cmp.Or(o.Unread, o.Buckets[b.ID].Unread)
+	}
+	o.Active = max(active, sold.Orders.Active) + o.Unknown // the latter has those of unregistered buckets too
+	return o
+}
+
+// addBucket adds the units of a bucket that nobody can buy. orders are those in the snapshot of the shop's row.
+func addBucket(o *Offer, scope reservation.Scope, s *ScopeReading, orders OrderCount, books transfer.Books) BucketCount {
+	if err := whyUncounted(scope, s, books); err != nil {
+		return BucketCount{Unread: err}
+	}
+	arrived, due := unitsOf(s.Bucket, books)
+	active := orders.Active + orders.Unknown
+	if s.Abandoned { // it offers nothing, and what it lacks is not taken from the others
+		o.Idle += due - active
+		return BucketCount{}
+	}
+	// The bucket may have been counted before that snapshot. Orders that were cancelled since still hold their units.
+	holding := max(s.Holding-s.Unknown+orders.Cancelled-s.Cancelled, 0)
+	undecided := max(s.Stock.Expiry-s.Met, 0)
+	o.Moved, o.Unplaced = o.Moved+s.Accepted, max(o.Unplaced, s.Unplaced.Orders)
+	if s.Closed() {
+		o.Idle += max(due-active-s.Accepted-undecided, 0)
+		o.Unsteady = o.Unsteady || s.Moved
+	} else {
+		o.Idle, o.Holding = o.Idle+max(s.Deviation(), 0), o.Holding+holding
+	}
+	return BucketCount{
+		Lacking: max(-s.Hi, 0), LackingAtMost: max(-s.Lo, 0), Coming: undecided + holding, Unheld: arrived - active - holding - max(s.Accepted, 0),
+	}
+}
+
+func whyUncounted(scope reservation.Scope, s *ScopeReading, books transfer.Books) error {
+	switch {
+	case s != nil && s.Failed() && s.Failures[0].Source == SourceRedis:
+		return FromRedis(fmt.Errorf("cannot count %s in Redis: %s", scope, s.Failures[0].Reason))
+	case s != nil && s.Failed():
+		return fmt.Errorf("cannot count %s in PostgreSQL: %s", scope, s.Failures[0].Reason)
+	case s == nil || !s.Counted && !s.Abandoned:
+		return fmt.Errorf("%s was not counted", scope)
+	case s.Closed() && len(books.Version.Transfers) > 0 && books.Check() != nil:
+		return FromRedis(books.Check())
+	default:
+		return nil
+	}
+}
+
+// unitsOf returns a bucket's units by registry and journal, because its own stock may be damaged: those that have
+// arrived, and those that it has once its stock adjustments are carried out.
+func unitsOf(b Bucket, books transfer.Books) (arrived, due int64) {
+	if len(books.Version.Transfers) == 0 {
+		return b.Initial + b.Supplied, b.Initial + b.Supplied
+	}
+	arrived = books.Expected(b.ID)
+	due = arrived
+	for _, p := range books.Pairs() {
+		if p.Transfer.IsSupply() && p.Transfer.Scope().Bucket == b.ID {
+			due += p.InTransit()
+		}
+	}
+	return arrived, due
+}
+
+// Offer counts one version. books may be empty if it has one bucket. The claims and orders of the given reservations
+// are read in the snapshot of the shop's row.
+func (c *Counter) Offer(ctx context.Context, id reservation.VersionID, books transfer.Books, records []string) (Offer, error) {
+	skus, err := c.Registry.SKUs(ctx, id.ActivityID, id.SKUID)
+	if err != nil {
+		return Offer{}, err
+	}
+	for _, sku := range skus {
+		if at := slices.IndexFunc(sku.Versions, func(v Version) bool { return v.Number == id.Version }); at >= 0 {
+			k := NewReading(sku)
+			k.wanted = records
+			return c.offerOf(ctx, k, sku.Versions[at], books), nil
+		}
+	}
+	return Offer{}, fmt.Errorf("%w: %s is not registered, or its retention is over: see `reconciler scope list`", ErrNoOffer, id)
+}
+
+func (c *Counter) offerOf(ctx context.Context, k *SKUReading, v Version, books transfer.Books) Offer {
+	units := v.Allocated
+	for _, b := range v.Buckets {
+		k.Add(&ScopeReading{Scope: k.SKU.Scope(v, b), Version: v, Bucket: b, Abandoned: books.Buckets[b.ID].State == transfer.StateGivenUp})
+		units += b.Supplied
+	}
+	if c.Sold = true; c.ReadAuthority(ctx, k) {
+		c.Count(ctx, Ask{SKU: k, Scopes: slices.DeleteFunc(slices.Clone(k.Scopes), func(s *ScopeReading) bool { return s.Abandoned })})
+	}
+	return k.Offer(v, units, books)
+}

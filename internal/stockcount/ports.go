@@ -1,0 +1,344 @@
+package stockcount
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Registry lists what was ever allocated and registered.
+type Registry interface {
+	// SKUs lists the registered SKUs, with the versions and buckets of each, in the
+	// order of their names. Empty arguments select all. Past sales may be left out,
+	// unless both arguments are given.
+	SKUs(ctx context.Context, activityID, skuID string) ([]SKU, error)
+}
+
+// SKU is a SKU of an activity as the registry has it.
+type SKU struct {
+	ActivityID string
+	SKUID      string
+	Versions   []Version // by number
+	Newest     int64     // of the versions of all SKUs of the activity
+	// Since, if not 0, is the first of Versions, and past its retention. Older versions and their orders are left
+	// out. It stands for them too, so it has no StartsAt.
+	Since int64
+	// Accepted are the differences that operators have accepted in its scopes, and the edits that moved an order to it.
+	Accepted []Acceptance
+}
+
+// Version is one activity version of a SKU.
+type Version struct {
+	Number    int64
+	Allocated int64 // units over all buckets
+	Count     int64 // buckets that the version has; some may not be registered
+	StartsAt  time.Time
+	EndsAt    time.Time // zero: not known
+	Buckets   []Bucket
+
+	Booked    Corrections
+	Successor int64  // the version that a roll has begun after it; 0: none
+	Kept      *int64 // the units that the roll left with it; nil until the successor has the others
+}
+
+// Corrections is what registry and journal hold about a version's differences to the shop.
+type Corrections struct {
+	Difference int64 // the shop's counter minus the active orders
+	Withheld   int64 // units that supplies of this kind have taken out of Redis, less those put back
+	Offset     int64 // what the shop's total should have beyond Redis's units and the withheld ones
+	Revision   int64 // counts the stock corrections
+	Followed   int64 // units that were taken out to follow the shop's total, and are not offered again yet
+}
+
+// Bucket is a registered bucket.
+type Bucket = reservation.Bucket
+
+// Scope names one of the SKU's buckets.
+func (k SKU) Scope(v Version, b Bucket) reservation.Scope {
+	return reservation.Scope{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: v.Number, Bucket: b.ID}
+}
+
+// Stocks is the Redis side of the quick checks. Each reply has its own error.
+type Stocks interface {
+	// Stocks reads the numbers of each scope at one instant of its own.
+	Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply
+	// MissingFields names what each scope lacks of meta and stock: a key
+	// ("stock"), or a field of one ("meta.state").
+	MissingFields(ctx context.Context, scopes []reservation.Scope) []FieldsReply
+	// ExpiryPages reads one page of reservation_expiry for each request. A full scan returns every member that
+	// was there throughout at least once. Members may repeat.
+	ExpiryPages(ctx context.Context, requests []PageRequest) []PageReply
+	// Unregistered finds the versions of each SKU that Redis holds and that are
+	// not among its registered ones, older ones too, up to the one that is on sale.
+	Unregistered(ctx context.Context, skus []SKU) []UnregisteredReply
+	// Held says which reservations have a hash, and which still hold a unit as
+	// far as Redis knows.
+	Held(ctx context.Context, refs []Ref) []HeldReply
+}
+
+// Stock is a scope's numbers at one instant. A missing number is Missing.
+type Stock struct {
+	Initial       int64
+	Available     int64
+	Reserved      int64
+	ReleasedTotal int64 // 0 while the field does not exist: nothing was released
+	SendPending   int64 // members of send_pending
+	Expiry        int64 // members of reservation_expiry
+	ReturnedTotal int64 // units that cancelled orders gave back
+}
+
+// Missing stands for a number that is not there.
+const Missing int64 = -1 << 62
+
+// StockReply is a scope's stock, or why it could not be read.
+type StockReply struct {
+	Stock
+	// Malformed describes a key of the wrong type or a field that is not a number. Stock is invalid then.
+	Malformed string
+	Err       error
+
+	State       string // of meta; "" when it is not there
+	RetentionMS int64  // of meta; 0 when it is not there
+	NowMS       int64  // the time of the scope's node; 0 when it was not read
+}
+
+// FieldsReply names what is missing.
+type FieldsReply struct {
+	Missing []string
+	Err     error
+}
+
+// UnregisteredReply names bucket 0 of each version that is not registered. With
+// an error there may be more.
+type UnregisteredReply struct {
+	Scopes []reservation.Scope
+	Err    error
+}
+
+// PageRequest asks for a page of a scope's reservation_expiry.
+type PageRequest struct {
+	Scope  reservation.Scope
+	Cursor Cursor
+	Limit  int // about so many members
+}
+
+// PageReply is a page of an index, and the cursor of the next one.
+type PageReply struct {
+	IDs    []string
+	Cursor Cursor
+	Err    error
+}
+
+// Ref names a reservation.
+type Ref = reservation.Ref
+
+// HeldReply says what a reservation's hash shows.
+type HeldReply struct {
+	There bool // it exists
+	Held  bool // it exists and is not RELEASED
+	Err   error
+}
+
+// Orders is the PostgreSQL side.
+type Orders interface {
+	// Freeze prepares a snapshot of the orders, which Fix takes. The caller closes it.
+	Freeze(ctx context.Context) (Frozen, error)
+}
+
+// Frozen is a snapshot of the orders. It is not safe for concurrent use. Several rows of one reservation count
+// once, as active if any of them is.
+type Frozen interface {
+	// Fix chooses the instant, and reads nothing else.
+	Fix(ctx context.Context) error
+	// Count groups a SKU's orders by version and bucket, -1 for none. In all methods the claim's version stands
+	// in for a missing one. A non-nil versions limits the count to these and to orders without a version.
+	Count(ctx context.Context, activityID, skuID string, versions []int64) ([]OrderCount, error)
+	// Match finds the orders of reservations, of whatever scope.
+	Match(ctx context.Context, reservationIDs []string) ([]Order, error)
+	// Walk gives pages of a SKU's orders that are not active and, if asked, of
+	// those that name no bucket or no version too.
+	Walk(ctx context.Context, w OrderWalk, page func([]Order) error) error
+	// Sold reads the counters of the SKU's sold units; applies is false without stock_evidence.
+	Sold(ctx context.Context, activityID, skuID string) (counters []SoldCounter, applies bool, err error)
+	// Close ends the view.
+	Close()
+}
+
+// Together is an optional part of [Frozen]. Each method answers for many SKUs in one round trip.
+type Together interface {
+	// CountEach is Count for the SKU and the versions of each walk.
+	CountEach(ctx context.Context, of []OrderWalk) ([][]OrderCount, error)
+	// ListEach returns all that Walk would give, for walks that are known to be short.
+	ListEach(ctx context.Context, walks []OrderWalk) ([][]Order, error)
+	// SoldEach is Sold for the SKU of each walk. Without stock_evidence none has counters.
+	SoldEach(ctx context.Context, of []OrderWalk) ([][]SoldCounter, error)
+}
+
+// OrderWalk says which orders [Frozen].Walk gives.
+type OrderWalk struct {
+	ActivityID string
+	SKUID      string
+	Versions   []int64 // as for Count
+	Since      int64   // orders that name an older version may be left out
+	Bucketless bool
+	// Versionless adds the orders that name no version, and whose claims do not.
+	Versionless bool
+	Limit       int // orders in one page
+	// CreatedSince, if set, lets older orders that name no version be left out.
+	CreatedSince time.Time
+}
+
+// OrderCount counts the orders that name a version and a bucket.
+type OrderCount struct {
+	Version   int64 // -1: none
+	Bucket    int64 // -1: none
+	Active    int64
+	Cancelled int64
+	Unknown   int64 // of a status that the view does not map
+}
+
+// OrderStatus is what an order's status means.
+type OrderStatus int
+
+// The statuses of an order. An unknown one is held and reported, never guessed.
+const (
+	OrderUnknown OrderStatus = iota
+	OrderActive
+	OrderCancelled
+)
+
+// Order is an order as far as counting it needs.
+type Order struct {
+	ReservationID string
+	RequestID     string
+	ActivityID    string
+	SKUID         string
+	Version       int64 // -1: none
+	Bucket        int64 // -1: none, by the hash rule
+	UserID        string
+	Status        OrderStatus
+	ClaimedAt     time.Time // zero: not known
+}
+
+// Authority knows whether this PostgreSQL is the one that decides (docs/operate/postgres.md). The orders of another
+// server prove nothing, even if the numbers agree.
+type Authority interface {
+	// Decides fails if PostgreSQL is another one, may not show all orders, or cannot be
+	// asked. unknown has an entry for each scope: why Redis could not say, or nil.
+	Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error)
+}
+
+// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction
+// that creates an order.
+type SoldCounter struct {
+	Version int64
+	Total   int64
+	Sold    int64
+}
+
+// Members reads what a reservation has in Redis besides its hash.
+type Members interface {
+	MemberStates(ctx context.Context, queries []MemberQuery) []MemberState
+}
+
+// MemberQuery names a reservation. UserID and RequestID locate its marker and request result if the hash is
+// gone.
+type MemberQuery struct {
+	Ref
+	UserID    string
+	RequestID string
+}
+
+// MemberState is what Redis holds of a reservation.
+type MemberState struct {
+	reservation.Member
+	Keys     reservation.Keyspace // under which it was read
+	NoExpiry bool                 // the hash exists and never expires
+	Marker   string               // its user key; "" for none
+	// MarkerNoExpiry: the marker exists and never expires.
+	MarkerNoExpiry bool
+	Request        string // the result of its request; "" for none
+	Err            error
+}
+
+// Cursor is a position in the scan of one key. The zero value is the start.
+//
+// A Redis cursor is valid only in the process that made it. After a failover, restart or slot move it silently
+// skips members. So a Cursor also names that process.
+type Cursor struct {
+	Server   string // the process that gave it, by its run_id
+	Position uint64 // what that process calls its cursor
+	Anew     int    // how often the walk had to begin again
+	End      bool   // there is no further page
+}
+
+// maxAnew bounds how often one walk begins again.
+const maxAnew = 5
+
+// ServersChangeError means that a key changed servers too often to be scanned completely.
+type ServersChangeError struct{ Last, Now string }
+
+func (e *ServersChangeError) Error() string {
+	return fmt.Sprintf("the server changed %d times while it was read, last from process %s to %s: it was not read as a whole", maxAnew+1, e.Last, e.Now)
+}
+
+// Next returns the cursor after a page from server. If the server has changed, the page is not usable and the
+// scan starts again, so members may repeat. Too many restarts give a *[ServersChangeError].
+func (c Cursor) Next(server string, position uint64) (next Cursor, usable bool, err error) {
+	if c.Position != 0 && c.Server != server {
+		if c.Anew == maxAnew {
+			return c, false, &ServersChangeError{Last: c.Server, Now: server}
+		}
+		return Cursor{Anew: c.Anew + 1}, false, nil
+	}
+	return Cursor{Server: server, Position: position, Anew: c.Anew, End: position == 0}, true, nil
+}
+
+func together(orders Frozen) Together {
+	if all, ok := orders.(Together); ok {
+		return all
+	}
+	return oneByOne{orders}
+}
+
+// oneByOne is [Together] for a snapshot that knows only single SKUs.
+type oneByOne struct{ Frozen }
+
+// CountEach is part of [Together].
+func (f oneByOne) CountEach(ctx context.Context, of []OrderWalk) ([][]OrderCount, error) {
+	return each(of, func(w OrderWalk) ([]OrderCount, error) { return f.Count(ctx, w.ActivityID, w.SKUID, w.Versions) })
+}
+
+// ListEach is part of [Together].
+func (f oneByOne) ListEach(ctx context.Context, walks []OrderWalk) ([][]Order, error) {
+	return each(walks, func(w OrderWalk) (orders []Order, err error) {
+		err = f.Walk(ctx, w, func(page []Order) error {
+			orders = append(orders, page...)
+			return nil
+		})
+		return orders, err
+	})
+}
+
+// SoldEach is part of [Together].
+func (f oneByOne) SoldEach(ctx context.Context, of []OrderWalk) ([][]SoldCounter, error) {
+	return each(of, func(w OrderWalk) ([]SoldCounter, error) {
+		counters, applies, err := f.Sold(ctx, w.ActivityID, w.SKUID)
+		if !applies {
+			return nil, err
+		}
+		return counters, err
+	})
+}
+
+func each[T any](walks []OrderWalk, read func(OrderWalk) ([]T, error)) (all [][]T, err error) {
+	all = make([][]T, len(walks))
+	for i, w := range walks {
+		if all[i], err = read(w); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}

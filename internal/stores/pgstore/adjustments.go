@@ -1,0 +1,238 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+var _ transfer.SupplyJournal = (*Store)(nil)
+
+// ErrTotalNotRaised refuses to add units that an adopter's stock table may not have yet.
+var ErrTotalNotRaised = fmt.Errorf("%w: raise the total in your stock table first, or buyers would be queued and then refused", transfer.ErrSupplyRefused)
+
+// ofVersion selects the rows of the version in $1 to $3.
+const ofVersion = `activity_id = $1 AND sku_id = $2 AND activity_version = $3`
+
+func versionArgs(v reservation.VersionID, more ...any) []any {
+	return append([]any{v.ActivityID, v.SKUID, v.Version}, more...)
+}
+
+// lockVersion makes the stock adjustments and the roll of a version wait for each other.
+func lockVersion(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
+	_, err := tx.Exec(ctx, `SELECT FROM seckill.scope_allocation WHERE `+ofVersion+` FOR NO KEY UPDATE`, versionArgs(v)...)
+	return err
+}
+
+// CheckAdjustment makes the checks of [Store.BeginAdjustment], and changes nothing.
+func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest, totalRaised bool) error {
+	_, err := checkAdjustment(ctx, s.pool, r, totalRaised)
+	return failed("check the stock adjustment", err)
+}
+
+func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (ShopStock, error) {
+	var successor int64
+	var repeated, unopened bool
+	err := db.QueryRow(ctx, `
+		SELECT coalesce(successor, 0), EXISTS (SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND request_id = $4),
+		       current_since IS NULL AND EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated, &unopened)
+	if err != nil {
+		return ShopStock{}, err
+	}
+	stock, err := readShopStock(ctx, db, r.Key)
+	switch {
+	case err != nil:
+	case successor != 0:
+		err = fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
+	case unopened: // resumed by hand; the shop may have no total for it yet
+		err = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
+	case repeated:
+		err = fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
+	case r.Units > 0:
+		err = checkAddition(ctx, db, r, stock, totalRaised)
+	}
+	return stock, err
+}
+
+// checkAddition makes sure that the shop has the units, or will get them.
+func checkAddition(ctx context.Context, db querier, r transfer.SupplyRequest, stock ShopStock, totalRaised bool) (err error) {
+	if r.From != nil {
+		if err := checkLeftover(ctx, db, r); err != nil || stock.Reference {
+			return err
+		}
+	}
+	switch {
+	case stock.Reference:
+		err = mayRaiseReferenceStock(ctx, db)
+	case stock.Visible && stock.Total < stock.Registered+r.Units:
+		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.Total, stock.Registered+r.Units)
+	case !stock.Visible && !totalRaised:
+		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
+	}
+	return err
+}
+
+// BeginAdjustment puts the rows of a stock adjustment into the journal. For an addition, the same
+// transaction raises the total in shop.stock, which needs seckill_operator. An adopter's total
+// must have been raised before; where no view shows it, totalRaised says so.
+func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, totalRaised bool) error {
+	return s.change(ctx, "adjust the stock", func(tx pgx.Tx) error {
+		if err := markAdjusted(ctx, tx, r.Key); err != nil {
+			return err
+		}
+		stock, err := checkAdjustment(ctx, tx, r, totalRaised)
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			if err := beginRow(ctx, tx, row, r.From); err != nil {
+				return err
+			}
+		}
+		if r.From != nil {
+			return carry(ctx, tx, r, stock.Reference)
+		}
+		if !stock.Reference || r.Units < 0 {
+			return nil
+		}
+		return raiseReferenceStock(ctx, tx, r.Key, r.Units) // last, because orders wait for this row
+	})
+}
+
+// markAdjusted locks the version. The 0 keeps an older daemon from recounting it.
+func markAdjusted(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
+	_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET allocated = coalesce(allocated, total), total = 0 WHERE `+ofVersion, versionArgs(v)...)
+	return err
+}
+
+func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer, fromVersion *int64) error {
+	booked := transfer.Supplied([]transfer.Transfer{t})
+	tag, err := tx.Exec(ctx, `UPDATE seckill.scope SET added = added + $5, withdrawn = withdrawn + $6
+		WHERE `+ofVersion+` AND bucket_id = $4 AND state IN ('ACTIVE', 'PAUSED') AND held_at IS NULL`, versionArgs(t.Key, t.Scope().Bucket, max(booked, 0), max(-booked, 0))...)
+	if err != nil {
+		return err
+	}
+	if tag.RowsAffected() == 0 {
+		return fmt.Errorf("%w: bucket %d has just been closed or held", transfer.ErrSupplyRefused, t.Scope().Bucket)
+	}
+	if err := insertAdjustment(ctx, tx, t); err != nil {
+		return err
+	}
+	detail := map[string]any{"units": t.Units(), "request_id": t.RequestID}
+	if t.Kind != "" {
+		detail["kind"] = t.Kind
+	}
+	if fromVersion != nil {
+		detail["from_version"] = *fromVersion
+	}
+	return addAudit(ctx, tx, AuditEntry{Actor: t.CreatedBy, Action: "supply_begun", Scope: t.Scope().Tag(), Subject: t.ID, Reason: t.Reason, Detail: detail})
+}
+
+func insertAdjustment(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
+	_, err := tx.Exec(ctx, `
+		INSERT INTO seckill.stock_supply (activity_id, sku_id, activity_version, bucket_id, supply_id, amount, booked, state,
+		                                  request_id, refund_of, reason, created_by, kind)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, nullif($10, ''), $11, $12, coalesce(nullif($13, ''), 'supply'))`,
+		versionArgs(t.Key, t.Scope().Bucket, t.ID, t.Units(), t.Booked, t.State, t.RequestID, t.RefundOf, storable(t.Reason), storable(t.CreatedBy), string(t.Kind))...)
+	return err
+}
+
+// BookWithdrawal is part of [transfer.SupplyJournal].
+func (s *Store) BookWithdrawal(ctx context.Context, w transfer.Transfer, out int64) error {
+	return s.change(ctx, "book the withdrawal", func(tx pgx.Tx) error {
+		if err := lockVersion(ctx, tx, w.Key); err != nil {
+			return err
+		}
+		err := tx.QueryRow(ctx, `SELECT booked, state FROM seckill.stock_supply WHERE supply_id = $1 FOR UPDATE`, w.ID).Scan(&w.Booked, &w.State)
+		if err != nil || out <= w.Booked {
+			return err
+		}
+		var withdrawn int64
+		if w.State != transfer.Cancelled {
+			w.State = transfer.Done
+			if withdrawn, err = lowerTotal(ctx, tx, w, out-w.Booked); err != nil {
+				return err
+			}
+		}
+		if _, err := tx.Exec(ctx, `
+			WITH bucket AS (UPDATE seckill.scope SET withdrawn = withdrawn + $5 WHERE `+ofVersion+` AND bucket_id = $4)
+			UPDATE seckill.stock_supply SET booked = $7, state = $8, updated_at = clock_timestamp() WHERE supply_id = $6`,
+			versionArgs(w.Key, w.Donor, withdrawn, w.ID, out, w.State)...); err != nil {
+			return err
+		}
+		refund := out - w.Booked - withdrawn
+		if refund > 0 {
+			if err := insertAdjustment(ctx, tx, refundOf(w, refund)); err != nil {
+				return err
+			}
+		}
+		return addAudit(ctx, tx, AuditEntry{
+			Actor: w.CreatedBy, Action: "withdrawal_booked", Scope: w.Scope().Tag(), Subject: w.ID, Reason: w.Reason,
+			Detail: map[string]any{"withdrawn": withdrawn, "put_back": refund},
+		})
+	})
+}
+
+// lowerTotal returns how many of the units are unsold in PostgreSQL, and takes those out of
+// shop.stock. An adopter lowers the total afterwards.
+func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64) (lowered int64, err error) {
+	stock, err := readShopStock(ctx, tx, w.Key)
+	switch {
+	case err != nil:
+		return 0, err
+	case stock.Reference:
+		var gone int64 // somebody else has taken them out of the total already
+		if stock.Visible {
+			gone = min(max(stock.Registered-stock.Total, 0), units)
+		}
+		if gone < units {
+			err = tx.QueryRow(ctx, `SELECT seckill.lower_reference_stock($1, $2)`, w.ID, units-gone).Scan(&lowered)
+		}
+		return gone + lowered, err
+	case !stock.Visible:
+		err = tx.QueryRow(ctx, `SELECT count(DISTINCT reservation_id) FROM seckill.order_evidence AS o
+			WHERE activity_id = $1 AND sku_id = $2 AND active IS NOT FALSE AND `+orderVersion+` = $3`, versionArgs(w.Key)...).Scan(&stock.Sold)
+	}
+	return min(units, max(stock.Registered-stock.Sold, 0)), err
+}
+
+func refundOf(w transfer.Transfer, units int64) transfer.Transfer {
+	reason := "put back: the shop had sold these units"
+	if w.State == transfer.Cancelled {
+		reason = "put back: the withdrawal was cancelled"
+	}
+	return transfer.Transfer{
+		ID: transfer.NewID(), Key: w.Key, Donor: transfer.Shop, Receiver: w.Donor, Amount: units, Booked: units, State: transfer.Out,
+		RequestID: w.RequestID, RefundOf: w.ID, Reason: reason, CreatedBy: w.CreatedBy,
+	}
+}
+
+// ErrAdjustmentOpen stops a roll. Units that have left Redis and are not booked yet would be on
+// sale again in the new version.
+var ErrAdjustmentOpen = errors.New("a stock adjustment of the old version is not finished")
+
+// AdjustedUnits sums up all stock adjustments that were ever booked.
+func (s *Store) AdjustedUnits(ctx context.Context) (added, withdrawn float64, err error) {
+	err = s.pool.QueryRow(ctx, `SELECT coalesce(sum(added), 0)::float8, coalesce(sum(withdrawn), 0)::float8 FROM seckill.scope
+		WHERE added > 0 OR withdrawn > 0`).Scan(&added, &withdrawn)
+	return added, withdrawn, failed("sum the stock adjustments", err)
+}
+
+// AdjustedVersions lists the live versions that have stock adjustments and are not closed.
+func (s *Store) AdjustedVersions(ctx context.Context) ([]servicehealth.AdjustedVersion, error) {
+	return collect(ctx, s, "list the versions with stock adjustments", pgx.RowToStructByPos[servicehealth.AdjustedVersion], `
+		SELECT s.activity_id, s.sku_id, s.activity_version, sum(added)::bigint, sum(withdrawn)::bigint, allocated + sum(added - withdrawn)::bigint,
+		       (SELECT count(*) FROM seckill.stock_supply AS t WHERE t.state IN ('PLANNED', 'OUT')
+		        AND (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version))
+		FROM `+scopesWithVersions+`
+		WHERE allocated IS NOT NULL AND retention_until > least(statement_timestamp(), $1)
+		GROUP BY 1, 2, 3, allocated HAVING bool_or(s.state <> 'CLOSED') ORDER BY 1, 2, 3`, time.Now())
+}

@@ -1,0 +1,162 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// StockCorrection brings Redis into line with the shop's row. It never changes that row.
+type StockCorrection struct {
+	transfer.SupplyRequest
+	Seen   stockcount.Offer // what it was decided on
+	Change stockcount.Change
+	Rows   []transfer.Transfer
+}
+
+// takenOut selects withheld and followed of [stockcount.Corrections] for the version a. Followed units are counted from the
+// highest that those rows ever reached, since an operator has granted all up to there.
+const takenOut = `
+	SELECT coalesce(-sum(amount) FILTER (WHERE kind = 'withheld'), 0)::bigint AS withheld,
+	       (greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0) - coalesce(sum(amount) FILTER (WHERE kind = 'followed'), 0))::bigint AS followed
+	FROM (SELECT kind, amount, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
+	      WHERE a.bookings > 0 AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)) AS journal`
+
+// columns returns scope_allocation's withheld and total_offset after the stock correction. With the version's units they add up
+// to what the shop's total should be, which rolls, stock adjustments and release 0.3.0 go by.
+func (b StockCorrection) columns() (withheld, offset int64) {
+	before, c := b.Seen.Corrections, b.Change
+	total := b.Seen.Units + before.Withheld + before.Offset
+	if c.Followed != 0 {
+		total = b.Seen.Total
+	}
+	total = min(total, b.Seen.Grant()+max(c.Followed-before.Followed, 0))
+	withheld = max(before.Withheld-c.Withheld, 0)
+	return withheld, total - (b.Seen.Units + c.Units()) - withheld
+}
+
+// ErrCorrectedMeanwhile means that a stock correction was decided on numbers that have changed since.
+var ErrCorrectedMeanwhile = fmt.Errorf("%w: somebody else has just changed the stock of this version: look again", transfer.ErrSupplyRefused)
+
+// CommitCorrection commits a stock correction with its rows and its audit entries. Of two that were decided on the same numbers, the
+// second is [ErrCorrectedMeanwhile].
+func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
+	return s.change(ctx, "book the difference to the shop's stock", func(tx pgx.Tx) error {
+		if err := markAdjusted(ctx, tx, b.Key); err != nil {
+			return err
+		}
+		if _, err := checkAdjustment(ctx, tx, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, true); err != nil {
+			return err
+		}
+		withheld, offset := b.columns()
+		tag, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET sold_difference = $4, withheld = $5, total_offset = $8, bookings = bookings + 1
+			WHERE `+ofVersion+` AND bookings = $6 AND allocated + (SELECT sum(added - withdrawn) FROM seckill.scope WHERE `+ofVersion+`) = $7::bigint`,
+			versionArgs(b.Key, b.Change.Difference, withheld, b.Seen.Corrections.Revision, b.Seen.Units, offset)...)
+		if err != nil {
+			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return ErrCorrectedMeanwhile
+		}
+		for _, row := range b.Rows {
+			if err := beginRow(ctx, tx, row, nil); err != nil {
+				return err
+			}
+		}
+		if b.Change.Difference == b.Seen.Corrections.Difference {
+			return nil
+		}
+		return addAudit(ctx, tx, AuditEntry{
+			Actor: b.Actor, Action: "difference_booked", Scope: b.Key.Scope(0).Tag(), Reason: b.Reason,
+			Detail: map[string]any{"before": b.Seen.Corrections.Difference, "after": b.Change.Difference, "sold": b.Seen.Sold, "active": b.Seen.Active, "units": b.Units},
+		})
+	})
+}
+
+// ShopCounter is a version's row in seckill.stock_evidence, and what is booked for it.
+type ShopCounter struct {
+	Total, Sold          int64
+	Difference, Revision int64 // those of [stockcount.Corrections]
+}
+
+// versionsInOrder is the versions v of [versionColumns], with their place in the list.
+const versionsInOrder = `unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, activity_version, place)`
+
+func versionColumns(versions []reservation.VersionID) []any {
+	activities, skus, numbers := make([]string, len(versions)), make([]string, len(versions)), make([]int64, len(versions))
+	for i, v := range versions {
+		activities[i], skus[i], numbers[i] = v.ActivityID, v.SKUID, v.Version
+	}
+	return []any{activities, skus, numbers}
+}
+
+// ShopCounters reads the counters of those versions that seckill.stock_evidence shows. It counts no orders.
+func (s *Store) ShopCounters(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
+	found, err := shopCounters(ctx, s.pool, versions)
+	return found, failed("read the counters of sold units in seckill.stock_evidence", err)
+}
+
+func shopCounters(ctx context.Context, db querier, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
+	var exists bool
+	if err := db.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&exists); err != nil || !exists {
+		return nil, err
+	}
+	rows, err := db.Query(ctx, `
+		SELECT v.place, e.total, e.sold, a.sold_difference, a.bookings
+		FROM `+versionsInOrder+` JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
+		CROSS JOIN LATERAL (SELECT sum(total)::bigint AS total, sum(sold)::bigint AS sold FROM seckill.stock_evidence AS e
+			WHERE e.activity_id = v.activity_id AND e.sku_id = v.sku_id AND e.activity_version = v.activity_version) AS e
+		WHERE e.sold IS NOT NULL AND e.total IS NOT NULL`, versionColumns(versions)...)
+	if err != nil {
+		return nil, err
+	}
+	found := map[reservation.VersionID]ShopCounter{}
+	var place int
+	var c ShopCounter
+	_, err = pgx.ForEachRow(rows, []any{&place, &c.Total, &c.Sold, &c.Difference, &c.Revision}, func() error {
+		found[versions[place-1]] = c
+		return nil
+	})
+	return found, err
+}
+
+// Differences returns the shop's counter minus the active orders for each version, from one snapshot. It leaves out
+// those that only a count can judge: versions with orders of an unknown status, or whose SKU has active ones that name none.
+func (s *Store) Differences(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]int64, error) {
+	snapshot, err := s.freeze(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Close()
+	walks := make([]stockcount.OrderWalk, len(versions))
+	for i, v := range versions {
+		walks[i] = stockcount.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}, Since: v.Version}
+	}
+	counts, err := snapshot.CountEach(ctx, walks)
+	if err != nil {
+		return nil, err
+	}
+	counters, err := snapshot.SoldEach(ctx, walks)
+	if err != nil {
+		return nil, err
+	}
+	differences := map[reservation.VersionID]int64{}
+	for i, v := range versions {
+		active, unknown := map[int64]int64{}, int64(0)
+		for _, n := range counts[i] {
+			active[n.Version] += n.Active
+			unknown += n.Unknown
+		}
+		for _, c := range counters[i] {
+			if c.Version == v.Version && active[-1]+unknown == 0 {
+				differences[v] = c.Sold - active[v.Version]
+			}
+		}
+	}
+	return differences, nil
+}

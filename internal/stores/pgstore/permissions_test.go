@@ -1,0 +1,39 @@
+package pgstore_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+)
+
+func TestLackedPermissions(t *testing.T) {
+	t.Parallel()
+	stack := stacktest.Shared(t)
+	url := stacktest.Database(t, stack)
+	lacked := func(role string) []string {
+		settings := config.Default().Postgres
+		settings.URL, settings.ConnectTimeout = stacktest.LoginURL(t, stack, url, role), stacktest.Patience
+		store, err := pgstore.Open(t.Context(), settings)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer store.Close()
+		permissions, err := store.LackedPermissions(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return permissions
+	}
+	for _, role := range []string{"seckill_daemon", "seckill_operator"} {
+		if permissions := lacked(role); len(permissions) > 0 {
+			t.Errorf("%s lacks %q", role, permissions)
+		}
+	}
+	permissions := lacked("pg_read_all_data")
+	if !slices.Contains(permissions, "INSERT on seckill.audit_log") || !slices.Contains(permissions, "EXECUTE on seckill.fence_reservations") {
+		t.Errorf("a reader lacks only %q", permissions)
+	}
+}

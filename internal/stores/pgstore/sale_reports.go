@@ -1,0 +1,378 @@
+package pgstore
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// SaleReports holds the stored sale reports of sales, and reads what a sale report is made from.
+type SaleReports struct{ database }
+
+// StoredSaleReport is what was stored of one version's sale report.
+type StoredSaleReport struct {
+	Version    int64
+	StoredAt   time.Time
+	SaleReport json.RawMessage
+}
+
+// ReleasedReservation is a reservation that ended without an order.
+type ReleasedReservation struct {
+	ActivityID    string     `json:"activity_id"`
+	SKUID         string     `json:"sku_id"`
+	Version       int64      `json:"activity_version"`
+	Bucket        int64      `json:"bucket_id"`
+	ReservationID string     `json:"reservation_id"`
+	UserID        string     `json:"user_id"` // empty: not known
+	Outcome       string     `json:"outcome"`
+	Reason        string     `json:"reason"`
+	ReservedAt    *time.Time `json:"reserved_at"`
+	DecidedAt     *time.Time `json:"decided_at"`
+	HasOrder      bool       `json:"has_order"` // the user has an active order of the SKU all the same
+}
+
+// Save replaces a version's sale report and its released reservations, all or nothing. decided says that no
+// reservation was waiting.
+func (s SaleReports) Save(ctx context.Context, v reservation.VersionID, report any, decided bool, released []ReleasedReservation) error {
+	return s.write(ctx, "store the account of "+v.String(), func(tx pgx.Tx) error {
+		encoded, err := encodeJSON(report)
+		if err != nil {
+			return err
+		}
+		// This row's lock makes a second daemon wait.
+		if _, err := tx.Exec(ctx, `
+			INSERT INTO seckill.version_account (activity_id, sku_id, activity_version, decided, account) VALUES ($1, $2, $3, $4, $5::jsonb)
+			ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE
+			SET decided = excluded.decided, account = excluded.account, stored_at = excluded.stored_at`, versionArgs(v, decided, encoded)...); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(ctx, `DELETE FROM seckill.released_reservation WHERE `+ofVersion, versionArgs(v)...); err != nil {
+			return err
+		}
+		for ; len(released) > 0 && err == nil; released = released[min(len(released), stockcount.DefaultBatch):] {
+			err = insertReleased(ctx, tx, released[:min(len(released), stockcount.DefaultBatch)])
+		}
+		return err
+	})
+}
+
+func insertReleased(ctx context.Context, tx pgx.Tx, page []ReleasedReservation) error {
+	encoded, err := encodeJSON(page)
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `
+		INSERT INTO seckill.released_reservation (activity_id, sku_id, activity_version, bucket_id, reservation_id, user_id, outcome, reason,
+		                                          reserved_at, decided_at, has_order)
+		SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, nullif(user_id, ''), outcome, reason, reserved_at, decided_at, has_order
+		FROM jsonb_populate_recordset(NULL::seckill.released_reservation, $1::jsonb)`, encoded)
+	return err
+}
+
+// List reads the sale reports of some versions of a SKU.
+func (s SaleReports) List(ctx context.Context, activityID, skuID string, versions []int64) ([]StoredSaleReport, error) {
+	return collect(ctx, s, "read the stored sale reports", pgx.RowToStructByPos[StoredSaleReport], `
+		SELECT activity_version, stored_at, account FROM seckill.version_account
+		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = ANY ($3)`, activityID, skuID, versions)
+}
+
+// DueSaleReport is a version whose sale report may have to be stored.
+type DueSaleReport struct {
+	reservation.VersionID
+	Last   bool // its retention is about to end
+	Ended  bool // it has ended since its sale report was stored, or has none
+	Stored bool // it has an earlier sale report
+	// Consistent, SeenStock and SeenOrders are of that sale report: its verdict, and what it was counted from.
+	Consistent            bool
+	SeenStock, SeenOrders string
+}
+
+// versionsWithSaleReports is each version v within its retention, with its sale report a if that is stored. A closed
+// version stopped selling at its last change, or before.
+const versionsWithSaleReports = `
+	(SELECT activity_id, sku_id, activity_version, max(ends_at) AS ends_at, min(retention_until) AS retention_until,
+	        max(CASE state WHEN 'CLOSED' THEN least(ends_at, updated_at) ELSE ends_at END) AS sells_until
+	 FROM seckill.scope WHERE retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
+	LEFT JOIN LATERAL (SELECT stored_at, looked_at, decided, account FROM seckill.version_account
+	                   WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a ON true`
+
+// Due lists the versions that have ended since their sale report was stored, those whose retention ends within
+// lead, and those whose sale report is due for another look, in that order of urgency. For a short retention, half of the
+// time after the end takes the place of lead.
+//
+// Most orders change soon after the end. So the pause between two checks is a quarter of the time since then, and lead at
+// most. It shrinks again before the retention ends, when the sale report becomes final. A week has about 70 looks.
+func (s SaleReports) Due(ctx context.Context, lead time.Duration) ([]DueSaleReport, error) {
+	return collect(ctx, s, "look for accounts to store", pgx.RowToStructByPos[DueSaleReport], `
+		SELECT activity_id, sku_id, activity_version, last, ended, stored_at IS NOT NULL,
+		       coalesce(account #>> '{comparison,verdict}' = 'consistent', false), coalesce(account ->> 'seen_stock', ''), coalesce(account ->> 'seen_orders', '')
+		FROM `+versionsWithSaleReports+`
+		CROSS JOIN LATERAL (SELECT retention_until - least($1::interval, greatest((retention_until - ends_at) / 2, '1 minute')) AS last_from,
+		                           greatest(stored_at, looked_at) AS looked) AS t
+		CROSS JOIN LATERAL (SELECT last_from <= statement_timestamp() AND coalesce(stored_at < last_from, true) AS last,
+		                           sells_until <= statement_timestamp() AND coalesce(stored_at < sells_until, true) AS ended,
+		                           looked + greatest(least((looked - sells_until) / 4, $1, (retention_until - looked) / 2), '15 seconds') AS next_look) AS due
+		WHERE last OR ended OR greatest(sells_until, next_look) <= statement_timestamp()
+		ORDER BY last OR ended DESC, CASE WHEN last OR ended THEN retention_until ELSE next_look END, 1, 2, 3`, lead)
+}
+
+// NoteCheckedAt puts off the next look at the stored sale reports of the versions.
+func (s SaleReports) NoteCheckedAt(ctx context.Context, versions []reservation.VersionID) error {
+	_, err := s.pool.Exec(ctx, `UPDATE seckill.version_account AS a SET looked_at = statement_timestamp() FROM `+versionsInOrder+`
+		WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version)`, versionColumns(versions)...)
+	return failed("record the check of the stored sale reports", err)
+}
+
+// OrderMarks returns a text for each version that changes whenever one of its orders is made, paid or cancelled.
+// Orders that name no version count for each. Nothing but the counts is sent.
+func (s SaleReports) OrderMarks(ctx context.Context, versions []reservation.VersionID) ([]string, error) {
+	const action = "count the orders of sales that have ended"
+	paid, _, err := paidColumn(ctx, s.pool)
+	if err != nil {
+		return nil, failed(action, err)
+	}
+	found, err := forEach(ctx, s.runBatch, versions, `
+		SELECT concat_ws(' ', count(*) FILTER (WHERE active), count(*) FILTER (WHERE NOT active), count(*) FILTER (WHERE active AND `+paid+`), count(*))
+		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL AND `+ofVersionOrNone("$3"),
+		func(v reservation.VersionID) []any { return versionArgs(v) }, pgx.RowTo[string])
+	return slices.Concat(found...), failed(action, err)
+}
+
+// paidColumn is the column paid of the view, or NULL if the view has none.
+func paidColumn(ctx context.Context, db querier) (column string, exists bool, err error) {
+	err = db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_attribute
+		WHERE attrelid = to_regclass('seckill.order_evidence') AND attname = 'paid' AND atttypid = 'boolean'::regtype)`).Scan(&exists)
+	if exists {
+		return `paid`, true, err
+	}
+	return `NULL::boolean`, false, err
+}
+
+// Decided lists the versions within their retention whose stored sale report knows how every reservation ended.
+func (s SaleReports) Decided(ctx context.Context) ([]reservation.VersionID, error) {
+	return collect(ctx, s, "list the stored sale reports", pgx.RowToStructByPos[reservation.VersionID], `
+		SELECT activity_id, sku_id, activity_version FROM `+versionsWithSaleReports+` WHERE decided AND stored_at >= sells_until`)
+}
+
+const releasedSQL = `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, coalesce(user_id, ''), outcome, reason,
+	reserved_at, decided_at, has_order FROM seckill.released_reservation WHERE `
+
+// ReleasedOfVersion reads the released reservations that were stored with a version's sale report.
+func (s SaleReports) ReleasedOfVersion(ctx context.Context, v reservation.VersionID) ([]ReleasedReservation, error) {
+	return collect(ctx, s, "read the released reservations", pgx.RowToStructByPos[ReleasedReservation], releasedSQL+ofVersion, versionArgs(v)...)
+}
+
+// ReleasedOfUser reads those of one user, in all stored sale reports.
+func (s SaleReports) ReleasedOfUser(ctx context.Context, userID string) ([]ReleasedReservation, error) {
+	return collect(ctx, s, "read a user's released reservations", pgx.RowToStructByPos[ReleasedReservation], releasedSQL+`user_id = $1`, storable(userID))
+}
+
+// IsOperator reports whether the login has the role seckill_operator.
+func (s *Store) IsOperator(ctx context.Context) (is bool, err error) {
+	err = s.pool.QueryRow(ctx, `SELECT pg_has_role('seckill_operator', 'USAGE')`).Scan(&is)
+	return is, failed("read the roles of the login", err)
+}
+
+// SaleOrder is what the orders of one reservation say, all their lines taken together.
+type SaleOrder struct {
+	ReservationID   string
+	UserID          string
+	Version, Bucket int64 // by the order or its claim; -1: neither names it
+	Active          int64 // active orders; more than one is a fault
+	Cancelled       bool  // every line is known to be inactive
+	Paid            *bool // of its active lines; nil: the view does not say
+	CreatedAt       time.Time
+	ClaimedAt       time.Time
+}
+
+// EachSaleOrder calls do for the orders of some versions of a SKU, and for those that name no version. It reports
+// whether the view has the column paid. It refuses a standby.
+func (s SaleReports) EachSaleOrder(ctx context.Context, activityID, skuID string, versions []int64, do func(SaleOrder)) (hasPaid bool, err error) {
+	// Compiling the query would take longer than running it.
+	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
+		if err := mustBePrimary(ctx, tx); err != nil {
+			return err
+		}
+		var paid string
+		if paid, hasPaid, err = paidColumn(ctx, tx); err != nil {
+			return err
+		}
+		rows, err := tx.Query(ctx, `
+			SELECT o.reservation_id, coalesce(o.user_id, ''), coalesce(o.version, c.activity_version, -1), coalesce(o.bucket, c.bucket_id, -1),
+			       o.active, o.cancelled, o.paid, o.created_at, c.claimed_at
+			FROM (SELECT reservation_id, min(user_id) AS user_id, min(activity_version) AS version, min(bucket_id) AS bucket,
+			             count(DISTINCT coalesce(order_id, '')) FILTER (WHERE active) AS active, bool_and(active IS FALSE) AS cancelled,
+			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) AS created_at
+			      FROM seckill.order_evidence
+			      WHERE activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL AND (activity_version = ANY ($3) OR activity_version IS NULL)
+			      GROUP BY reservation_id) AS o
+			LEFT JOIN LATERAL (SELECT activity_version, bucket_id, claimed_at FROM seckill.reservation_claim
+			                   WHERE reservation_id = o.reservation_id COLLATE "C" OFFSET 0) AS c ON true
+			WHERE coalesce(coalesce(o.version, c.activity_version) = ANY ($3), true)`, activityID, skuID, versions)
+		if err != nil {
+			return err
+		}
+		var o SaleOrder
+		var created, claimed *time.Time
+		_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.UserID, &o.Version, &o.Bucket, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed}, func() error {
+			o.CreatedAt, o.ClaimedAt = moment(created), moment(claimed)
+			do(o)
+			o.Paid = nil // or the next row would be read into the same place
+			return nil
+		})
+		return err
+	})
+	return hasPaid, failed("read the orders of the sale", err)
+}
+
+// UnorderedClaims lists the reservations whose claim names the version and excludes an order. Their bucket may be -1.
+func (s SaleReports) UnorderedClaims(ctx context.Context, v reservation.VersionID) ([]reservation.Ref, error) {
+	return collect(ctx, s, "read the refusals and releases of "+v.String(), func(row pgx.CollectableRow) (reservation.Ref, error) {
+		ref := reservation.Ref{Scope: v.Scope(0)}
+		err := row.Scan(&ref.ID, &ref.Scope.Bucket)
+		return ref, err
+	}, `SELECT reservation_id, coalesce(bucket_id, -1) FROM seckill.reservation_claim WHERE outcome = 'FENCED' AND `+ofVersion+`
+		UNION ALL
+		SELECT reservation_id, coalesce(bucket_id, -1) FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND `+ofVersion, versionArgs(v)...)
+}
+
+// Decision counts alike entries of the audit trail: repairs that were carried out, and tasks that were ended.
+type Decision struct {
+	Action string // repaired, approved, resolved or rejected
+	Kind   string // of the task, or the check
+	Actor  string
+	Reason string // empty for a repair
+	Count  int64
+	Last   time.Time
+}
+
+// Decisions reads them for some scopes, the newest first.
+func (s SaleReports) Decisions(ctx context.Context, scopes []reservation.Scope) ([]Decision, error) {
+	return collect(ctx, s, "read the audit trail", pgx.RowToStructByPos[Decision], `
+		SELECT CASE WHEN action <> 'repair_ended' THEN substr(action, length('task_') + 1) WHEN detail ? 'task' THEN 'approved' ELSE 'repaired' END,
+		       coalesce(detail ->> 'kind', detail ->> 'check', ''),
+		       actor, CASE WHEN detail ? 'check' THEN '' ELSE reason END, count(*), max(at)
+		FROM seckill.audit_log
+		WHERE scope = ANY ($1) AND action IN ('repair_ended', 'task_resolved', 'task_rejected')
+		  AND (action <> 'repair_ended' OR detail ->> 'outcome' = 'applied' OR detail ->> 'outcome' LIKE 'done:%')
+		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, splitScopes(scopes).tags)
+}
+
+// Restores counts the reservations that Redis had lost and that were restored from their orders.
+type Restores struct {
+	All        int64
+	HandedOver int64 // those that are in no [Decision], because a worker gave them a free unit
+}
+
+// Restores counts each reservation of the scopes once, however many entries name it. One that was returned first is a
+// late payment, not a loss.
+func (s SaleReports) Restores(ctx context.Context, scopes []reservation.Scope) (r Restores, err error) {
+	err = s.pool.QueryRow(ctx, `
+		WITH entries (reservation, id, action) AS (
+			SELECT subject, id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'repair_ended' AND (
+				detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%'
+				OR detail ->> 'action' IN ('restore', 'restore_released') AND detail ->> 'outcome' = 'applied')
+			UNION ALL
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'order_got_unit'
+			UNION ALL
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'return'
+		)
+		SELECT count(*), count(*) FILTER (WHERE NOT repaired) FROM (
+			SELECT bool_or(action = 'repair_ended') AS repaired FROM entries
+			GROUP BY reservation HAVING min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
+		splitScopes(scopes).tags).Scan(&r.All, &r.HandedOver)
+	return r, failed("count the restored reservations", err)
+}
+
+// SKUStock is what the registry and the journal say of one SKU's stock, at one instant.
+type SKUStock struct {
+	Scopes      []RegisteredScope
+	Adjustments []Adjustment // the oldest first
+	Moving      []int64      // the versions that have an unfinished stock adjustment or transfer
+	Kept        []KeptUnits
+}
+
+// KeptUnits is the total of a rolled version in shop.stock: what was sold at the roll, less what was carried since.
+type KeptUnits struct{ Version, Units int64 }
+
+// Adjustment is one stock adjustment by an operator, or the sum of alike ones that keep Redis in line with the shop.
+type Adjustment struct {
+	Version       int64
+	Kind          transfer.SupplyKind
+	From          int64 // the rolled version that carried units came from
+	Units         int64 // below zero for a withdrawal
+	Actor, Reason string
+	At            time.Time // of the last
+}
+
+// StockOfSKU reads the stock adjustments from the audit trail, since a purge deletes the journal. Only the journal knows how much
+// an operator's withdrawal got; without it, that is taken to be what was asked for.
+func (s SaleReports) StockOfSKU(ctx context.Context, activityID, skuID string) (stock SKUStock, err error) {
+	filter := ScopeFilter{Selection: reservation.Selection{ActivityID: activityID, SKUID: skuID}}
+	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+		if stock.Scopes, err = query(ctx, tx, scanScope, filter.sql(), filter.args()...); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Moved }) {
+			if stock.Kept, err = query(ctx, tx, pgx.RowToStructByPos[KeptUnits], `SELECT activity_version, kept FROM seckill.scope_allocation
+				WHERE activity_id = $1 AND sku_id = $2 AND kept IS NOT NULL AND (`+referenceStock+`)`, activityID, skuID); err != nil {
+				return err
+			}
+		}
+		if !slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Buckets > 1 || r.Added+r.Withdrawn > 0 }) {
+			return nil
+		}
+		if stock.Moving, err = query(ctx, tx, pgx.RowTo[int64], `SELECT DISTINCT activity_version FROM `+journal+`
+			WHERE activity_id = $1 AND sku_id = $2 AND state IN ('PLANNED', 'OUT')`, activityID, skuID); err != nil {
+			return err
+		}
+		stock.Adjustments, err = query(ctx, tx, pgx.RowToStructByPos[Adjustment], `
+			SELECT split_part(scope, ':', 6)::bigint, b.kind, coalesce((detail ->> 'from_version')::bigint, 0),
+			       sum(coalesce(put_back - got, units))::bigint, actor, reason, max(at)
+			FROM seckill.audit_log
+			CROSS JOIN LATERAL (SELECT coalesce(detail ->> 'kind', '') AS kind, (detail ->> 'units')::bigint AS units) AS b
+			LEFT JOIN LATERAL (SELECT w.booked AS got, (SELECT coalesce(sum(r.booked), 0) FROM seckill.stock_supply AS r WHERE r.refund_of = w.supply_id
+			                       AND (r.activity_id, r.sku_id, r.activity_version) = (w.activity_id, w.sku_id, w.activity_version)) AS put_back
+			                   FROM seckill.stock_supply AS w WHERE w.supply_id = subject AND b.kind = '' AND units < 0) AS w ON true
+			WHERE scope = ANY ($1) AND action = 'supply_begun'
+			GROUP BY 1, 2, 3, actor, reason, units < 0, CASE b.kind WHEN '' THEN detail ->> 'request_id' END ORDER BY 7, 1`,
+			splitScopes(ScopesOf(stock.Scopes)).tags)
+		return err
+	})
+	return stock, failed("read the stock of SKU "+skuID, err)
+}
+
+// CurrentSince returns when each version of an activity first became its current one.
+func (s SaleReports) CurrentSince(ctx context.Context, activityID string) (since map[int64]time.Time, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT jsonb_object_agg(activity_version, since) FROM (
+			SELECT activity_version, min(current_since) AS since FROM seckill.scope_allocation
+			WHERE activity_id = $1 AND current_since IS NOT NULL GROUP BY activity_version) AS versions`, activityID).Scan(&since)
+	return since, failed("read the versions of the activity", err)
+}
+
+// FirstClosed returns when each bucket of an activity was first closed, by tag, as far as the audit trail shows.
+func (s SaleReports) FirstClosed(ctx context.Context, activityID string) (closed map[string]time.Time, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT jsonb_object_agg(tag, first.at) FROM seckill.scope,
+			format('a:%s:s:%s:v:%s:b:%s', activity_id, sku_id, activity_version, bucket_id) AS tag,
+			LATERAL (SELECT at FROM seckill.audit_log AS entry
+			         WHERE action = 'scope_state' AND entry.scope = tag AND detail ->> 'state' = 'CLOSED' ORDER BY id LIMIT 1) AS first
+		WHERE activity_id = $1 AND state = 'CLOSED'`, activityID).Scan(&closed)
+	return closed, failed("read when the buckets were closed", err)
+}
+
+// ReturnedAt is when the daemon last set about returning the unit of a reservation's cancelled order. It is zero if it never did.
+func (s SaleReports) ReturnedAt(ctx context.Context, ref reservation.Ref) (time.Time, error) {
+	var at *time.Time
+	err := s.pool.QueryRow(ctx, `SELECT max(at) FROM seckill.audit_log WHERE action = 'return' AND scope = $1 AND detail -> 'reservations' ? $2`,
+		ref.Scope.Tag(), ref.ID).Scan(&at)
+	return moment(at), failed("read the audit trail", err)
+}

@@ -1,0 +1,79 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// controlActor ends the task of a sanity check that passes. Anybody else who resolves it overrules the sanity check.
+const controlActor = "reconciler (control)"
+
+// ErrNotOverruled refuses to resolve the task of unclaimed orders.
+var ErrNotOverruled = errors.New("this sanity check cannot be overruled: an order could be accepted for a released unit. " +
+	"The task is resolved automatically once the orders have their claims; `reconciler task show` has the steps")
+
+// HaltsForMissingOrders reports whether the task says that this database has no order of a sale. A restore causes that in
+// every SKU, and one answer holds for all of them.
+func (t Task) HaltsForMissingOrders() bool {
+	return t.Kind == reservation.TaskControlFailed && t.Cause == reservation.CauseNoOrdersHere
+}
+
+// SanityCheckOverruled reports whether an operator has resolved the task of a sanity check.
+func (s *Store) SanityCheckOverruled(ctx context.Context, scope reservation.Scope, cause string) (overruled bool, _ error) {
+	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.manual_task
+		WHERE kind = 'control_failed' AND scope = $1 AND split_part(cause, ': ', 1) = $2 AND state = 'resolved' AND decided_by <> $3)`,
+		scope.Tag(), cause, controlActor).Scan(&overruled)
+	return overruled, failed("ask whether a control was overruled", err)
+}
+
+// EndSanityCheckTask ends a task whose sanity check no longer objects.
+func (s *Store) EndSanityCheckTask(ctx context.Context, t Task) error {
+	now, err := s.ServerTime(ctx)
+	if err == nil {
+		_, err = s.Tasks.ResolveOver(ctx, []int64{t.ID}, now, controlActor, "over: the control no longer finds this")
+	}
+	return err
+}
+
+// MaxOrdersChecked bounds the work of [Store.UnclaimedOrders].
+const MaxOrdersChecked = 50_000
+
+// UnclaimedOrders returns some reservations that have an order and no claim, and how many orders it saw. It looks at
+// the orders that may be of the version, and at those that open tasks name as unclaimed, of any SKU.
+func (s *Store) UnclaimedOrders(ctx context.Context, v reservation.VersionID) (unclaimed []string, seen int, _ error) {
+	err := s.pool.QueryRow(ctx, `
+		WITH o (id) AS MATERIALIZED (
+			(SELECT reservation_id COLLATE "C" FROM seckill.order_evidence
+			 WHERE $1 <> '' AND activity_id = $1 AND sku_id = $2 AND `+ofVersionOrNone("$8")+` AND reservation_id IS NOT NULL LIMIT $3)
+			UNION ALL
+			SELECT reservation_id COLLATE "C" FROM seckill.order_evidence WHERE reservation_id = ANY (ARRAY(
+				SELECT unnest(sample) FROM seckill.manual_task WHERE state IN ('open', 'approved') AND (kind = $4 OR (kind, cause) = ($5, $6)))))
+		SELECT ARRAY(SELECT DISTINCT o.id FROM o WHERE o.id <> ALL ((SELECT seckill.placeholders())::text[])
+		             AND (SELECT true FROM seckill.reservation_claim AS c WHERE c.reservation_id = o.id) IS NULL LIMIT $7),
+		       (SELECT count(*) FROM o)`,
+		v.ActivityID, v.SKUID, MaxOrdersChecked, reservation.CauseOrderWithoutClaim, reservation.TaskControlFailed, reservation.CauseOrdersUnclaimed, maxSample, v.Version).
+		Scan(&unclaimed, &seen)
+	return unclaimed, seen, failed("look for orders without a claim", err)
+}
+
+// MessagesSeen reports whether messages of an activity were ever found at a place: a topic and a key.
+func (s *Store) MessagesSeen(ctx context.Context, activityID, place string) (seen bool, _ error) {
+	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND messages_seen_on = $2)`,
+		activityID, place).Scan(&seen)
+	return seen, failed("ask where messages were seen", err)
+}
+
+// NoteMessagesSeen records where messages of a version were found.
+func (s *Store) NoteMessagesSeen(ctx context.Context, v reservation.VersionID, place string) error {
+	return s.write(ctx, "note where messages were seen", func(tx pgx.Tx) error {
+		// A roll may hold the row for long. The next check then notes it.
+		_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET messages_seen_on = $4 WHERE ctid IN (
+			SELECT ctid FROM seckill.scope_allocation WHERE (activity_id, sku_id, activity_version) = ($1, $2, $3) FOR NO KEY UPDATE SKIP LOCKED)`,
+			v.ActivityID, v.SKUID, v.Version, place)
+		return err
+	})
+}

@@ -1,0 +1,120 @@
+package histories
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+const reason = "a step of a history"
+
+func manager(d *daemon.Daemon) *sales.Manager {
+	return &sales.Manager{Redis: d.Redis, Postgres: d.Postgres}
+}
+
+// approve agrees to whatever is proposed for a task.
+func (w *world) approve(s step) string {
+	open := first(w.tasks(), func(t task) bool { return t.Kind == s.subject() && t.Slot == s.option("in") })
+	if open.ID == 0 {
+		return skipped("no such task")
+	}
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		t, err := d.Postgres.Tasks.Get(ctx, open.ID)
+		w.must(err)
+		selection := approval.Selection{Action: approval.Action(s.option("action"))}
+		if t.Kind == reservation.TaskEvidenceStuck {
+			selection.Reservations = []string{slices.Min(t.Sample)}
+		}
+		approver := d.Approver()
+		plan, err := approver.Propose(ctx, t, selection)
+		if err != nil {
+			return "no proposal", err
+		}
+		report, err := approver.Apply(ctx, plan, approval.Act{Actor: operatorName, Reason: reason})
+		var results []string
+		for _, r := range report.Results {
+			results = append(results, fmt.Sprintf("%s %s: %s %s", r.Action, r.ID, r.Outcome, r.Detail))
+		}
+		return results, err
+	})
+}
+
+const orderWithoutVersion = "order_without_version"
+
+// placeOrders looks up the versions of the task's reservations, as in the gateway's log.
+func (w *world) placeOrders(s step) string {
+	open := first(w.tasks(), func(t task) bool { return t.Kind == orderWithoutVersion && t.Slot == s.subject() })
+	if open.ID == 0 {
+		return skipped("no such task")
+	}
+	ids := column[string](w, `SELECT unnest(sample) FROM seckill.manual_task WHERE id = $1`, open.ID)
+	for _, id := range ids {
+		w.exec(`SELECT seckill.place_claims($1, $2, $3, $4)`, []string{id}, activity, sku, w.purchaseWithID(id).scope.Version)
+	}
+	return fmt.Sprint("placed ", ids)
+}
+
+func changeState(w *world, s step, scopes []reservation.Scope) string {
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		return "asked", manager(d).Change(ctx, scopes, lua.State(s.option("to")), operatorName, reason)
+	})
+}
+
+func hold(w *world, s step, scopes []reservation.Scope) string {
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		if s.verb() == "unhold" {
+			return "asked", d.Postgres.Registry.UnholdScopes(ctx, scopes, operatorName, reason)
+		}
+		return "asked", d.Postgres.Registry.HoldScopes(ctx, scopes, operatorName, reason)
+	})
+}
+
+func planTransfer(w *world, s step, donor []reservation.Scope) string {
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		planner := allocator.NewFiller(d.Redis, d.Postgres, operatorName).Planner
+		_, _, err := planner.Plan(ctx, transfer.Request{
+			Key: transfer.KeyOf(donor[0]), Donor: donor[0].Bucket, Receiver: s.number("to"), Amount: s.number("units"), Actor: operatorName, Reason: reason,
+		})
+		return "asked", err
+	})
+}
+
+// roll begins a roll, or goes on with the one that was begun. It waits for undecided reservations only if the step says so.
+func (w *world) roll(s step) string {
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		prepared := column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope WHERE state = 'PREPARED'`)
+		for _, version := range prepared {
+			if w.has("orders", "versionless") || w.has("table", "own") {
+				w.moveOwnStock(version-1, version)
+			}
+		}
+		rolled, err := manager(d).Roll(ctx, sales.Roll{
+			Reopen:     strings.Fields(s.option("reopen")),
+			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && w.has("view", "none"),
+			Reconcile: w.settings.Reconcile,
+		}, operatorName, reason)
+		return fmt.Sprintf("%+v", rolled), err
+	})
+}
+
+// switchMode turns the switch in every daemon, since each believes its last reading for a moment.
+func (w *world) switchMode(s step) string {
+	w.mode = s.subject()
+	for _, p := range w.processes {
+		if p.daemon != nil {
+			_, err := p.daemon.SwitchMode(w.ctx, w.mode, operatorName, reason)
+			w.must(err)
+		}
+	}
+	return "done"
+}

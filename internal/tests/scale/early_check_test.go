@@ -1,0 +1,76 @@
+package scale_test
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestTheEarlyCheckSharesItsRoundTrips(t *testing.T) {
+	s := newShop(t)
+	const n = 300
+	scopes := s.create(n, 1)
+	stack, c := stacktest.Shared(t), config.Default()
+	c.Mode, c.Redis.Addrs, c.Postgres.URL = config.ModeAct, []string{stack.Redis().Addr()}, s.url
+	c.RocketMQ.NameServers, c.Fencer.EarlyCheck = []string{stack.NameServer().Addr()}, time.Nanosecond
+	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 1)
+	saletest.Patient(&c)
+	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	s.must(err)
+	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
+	d.RedisClients().Reading.AddHook(&s.trips)
+	d.RedisClients().Mutating.AddHook(&s.trips)
+	check := func(ordered int) func() {
+		return func() {
+			before := d.Postgres.Pool().Stat().AcquireCount()
+			done, err := d.Step(t.Context(), daemon.JobEarlyCheck)
+			s.trips.Add(d.Postgres.Pool().Stat().AcquireCount() - before)
+			if err != nil || done[worker.DoneOrderCreated] != ordered {
+				t.Fatalf("%v, %v; want %d orders", done, err, ordered)
+			}
+		}
+	}
+	s.wantEach("first look at idle scopes", n, 0.05, check(0))
+	s.reserve(scopes, "waits", 1, reservation.StatusEnqueued)
+	var skus, ids []string
+	for _, scope := range scopes {
+		skus, ids = append(skus, scope.SKUID), append(ids, "waits-"+scope.SKUID+"-0")
+	}
+	s.order(1, skus, ids, "PAID")
+
+	observing := c
+	observing.Mode = config.ModeObserve
+	observer, err := daemon.Open(t.Context(), daemon.Options{Config: observing, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	s.must(err)
+	t.Cleanup(func() { observer.Close(context.WithoutCancel(t.Context())) })
+	hashes := 0
+	observer.RedisClients().Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
+		for _, cmd := range cmds {
+			if cmd.Name() == "hgetall" && strings.Contains(cmd.String(), ":resv:") {
+				hashes++
+			}
+		}
+		return send()
+	}))
+	for range 3 {
+		_, err := observer.Step(t.Context(), daemon.JobEarlyCheck)
+		s.must(err)
+	}
+	if hashes != n {
+		t.Errorf("three looks that only measure read %d hashes of %d reservations with orders; want each once", hashes, n)
+	}
+
+	s.wantEach("first look with an order in each scope", n, 1, check(n))
+}

@@ -1,0 +1,44 @@
+package worker
+
+import (
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// CauseConsumed is the cause of a release by row 14: the message is consumed, and there is no claim.
+const CauseConsumed = "consumed_without_claim"
+
+// SilentAfter allows for a consumer that acknowledges a message before it commits the order.
+const SilentAfter = time.Minute
+
+// Unanswered is a reservation with neither an order nor a rejection.
+type Unanswered struct {
+	ID                                  string
+	ReservedAtMS, SentAtMS, ExpiresAtMS int64
+	SeenAtMS                            int64 // on the same clock
+
+	Consumed bool // the consumer group has passed its message
+	Queued   bool // its message is in the group's backlog
+	Unread   bool // RocketMQ could not be read
+	Resent   bool // the daemon has sent its message
+	// Overdue means that it was last sent over a minute ago, or that row 14 could release it sooner.
+	Overdue bool
+}
+
+// Silent reports whether the consumer has taken the message and should have answered by now.
+func (u Unanswered) Silent() bool { return u.Consumed && u.Overdue }
+
+// UnansweredOf describes an input that has no claim.
+func UnansweredOf(in *reservation.Input) Unanswered {
+	r := &in.Member.Reservation
+	age := time.Duration(in.NowMS-r.LastAttemptMS()) * time.Millisecond
+	return Unanswered{
+		ID: in.Member.ID, ReservedAtMS: r.ReservedAtMS, SentAtMS: r.LastAttemptMS(), ExpiresAtMS: r.ExpiresAtMS, SeenAtMS: in.NowMS,
+		Consumed: in.Messages.State == reservation.MessageConsumed,
+		Queued:   in.Messages.State == reservation.MessagePending,
+		Unread:   in.Messages.Unread(),
+		Resent:   r.SendCount > 0,
+		Overdue:  age > SilentAfter || in.NowMS >= r.ExpiresAtMS && age >= in.Policy.Settle,
+	}
+}

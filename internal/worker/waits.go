@@ -1,0 +1,90 @@
+package worker
+
+import (
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Why a buyer has no answer yet. These are labels of a metric, so they must not change.
+const (
+	WaitUnsent   = "unsent"
+	WaitLost     = "lost"
+	WaitQueued   = "queued" // the consumer group has not passed the message
+	WaitRetrying = "retrying"
+	WaitDead     = "dead_letter"
+	WaitUnknown  = "unknown" // RocketMQ does not tell where the message is
+	WaitHalted   = "halted"  // consumed without an answer, and a halt keeps the reservation undecided
+)
+
+// WaitCauses lists the causes of a [Wait].
+func WaitCauses() []string {
+	return []string{WaitUnsent, WaitLost, WaitQueued, WaitRetrying, WaitDead, WaitUnknown, WaitHalted}
+}
+
+// EarlyCheckEvery is the pause between two checks at all undecided reservations.
+const EarlyCheckEvery = 5 * time.Second
+
+// LongWait is the wait from which somebody should look. By then the daemon has mended what it can.
+const LongWait = time.Minute
+
+// Waits is what one look at all undecided reservations has seen. It is stored as JSON, for `status` and the standbys.
+type Waits struct {
+	Waits  []Wait  `json:"waits"` // the longest first
+	Groups []Group `json:"groups"`
+	// Declined are consumed without an order or a rejection, which is how an unchanged consumer refuses a buyer.
+	Declined int `json:"declined"`
+	// Delivered were handed to a consumer of which nobody can tell whether it has finished with them.
+	Delivered int `json:"delivered"`
+	// Scopes has the longest wait of each scope in which buyers wait, by its tag.
+	Scopes map[string]time.Duration `json:"scopes"`
+}
+
+// Wait is the buyers of one sale who wait for one cause.
+type Wait struct {
+	Cause   string                `json:"cause"`
+	Why     string                `json:"why"`   // of WaitUnknown: the cause of the evidence; of WaitHalted: the cause of the task
+	Group   int                   `json:"group"` // of WaitQueued: an index of Groups, or -1
+	Buyers  int                   `json:"buyers"`
+	Longest time.Duration         `json:"longest"`
+	Sale    reservation.VersionID `json:"sale"`
+	// Left is the time until the first of their reservations expires. It is below zero once one has.
+	Left time.Duration `json:"left"`
+}
+
+// Group is how far a consumer group has got with an order topic.
+type Group struct {
+	Name  string `json:"name"`
+	Topic string `json:"topic"`
+	// Unread is why the rest is not known, as a cause of UNKNOWN evidence.
+	Unread string `json:"unread"`
+	Absent bool   `json:"absent"` // every broker has answered, and none knows the group
+	// Online counts its consumers. It is -1 where the brokers may not see them.
+	Online int   `json:"online"`
+	Lag    int64 `json:"lag"` // messages that it has not passed
+
+	Passed   int64 `json:"-"`         // the sum of its offsets
+	OldestMS int64 `json:"oldest_ms"` // when the oldest message that it has not passed was stored
+	// Opaque says that a passed offset is a delivery and no acknowledgement, as under POP.
+	Opaque bool `json:"-"`
+	// Awaits reports whether the group has yet to pass an mq_position. known is false if that names none of its queues.
+	Awaits func(position string) (awaits, known bool) `json:"-"`
+
+	// These follow from several readings.
+	PerSecond float64       `json:"per_second"` // messages passed
+	Stuck     time.Duration `json:"stuck"`      // for how long its oldest message has been the same
+}
+
+// Takes is how long the group needs for its backlog. It is 0 while its speed is not known.
+func (g Group) Takes() time.Duration {
+	if g.PerSecond <= 0 {
+		return 0
+	}
+	return time.Duration(min(float64(g.Lag)/g.PerSecond, 1e9)) * time.Second
+}
+
+// Drains reports whether the group will have worked its backlog off within that time. One that has moved lately gets
+// through a restart, and one that is online has a minute to show its speed.
+func (g Group) Drains(within time.Duration) bool {
+	return (g.Online != 0 || g.PerSecond > 0) && g.Stuck < LongWait && g.Takes() < within
+}

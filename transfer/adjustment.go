@@ -1,0 +1,355 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Shop stands for the shop's stock in PostgreSQL, in place of a bucket's number.
+// A transfer from it adds stock to the version, and a transfer to it withdraws stock.
+const Shop int64 = -1
+
+// SupplyKind says why a stock adjustment was made. It is empty for stock that an operator adds or withdraws.
+type SupplyKind string
+
+// The kinds of stock adjustments that keep Redis in line with the shop.
+const (
+	// Withheld units count as sold in the shop, without an active order. An addition puts them back.
+	Withheld SupplyKind = "withheld"
+	// Followed units were added to the shop's total, or taken from it, by somebody else.
+	Followed SupplyKind = "followed"
+	// Carried units come from a rolled version, in which their orders were cancelled.
+	Carried SupplyKind = "carried"
+)
+
+// SupplyJournal is a [Journal] that holds stock adjustments.
+type SupplyJournal interface {
+	// BookWithdrawal raises a withdrawal's Booked to out and lowers the shop's total, in one
+	// transaction. Units that the shop has sold by now, and all units of a cancelled row,
+	// go back to the bucket by a new row. Repeating it changes nothing.
+	BookWithdrawal(ctx context.Context, withdrawal Transfer, out int64) error
+}
+
+// IsSupply reports whether one side of the transfer is the [Shop].
+func (t Transfer) IsSupply() bool { return t.Donor == Shop || t.Receiver == Shop }
+
+// Scope is a stock adjustment's bucket, or the donor of a transfer between buckets.
+func (t Transfer) Scope() reservation.Scope {
+	if t.Donor == Shop {
+		return t.ReceiverScope()
+	}
+	return t.DonorScope()
+}
+
+// Units is Amount, but negative for a withdrawal.
+func (t Transfer) Units() int64 {
+	if t.Receiver == Shop {
+		return -t.Amount
+	}
+	return t.Amount
+}
+
+// Supplied is by how much the rows have changed their version's total.
+func Supplied(rows []Transfer) (units int64) {
+	for _, t := range rows {
+		switch Shop {
+		case t.Donor:
+			units += t.Booked
+		case t.Receiver:
+			units -= t.Booked
+		}
+	}
+	return units
+}
+
+// Total is what was allocated, plus what was added, minus what was withdrawn.
+func (v Version) Total() int64 { return v.Allocated + Supplied(v.Transfers) }
+
+// side reads one side of a transfer. The shop's marker is the row itself. The shop has no
+// available units, so a booking is never taken back.
+func (b Books) side(t Transfer, bucket int64) Reading {
+	if bucket != Shop {
+		return b.Buckets[bucket]
+	}
+	return Reading{State: reservation.ScopeActive, Markers: map[string]Marker{t.ID: {Amount: t.Booked}}}
+}
+
+// Step is [Next], for stock adjustments too. They take the same steps, but their row changes its state
+// only once. Otherwise a late leg could revive a cancelled withdrawal.
+func (p Pair) Step() Step {
+	s, t := Next(p), p.Transfer
+	if !t.IsSupply() {
+		return s
+	}
+	if !t.Open() || s.State == Out {
+		s.State = t.State
+	}
+	if p.Donor.State != StateGivenUp && p.Receiver.State != StateGivenUp {
+		s.Why = p.explainAdjustment(s)
+	}
+	return s
+}
+
+// Starved reports whether the pair is a withdrawal that is booked, and whose bucket has no unit left to give.
+func (p Pair) Starved() bool {
+	return p.Transfer.Receiver == Shop && p.InTransit() < 0 && p.Donor.Available == 0
+}
+
+func (p Pair) explainAdjustment(s Step) string {
+	switch {
+	case s.Verb == Wait && p.Held:
+		return "a person holds the bucket"
+	case p.Transfer.Kind != "" && p.InTransit() < 0:
+		return fmt.Sprintf("the shop lacks %d units of this bucket: the next ones that are free are taken out", -p.InTransit())
+	case s.Verb == Wait:
+		return fmt.Sprintf("a failover put %d withdrawn units back on sale, and the bucket is sold out: waits until units come free", -p.InTransit())
+	case s.Verb == TopUp:
+		return fmt.Sprintf("a failover put %d withdrawn units back on sale: they are taken out again", -p.InTransit())
+	case s.Verb == Raise && p.Transfer.Donor == Shop:
+		return fmt.Sprintf("%d added units are not in the bucket yet", p.InTransit())
+	case s.Verb == Raise:
+		return fmt.Sprintf("%d units have left the bucket and are not booked in PostgreSQL yet", p.InTransit())
+	case s.Verb == Begin:
+		return fmt.Sprintf("%d units leave the bucket, all or none, unless its own orders need them", s.Target)
+	case s.Verb == Cancel:
+		return "the bucket is " + p.Donor.State
+	default:
+		return s.Why
+	}
+}
+
+// book runs the IN leg of the withdrawals whose units are out.
+func (r *cycle) book(ctx context.Context) {
+	journal, ok := r.worker.Journal.(SupplyJournal)
+	for _, p := range r.unbooked {
+		err := errors.ErrUnsupported
+		if ok {
+			err = journal.BookWithdrawal(ctx, p.Transfer, p.Out().Amount)
+		}
+		if err != nil {
+			r.tally.Failed(fmt.Errorf("withdrawal %s: %w", p.Transfer.ID, err))
+			continue
+		}
+		r.acted = true
+		r.tally.Did(DoneBooked, 1)
+	}
+}
+
+// SupplyRequest asks for stock to be added to a version, or withdrawn from it.
+type SupplyRequest struct {
+	Key    Key
+	Units  int64  // below zero: withdraw
+	Bucket *int64 // nil: all buckets that can take part
+	ID     string // tells a repetition from a new request
+	Actor  string
+	Reason string
+	// From, if not nil, is a rolled version of the SKU. The added units are those of its cancelled orders.
+	From *int64
+}
+
+// ErrSupplyRefused means that a stock adjustment was not begun. The error around it says why.
+var ErrSupplyRefused = errors.New("the stock was not changed")
+
+func refuseAdjustment(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrSupplyRefused, fmt.Sprintf(format, args...))
+}
+
+// ProposeSupply returns the journal rows of a stock adjustment, one for each bucket that takes part.
+// Added units are divided evenly. Withdrawn ones come from the fullest buckets.
+func (p *Planner) ProposeSupply(ctx context.Context, b Books, r SupplyRequest) ([]Transfer, error) {
+	if err := r.check(b); err != nil {
+		return nil, err
+	}
+	scopes, err := r.scopes(b)
+	if err != nil {
+		return nil, err
+	}
+	var shares []int64
+	if r.Units > 0 {
+		shares, err = reservation.Allocation(r.Units, int64(len(scopes))), p.refuseAfterEnd(ctx, b, scopes)
+	} else {
+		shares, err = p.withdrawable(ctx, b, scopes, -r.Units)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var rows []Transfer
+	for i, units := range shares {
+		if units > 0 {
+			rows = append(rows, r.row(scopes[i].Bucket, units))
+		}
+	}
+	slices.SortFunc(rows, func(x, y Transfer) int { return cmp.Compare(x.Scope().Bucket, y.Scope().Bucket) })
+	return rows, nil
+}
+
+// mendTheSum is the advice for buckets that do not add up. Accepting that ends its task, but corrects no number.
+const mendTheSum = "run `reconciler reconcile` first. If the difference is accepted, this version's stock stays as it is: close the sale, and sell more under a new version"
+
+func (r SupplyRequest) check(b Books) error {
+	if err := b.Check(); err != nil {
+		return err
+	}
+	switch v := b.Version; {
+	case r.Units == 0 || r.Units <= -reservation.MaxNumber || r.Units >= reservation.MaxNumber-v.Total():
+		return refuseAdjustment("give at least 1 unit, and keep the total below 2^53")
+	case r.From != nil && r.Units < 0:
+		return refuseAdjustment("units of a rolled version can only be added")
+	case b.Difference() != 0:
+		return refuseAdjustment("the buckets have %d units and should have %d: "+mendTheSum, b.Initial(), b.Initial()-b.Difference())
+	}
+	return nil
+}
+
+// scopes returns the buckets that take part, the emptiest first.
+func (r SupplyRequest) scopes(b Books) ([]reservation.Scope, error) {
+	var scopes []reservation.Scope
+	obstacle := fmt.Sprintf("the version has only the buckets 0 to %d", b.Version.Count-1)
+	for _, bucket := range b.Version.Buckets {
+		_, rows := b.bucket(bucket.ID)
+		switch state := b.Buckets[bucket.ID].State; {
+		case r.Bucket != nil && *r.Bucket != bucket.ID:
+		case bucket.Held:
+			obstacle = fmt.Sprintf("bucket %d is on hold: see `reconciler scope list`", bucket.ID)
+		case !takesPart(bucket.State, false):
+			obstacle = fmt.Sprintf("bucket %d is %s, and must be ACTIVE or PAUSED", bucket.ID, bucket.State)
+		case !takesPart(state, false):
+			obstacle = fmt.Sprintf("bucket %d is %s in Redis, and must be ACTIVE or PAUSED", bucket.ID, state)
+		case rows >= MostPerBucket:
+			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and stock adjustments: `reconciler scope roll --activity %s` resets the count", bucket.ID, MostPerBucket, r.Key.ActivityID)
+		default:
+			scopes = append(scopes, r.Key.Scope(bucket.ID))
+		}
+	}
+	if len(scopes) == 0 {
+		return nil, refuseAdjustment("%s", obstacle)
+	}
+	slices.SortStableFunc(scopes, func(x, y reservation.Scope) int {
+		return cmp.Compare(b.Buckets[x.Bucket].Available, b.Buckets[y.Bucket].Available)
+	})
+	return scopes, nil
+}
+
+// refuseAfterEnd lets units be added to a sale that has ended only if orders lack them.
+func (p *Planner) refuseAfterEnd(ctx context.Context, b Books, scopes []reservation.Scope) error {
+	if b.Buckets[scopes[0].Bucket].TimeMS < b.Version.EndsAt.UnixMilli() {
+		return nil
+	}
+	for _, d := range p.Drift.Deviations(ctx, scopes) {
+		if d.Err != nil || d.Units < 0 {
+			return d.Err
+		}
+	}
+	return refuseAdjustment("the sale has ended, so nobody could buy the units: first give it a new end with `reconciler scope reschedule --activity %s --sku %s --version %d --ends TIME`",
+		scopes[0].ActivityID, scopes[0].SKUID, scopes[0].Version)
+}
+
+// withdrawable divides a withdrawal among the scopes, sparing units that their orders may need.
+func (p *Planner) withdrawable(ctx context.Context, b Books, scopes []reservation.Scope, units int64) ([]int64, error) {
+	spare := make([]int64, len(scopes))
+	var allAvailable, allSpare int64
+	for i, d := range p.Drift.Deviations(ctx, scopes) {
+		if d.Err != nil {
+			return nil, fmt.Errorf("%w: cannot tell whether the orders of %s need its units: %w", ErrUnreadable, scopes[i], d.Err)
+		}
+		available := b.Buckets[scopes[i].Bucket].Available
+		if d.Units >= 0 {
+			spare[i] = d.spare(available, available)
+		}
+		allAvailable, allSpare = allAvailable+available, allSpare+spare[i]
+	}
+	switch {
+	case units > allAvailable:
+		return nil, refuseAdjustment("only %d units are available, not %d", allAvailable, units)
+	case units > allSpare:
+		return nil, refuseAdjustment("only %d units can be spared, because orders whose reservations are lost may need the others: run `reconciler reconcile --repair` first", allSpare)
+	}
+	return takeFromFullest(spare, allSpare-units), nil
+}
+
+// takeFromFullest returns what to take from each stock, so that keep units remain and are
+// spread as evenly as possible.
+func takeFromFullest(stocks []int64, keep int64) []int64 {
+	order := make([]int, len(stocks))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(x, y int) int { return cmp.Compare(stocks[x], stocks[y]) })
+	taken := make([]int64, len(stocks))
+	for done, i := range order {
+		kept := min(stocks[i], keep/int64(len(order)-done))
+		taken[i], keep = stocks[i]-kept, keep-kept
+	}
+	return taken
+}
+
+// row is the request's row for one bucket. An addition is booked from the start.
+func (r SupplyRequest) row(bucket, units int64) Transfer {
+	t := Request{Key: r.Key, Donor: bucket, Receiver: Shop, Amount: units, Reason: r.Reason, Actor: r.Actor}.transfer()
+	t.RequestID = r.ID
+	if r.From != nil {
+		t.Kind = Carried
+	}
+	if r.Units > 0 {
+		t.Donor, t.Receiver, t.Booked, t.State = Shop, bucket, units, Out
+	}
+	return t
+}
+
+// ProposeInRedis returns the rows of a stock adjustment that leaves the shop's total alone. They are booked from the start, so
+// a withdrawal takes what is available, and the rest as it comes free. coming is how many units may still come free
+// in each bucket.
+func ProposeInRedis(b Books, r SupplyRequest, kind SupplyKind, coming map[int64]int64) ([]Transfer, error) {
+	if err := r.check(b); err != nil {
+		return nil, err
+	}
+	scopes, err := r.scopes(b)
+	if err != nil {
+		return nil, err
+	}
+	shares := reservation.Allocation(max(r.Units, 0), int64(len(scopes)))
+	if r.Units < 0 {
+		shares = owedShares(b, scopes, -r.Units, coming)
+	}
+	var rows []Transfer
+	for i, units := range shares {
+		if units > 0 {
+			t := r.row(scopes[i].Bucket, units)
+			t.Kind, t.Booked, t.State = kind, units, Out
+			rows = append(rows, t)
+		}
+	}
+	return rows, nil
+}
+
+// owedShares divides units among the scopes: first those that are available, then those that may come free. Units
+// that earlier withdrawals wait for are left to them. Any bucket will do for the rest, since a withdrawal draws on all.
+func owedShares(b Books, scopes []reservation.Scope, units int64, coming map[int64]int64) []int64 {
+	owed := map[int64]int64{}
+	for _, p := range b.Pairs() {
+		owed[p.Transfer.Scope().Bucket] += max(-p.InTransit(), 0)
+	}
+	shares := make([]int64, len(scopes))
+	for _, alsoComing := range []bool{false, true} {
+		spare := make([]int64, len(scopes))
+		var all int64
+		for i, s := range scopes {
+			has := b.Buckets[s.Bucket].Available
+			if alsoComing {
+				has += coming[s.Bucket]
+			}
+			spare[i] = max(has-owed[s.Bucket]-shares[i], 0)
+			all += spare[i]
+		}
+		for i, taken := range takeFromFullest(spare, max(all-units, 0)) {
+			shares[i], units = shares[i]+taken, units-taken
+		}
+	}
+	shares[0] += units
+	return shares
+}
