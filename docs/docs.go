@@ -8,7 +8,7 @@ import _ "embed" // the schema
 //go:embed report.schema.json
 var ReportSchema []byte
 
-// AccountSchema is that of a sale's sale report, and of its list of released buyers.
+// AccountSchema is that of a sale report, and of its list of released buyers.
 //
 //go:embed account.schema.json
 var AccountSchema []byte

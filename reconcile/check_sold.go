@@ -66,7 +66,7 @@ func (k *skuReading) soldCompared() bool {
 type sales struct {
 	active, units int64
 	first         int64 // the oldest of the versions
-	regained      int64 // added by the shop to rolled versions for late payments, and not yet abandoned by a later one
+	regained      int64 // added by the shop to rolled versions for late payments, and not yet given up by a later one
 }
 
 // moveBack counts regained units as far as the shop has lowered a later version's total. Withheld units do not qualify:

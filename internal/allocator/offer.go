@@ -1,8 +1,9 @@
-// Package allocator keeps what Redis offers in line with what the shop really has (docs/operate/returns.md, docs/operate/supplies.md).
+// Package allocator decides who gets a freed unit, and keeps the stock that Redis offers equal to the shop's free stock
+// (docs/operate/returns.md, docs/operate/supplies.md).
 //
-// It changes the units of a version only by rows in the journal of stock adjustments, which package transfer carries out and
-// repeats after a failover. It also stands between those who free a unit and Redis: a unit that an order lacks, or
-// that a booked withdrawal waits for, is handed over in the script that frees it, and never goes on sale.
+// It changes a version's units only through the journal of stock adjustments, which package transfer applies, and replays
+// after a failover. A freed unit that an order or a withdrawal is waiting for is handed over in the script that frees it,
+// so it never goes on sale.
 package allocator
 
 import (

@@ -1,7 +1,7 @@
-// Package check compares Redis with the orders of a shop that has installed nothing. It only reads.
+// Package check reconciles Redis with a shop's orders before anything is installed. It is read-only.
 //
-// What an installation would have been told, it finds out: the sales from Redis' keys, the orders from the ids in a
-// sample of reservations, and the topic from the messages that carry those ids. The reconciliation is that of package reconcile.
+// It discovers what would otherwise be configured: the sales from the Redis keys, the order table from the ids in a sample of
+// reservations, and the topic from the messages that carry those ids. Package reconcile then compares the two sides.
 package check
 
 import (

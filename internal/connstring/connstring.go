@@ -1,6 +1,5 @@
-// Package connstring reads PostgreSQL connection strings. Every connection of the
-// program is made from its result, so that a string that passes `config check` means
-// the same to the pool, the lease, the locks, doctor and migrate.
+// Package connstring parses PostgreSQL connection strings. Every connection uses it, so a string that passes `config check`
+// means the same to the pool, the lease, the locks, doctor and migrate.
 //
 // The syntax is libpq's, as pgx reads it. net/url does not fit: it knows no socket
 // directory and no list of hosts, and it writes a blank as "+".

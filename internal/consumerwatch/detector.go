@@ -1,4 +1,4 @@
-// Package consumerwatch detects a consumer that takes messages without answering them, while a resend can still save the buyers.
+// Package consumerwatch detects a faulty consumer, which takes messages without answering them, while a resend can still help.
 //
 // It opens and closes release_storm and rejection_storm by the rules in docs/learn/protocol.md, and releases nothing: the
 // compensator's gate enforces the halts. Decisions are stored in PostgreSQL, so a restart loses none.

@@ -42,7 +42,7 @@ const (
 	JobReconcileQuick = "reconcile-quick"    // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"     // compares all members
 	JobSales          = "sales"              // finds the sales of the shop's own tool, and follows their changes
-	JobSaleReports    = "accounts"           // stores the sale reports of sales that have ended
+	JobSaleReports    = "accounts"           // stores the sale reports that have ended
 	JobBacklog        = "backlog"            // measures how much waits
 	JobImpact         = worker.JobImpact     // measures the units that stay unsold or that the shop lacks, and exports the conditions
 	JobSamples        = "samples"            // records the points of the console's charts
@@ -181,7 +181,7 @@ func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {
 // saleReportsPatience is for how long a pass begins further sale reports. The rest is left to the next one.
 const saleReportsPatience = 20 * time.Second
 
-// SaleReports reads the sale reports of sales, on the connections of the reconciliations.
+// SaleReports reads the sale reports, on the connections of the reconciliations.
 func (d *Daemon) SaleReports() *salereport.Reader { return d.saleReports }
 
 // saleReportsJob writes only the daemon's own records, so it also runs in mode observe.

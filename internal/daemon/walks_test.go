@@ -104,7 +104,7 @@ func (r *stackRecorder) record() {
 	slices.Reverse(way)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// The loop over pages is in pass, and its body in the fencer.
+	// The loop over pages is in worker, and its body in the fencer.
 	r.ways[strings.Replace(strings.Join(slices.Compact(way), " "), "fencer worker fencer", "fencer", 1)] = true
 }
 

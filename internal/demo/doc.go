@@ -1,6 +1,5 @@
-// Package demo runs a whole flash sale on real services, breaks it in every way
-// that package shop knows, lets the daemon repair it, and checks by itself
-// what became of it.
+// Package demo runs a flash sale on real services, injects the faults of package shop, lets the daemon
+// repair them, and audits the result independently.
 //
 // The daemon runs as its own process and is killed on the way. A failover takes the newest writes
 // of one bucket, and `reconcile --repair` restores them after the rush.

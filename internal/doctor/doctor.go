@@ -1,6 +1,6 @@
-// Package doctor judges the set-up of Redis, PostgreSQL and RocketMQ. [Examine] runs the probes that it relies on.
+// Package doctor checks the setup of Redis, PostgreSQL and RocketMQ. [Examine] runs the probes that it relies on.
 //
-// Broken means that the daemon stops, waits for ever or cannot keep a guarantee. Anything unreadable counts as
+// Broken means that the daemon stops, waits forever or cannot keep a guarantee. Anything unreadable counts as
 // broken, unless a table lock explains it. A warning is a risk that an installation may accept, such as having no replica.
 package doctor
 

@@ -124,7 +124,7 @@ func (f *facts) selling(s sales) Line {
 	return Line{Level: Good, Short: cmp.Or(short, texts.Say("selling.none"))}
 }
 
-// withWaits adds the buyers who wait to the line that says whether operators can buy.
+// withWaits adds the buyers who wait to the line that says whether customers can buy.
 func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 	if len(all) == 0 {
 		if w := f.seen.Waits; w != nil && line.Level != Bad && f.Only == nil { // these are not counted by sale

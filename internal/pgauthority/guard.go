@@ -1,8 +1,8 @@
-// Package pgauthority decides whether this PostgreSQL may be believed now (docs/operate/postgres.md).
+// Package pgauthority verifies that the connected PostgreSQL is authoritative before stock moves (docs/operate/postgres.md).
 //
-// A database cannot know that the shop has left it, or that it lacks claims. So Redis keeps a [Record] beside each
-// scope's stock, and the server's last [Identity]. The [Guard] compares them with the server at hand. Workers, repairs,
-// approvals and returns all ask it before they move stock.
+// A database cannot know that the shop has moved to another one, or that it has lost claims. So Redis keeps a [Record] for
+// each bucket, and the server's last [Identity]. The [Guard] compares them with the connected server. Workers, repairs,
+// approvals and reselling all ask it before they move stock.
 package pgauthority
 
 import (

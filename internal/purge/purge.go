@@ -2,7 +2,7 @@
 //
 // No policy can loosen these rules. A claim stays while its order exists, while a broker may
 // hold its message, and until its version is CLOSED and past its retention. The journal stays
-// until the retention is over. Whatever is undecided stays, and so do the audit trail and the sale reports of sales.
+// until the retention is over. Whatever is undecided stays, and so do the audit trail and the sale reports.
 package purge
 
 import (

@@ -1,5 +1,5 @@
-// Package reconcilerun wraps a reconciliation for the daemon and the command line. It takes the locks, stores the run and its
-// report, resumes an interrupted run, opens tasks and sets the gauges.
+// Package reconcilerun runs and stores reconciliations for the daemon and the command line. It takes the locks, stores the run
+// and its report, resumes an interrupted run, opens tasks and sets the gauges.
 //
 //	locks → begin or continue → rounds, set pass, repairs → report → tasks
 //

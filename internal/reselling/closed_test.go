@@ -169,7 +169,7 @@ func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
 	}
 }
 
-// Only a unit that a later version has abandoned can cover a late payment.
+// Only a unit that a later version has given up can cover a late payment.
 func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 	const soldOffline, writtenOff = "sold = sold + 1", "total = total - 1"
 	for name, c := range map[string]struct{ beforeRoll, afterRoll string }{

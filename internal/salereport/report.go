@@ -1,5 +1,5 @@
-// Package salereport says of a sale where every unit went, what became of every buyer who was told "queued", how long they
-// waited, and what the daemon did. It counts records and estimates nothing: what does not add up is shown as unexplained.
+// Package salereport accounts for every unit and buyer of an activity, including wait times and the daemon's repairs.
+// It counts records and estimates nothing: a difference is shown as unexplained.
 //
 // Each version is counted by itself, and a SKU is the sum of its versions. A version is read from Redis and PostgreSQL
 // while Redis holds it, and afterwards from what [Reader.StoreDue] has stored. Until that is final, its orders are read afresh.

@@ -1,11 +1,10 @@
-// Package sanitycheck makes sure that the daemon could see a thing before it acts on its absence.
+// Package sanitycheck verifies that orders and messages are visible before a missing one is trusted.
 //
-// A missing order, claim or message looks the same whether it is really missing or the daemon looks in the wrong place.
-// So before a unit is released for that, a sanity check looks for something that must be there. If it does not find it, the
-// releases that rest on the absence wait, and the task control_failed says what differs. docs/learn/protocol.md lists the
-// sanity checks.
+// A missing order, claim or message looks the same whether it is really missing or the daemon reads the wrong place. So before
+// such a release, a sanity check searches for something that must exist. If it fails, the releases that depend on it wait,
+// and the task control_failed says what differs. docs/learn/protocol.md lists the checks.
 //
-// A sanity check takes a sample of a version, and only when such a release is due. Its finding is kept for a while.
+// A check samples one version, and runs only when such a release is due. Its result is cached.
 package sanitycheck
 
 import (

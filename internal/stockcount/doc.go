@@ -1,5 +1,5 @@
-// Package stockcount compares the units that a scope has reserved with the reservations and orders that hold
-// them. Reconciliations judge its readings, transfers count their donors with it, and an [Offer] sets it against the
+// Package stockcount counts a bucket's reserved units, and the reservations and orders that hold them, exactly and during
+// a sale. Reconciliation evaluates its readings, transfers count their donors with it, and an [Offer] compares it with the
 // shop's stock.
 //
 // With E the members of reservation_expiry and O the orders that hold a
@@ -14,7 +14,7 @@
 // # Data in motion
 //
 // The two sides cannot be read at one instant, and E is read in pages. Still,
-// the reconciliation is exact. Let F = reserved − |E|. Both are
+// the comparison is exact. Let F = reserved − |E|. Both are
 // read in one script call, and neither a reservation nor a release changes F,
 // since each moves both by one; only a reservation that leaves E as
 // ORDER_CREATED does. And deviation = F − |O outside E|.

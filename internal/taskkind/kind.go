@@ -1,4 +1,5 @@
-// Package taskkind says how the program treats each kind of task or finding. It has one row for each, in [table].
+// Package taskkind defines the properties of each kind of task or finding, such as whether it halts releases or can be
+// approved. [table] has one row for each kind.
 //
 // The words for a kind are in internal/texts/catalogue/kinds.yaml, and its check is in package reconcile. A rule that
 // depends on a task's cause is code, where it applies.

@@ -1,3 +1,3 @@
-// Package worker holds what all workers share: the bounded, fair walk over due members, the code that
-// carries out decisions, and the tally of what was decided and done.
+// Package worker holds the code that all workers share: fair, bounded paging through due reservations, applying decisions,
+// and counting the results.
 package worker

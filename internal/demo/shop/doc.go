@@ -1,4 +1,4 @@
-// Package shop is a flash sale in small: a gateway that reserves and sends,
+// Package shop is a miniature shop: a gateway that reserves and sends,
 // and order consumers that create orders, with switches for everything that
 // can go wrong between them. The demo, tests and benchmarks use it to bring
 // real reservations, messages and orders into the states that the daemon

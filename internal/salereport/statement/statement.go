@@ -1,5 +1,5 @@
-// Package statement writes the report of a sale, and its list of released buyers, for people and for programs.
-// Terminal, Markdown and page show the same sections, so they cannot disagree.
+// Package statement renders a sale report and its list of released buyers.
+// The terminal, Markdown and HTML formats share their sections, so they cannot disagree.
 package statement
 
 import (

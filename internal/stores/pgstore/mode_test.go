@@ -148,7 +148,7 @@ var free = []string{
 
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
-	// The sale reports of sales.
+	// The sale reports.
 	"Accounts.Due", "Accounts.NoteLookedAt", "Accounts.OrderMarks", "Accounts.StockOfSKU", "Samples.DeleteAccounted", "Accounts.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
 	"ReturnedAt", "Accounts.Save", "Accounts.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 

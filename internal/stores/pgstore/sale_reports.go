@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// SaleReports holds the stored sale reports of sales, and reads what a sale report is made from.
+// SaleReports holds the stored sale reports, and reads what a sale report is made from.
 type SaleReports struct{ database }
 
 // StoredSaleReport is what was stored of one version's sale report.

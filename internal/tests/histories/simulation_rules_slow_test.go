@@ -32,7 +32,7 @@ const (
 	none     cause = iota
 	shown          // the status summary and the reconciliations may show it
 	decision       // a task may open
-	outage         // somebody may be called without a task, and operators may be harmed
+	outage         // somebody may be called without a task, and buyers may be harmed
 )
 
 // judge is what the rules remember.

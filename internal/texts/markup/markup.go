@@ -1,5 +1,4 @@
-// Package markup has what the files for people share. A value stays text in Markdown and in a spreadsheet, and a page
-// needs no other file.
+// Package markup escapes values for Markdown and spreadsheets, and builds self-contained HTML pages.
 package markup
 
 import (
