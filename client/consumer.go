@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,23 +34,27 @@ type ConsumerOptions struct {
 	KeyPrefix string        // the daemon's redis.key_prefix; empty: "seckill:"
 }
 
-// Consumer is the order side of the contract. It is safe for concurrent use and needs no closing.
+func (o ConsumerOptions) timeout() time.Duration { return cmp.Or(o.Timeout, 2*time.Second) }
+
+// Consumer is the order side of the contract. It is safe for concurrent use.
 type Consumer struct {
-	scripts *lua.Runner
+	scripts *lua.Runner // on the caller's client, or
+	own     *lazyClient
 	timeout time.Duration
 }
 
 // NewConsumer makes a consumer on a client from [Connect] or with [RedisOptions]; another is
-// refused with [lua.ErrUnsafeClient]. Redis need not answer yet.
+// refused with [lua.ErrUnsafeClient]. Redis need not answer yet. To start while Redis is down, use [OpenConsumer].
 func NewConsumer(rdb redis.UniversalClient, o ConsumerOptions) (*Consumer, error) {
-	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight), lua.WithKeyspace(reservation.Keyspace(o.KeyPrefix)))
+	scripts, err := newRunner(rdb, reservation.Keyspace(o.KeyPrefix))
 	if err != nil {
 		return nil, fmt.Errorf("order consumer: %w", err)
 	}
-	if o.Timeout == 0 {
-		o.Timeout = 2 * time.Second
-	}
-	return &Consumer{scripts: scripts, timeout: o.Timeout}, nil
+	return &Consumer{scripts: scripts, timeout: o.timeout()}, nil
+}
+
+func newRunner(rdb redis.UniversalClient, keys reservation.Keyspace) (*lua.Runner, error) {
+	return lua.NewRunner(rdb, lua.WithInFlight(maxInFlight), lua.WithKeyspace(keys))
 }
 
 // Claim is the reservation's claim after [Consumer.Claim] or [Consumer.Reject]: won, ordered or excluded.
@@ -94,6 +99,7 @@ func (c *Consumer) Reject(ctx context.Context, tx Querier, m Message, reason str
 
 // MarkOrderCreated records the order in Redis. Call it after the commit. If the gateway has not yet marked the
 // message ENQUEUED, it does that too. A missing or released reservation is no error: the daemon repairs it.
+// Acknowledge the message even after an error, because the daemon also repeats a failed mark.
 func (c *Consumer) MarkOrderCreated(ctx context.Context, m Message, orderID string) error {
 	return c.mark(ctx, m, lua.TransitionArgs{Target: reservation.StatusOrderCreated, OrderID: orderID})
 }
@@ -129,7 +135,11 @@ func (c *Consumer) mark(ctx context.Context, m Message, args lua.TransitionArgs)
 }
 
 func (c *Consumer) step(ctx context.Context, scope reservation.Scope, args lua.TransitionArgs) (lua.TransitionReply, error) {
-	batch := c.scripts.Batch()
+	scripts, err := c.runner(ctx)
+	if err != nil {
+		return lua.TransitionReply{}, fmt.Errorf("mark reservation %s as %s: %w", args.ReservationID, args.Target, err)
+	}
+	batch := scripts.Batch()
 	step := addMark(batch, scope, args)
 	_ = batch.Run(ctx) // the call has its own error
 	return step.reply()
