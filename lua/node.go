@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -117,7 +118,7 @@ func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []
 		if to.asking {
 			_ = pipe.Process(ctx, redis.NewStatusCmd(ctx, "asking"))
 		}
-		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...), call: o.call}
+		commands[i] = newCommand(ctx, o.call)
 		_ = pipe.Process(ctx, commands[i])
 	}
 	_, err = pipe.Exec(ctx)
@@ -138,12 +139,24 @@ func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []
 }
 
 // command is a script call that go-redis never retries (see generalProcessPipelineFrom and processWithRetry in
-// 9.23). The library calls Args only when it writes the command to a connection. From then on the outcome may be
-// unknown.
+// 9.23). Once it is written to a connection, its outcome may be unknown.
+//
+// The library calls Args only to write the command. Hooks, such as those for tracing, call it earlier. That merely
+// overstates what is unknown, but it would start a call's timeout too soon: see [keyCount].
 type command struct {
 	*redis.Cmd
 	written atomic.Bool
 	call    *call
+}
+
+func newCommand(ctx context.Context, of *call) *command {
+	c, args := &command{call: of}, of.args
+	if of.writing != nil {
+		args = slices.Clone(args)
+		args[2] = keyCount{c}
+	}
+	c.Cmd = redis.NewCmd(ctx, args...)
+	return c
 }
 
 // Costed is what a hook of the client finds behind the [redis.Cmder] of a script's call.
@@ -160,14 +173,32 @@ func (c *command) Cost() time.Duration { return c.call.cost }
 func (c *command) NoRetry() bool { return true }
 
 func (c *command) Args() []any {
-	if c.call.progress.Or(callWritten)&callWithdrawn != 0 {
+	if c.call.progress.Load()&callWithdrawn != 0 || c.call.writing == nil && !c.beginWrite() {
 		return []any{"ping"} // go-redis cannot drop a command from a running pipeline
 	}
-	if c.call.writing != nil {
-		c.call.writing()
+	return c.Cmd.Args()
+}
+
+// beginWrite records that the command is being written, unless its call was withdrawn.
+func (c *command) beginWrite() (ok bool) {
+	if c.call.progress.Or(callWritten)&callWithdrawn != 0 {
+		return false
 	}
 	c.written.Store(true)
-	return c.Cmd.Args()
+	return true
+}
+
+// keyCount is the numkeys argument of a timed call. Hooks print it, and only the connection's writer marshals it.
+type keyCount struct{ command *command }
+
+func (k keyCount) String() string { return strconv.Itoa(len(k.command.call.keys)) }
+
+func (k keyCount) MarshalBinary() ([]byte, error) {
+	if !k.command.beginWrite() {
+		return []byte("-1"), nil // withdrawn since Args: Redis refuses the call without running it
+	}
+	k.command.call.writing()
+	return []byte(k.String()), nil
 }
 
 // outcome returns a command's reply or its classified error. It works around three habits of go-redis. A
