@@ -100,7 +100,7 @@ func (a *admission) enter(w *waiter, address string) *flight {
 	ordinary := q.node.limit.arrive(now)
 	list, needsScript := &q.fresh, !q.sharing(now) && (ordinary || !q.awaitsRecheck(0))
 	if w.answer.Request.Retry {
-		list, needsScript = &q.retries, !q.checking(now)
+		list, needsScript = &q.retries, !a.checking(q, now)
 	}
 	switch {
 	case w.probe, needsScript && (ordinary || q.len() == 0 && q.room() > 0):

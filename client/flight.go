@@ -22,7 +22,7 @@ type flight struct {
 
 // launch sends queued requests that are worth up to room calls, and reports whether there were any to send.
 func (a *admission) launch(q *queue, room int, now time.Duration) bool {
-	checking := q.checking(now)
+	checking := a.checking(q, now)
 	p := a.gather(q, room, checking, now)
 	if len(p.tries) == 0 && checking {
 		p = q.gatherRetries(room)

@@ -15,12 +15,25 @@ import (
 // checksPerCall is how many retry checks cost Redis about as much as one purchase.
 const checksPerCall = 16
 
+// shedWave is how long after a sellout the buyers who were shed before it keep coming back.
+const shedWave = 2 * retryDelay
+
 // checking reports whether the bucket's retries get the retry check: a batched read that finds those that hold nothing.
-// Most retries in a crowd were shed, and a script for each would cause more shedding.
-func (q *queue) checking(now time.Duration) bool {
-	if !q.scope.hint.active(now) {
+// A script for each buyer who was shed would cause more shedding. But only the script's SOLD_OUT is final, and apps may
+// repeat until they get one. So once the shed buyers have passed, the check takes only what the scripts cannot keep up with.
+func (a *admission) checking(q *queue, now time.Duration) bool {
+	if !q.scope.hint.active(now) || !q.crowded(now) {
 		return false
 	}
+	soldOutAt := time.Duration(q.scope.soldOutNS.Load()) // 0 if only a notice has said so
+	if soldOutAt == 0 || now < max(soldOutAt+shedWave, q.node.overloadedUntil) {
+		return true
+	}
+	first := q.retries.front
+	return first != nil && now-first.arrived >= min(crowdWait, a.g.o.QueueWait/4)
+}
+
+func (q *queue) crowded(now time.Duration) bool {
 	perWindow := q.scope.recentRate() / int(time.Second/crowdWindow) // includes those that the hint answered
 	return max(perWindow, q.node.queued) > crowdSize || now < q.node.recent.crowdUntil(crowdWindow)
 }
