@@ -12,6 +12,7 @@ import (
 
 // breaker stops all buckets of a SKU after a failure that more requests cannot cure. After the cool-down it lets
 // one probe through at a time. Probes go to the bucket that failed, since the others may be on healthy servers.
+// If that bucket gets no buyer for another cool-down, any may probe, or the others would stay stopped permanently.
 type breaker struct {
 	open atomic.Bool // read by every request; the rest only while it is open
 
@@ -20,6 +21,7 @@ type breaker struct {
 	bucket  int64 // that failed
 	since   time.Time
 	until   time.Time // then a request is let through
+	anyFrom time.Time // then it may be for any bucket
 	probing bool
 }
 
@@ -33,7 +35,7 @@ func (b *breaker) admit(now time.Time, bucket int64) (admitted, probe bool, kind
 	switch {
 	case !b.open.Load():
 		return true, false, ""
-	case b.probing || bucket != b.bucket || now.Before(b.until):
+	case b.probing || now.Before(b.until) || bucket != b.bucket && now.Before(b.anyFrom):
 		return false, false, b.kind
 	default:
 		b.probing = true
@@ -50,7 +52,8 @@ func (b *breaker) trip(now time.Time, kind string, bucket int64, cooldown time.D
 		b.since = now
 	}
 	if first || probe {
-		b.kind, b.bucket, b.until = kind, bucket, now.Add(cooldown)
+		b.kind, b.bucket = kind, bucket
+		b.coolDown(now, cooldown)
 	}
 	if probe {
 		b.probing = false
@@ -72,7 +75,13 @@ func (b *breaker) answered(r lua.ReserveReply) {
 func (b *breaker) failed(now time.Time, cooldown time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.probing, b.until = false, now.Add(cooldown)
+	b.probing = false
+	b.coolDown(now, cooldown)
+}
+
+func (b *breaker) coolDown(now time.Time, cooldown time.Duration) {
+	b.until = now.Add(cooldown)
+	b.anyFrom = b.until.Add(cooldown)
 }
 
 // provesRecovery reports whether a reply shows that the failure is over. A replay never does. After wrong data or a failed

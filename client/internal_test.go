@@ -99,6 +99,9 @@ func TestBreaker(t *testing.T) {
 	want(52, true, true)
 	b.answered(lua.ReserveReply{Code: lua.ReserveActivityNotActive}) // an operator closed this bucket; the others may sell
 	want(53, true, false)
+	b.trip(at(60), "x", bucket+1, 10*time.Second, false) // that bucket gets no more buyers
+	want(79, false, false)
+	want(80, true, true)
 }
 
 func TestCounters(t *testing.T) {
