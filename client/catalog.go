@@ -23,6 +23,8 @@ type Sale struct {
 	Version    int64
 	Buckets    int64  // 0 counts as 1
 	Secret     []byte // HMAC key of the reservation ids, pinned per activity version
+	// RetentionUntil is when the sale's keys expire; zero: unknown. [Catalog.Follow] and [RedisCatalog] read it from Redis.
+	RetentionUntil time.Time
 }
 
 // maxBuckets bounds what a gateway keeps in memory for a sale.
@@ -150,11 +152,24 @@ func (c *Catalog) Sale(activityID, skuID string) (Sale, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	version, decided := c.current[activityID]
-	s, known := c.sales[saleKey{activityID, skuID, version}]
-	if !decided || !known {
-		return Sale{}, fmt.Errorf("SKU %s of activity %s: %w", skuID, activityID, ErrNotOnSale)
+	if s, known := c.sales[saleKey{activityID, skuID, version}]; decided && known {
+		return s, nil
 	}
-	return s, nil
+	why := ErrNotOnSale
+	if !decided && c.lists(activityID, skuID) {
+		why = errUndecided
+	}
+	return Sale{}, fmt.Errorf("SKU %s of activity %s: %w", skuID, activityID, why)
+}
+
+var errUndecided = errors.New("several versions are listed, and the current one has not been read yet")
+
+// lists reports whether any version has the SKU. The caller holds the lock.
+func (c *Catalog) lists(activityID, skuID string) bool {
+	return slices.ContainsFunc(c.versions[activityID], func(version int64) bool {
+		_, known := c.sales[saleKey{activityID, skuID, version}]
+		return known
+	})
 }
 
 // Versions implements [VersionSource]: the version on sale, then the newest first.

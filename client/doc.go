@@ -27,7 +27,8 @@
 // The wait should exceed the time that the stock takes to sell out, so set it to five seconds for a large sale.
 //
 // Set [Request].Retry whenever a request_id may have been sent before. Such a request is refused only after Redis has
-// shown that it holds no unit, so a winner who retries hears that they won.
+// shown that it holds no unit in any version that the source knows. So a winner who retries hears that they won, also
+// after a roll.
 //
 // # Consumer
 //
@@ -42,7 +43,7 @@
 //	  no stock           roll back, then consumer.Reject in a transaction of its own,
 //	                     which tells the claim in force as well
 //	consumer.MarkOrderCreated or consumer.MarkRejected, after the commit
-//	acknowledge
+//	acknowledge, even if the mark failed
 //
 // PostgreSQL decides and Redis follows. The daemon repairs a crash between the commit and the mark. The trigger of
 // install_order_fence is the last defence; [ClaimError] explains its errors.

@@ -41,9 +41,9 @@ func ResponseTo(err error, requestID string) Response {
 const (
 	KindSKUStopped    = "sku_stopped"    // the breaker of the SKU is open
 	KindScopeUnknown  = "scope_unknown"  // the ScopeSource cannot tell
-	KindConfigMissing = "config_missing" // code 17: Redis has lost meta or stock, or never had it
+	KindConfigMissing = "config_missing" // code 17: Redis has lost meta or stock, never had it, or is being rebuilt
 	KindInvariant     = "invariant"      // code 19: the scope's data contradict each other
-	KindNotRead       = "not_read"       // reserved, but the reservation could not be read back
+	KindNotRead       = "not_read"       // a reservation or request result could not be read
 	KindCanceled      = "canceled"       // the caller's context had ended: Redis was not asked
 	KindOverloaded    = "overloaded"     // shed by the queue, or by the limit on lookups: nothing was reserved
 )
@@ -122,5 +122,5 @@ func (e *RefusedError) Unwrap() error { return e.Err }
 // Response is {code, retryable: false, request_id}.
 func (e *RefusedError) Response() Response { return ResponseTo(e, e.RequestID) }
 
-// ErrNotFound means that every store answered, and none knows the request or reservation.
+// ErrNotFound means that every store answered, none knows the request or reservation, and no missing key could hide it.
 var ErrNotFound = errors.New("no such request or reservation")

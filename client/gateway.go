@@ -30,7 +30,7 @@ type Options struct {
 	// third; 0 means 300 ms, which is also the most. Negative: never, and no refusal is shared either.
 	SoldOutTTL time.Duration
 	Cooldown   time.Duration // until a stopped SKU lets one request through; 0: 3 s
-	// Orders is PostgreSQL for [Gateway.Lookup], with the right to read
+	// Orders is PostgreSQL for [Gateway.Lookup], and for retries of versions that Redis has lost. Its login must read
 	// seckill.reservation_claim and seckill.order_evidence; nil: Redis alone.
 	Orders Querier
 	Logger *slog.Logger // logs stopped SKUs; may be nil
@@ -101,6 +101,8 @@ type Gateway struct {
 	validSales bool // the source has validated its sales
 	admission  *admission
 	lookups    chan struct{} // one element for each query to Orders; nil without a limit
+	retryReads retryReads
+	retentions retentions
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -121,7 +123,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
 	keys := reservation.Keyspace(o.KeyPrefix)
-	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight), lua.WithKeyspace(keys))
+	scripts, err := newRunner(rdb, keys)
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
@@ -139,6 +141,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 		worstCase += o.QueueWait
 	}
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
+	g.retryReads = g.newRetryReads()
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)
 	}

@@ -478,7 +478,7 @@ func TestVersionsRoll(t *testing.T) {
 			rdb := s.connect()
 			g := s.gatewayOf(rdb, catalog, client.Options{})
 			ctx := t.Context()
-			if _, err := g.Reserve(ctx, s.click("alice")); !errors.Is(err, client.ErrNotOnSale) {
+			if _, err := g.Reserve(ctx, s.click("alice")); !client.ResponseTo(err, "").Retryable {
 				t.Errorf("before a version is in force: %v", err)
 			}
 			if err := catalog.Refresh(ctx, rdb); !errors.Is(err, redis.Nil) {

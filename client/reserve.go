@@ -16,15 +16,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Request is one click of one user. The same click repeated has the same
-// RequestID; one RequestID belongs to one activity version.
+// Request is one click of one user. The same click repeated has the same RequestID, also after a roll.
 type Request struct {
 	ActivityID string
 	SKUID      string
 	UserID     string
 	RequestID  string
-	// Retry: this RequestID may have been sent before. It may have a reservation, so Redis is asked even while the
-	// local sold-out hint is set or a crowd shares a refusal.
+	// Retry: this RequestID may have been sent before. It may have a reservation, so the SKU's other versions are
+	// searched, and Redis is asked even while the local sold-out hint is set or a crowd shares a refusal.
 	Retry bool
 }
 
@@ -35,7 +34,7 @@ const noCode lua.ReserveCode = -1
 type Result struct {
 	lua.ReserveReply
 	Request Request
-	Scope   reservation.Scope
+	Scope   reservation.Scope // of another version, if a retry was found there
 	// Local: Redis has not stored this refusal. It comes from the sold-out hint or the retry check, or is shared with
 	// another request while the bucket is not selling. It is not final: the same request may be made again, with Retry.
 	Local bool
@@ -95,6 +94,7 @@ const reserveAttempts = 2
 // A new request is one round trip. In a crowd it first waits in its bucket's queue, for [Options].QueueWait at most,
 // and shares a pipeline with others. After that the worst case is three times [Options].Budget: two attempts, and
 // reading the reservation of a replay. Time in which the process itself is stalled does not count toward a budget.
+// A retry may also wait for shared reads: of the SKU's other versions first, and of current_version before a refusal.
 //
 // ctx ends only the wait, and a request that was not sent has reserved nothing. A sent request ignores ctx, because
 // a unit may be taken and its message must still be sent.
@@ -104,11 +104,13 @@ func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
 	switch {
 	case !g.begin(ctx, t):
 		defer spareTries.Put(t)
+		return t.answer.Result, t.answer.Err
 	case g.o.QueueWait < 0:
 		g.askDirectly(ctx, []*try{t})
 	default:
 		g.admission.reserve(ctx, t)
 	}
+	g.confirmRefusal(ctx, t)
 	return t.answer.Result, t.answer.Err
 }
 
@@ -119,17 +121,35 @@ var spareTries = sync.Pool{New: func() any { return &try{answer: &Answer{}} }}
 // It bypasses the queues, so the caller must limit its own concurrency.
 func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	answers := make([]Answer, len(requests))
-	tries := make([]try, len(requests))
-	open := make([]*try, 0, len(requests))
+	tries := make([]*try, len(requests))
 	for i, r := range requests {
-		tries[i].answer = &answers[i]
+		tries[i] = &try{answer: &answers[i]}
 		tries[i].reset(r)
-		if g.begin(ctx, &tries[i]) {
-			open = append(open, &tries[i])
+	}
+	open := make([]bool, len(tries))
+	forEach(tries, func(i int, t *try) { open[i] = g.begin(ctx, t) })
+	var asked []*try
+	for i, t := range tries {
+		if open[i] {
+			asked = append(asked, t)
 		}
 	}
-	g.askDirectly(ctx, open)
+	g.askDirectly(ctx, asked)
+	forEach(asked, func(_ int, t *try) { g.confirmRefusal(ctx, t) })
 	return answers
+}
+
+// forEach runs a step for all tries. Retries run concurrently, so that they share their reads.
+func forEach(tries []*try, step func(int, *try)) {
+	var retries sync.WaitGroup
+	for i, t := range tries {
+		if t.answer.Request.Retry {
+			retries.Go(func() { step(i, t) })
+		} else {
+			step(i, t)
+		}
+	}
+	retries.Wait()
 }
 
 // askDirectly bypasses admission control.
@@ -161,7 +181,8 @@ type try struct {
 	id      string // of its reservation; see reservationID
 	sale    *saleState
 	scope   *scopeState
-	probe   bool // of an open breaker
+	newest  reservation.Scope // see [versionCheck]; set for a retry
+	probe   bool              // of an open breaker
 	poll    verdict
 	epoch   uint64 // of the hint when it began
 	unknown error  // set if an attempt may have run, whatever the next one says
@@ -201,12 +222,18 @@ func (t *try) take(reply lua.TimedReserveReply, err error) {
 	if reply.ReservedAtMS == 0 {
 		return
 	}
+	r := t.reservation(t.id, reservation.StatusReserved)
+	r.ReservedAtMS, r.ExpiresAtMS, r.UpdatedAtMS = reply.ReservedAtMS, reply.ExpiresAtMS, reply.ReservedAtMS
+	t.answer.Reservation = r
+}
+
+// reservation is the request's reservation in the answer's scope, without its times.
+func (t *try) reservation(id string, status reservation.Status) reservation.Reservation {
 	request, scope := t.answer.Request, t.answer.Scope
-	t.answer.Reservation = reservation.Reservation{
-		ID: t.id, RequestID: request.RequestID, MessageID: reservation.MessageID(t.id), UserID: request.UserID,
+	return reservation.Reservation{
+		ID: id, RequestID: request.RequestID, MessageID: reservation.MessageID(id), UserID: request.UserID,
 		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: scope.Version, Bucket: scope.Bucket,
-		Status: reservation.StatusReserved, SchemaVersion: schemaVersion,
-		ReservedAtMS: reply.ReservedAtMS, ExpiresAtMS: reply.ExpiresAtMS, UpdatedAtMS: reply.ReservedAtMS,
+		Status: status, SchemaVersion: schemaVersion,
 	}
 }
 
@@ -226,21 +253,21 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 			return false
 		}
 	}
-	sale, err := g.source.Sale(r.ActivityID, r.SKUID)
+	sale, err := g.saleOf(ctx, r.ActivityID, r.SKUID)
+	if err == nil {
+		t.answer.Scope = sale.ScopeOf(r.UserID)
+		t.secret = sale.Secret
+	}
 	switch {
+	case r.Retry && g.findInOtherVersions(ctx, t, g.versionsOf(r.ActivityID, r.SKUID, sale, err)):
+		return false
 	case errors.Is(err, ErrNotOnSale):
 		t.answer.Err = &RefusedError{r.RequestID, CodeNotOnSale, err}
 		return false
-	case err == nil && !g.validSales:
-		err = sale.validate()
-	}
-	if err != nil {
+	case err != nil:
 		t.answer.Err = t.busy(KindScopeUnknown, err)
 		return false
-	}
-	t.answer.Scope = sale.ScopeOf(r.UserID)
-	t.secret = sale.Secret
-	if ctx.Err() != nil {
+	case ctx.Err() != nil:
 		t.answer.Err = t.busy(KindCanceled, context.Cause(ctx))
 		return false
 	}
@@ -364,10 +391,18 @@ func (g *Gateway) conclude(ctx context.Context, t *try) {
 	default:
 		t.answer.made = !reply.Replay || t.unknown != nil // after a lost reply, the replay is of our own first attempt
 		g.updateHint(t, reply)
+		if t.refusedForItsOwnReservation() {
+			t.answer.ReserveReply, t.answer.made = acceptedBefore(t.id), false
+		}
 	}
 	if t.probe {
 		t.sale.breaker.answered(reply)
 	}
+}
+
+// refusedForItsOwnReservation reports whether Redis has lost the request's result and reservation, but not its user key.
+func (t *try) refusedForItsOwnReservation() bool {
+	return t.answer.State() == State(lua.ReserveUserAlreadyReserved.String()) && t.answer.ReservationID == t.id
 }
 
 // reason is the reply's status, if that adds anything to its code.

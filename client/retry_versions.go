@@ -1,0 +1,153 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// placesPerRead keeps a shared read well under a millisecond of Redis's time, since it bypasses the call limit.
+const placesPerRead = 256
+
+// retryReads are the reads that retries share, to find what they have won in other versions.
+type retryReads struct {
+	redis, orders *sharedReads[*search]
+	versions      *sharedReads[*versionCheck]
+}
+
+func (g *Gateway) newRetryReads() retryReads {
+	return retryReads{
+		redis:    newSharedReads(placesPerRead, withinBudgets(g, g.searchOtherVersions)),
+		versions: newSharedReads(maxQueued, withinBudgets(g, g.checkVersions)),
+		orders: newSharedReads(placesPerRead, func(ctx context.Context, searches ...*search) {
+			_ = g.searchPostgres(ctx, searches...) // see findInLostVersions
+		}),
+	}
+}
+
+// withinBudgets gives a read as much time as a purchase's calls.
+func withinBudgets[T any](g *Gateway, read func(context.Context, ...T)) func(context.Context, ...T) {
+	return func(ctx context.Context, items ...T) {
+		e := g.newExchange(worstCaseBudgets * g.o.Budget)
+		defer e.close()
+		ctx, cancel := e.socketContext(ctx)
+		defer cancel()
+		read(ctx, items...)
+	}
+}
+
+// readWait is how long a retry waits for a shared read.
+func (g *Gateway) readWait() time.Duration { return max(g.o.QueueWait, worstCaseBudgets*g.o.Budget) }
+
+// findInOtherVersions keeps one click from taking a unit in two versions. It reports whether it has set the answer.
+func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuVersions) bool {
+	if versions.undecided() {
+		t.answer.Err = t.busy(KindScopeUnknown, versions.err)
+		return true
+	}
+	if len(versions.all) == 0 {
+		return false
+	}
+	t.newest = versions.newest()
+	versions.all = slices.DeleteFunc(slices.Clone(versions.all), func(s Sale) bool { return !versions.sells(s) && !g.retained(s) })
+	if !slices.ContainsFunc(versions.all, func(s Sale) bool { return !versions.sells(s) }) {
+		return false
+	}
+	r := t.answer.Request
+	s := newSearch(Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}, versions)
+	if err := g.retryReads.redis.do(ctx, r.ActivityID, s, len(s.places), g.readWait()); err != nil {
+		t.searchFailed(ctx, err)
+		return true
+	}
+	s = g.findInLostVersions(ctx, s)
+	// A refusal in another version holds no unit, so the request may try the version on sale.
+	if !slices.ContainsFunc(s.places, func(p place) bool { return p.age != onSale && p.rank() > rankRefused }) {
+		return false
+	}
+	if best := s.best(); best.err != nil {
+		t.searchFailed(ctx, best.err)
+	} else {
+		t.replay(best.found)
+	}
+	return true
+}
+
+// findInLostVersions asks PostgreSQL about earlier versions that Redis lacks. A failure is ignored: those versions
+// have usually just expired, and purchases must not depend on PostgreSQL.
+func (g *Gateway) findInLostVersions(ctx context.Context, s *search) *search {
+	if g.o.Orders == nil || s.holdsUnit() || !s.lacksVersion() {
+		return s
+	}
+	withOrders := &search{s.query, slices.Clone(s.places)}
+	if g.retryReads.orders.do(ctx, s.query.ActivityID, withOrders, len(s.places), g.readWait()/4) != nil {
+		return s
+	}
+	return withOrders
+}
+
+// searchOtherVersions reads in full only the searches with a trace in another version. Most of a crowd has none.
+func (g *Gateway) searchOtherVersions(ctx context.Context, searches ...*search) {
+	type trace struct {
+		search *search
+		place  *place
+		result *redis.SliceCmd
+	}
+	var traces []trace
+	reads, keys := g.newBucketReads(), map[reservation.Scope][]string{}
+	for _, s := range searches {
+		for i := range s.places {
+			if p, id := &s.places[i], s.query.RequestID; p.age != onSale {
+				traces = append(traces, trace{s, p, reads.of(ctx, p.scope).pipe.HMGet(ctx, g.keys.Request(p.scope, id), id)})
+				keys[p.scope] = append(keys[p.scope], g.keys.Reservation(p.scope, p.id))
+			}
+		}
+	}
+	reservations := make(map[reservation.Scope]*redis.IntCmd, len(keys))
+	for scope, keys := range keys {
+		reservations[scope] = reads.of(ctx, scope).pipe.Exists(ctx, keys...)
+	}
+	reads.run(ctx)
+	var traced []*search
+	for _, t := range traces {
+		exists := reservations[t.place.scope]
+		if reads.judge(ctx, t.place, t.result, exists) && (t.result.Val()[0] != nil || exists.Val() > 0) {
+			traced = append(traced, t.search)
+		}
+	}
+	g.searchRedis(ctx, slices.Compact(traced)...)
+}
+
+func (t *try) searchFailed(ctx context.Context, err error) {
+	kind := searchFailure(err)
+	if ctx.Err() != nil {
+		kind = KindCanceled
+	}
+	t.answer.Err = t.busy(kind, err)
+}
+
+// replay answers as reserve.lua would in the version where the request was found.
+func (t *try) replay(found Found) {
+	a := t.answer
+	a.Scope = found.Scope
+	a.ReserveReply = acceptedBefore(found.ReservationID)
+	switch {
+	case found.State == StateOrderCancelled:
+		a.Code, a.Status = lua.ReserveUserAlreadyReserved, string(found.State)
+	case found.Source == FromRedis:
+		a.Reservation = found.Reservation
+	case found.State == StateOrderCreated:
+		a.Reservation = t.reservation(found.ReservationID, reservation.StatusOrderCreated)
+		a.Reservation.OrderID = found.OrderID
+	default:
+		a.Reservation = t.reservation(found.ReservationID, reservation.StatusReleasePending)
+	}
+}
+
+func acceptedBefore(id string) lua.ReserveReply {
+	return lua.ReserveReply{Code: lua.ReserveAccepted, ReservationID: id, Remaining: lua.Missing, Status: string(StateQueued), Replay: true}
+}

@@ -1,0 +1,117 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// lookupWait lets a short burst of lookups pass the limit one after another.
+const lookupWait = 100 * time.Millisecond
+
+var errLookupLimit = errors.New("not read: Options.MaxLookups queries to PostgreSQL are running; repeat the lookup")
+
+// searchPostgres looks for orders, and for claims that exclude one, in one query. Those replace what Redis has shown.
+func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error {
+	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
+	defer cancel()
+	var ids []string
+	for _, s := range searches {
+		for _, p := range s.places {
+			ids = append(ids, p.id)
+		}
+	}
+	slices.Sort(ids)
+	records, err := g.readClaims(ctx, slices.Compact(ids))
+	if err != nil {
+		return err
+	}
+	for _, s := range searches {
+		s.apply(records)
+	}
+	return nil
+}
+
+// readClaims keeps a polling crowd from taking PostgreSQL away from the order consumer.
+func (g *Gateway) readClaims(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	if g.lookups != nil {
+		select {
+		case g.lookups <- struct{}{}:
+			defer func() { <-g.lookups }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(lookupWait):
+			g.metrics.shed.WithLabelValues(shedLookup).Inc()
+			return nil, errLookupLimit
+		}
+	}
+	return claims.Read(ctx, g.o.Orders, ids)
+}
+
+func (s *search) apply(records map[string]reservation.Record) {
+	var found Found
+	var err error
+	for i := range s.places {
+		p := &s.places[i]
+		if i == 0 || p.id != s.places[i-1].id { // a search by id has one record for all its places
+			found, err = foundRecord(s.places, p.id, records[p.id], s.query.UserID)
+		}
+		// A claim does not show how far the release has come.
+		known := found.State == StateReleasing && (p.rank() == rankReleasing || p.rank() == rankReleased)
+		if !errors.Is(err, ErrNotFound) && !known {
+			p.found, p.err = found, err
+		}
+	}
+}
+
+func foundRecord(places []place, id string, record reservation.Record, userID string) (Found, error) {
+	if !belongs(record, userID) {
+		return Found{}, ErrNotFound
+	}
+	found := Found{Source: FromPostgres, Scope: scopeOf(places, id, record), ReservationID: id}
+	switch orders := reservation.ClassifyOrders(found.Scope, userID, record); orders.State {
+	case reservation.OrderExists:
+		found.State, found.OrderID = StateOrderCreated, orders.OrderID
+		if !orders.Active {
+			found.State = StateOrderCancelled
+		}
+		return found, nil
+	case reservation.OrderFenced, reservation.OrderRejected:
+		found.State = StateReleasing
+		return found, nil
+	case reservation.OrderNone:
+		return Found{}, ErrNotFound
+	default:
+		return Found{}, fmt.Errorf("reservation %s: %s", id, orders.Cause)
+	}
+}
+
+// belongs reports whether the record names no other user. Another user's record must look like no record.
+func belongs(record reservation.Record, userID string) bool {
+	other := func(named string) bool { return userID != "" && named != "" && named != userID }
+	return (record.Claim == nil || !other(record.Claim.UserID)) &&
+		!slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return other(o.UserID) })
+}
+
+// scopeOf picks the place that fits the record, or else the first. A shop's tables may lack version and bucket.
+func scopeOf(places []place, id string, record reservation.Record) reservation.Scope {
+	version, bucket := int64(-1), int64(-1)
+	if record.Claim != nil {
+		version, bucket = record.Claim.Version, record.Claim.Bucket
+	}
+	for _, o := range record.Orders {
+		version, bucket = max(version, o.Version), max(bucket, o.Bucket)
+	}
+	of := func(p place) bool {
+		return p.id == id && (version < 0 || p.scope.Version == version) && (bucket < 0 || p.scope.Bucket == bucket)
+	}
+	if i := slices.IndexFunc(places, of); i >= 0 {
+		return places[i].scope
+	}
+	return places[slices.IndexFunc(places, func(p place) bool { return p.id == id })].scope
+}

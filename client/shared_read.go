@@ -1,0 +1,85 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+var errReadBacklog = errors.New("not read: the retry waited too long for a shared read; repeat the request")
+
+// sharedReads runs one read at a time for each activity. Callers that arrive meanwhile share the next one, so no
+// answer is older than its caller.
+type sharedReads[T any] struct {
+	read  func(ctx context.Context, items ...T) // stores its results in the items
+	limit int                                   // of the sizes in one read
+
+	mu      sync.Mutex
+	waiting map[string][]*sharedRead[T] // has an entry while a read is running
+}
+
+type sharedRead[T any] struct {
+	ctx       context.Context //nolint:containedctx // of the call that waits
+	item      T
+	size      int
+	abandoned atomic.Bool
+	done      chan struct{}
+}
+
+func newSharedReads[T any](limit int, read func(context.Context, ...T)) *sharedReads[T] {
+	return &sharedReads[T]{read: read, limit: limit, waiting: map[string][]*sharedRead[T]{}}
+}
+
+// do returns when the item has been read. After an error the item may still be in use, and must not be touched.
+func (s *sharedReads[T]) do(ctx context.Context, activityID string, item T, size int, wait time.Duration) error {
+	r := &sharedRead[T]{ctx: ctx, item: item, size: size, done: make(chan struct{})}
+	s.mu.Lock()
+	queued, running := s.waiting[activityID]
+	s.waiting[activityID] = append(queued, r)
+	s.mu.Unlock()
+	if !running {
+		go s.serve(activityID)
+	}
+	defer r.abandoned.Store(true)
+	select {
+	case <-r.done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(wait):
+		return errReadBacklog
+	}
+}
+
+func (s *sharedReads[T]) serve(activityID string) {
+	for batch := s.next(activityID); len(batch) > 0; batch = s.next(activityID) {
+		items := make([]T, len(batch))
+		for i, r := range batch {
+			items[i] = r.item
+		}
+		s.read(context.WithoutCancel(batch[0].ctx), items...)
+		for _, r := range batch {
+			close(r.done)
+		}
+	}
+}
+
+// next takes the callers of one read out of the queue. If there are none, it marks the activity as idle.
+func (s *sharedReads[T]) next(activityID string) (batch []*sharedRead[T]) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	queued := s.waiting[activityID]
+	for size := 0; len(queued) > 0 && size < s.limit; queued = queued[1:] {
+		if r := queued[0]; !r.abandoned.Load() {
+			batch = append(batch, r)
+			size += r.size
+		}
+	}
+	s.waiting[activityID] = queued
+	if len(batch) == 0 {
+		delete(s.waiting, activityID)
+	}
+	return batch
+}
