@@ -43,6 +43,24 @@ type ProvisionArgs struct {
 	SchemaVersion    int64
 	Initial          int64
 	NowMS            int64
+
+	// The optional fields of meta. Zero values are left out.
+	Buckets          int64
+	PreviousVersions string // such as "7:4,5:1": each version with its bucket count, the newest first
+	NextVersion      int64
+}
+
+// optionalFields lists their names and values.
+func (a ProvisionArgs) optionalFields() (fields []any) {
+	add := func(given bool, name, value string) {
+		if given {
+			fields = append(fields, name, value)
+		}
+	}
+	add(a.Buckets > 0, "buckets", decimal(a.Buckets))
+	add(a.PreviousVersions != "", "previous_versions", a.PreviousVersions)
+	add(a.NextVersion > 0, "next_version", decimal(a.NextVersion))
+	return fields
 }
 
 // ProvisionReply is the reply of provision.lua.
@@ -59,7 +77,7 @@ func (b *Batch) Provision(scope reservation.Scope, a ProvisionArgs) *Result[Prov
 		decimal(a.StartsAtMS), decimal(a.EndsAtMS), decimal(a.RetentionUntilMS), decimal(a.SchemaVersion),
 		decimal(a.Initial), decimal(a.NowMS),
 	}
-	return enqueue(b, provision, scope, keys, argv, 1, func(v *values) ProvisionReply {
+	return enqueue(b, provision, scope, keys, append(argv, a.optionalFields()...), 1, func(v *values) ProvisionReply {
 		return ProvisionReply{Code: code(v, provisionCodes)}
 	})
 }

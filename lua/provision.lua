@@ -5,8 +5,9 @@
 -- ARGV  1 activity_id  2 sku_id  3 bucket_id  4 activity_version  5 state
 --       6 starts_at_ms  7 ends_at_ms  8 retention_until_ms  9 schema_version
 --       10 initial  11 now_ms (0: Redis TIME)
+--       12... name and value of each optional field of meta
 -- reply {code}
---   0 CREATED  1 SAME (meta is equal; initial is not compared)
+--   0 CREATED  1 SAME (meta is equal; initial and the optional fields are not compared)
 --   2 DIFFERENT  3 PARTIAL (one of the two keys is there)
 --   7 REFUSED: retention passed
 -- error WRONGDATA <key or ARGV[n]>, before any write
@@ -27,7 +28,7 @@ local function millis(time)
 end
 -- END helpers
 
-if #KEYS ~= 2 or #ARGV ~= 11 then return wrong('ARGV') end
+if #KEYS ~= 2 or #ARGV < 11 or #ARGV % 2 == 0 then return wrong('ARGV') end
 local states = {PREPARED = true, ACTIVE = true, PAUSED = true, CLOSED = true}
 for i = 1, 11 do
   local right = true
@@ -59,7 +60,7 @@ end
 
 local clock = millis(redis.call('TIME'))
 if retention <= math.max(now, clock) then return {7} end
-local set = {}
+local set = {unpack(ARGV, 12)} -- first, so that they cannot overwrite a required field
 for i, field in ipairs(fields) do
   set[#set + 1] = field
   set[#set + 1] = ARGV[i]

@@ -288,6 +288,7 @@ func TestProvision(t *testing.T) {
 			return a
 		})
 	}
+	optional := func(_ *world, a *lua.ProvisionArgs) { a.Buckets, a.PreviousVersions, a.NextVersion = 4, "6:2,5:1", 9 }
 	answer := func(code lua.ProvisionCode) lua.ProvisionReply { return lua.ProvisionReply{Code: code} }
 	prepared := func(w *world) {
 		w.sale(4, 6)
@@ -307,6 +308,12 @@ func TestProvision(t *testing.T) {
 			d.set(w, "meta", flat(with(w.meta(), "state", "PREPARED"))...)
 			d.set(w, "stock", flat(stockOf(0, 0))...)
 		}},
+		{"with optional fields", nothing, run(optional), answer(0), func(w *world, d dump) {
+			d.set(w, "meta", flat(with(w.meta(), "state", "PREPARED"))...)
+			d.set(w, "meta", "buckets", "4", "previous_versions", "6:2,5:1", "next_version", "9")
+			d.set(w, "stock", flat(stockOf(10, 0))...)
+		}},
+		{"same without the optional fields, as an older release wrote it", prepared, run(optional), answer(1), nil},
 		{"same, whatever the stock", prepared, run(func(_ *world, a *lua.ProvisionArgs) { a.Initial = 77 }), answer(1), nil},
 		differs("activity", "activity_id", "x"), differs("sku", "sku_id", "x"), differs("bucket", "bucket_id", "5"),
 		differs("version", "version", "5"), differs("state", "state", "ACTIVE"), differs("start", "starts_at_ms", "5"),

@@ -13,9 +13,10 @@ var files embed.FS
 // The sources of the scripts that keep the daemon's own records. They touch neither stock nor reservations, and
 // repeating them does no harm, so they are run without a [Batch].
 var (
-	RaiseVersionSource = load("raise_version").source
-	SaveIdentitySource = load("save_identity").source
-	SetNoteSource      = load("set_note").source
+	RaiseVersionSource   = load("raise_version").source
+	SaveIdentitySource   = load("save_identity").source
+	SetNextVersionSource = load("set_next_version").source
+	SetNoteSource        = load("set_note").source
 )
 
 // script is one .lua file.

@@ -363,6 +363,9 @@ func TestDaemonRole(t *testing.T) {
 		if err := store.RaiseVersion(t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID), 1, time.Now().Add(time.Hour)); err != nil {
 			t.Error(err)
 		}
+		if err := store.SetNextVersions(t.Context(), map[reservation.Scope]int64{s.scope: 2}); err != nil {
+			t.Error(err)
+		}
 		if err := store.EachHash(t.Context(), s.scope, func([]string) error { return nil }); err != nil {
 			t.Error(err)
 		}

@@ -169,6 +169,10 @@ func (m *Manager) provision(ctx context.Context, versions ...reservation.Version
 	if err != nil {
 		return err
 	}
+	lineages, err := m.lineages(ctx, registered)
+	if err != nil {
+		return err
+	}
 	batch := m.Redis.Writer().Batch()
 	results := map[reservation.Scope]*lua.Result[lua.ProvisionReply]{}
 	var confirmed, fresh []reservation.Scope
@@ -178,32 +182,40 @@ func (m *Manager) provision(ctx context.Context, versions ...reservation.Version
 			continue
 		}
 		fresh = append(fresh, r.Scope)
-		results[r.Scope] = batch.Provision(r.Scope, provisionArgs(r, lua.StatePrepared))
+		results[r.Scope] = batch.Provision(r.Scope, provisionArgs(r, lua.StatePrepared, lineages[r.Scope.VersionID()]))
 	}
 	if err := m.stillThere(ctx, confirmed); err != nil || len(fresh) == 0 {
 		return err
 	}
+	if err := runProvision(ctx, batch, fresh, results); err != nil {
+		return err
+	}
+	if err := m.linkPredecessors(ctx, lineages); err != nil {
+		return err
+	}
+	return m.Postgres.Registry.ConfirmScopes(ctx, fresh)
+}
+
+func runProvision(ctx context.Context, batch *lua.Batch, scopes []reservation.Scope, results map[reservation.Scope]*lua.Result[lua.ProvisionReply]) error {
 	if err := batch.Run(ctx); err != nil {
 		return err
 	}
 	var errs []error
-	for _, scope := range fresh {
+	for _, scope := range scopes {
 		reply, err := results[scope].Get()
 		if err == nil && reply.Code != lua.ProvisionCreated && reply.Code != lua.ProvisionSame {
 			err = fmt.Errorf("provision %s: Redis says %s: something else created keys of this scope; use a new version, or `reconciler scope import`", scope, reply.Code)
 		}
 		errs = append(errs, err)
 	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	return m.Postgres.Registry.ConfirmScopes(ctx, fresh)
+	return errors.Join(errs...)
 }
 
-func provisionArgs(r pgstore.RegisteredScope, state lua.State) lua.ProvisionArgs {
+func provisionArgs(r pgstore.RegisteredScope, state lua.State, l lineage) lua.ProvisionArgs {
 	return lua.ProvisionArgs{
 		State: state, StartsAtMS: r.StartsAt.UnixMilli(), EndsAtMS: r.EndsAt.UnixMilli(),
 		RetentionUntilMS: r.RetentionUntil.UnixMilli(), SchemaVersion: schemaVersion, Initial: r.Initial,
+		Buckets: r.Buckets, PreviousVersions: l.previousVersions(), NextVersion: l.next,
 	}
 }
 

@@ -19,6 +19,10 @@ func (m *Manager) Recreate(ctx context.Context, scopes []reservation.Scope, lost
 	if err != nil {
 		return err
 	}
+	lineages, err := m.lineages(ctx, buckets)
+	if err != nil {
+		return err
+	}
 	for portion := range slices.Chunk(buckets, portionBuckets) {
 		batch := m.Redis.Writer().Batch()
 		created := map[reservation.Scope]*lua.Result[lua.ProvisionReply]{}
@@ -29,7 +33,7 @@ func (m *Manager) Recreate(ctx context.Context, scopes []reservation.Scope, lost
 				state = lua.StatePaused
 			}
 			if lost[b.Scope] {
-				created[b.Scope] = batch.Provision(b.Scope, provisionArgs(b, state))
+				created[b.Scope] = batch.Provision(b.Scope, provisionArgs(b, state, lineages[b.Scope.VersionID()]))
 			} else if state == lua.StatePaused { // an interrupted attempt may have reopened it
 				paused = append(paused, b.Scope)
 			}

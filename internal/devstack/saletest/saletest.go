@@ -116,12 +116,13 @@ func Register(tb testing.TB, databaseURL string, of reservation.Scope, units ...
 func Provision(tb testing.TB, scripts *lua.Runner, of reservation.Scope, units ...int64) {
 	tb.Helper()
 	starts, ends, retention := times(of)
+	buckets := of.Bucket + int64(len(units))
 	batch := scripts.Batch()
 	results := make([]*lua.Result[lua.ProvisionReply], len(units))
 	for id, n := range units {
 		results[id] = batch.Provision(of, lua.ProvisionArgs{
 			State: lua.StateActive, StartsAtMS: starts.UnixMilli(), EndsAtMS: ends.UnixMilli(), RetentionUntilMS: retention.UnixMilli(),
-			SchemaVersion: 1, Initial: n,
+			SchemaVersion: 1, Initial: n, Buckets: buckets,
 		})
 		of.Bucket++
 	}

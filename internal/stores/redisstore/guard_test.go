@@ -69,7 +69,7 @@ var (
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
 		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
 	}
-	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
+	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "SetNextVersions", "Writer"}
 )
 
 var lost = lua.RestoreArgs{
