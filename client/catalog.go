@@ -64,8 +64,8 @@ func (s Sale) ReservationID(userID, requestID string) string {
 // ErrNotOnSale means that a gateway knows of no sale of a SKU.
 var ErrNotOnSale = errors.New("not on sale")
 
-// ScopeSource tells a gateway which version of a SKU is on sale. It is called for every request and must answer
-// from memory. Any error but [ErrNotOnSale] counts as temporary.
+// ScopeSource tells a gateway which version of a SKU is on sale. It is called for every request, so it should
+// answer from memory. Any error but [ErrNotOnSale] counts as temporary.
 //
 // If it is also a [VersionSource], [Gateway.Lookup] searches earlier versions too.
 type ScopeSource interface {
@@ -77,16 +77,27 @@ type VersionSource interface {
 	Versions(activityID, skuID string) []Sale
 }
 
+// ownCatalog is a [Catalog] or a [RedisCatalog].
+type ownCatalog interface {
+	keyspace() reservation.Keyspace
+	mismatches() map[string]int
+}
+
 var _ VersionSource = (*Catalog)(nil)
 
-// Catalog is a [ScopeSource] and [VersionSource] over a list of sales. An activity with several versions sells
-// nothing until [Catalog.Use] or [Catalog.Refresh] has chosen one. It is safe for concurrent use.
+// Catalog is a [ScopeSource] and [VersionSource] over a list of sales. An activity with several versions answers
+// SYSTEM_BUSY until [Catalog.Use] or [Catalog.Refresh] has chosen one. It is safe for concurrent use.
+//
+// A [RedisCatalog] needs no list.
 type Catalog struct {
 	mu       sync.RWMutex
 	sales    map[saleKey]Sale
 	versions map[string][]int64 // by activity, the newest first
 	current  map[string]int64   // by activity
 	keys     reservation.Keyspace
+
+	compared  map[skuKey]comparison // nil until Follow has run
+	retention map[saleKey]time.Time // as read from Redis
 }
 
 type saleKey struct {
@@ -136,7 +147,11 @@ func (c *Catalog) Replace(sales ...Sale) error {
 			current[activity] = of[0]
 		}
 	}
-	c.sales, c.versions, c.current = known, versions, current
+	learned := c.retention
+	c.sales, c.versions, c.current, c.retention = known, versions, current, map[saleKey]time.Time{}
+	for key, until := range learned {
+		c.learnRetention(key, until)
+	}
 	return nil
 }
 
@@ -218,9 +233,15 @@ func (c *Catalog) activities() []string {
 // Refresh reads each activity's current_version from Redis and uses it. An activity that cannot be read keeps its
 // version and is named in the error.
 func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error {
+	_, err := c.refresh(ctx, rdb)
+	return err
+}
+
+// refresh also returns the versions that it has read, by activity.
+func (c *Catalog) refresh(ctx context.Context, rdb redis.UniversalClient) (map[string]int64, error) {
 	activities := c.activities()
 	if len(activities) == 0 {
-		return nil
+		return nil, nil
 	}
 	keys, pipe := c.keyspace(), rdb.Pipeline()
 	reads := make([]*redis.StringCmd, len(activities))
@@ -228,6 +249,7 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 		reads[i] = pipe.Get(ctx, keys.CurrentVersion(activity))
 	}
 	pipeline.Run(ctx, pipe)
+	current := map[string]int64{}
 	var errs []error
 	for i, read := range reads {
 		text, err := read.Result()
@@ -235,22 +257,25 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 			var version int64
 			if version, err = reservation.ParseNumber(text); err == nil {
 				c.Use(activities[i], version)
+				current[activities[i]] = version
 				continue
 			}
 		}
 		errs = append(errs, fmt.Errorf("read %s: %w", keys.CurrentVersion(activities[i]), err))
 	}
-	return readsFailed(ctx, rdb, errs...)
+	return current, readsFailed(ctx, rdb, errs...)
 }
 
 // Follow refreshes the catalog at once and at every interval, until ctx ends. Errors go to failed, which may be
-// nil.
+// nil. They include a current version that is not listed, and a bucket count that differs from Redis. Neither changes
+// what the catalog sells.
 func (c *Catalog) Follow(ctx context.Context, rdb redis.UniversalClient, every time.Duration, failed func(error)) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
 	for {
 		bound, cancel := context.WithTimeout(ctx, every)
-		err := c.Refresh(bound, rdb)
+		current, err := c.refresh(bound, rdb)
+		err = errors.Join(err, c.compare(bound, rdb, current))
 		cancel()
 		if err != nil && failed != nil && ctx.Err() == nil {
 			failed(err)

@@ -127,7 +127,14 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
-	catalog, isCatalog := source.(*Catalog)
+	var catalog ownCatalog
+	switch c := source.(type) { // a type that embeds a catalog may return other sales
+	case *Catalog:
+		catalog = c
+	case *RedisCatalog:
+		catalog = c
+	}
+	isCatalog := catalog != nil
 	// It would follow the current_version of another shop.
 	if isCatalog && catalog.keyspace().String() != keys.String() {
 		return nil, fmt.Errorf("gateway: KeyPrefix is %q, and the catalog's %q: give it the same with SetKeyPrefix", keys, catalog.keyspace())

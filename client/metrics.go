@@ -91,6 +91,7 @@ func gaugeDesc(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	descStopped   = gaugeDesc("sku_stopped", "SKUs that the gateway has stopped selling after a failure.")
+	descMismatch  = gaugeDesc("catalog_mismatch", "SKUs whose version or bucket count in the gateway's catalog differs from Redis.", "kind")
 	descPoolWait  = gaugeDesc("redis_pool_wait_seconds_total", "Time that commands waited for a connection of the gateway's pools, not counting those that timed out.")
 	descPoolWaits = gaugeDesc("redis_pool_waits_total", "Commands that waited for a connection and got one.")
 	descQPS       = gaugeDesc("bucket_qps", "Requests in the last full second of the busiest buckets.", "rank")
@@ -104,7 +105,7 @@ func (g *Gateway) Describe(out chan<- *prometheus.Desc) {
 	for _, c := range g.metrics.collectors() {
 		c.Describe(out)
 	}
-	for _, d := range []*prometheus.Desc{descStopped, descPoolWait, descPoolWaits, descQPS, descP99, descAvailable, descSoldOut} {
+	for _, d := range []*prometheus.Desc{descStopped, descMismatch, descPoolWait, descPoolWaits, descQPS, descP99, descAvailable, descSoldOut} {
 		out <- d
 	}
 }
@@ -118,6 +119,11 @@ func (g *Gateway) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
 	gauge(descStopped, float64(len(g.Stopped())))
+	if catalog, ok := g.source.(ownCatalog); ok {
+		for kind, skus := range catalog.mismatches() {
+			gauge(descMismatch, float64(skus), kind)
+		}
+	}
 	wait, waits := g.poolWait()
 	out <- prometheus.MustNewConstMetric(descPoolWait, prometheus.CounterValue, wait.Seconds())
 	out <- prometheus.MustNewConstMetric(descPoolWaits, prometheus.CounterValue, float64(waits))

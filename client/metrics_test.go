@@ -35,7 +35,7 @@ func TestMetricsPage(t *testing.T) {
 
 	page := metricstest.Client(t)
 	page.Check(t, exported, s.ActivityID, "alice", "bob")
-	if missing := page.Missing(exported, func(metricstest.Documented) bool { return true }); len(missing) > 0 {
+	if missing := page.Missing(exported, func(d metricstest.Documented) bool { return !d.Rare }); len(missing) > 0 {
 		t.Errorf("documented and not exported: %v", missing)
 	}
 	needsCrowd := regexp.MustCompile(`pool_wait|requests_shed|shared_refusal`) // internal/tests/rush counts the last two

@@ -2,6 +2,7 @@ package contract
 
 import (
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,6 +38,7 @@ func TestVectorsAreWhatTheCodeDoes(t *testing.T) {
 		}},
 		{"identifiers", identifiers()},
 		{"reservations", reservations()},
+		{"secrets", secrets()},
 		{"shards", shards()},
 		{"buckets", buckets()},
 		{"scopes", scopes()},
@@ -105,6 +108,38 @@ func reservations() (rows []any) {
 			"secret": c.secret, "activity_id": activity, "sku_id": sku, "user_id": c.user, "request_id": c.request,
 			"reservation_id": id, "message_id": reservation.MessageID(id),
 		})
+	}
+	return rows
+}
+
+// secrets are derived from a shop's key. Each of new_keys replaces the key from its version on.
+func secrets() (rows []any) {
+	changed := map[int64]string{8: "after a leak", 10: "after another"}
+	for _, c := range []struct {
+		key, activity string
+		version       int64
+		newKeys       map[int64]string
+	}{
+		{secret, activity, 1, nil},
+		{secret, activity, 7, nil},
+		{secret, "1000", 17, nil}, // differs from the previous one only by the separator
+		{secret, "winter_26", reservation.MaxNumber - 1, nil},
+		{"Schlüssel 🔑", activity, 1, nil},
+		{longestID, activity, 1, nil},
+		{secret, activity, 7, changed},
+		{secret, activity, 8, changed},
+		{secret, activity, 9, changed},
+		{secret, activity, 11, changed},
+	} {
+		a := client.Activity{ID: c.activity, Key: []byte(c.key), NewKeys: map[int64][]byte{}}
+		row := object{"key": c.key, "activity_id": c.activity, "activity_version": c.version}
+		for from, key := range c.newKeys {
+			a.NewKeys[from] = []byte(key)
+			row["new_keys"] = c.newKeys
+		}
+		derived := a.Secret(c.version)
+		row["secret_hex"] = hex.EncodeToString(derived)
+		rows = append(rows, row)
 	}
 	return rows
 }

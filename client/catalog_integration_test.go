@@ -1,0 +1,189 @@
+//go:build integration
+
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/metricstest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func (s *sale) makeCurrent(version int64) {
+	s.t.Helper()
+	s.must(s.rdb.Set(s.t.Context(), reservation.CurrentVersionKey(s.ActivityID), version, time.Hour).Err())
+}
+
+func (s *sale) metaKey(bucket int64) string {
+	return reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket}.MetaKey()
+}
+
+// redisCatalog makes a catalog, and counts the commands that it pipelines: its reads of meta.
+func (s *sale) redisCatalog() (*client.RedisCatalog, *atomic.Int64) {
+	s.t.Helper()
+	rdb, reads := s.connect(), &atomic.Int64{}
+	rdb.AddHook(metaReads{reads: reads})
+	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: s.ActivityID, Key: []byte("key")})
+	s.must(err)
+	return catalog, reads
+}
+
+type metaReads struct {
+	stacktest.AroundPipelines
+	reads *atomic.Int64
+}
+
+func (m metaReads) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if cmds[0].Name() == "hmget" {
+			m.reads.Add(int64(len(cmds)))
+		}
+		return next(ctx, cmds)
+	}
+}
+
+func TestFirstCrowdSharesOneRead(t *testing.T) {
+	t.Parallel()
+	everyTarget(t, func(t *testing.T, target string) {
+		t.Helper()
+		const buyers = 200
+		s := on(t, target, 4, 4*buyers)
+		catalog, reads := s.redisCatalog()
+		g := s.gatewayOf(s.connect(), catalog, client.Options{})
+		_, err := g.Reserve(t.Context(), s.click("early"))
+		busy(t, err, client.KindScopeUnknown)
+
+		s.makeCurrent(s.Version)
+		began := time.Now()
+		var crowd sync.WaitGroup
+		for i := range buyers {
+			crowd.Go(func() {
+				if r, err := g.Reserve(t.Context(), s.click(user(i))); err != nil || !r.Accepted() || r.Scope != s.ScopeOf(user(i)) {
+					t.Errorf("buyer %d: %s in %s, %v", i, r.State(), r.Scope, err)
+				}
+			})
+		}
+		crowd.Wait()
+		if most := 1 + int64(2*time.Since(began).Seconds()); reads.Load() > most {
+			t.Errorf("%d reads of meta, want at most %d", reads.Load(), most)
+		}
+	})
+}
+
+func TestRedisCatalogNeverInfersTheBucketCount(t *testing.T) {
+	t.Parallel()
+	s := on(t, "cluster", 4, 40)
+	s.makeCurrent(s.Version)
+	for _, bucket := range []int64{0, 1, 3} {
+		s.must(s.rdb.Del(t.Context(), s.metaKey(bucket)).Err())
+	}
+	catalog, _ := s.redisCatalog()
+	if got, err := catalog.Sale(s.ActivityID, s.SKUID); err != nil || got.Buckets != 4 {
+		t.Errorf("with one bucket left: %d buckets, %v", got.Buckets, err)
+	}
+}
+
+func TestSaleWithoutBucketCountMustBeListed(t *testing.T) {
+	t.Parallel()
+	s := on(t, "standalone", 1, 1)
+	s.makeCurrent(s.Version)
+	s.must(s.rdb.HDel(t.Context(), s.metaKey(0), "buckets").Err())
+	catalog, _ := s.redisCatalog()
+	g := s.gatewayOf(s.connect(), catalog, client.Options{})
+	_, err := g.Reserve(t.Context(), s.click("alice"))
+	if busy(t, err, client.KindScopeUnknown); !strings.Contains(err.Error(), "must be listed") {
+		t.Error(err)
+	}
+	if n := value(t, g, "seckill_catalog_mismatch", "buckets"); n != 1 {
+		t.Errorf("%v mismatches, want 1", n)
+	}
+}
+
+func TestMadeUpSKUsCostBoundedReads(t *testing.T) {
+	t.Parallel()
+	const madeUp = 5000
+	s := on(t, "standalone", 1, 1)
+	s.Version = 500 // each search could try 99 older versions
+	s.provision(s.Sale, 1)
+	s.makeCurrent(s.Version)
+	catalog, reads := s.redisCatalog()
+	_, err := catalog.Sale(s.ActivityID, s.SKUID)
+	s.must(err)
+	began := time.Now()
+	var flood sync.WaitGroup
+	for i := range madeUp {
+		flood.Go(func() {
+			if _, err := catalog.Sale(s.ActivityID, fmt.Sprint("made-up-", i)); err == nil || strings.Contains(err.Error(), client.ErrNotOnSale.Error()) {
+				t.Errorf("a made-up SKU: %v", err)
+			}
+			if _, err := catalog.Sale(s.ActivityID, s.SKUID); err != nil {
+				t.Errorf("the real SKU: %v", err)
+			}
+		})
+	}
+	flood.Wait()
+	if most := 310 + int64(260*time.Since(began).Seconds()); reads.Load() > most {
+		t.Errorf("%d reads for %d made-up SKUs, want at most %d", reads.Load(), madeUp, most)
+	}
+	next := s.Sale
+	next.SKUID += "-new"
+	s.provision(next, 1)
+	stacktest.Eventually(t, func() error {
+		_, err := catalog.Sale(next.ActivityID, next.SKUID)
+		return err
+	})
+}
+
+func TestFollowReportsWhatDiffersFromRedis(t *testing.T) {
+	t.Parallel()
+	s := on(t, "standalone", 4, 40)
+	s.makeCurrent(s.Version)
+	listed := s.Sale
+	listed.Buckets = 1
+	catalog, err := client.NewCatalog(listed)
+	s.must(err)
+	g := s.gatewayOf(s.connect(), catalog, client.Options{})
+	var told atomic.Value
+	told.Store("")
+	ctx, stop := context.WithCancel(t.Context())
+	var following sync.WaitGroup
+	defer following.Wait()
+	defer stop()
+	following.Go(func() {
+		catalog.Follow(ctx, s.rdb, 200*time.Millisecond, func(err error) { told.Store(err.Error()) })
+	})
+	await := func(text string, version, buckets float64) {
+		t.Helper()
+		stacktest.Await(t, fmt.Sprintf("%q, with %v and %v mismatches", text, version, buckets), func() bool {
+			return strings.Contains(told.Load().(string), text) &&
+				value(t, g, "seckill_catalog_mismatch", "version") == version && value(t, g, "seckill_catalog_mismatch", "buckets") == buckets
+		})
+	}
+
+	await("bucket count of 1, but has 4", 0, 1)
+	metricstest.Client(t).Check(t, gathered(t, g), s.ActivityID)
+	s.must(catalog.Refresh(ctx, s.rdb))
+	if r := s.accept(g, "alice"); r.Scope.Bucket != 0 {
+		t.Errorf("the buyer has moved to %s", r.Scope)
+	}
+
+	s.must(catalog.Replace(s.Sale))
+	await("", 0, 0)
+	if got, _ := catalog.Sale(s.ActivityID, s.SKUID); time.Until(got.RetentionUntil) < time.Hour {
+		t.Errorf("the retention ends at %s", got.RetentionUntil)
+	}
+
+	s.makeCurrent(s.Version + 1)
+	await("is on sale but not listed", 1, 0)
+	s.must(catalog.Refresh(ctx, s.rdb))
+}

@@ -1,0 +1,314 @@
+package client
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Activity is what a [RedisCatalog] needs to know about an activity.
+type Activity struct {
+	ID string
+	// Key is the shop's secret key, from which each version's secret is derived. All gateways need the same one.
+	Key []byte
+	// NewKeys replace Key, each from its version on. Deploy a new key to all gateways before you roll to that version.
+	NewKeys map[int64][]byte
+	// SKUs, if set, are the only ones on sale. Otherwise an unknown SKU is SYSTEM_BUSY, since Redis may have lost it.
+	SKUs []string
+}
+
+// Secret derives the [Sale].Secret of a version.
+func (a Activity) Secret(version int64) []byte {
+	key, since := a.Key, int64(-1)
+	for from, newKey := range a.NewKeys {
+		if since < from && from <= version {
+			key, since = newKey, from
+		}
+	}
+	mac := hmac.New(sha256.New, key)
+	_, _ = mac.Write([]byte(a.ID + "\x00" + strconv.FormatInt(version, 10)))
+	return mac.Sum(nil)
+}
+
+func (a Activity) validate() error {
+	errs := []error{reservation.ValidateID(a.ID)}
+	if len(a.Key) == 0 {
+		errs = append(errs, errors.New("the key is empty: reservation ids could be guessed"))
+	}
+	for from, key := range a.NewKeys {
+		if from < 0 || len(key) == 0 {
+			errs = append(errs, fmt.Errorf("the new key from version %d: want a version of 0 or more, and a key that is not empty", from))
+		}
+	}
+	for _, sku := range a.SKUs {
+		errs = append(errs, reservation.ValidateID(sku))
+	}
+	return errors.Join(errs...)
+}
+
+// clone copies the keys, which the caller may wipe.
+func (a Activity) clone() Activity {
+	newKeys := make(map[int64][]byte, len(a.NewKeys))
+	for from, key := range a.NewKeys {
+		newKeys[from] = slices.Clone(key)
+	}
+	return Activity{ID: a.ID, Key: slices.Clone(a.Key), NewKeys: newKeys, SKUs: slices.Clone(a.SKUs)}
+}
+
+const (
+	// refreshAfter is the age at which a request starts a read of its SKU in the background.
+	refreshAfter = 500 * time.Millisecond
+	// staleAfter is the age at which it waits for that read. Only an idle SKU gets so old.
+	staleAfter = time.Second
+	// rereadPause separates the reads of a SKU that cannot be sold. Requests wait it out, since a cached failure
+	// would shed the first crowd of a new sale.
+	rereadPause = 100 * time.Millisecond
+	// catalogTimeout bounds one round trip, and a request's wait for a read.
+	catalogTimeout = 2 * time.Second
+)
+
+// Limits for unproven SKUs: those that neither Redis nor the program has named. Anybody can make them up.
+const (
+	maxUnproven     = 4096
+	maxProbes       = 32 // concurrent reads
+	probeBurst      = 100
+	probesPerSecond = 50
+	keepUnproven    = time.Second // after its read, for the requests that have waited for it
+)
+
+// Limits for fruitless reads of other keys than the current version's first bucket.
+const (
+	searchBurst       = 200
+	searchesPerSecond = 200
+)
+
+var (
+	errNotReadYet     = errors.New("its sale has not been read from Redis yet")
+	errTooManyUnknown = errors.New("not read: too many requests name SKUs that Redis does not have; set Activity.SKUs to refuse those")
+)
+
+// RedisCatalog is a [ScopeSource] and [VersionSource] that reads versions and bucket counts from Redis. It sells
+// whatever `scope create` and `scope roll` have opened, and follows a roll within a second. It is safe for concurrent
+// use, and need not be started or closed.
+//
+// Imported sales, and those created before release 0.7.0, have no bucket count in Redis. List them in a [Catalog].
+type RedisCatalog struct {
+	rdb        redis.UniversalClient
+	activities map[string]Activity
+	probeSlots chan struct{}
+	probes     *readBudget
+	searches   *readBudget
+
+	mu       sync.RWMutex
+	keys     reservation.Keyspace
+	skus     map[skuKey]*skuEntry
+	unproven int
+}
+
+var _ VersionSource = (*RedisCatalog)(nil)
+
+// skuEntry caches one SKU.
+type skuEntry struct {
+	state   skuState
+	readAt  time.Time // when the last read ended, even if it failed
+	reading bool
+	ready   <-chan struct{} // closed when the wait for that read is over; nil if it runs in the background
+}
+
+// NewRedisCatalog makes a catalog of the activities, on the gateway's Redis client. Redis need not answer yet.
+func NewRedisCatalog(rdb redis.UniversalClient, activities ...Activity) (*RedisCatalog, error) {
+	if len(activities) == 0 {
+		return nil, errors.New("catalog: name at least one activity")
+	}
+	c := &RedisCatalog{
+		rdb: rdb, activities: map[string]Activity{}, skus: map[skuKey]*skuEntry{}, probeSlots: make(chan struct{}, maxProbes),
+		probes: newReadBudget(probeBurst, probesPerSecond), searches: newReadBudget(searchBurst, searchesPerSecond),
+	}
+	for _, a := range activities {
+		if err := a.validate(); err != nil {
+			return nil, fmt.Errorf("catalog: activity %.140q: %w", a.ID, err)
+		}
+		if _, twice := c.activities[a.ID]; twice {
+			return nil, fmt.Errorf("catalog: activity %s is named twice", a.ID)
+		}
+		c.activities[a.ID] = a.clone()
+		for _, sku := range a.SKUs {
+			c.skus[skuKey{a.ID, sku}] = &skuEntry{state: skuState{proven: true, err: errNotReadYet}}
+		}
+	}
+	return c, nil
+}
+
+// SetKeyPrefix makes the catalog read under the daemon's redis.key_prefix. Call it before [NewGateway].
+func (c *RedisCatalog) SetKeyPrefix(prefix string) error {
+	keys := reservation.Keyspace(prefix)
+	if err := keys.Validate(); err != nil {
+		return fmt.Errorf("catalog: %w", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys = keys
+	return nil
+}
+
+func (c *RedisCatalog) keyspace() reservation.Keyspace {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.keys
+}
+
+// Sale implements [ScopeSource]. For a SKU that is new or has been idle, it waits up to two seconds for one read that
+// all callers share.
+func (c *RedisCatalog) Sale(activityID, skuID string) (Sale, error) {
+	return c.sale(context.Background(), skuKey{activityID, skuID})
+}
+
+// Versions implements [VersionSource], as of the SKU's last read. It still lists them when Redis has lost the sale.
+func (c *RedisCatalog) Versions(activityID, skuID string) []Sale {
+	return slices.Clone(c.cached(skuKey{activityID, skuID}).state.versions)
+}
+
+// sale is [RedisCatalog.Sale] with a context that ends the wait.
+func (c *RedisCatalog) sale(ctx context.Context, key skuKey) (Sale, error) {
+	e := c.cached(key)
+	if e.due() {
+		e = c.startRead(key)
+	}
+	if e.ready != nil {
+		select {
+		case <-e.ready:
+		case <-ctx.Done():
+		}
+		e = c.cached(key)
+	}
+	if e.state.err != nil {
+		return Sale{}, fmt.Errorf("SKU %.140q of activity %.140q: %w", key.skuID, key.activityID, e.state.err)
+	}
+	return e.state.versions[0], nil
+}
+
+// cached returns a copy of a SKU's entry.
+func (c *RedisCatalog) cached(key skuKey) skuEntry {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if e := c.skus[key]; e != nil {
+		return *e
+	}
+	return skuEntry{state: skuState{err: c.refusal(key)}}
+}
+
+// refusal says why a SKU without an entry is not read, or is [errNotReadYet]. The caller holds the lock.
+func (c *RedisCatalog) refusal(key skuKey) error {
+	switch a, named := c.activities[key.activityID]; {
+	case !named, len(a.SKUs) > 0, reservation.ValidateID(key.skuID) != nil:
+		return ErrNotOnSale
+	case c.unproven >= maxUnproven, c.probes.spent():
+		return errTooManyUnknown
+	default:
+		return errNotReadYet
+	}
+}
+
+// due reports whether a read should start.
+func (e *skuEntry) due() bool {
+	switch {
+	case e.reading:
+		return false
+	case e.readAt.IsZero():
+		return errors.Is(e.state.err, errNotReadYet)
+	default:
+		return e.state.err != nil || time.Since(e.readAt) >= refreshAfter
+	}
+}
+
+// startRead starts a SKU's read, unless another request just has. It returns a copy of the entry.
+func (c *RedisCatalog) startRead(key skuKey) skuEntry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.skus[key]
+	if e == nil {
+		e = &skuEntry{state: skuState{err: c.refusal(key)}}
+		if !e.due() {
+			return *e
+		}
+		c.skus[key] = e
+		c.unproven++
+	}
+	if !e.due() {
+		return *e
+	}
+	wait, endWait := context.WithTimeout(context.Background(), catalogTimeout)
+	e.reading = true
+	if e.state.err != nil || time.Since(e.readAt) >= staleAfter {
+		e.ready = wait.Done()
+	}
+	known, notBefore := e.state, e.readAt.Add(rereadPause)
+	go func() {
+		defer endWait()
+		time.Sleep(time.Until(notBefore))
+		c.finishRead(key, e, c.read(key, known))
+	}()
+	return *e
+}
+
+// read returns the SKU's new state. It keeps unproven SKUs within their limits.
+func (c *RedisCatalog) read(key skuKey, known skuState) skuState {
+	r := skuReader{rdb: c.rdb, keys: c.keyspace(), activity: c.activities[key.activityID], skuID: key.skuID, searches: c.searches}
+	if known.proven {
+		return r.read(known)
+	}
+	c.probeSlots <- struct{}{}
+	defer func() { <-c.probeSlots }()
+	if !c.probes.take(1) {
+		return skuState{err: errTooManyUnknown}
+	}
+	state := r.read(known)
+	if state.proven {
+		c.probes.refund(1)
+	}
+	return state
+}
+
+func (c *RedisCatalog) finishRead(key skuKey, e *skuEntry, state skuState) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if state.proven && !e.state.proven {
+		c.unproven--
+	}
+	readAt := time.Now()
+	*e = skuEntry{state: state, readAt: readAt}
+	if state.proven {
+		return
+	}
+	time.AfterFunc(keepUnproven, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if !e.reading && e.readAt.Equal(readAt) {
+			delete(c.skus, key)
+			c.unproven--
+		}
+	})
+}
+
+// mismatches counts the SKUs that cannot be sold because Redis has no bucket count for them.
+func (c *RedisCatalog) mismatches() map[string]int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	counts := map[string]int{mismatchBuckets: 0}
+	for _, e := range c.skus {
+		if errors.Is(e.state.err, errNoBucketCount) {
+			counts[mismatchBuckets]++
+		}
+	}
+	return counts
+}
