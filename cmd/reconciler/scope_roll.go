@@ -136,6 +136,9 @@ func (a *app) checkRoll(ctx context.Context, m *sales.Manager, out *result, r sa
 	if err := a.refuseMistakes(preview.Mistakes, c.force); err != nil {
 		return err
 	}
+	if needs := m.ListedCatalogNeeds(ctx, r); !needs.IsZero() {
+		a.warn(needs.In(a.language()))
+	}
 	var planned []sales.PlannedSKU
 	if c.dryRun || a.asks(c) {
 		r.Note = func(text string) { a.warn(text) }

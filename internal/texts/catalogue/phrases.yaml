@@ -1300,6 +1300,16 @@ roll.resumed:
   en: '{n} reservations are still undecided after a one-minute pause. The sale is open again, and the roll continues once they are decided.'
   one: 1 reservation is still undecided after a one-minute pause. The sale is open again, and the roll continues once it is decided.
   zh: 暂停一分钟后仍有 {n} 条预占待判定。秒杀已恢复售卖，判定完成后将继续切换版本。
+roll.catalogs:
+  en: >-
+    Gateways with a listed catalog need version {version} before it opens, with a new secret and a bucket count of {buckets}, or they refuse
+    every buyer. The roll lowers the count if few units are left, so check its result. A catalog that reads Redis needs no change.
+  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥，桶数为 {buckets}，否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。从 Redis 读取的目录无需改动。
+roll.catalogs_differ:
+  en: >-
+    Gateways with a listed catalog need version {version} before it opens, with a new secret and each SKU's bucket count (see `--dry-run`), or they refuse
+    every buyer. The roll lowers a count if few units are left, so check its result. A catalog that reads Redis needs no change.
+  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。从 Redis 读取的目录无需改动。
 roll.waits_again:
   en: >-
     More undecided reservations delay the roll. A buyer whom the consumer declines silently holds it up until the reservation

@@ -1,0 +1,34 @@
+package sales
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// ListedCatalogNeeds says what gateways with a listed catalog need before a roll. It is empty if the roll cannot
+// be planned: the roll itself reports why.
+func (m *Manager) ListedCatalogNeeds(ctx context.Context, r Roll) texts.Text {
+	r.Note = nil
+	plan, err := m.readPlan(ctx, &r)
+	if err != nil {
+		return texts.Text{}
+	}
+	prepared := map[string]int64{}
+	for _, b := range plan.registered {
+		if b.Scope.Version == r.To {
+			prepared[b.Scope.SKUID] = b.Buckets
+		}
+	}
+	counts := make([]int64, len(plan.old))
+	for i, v := range plan.old {
+		if counts[i] = prepared[v.last.SKUID]; counts[i] == 0 {
+			counts[i] = r.successor(v.last, plan.left[i]).Buckets
+		}
+	}
+	if slices.Min(counts) != slices.Max(counts) {
+		return texts.Say("roll.catalogs_differ", "version", r.To)
+	}
+	return texts.Say("roll.catalogs", "version", r.To, "buckets", counts[0])
+}
