@@ -13,23 +13,23 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 	code := readUses(t)
 	code.forbid(t, `.*[aA]ctor\.Apply\(\)`, outside(`compensator/.*`))
 	// The last two fix the verb beforehand: confirm and advance.
-	code.forbid(t, `.*\.Effects\(\)`, outside(`internal/(pass/(case|actor)|stores/redisstore/mend|returns/decide)\.go`))
+	code.forbid(t, `.*\.Effects\(\)`, outside(`internal/(worker/(case|actor)|stores/redisstore/mend|reselling/decide)\.go`))
 	// These run the effect, count it and log it.
-	code.forbid(t, `reservation\.OpCompensate`, outside(`internal/(stores/redisstore/effect|pass/actor|stores/change_log)\.go`))
+	code.forbid(t, `reservation\.OpCompensate`, outside(`internal/(stores/redisstore/effect|worker/actor|stores/change_log)\.go`))
 	code.forbid(t, `lua\.(Compensate|Finish)Args`, outside(`internal/stores/redisstore/effect\.go`))
 }
 
 // A second copy of the check before stock moves would sooner or later differ from the first.
 func TestOnlyTheGuardChecksPostgres(t *testing.T) {
 	t.Parallel()
-	readUses(t).forbid(t, `.*\.(CompareIdentity|ReportOtherServer|SaveIdentity|RenewNotes)\(\)`, outside(`internal/pgauthority/.*`))
+	readUses(t).forbid(t, `.*\.(CompareIdentity|ReportOtherServer|SaveIdentity|RenewRecords)\(\)`, outside(`internal/pgauthority/.*`))
 }
 
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
 func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
 	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.(Compensator|FenceGate)|` +
-		`reconcile\.(Reconciler|Counter)|counting\.Counter|transfer\.(Worker|Planner|Filler|Rebalancer)`
+		`reconcile\.(Reconciler|Counter)|stockcount\.Counter|transfer\.(Worker|Planner|Filler|Rebalancer)`
 	readUses(t).forbid(t, aWorker, matcher(`internal/stores/.*`, ""))
 }
 
