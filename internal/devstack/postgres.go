@@ -31,6 +31,7 @@ var postgresSettings = []string{
 	"listen_addresses=127.0.0.1", "unix_socket_directories=", "max_connections=300",
 	"fsync=off", "full_page_writes=off", "synchronous_commit=on",
 	"shared_buffers=128MB", "max_wal_size=2GB", "timezone=UTC",
+	"dynamic_shared_memory_type=mmap", // in the data directory: a killed server would leave 1 MB in /dev/shm
 }
 
 // PostgresURL is a connection URL for a database and a role. Passwords are not
