@@ -1,6 +1,7 @@
 package migrations_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -39,25 +40,36 @@ const (
 func shopAt(t *testing.T, step int64) shop {
 	t.Helper()
 	stack := stacktest.Shared(t)
-	url := stacktest.EmptyDatabase(t, stack)
+	url := stacktest.PreparedDatabase(t, stack, fmt.Sprint("adopter_at_", step), func(ctx context.Context, url string) error {
+		return migrateAsAdopter(ctx, url, stacktest.LoginURL(t, stack, url, "adopter_migrator"), step)
+	})
 	s := shop{adopter: adopterIn(t, url), migrateURL: stacktest.LoginURL(t, stack, url, "adopter_migrator")}
 	s.daemon = connect(t, stacktest.LoginURL(t, stack, url, "seckill_daemon"))
-	exec(t, s.super, `CREATE SCHEMA seckill AUTHORIZATION test_adopter_migrator`)
 	exec(t, s.owner, `GRANT USAGE ON SCHEMA adopter TO adopter_migrator;
 		ALTER DEFAULT PRIVILEGES IN SCHEMA adopter GRANT SELECT ON TABLES TO adopter_migrator`)
-	config, err := pgx.ParseConfig(s.migrateURL)
+	return s
+}
+
+func migrateAsAdopter(ctx context.Context, superURL, migrateURL string, step int64) error {
+	super, err := pgx.Connect(ctx, superURL)
 	if err != nil {
-		t.Fatal(err)
+		return err
+	}
+	defer super.Close(ctx)
+	if _, err := super.Exec(ctx, `CREATE SCHEMA seckill AUTHORIZATION test_adopter_migrator`); err != nil {
+		return err
+	}
+	config, err := pgx.ParseConfig(migrateURL)
+	if err != nil {
+		return err
 	}
 	steps, err := goose.NewProvider(goose.DialectPostgres, stdlib.OpenDB(*config), os.DirFS("sql"), goose.WithTableName("seckill.schema_version"))
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	defer steps.Close()
-	if _, err := steps.UpTo(t.Context(), step); err != nil {
-		t.Fatal(err)
-	}
-	return s
+	_, err = steps.UpTo(ctx, step)
+	return err
 }
 
 // newShop is a shop that made its tables, and has the view and the fence.

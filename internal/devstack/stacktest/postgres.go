@@ -24,29 +24,35 @@ import (
 
 const superuser = "postgres"
 
-// adminLock is the advisory lock, on the database postgres, under which tests
-// create what they share: login roles and the template database.
-const adminLock = 7410
-
 // Database creates a database for this test alone, with schema seckill and the reference schema shop. It returns the
 // superuser's URL. The database is dropped when the test ends, even if connections are open.
 func Database(tb testing.TB, stack *devstack.Stack) string {
 	tb.Helper()
-	return createDatabase(tb, stack, func(ctx context.Context, conn *pgx.Conn, name string) error {
-		template, err := ensureTemplate(ctx, conn, stack)
-		if err != nil {
-			return err
-		}
-		return whenUnused(ctx, conn, "CREATE DATABASE "+name+" TEMPLATE "+template)
+	return PreparedDatabase(tb, stack, "reference", func(ctx context.Context, url string) error {
+		_, err := migrations.Up(ctx, url, migrations.Options{WithReference: true})
+		return err
 	})
 }
 
 // EmptyDatabase is [Database] without any schema, for tests of the migrations.
 func EmptyDatabase(tb testing.TB, stack *devstack.Stack) string {
 	tb.Helper()
-	return createDatabase(tb, stack, func(ctx context.Context, conn *pgx.Conn, name string) error {
-		return whenUnused(ctx, conn, "CREATE DATABASE "+name)
+	return copyDatabase(tb, stack, "template1")
+}
+
+// PreparedDatabase is [Database] with other contents: a copy of the template that has this name. The first test that
+// needs the template calls prepare with the superuser's URL of an empty database. It must close its connections.
+func PreparedDatabase(tb testing.TB, stack *devstack.Stack, name string, prepare func(ctx context.Context, url string) error) string {
+	tb.Helper()
+	hash, err := migrationsHash()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	template := "template_" + name + "_" + hash // a changed migration gives a new one
+	admin(tb, stack, func(ctx context.Context, conn *pgx.Conn) error {
+		return inLock(ctx, conn, template, func() error { return ensureTemplate(ctx, conn, stack, template, prepare) })
 	})
+	return copyDatabase(tb, stack, template)
 }
 
 // whenUnused repeats a statement while its database is in use. The server itself waits only 5 s for autovacuum and
@@ -66,52 +72,46 @@ func whenUnused(ctx context.Context, conn *pgx.Conn, statement string) error {
 	}
 }
 
-func createDatabase(tb testing.TB, stack *devstack.Stack, create func(context.Context, *pgx.Conn, string) error) string {
+func copyDatabase(tb testing.TB, stack *devstack.Stack, template string) string {
 	tb.Helper()
 	name := "t_" + unique()
-	admin(tb, stack, func(ctx context.Context, conn *pgx.Conn) error { return create(ctx, conn, name) })
+	admin(tb, stack, func(ctx context.Context, conn *pgx.Conn) error {
+		// The default strategy writes every page to the WAL.
+		return whenUnused(ctx, conn, "CREATE DATABASE "+name+" TEMPLATE "+template+" STRATEGY FILE_COPY")
+	})
 	tb.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(tb.Context()), 2*Patience)
 		defer cancel()
-		conn, err := pgx.Connect(ctx, stack.PostgresURL(superuser, superuser))
+		conn, err := connectAdmin(ctx, stack)
 		if err != nil {
 			tb.Logf("database %s stays: %v", name, err) // the test may have killed its server
 			return
 		}
-		defer func() { _ = conn.Close(ctx) }()
-		if err := whenUnused(ctx, conn, "DROP DATABASE "+name+" WITH (FORCE)"); err != nil {
+		err = whenUnused(ctx, conn, "DROP DATABASE "+name+" WITH (FORCE)")
+		if releaseAdmin(ctx, stack, conn, err); err != nil {
 			tb.Errorf("drop the test's database: %v", err)
 		}
 	})
 	return stack.PostgresURL(name, superuser)
 }
 
-// ensureTemplate returns the migrated database that others are copied from. The
-// first test that needs it makes it, under another name until it is complete.
-// Its name has the hash of the migrations, so that a changed file gives a new one.
-func ensureTemplate(ctx context.Context, conn *pgx.Conn, stack *devstack.Stack) (string, error) {
-	hash, err := migrationsHash()
-	if err != nil {
-		return "", err
+// ensureTemplate creates the template if it is missing, under another name until it is complete.
+func ensureTemplate(ctx context.Context, conn *pgx.Conn, stack *devstack.Stack, name string, prepare func(context.Context, string) error) error {
+	var exists bool
+	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", name).Scan(&exists)
+	if err != nil || exists {
+		return err
 	}
-	name := "template_" + hash
-	return name, inLock(ctx, conn, func() error {
-		var exists bool
-		err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", name).Scan(&exists)
-		if err != nil || exists {
+	fresh := name + "_new"
+	for _, sql := range []string{"DROP DATABASE IF EXISTS " + fresh + " WITH (FORCE)", "CREATE DATABASE " + fresh} {
+		if err := whenUnused(ctx, conn, sql); err != nil {
 			return err
 		}
-		fresh := name + "_new"
-		for _, sql := range []string{"DROP DATABASE IF EXISTS " + fresh + " WITH (FORCE)", "CREATE DATABASE " + fresh} {
-			if err := whenUnused(ctx, conn, sql); err != nil {
-				return err
-			}
-		}
-		if _, err := migrations.Up(ctx, stack.PostgresURL(fresh, superuser), migrations.Options{WithReference: true}); err != nil {
-			return err
-		}
-		return whenUnused(ctx, conn, "ALTER DATABASE "+fresh+" RENAME TO "+name)
-	})
+	}
+	if err := prepare(ctx, stack.PostgresURL(fresh, superuser)); err != nil {
+		return err
+	}
+	return whenUnused(ctx, conn, "ALTER DATABASE "+fresh+" RENAME TO "+name)
 }
 
 // migrationsHash covers both the SQL and the Go sources.
@@ -143,7 +143,7 @@ func LoginURL(tb testing.TB, stack *devstack.Stack, databaseURL string, groups .
 	tb.Helper()
 	login := "test_" + strings.Join(groups, "_")
 	admin(tb, stack, func(ctx context.Context, conn *pgx.Conn) error {
-		return inLock(ctx, conn, func() error { return devstack.EnsureLogin(ctx, conn, login, groups...) })
+		return inLock(ctx, conn, "roles", func() error { return devstack.EnsureLogin(ctx, conn, login, groups...) })
 	})
 	u, err := url.Parse(databaseURL)
 	if err != nil {
@@ -151,31 +151,4 @@ func LoginURL(tb testing.TB, stack *devstack.Stack, databaseURL string, groups .
 	}
 	u.User = url.User(login)
 	return u.String()
-}
-
-// admin runs do on a connection to the database postgres.
-func admin(tb testing.TB, stack *devstack.Stack, do func(context.Context, *pgx.Conn) error) {
-	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), setupLimit)
-	defer cancel()
-	conn, err := pgx.Connect(ctx, stack.PostgresURL(superuser, superuser))
-	if err != nil {
-		tb.Fatalf("connect to the test stack's PostgreSQL: %v", err)
-	}
-	defer func() { _ = conn.Close(ctx) }()
-	if err := do(ctx, conn); err != nil {
-		tb.Fatalf("prepare the test's database: %v", err)
-	}
-}
-
-// inLock runs do under the advisory lock, which the connection's end frees.
-func inLock(ctx context.Context, conn *pgx.Conn, do func() error) error {
-	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", adminLock); err != nil {
-		return err
-	}
-	if err := do(); err != nil {
-		return err
-	}
-	_, err := conn.Exec(ctx, "SELECT pg_advisory_unlock($1)", adminLock)
-	return err
 }
