@@ -3,7 +3,7 @@ version: "2"
 
 run:
   allow-serial-runners: true # another clone may be at it: wait for it
-  build-tags: [slow, matrix, breakages, bench] # all tiers of tests, and the benchmarks, are linted too
+  build-tags: [integration, slow, matrix, breakages, bench] # all tiers of tests, and the benchmarks, are linted too
 
 linters:
   default: all

@@ -25,6 +25,8 @@ BROKERS ?= 1
 PKG       ?= ./...
 TESTFLAGS ?=
 TIMINGS   ?=
+export TEST_SEED  ?= 1
+export RAPID_SEED  = $(TEST_SEED)
 # make demo DEMOFLAGS='--users 3000 --units 1000'
 DEMOFLAGS ?=
 
@@ -34,12 +36,12 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # Without inlining and debug information these compile much faster. The targets below share one set of
 # flags, and so one build cache. `make build`, releases and benchmarks stay optimized.
 FAST_GOFLAGS := $(GOFLAGS) '-gcflags=github.com/seckill/reconciler/...=-l -dwarf=false'
-$(DEVSTACK) demo lint histories test test-race test-slow test-matrix test-browser: GOFLAGS := $(FAST_GOFLAGS)
+$(DEVSTACK) demo lint histories test test-integration test-race test-slow test-matrix test-browser: GOFLAGS := $(FAST_GOFLAGS)
 # Compiler, linter and tests are faster when they collect garbage less often.
 ROOMY := GOGC=400
 
 BUILD           := $(ROOMY) $(GO) build -o $(RECONCILER) ./cmd/reconciler
-SUITE           := env $(ROOMY) $(GO) run ./internal/devstack/cmd/suite $(if $(TIMINGS),-timings)
+SUITE           := $(ROOMY) $(DEVSTACK) test --dir .run/test --for-tests $(if $(TIMINGS),--timings)
 WITH_TEST_STACK := $(DEVSTACK) with --dir .run/test --for-tests --
 # Benchmarks and long runs need servers that behave as in production.
 WITH_UNTUNED_STACK := DEVSTACK_TEST_DIR='$(CURDIR)/.run/untuned' $(DEVSTACK) with --dir .run/untuned --for-tests --untuned --
@@ -96,9 +98,14 @@ release: $(filter .bin/%,$(GORELEASER)) ## build a release into dist/: archives 
 build-macos: ## check that the program compiles for macOS
 	@CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(ROOMY) $(GO) build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/reconciler
 
+# An idle broker takes a tenth of a core, so tests that need a second one are integration tests.
 .PHONY: test
-test: $(DEVSTACK) ## test on real services (PKG=./lua/..., TESTFLAGS='-run X', TIMINGS=1)
-	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
+test: $(DEVSTACK) ## run the quick tests, on real services; with PKG=./lua/... also its integration tests (TESTFLAGS='-run X', TIMINGS=1)
+	@$(SUITE) $(if $(filter file,$(origin PKG)),--brokers 1,--with integration) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
+
+.PHONY: test-integration
+test-integration: $(DEVSTACK) ## run the integration tests: commands, console, daemon and migrations in detail
+	@$(SUITE) --tier integration $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 # Nearly all of its time is the compiler's, so that does not optimize.
 RACE := -race -gcflags 'all=-N -l -dwarf=false' -timeout 60m
@@ -112,16 +119,17 @@ test-race: export CGO_ENABLED := 1
 test-race: $(DEVSTACK) ## run the race detector on concurrent unit tests, and on the client and the daemon with real services
 	@$(DEVSTACK) install-compiler
 ifeq ($(PKG),./...)
-	@$(SUITE) $(RACE_PKG) -- $(RACE) -short $(TESTFLAGS)
-	@$(WITH_TEST_STACK) $(SUITE) ./client -- $(RACE) $(TESTFLAGS)
-	@$(WITH_TEST_STACK) $(SUITE) ./internal/daemon -- $(RACE) -run '$(RACE_DAEMON)' $(TESTFLAGS)
+	@$(SUITE) --no-stack $(RACE_PKG) -- $(RACE) -short $(TESTFLAGS)
+	@$(SUITE) --with integration ./client -- $(RACE) $(TESTFLAGS)
+	@$(SUITE) --with integration ./internal/daemon -- $(RACE) -run '$(RACE_DAEMON)' $(TESTFLAGS)
 else
-	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(RACE) $(TESTFLAGS)
+	@$(SUITE) --with integration $(PKG) -- $(RACE) $(TESTFLAGS)
 endif
 
+ONLY ?=
 .PHONY: test-slow
-test-slow: $(DEVSTACK) ## run the slow tests: crashes, failovers, the demo, seeded fault injection
-	@$(WITH_TEST_STACK) $(SUITE) -tier slow $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
+test-slow: $(DEVSTACK) ## run the slow tests: crashes, failovers, the demo, simulations (ONLY=.ci/slow-tests: those of CI)
+	@$(SUITE) --tier slow $(if $(ONLY),--only $(ONLY)) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 PARTS ?= postgres redis setups
 .PHONY: test-matrix
@@ -130,10 +138,11 @@ test-matrix: $(DEVSTACK) ## test other server versions and topologies; needs mic
 
 HISTORIES ?= 30m
 DAYS      ?= 60
-SEED      ?= $(shell date +%s)
+NOW       := $(shell date +%s)
+SEED      ?= $(NOW)
 .PHONY: histories
 histories: $(DEVSTACK) ## run at least 200 random fault-injection tests with all faults, plus simulations (HISTORIES=30m DAYS=60 SEED=1)
-	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
+	@TEST_SEED=$(SEED) RAPID_SEED=$(SEED) $(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED) -shrink 3m
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandom(Simulations|Campaigns)$$' -days $(DAYS) -campaigns $(DAYS) -seed $(SEED) -shrink 10m
 
@@ -143,15 +152,15 @@ model: ## model-check the protocol with large configurations; needs a few GB of 
 
 .PHONY: test-browser
 test-browser: $(DEVSTACK) ## test the console in Chromium, also through nginx (TESTFLAGS=-update regenerates docs/images)
-	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./internal/console -- -timeout 60m $(TESTFLAGS)
+	@$(SUITE) --tier matrix ./internal/console -- -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-package
 test-package: $(DEVSTACK) ## install, upgrade and purge the package on Debian 12 with systemd (as root)
-	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Package|ComposeFile)' $(TESTFLAGS)
+	@$(SUITE) --tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Package|ComposeFile)' $(TESTFLAGS)
 
 .PHONY: test-image
 test-image: $(DEVSTACK) ## run the image's program, and install the chart on an API server (as root; needs micromamba)
-	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Image|Chart)' $(TESTFLAGS)
+	@$(SUITE) --tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Image|Chart)' $(TESTFLAGS)
 
 .PHONY: breakages
 breakages: $(DEVSTACK) ## run mutation tests on a copy of the code: the named test must catch each fault
@@ -164,7 +173,7 @@ soak: $(DEVSTACK) ## soak test: restarts and a hot bucket under load, ten minute
 	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow,matrix -run 'RestartsUnderLoad|HotScope|KilledAgain' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000 -kills 50
 
 .PHONY: test-all
-test-all: lint test test-race test-slow ## run lint, test, test-race and test-slow
+test-all: lint test test-integration test-race test-slow ## run lint, test, test-integration, test-race and test-slow
 
 STEPS ?=
 .PHONY: release-check
@@ -219,7 +228,7 @@ vuln: $(GOVULNCHECK) ## scan for known vulnerabilities in code that the daemon c
 
 .PHONY: cover
 cover: $(DEVSTACK) ## test with coverage of all packages, written to coverage.out
-	$(WITH_TEST_STACK) $(GO) test $(SIDE_BY_SIDE) -coverpkg ./... -coverprofile coverage.out $(TESTFLAGS) $(PKG)
+	$(WITH_TEST_STACK) $(GO) test -tags integration $(SIDE_BY_SIDE) -coverpkg ./... -coverprofile coverage.out $(TESTFLAGS) $(PKG)
 	$(GO) tool cover -func coverage.out | tail -1
 
 .PHONY: clean

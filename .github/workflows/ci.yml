@@ -11,7 +11,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
     container:
       image: golang:1.26-bookworm # Debian 12; .ci/run installs the services
       options: --init # reaps the servers that tests kill
@@ -20,6 +20,5 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade test builds earlier releases
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2 # the matrix step fetches PostgreSQL 18 and Valkey with it
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

@@ -1,3 +1,5 @@
+//go:build integration
+
 package approval_test
 
 import (

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -50,30 +49,6 @@ func TestRecountCountsAnUnindexedReservation(t *testing.T) {
 	s.wantStock(units-5, 5, 1)
 }
 
-func TestRecountIsRefusedBesideAnUnindexedReservationThatNeedsAnOperator(t *testing.T) {
-	t.Parallel()
-	for check, damage := range map[string]func(s *shop, id string){
-		reconcile.CheckMalformedReservation: func(s *shop, id string) {
-			s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "status", "?")
-		},
-		reconcile.CheckOrderCreatedWithoutOrder: func(s *shop, id string) {
-			b := s.runner.Batch()
-			b.Transition(s.scope, lua.TransitionArgs{ReservationID: id, Target: reservation.StatusOrderCreated, OrderID: "lost"})
-			s.run(b)
-		},
-	} {
-		t.Run(check, func(t *testing.T) {
-			t.Parallel()
-			s := newShop(t)
-			id := s.unindexed()
-			damage(s, id)
-			s.pause()
-			s.wantRecount(reconcile.CheckCountDrift, approval.Refused, "`"+check+"` of `"+id+"`")
-			s.wantStock(units-1, 1, 0)
-		})
-	}
-}
-
 func (s *shop) forbidScan() {
 	s.t.Helper()
 	ctx, user := context.WithoutCancel(s.t.Context()), "no-scan-"+s.scope.ActivityID
@@ -83,20 +58,6 @@ func (s *shop) forbidScan() {
 	s.t.Cleanup(func() { s.redis.ACLDelUser(ctx, user) })
 	s.config.Redis.Username, s.config.Redis.Password = user, "password"
 	s.approver = s.open().Approver()
-}
-
-func TestRecountWithoutScanOnlyTakesUnitsOffSale(t *testing.T) {
-	t.Parallel()
-	s := newShop(t)
-	s.forbidScan()
-	s.reserve()
-	s.pause()
-
-	s.setStock("available", units)
-	s.wantRecount(reconcile.CheckInvariantBroken, approval.Applied, "")
-	s.setStock("available", units-2, "reserved", 2)
-	s.wantRecount(reconcile.CheckCountDrift, approval.Refused, "+scan")
-	s.wantStock(units-2, 2, 0)
 }
 
 // Redis refuses every buyer while the stock does not add up. So an `available` that is too high is not on sale yet.

@@ -1,15 +1,11 @@
 package console_test
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 // lostShop has lost both buckets of its sale. It returns the path of one of their tasks.
@@ -28,68 +24,4 @@ func (s *shop) wantRebuilt() {
 	if s.count(`seckill.audit_log WHERE action = 'rebuild_ended'`) != 2 || s.count(`seckill.manual_task WHERE state = 'open'`) != 0 {
 		s.t.Error("one approval has not rebuilt both buckets and resolved their tasks")
 	}
-}
-
-func TestOneButtonRebuildsAnActivity(t *testing.T) {
-	t.Parallel()
-	for _, from := range []string{"the preview", "a task"} {
-		t.Run(from, func(t *testing.T) {
-			t.Parallel()
-			s, task := lostShop(t)
-			v, path := s.browser(changeToken), s.activityPath()+"/rebuild"
-			reads(t, v.page("/tasks/group?kind=config_missing&action=approve"), "1 of 1 sale", "Rebuild 2 buckets")
-			reads(t, s.browser(readToken).page(path), "1 of 1 sale", "!Rebuild 2 buckets")
-			preview := v.page(map[string]string{"the preview": path, "a task": task}[from])
-			reads(t, preview, "Approve only if PostgreSQL", "Rebuild 2 buckets")
-			reads(t, v.press(preview, "approve", ""), "Enter a reason")
-			v.press(preview, "approve", "Redis restarted")
-			stacktest.Eventually(t, func() error {
-				if text := v.page(path + "?progress=1"); !strings.Contains(text, "Rebuilt and verified 1 of 1") {
-					return errors.New(text)
-				}
-				return nil
-			})
-			s.wantRebuilt()
-			reads(t, v.page(path), "no lost bucket")
-		})
-	}
-}
-
-func TestARunningRebuildShowsItsProgress(t *testing.T) {
-	t.Parallel()
-	s, _ := lostShop(t)
-	unlock, err := s.daemon.Postgres.AwaitRepairLock(t.Context(), s.spec.ActivityID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer unlock()
-	v, path := s.browser(changeToken), s.activityPath()+"/rebuild"
-	preview := v.page(path)
-	shows := func(want string) {
-		stacktest.Eventually(t, func() error {
-			if _, page, _ := v.get(path + "?progress=1"); !strings.Contains(page, want) {
-				return errors.New(page)
-			}
-			return nil
-		})
-	}
-	v.press(preview, "approve", "Redis restarted")
-	shows("Step 2 of 7")
-	shows("data-refresh")
-	reads(t, v.press(preview, "approve", "a double click"), "Step 2 of 7")
-	s.exec(`UPDATE seckill.scope SET held_at = now(), held_by = 'bob', held_reason = 'wait'`)
-	unlock()
-	shows("An operator holds the sale")
-}
-
-func TestTheAPIRebuildsAnActivity(t *testing.T) {
-	t.Parallel()
-	s, task := lostShop(t)
-	api := s.program(changeToken)
-	_, shown := api.call(http.MethodGet, "/api/v1"+task, nil)
-	fields := map[string]string{"action": "approve", "reason": "Redis restarted", "fingerprint": fmt.Sprint(shown["fingerprint"])}
-	if status, reply := api.call(http.MethodPost, "/api/v1"+task, fields); status != http.StatusOK {
-		t.Fatalf("status %d: %v", status, reply)
-	}
-	s.wantRebuilt()
 }

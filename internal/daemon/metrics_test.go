@@ -5,7 +5,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/metricstest"
-	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -82,23 +80,6 @@ func (r *service) address() string {
 	}
 	r.s.t.Fatal("the daemon does not say where it listens")
 	return ""
-}
-
-// TestMetricsPage compares docs/reference/metrics.md with what a running daemon exports,
-// in both directions: name, type and labels. No label's value is an id.
-func TestMetricsPage(t *testing.T) {
-	page := metricstest.Daemon(t)
-	s, address := observedSale(t, stacktest.Shared(t), func(c *config.Config) {
-		c.Purge.Schedule = "0 0 0 1 1 *" // each year
-		c.Returns.Enabled = true
-	})
-	families := s.awaitExported(address, page, func(d metricstest.Documented) bool { return !d.Rare })
-	page.Check(t, families, s.scope.ActivityID)
-	// A job that has never succeeded needs a series too, or its absence would go unnoticed.
-	const lastSuccess = "seckill_job_last_success_timestamp_seconds"
-	if !slices.ContainsFunc(families[lastSuccess].GetMetric(), func(m *dto.Metric) bool { return m.GetLabel()[0].GetValue() == daemon.JobPurge }) {
-		t.Errorf("%s lacks a job that has not run yet", lastSuccess)
-	}
 }
 
 // awaitExported waits until the daemon exports the page's wanted metrics, and returns

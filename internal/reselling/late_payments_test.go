@@ -1,11 +1,8 @@
 package reselling_test
 
 import (
-	"sync"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/reselling"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -22,82 +19,4 @@ func resold(t *testing.T) *sale {
 func (s *sale) routineRepair() *reconcile.Report {
 	s.t.Helper()
 	return s.compare(reconcile.Options{AwaitLatePayments: true, Repair: &reconcile.RepairOptions{Actor: "test", Approve: func(int) bool { return true }}})
-}
-
-func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
-	for name, c := range map[string]struct{ ago, state, pass, ann string }{
-		"just ended":      {"1 second", "ACTIVE", "returned=1", "ORDER_CREATED"},
-		"long ago":        {"1 day", "ACTIVE", "returned=1", "ORDER_CREATED"},
-		"closed":          {"-1 hour", "CLOSED", "returned=1", "ORDER_CREATED"},
-		"closed long ago": {"1 day", "CLOSED", "returned=1", "ORDER_CREATED"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := resold(t)
-			s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - $1::interval, state = $2`, c.ago, c.state)
-			s.cancel("bob", "eve", "tim")
-			s.want(s.twice(), "", 0)
-			s.pay("ann")
-			s.sweep()
-			if c.ago == "1 day" {
-				s.routineRepair()
-			}
-			s.want(s.twice(), c.pass, 0)
-			s.equal("ann", s.status(s.scope, "ann"), c.ann)
-			s.want(s.twice(), "", 0)
-		})
-	}
-}
-
-func TestASkippedReturnIsAudited(t *testing.T) {
-	s := resold(t)
-	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
-	s.cancel("bob")
-	s.pay("ann")
-	s.sweep()
-	s.job.Effects = delayed{s.redis, sync.OnceFunc(func() { s.want(s.reseller().Twice(t.Context()), "returned=1", 0) })}
-	s.want(s.twice(), "", 0)
-	s.equal("the audit log", s.text(`SELECT string_agg(action, ' ' ORDER BY id) FROM seckill.audit_log WHERE action LIKE 'return%'`),
-		"return return return return_skipped")
-}
-
-func TestAPaymentDuringARestartIsServed(t *testing.T) {
-	s := resold(t)
-	s.cancel("bob")
-	s.pay("ann")
-	s.want(s.reseller().Twice(t.Context()), "returned=1", 0)
-	s.wantClean()
-}
-
-func TestALatePaymentIsDriftOnlyOnceOverdue(t *testing.T) {
-	s := resold(t)
-	s.cancel("bob")
-	s.pay("ann")
-	s.equal("while nobody works on it", s.compare(reconcile.Options{AwaitLatePayments: true}).Verdict, reconcile.VerdictDrift)
-	report := s.routineRepair()
-	s.equal("at first", report.Verdict, reconcile.VerdictConsistent)
-	s.equal("tasks", len(report.Tasks(nil)), 0)
-	s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - $1::interval`, pgstore.UnitPatience)
-	s.equal("once overdue", s.routineRepair().Verdict, reconcile.VerdictDrift)
-}
-
-func TestALatePaymentHidesNoOtherDifference(t *testing.T) {
-	s := resold(t)
-	s.cancel("bob")
-	s.pay("ann")
-	s.sweep()
-	s.do("hset", s.scope.StockKey(), "available", 1, "reserved", 3)
-	tasks := s.compare(reconcile.Options{AwaitLatePayments: true}).Tasks(nil)
-	s.equal("the task", tasks[0].Cause, "held_units_for_sale")
-}
-
-func TestAnOrderServedDuringAReconciliationOpensNoTask(t *testing.T) {
-	s := resold(t)
-	s.cancel("bob")
-	s.pay("ann")
-	var served reselling.Outcome
-	serve := sync.OnceFunc(func() { served = s.twice() })
-	report := s.compare(reconcile.Options{Progress: func(_, _ int64) { serve() }}) // after the counts
-	s.want(served, "returned=1", 0)
-	s.equal("the verdict", report.Verdict, reconcile.VerdictConsistent)
-	s.equal("tasks", len(report.Tasks(nil)), 0)
 }

@@ -10,9 +10,12 @@ import (
 	"testing"
 )
 
-// Variable names the environment variable with the seed of a test run. The Makefile's targets
-// draw one unless it is set; a plain `go test` uses 1.
+// Variable names the environment variable with the seed of a test run. Only `make histories` and the release check
+// draw a new one.
 const Variable = "TEST_SEED"
+
+// Default is the seed of every other run.
+const Default = "1"
 
 // PropertyAttribute is the test attribute that [Property] sets.
 const PropertyAttribute = "property"
@@ -20,7 +23,7 @@ const PropertyAttribute = "property"
 // Rand returns numbers that depend only on the run's seed and the test's name.
 func Rand(tb testing.TB) *rand.Rand {
 	tb.Helper()
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv(Variable), "1"), 10, 64)
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv(Variable), Default), 10, 64)
 	if err != nil {
 		tb.Fatalf("%s must be a whole number: %v", Variable, err)
 	}

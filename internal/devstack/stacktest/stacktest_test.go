@@ -1,20 +1,15 @@
+//go:build integration
+
 package stacktest_test
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -115,43 +110,5 @@ func exec(t *testing.T, url, sql string) {
 	t.Helper()
 	if _, err := connect(t, url).Exec(t.Context(), sql); err != nil {
 		t.Fatalf("%s: %v", sql, err)
-	}
-}
-
-// A test with a tier's build tag must be named after that tier. Otherwise no target would run it, and nobody would
-// notice.
-func TestTaggedTestsAreNamedAfterTheirTier(t *testing.T) {
-	root, err := devstack.ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	tiers := regexp.MustCompile(`(?m)^//go:build .*?\b(slow|matrix)\b`)
-	test := regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\)`)
-	files := 0
-	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // another test is removing its temporary file
-		}
-		if err != nil || path != root && entry.IsDir() && strings.HasPrefix(entry.Name(), ".") {
-			return cmp.Or(err, fs.SkipDir)
-		}
-		if !strings.HasSuffix(path, "_test.go") {
-			return nil
-		}
-		source, err := os.ReadFile(path)
-		tier := tiers.FindSubmatch(source)
-		if err != nil || tier == nil {
-			return err
-		}
-		files++
-		for _, name := range test.FindAllSubmatch(source, -1) {
-			if !strings.HasPrefix(strings.ToLower(string(name[1])), "test"+string(tier[1])) && string(name[1]) != "TestMain" {
-				t.Errorf("%s: %s has the build tag %s, so its name must begin with that word", path, name[1], tier[1])
-			}
-		}
-		return nil
-	})
-	if err != nil || files == 0 {
-		t.Errorf("looked at %d tagged files, %v", files, err)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration || matrix
+
 package rocketmq_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build integration || slow || matrix
+
 package adoption_test
 
 import (

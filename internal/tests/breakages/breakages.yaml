@@ -1,5 +1,6 @@
 # Each entry replaces one text in one file, and names the package and the test that must fail then.
 # Where `file` is a pattern, the last file with the text is changed: a later migration overrides an earlier one.
+# `make test` runs the test, unless `tier` names its build tag.
 
 - name: skip the fence
   file: compensator/compensator.go
@@ -460,8 +461,8 @@
   file: client/clock.go
   find: "return min(since, 2*c.interval)"
   replace: "return since"
-  package: internal/tests/rush
-  test: TestStallsOfTheGatewayAreNotBlamedOnRedis
+  package: client
+  test: TestStallsDoNotCountAsWaitingForRedis
 
 - name: take a form without its token
   file: internal/admin/auth.go
@@ -763,6 +764,7 @@
   replace: "r.UpdatedAtMS < began.UnixMilli()"
   package: internal/tests/histories
   test: TestSlowSimulations/operator_commands
+  tier: slow
 
 - name: refuse a roll for a status that only lags
   file: internal/sales/roll_reconcile.go
@@ -770,6 +772,7 @@
   replace: "false"
   package: internal/tests/histories
   test: TestSlowSimulations/operator_commands
+  tier: slow
 
 - name: let a sanity check overlook the orders
   file: internal/sanitycheck/orders.go
@@ -777,6 +780,7 @@
   replace: 'Result: Failed, Seen: "this database'
   package: internal/tests/histories
   test: TestSlowSimulations/rejected_only_in_redis
+  tier: slow
 
 - name: forget unsold units in a restart
   file: internal/daemon/monitor/inherit.go
@@ -784,6 +788,7 @@
   replace: "inherited: false"
   package: internal/tests/histories
   test: TestSlowSimulations/observing_without_the_view
+  tier: slow
 
 - name: count donors through the reconciliation that asked for the transfer
   file: internal/reconcilerun/wiring.go

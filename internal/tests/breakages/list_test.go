@@ -20,6 +20,7 @@ type breakage struct {
 	Replace string `yaml:"replace"`
 	Package string `yaml:"package"`
 	Test    string `yaml:"test"`
+	Tier    string `yaml:"tier"`
 }
 
 func list(t *testing.T) (all []breakage) {
@@ -64,7 +65,20 @@ func TestTheListFitsTheCode(t *testing.T) {
 		t.Run(b.Name, func(t *testing.T) {
 			lastWith(t, filepath.Join(checkout, b.File), b.Find)
 			function, _, _ := strings.Cut(b.Test, "/")
-			lastWith(t, filepath.Join(checkout, b.Package, "*_test.go"), "func "+function+"(")
+			file := lastWith(t, filepath.Join(checkout, b.Package, "*_test.go"), "func "+function+"(")
+			if tier := tierOf(t, file); tier != b.Tier {
+				t.Errorf("%s has the build tag %q, and the entry's tier is %q. A test that catches a fault must not leave `make test`", file, tier, b.Tier)
+			}
 		})
 	}
+}
+
+// tierOf is a file's build constraint. It is empty if `make test` runs the file.
+func tierOf(t *testing.T, file string) string {
+	t.Helper()
+	firstLine, _, _ := strings.Cut(read(t, file), "\n")
+	if tier, tagged := strings.CutPrefix(firstLine, "//go:build "); tagged {
+		return tier
+	}
+	return ""
 }

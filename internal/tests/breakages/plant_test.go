@@ -66,7 +66,7 @@ func (b breakage) runTest(t *testing.T, root string) string {
 	t.Helper()
 	const unoptimized = "-gcflags=./...=-N -l -dwarf=false" // recompiling takes longer than the tests
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", unoptimized,
-		"-count=1", "-v", "-failfast", "-tags=slow", "-run=^"+b.Test+"$", "./"+b.Package)
+		"-count=1", "-v", "-failfast", "-tags=integration,slow", "-run=^"+b.Test+"$", "./"+b.Package)
 	cmd.Dir = root
 	out, _ := cmd.CombinedOutput()
 	return string(out)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package fiveshops_test
 
 import (

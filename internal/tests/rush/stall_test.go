@@ -1,3 +1,5 @@
+//go:build slow
+
 package rush
 
 import (
@@ -33,7 +35,8 @@ func (c watchedConn) Write(p []byte) (int, error) {
 }
 
 // The whole process stops for more than a budget during each call, as under a CPU limit. A virtual clock cannot show that.
-func TestStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
+// It needs a responsive host.
+func TestSlowStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
 	const buyers, warmUp, maxStalls = 200, 15, 25
 	const longBudget = 250 * time.Millisecond
 	var pipelines, stalls atomic.Int64

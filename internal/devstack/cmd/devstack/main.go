@@ -1,4 +1,4 @@
-// Command devstack starts and ends the services that the Makefile's targets need.
+// Command devstack starts and stops the services that the Makefile's targets need, and runs the tests on them.
 package main
 
 import (
@@ -26,8 +26,7 @@ func main() {
 	}
 }
 
-// report prints the error and returns the exit status. It stays silent for a command that `with` ran, which has printed
-// its own error.
+// report prints the error and returns the exit status. It stays silent for a [statusError].
 func report(err error, stderr io.Writer) int {
 	if err == nil {
 		return 0
@@ -39,7 +38,7 @@ func report(err error, stderr io.Writer) int {
 	return 1
 }
 
-// statusError is the exit status of the command that `with` ran.
+// statusError is the exit status of work that has printed its own error.
 type statusError int
 
 func (s statusError) Error() string { return fmt.Sprintf("the command ended with status %d", int(s)) }
@@ -50,7 +49,7 @@ func command() *cobra.Command {
 		SilenceUsage: true, SilenceErrors: true,
 	}
 	dir := root.PersistentFlags().String("dir", ".run", "the stack's directory")
-	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir),
+	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir), testCommand(dir),
 		installCommand("compiler", "the C compiler that the race detector needs", devstack.Packages{"gcc": "gcc", "libc6-dev": "/usr/include/stdlib.h"}),
 		installCommand("maven", "Maven for Checkstyle", devstack.Packages{"openjdk-17-jdk-headless": "javac", "maven": "mvn"}))
 	return root
@@ -68,21 +67,15 @@ type stackFlags struct {
 
 func (f *stackFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.cluster, "cluster", false, "add a six-node Redis Cluster, which the environment then names")
-	cmd.Flags().IntVar(&f.brokers, "brokers", 1, "number of RocketMQ brokers; 0: no RocketMQ")
+	cmd.Flags().IntVar(&f.brokers, "brokers", 2, "number of RocketMQ brokers; 0: no RocketMQ")
 	cmd.Flags().BoolVar(&f.proxy, "proxy", false, "add RocketMQ's proxy, which the environment then names in place of the name server")
-	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis standalone and cluster, PostgreSQL, two brokers")
+	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis standalone and cluster, PostgreSQL and RocketMQ")
 	cmd.Flags().BoolVar(&f.untuned, "untuned", false, "with --for-tests: keep autovacuum, JIT, data on disk and a timer wheel, as measurements need")
 	cmd.Flags().StringVar(&f.binary, "binary", "", "path that the environment file gives as RECONCILER")
 }
 
 func (f *stackFlags) options(dir string, log io.Writer) devstack.Options {
-	opts := devstack.Options{Dir: dir, Log: log, Redis: true, Postgres: true, Cluster: f.cluster, Brokers: f.brokers, Proxy: f.proxy}
-	if f.forTests {
-		opts.Cluster = true
-		if opts.Brokers > 0 {
-			opts.Brokers = max(opts.Brokers, 2)
-		}
-	}
+	opts := devstack.Options{Dir: dir, Log: log, Redis: true, Postgres: true, Cluster: f.cluster || f.forTests, Brokers: f.brokers, Proxy: f.proxy}
 	if f.forTests && !f.untuned {
 		opts.PostgresInMemory = true
 		opts.PostgresSettings = []string{"autovacuum=off", "jit=off"}
@@ -121,6 +114,24 @@ func (f *stackFlags) up(ctx context.Context, dir string, log io.Writer) (*devsta
 		}
 	}
 	return stack, stack.WriteEnvironment(binary)
+}
+
+// during calls work while the stack is up. Several commands can share it, and a stack that `up` started stays up.
+func (f *stackFlags) during(ctx context.Context, dir string, log io.Writer, work func() error) error {
+	release, err := devstack.Borrow(ctx, dir, log)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		// Also after Ctrl-C. The caller needs the outcome of the work, so this error is only logged.
+		if err := release(context.WithoutCancel(ctx)); err != nil {
+			fmt.Fprintln(log, "devstack: stop the stack:", err)
+		}
+	}()
+	if _, err := f.up(ctx, dir, log); err != nil {
+		return fmt.Errorf("start the stack in %s: %w", dir, err)
+	}
+	return work()
 }
 
 func upCommand(dir *string) *cobra.Command {
@@ -193,8 +204,6 @@ func installCommand(name, what string, packages devstack.Packages) *cobra.Comman
 	}
 }
 
-// withCommand runs a program while the stack is up. Several can share it; a
-// stack that was brought up by `up` stays up.
 func withCommand(dir *string) *cobra.Command {
 	var flags stackFlags
 	cmd := &cobra.Command{
@@ -202,27 +211,16 @@ func withCommand(dir *string) *cobra.Command {
 		Example: "  devstack with --dir .run/test --for-tests -- go test ./...",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			release, err := devstack.Borrow(cmd.Context(), *dir, cmd.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			defer func() {
-				// Also after Ctrl-C. The command's own status is what the caller needs.
-				if err := release(context.WithoutCancel(cmd.Context())); err != nil {
-					fmt.Fprintln(cmd.ErrOrStderr(), "devstack: end the stack:", err)
+			return flags.during(cmd.Context(), *dir, cmd.ErrOrStderr(), func() error {
+				run := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
+				run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
+				run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) }
+				err := run.Run()
+				if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+					return statusError(max(exit.ExitCode(), 1))
 				}
-			}()
-			if _, err := flags.up(cmd.Context(), *dir, cmd.ErrOrStderr()); err != nil {
-				return fmt.Errorf("start the stack in %s: %w", *dir, err)
-			}
-			run := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
-			run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
-			run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) }
-			err = run.Run()
-			if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-				return statusError(max(exit.ExitCode(), 1))
-			}
-			return err
+				return err
+			})
 		},
 	}
 	flags.register(cmd)

@@ -1,0 +1,115 @@
+//go:build integration
+
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestARollWarnsOfUnitsThatTheSaleNeverHad(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	s.sql(`UPDATE shop.stock SET total = 1000`)
+	s.run(exitDone, "scope roll $ACTIVITY", "would sell all 999")
+}
+
+func TestDoctorAndARollNameAWrongIndexOnBuyers(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	s.env = append(s.env, "RECONCILER_SCOPES_DISCOVER=off", "RECONCILER_RETURNS_ENABLED=true")
+	s.sql(`ALTER TABLE sales ADD user_id text; CREATE UNIQUE INDEX one_each ON sales (act, sku, v, user_id)`)
+	_, stdout, _ := s.program("doctor", "--limit", "5m", "--output", "json")
+	var report doctor.Report
+	wantJSON(t, stdout, &report)
+	for _, want := range []string{"one_each includes the version", "one_each includes cancelled orders"} {
+		if !slices.ContainsFunc(report.Rows, func(row doctor.Row) bool {
+			return strings.Contains(row.Why, want) && !row.Unread && (row.Note || row.State == doctor.Warning)
+		}) {
+			t.Errorf("no note or warning says %q:\n%s", want, stdout)
+		}
+	}
+	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "one_each includes the version")
+}
+
+func TestATerminalAsksBeforeARollDropsBuyers(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	saletest.NewPurchase(s.sale, "ann", "click").Reserve(t, saletest.Scripts(t, s.redis), time.Hour, reservation.StatusEnqueued)
+	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "1 buyer is queued")
+	x := s.onTerminal("scope", "roll", "--activity", s.sale.ActivityID, "--wait", "1ms")
+	x.awaits("Continue? [y/N]")
+	x.types("y\n")
+	x.awaits("Roll anyway? [y/N]")
+	s.wantStock(s.sale, "PAUSED", 8, 2)
+	x.types("n\n")
+	if x.exits() != exitFailed {
+		t.Error(x.screen())
+	}
+	s.wantStock(s.sale, "ACTIVE", 8, 2)
+	s.run(exitDone, "scope roll $ACTIVITY --wait 1ms", "1 queued buyer loses")
+}
+
+func TestABrokenOffRollIsShownUntilItsSuggestedCommandFinishesIt(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	s.sql(`CREATE FUNCTION public.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'timeout'; END $$;
+		CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON shop.stock INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.fail()`)
+	_, ends := inHours(5)
+	finish := s.suggestion("scope roll --activity " + s.sale.ActivityID + " --ends " + ends)
+	s.run(exitDone, "status --output json", "unfinished roll")
+	s.run(exitFailed, "scope roll $ACTIVITY --abort", finish)
+	s.sql(`DROP FUNCTION public.fail CASCADE`)
+	for range 2 { // two operators may follow the same notification
+		s.run(exitDone, finish)
+		s.wantStock(s.at(s.sale.Version+1, 0), "ACTIVE", 9, 0)
+	}
+	if status := s.run(exitDone, "status --output json"); strings.Contains(status, "unfinished roll") {
+		t.Error(status)
+	}
+}
+
+// suggestion runs a command that must fail, and returns the first one that it suggests.
+func (s *ownShop) suggestion(line string) string {
+	s.t.Helper()
+	status, _, stderr := s.program(strings.Fields(line)...)
+	_, rest, found := strings.Cut(stderr, "`reconciler ")
+	if status == exitDone || !found {
+		s.t.Fatalf("%s: status %d: %s", line, status, stderr)
+	}
+	command, _, _ := strings.Cut(rest, "`")
+	return command
+}
+
+func TestASuggestedRollCarriesEverythingThatWasAskedFor(t *testing.T) {
+	t.Parallel()
+	s, more := newCampaign(t, 1)
+	own, other := s.at(1, 0), more[0]
+	follow := func(flags string) {
+		s.run(exitDone, s.suggestion("scope reschedule --yes --activity "+own.ActivityID+" "+flags))
+		s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+		own.Version++
+		other.Version++
+	}
+	ownEnd, otherEnd := s.endOf(own), s.endOf(other)
+	follow("--longer-by 200h")
+	follow("--longer-by 200h --sku " + other.SKUID)
+	s.wantEnd(own, ownEnd.Add(200*time.Hour))
+	s.wantEnd(other, otherEnd.Add(400*time.Hour))
+
+	start, starts := inHours(900)
+	end, ends := inHours(902)
+	follow("--starts " + starts + " --ends " + ends)
+	for _, scope := range []reservation.Scope{own, other} {
+		s.wantEnd(scope, end)
+		if got, _ := s.redis.HGet(t.Context(), scope.MetaKey(), "starts_at_ms").Int64(); got != start.UnixMilli() {
+			t.Errorf("%s starts at %s, want %s", scope, time.UnixMilli(got), start)
+		}
+	}
+}

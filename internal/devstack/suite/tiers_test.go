@@ -1,0 +1,55 @@
+package suite
+
+import (
+	"go/build"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const checkout = "../../.."
+
+// tagsOfTargets are the build tags with which CI or the release check runs the tests.
+var tagsOfTargets = [][]string{{"integration"}, {"slow"}, {"matrix", "slow"}, {"bench"}, {"breakages"}}
+
+// A misspelt build tag, or a combination that no target sets, would keep a file's tests from ever running.
+func TestEveryTestFileIsInATier(t *testing.T) {
+	files := 0
+	err := filepath.WalkDir(checkout, func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || path == checkout:
+			return err
+		case entry.IsDir() && strings.HasPrefix(entry.Name(), "."):
+			return fs.SkipDir
+		case !strings.HasSuffix(path, "_test.go"):
+			return nil
+		}
+		files++
+		builds := func(tags []string) bool {
+			target := build.Default
+			target.BuildTags = tags
+			matches, err := target.MatchFile(filepath.Split(path))
+			return matches && err == nil
+		}
+		switch {
+		case !slices.ContainsFunc(tagsOfTargets, builds):
+			t.Errorf("no tier runs %s: check its build tags", path)
+		case strings.HasSuffix(path, "_integration_test.go") && builds(nil):
+			t.Errorf("%s lacks its build tag", path)
+		}
+		return nil
+	})
+	if err != nil || files == 0 {
+		t.Fatalf("%d test files: %v", files, err)
+	}
+}
+
+func TestTheSlowTestsOfCIExist(t *testing.T) {
+	t.Chdir(checkout)
+	selected, err := selectTests(t.Context(), Options{Tier: "slow", Only: ".ci/slow-tests", Packages: []string{"./..."}})
+	if err != nil || len(selected.packages) == 0 {
+		t.Errorf("%d packages: %v", len(selected.packages), err)
+	}
+}
