@@ -157,7 +157,7 @@ func TestScriptFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	flags := map[string]string{
-		"finish": " flags=allow-oom", "compensate": " flags=allow-oom", "transition": " flags=allow-oom", "confirm": " flags=allow-oom",
+		"complete": " flags=allow-oom", "finish": " flags=allow-oom", "compensate": " flags=allow-oom", "transition": " flags=allow-oom", "confirm": " flags=allow-oom",
 		"defer": " flags=allow-oom", "record_send": " flags=allow-oom", "unindex": " flags=allow-oom", "renumber": " flags=allow-oom",
 		"return": " flags=allow-oom", "scan_page": " flags=no-writes", "snapshot": " flags=no-writes", "transfer_read": " flags=no-writes",
 		"denied_calls": " flags=no-writes", "save_identity": " flags=allow-oom", "set_note": " flags=allow-oom",

@@ -43,6 +43,7 @@ type ProvisionArgs struct {
 	SchemaVersion    int64
 	Initial          int64
 	NowMS            int64
+	Incomplete       bool // the scope answers no new request until [Batch.Complete]
 
 	// The optional fields of meta. Zero values are left out.
 	Buckets          int64
@@ -57,6 +58,7 @@ func (a ProvisionArgs) optionalFields() (fields []any) {
 			fields = append(fields, name, value)
 		}
 	}
+	add(a.Incomplete, "pending_ends_at_ms", decimal(a.EndsAtMS))
 	add(a.Buckets > 0, "buckets", decimal(a.Buckets))
 	add(a.PreviousVersions != "", "previous_versions", a.PreviousVersions)
 	add(a.NextVersion > 0, "next_version", decimal(a.NextVersion))

@@ -5,7 +5,8 @@
 -- ARGV  1 activity_id  2 sku_id  3 bucket_id  4 activity_version  5 state
 --       6 starts_at_ms  7 ends_at_ms  8 retention_until_ms  9 schema_version
 --       10 initial  11 now_ms (0: Redis TIME)
---       12... name and value of each optional field of meta
+--       12... name and value of each optional field of meta. If the first is
+--       pending_ends_at_ms, it replaces ends_at_ms: see complete.lua
 -- reply {code}
 --   0 CREATED  1 SAME (meta is equal; initial and the optional fields are not compared)
 --   2 DIFFERENT  3 PARTIAL (one of the two keys is there)
@@ -50,6 +51,7 @@ local there = redis.call('EXISTS', KEYS[1]) + redis.call('EXISTS', KEYS[2])
 if there == 1 then return {3} end
 local fields = {'activity_id', 'sku_id', 'bucket_id', 'version', 'state', 'starts_at_ms', 'ends_at_ms',
   'retention_until_ms', 'schema_version'}
+if ARGV[12] == 'pending_ends_at_ms' then fields[7] = ARGV[12] end
 if there == 2 then
   local meta = redis.call('HMGET', KEYS[1], unpack(fields))
   for i = 1, #fields do

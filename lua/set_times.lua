@@ -1,6 +1,8 @@
 #!lua flags=allow-oom
 -- set_times: moves a scope's start and end. The retention stays, since every key of the scope expires with it.
 --
+-- An incomplete scope stays so: see complete.lua.
+--
 -- KEYS  1 meta
 -- ARGV  1 starts_at_ms  2 ends_at_ms
 -- reply {code}
@@ -21,10 +23,11 @@ if not starts then return wrong('ARGV[1]') end
 if not ends or ends <= starts then return wrong('ARGV[2]') end
 local t = redis.call('TYPE', KEYS[1]).ok
 if t ~= 'none' and t ~= 'hash' then return wrong(KEYS[1]) end
-local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms')
+local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms', 'ends_at_ms', 'pending_ends_at_ms')
 if not (meta[1] and meta[2]) then return {2} end
 local retention = num(meta[2])
 if not retention then return wrong(KEYS[1]) end
 if meta[1] == 'CLOSED' or ends > retention then return {3} end
-redis.call('HSET', KEYS[1], 'starts_at_ms', ARGV[1], 'ends_at_ms', ARGV[2])
+local incomplete = not meta[3] and (meta[4] or '') ~= ''
+redis.call('HSET', KEYS[1], 'starts_at_ms', ARGV[1], incomplete and 'pending_ends_at_ms' or 'ends_at_ms', ARGV[2])
 return {0}

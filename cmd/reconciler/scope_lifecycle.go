@@ -52,7 +52,7 @@ func newScopePause(a *app) *cobra.Command {
 		Long: `Gateways reject all purchases until the sale is resumed. Stuck reservations are still
 recovered. The command never prompts. Without --sku it pauses every SKU that can be paused
 and lists the others. If a Redis node is down, it pauses what it can reach, lists the
-rest, and exits with 3.`,
+rest, and exits with 3. If Redis has lost a sale, the pause keeps its rebuild from opening it.`,
 		Example: `  reconciler scope pause --activity 10001 --reason "wrong prices"
   reconciler scope pause --activity 10001 --sku 88001 --version 7 --reason "wrong price"`,
 	})
@@ -152,7 +152,28 @@ func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
 		return err
 	}
 	a.warnIfNotCurrent(ctx, m, mv.sel.activity, version)
-	return errors.Join(showBuckets(ctx, m, mv.out, chosen.Scopes()), leftOut)
+	shown := chosen.Scopes()
+	if mv.target == lua.StatePaused {
+		shown = a.tellPausedLost(chosen)
+	}
+	return errors.Join(showBuckets(ctx, m, mv.out, shown), leftOut)
+}
+
+// tellPausedLost names the paused sales that Redis has lost. It returns the other buckets, which have numbers to show.
+func (a *app) tellPausedLost(chosen sales.Chosen) []reservation.Scope {
+	lost := chosen.Lost()
+	var skus []string
+	for _, id := range lost.IDs() {
+		skus = append(skus, id.SKUID)
+	}
+	if len(skus) > 0 {
+		a.warn(texts.Say("pause.lost", "skus", strings.Join(skus, ", ")).In(a.language()))
+	}
+	isLost := map[reservation.Scope]bool{}
+	for _, scope := range lost.Scopes() {
+		isLost[scope] = true
+	}
+	return slices.DeleteFunc(chosen.Scopes(), func(s reservation.Scope) bool { return isLost[s] })
 }
 
 func (mv *move) preview(ctx context.Context, m *sales.Manager, chosen sales.Chosen) error {

@@ -107,12 +107,12 @@ func (c *Console) applyToScopes(r *http.Request, scopes []reservation.Scope, act
 	return manager.Change(ctx, c.changeable(ctx, scopes, target), target, actor, reason)
 }
 
-// changeable leaves out buckets that are closed, not yet open or lost, so that they do not block the others. If none
+// changeable leaves out buckets that are closed, not yet open, or lost and not to be paused, so that they do not block the others. If none
 // is left it returns all, and the change then explains its refusal.
 func (c *Console) changeable(ctx context.Context, scopes []reservation.Scope, target lua.State) []reservation.Scope {
 	var some []reservation.Scope
 	for i, s := range c.Daemon.Redis.Snapshots(ctx, scopes) {
-		if s.Err == nil && (s.State == lua.StateClosed || s.State == "" || s.State == lua.StatePrepared && target == lua.StatePaused) {
+		if s.Err == nil && (s.State == lua.StateClosed || s.State == "" && !c.changeableWhileLost(ctx, scopes[i], target) || s.State == lua.StatePrepared && target == lua.StatePaused) {
 			continue
 		}
 		some = append(some, scopes[i])
@@ -121,6 +121,15 @@ func (c *Console) changeable(ctx context.Context, scopes []reservation.Scope, ta
 		return scopes
 	}
 	return some
+}
+
+// changeableWhileLost reports whether the change pauses a bucket that a rebuild would open.
+func (c *Console) changeableWhileLost(ctx context.Context, scope reservation.Scope, target lua.State) bool {
+	if target != lua.StatePaused {
+		return false
+	}
+	b, err := c.Daemon.Postgres.Registry.Scope(ctx, scope)
+	return err != nil || b.State == reservation.ScopeActive || b.State == reservation.ScopePaused // the change reports an error
 }
 
 // readVersion reads the live numbers of the version that the path names.

@@ -303,7 +303,7 @@ func (d *Daemon) returnOnce(ctx context.Context) JobVerdict {
 	return verdict
 }
 
-// salesJob keeps the registry in step with the shop's own tool. It writes nothing else, so it also runs in mode observe.
+// salesJob keeps the registry in step with the shop's own tool. That part also runs in mode observe.
 func (d *Daemon) salesJob() schedule.Job {
 	return schedule.Job{Name: JobSales, Schedule: "@every 15s", Limit: 2 * time.Minute, Run: d.keepUpWithSales}
 }
@@ -313,11 +313,24 @@ func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
 		return schedule.Result{}, nil
 	}
 	followed, followErr := d.discovery.FollowOwners(ctx, "", "", actor)
+	completeErr := d.completeRebuilt(ctx)
 	imported, err := d.discovery.Pass(ctx)
 	for _, v := range imported {
 		d.log.Info("imported a sale that the shop's own tool has made", "activity", v.ActivityID, "sku", v.SKUID, "version", v.Version)
 	}
-	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, err)
+	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, completeErr, err)
+}
+
+// completeRebuilt lets rebuilt buckets answer buyers once somebody has resumed, paused or closed them.
+func (d *Daemon) completeRebuilt(ctx context.Context) error {
+	if d.Stores.Mode.Observes(ctx) {
+		return nil
+	}
+	completed, err := d.discovery.CompleteAll(ctx)
+	if completed > 0 {
+		d.log.Info("rebuilt buckets answer buyers again", "buckets", completed)
+	}
+	return err
 }
 
 // salesOnce is listed only if it has changed something. Its failure leaves the verdict to the reconciliation, which meets the same.

@@ -408,6 +408,9 @@ func (f *facts) warnings(s sales) (all []Problem) {
 		p.Title, p.version, p.notifies = in(p.Title, v), v, silent
 		add(p)
 	}
+	for _, p := range f.closedUncompleted() {
+		add(p)
+	}
 	if f.unsearched {
 		add(Problem{Title: texts.Say("problem.unsearched"), Step: texts.Say("problem.unsearched_step")})
 	}

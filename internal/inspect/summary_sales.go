@@ -67,7 +67,7 @@ func (f *facts) sales() sales {
 		inUse.Version = versions[id][0].Current
 		switch {
 		case !f.covers(id):
-		case !started(id) && !f.strandedByRoll(versions[id]):
+		case !started(id) && !f.strandedByRoll(versions[id]) && !slices.ContainsFunc(versions[id], incomplete):
 			all.status[id] = SaleUpcoming
 		case inUse != id && started(inUse):
 			all.status[id] = SaleStandby
@@ -150,10 +150,14 @@ func (s *sales) stop(id reservation.VersionID, p Problem) {
 
 // faultOf explains the availability of a bucket that is meant to be selling. It is zero if nothing is wrong.
 func (f *facts) faultOf(b stores.LiveBucket) Problem {
-	if b.Rebuilding && b.Availability() == stores.Paused {
+	unopened := incomplete(b) && b.Availability() == stores.NotOpened
+	if b.Rebuilding && (unopened || b.Availability() == stores.Paused) {
 		p := ofKind(reservation.TaskConfigMissing, texts.About{Scope: b.Scope.Tag()}, true)
 		p.Title = texts.Say("problem.rebuilding")
 		return p
+	}
+	if unopened {
+		return uncompleted("resume", b.Scope)
 	}
 	if p := f.stoppedByRoll(b); !p.Title.IsZero() {
 		return p
@@ -175,6 +179,29 @@ func (f *facts) faultOf(b stores.LiveBucket) Problem {
 	case stores.OnSale, stores.NoCurrentVersion, stores.SoldOut, stores.NotStarted, stores.Ended:
 	}
 	return Problem{}
+}
+
+func incomplete(b stores.LiveBucket) bool { return b.Redis.Incomplete }
+
+// uncompleted explains a rebuilt bucket whose state was changed by a tool that cannot complete it.
+func uncompleted(command string, scope reservation.Scope) Problem {
+	return Problem{
+		Title: texts.Say("problem.uncompleted"), Step: texts.Say("problem.uncompleted_step", "command", command, "flags", texts.BucketFlags(scope)),
+		rank: rankSale, kind: "uncompleted",
+	}
+}
+
+// closedUncompleted finds the closed buckets whose buyers still hear SYSTEM_BUSY. [facts.sales] skips closed ones.
+func (f *facts) closedUncompleted() (all []Problem) {
+	for i, s := range f.Scopes {
+		if b := f.Snapshots[i]; b.Incomplete && string(b.State) == reservation.ScopeClosed && !s.Rebuilding {
+			p := uncompleted("close", s.Scope)
+			p.version = s.Scope.VersionID()
+			p.Title = in(p.Title, p.version)
+			all = append(all, p)
+		}
+	}
+	return all
 }
 
 // faultInKeys picks the advice for a bucket whose keys are not those of an open sale.

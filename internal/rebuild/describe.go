@@ -69,6 +69,7 @@ func (b *Rebuilder) describeStates(ctx context.Context, p *Plan) error {
 	}
 	for _, v := range p.with(Planned) {
 		v.Detail = texts.Clauses(states[v.VersionID]...)
+		v.awaitsShop = slices.Contains(states[v.VersionID], texts.Say("rebuild.imported"))
 		if n := len(v.holders[missingOrder]); n > 0 {
 			v.Detail = texts.Clauses(v.Detail, texts.Say("rebuild.orders_missing", "n", n))
 		}

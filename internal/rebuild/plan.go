@@ -48,6 +48,8 @@ type Version struct {
 	buckets []pgstore.RegisteredScope // including those that have survived
 	lost    []reservation.Scope       // those of Scopes that have no keys yet
 	holders [holderKinds][]holder
+
+	awaitsShop bool // it is imported, and only the rebuild keeps it paused
 }
 
 // Withheld counts the units that stay off sale for cancelled or missing orders.

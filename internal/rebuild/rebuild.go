@@ -1,6 +1,6 @@
 // Package rebuild recreates the buckets that Redis has lost from PostgreSQL (docs/operate/disaster-recovery.md).
 //
-// New keys look like a replica that has missed every purchase. A rebuild keeps them paused until the transfers are
+// New keys look like a replica that has missed every purchase. They answer SYSTEM_BUSY until the transfers are
 // replayed, the orders are restored and a deep reconciliation agrees. Every step is idempotent, so running it again
 // continues an interrupted rebuild. internal/tests/model has the protocol.
 package rebuild

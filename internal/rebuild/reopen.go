@@ -2,11 +2,13 @@ package rebuild
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // reopen ends the rebuild of every version whose verification has come to a result.
@@ -35,28 +37,46 @@ func (r *run) reopen(ctx context.Context) error {
 	if err := r.Postgres.Registry.EndRebuild(ctx, ended, r.actor, r.reason); err != nil {
 		return err
 	}
+	if err := r.complete(ctx, ended); err != nil {
+		return err
+	}
 	for _, v := range r.plan.with(Planned) {
 		v.Outcome = Rebuilt
-		if v.buckets[0].Imported {
-			r.noteImported(v)
-		}
 	}
+	r.noteImported()
 	return r.resolveTasks(ctx, ended)
+}
+
+// complete comes after the recorded end, so that an attempt that continues this one never has to pause a bucket that
+// answers buyers. If it is interrupted, the daemon repeats it.
+func (r *run) complete(ctx context.Context, scopes []reservation.Scope) error {
+	err := r.sales.Complete(ctx, scopes)
+	if undecided, is := errors.AsType[*sales.StateError](err); is {
+		r.plan.Notes = append(r.plan.Notes, texts.Verbatim(undecided.Error()))
+		return nil
+	}
+	return err
 }
 
 // keepPaused turns the pause into one of the SKU, which neither resuming the activity nor a roll ends.
 func (r *run) keepPaused(ctx context.Context, v *Version) error {
-	reason := "the rebuild found: " + v.Detail.EN
+	reason := pgstore.FoundByRebuild + v.Detail.EN
 	v.Detail = texts.Say("rebuild.blocked", "why", v.Detail, "flags", texts.VersionFlags(v.VersionID))
-	if v.buckets[0].Imported {
-		r.noteImported(v)
-	}
 	return r.Postgres.Registry.PauseScopes(ctx, v.unclosed(), pgstore.PauseOfSKU, r.actor, reason)
 }
 
-func (r *run) noteImported(v *Version) {
-	note := sales.ResumeImportedStep(v.VersionID)
-	if !slices.Contains(r.plan.Notes, note) {
-		r.plan.Notes = append(r.plan.Notes, note)
+// noteImported advises a resume only for the versions that nothing else keeps paused.
+func (r *run) noteImported() {
+	var notes []texts.Text
+	imported := false
+	for _, v := range r.plan.with(Rebuilt, Blocked) {
+		imported = imported || v.buckets[0].Imported
+		if note := sales.ResumeImportedStep(v.VersionID); v.Outcome == Rebuilt && v.awaitsShop && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
 	}
+	if imported && len(notes) == 0 {
+		notes = append(notes, texts.Say("rebuild.imported_fields"))
+	}
+	r.plan.Notes = append(r.plan.Notes, notes...)
 }

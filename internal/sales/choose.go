@@ -201,7 +201,7 @@ func (c Chosen) ForState(target lua.State) (Chosen, error) {
 			return LeftOut{Why: texts.Say("left_out.reopened", "flags", texts.BucketFlags(b.Scope)), Failed: true}
 		case b.State == reservation.ScopeClosed, state == lua.StateClosed:
 			return LeftOut{Why: texts.Say("left_out.closed")}
-		case state == "":
+		case state == "" && (target != lua.StatePaused || !opened(b.RegisteredScope)):
 			return LeftOut{Why: texts.Say("left_out.lost")}
 		case target == lua.StateActive && b.Successor != 0:
 			return LeftOut{Why: texts.Say("left_out.rolling", "activity", b.Scope.ActivityID, "command", b.RollCommand())}

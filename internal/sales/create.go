@@ -326,12 +326,23 @@ func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reserv
 				if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 					return behind, err
 				}
-				err = m.setCurrent(ctx, v)
+				err = m.setCurrentAgain(ctx, v, known)
 			}
 		}
 		errs = append(errs, err)
 	}
 	return behind, errors.Join(errs...)
+}
+
+// setCurrentAgain does not bring back a version that an imported one has replaced.
+func (m *Manager) setCurrentAgain(ctx context.Context, v reservation.Version, keyExists bool) error {
+	if !keyExists {
+		err := m.restoreCurrent(ctx, v.ActivityID)
+		if _, undecided := errors.AsType[*StateError](err); err != nil && !undecided {
+			return err
+		}
+	}
+	return m.setCurrent(ctx, v)
 }
 
 // AwaitDurability waits until new scopes have reached the replicas or disks that the settings ask for.

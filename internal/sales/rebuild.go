@@ -13,7 +13,7 @@ import (
 )
 
 // Recreate gives the lost ones among the buckets new keys, with all their registered units available. Afterwards none
-// of the buckets sells. Call it only after [pgstore.Registry.BeginRebuild].
+// of the buckets sells, and the new ones await [Manager.Complete]. Call it only after [pgstore.Registry.BeginRebuild].
 func (m *Manager) Recreate(ctx context.Context, scopes []reservation.Scope, lost map[reservation.Scope]bool) error {
 	buckets, err := m.rebuilding(ctx, scopes)
 	if err != nil {
@@ -33,7 +33,9 @@ func (m *Manager) Recreate(ctx context.Context, scopes []reservation.Scope, lost
 				state = lua.StatePaused
 			}
 			if lost[b.Scope] {
-				created[b.Scope] = batch.Provision(b.Scope, provisionArgs(b, state, lineages[b.Scope.VersionID()]))
+				args := provisionArgs(b, state, lineages[b.Scope.VersionID()])
+				args.Incomplete = true
+				created[b.Scope] = batch.Provision(b.Scope, args)
 			} else if state == lua.StatePaused { // an interrupted attempt may have reopened it
 				paused = append(paused, b.Scope)
 			}
@@ -85,7 +87,8 @@ func (m *Manager) ReopenRebuilt(ctx context.Context, scopes []reservation.Scope,
 
 // ResumeImportedStep says how to reopen the imported sales of an activity after their rebuild.
 func ResumeImportedStep(v reservation.VersionID) texts.Text {
-	return texts.Say("rebuild.imported_step", "flags", fmt.Sprintf("--activity %s --version %d", v.ActivityID, v.Version))
+	flags := fmt.Sprintf("--activity %s --version %d", v.ActivityID, v.Version)
+	return texts.Sentences(texts.Say("rebuild.imported_fields"), texts.Say("rebuild.imported_step", "flags", flags))
 }
 
 func (m *Manager) rebuilding(ctx context.Context, scopes []reservation.Scope) ([]pgstore.RegisteredScope, error) {

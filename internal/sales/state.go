@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -32,6 +33,7 @@ func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope,
 // Change moves all of the scopes to a state, or none. Redis changes first, so a registry that is
 // ahead always means that Redis went back (state_regressed). A scope that is CLOSED in the
 // registry stays closed. Resuming a version that a roll has paused calls off that roll.
+// The pause of a lost scope is only registered, so that its rebuild does not open it.
 func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target lua.State, actor, reason string) error {
 	return m.change(ctx, scopes, target, pgstore.PauseOfSKU, actor, reason)
 }
@@ -47,11 +49,12 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 			return err
 		}
 	}
-	byState, err := m.movable(ctx, scopes, target)
+	snapshots := m.Redis.Snapshots(ctx, scopes)
+	byState, err := movable(scopes, snapshots, target, origin)
 	if err != nil {
 		return err
 	}
-	resumed, err := m.checkRegistered(ctx, scopes, target)
+	resumed, err := m.checkRegistered(ctx, scopes, byState[stateLost], target)
 	if err != nil {
 		return err
 	}
@@ -62,27 +65,60 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 			return err
 		}
 	}
+	if err := m.writeState(ctx, scopes, byState, target, origin, actor, reason); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return s.Incomplete }) {
+		return nil
+	}
+	// A stopped bucket that stays incomplete sells nothing either, and the daemon tries again.
+	if err := m.Complete(ctx, scopes); target == lua.StateActive {
+		return err
+	}
+	return nil
+}
+
+// stateLost is the state of a scope without meta.
+const stateLost lua.State = ""
+
+func (m *Manager) writeState(
+	ctx context.Context, scopes []reservation.Scope, byState map[lua.State][]reservation.Scope, target lua.State, origin pgstore.PauseOrigin, actor, reason string,
+) error {
+	lost := byState[stateLost]
+	delete(byState, stateLost)
 	if target == lua.StateActive {
 		return m.Postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
 	}
 	if err := m.setStates(ctx, byState, target); err != nil {
 		return err
 	}
-	if target == lua.StatePaused {
-		return m.Postgres.Registry.PauseScopes(ctx, scopes, origin, actor, reason)
+	if target != lua.StatePaused {
+		return m.Postgres.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
 	}
-	return m.Postgres.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
+	if err := m.Postgres.Registry.PauseScopes(ctx, scopes, origin, actor, reason); err != nil {
+		return err
+	}
+	var reopened []reservation.Scope // by a rebuild that has ended meanwhile
+	for i, s := range m.Redis.Snapshots(ctx, lost) {
+		if s.State == lua.StateActive {
+			reopened = append(reopened, lost[i])
+		}
+	}
+	return m.setState(ctx, reopened, lua.StateActive, lua.StatePaused)
 }
 
-// checkRegistered refuses to reopen a closed scope. It returns the buckets of the versions that the change resumes.
-func (m *Manager) checkRegistered(ctx context.Context, scopes []reservation.Scope, target lua.State) (resumed [][]pgstore.RegisteredScope, _ error) {
+// checkRegistered refuses to reopen a closed scope, or to pause a lost one that was never opened. It returns the buckets of the versions that the change resumes.
+func (m *Manager) checkRegistered(ctx context.Context, scopes, lost []reservation.Scope, target lua.State) (resumed [][]pgstore.RegisteredScope, _ error) {
 	versions, err := m.versionsOf(ctx, scopes)
 	if err != nil {
 		return nil, err
 	}
-	named := setOf(scopes)
+	named, isLost := setOf(scopes), setOf(lost)
 	for _, buckets := range versions {
 		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !named[b.Scope] })
+		if i := slices.IndexFunc(chosen, func(b pgstore.RegisteredScope) bool { return isLost[b.Scope] && !opened(b) }); i >= 0 {
+			return nil, &StateError{chosen[i].Scope, "is " + chosen[i].State + " and has no keys in Redis, so there is nothing to pause"}
+		}
 		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
 			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was permanently closed and cannot become %s. Redis has lost that, and may sell units "+
 				"that belong to a newer version: run `reconciler scope close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
@@ -99,14 +135,16 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes []reservation.Scop
 
 // movable groups the scopes to write by the state that Redis is expected to have, or says
 // which of them cannot go there.
-func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, target lua.State) (map[lua.State][]reservation.Scope, error) {
+func movable(scopes []reservation.Scope, snapshots []redisstore.Snapshot, target lua.State, origin pgstore.PauseOrigin) (map[lua.State][]reservation.Scope, error) {
 	byState := map[lua.State][]reservation.Scope{}
 	var errs []error
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+	for i, s := range snapshots {
 		switch {
 		case s.Err != nil:
 			errs = append(errs, s.Err)
-		case s.State == "":
+		case s.State == stateLost && target == lua.StatePaused && origin != pgstore.PauseOfRoll:
+			byState[stateLost] = append(byState[stateLost], scopes[i])
+		case s.State == stateLost:
 			errs = append(errs, &ConfigMissingError{[]reservation.Scope{scopes[i]}})
 		case s.State == target && target == lua.StateActive: // a repair may reapply a lost pause before the resume has its lock
 			byState[lua.StatePaused] = append(byState[lua.StatePaused], scopes[i])
@@ -192,6 +230,11 @@ func (m *Manager) bucketsOf(ctx context.Context, ids []reservation.VersionID) ([
 
 func inState(state string) func(pgstore.RegisteredScope) bool {
 	return func(b pgstore.RegisteredScope) bool { return b.State == state }
+}
+
+// opened reports whether the registry has the bucket as selling or paused.
+func opened(b pgstore.RegisteredScope) bool {
+	return b.State == reservation.ScopeActive || b.State == reservation.ScopePaused
 }
 
 func notAllClosed(buckets []pgstore.RegisteredScope) bool {

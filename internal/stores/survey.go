@@ -109,7 +109,7 @@ const (
 	SoldOut          Availability = "sold_out"
 	Paused           Availability = "paused"
 	Closed           Availability = "closed"
-	NotOpened        Availability = "not_opened"         // its creation or roll is unfinished
+	NotOpened        Availability = "not_opened"         // its creation, roll or rebuild is unfinished
 	NotCurrent       Availability = "not_current"        // gateways sell another version
 	NoCurrentVersion Availability = "no_current_version" // only gateways that remember the version sell it
 	WritesRefused    Availability = "writes_refused"     // Redis answers, but takes no reservation
@@ -172,6 +172,8 @@ func (b LiveBucket) availabilityInUse() Availability {
 		return Paused
 	case string(s.State) != reservation.ScopeActive:
 		return Damaged
+	case s.Incomplete:
+		return NotOpened
 	case !b.Started():
 		return NotStarted
 	case s.Available == 0:

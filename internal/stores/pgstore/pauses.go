@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -55,6 +56,15 @@ func (all Pauses) WithoutRebuilds() Pauses {
 
 // OnlyRebuild reports whether a rebuild has paused the bucket, and nothing else has.
 func (all Pauses) OnlyRebuild() bool { return len(all) > 0 && len(all.WithoutRebuilds()) == 0 }
+
+// LeftByRebuild reports whether a rebuild's verification has left the bucket paused, and nobody has paused it since.
+func (all Pauses) LeftByRebuild() bool {
+	others := all.WithoutRebuilds()
+	return len(others) > 0 && strings.HasPrefix(others[0].Reason, FoundByRebuild)
+}
+
+// FoundByRebuild begins the reason of such a pause. It identifies stored audit entries, so its wording must stay.
+const FoundByRebuild = "the rebuild found: "
 
 // PauseScopes is [Registry.SetScopeState] for a pause.
 func (s Registry) PauseScopes(ctx context.Context, scopes []reservation.Scope, origin PauseOrigin, actor, reason string) error {

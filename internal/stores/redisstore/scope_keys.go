@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -22,7 +23,10 @@ type ScopeKeys struct {
 // Exist reports whether Redis holds either key.
 func (k ScopeKeys) Exist() bool { return len(k.Meta)+len(k.Stock) > 0 }
 
-// ScopeKeys reads meta and stock of each scope. A key of another type is an error.
+// pendingEnd holds ends_at_ms while a rebuilt scope is incomplete: see lua/complete.lua.
+const pendingEnd = "pending_ends_at_ms"
+
+// ScopeKeys reads meta and stock of each scope. A key of another type is an error. A pending end counts as the end.
 func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]ScopeKeys, error) {
 	type reads struct {
 		meta, stock             *redis.MapStringStringCmd
@@ -45,6 +49,9 @@ func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]Sc
 			}
 		}
 		keys[i] = ScopeKeys{r.meta.Val(), r.stock.Val(), r.metaExpiry.Val().Milliseconds(), r.stockExpiry.Val().Milliseconds()}
+		if meta := keys[i].Meta; meta["ends_at_ms"] == "" && meta[pendingEnd] != "" {
+			meta["ends_at_ms"] = meta[pendingEnd]
+		}
 	}
 	return keys, nil
 }
@@ -87,7 +94,7 @@ var metaFields = []string{
 	"activity_id", "sku_id", "bucket_id", "version", "state", "starts_at_ms", "ends_at_ms", "retention_until_ms", "schema_version",
 }
 
-// MissingFields names what the scopes lack of meta and stock.
+// MissingFields names what the scopes lack of meta and stock. A pending end is not missing.
 func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
 	replies := make([]reconcile.FieldsReply, len(scopes))
 	keys := []struct {
@@ -95,7 +102,7 @@ func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) [
 		fields []string
 		key    func(reservation.Scope) string
 	}{
-		{"meta", metaFields, s.keys.Meta},
+		{"meta", append(slices.Clone(metaFields), pendingEnd), s.keys.Meta},
 		{"stock", stockFields[:3], s.keys.Stock}, // released_total comes with the first release
 	}
 	pipe := s.reading.Pipeline()
@@ -124,6 +131,12 @@ func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) [
 }
 
 func missingOf(key string, fields []string, values []any) []string {
+	if last := len(fields) - 1; fields[last] == pendingEnd {
+		if end := slices.Index(fields, "ends_at_ms"); values[end] == nil && values[last] != "" {
+			values[end] = values[last]
+		}
+		fields, values = fields[:last], values[:last]
+	}
 	var missing []string
 	for i, v := range values {
 		if v == nil {

@@ -951,6 +951,14 @@
   package: internal/rebuild
   test: TestAnInterruptedRebuildContinues
 
+- name: refuse retrying buyers during a rebuild
+  file: internal/sales/rebuild.go
+  find: args.Incomplete = true
+  replace: args.Incomplete = false
+  package: internal/rebuild
+  test: TestRetryingBuyersHearBusyUntilTheTruth
+  tier: integration
+
 - name: lift an operator's pause after a rebuild
   file: internal/sales/rebuild.go
   find: "!pauses[b.Scope].OnlyRebuild()"

@@ -330,6 +330,12 @@ problem.rebuilding:
 problem.rebuilt_imported:
   en: The sale was rebuilt, and waits for the shop to resume it
   zh: 秒杀已重建，等待商城恢复
+problem.uncompleted:
+  en: The rebuilt sale still answers SYSTEM_BUSY
+  zh: 重建后的秒杀仍在返回 SYSTEM_BUSY
+problem.uncompleted_step:
+  en: A daemon in `act` mode ends that within 15 seconds. If it lasts, run `reconciler scope {command} {flags}`.
+  zh: 处于 `act` 模式的守护进程会在 15 秒内解决。如果持续存在，请执行 `reconciler scope {command} {flags}`。
 problem.paused_unrecorded:
   en: The sale was paused in Redis, and there is no record of who did it
   zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
@@ -898,11 +904,14 @@ rebuild.stays:
 rebuild.imported:
   en: paused until the shop resumes it, because it is imported
   zh: 该秒杀为导入，保持暂停，等待商城恢复
+rebuild.imported_fields:
+  en: Restore any fields that your own tool adds to `meta`. Do not write `stock`.
+  zh: 请恢复自有工具写入 `meta` 的额外字段，不要写 `stock`。
 rebuild.imported_step:
   en: >-
-    Restore the activity's `current_version` key, and any fields that your own tool adds to `meta`. Do not write `stock`.
-    Then resume with that tool, or run `reconciler scope resume {flags}`.
-  zh: 请恢复该活动的 `current_version` 键，以及商城工具写入 `meta` 的自有字段，不要改写 `stock`。然后用该工具恢复秒杀，或执行 `reconciler scope resume {flags}`。
+    Then resume with that tool, or run `reconciler scope resume {flags}`. Either also restores `current_version`. Until then,
+    buyers get SYSTEM_BUSY.
+  zh: 然后用该工具恢复售卖，或执行 `reconciler scope resume {flags}`，两种方式都会同时恢复 `current_version`。在此之前，用户会收到 SYSTEM_BUSY。
 rebuild.orders_missing:
   en: '{n} orders were deleted or archived, and their units stay off sale (`order_missing`)'
   one: '{n} order was deleted or archived, and its unit stays off sale (`order_missing`)'
@@ -1369,6 +1378,9 @@ left_out.paused:
 left_out.pause_lost:
   en: '{why}. Redis has lost that pause, so it is selling. Pause it again with `reconciler scope pause {flags}`'
   zh: '{why}。但 Redis 丢失了这次暂停，它仍在售卖。请再次暂停：`reconciler scope pause {flags}`'
+pause.lost:
+  en: 'SKU {skus}: Redis has lost buckets. Their pause is recorded, so a rebuild will not open them.'
+  zh: SKU {skus}：Redis 已丢失其库存桶。暂停已记录，重建后不会开放。
 resume.lifts:
   en: 'SKU {sku} goes on sale again. {why}'
   zh: SKU {sku} 将恢复售卖。{why}

@@ -1,0 +1,199 @@
+//go:build integration
+
+package rebuild_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The statuses of reserve.lua that these tests expect.
+const (
+	busy      = "CONFIG_MISSING"
+	queued    = "QUEUED"
+	ordered   = "ORDER_CREATED"
+	notActive = "ACTIVITY_NOT_ACTIVE"
+)
+
+// answer repeats a buyer's request.
+func (s *shop) answer(p saletest.Purchase) string {
+	s.t.Helper()
+	batch := s.scripts.Batch()
+	result := batch.Reserve(p.Scope, p.Args(time.Minute))
+	s.must(batch.Run(s.ctx))
+	reply, err := result.Get()
+	s.must(err)
+	return reply.Status
+}
+
+func (s *shop) wantAnswer(p saletest.Purchase, allowed ...string) {
+	s.t.Helper()
+	if got := s.answer(p); !slices.Contains(allowed, got) {
+		s.t.Errorf("%s hears %s in %s, want one of %v", p.UserID, got, p.Scope, allowed)
+	}
+}
+
+func (s *shop) markImported() {
+	s.exec(`UPDATE seckill.scope SET imported = true, owner_state = state`)
+	s.exec(`UPDATE seckill.scope_allocation SET current_since = NULL`)
+}
+
+func (s *shop) wantCurrent(want string) {
+	s.t.Helper()
+	if got := s.redis.Get(s.ctx, reservation.CurrentVersionKey(s.activity)).Val(); got != want {
+		s.t.Errorf("current_version is %q, want %q", got, want)
+	}
+}
+
+// todo is what the status summary asks of an operator.
+func (s *shop) todo() string {
+	scopes, err := s.Postgres.Registry.Scopes(s.ctx, pgstore.ScopeFilter{Live: true})
+	s.must(err)
+	var steps []string
+	for _, p := range inspect.ReadStatusSummary(s.ctx, inspect.Sources{
+		Postgres: s.Postgres, Redis: s.Redis, Config: s.Config, Scopes: scopes, Snapshots: s.Redis.Snapshots(s.ctx, pgstore.ScopesOf(scopes)),
+	}).Todo {
+		steps = append(steps, p.Step.EN)
+	}
+	return fmt.Sprint(steps)
+}
+
+func TestRetryingBuyersHearBusyUntilTheTruth(t *testing.T) {
+	t.Parallel()
+	for _, imported := range []bool{false, true} {
+		s := newShop(t)
+		b := s.create("sku", 1)
+		if imported {
+			s.markImported()
+		}
+		winner, waiting := s.sell(b[0], 1)[0], s.buyer(b[0])
+		retry := func() {
+			s.wantAnswer(winner, busy, ordered)
+			s.wantAnswer(waiting, busy)
+		}
+		s.lose(b...)
+		for step := rebuild.CreateKeys; step <= rebuild.Reopen; step++ {
+			ctx, interrupt := context.WithCancel(s.ctx)
+			s.before(step, interrupt)
+			_, _ = s.Run(ctx, s.activity, "alice", "interrupted")
+			s.work(daemon.JobSales)
+			retry()
+		}
+		// Neither new times nor a resume by a tool that knows nothing of rebuilds opens the bucket early.
+		_, err := s.sales.SetTimes(s.ctx, []reservation.VersionID{b[0].VersionID()}, sales.Times{}, "bob", "the same times")
+		s.must(err)
+		s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), "state", "ACTIVE").Err())
+		s.work(daemon.JobSales)
+		s.Progress = func(rebuild.Progress) { retry() }
+		s.rebuild(rebuild.Rebuilt)
+		if imported {
+			s.work(daemon.JobSales)
+			retry()
+			s.wantConsistent()
+			s.must(s.sales.Change(s.ctx, b, lua.StateActive, "alice", "as advised"))
+		}
+		s.wantAnswer(winner, ordered)
+		s.wantAnswer(waiting, queued)
+		s.wantCurrent("1")
+	}
+}
+
+func TestTheDaemonCompletesWhatOtherToolsHaveChanged(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	b := slices.Concat(s.create("resumed", 1), s.create("closed", 1), s.create("paused", 1), s.create("untouched", 1), s.create("blocked", 1))
+	s.markImported()
+	s.exec(`UPDATE shop.stock SET total = 4 WHERE sku_id = 'blocked'`)
+	s.lose(b...)
+	s.rebuild(rebuild.Blocked, rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt)
+	s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), "state", "ACTIVE").Err())
+	s.must(s.redis.HSet(s.ctx, b[1].MetaKey(), "state", "CLOSED").Err())
+	s.must(s.Postgres.Registry.PauseScopes(s.ctx, b[2:3], pgstore.PauseOfSKU, "an older command", "wrong price"))
+	s.wantText(s.todo(), "scope resume --activity "+s.activity+" --sku resumed")
+	s.wantText(s.todo(), "scope close --activity "+s.activity+" --sku closed")
+
+	s.work(daemon.JobSales)
+	for i, want := range []string{queued, notActive, notActive, busy, busy} {
+		s.wantAnswer(s.buyer(b[i]), want)
+	}
+	s.wantCurrent("1")
+}
+
+func TestTheResumeRestoresTheNewestOpenedVersion(t *testing.T) {
+	t.Parallel()
+	for change, want := range map[string]string{
+		`state = 'ACTIVE'`:                       "2",
+		`state = 'PREPARED'`:                     "1",
+		`starts_at = now() + interval '30 mins'`: "", // only the shop knows
+	} {
+		s := newShop(t)
+		old, newer := s.create("sku", 1), s.createVersion("sku", 2, 1)
+		s.markImported()
+		s.exec(`UPDATE seckill.scope SET ` + change + ` WHERE activity_version = 2`)
+		s.lose(slices.Concat(old, newer)...)
+		_, err := s.run()
+		s.must(err)
+		err = s.sales.Change(s.ctx, old, lua.StateActive, "alice", "as advised")
+		s.wantCurrent(want)
+		if want == "" {
+			s.wantText(err, "Set that key")
+			s.wantAnswer(s.buyer(old[0]), busy)
+			s.must(s.redis.Set(s.ctx, reservation.CurrentVersionKey(s.activity), 1, time.Hour).Err())
+			err = s.sales.Change(s.ctx, old, lua.StateActive, "alice", "as advised")
+			s.wantCurrent("1")
+		}
+		s.must(err)
+		s.wantAnswer(s.buyer(old[0]), queued)
+	}
+}
+
+func TestARebuildDoesNotBringBackAVersionThatTheShopHasReplaced(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	b := slices.Concat(s.create("sku", 1), s.createVersion("sku", 2, 1))
+	s.exec(`UPDATE seckill.scope SET imported = true, owner_state = state WHERE activity_version = 2`)
+	s.exec(`UPDATE seckill.scope_allocation SET current_since = NULL WHERE activity_version = 2`)
+	s.lose(b...)
+	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
+	s.wantCurrent("2")
+}
+
+func TestALostSaleCanBePaused(t *testing.T) {
+	t.Parallel()
+	for _, imported := range []bool{false, true} {
+		s := newShop(t)
+		b := s.create("sku", 2)
+		if imported {
+			s.markImported()
+		}
+		winner := s.sell(b[0], 1)[0]
+		s.lose(b[0])
+		chosen, err := s.sales.Choose(s.ctx, sales.Choice{ActivityID: s.activity, ToPause: true})
+		s.must(err)
+		chosen, err = s.sales.PlanChange(s.ctx, chosen, lua.StatePaused, false)
+		s.must(err)
+		s.must(s.sales.Pause(s.ctx, chosen, "bob", "wrong price"))
+		plan := s.rebuild(rebuild.Rebuilt)
+		s.wantText(plan.Versions[0].Detail, "wrong price")
+		if notes := fmt.Sprint(plan.Notes); strings.Contains(notes, "resume") {
+			t.Errorf("the rebuild advises to end an operator's pause: %s", notes)
+		}
+		s.wantStock("PAUSED 9/10, PAUSED 10/10", b...)
+		s.wantAnswer(winner, ordered)
+		s.wantAnswer(s.buyer(b[0]), notActive)
+		s.wantConsistent()
+	}
+}
