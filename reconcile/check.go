@@ -188,7 +188,7 @@ var quickChecks = []Check{
 		Compares: "the active orders of a version, and of the versions that rolls have joined, with their units, where all its buckets are selected",
 		Cost:     "the counts of count_drift",
 		Repair:   RepairManual,
-		needs:    needs{orders: true}, compare: oversoldVersions,
+		needs:    needs{orders: true, sold: true}, compare: oversoldVersions,
 	},
 	{
 		ID: CheckStateRegressed, Severity: SeverityError, Level: LevelQuick,
@@ -220,7 +220,7 @@ var quickChecks = []Check{
 	},
 	{
 		ID: CheckOffersTooMany, Severity: SeverityError, Level: LevelQuick,
-		Compares: "the units that Redis offers of a version on sale with those that seckill.stock_evidence shows as free: Redis offers more",
+		Compares: "the units that Redis offers of a version on sale with those that seckill.stock_evidence shows as free, or that late payments of rolled versions have left: Redis offers more",
 		Cost:     "the reads of sold_mismatch",
 		Repair:   RepairManual,
 		needs:    needs{orders: true, sold: true}, compare: tooManyOffered,

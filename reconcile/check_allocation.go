@@ -3,6 +3,8 @@ package reconcile
 import (
 	"errors"
 	"fmt"
+
+	"github.com/seckill/reconciler/internal/stockcount"
 )
 
 // mismatchedAllocation checks that the buckets' initial stocks and the units in transit add up to the
@@ -59,11 +61,7 @@ func (k *skuReading) total(v Version) int64 {
 	if books, journalled := k.books[v.Number]; journalled {
 		return books.Version.Total()
 	}
-	total := v.Allocated
-	for _, b := range v.Buckets {
-		total += b.Supplied
-	}
-	return total
+	return stockcount.Facts(v).Units
 }
 
 func allocation(k *skuReading, v Version) (contradiction, bool) {

@@ -17,6 +17,9 @@ const (
 	CauseFreeAgain    = "followed_units_free"
 )
 
+// causePaidAfterRoll is the cause of [CheckOffersTooMany] for units that orders of a rolled version have taken.
+const causePaidAfterRoll = "paid_after_roll"
+
 // onSale returns the first bucket of a version that was counted in this round, if somebody can still buy the version.
 func (k *skuReading) onSale(v Version) *scopeReading {
 	at := k.first(v.Number)
@@ -37,7 +40,7 @@ func (k *skuReading) onSale(v Version) *scopeReading {
 // buckets and orders were counted.
 func (k *skuReading) offerOf(v Version) (stockcount.Offer, *scopeReading) {
 	o := k.Offer(v, k.total(v), k.books[v.Number])
-	if !o.HasRow || o.Unread != nil || o.Unplaced > 0 {
+	if o.Unread != nil || o.Unplaced > 0 {
 		return o, nil
 	}
 	return o, k.onSale(v)
@@ -57,9 +60,15 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		if v.Booked.Withheld < 0 {
 			c.message = fmt.Sprintf("Redis offers %d units too many: an earlier release has put back %d more than it had withheld", c.lo, -v.Booked.Withheld)
 		}
+		if unasked.Repaid == unasked.Lacks() {
+			c.cause = causePaidAfterRoll
+			c.message = fmt.Sprintf("Redis offers %d units that orders of an earlier version have taken, which were paid after its roll", c.lo)
+			c.pg = map[string]any{"active": o.Chain.Active(), "allocated": o.Chain.Stock()}
+		}
 		switch {
-		case unasked.TooMany == 0 && k.repairs && o.Unknown == 0:
+		case unasked.TooMany == 0 && k.follows && o.Unknown == 0:
 			c.unasked, c.severity, c.message = true, SeverityInfo, c.message+"; a repair withholds them"
+		case unasked.Repaid > 0:
 		case o.Change(k.returns, stockcount.Permission{Book: true}).TooMany == 0:
 			k.leaveToReselling(&c, v)
 		}
@@ -111,7 +120,7 @@ func (k *skuReading) leaveToReselling(c *contradiction, v Version) {
 	if !k.returns || k.onSale(v) == nil || difference == v.Booked.Difference || sold.Orders.Unknown > 0 {
 		return
 	}
-	c.ofReturns = true
+	c.noTask = true
 	if k.repairs && stockcount.MayCorrectAutomatically(difference, v.Booked.Difference, sold.Counter.Total) {
 		c.severity, c.message = SeverityInfo, c.message+"; the job `returns` books that after returns.grace"
 	}

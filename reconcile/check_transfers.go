@@ -141,7 +141,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 // It goes on when a unit comes free.
 func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 	rolled := slices.ContainsFunc(k.SKU.Versions, func(v Version) bool { return v.Number == books.Version.Key.Version && v.Successor != 0 })
-	inRedisAlone := p.Transfer.Kind == transfer.Withheld || p.Transfer.Kind == transfer.Followed
+	inRedisAlone := p.Transfer.Kind != ""
 	over := p.Donor.State == reservation.ScopeClosed || p.Donor.TimeMS >= books.Version.EndsAt.UnixMilli()
 	offered := slices.ContainsFunc(books.Version.Buckets, func(b transfer.Bucket) bool {
 		return b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0

@@ -16,6 +16,8 @@ type skuReading struct {
 	*stockcount.SKUReading
 
 	returns, repairs bool // returns are on; the run may repair
+	follows          bool // its repairs may withdraw units
+	selects          func(reservation.Scope) bool
 
 	wantsUnregistered bool                // this round searches for unregistered versions
 	versionsRead      bool                // Redis was searched for unregistered versions

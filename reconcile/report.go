@@ -138,9 +138,9 @@ type Finding struct {
 	Rounds   int      `json:"rounds"` // in which it stood
 	Repair   Repair   `json:"repair"`
 
-	cause     string // tells findings of one check apart, for [Report.Tasks]
-	ofReturns bool   // the job `returns` opens the task for it
-	unasked   bool   // a repair withholds its units without anybody's approval
+	cause   string // tells findings of one check apart, for [Report.Tasks]
+	noTask  bool   // the job `returns` opens its task, or a run that includes the version on sale
+	unasked bool   // a repair withholds its units without anybody's approval
 
 	inProgress bool // it is due to a late payment that is not overdue
 

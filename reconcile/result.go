@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 )
 
@@ -104,10 +105,18 @@ func (r *run) noteChecksNotMade() {
 		}
 	}
 	for _, c := range r.checks {
-		if c.needs.sold && !r.finds(c.ID) {
+		if r.needsStockView(c) && !r.finds(c.ID) {
 			r.report.notMade(c.ID, notMadeSold)
 		}
 	}
+}
+
+// needsStockView is false for the checks that the ledger can make from orders alone.
+func (r *run) needsStockView(c Check) bool {
+	rolled := slices.ContainsFunc(r.skus, func(sku SKU) bool {
+		return slices.ContainsFunc(sku.Versions, func(v Version) bool { return v.Kept != nil })
+	})
+	return c.needs.sold && c.ID != CheckOversold && (c.ID != CheckOffersTooMany || !rolled)
 }
 
 func (r *run) finds(check string) bool {

@@ -148,6 +148,7 @@ func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
 		k := &skuReading{SKUReading: stockcount.NewReading(sku), wantsUnregistered: r.wantsUnregistered(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
+		k.follows, k.selects = k.repairs && r.options.Repair.Follower != nil, r.options.selects
 		if r.round == 1 && !r.walksAll() { // a finding takes a second round, and so rests on all orders
 			k.SkipPastOrders()
 		}
@@ -370,9 +371,9 @@ type contradiction struct {
 	digest string
 	status reservation.Status
 
-	severity  Severity // empty: that of its check
-	ofReturns bool     // the job `returns` opens the task for it
-	unasked   bool     // a repair withholds its units without anybody's approval
+	severity Severity // empty: that of its check
+	noTask   bool     // the job `returns` opens its task, or a run that includes the version on sale
+	unasked  bool     // a repair withholds its units without anybody's approval
 }
 
 func (c contradiction) same(other contradiction) bool {

@@ -137,6 +137,9 @@ func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinis
 
 func adjustmentSummary(s sales.Adjustment, done sales.Adjusted, planned bool) string {
 	numbers := fmt.Sprintf("%d units, of which %d are available.", done.Total, done.Available)
+	if done.Repaid() > 0 {
+		numbers += fmt.Sprintf(" Another %d go to orders of an earlier version that were paid after its roll.", done.Repaid())
+	}
 	switch {
 	case planned:
 		return "Dry run: nothing was changed. The version would have " + numbers

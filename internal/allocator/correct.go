@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -17,6 +19,8 @@ type Plan struct {
 	stockcount.Change
 	Version reservation.VersionID
 	Seen    stockcount.Offer
+
+	repayments []ledger.Move
 }
 
 // Refused reports whether an error of this package says that nothing was changed, for a reason that it names.
@@ -32,10 +36,13 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcou
 	if err == nil {
 		err = r.Check()
 	}
+	if err == nil && may.Grant && !r.HasRow {
+		err = stockcount.ErrNoRow
+	}
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{r.Change(k.returns, may), v, r.Offer}
+	p := Plan{r.Change(k.returns, may), v, r.Offer, r.Repayments(k.returns, may)}
 	if len(r.Short) > 0 {
 		p.Withheld = min(p.Withheld, 0)
 	}
@@ -43,32 +50,42 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcou
 }
 
 // Rows returns the rows that a plan adds to the journal of stock adjustments. It changes nothing.
-func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) (rows []transfer.Transfer, _ error) {
+func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) ([]transfer.Transfer, error) {
+	c, err := k.correction(ctx, p, r)
+	return allRows(c), err
+}
+
+func allRows(c pgstore.StockCorrection) (rows []transfer.Transfer) {
+	for _, version := range slices.Sorted(maps.Keys(c.Repayments)) {
+		rows = append(rows, c.Repayments[version]...)
+	}
+	return append(rows, c.Rows...)
+}
+
+// correction divides a plan's units among the buckets.
+func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyRequest) (pgstore.StockCorrection, error) {
+	c := pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Change: p.Change, Repayments: map[int64][]transfer.Transfer{}}
 	if p.Units() == 0 {
-		return nil, nil
+		return c, nil
 	}
 	books, err := k.Books(ctx, p.Version)
-	if err != nil {
-		return nil, err
-	}
 	coming := map[int64]int64{}
 	for id, b := range p.Seen.Buckets {
 		coming[id] = b.Coming
 	}
-	for _, part := range []struct {
-		kind  transfer.SupplyKind
-		units int64
-	}{{transfer.Withheld, p.Withheld}, {transfer.Followed, p.Followed}} {
-		if r.Key, r.Units = p.Version, part.units; r.Units == 0 {
-			continue
+	propose := func(kind transfer.SupplyKind, units int64) (rows []transfer.Transfer) {
+		if r.Key, r.Units = p.Version, units; err == nil && units != 0 {
+			rows, err = transfer.ProposeInRedis(books, r, kind, coming)
+			books.Version.Transfers = append(books.Version.Transfers, rows...)
 		}
-		more, err := transfer.ProposeInRedis(books, r, part.kind, coming)
-		if err != nil {
-			return nil, err
-		}
-		rows, books.Version.Transfers = append(rows, more...), append(books.Version.Transfers, more...)
+		return rows
 	}
-	return rows, nil
+	c.Rows = append(propose(transfer.Withheld, p.Withheld), propose(transfer.Followed, p.Followed)...)
+	for _, m := range p.repayments {
+		r.Reason = fmt.Sprintf("orders of version %d were paid after its roll", m.Version)
+		c.Repayments[m.Version] = propose(transfer.Carried, -m.Units)
+	}
+	return c, err
 }
 
 // Correct records a plan, and moves the units that are available. Those that are not are taken as they come free.
@@ -78,10 +95,11 @@ func (k *Keeper) Correct(ctx context.Context, p Plan, reason string) ([]transfer
 		return nil, nil
 	}
 	r := transfer.SupplyRequest{Key: p.Version, Units: p.Units(), ID: transfer.NewID(), Actor: k.actor, Reason: reason}
-	rows, err := k.Rows(ctx, p, r)
+	c, err := k.correction(ctx, p, r)
 	if err == nil {
-		err = k.postgres.CommitCorrection(ctx, pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Change: p.Change, Rows: rows})
+		err = k.postgres.CommitCorrection(ctx, c)
 	}
+	rows := allRows(c)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
@@ -132,6 +150,18 @@ func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken
 		return 0, err
 	}
 	return -p.Units(), k.CorrectAutomatically(ctx, p)
+}
+
+// PlanRepayment plans only the withdrawal of the units that rolled versions lack for their late payments. adding is
+// stock that the version is about to get. Without a debt, it does not read Redis.
+func (k *Keeper) PlanRepayment(ctx context.Context, v reservation.VersionID, adding int64) (Plan, error) {
+	chain, err := k.postgres.Chain(ctx, v)
+	if err != nil || chain.Debt() == 0 {
+		return Plan{}, err
+	}
+	p, err := k.Plan(ctx, v, stockcount.Permission{Adding: adding})
+	p.Change = stockcount.Change{Difference: p.Difference, Repaid: p.Repaid}
+	return p, err
 }
 
 // Carry moves the units that a rolled version has left to the version on sale, in shop.stock and in Redis.

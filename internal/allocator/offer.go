@@ -34,6 +34,8 @@ type Keeper struct {
 	fillDeficit bool   // freed and available units may go to the orders of another bucket
 	returns     bool   // the units of cancelled orders are sold again
 	followsDown bool   // stock.follow is down
+
+	escalateAfter time.Duration // after its expiry, an undecided reservation is overdue
 }
 
 // reader embeds a [Reader] in an unexported field, so that only [New] can connect a keeper to the stores.
@@ -44,6 +46,7 @@ func New(redis *redisstore.Store, postgres *pgstore.Store, c config.Config, acto
 	return &Keeper{
 		reader: NewReader(redis, postgres), Stocks: redis, Effects: redis, actor: actor,
 		fillDeficit: c.Transfer.FillDeficit == config.FillAuto, returns: c.Returns.Enabled, followsDown: c.Stock.Follow == config.FollowDown,
+		escalateAfter: c.Fencer.EscalateAfter,
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -54,7 +55,7 @@ func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, 
 	for i, b := range v.Buckets {
 		buckets[i] = scope.VersionID().Scope(b.ID)
 	}
-	spare := *v.Kept - max(v.Booked.Withheld, 0)
+	spare := stockcount.Facts(v).Usable()
 	for i, stock := range a.Redis.Snapshots(ctx, buckets) {
 		if stock.Err != nil {
 			return 0, fmt.Errorf("read the stock of %s: %w", buckets[i], stock.Err)

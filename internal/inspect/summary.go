@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/mode"
@@ -395,11 +396,7 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 // readOrdersWithoutUnit counts the orders that a reconciliation has left without a unit, and those that have long waited for
 // the next free one. Such a wait is no drift, and neither is the difference that it makes in its scope's count.
 func (f *facts) readOrdersWithoutUnit(ctx context.Context) error {
-	waits, err := f.Postgres.LongUnitWaits(ctx)
-	refs := make([]reservation.Ref, len(waits))
-	for i, w := range waits {
-		refs[i] = w.Ref
-	}
+	_, waits, err := allocator.New(f.Redis, f.Postgres, f.Config, "").LongWaits(ctx)
 	add := func(h pgstore.SaleImpact) {
 		if i := slices.IndexFunc(f.withoutUnit, func(known pgstore.SaleImpact) bool { return known.Sale == h.Sale }); i >= 0 {
 			f.withoutUnit[i].Units += h.Units
@@ -408,11 +405,9 @@ func (f *facts) readOrdersWithoutUnit(ctx context.Context) error {
 		}
 	}
 	f.awaitingUnit = map[reservation.Scope]bool{}
-	for i, hash := range f.Redis.Held(ctx, refs) {
-		if hash.Err == nil && !hash.There {
-			add(pgstore.SaleImpact{Sale: refs[i].Scope.VersionID(), Units: 1, Lasted: waits[i].Lasted})
-			f.awaitingUnit[refs[i].Scope] = true
-		}
+	for _, w := range waits {
+		add(pgstore.SaleImpact{Sale: w.Scope.VersionID(), Units: 1, Lasted: w.Lasted})
+		f.awaitingUnit[w.Scope] = true
 	}
 	noted, waiting := slices.Clone(f.withoutUnit), map[reservation.Scope]bool{}
 	for _, d := range f.drifts {

@@ -130,7 +130,7 @@ func (r *Runner) escalated(ctx context.Context, q Request, report *reconcile.Rep
 	overdue := map[string]bool{}
 	for _, f := range report.Findings {
 		at, known := first[f.Subject]
-		if f.Check == reconcile.CheckDeficit && (report.Closed(f.Scope) && f.Severity.Drift() || known && report.FinishedAt.Sub(at) >= q.EscalateAfter) {
+		if f.Check == reconcile.CheckDeficit && f.Severity.Drift() && (report.Closed(f.Scope) || known && report.FinishedAt.Sub(at) >= q.EscalateAfter) {
 			overdue[f.Subject] = true
 		}
 	}

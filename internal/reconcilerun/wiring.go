@@ -3,6 +3,7 @@ package reconcilerun
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
@@ -36,6 +37,7 @@ func Repairer(redis *redisstore.Store, postgres *pgstore.Store, mender reconcile
 	reconciler := Reconciler(redis, postgres)
 	reconciler.Mender = fullMender{mender, reapplier{redis, postgres}, keeper}
 	reconciler.Mover = keeper.Filler()
+	reconciler.Guard = patientGuard{stores.RepairGuard{Store: postgres, Witness: redis}, keeper}
 	return reconciler
 }
 
@@ -49,14 +51,31 @@ func Options(c config.Config, in reconcile.Filter, deep bool) reconcile.Options 
 
 // RepairOptions returns the configured options for up to limit repairs; 0 means no limit.
 func RepairOptions(c config.Config, keeper *allocator.Keeper, actor string, limit int, approve func(planned int) bool) *reconcile.RepairOptions {
-	o := &reconcile.RepairOptions{
-		Actor: actor, Max: limit, Approve: approve, Policy: c.Policy(),
+	return &reconcile.RepairOptions{
+		Follower: keeper, Actor: actor, Max: limit, Approve: approve, Policy: c.Policy(),
 		FillDeficit: c.Transfer.FillDeficit == config.FillAuto, OnlyEditsFollowed: c.Stock.Follow != config.FollowDown,
 	}
-	if c.Stock.Follow == config.FollowDown || c.Returns.Enabled {
-		o.Follower = keeper
+}
+
+// patientGuard lets a late payment wait for as long as it is covered: see [allocator.Keeper.LongWaits].
+type patientGuard struct {
+	stores.RepairGuard
+	keeper *allocator.Keeper
+}
+
+// RecentLatePayments is part of [reconcile.LatePayments].
+func (g patientGuard) RecentLatePayments(ctx context.Context) ([]reconcile.Ref, error) {
+	refs, err := g.RepairGuard.RecentLatePayments(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return o
+	covered, _, err := g.keeper.LongWaits(ctx)
+	for _, w := range covered {
+		if !slices.Contains(refs, w.Ref) {
+			refs = append(refs, w.Ref)
+		}
+	}
+	return refs, err
 }
 
 // fullMender also reapplies lost changes, and hands freed units to the keeper.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -95,14 +96,17 @@ func TestStockInTheLastVersionEndsTheOversaleOfARolledOne(t *testing.T) {
 	s := resold(t)
 	s.roll()
 	last := s.roll()
+	s.sweep()
 	s.setStatus("PAID", 0, []string{"ann"})
 	oversold := func() int { return s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold] }
 	s.equal("with five orders for four units", oversold(), 1)
 	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: last.VersionID(), Units: 1, Actor: "alice"}})
 	s.must(err)
 	s.equal("with a fifth unit", oversold(), 0)
-	s.buy(last, "kim")
-	s.equal("once that is sold too", oversold(), 1)
+	s.equal("on sale", s.availableIn(last), []int64{0})
+	s.sweep()
+	s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - $1::interval`, pgstore.UnitPatience)
+	s.equal("covered and uncovered orders", s.longWaits(), []int{1, 0})
 }
 
 // paidLateAfterARoll pays a cancelled order of a rolled version. For that, the shop adds units to the old version's
@@ -125,7 +129,7 @@ func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
 	for name, c := range map[string]struct{ added, removed, oversold int }{
 		"moved back":                       {1, 1, 0},
 		"the new version still sells it":   {1, 0, 1},
-		"the old version does not have it": {0, 1, 1},
+		"the old version does not have it": {0, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, next := paidLateAfterARoll(t, 1, c.added, c.removed)
@@ -139,7 +143,7 @@ func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
 	}
 }
 
-// Only a unit that a later version has given up can cover a late payment.
+// A withdrawn unit that the shop lacks covers no late payment.
 func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 	const soldOffline, writtenOff = "sold = sold + 1", "total = total - 1"
 	for name, c := range map[string]struct{ beforeRoll, afterRoll string }{
@@ -165,7 +169,7 @@ func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 			withdraw(c.afterRoll, next)
 			s.buy(next, "kim")
 			s.buy(next, "lee")
-			s.sql(`UPDATE shop.stock SET total = sold + 1 WHERE activity_version = $1`, s.scope.Version)
+			s.sql(`ALTER TABLE shop.stock DROP CONSTRAINT stock_check`) // the shop accepts the payment without stock
 			s.setStatus("PAID", 1, late[:1])
 			s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 1)
 		})

@@ -20,6 +20,9 @@ func TestAUnitThatHasMovedServesNoLatePayment(t *testing.T) {
 			}
 			s.cancel(others[:moved]...)
 			next := s.roll()
+			for i := range moved {
+				s.buy(next, fmt.Sprint("next", i))
+			}
 			s.cancel(others[moved:]...)
 			s.setStatus("PAID", 0, late[:moved]) // the shop accepts these without stock
 			s.pay(late[moved:]...)
@@ -28,9 +31,6 @@ func TestAUnitThatHasMovedServesNoLatePayment(t *testing.T) {
 			s.want(s.twice(), "", 0)
 
 			s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - $1::interval`, pgstore.UnitPatience)
-			for i := range moved {
-				s.buy(next, fmt.Sprint("next", i))
-			}
 			report := s.routineRepair()
 			s.equal("deficits", len(report.Deficits()), moved)
 			s.equal("oversold", report.Summary[reconcile.CheckOversold], min(moved, 1))

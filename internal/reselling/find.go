@@ -29,7 +29,9 @@ type version struct {
 	selling   []reservation.Scope // its scopes that are not closed
 	closed    []reservation.Scope // its closed scopes, whose units are returned only to waiting orders
 	scopes    []reservation.Scope // those of both whose cancelled orders may give up a unit
-	excess    int64               // see [stockcount.Offer.Excess]
+	excess    int64               // orders that must go on waiting: see [ledger.Chain.Shortfall]
+	rolled    bool                // its unsold units have moved to a later version
+	mayOwe    bool                // orders of a rolled version may need its units
 	cancelled map[reservation.Scope][]reservation.Ref
 	lines     []pgstore.OrderRef // the inactive lines of its orders
 	proven    bool               // the shop's counter equals the active orders, but for a difference that needs no approval
@@ -65,7 +67,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 	var ids []reservation.VersionID
 	for _, r := range registered { // sorted by version
 		if id := r.Scope.VersionID(); len(ids) == 0 || ids[len(ids)-1] != id {
-			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true})
+			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true, rolled: r.Moved})
 		}
 		v := versions[len(versions)-1]
 		v.ended = v.ended && s.hasEnded(r)

@@ -73,7 +73,7 @@ func TestAVersionIsStillReconciledOnceABucketIsAbandoned(t *testing.T) {
 	s.equal("taken, and available", []int64{taken, s.availableIn(s.bucket(1))[0]}, []int64{1, 1})
 	s.equal("afterwards", len(found()), 0)
 
-	s.sql(`UPDATE seckill.scope_allocation SET allocated = 3, total_offset = 0`) // 2 units, with the one taken out
+	s.sql(`UPDATE seckill.scope_allocation SET allocated = 2, total_offset = 0`) // 2 units, if the withdrawn one counts
 	oversold := s.compare(reconcile.Options{Checks: []string{reconcile.CheckOversold}})
 	s.equal("with more orders than units", findings(oversold), []string{"critical oversold"})
 }

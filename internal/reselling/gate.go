@@ -21,12 +21,13 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 	if err == nil && r.Unknown == 0 && r.Unread != nil && stockcount.SourceOf(r.Unread) == stockcount.SourcePostgres {
 		err = r.Unread
 	}
-	v.excess = r.Excess()
+	v.excess = r.Chain.Shortfall(v.Version)
+	v.mayOwe = r.Chain.Debt() > 0
 	if err != nil || !r.HasRow {
 		return &r, err
 	}
 	// What is booked was read before the snapshot.
-	now, err := s.Postgres.ShopCounters(ctx, []reservation.VersionID{v.VersionID})
+	now, err := s.Postgres.WatchedCounters(ctx, []reservation.VersionID{v.VersionID})
 	if err != nil || now[v.VersionID].Revision != r.Corrections.Revision {
 		return nil, err
 	}
@@ -98,7 +99,7 @@ func obstacleInClosed(scope reservation.Scope, r *allocator.Reading) obstacle {
 
 func obstacleInRedis(scope reservation.Scope, r *allocator.Reading) obstacle {
 	switch {
-	case r.HasRow && r.Change(true, stockcount.Permission{}).Lacks() > 0:
+	case r.Change(true, stockcount.Permission{}).Lacks() > 0:
 		return obstacle{reason: ReasonOffersTooMany}
 	case slices.Contains(r.Short, scope.Bucket):
 		return obstacle{reason: ReasonShort}

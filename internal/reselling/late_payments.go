@@ -37,11 +37,51 @@ func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) erro
 	if err != nil {
 		return err
 	}
-	if err := s.keeper.Note(ctx, s.withoutAbandoned(ctx, append(suspects, missed...))); err != nil {
+	suspects = append(suspects, missed...)
+	s.markDebtors(versions, suspects)
+	if err := s.keeper.Note(ctx, s.withoutAbandoned(ctx, suspects)); err != nil {
 		return err // the next pass finds them again
 	}
 	s.cancelledLines = now
 	return s.keeper.Serve(ctx, idsOfVersions(versions))
+}
+
+// markDebtors marks the successors of rolled versions that have a late payment. It also marks those that the last pass
+// did not watch, since a payment may have come before they opened.
+func (s *sweep) markDebtors(versions []*version, paid []reservation.Ref) {
+	paidIn := map[reservation.VersionID]bool{}
+	for _, ref := range paid {
+		paidIn[ref.Scope.VersionID()] = true
+	}
+	var afterRoll, afterPayment bool
+	for i, v := range versions { // sorted
+		if i > 0 && (v.ActivityID != versions[i-1].ActivityID || v.SKUID != versions[i-1].SKUID) {
+			afterRoll, afterPayment = false, false
+		}
+		v.mayOwe = afterPayment || afterRoll && s.cancelledLines[v.VersionID] == nil
+		afterRoll = afterRoll || v.rolled
+		afterPayment = afterPayment || v.rolled && paidIn[v.VersionID]
+	}
+}
+
+// repayDebts withdraws the units that rolled versions lack. What it cannot do now is left to reconciliation.
+func (s *sweep) repayDebts(ctx context.Context, versions []*version) {
+	for _, v := range versions {
+		if !v.mayOwe || v.ended || !s.act {
+			continue
+		}
+		v.mayOwe = false
+		plan, err := s.keeper.PlanRepayment(ctx, v.VersionID, 0)
+		if s.fail(unlessRefused(err)); plan.Repaid == 0 {
+			continue
+		}
+		may, err := s.mayChangeStock(ctx, v)
+		if s.fail(err); may {
+			done := s.timeWriting()
+			s.fail(unlessRefused(s.keeper.CorrectAutomatically(ctx, plan)))
+			done()
+		}
+	}
 }
 
 // paidUnwatched covers the versions that the last pass did not watch, as after a restart. It lists their orders whose

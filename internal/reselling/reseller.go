@@ -196,6 +196,7 @@ func (s *sweep) run(ctx context.Context) {
 	versions, err := s.watchedVersions(ctx)
 	if s.fail(err); err == nil && s.whole {
 		s.fail(s.serveLatePayments(ctx, versions))
+		s.repayDebts(ctx, versions)
 		running := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return v.ended })
 		if s.policy.Enabled && len(running) > 0 {
 			s.fail(s.reviewCounters(ctx, running))
@@ -218,6 +219,7 @@ func (s *sweep) run(ctx context.Context) {
 			}
 			done()
 		}
+		s.repayDebts(ctx, some) // a debt that a count has found blocks their returns
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -93,6 +94,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 	sku := SKU{SKUID: s.versions[0].SKUID, Adjustments: s.listAdjustments(), Decisions: []Decision{}}
 	total := tally{Daemon: Daemon{Repairs: Count(restores.HandedOver), Restored: Count(restores.All)}}
 	neverTaken := map[int64]Count{} // by version: of the units that a roll gave it, those that nobody had reserved yet
+	rolledInto := map[int64]ledger.Chain{}
 	for _, v := range s.versions {
 		c, b := v.counted, v.buckets[0]
 		s.addStock(&c.Units, v, counters)
@@ -106,10 +108,12 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			handedOver := Count(next.buckets[0].Total) + s.carriedFrom(v)
 			surplus := s.followRolledRow(&c.Units, v, handedOver)
 			c.handOver(handedOver)
+			rolledInto[next.Version] = append(rolledInto[v.Version], c.facts())
 			neverTaken[next.Version] = max(fresh+surplus-max(c.reservations(), 0), 0)
 		} else if row, read := counters[v.VersionID]; read && v.ended() {
 			v.dropObsoleteWithholding(&c.Units, row)
 		}
+		c.repay(rolledInto[v.Version])
 		s.dropIfRetracted(&sku, v, &c)
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Reconciliation.Verdict)
@@ -140,11 +144,11 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 // addStock notes what a version had to sell. Units that came from another version are not added: they were offered there.
 // Withheld units that were put back are neither added nor withdrawn.
 func (s *skuReading) addStock(u *Units, v *version, counters map[reservation.VersionID]pgstore.ShopCounter) {
-	carried, _ := s.adjusted(v, transfer.Carried)
+	carried, repaid := s.adjusted(v, transfer.Carried)
 	putBack, withheld := s.adjusted(v, transfer.Withheld)
 	putBack = min(putBack, withheld)
 	added, withdrawn := v.adjustments()
-	u.Offered, u.Added, u.Withdrawn = Count(v.buckets[0].Total)+carried, added-carried-putBack, withdrawn-putBack
+	u.Offered, u.Added, u.Withdrawn = Count(v.buckets[0].Total)+carried-repaid, added-carried-putBack, withdrawn-repaid-putBack
 	u.SoldWithoutOrder = withheld - putBack
 	// With returns off nothing is withheld. Redis then follows the shop's row, whether its total fell or its counter rose.
 	if row, followed := counters[v.VersionID]; followed {
@@ -240,6 +244,20 @@ func (s *skuReading) sellsUntil(v *version) time.Time {
 	return slices.MaxFunc([]time.Time{first.StartsAt, slices.MinFunc(stops, time.Time.Compare)}, time.Time.Compare)
 }
 
+// facts describes a rolled version to the ledger.
+func (c *counted) facts() ledger.Version {
+	u := c.Units
+	return ledger.Version{Kept: int64(u.Offered + u.Added - u.Withdrawn), Active: int64(max(u.Sold, 0)), Cancelled: int64(max(c.Buyers.Cancelled, u.HeldByCancelled, 0))}
+}
+
+// repay takes the units that late payments of the rolled versions have used out of what the last version has left. The
+// daemon withdraws them only while that version is on sale.
+func (c *counted) repay(rolled ledger.Chain) {
+	if left := int64(c.Units.Left); left > 0 {
+		c.Units.Left -= Count(ledger.Sum(append(rolled, ledger.Version{Units: left}).Repayments(left, 0)))
+	}
+}
+
 // handOver takes out of a rolled version the units that later versions got. They were offered only once.
 //
 // The old version's Redis goes on showing them, as available or as held. So it keeps only what was neither sold nor
@@ -248,7 +266,7 @@ func (c *counted) handOver(units Count) {
 	u := &c.Units
 	u.Offered -= units
 	u.Left, u.HeldForWaiting = 0, 0
-	if stayed := max(u.Offered+u.Added-u.Withdrawn-u.Sold, 0); u.HeldByCancelled != Unknown || stayed == 0 {
+	if stayed := Count(c.facts().Leftover()); u.HeldByCancelled != Unknown || stayed == 0 {
 		u.HeldByCancelled = min(max(u.HeldByCancelled, 0), stayed)
 	}
 	c.Daemon.Returned = max(c.Daemon.Returned, sum(c.Buyers.Cancelled, minus(u.HeldByCancelled)))

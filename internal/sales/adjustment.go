@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
@@ -33,6 +34,8 @@ type Adjusted struct {
 	Repeated  bool  // an earlier call began it
 	ShopTotal int64 // what the shop's total should be afterwards: Total and the withheld units
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
+
+	repayment allocator.Plan
 }
 
 // Errors of a stock adjustment that was begun. They come with a [Adjusted].
@@ -65,7 +68,7 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	defer unlock()
 	result, err := m.planAdjustment(ctx, s)
 	if err == nil && !result.Repeated {
-		err = m.Postgres.BeginAdjustment(ctx, s.SupplyRequest, result.Rows, s.TotalRaised)
+		err = m.beginAdjustment(ctx, s, result)
 	}
 	if err != nil {
 		return Adjusted{}, err
@@ -80,6 +83,32 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	}
 	result.ShopTotal = stock.Registered
 	return result, err
+}
+
+// beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.
+func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adjusted) error {
+	if planned.repayment.Repaid > 0 {
+		if _, err := m.repayer(s).Correct(ctx, planned.repayment, s.Reason); err != nil {
+			return err
+		}
+	}
+	return m.Postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, s.TotalRaised)
+}
+
+// repayer counts the units of cancelled orders as offered, since the daemon may resell them.
+func (m *Manager) repayer(s Adjustment) *allocator.Keeper {
+	return allocator.New(m.Redis, m.Postgres, config.Config{Returns: config.Returns{Enabled: true}}, s.Actor)
+}
+
+// Repaid is how many of the version's units go to orders of a rolled version, which were paid after its roll.
+func (s Adjusted) Repaid() int64 { return s.repayment.Repaid }
+
+// indebted makes a version count as short of units, so that stock can be added for its debt after the sale has ended.
+type indebted int64
+
+// Deviations is part of [transfer.Drift].
+func (debt indebted) Deviations(_ context.Context, scopes []reservation.Scope) []transfer.Deviation {
+	return slices.Repeat([]transfer.Deviation{{Units: -int64(debt)}}, len(scopes))
 }
 
 func (s Adjustment) requestID() string {
@@ -115,14 +144,23 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 		result.ShopTotal = stock.Registered
 		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
-	if result.Rows, err = allocator.NewFiller(m.Redis, m.Postgres, s.Actor).Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
+	if s.Units > 0 && s.From == nil {
+		if result.repayment, err = m.repayer(s).PlanRepayment(ctx, s.Key, s.Units); err != nil {
+			return Adjusted{}, err
+		}
+	}
+	planner := allocator.NewFiller(m.Redis, m.Postgres, s.Actor).Planner
+	if result.Repaid() > 0 {
+		planner.Drift = indebted(result.Repaid())
+	}
+	if result.Rows, err = planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Adjusted{}, err
 	}
 	if err := m.Postgres.CheckAdjustment(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
 		return Adjusted{}, err
 	}
 	if s.DryRun {
-		result.Units, result.Total, result.Available = s.Units, result.Total+s.Units, result.Available+s.Units
+		result.Units, result.Total, result.Available = s.Units, result.Total+s.Units-result.Repaid(), max(result.Available+s.Units-result.Repaid(), 0)
 	}
 	return result, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
@@ -243,7 +244,7 @@ func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (boo
 
 func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) error {
 	for _, v := range old {
-		capped, known, err := m.Postgres.StockCapped(ctx, v.last.VersionID)
+		capped, known, err := m.Postgres.StockCapped(ctx, v.last.VersionID, r.To)
 		switch {
 		case err != nil:
 			return err
@@ -257,7 +258,7 @@ func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) erro
 // ErrNotCapped means that an adopter's stock table could still sell units of the
 // old version, which the new one has now.
 var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
-	"then open it, with --old-stock-capped if there is no seckill.stock_evidence view")
+	"then open it, with --old-stock-capped if there is no seckill.stock_evidence view. If one row serves all versions, make the view show it under the new version, and pass that flag too")
 
 // abandonLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
 func (m *Manager) abandonLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {
@@ -298,7 +299,12 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 			return err
 		}
 		available := proved.available(step.SKUID)
-		now := min(unitsToMove(available, proved.limits[step.SKUID].owed, stock), proved.limits[step.SKUID].most)
+		facts := proved.endings[step.SKUID]
+		facts.Available, facts.Registered = available, stock.Registered
+		if stock.Visible {
+			facts.Row = &ledger.Row{Total: stock.Total, Sold: stock.Sold}
+		}
+		now := facts.Unsold()
 		left, err := c.Postgres.Registry.RegisterSuccessor(ctx, step, now, c.actor)
 		if err != nil {
 			return err

@@ -126,13 +126,3 @@ func stillMoving(p transfer.Pair) error {
 	}
 	return fmt.Errorf("%w: %w; %s", pgstore.ErrAdjustmentOpen, waitsFor(p), remedy)
 }
-
-// unitsToMove is what the successor gets of a version's available units. The units that withdrawals still wait for
-// stay behind, unless the shop's own counter has them free: then cancelled orders hold the ones that are owed.
-func unitsToMove(available, owed int64, shop pgstore.ShopStock) int64 {
-	units := max(available-owed, 0)
-	if shop.Visible {
-		units = max(units, min(available, min(shop.Total, shop.Registered)-shop.Sold))
-	}
-	return units
-}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -60,13 +61,7 @@ func (n numbers) undecided() (members int64) {
 // proof is what the old versions have left.
 type proof struct {
 	numbers
-	limits map[string]limit // by SKU
-}
-
-// limit keeps a version from handing on all its available units.
-type limit struct {
-	owed int64 // see [closing.proveMoves]
-	most int64 // see [closing.unheld]
+	endings map[string]ledger.Ending // by SKU; the available units and the row are read after the close
 }
 
 func (v ending) sells() bool { return slices.ContainsFunc(v.buckets, inState(reservation.ScopeActive)) }
@@ -103,7 +98,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 		if err != nil {
 			return proof{}, err
 		}
-		limits, failure := c.prove(ctx, versions, before)
+		endings, failure := c.prove(ctx, versions, before)
 		after, err := c.stop(ctx, versions)
 		switch {
 		case err != nil:
@@ -117,7 +112,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 			return proof{}, err
 		}
 		if after, err = c.stop(ctx, versions); err != nil || maps.Equal(before, after) {
-			return proof{after, limits}, err
+			return proof{after, endings}, err
 		}
 	}
 	return proof{}, fmt.Errorf("%w: its stock changed during each of %d reconciliations; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
@@ -220,11 +215,11 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 
 // prove checks every version before any is closed. A version whose units have moved was proved
 // before. It cannot be recounted any more, so later drift must not keep its successor closed.
-func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]limit, error) {
-	limits := make([]limit, len(versions))
+func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]ledger.Ending, error) {
+	endings := make([]ledger.Ending, len(versions))
 	err := c.eachSKU(versions, func(i int, v ending) (err error) {
 		if !v.moved {
-			limits[i].owed, err = c.proveMoves(ctx, v, present)
+			endings[i].Owed, err = c.proveMoves(ctx, v, present)
 		}
 		return unproved(v.last.VersionID, err)
 	})
@@ -234,7 +229,7 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	scopes := make([][]reservation.Scope, len(versions))
 	for i, v := range versions {
 		if v.moved {
-			limits[i].most = reservation.MaxNumber
+			endings[i].Units, endings[i].Unheld = reservation.MaxNumber, reservation.MaxNumber
 			continue
 		}
 		scopes[i] = slices.DeleteFunc(pgstore.ScopesOf(v.buckets), present.lacks)
@@ -247,24 +242,24 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	}
 	err = c.eachSKU(versions, func(i int, v ending) (err error) {
 		if len(scopes[i]) > 0 {
-			limits[i].most, err = c.unheld(ctx, v.last.VersionID, scopes[i])
+			endings[i].Version, endings[i].Unheld, err = c.unheld(ctx, v.last.VersionID, scopes[i])
 		}
 		return unproved(v.last.VersionID, err)
 	})
-	bySKU := map[string]limit{}
+	bySKU := map[string]ledger.Ending{}
 	for i, v := range versions {
-		bySKU[v.last.SKUID] = limits[i]
+		bySKU[v.last.SKUID] = endings[i]
 	}
 	return bySKU, err
 }
 
 // unheld is how many units the buckets have by registry and journal, less those that orders hold. A reconciliation passes
 // over damage that an operator has accepted, so the available units may be more.
-func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []reservation.Scope) (units int64, _ error) {
+func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []reservation.Scope) (_ ledger.Version, units int64, _ error) {
 	reader := c.reader()
 	r, err := reader.Read(ctx, reader.Counter(), v, nil)
 	for _, s := range scopes {
 		units, err = units+r.Buckets[s.Bucket].Unheld, cmp.Or(err, r.Buckets[s.Bucket].Unread)
 	}
-	return max(min(units, r.Grant()-r.Active), 0), err
+	return r.Facts(), units, err
 }

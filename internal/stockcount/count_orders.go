@@ -139,11 +139,7 @@ func (c *count) readSold(ctx context.Context, skus []*skuCount) error {
 		return err
 	}
 	for i, k := range skus {
-		for _, counter := range counters[i] {
-			if k.covers(counter.Version) {
-				k.SKU.Sold[counter.Version] = SoldReading{counter, k.byVersion[counter.Version]}
-			}
-		}
+		k.takeChains(counters[i])
 	}
 	return c.noteStockView(ctx, skus)
 }

@@ -169,7 +169,11 @@ func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
 		}
 		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}, byScope: map[reservation.Scope]OrderCount{}}
 		k.walk = OrderWalk{ActivityID: a.SKU.SKU.ActivityID, SKUID: a.SKU.SKU.SKUID, Since: a.SKU.SKU.Since, CreatedSince: a.SKU.ordersSince, Limit: c.batch()}
-		if !a.Unregistered {
+		switch {
+		case a.Unregistered:
+		case c.Sold:
+			k.walk.Versions = withChains(a.SKU.SKU, k.versions())
+		default:
 			k.walk.Versions = k.versions()
 		}
 		once.skus = append(once.skus, k)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -19,7 +20,9 @@ import (
 type Offer struct {
 	Units       int64 // the allocation, with all stock adjustments
 	Corrections Corrections
-	Kept        *int64 // the units that have not moved to a later version; nil unless it was rolled
+	Chain       ledger.Chain // of the version, from the snapshot of the orders
+	Repaid      int64        // units that it has given back to rolled versions
+	rolled      bool
 
 	HasRow, LacksRow bool  // in seckill.stock_evidence; both are false without that view
 	Total, Sold      int64 // of the row
@@ -49,24 +52,16 @@ type BucketCount struct {
 // Difference is the shop's counter minus its active orders.
 func (o Offer) Difference() int64 { return o.Sold - o.Active }
 
-// Grant is what operators have given the version: its units, with those that were taken out to follow the shop.
-func (o Offer) Grant() int64 { return o.Units + o.Corrections.Withheld + o.Corrections.Followed }
-
-// Excess is how many more units are sold than the shop's row, or a roll, has left to the version. The counter includes
-// archived orders, so those free no unit.
-func (o Offer) Excess() (units int64) {
-	sold := max(o.Sold, o.Active)
-	if o.HasRow {
-		units = sold - o.Total
-	}
-	if o.Kept != nil {
-		units = max(units, sold-*o.Kept)
-	}
-	return max(units, 0)
+// Facts returns the version's units and orders for the ledger.
+func (o Offer) Facts() ledger.Version {
+	return ledger.Version{Units: o.Units, Withheld: o.Corrections.Withheld, Followed: o.Corrections.Followed, Active: o.Active - o.Unknown, Unknown: o.Unknown}
 }
 
 // ErrNoOffer means that a version cannot be set against the shop's row.
 var ErrNoOffer = errors.New("the version cannot be compared with the shop's stock")
+
+// ErrNoRow is the [ErrNoOffer] of a version that the stock view lacks.
+var ErrNoRow = fmt.Errorf("%w: seckill.stock_evidence does not show it", ErrNoOffer)
 
 // Check returns an [ErrNoOffer] unless the reading is complete enough to change the stock by it.
 func (o Offer) Check() error {
@@ -75,8 +70,8 @@ func (o Offer) Check() error {
 		return fmt.Errorf("%w: %d orders have a status that seckill.order_evidence does not map: add it to the view", ErrNoOffer, o.Unknown)
 	case o.Unread != nil:
 		return fmt.Errorf("%w: %w", ErrNoOffer, o.Unread)
-	case !o.HasRow:
-		return fmt.Errorf("%w: seckill.stock_evidence does not show it", ErrNoOffer)
+	case !o.HasRow && len(o.Chain) < 2:
+		return ErrNoRow
 	case o.Unplaced > 0:
 		return fmt.Errorf("%w: %d orders name no version: run `reconciler reconcile`", ErrNoOffer, o.Unplaced)
 	default:
@@ -88,8 +83,17 @@ func (o Offer) Check() error {
 func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 	sold, hasRow := k.Sold[v.Number]
 	o := Offer{
-		Units: units, Corrections: v.Booked, Kept: v.Kept, HasRow: hasRow, LacksRow: !hasRow && k.StockView,
+		Units: units, Corrections: v.Booked, Chain: k.Chain(v.Number), HasRow: hasRow, LacksRow: !hasRow && k.StockView,
 		Total: sold.Counter.Total, Sold: sold.Counter.Sold, Buckets: map[int64]BucketCount{}, Records: k.Records,
+	}
+	if own := o.Chain.Find(v.Number); own != nil {
+		own.Units = units
+		o.rolled = own.Successor != 0
+	}
+	for _, t := range books.Version.Transfers {
+		if t.Kind == transfer.Carried {
+			o.Repaid += max(-t.Units(), 0)
+		}
 	}
 	if int64(len(v.Buckets)) != v.Count {
 		o.Unread = fmt.Errorf("%d of its %d buckets are registered", len(v.Buckets), v.Count)
@@ -181,13 +185,11 @@ func (c *Counter) Offer(ctx context.Context, id reservation.VersionID, books tra
 }
 
 func (c *Counter) offerOf(ctx context.Context, k *SKUReading, v Version, books transfer.Books) Offer {
-	units := v.Allocated
 	for _, b := range v.Buckets {
 		k.Add(&ScopeReading{Scope: k.SKU.Scope(v, b), Version: v, Bucket: b, Abandoned: books.Buckets[b.ID].State == transfer.StateGivenUp})
-		units += b.Supplied
 	}
 	if c.Sold = true; c.ReadAuthority(ctx, k) {
 		c.Count(ctx, Ask{SKU: k, Scopes: slices.DeleteFunc(slices.Clone(k.Scopes), func(s *ScopeReading) bool { return s.Abandoned })})
 	}
-	return k.Offer(v, units, books)
+	return k.Offer(v, Facts(v).Units, books)
 }

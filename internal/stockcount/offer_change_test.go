@@ -1,6 +1,10 @@
 package stockcount
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/ledger"
+)
 
 // Unless a row says otherwise, the sale was given 100 units and has 40 active orders.
 func TestOfferChange(t *testing.T) {
@@ -13,7 +17,12 @@ func TestOfferChange(t *testing.T) {
 		withheldFree  = Offer{Units: 97, Total: 100, Sold: 40, Active: 40, Corrections: Corrections{Withheld: 3}}
 		totalRestored = Offer{Units: 90, Total: 100, Sold: 40, Active: 40, Corrections: Corrections{Followed: 10}}
 		cancelled     = Offer{Units: 100, Total: 95, Sold: 40, Active: 40, Holding: 5}
-		everything    = Permission{Book: true, Lower: true, Raise: true, Grant: true}
+		paidLate      = ledger.Chain{{Number: 1, Successor: 2, Kept: 5, Active: 8}, {Number: 2, Units: 100, Active: 40}}
+		coveredByShop = ledger.Chain{
+			{Number: 1, Successor: 2, Kept: 5, Active: 8, Row: &ledger.Row{Total: 8, Sold: 8}},
+			{Number: 2, Units: 97, Followed: 3, Active: 40, Row: &ledger.Row{Total: 100, Sold: 40}},
+		}
+		everything = Permission{Book: true, Lower: true, Raise: true, Grant: true}
 	)
 	for name, c := range map[string]struct {
 		offer   Offer
@@ -36,6 +45,21 @@ func TestOfferChange(t *testing.T) {
 		"followed units go back with approval": {totalRestored, true, Permission{Raise: true}, Change{Followed: 10}},
 		"units about to be returned count":     {cancelled, true, Permission{}, Change{TooMany: 5}},
 		"units that are never returned do not": {cancelled, false, Permission{}, Change{}},
+		"a debt is repaid without permission": {
+			Offer{Units: 100, Total: 100, Sold: 40, Active: 40, Chain: paidLate}, false, Permission{}, Change{Repaid: 3},
+		},
+		"a debt that the shop has moved back is charged once": {
+			Offer{Units: 100, Total: 97, Sold: 40, Active: 40, Chain: paidLate}, true, everything, Change{Repaid: 3},
+		},
+		"a debt hides no lower total": {
+			Offer{Units: 100, Total: 90, Sold: 40, Active: 40, Chain: paidLate}, true, Permission{}, Change{Repaid: 3, TooMany: 7},
+		},
+		"repaid units are not granted again": {
+			Offer{Units: 97, Total: 102, Sold: 40, Active: 40, Repaid: 3}, true, everything, Change{Followed: 2},
+		},
+		"followed units that cover a debt stay off sale": {
+			Offer{Units: 97, Total: 100, Sold: 40, Active: 40, Corrections: Corrections{Followed: 3}, Chain: coveredByShop}, true, everything, Change{},
+		},
 		"sold units are never taken out": {
 			Offer{Units: 100, Total: 10, Sold: 40, Active: 40}, true, everything, Change{Followed: -60},
 		},
@@ -64,6 +88,7 @@ func TestOfferChange(t *testing.T) {
 			Offer{Units: 102, Total: 200, Sold: 40, Active: 40, Corrections: Corrections{Withheld: -2}}, true, Permission{}, Change{Withheld: -2},
 		},
 	} {
+		c.offer.HasRow = true
 		if got := c.offer.Change(c.returns, c.may); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -39,6 +40,8 @@ type SKUReading struct {
 	Sold      map[int64]SoldReading // by version, where stock_evidence has a row
 	StockView bool                  // stock_evidence exists; set only if a counted version has no row there
 
+	chains map[int64]ledger.Chain // by version
+
 	wanted  []string                      // reservations whose records each count reads
 	Records map[string]reservation.Record // theirs, of the same snapshot as Sold
 }
@@ -47,6 +50,7 @@ type SKUReading struct {
 func NewReading(sku SKU) *SKUReading {
 	return &SKUReading{
 		SKU: sku, ByName: map[reservation.Scope]*ScopeReading{}, Orders: map[reservation.Scope]OrderCount{}, Sold: map[int64]SoldReading{},
+		chains: map[int64]ledger.Chain{},
 	}
 }
 

@@ -3,6 +3,8 @@ package pgstore
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -17,6 +19,8 @@ type StockCorrection struct {
 	Seen   stockcount.Offer // what it was decided on
 	Change stockcount.Change
 	Rows   []transfer.Transfer
+	// Repayments are further rows, by the rolled version that gets their units.
+	Repayments map[int64][]transfer.Transfer
 }
 
 // takenOut selects withheld and followed of [stockcount.Corrections] for the version a. Followed units are counted from the
@@ -31,11 +35,11 @@ const takenOut = `
 // to what the shop's total should be, which rolls, stock adjustments and release 0.3.0 go by.
 func (b StockCorrection) columns() (withheld, offset int64) {
 	before, c := b.Seen.Corrections, b.Change
-	total := b.Seen.Units + before.Withheld + before.Offset
+	total := b.Seen.Units - c.Repaid + before.Withheld + before.Offset
 	if c.Followed != 0 {
 		total = b.Seen.Total
 	}
-	total = min(total, b.Seen.Grant()+max(c.Followed-before.Followed, 0))
+	total = min(total, b.Seen.Facts().Granted()-c.Repaid+max(c.Followed-before.Followed, 0))
 	withheld = max(before.Withheld-c.Withheld, 0)
 	return withheld, total - (b.Seen.Units + c.Units()) - withheld
 }
@@ -63,10 +67,8 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 		if tag.RowsAffected() == 0 {
 			return ErrCorrectedMeanwhile
 		}
-		for _, row := range b.Rows {
-			if err := beginRow(ctx, tx, row, nil); err != nil {
-				return err
-			}
+		if err := b.beginRows(ctx, tx); err != nil {
+			return err
 		}
 		if b.Change.Difference == b.Seen.Corrections.Difference {
 			return nil
@@ -76,6 +78,28 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 			Detail: map[string]any{"before": b.Seen.Corrections.Difference, "after": b.Change.Difference, "sold": b.Seen.Sold, "active": b.Seen.Active, "units": b.Units},
 		})
 	})
+}
+
+// beginRows records a repayment as units that are carried backwards. Older daemons finish such a row and never undo it.
+func (b StockCorrection) beginRows(ctx context.Context, tx pgx.Tx) error {
+	for _, version := range slices.Sorted(maps.Keys(b.Repayments)) {
+		rolled := b.Key
+		rolled.Version = version
+		if err := changeKept(ctx, tx, rolled, -transfer.Supplied(b.Repayments[version])); err != nil {
+			return err
+		}
+		for _, row := range b.Repayments[version] {
+			if err := beginRow(ctx, tx, row, &version); err != nil {
+				return err
+			}
+		}
+	}
+	for _, row := range b.Rows {
+		if err := beginRow(ctx, tx, row, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ShopCounter is a version's row in seckill.stock_evidence, and what is booked for it.
@@ -97,11 +121,25 @@ func versionColumns(versions []reservation.VersionID) []any {
 
 // ShopCounters reads the counters of those versions that seckill.stock_evidence shows. It counts no orders.
 func (s *Store) ShopCounters(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
-	found, err := shopCounters(ctx, s.pool, versions)
+	found, err := shopCounters(ctx, s.pool, ownRow, versions)
 	return found, failed("read the counters of sold units in seckill.stock_evidence", err)
 }
 
-func shopCounters(ctx context.Context, db querier, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
+// WatchedCounters is [Store.ShopCounters] for noticing changes. A version without a row gets that of the newest rolled
+// version before it, since one row may serve both.
+func (s *Store) WatchedCounters(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
+	found, err := shopCounters(ctx, s.pool, ownOrEarlierRow, versions)
+	return found, failed("read the counters of sold units in seckill.stock_evidence", err)
+}
+
+// These choose the row e for the version v.
+const (
+	ownRow          = `e.activity_version = v.activity_version`
+	ownOrEarlierRow = `e.activity_version <= v.activity_version AND (` + ownRow + ` OR EXISTS (SELECT FROM seckill.scope_allocation AS r
+		WHERE (r.activity_id, r.sku_id, r.activity_version) = (v.activity_id, v.sku_id, e.activity_version) AND r.moved_at IS NOT NULL))`
+)
+
+func shopCounters(ctx context.Context, db querier, row string, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
 	var exists bool
 	if err := db.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&exists); err != nil || !exists {
 		return nil, err
@@ -110,7 +148,8 @@ func shopCounters(ctx context.Context, db querier, versions []reservation.Versio
 		SELECT v.place, e.total, e.sold, a.sold_difference, a.bookings
 		FROM `+versionsInOrder+` JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
 		CROSS JOIN LATERAL (SELECT sum(total)::bigint AS total, sum(sold)::bigint AS sold FROM seckill.stock_evidence AS e
-			WHERE e.activity_id = v.activity_id AND e.sku_id = v.sku_id AND e.activity_version = v.activity_version) AS e
+			WHERE e.activity_id = v.activity_id AND e.sku_id = v.sku_id AND `+row+`
+			GROUP BY e.activity_version ORDER BY e.activity_version DESC LIMIT 1) AS e
 		WHERE e.sold IS NOT NULL AND e.total IS NOT NULL`, versionColumns(versions)...)
 	if err != nil {
 		return nil, err
@@ -158,5 +197,25 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 			}
 		}
 	}
-	return differences, nil
+	return differences, failed("count the orders of rolled versions", useShares(ctx, snapshot.tx, versions, differences))
+}
+
+// useShares corrects the differences of the versions that share a row with rolled ones.
+func useShares(ctx context.Context, db querier, versions []reservation.VersionID, differences map[reservation.VersionID]int64) error {
+	chains, err := readChains(ctx, db, "", "")
+	if err != nil {
+		return err
+	}
+	for _, c := range chains {
+		if !c.MayShareRow() || !slices.Contains(versions, c.last) {
+			continue
+		}
+		if err := c.countOrders(ctx, db); err != nil {
+			return err
+		}
+		if last := c.Shares().Last(); c.SharesRow() && last.Unknown == 0 {
+			differences[c.last] = last.Row.Sold - last.Active
+		}
+	}
+	return nil
 }

@@ -108,21 +108,25 @@ func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, vers
 // CountEach is part of [stockcount.Together]. The database reads the orders by activity, SKU and version; nothing
 // but the counts is sent.
 func (f *frozenOrders) CountEach(ctx context.Context, of []reconcile.OrderWalk) ([][]reconcile.OrderCount, error) {
-	counts, err := forEach(ctx, f.tx.runBatch, of, f.shop.bySKU(`
+	counts, err := forEach(ctx, f.tx.runBatch, of, f.shop.bySKU(countSQL), skuArgs, scanOrderCount)
+	return counts, failed("count the orders", err)
+}
+
+// countSQL counts orders by version and bucket. Its parameters are [skuArgs].
+const countSQL = `
 		SELECT activity_version, bucket_id, count(*) FILTER (WHERE status = 'active'),
 		       count(*) FILTER (WHERE status = 'cancelled'), count(*) FILTER (WHERE status = 'unknown')
-		FROM (SELECT `+orderVersion+` AS activity_version, bucket_id, `+orderStatus+` AS status
-		      FROM seckill.order_evidence AS o WHERE `+ofSKU+`
+		FROM (SELECT ` + orderVersion + ` AS activity_version, bucket_id, ` + orderStatus + ` AS status
+		      FROM seckill.order_evidence AS o WHERE ` + ofSKU + `
 		      GROUP BY reservation_id, activity_id, sku_id, o.activity_version, bucket_id) AS o
-		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`),
-		skuArgs, func(row pgx.CollectableRow) (reconcile.OrderCount, error) {
-			var c reconcile.OrderCount
-			var version, bucket *int64
-			err := row.Scan(&version, &bucket, &c.Active, &c.Cancelled, &c.Unknown)
-			c.Version, c.Bucket = number(version), number(bucket)
-			return c, err
-		})
-	return counts, failed("count the orders", err)
+		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`
+
+func scanOrderCount(row pgx.CollectableRow) (reconcile.OrderCount, error) {
+	var c reconcile.OrderCount
+	var version, bucket *int64
+	err := row.Scan(&version, &bucket, &c.Active, &c.Cancelled, &c.Unknown)
+	c.Version, c.Bucket = number(version), number(bucket)
+	return c, err
 }
 
 // The version that an order o names, or else its claim, and when it was claimed. Claims

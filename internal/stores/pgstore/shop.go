@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -153,6 +154,7 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 type ShopStock struct {
 	Reference   bool  // the table is shop.stock, which we keep up to date
 	Visible     bool  // seckill.stock_evidence shows the version
+	Shared      bool  // one row serves the versions that rolls have joined, and the numbers are this version's share
 	Total, Sold int64 // if Visible
 	Registered  int64 // what Total should be: the registry's total, with all stock adjustments and withheld units
 }
@@ -163,30 +165,41 @@ func (s *Store) ShopStock(ctx context.Context, v reservation.VersionID) (ShopSto
 	return stock, failed("read the shop's stock of "+v.String(), err)
 }
 
-func readShopStock(ctx context.Context, db querier, v reservation.VersionID) (s ShopStock, err error) {
-	err = db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL,
-		       coalesce(allocated, total) + withheld + total_offset + (SELECT sum(added - withdrawn)::bigint FROM seckill.scope WHERE `+ofVersion+`)
-		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Reference, &s.Visible, &s.Registered)
-	if err == nil && s.Visible {
-		err = db.QueryRow(ctx, `SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
-			FROM seckill.stock_evidence WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Visible, &s.Total, &s.Sold)
+// registeredTotal selects [ShopStock].Registered from the row of scope_allocation that [ofVersion] names.
+const registeredTotal = `coalesce(allocated, total) + withheld + total_offset + (SELECT sum(added - withdrawn)::bigint FROM seckill.scope WHERE ` + ofVersion + `)`
+
+func readShopStock(ctx context.Context, db querier, v reservation.VersionID) (s ShopStock, _ error) {
+	var hasView, rolled bool
+	err := db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL, `+registeredTotal+`,
+		       moved_at IS NOT NULL OR EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Reference, &hasView, &s.Registered, &rolled)
+	if err != nil || !hasView {
+		return s, err
+	}
+	err = db.QueryRow(ctx, `SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
+		FROM seckill.stock_evidence WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Visible, &s.Total, &s.Sold)
+	if err != nil || !rolled || s.Reference {
+		return s, err
+	}
+	joined, err := chainOf(ctx, db, v, ledger.Chain.MayShareRow)
+	if s.Shared = joined.SharesRow(); s.Shared {
+		share := joined.Shares().Find(v.Version).Row
+		s.Visible, s.Total, s.Sold = true, share.Total, share.Sold
 	}
 	return s, err
 }
 
-// StockCapped reports whether an adopter's stock row has nothing left to sell. known is false
-// without a row in seckill.stock_evidence.
-func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID) (capped, known bool, err error) {
-	const action = "read the stock of the old version"
-	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&known); err != nil || !known {
-		return false, false, failed(action, err)
-	}
-	err = s.pool.QueryRow(ctx, `SELECT total <= sold FROM seckill.stock_evidence
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, v.ActivityID, v.SKUID, v.Version).Scan(&capped)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return false, false, nil
-	}
-	return capped, true, failed(action, err)
+// StockCapped reports whether an adopter's stock row has nothing left to sell. known is false without a row in
+// seckill.stock_evidence, and if the next version shows the same row, which then cannot be capped.
+func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID, next int64) (capped, known bool, err error) {
+	successor := v
+	successor.Version = next
+	rows, err := shopCounters(ctx, s.pool, ownRow, []reservation.VersionID{v, successor})
+	old, known := rows[v]
+	following, visible := rows[successor]
+	capped = known && old.Total <= old.Sold
+	same := visible && following.Total == old.Total && following.Sold == old.Sold
+	return capped, capped || known && !same, failed("read the stock of the old version", err)
 }
 
 func raiseReferenceStock(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units int64) error {

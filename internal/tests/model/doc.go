@@ -8,6 +8,7 @@
 //	silence_test.go       halts, resends and approvals for buyers whom the consumer has not answered
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
+//	debts_test.go         the units that such orders take from the version on sale
 //	count_test.go         whether the quick reconciliation can tell drift from returns
 //	restore_test.go       whether a lost order takes a unit, after a manual edit of the counter
 //	pause_test.go         a lost pause that is reapplied while an operator resumes

@@ -699,6 +699,9 @@ sold_above_orders:
 shop_has_fewer:
   en: the shop has fewer units available than Redis offers
   zh: 商城剩余库存少于 Redis 的可售数量
+paid_after_roll:
+  en: orders of an earlier version were paid after their units had moved to this one
+  zh: 旧版本的订单在其库存转入本版本之后才支付
 shop_has_more:
   en: the shop's total includes units that were never added to Redis
   zh: 商城总量中有一部分库存没有放入 Redis

@@ -871,6 +871,20 @@ offers_too_many:
     en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
     zh: 仍有用户在抢购时不能等，抢到的用户都会被拒绝。
 
+offers_too_many/paid_after_roll:
+  means:
+    en: >-
+      Cancelled orders of an earlier version were paid after a roll had moved their units to this one. Redis still
+      offers those units, so they can be sold twice. The daemon withdraws them automatically if repairs are enabled.
+    zh: 旧版本中已取消的订单在滚动之后才支付，而它们的库存已经转入本版本。Redis 仍在售卖这些库存，可能造成超卖。启用修复时，守护进程会自动撤回。
+  steps:
+    - en: >-
+        Withdraw the units for those orders: `reconciler task approve {task} --reason "why"`. This does not change the
+        shop's stock.
+      zh: 为这些订单撤回库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
+    - en: Or cancel those orders in the shop. The task then closes after the next reconciliation.
+      zh: 也可以在商城取消这些订单，任务会在下一次对账后自动结束。
+
 offers_too_few:
   risk: stock_held
   title:

@@ -1561,8 +1561,8 @@ account.supply_followed:
   en: followed the shop's stock
   zh: 跟随商城库存
 account.supply_carried:
-  en: put back from an earlier version
-  zh: 从旧版本转入
+  en: moved from or to an earlier version
+  zh: 与旧版本之间调拨
 account.from_stored_and_orders:
   en: the report stored at {at} and current orders
   zh: '{at} 保存的账单，以及当前的订单'

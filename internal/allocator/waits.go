@@ -1,0 +1,124 @@
+package allocator
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// LongWaits returns the orders that have lacked a unit for [pgstore.UnitPatience]. A covered one is no oversale: an
+// undecided reservation holds the unit that it will get, or its version was rolled and the SKU has a unit for each order.
+func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.UnitWait, _ error) {
+	waits, err := k.postgres.LongUnitWaits(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	refs := make([]reservation.Ref, len(waits))
+	for i, w := range waits {
+		refs[i] = w.Ref
+	}
+	var versions []reservation.VersionID
+	byVersion := map[reservation.VersionID][]pgstore.UnitWait{}
+	for i, hash := range k.redis.Held(ctx, refs) {
+		if id := refs[i].Scope.VersionID(); hash.Err == nil && !hash.There {
+			if byVersion[id] == nil {
+				versions = append(versions, id)
+			}
+			byVersion[id] = append(byVersion[id], waits[i])
+		}
+	}
+	for _, id := range versions {
+		covers, err := k.coverOf(ctx, id, int64(len(byVersion[id])))
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, w := range byVersion[id] { // the oldest is served first
+			if covers(w.Scope) {
+				covered = append(covered, w)
+			} else {
+				uncovered = append(uncovered, w)
+			}
+		}
+	}
+	return covered, uncovered, nil
+}
+
+// coverOf returns a function that assigns a unit to one waiting order of the version, if any is left.
+func (k *Keeper) coverOf(ctx context.Context, id reservation.VersionID, waiting int64) (covers func(reservation.Scope) bool, _ error) {
+	chain, err := k.postgres.Chain(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if len(chain) > 0 && chain.Last().Number != id.Version {
+		units := waiting + min(chain.Room(), 0)
+		return func(reservation.Scope) bool {
+			units--
+			return units >= 0
+		}, nil
+	}
+	books, err := k.Books(ctx, id)
+	if err != nil && !Refused(err) {
+		return nil, err
+	}
+	coming, err := k.comingFree(ctx, books)
+	q := queue{version: books.Version}
+	take := func(t taker) bool {
+		for _, bucket := range slices.Insert(slices.Sorted(maps.Keys(coming)), 0, t.scope.Bucket) {
+			if coming[bucket] > 0 && !q.held(t) && (bucket == t.scope.Bucket || q.reaches(id.Scope(bucket), t, k.fillDeficit)) {
+				coming[bucket]--
+				return true
+			}
+		}
+		return false
+	}
+	for _, p := range books.Pairs() { // withdrawals come first
+		for lacks := -p.InTransit(); owes(p) && lacks > 0; lacks-- {
+			if !take(taker{scope: p.Transfer.Scope()}) {
+				break
+			}
+		}
+	}
+	return func(scope reservation.Scope) bool {
+		return take(taker{scope: scope, order: reservation.RestoreRequest{Ref: reservation.Ref{ID: "any"}}})
+	}, err
+}
+
+// undecidedRead bounds the reservations of one bucket that [Keeper.comingFree] reads.
+const undecidedRead = 2000
+
+// comingFree counts the reservations of each bucket that have no order and are not overdue. It counts none while buyers
+// can still take a unit that a waiting order needs, or while a bucket is unreadable.
+func (k *Keeper) comingFree(ctx context.Context, books transfer.Books) (map[int64]int64, error) {
+	var requests []worker.PageRequest
+	for _, b := range books.Version.Buckets {
+		if b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0 {
+			return nil, nil
+		}
+		if !b.Held {
+			requests = append(requests, worker.PageRequest{Scope: books.Version.Key.Scope(b.ID), Index: reservation.ReservationExpiry, Limit: undecidedRead, All: true})
+		}
+	}
+	if unreadable := books.Check() != nil; unreadable {
+		return nil, nil
+	}
+	coming := map[int64]int64{}
+	for _, page := range k.redis.Pages(ctx, requests) {
+		undecided := page.NeedOrders()
+		records, err := k.postgres.Records(ctx, undecided)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range page.Members {
+			inTime := page.NowMS < m.Reservation.ExpiresAtMS+k.escalateAfter.Milliseconds()
+			if inTime && len(records[m.ID].Orders) == 0 && slices.Contains(undecided, m.ID) {
+				coming[page.Scope.Bucket]++
+			}
+		}
+	}
+	return coming, nil
+}

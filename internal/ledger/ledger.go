@@ -1,0 +1,138 @@
+// Package ledger works out how many units a SKU has, across the versions that rolls have joined. It does no I/O.
+//
+// Each version bounds the stock from below with the units that it certainly has, and from above with those that were
+// withdrawn only to match the shop. Between the sums of those bounds, the shop's stock rows decide:
+//
+//	stock = max(Σlow, min(Σhigh, Σ(total − sold without an order)))
+//	room  = stock − Σactive
+//
+// A negative room is an oversale, and the last version may offer no more than the room. A roll that moves exactly the
+// unsold units changes neither.
+//
+// The ledger cannot tell which order lacks its unit, whether a raised total is real stock, or that an archived order
+// cancels out against a payment which the shop's counter missed.
+package ledger
+
+import "slices"
+
+// Version holds the facts about one version of a SKU.
+type Version struct {
+	Number    int64
+	Successor int64 // the version to which a roll has moved its unsold units; 0: none
+	Kept      int64 // the units that stay with it after that roll
+
+	Units    int64 // its allocation, with all stock adjustments
+	Withheld int64 // withdrawn because the shop counts them as sold
+	Followed int64 // withdrawn because the shop has fewer
+
+	Active, Cancelled int64 // orders
+	Unknown           int64 // orders that may be active; they never cause an oversale, and never free a unit
+
+	Row *Row // nil: the stock view shows none
+}
+
+// Row is a row of the shop's stock table.
+type Row struct{ Total, Sold int64 }
+
+// Chain is the versions that rolls have joined, oldest first. Only the last can be on sale.
+type Chain []Version
+
+// ChainOf returns the chain of the numbered version, or nil if that is not among the versions, which are sorted by number.
+func ChainOf(versions []Version, number int64) Chain {
+	at := slices.IndexFunc(versions, func(v Version) bool { return v.Number == number })
+	if at < 0 {
+		return nil
+	}
+	chain := Chain{versions[at]}
+	for _, v := range versions[at+1:] {
+		if v.Number == chain.Last().Successor {
+			chain = append(chain, v)
+		}
+	}
+	slices.Reverse(chain)
+	for _, v := range slices.Backward(versions[:at]) {
+		if v.Successor == chain.Last().Number {
+			chain = append(chain, v)
+		}
+	}
+	slices.Reverse(chain)
+	return chain
+}
+
+// Last returns the newest version. The chain must not be empty.
+func (c Chain) Last() Version { return c[len(c)-1] }
+
+// Find returns the numbered version, or nil.
+func (c Chain) Find(number int64) *Version {
+	if at := slices.IndexFunc(c, func(v Version) bool { return v.Number == number }); at >= 0 {
+		return &c[at]
+	}
+	return nil
+}
+
+func (c Chain) rolled() []Version { return c[:max(len(c)-1, 0)] }
+
+// Stock is how many active orders the chain can serve.
+func (c Chain) Stock() int64 {
+	var sumLow, sumHigh, inShop int64
+	for i, v := range c.Shares() {
+		low, high := v.Units, v.Granted()
+		if i < len(c)-1 {
+			low, high = v.Capacity(), v.had()+v.Followed
+		}
+		sumLow += low
+		sumHigh += high
+		if v.Row == nil {
+			inShop += low
+		} else {
+			inShop += v.Row.Total - v.soldWithoutOrder()
+		}
+	}
+	return max(sumLow, min(sumHigh, inShop))
+}
+
+// Active counts the active orders of all versions.
+func (c Chain) Active() (orders int64) {
+	for _, v := range c {
+		orders += v.Active
+	}
+	return orders
+}
+
+// Room is how many more orders the chain can serve. Below zero it is oversold.
+func (c Chain) Room() int64 { return c.Stock() - c.Active() }
+
+// Granted is what operators have put on sale in the version: its units, with those that were withdrawn to match the shop.
+func (v Version) Granted() int64 { return v.Units + v.Withheld + v.Followed }
+
+// soldWithoutOrder counts units that were sold offline or not restocked, or whose order is archived.
+func (v Version) soldWithoutOrder() int64 {
+	if v.Row == nil {
+		return max(v.Withheld, 0) // release 0.3.0 could store a negative number
+	}
+	return max(v.Row.Sold-v.Active-v.Unknown, 0)
+}
+
+// had is the kept units of a rolled version that its orders account for. An archived order frees none.
+func (v Version) had() int64 { return min(v.Kept, v.Active+v.Unknown+v.Cancelled) }
+
+// Capacity is how many active orders a rolled version can certainly serve.
+func (v Version) Capacity() int64 { return min(v.had(), v.Usable()) }
+
+// Usable is how many of a rolled version's kept units are not sold without an order.
+func (v Version) Usable() int64 { return v.Kept - v.soldWithoutOrder() }
+
+// Shortfall is how many of the numbered version's orders must go without a unit, although Redis may show one: it has
+// moved to a later version, or the shop lacks it.
+func (c Chain) Shortfall(number int64) int64 {
+	switch v := c.Shares().Find(number); {
+	case v == nil:
+		return 0
+	case v.Successor != 0:
+		return max(v.Active+v.Unknown-v.Capacity(), 0)
+	case v.Row != nil:
+		return max(max(v.Row.Sold, v.Active+v.Unknown)-v.Row.Total, 0)
+	default:
+		return 0
+	}
+}

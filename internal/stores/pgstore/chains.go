@@ -1,0 +1,203 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// keptByRoll is the units that a roll left with the version a, or NULL if it was not rolled. Unless they were recorded,
+// they are those that its successor did not get.
+const keptByRoll = `CASE WHEN a.moved_at IS NOT NULL THEN coalesce(a.kept, greatest(0, coalesce(a.allocated, a.total) + a.withheld + a.total_offset
+	+ (SELECT sum(b.added - b.withdrawn)::bigint FROM seckill.scope AS b
+	   WHERE (b.activity_id, b.sku_id, b.activity_version) = (a.activity_id, a.sku_id, a.activity_version))
+	- (SELECT coalesce(n.allocated, n.total) FROM seckill.scope_allocation AS n
+	   WHERE (n.activity_id, n.sku_id, n.activity_version) = (a.activity_id, a.sku_id, a.successor)))) END`
+
+// changeKept moves units to a rolled version, or from it.
+func changeKept(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units int64) error {
+	_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation AS a SET kept = `+keptByRoll+` + $4 WHERE `+ofVersion, versionArgs(v, units)...)
+	return err
+}
+
+// chain holds the ledger's facts about several versions that rolls have joined.
+type chain struct {
+	ledger.Chain
+	last     reservation.VersionID
+	onSale   bool  // the last version is
+	unplaced int64 // orders that name no version. They count as unknown ones of the last
+}
+
+func (c *chain) id(version int64) reservation.VersionID {
+	id := c.last
+	id.Version = version
+	return id
+}
+
+// rolledSQL reads the retained versions of the SKUs that have a rolled one. OFFSET 0 forces one lookup for each. A plain
+// join reads the versions of all past sales.
+//
+//nolint:unqueryvet // the outer query names the columns
+func rolledSQL(activityID, skuID string) string {
+	return `
+	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
+	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed
+	FROM (
+		SELECT a.*, v.on_sale, v.adjusted, bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
+			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
+			       bool_or(ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')) AS on_sale
+			FROM seckill.scope WHERE ` + chosenSKUs(activityID, skuID) + ` AND retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
+		CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
+			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
+	) AS a CROSS JOIN LATERAL (` + takenOut + `) AS t
+	WHERE a.rolled ORDER BY 1, 2, 3`
+}
+
+// readChains reads the chains of the chosen SKUs with their rows, but without their orders. An empty id matches all.
+func readChains(ctx context.Context, db querier, activityID, skuID string) (chains []*chain, _ error) {
+	var ids []reservation.VersionID
+	onSale := map[reservation.VersionID]bool{}
+	versions, err := query(ctx, db, func(row pgx.CollectableRow) (v ledger.Version, err error) {
+		var id reservation.VersionID
+		var sells bool
+		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed)
+		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
+		return v, err
+	}, rolledSQL(activityID, skuID), activityID, skuID)
+	if err != nil || len(versions) == 0 {
+		return nil, err
+	}
+	counters, err := shopCounters(ctx, db, ownRow, ids)
+	first := 0 // of the SKU
+	for i, id := range ids {
+		if id.ActivityID != ids[first].ActivityID || id.SKUID != ids[first].SKUID {
+			first = i
+		}
+		if counter, visible := counters[id]; visible {
+			versions[i].Row = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
+		}
+		if joined := ledger.ChainOf(versions[first:i+1], id.Version); len(joined) > 1 && versions[i].Successor == 0 {
+			chains = append(chains, &chain{Chain: joined, last: id, onSale: onSale[id]})
+		}
+	}
+	return chains, err
+}
+
+// countOrders completes the chain.
+func (c *chain) countOrders(ctx context.Context, db querier) error {
+	numbers := make([]int64, len(c.Chain))
+	for i, v := range c.Chain {
+		numbers[i] = v.Number
+	}
+	counts, err := query(ctx, db, scanOrderCount, countSQL, skuArgs(reconcile.OrderWalk{ActivityID: c.last.ActivityID, SKUID: c.last.SKUID, Versions: numbers})...)
+	for _, n := range counts {
+		switch v := c.Find(n.Version); {
+		case v != nil:
+			v.Active, v.Cancelled, v.Unknown = v.Active+n.Active, v.Cancelled+n.Cancelled, v.Unknown+n.Unknown
+		case n.Version < 0:
+			c.unplaced += n.Active + n.Unknown
+		}
+	}
+	c.Find(c.last.Version).Unknown += c.unplaced
+	return err
+}
+
+// chainOf returns the counted chain of a version, or nil unless it has one for which wanted holds.
+func chainOf(ctx context.Context, db querier, v reservation.VersionID, wanted func(ledger.Chain) bool) (ledger.Chain, error) {
+	chains, err := readChains(ctx, db, v.ActivityID, v.SKUID)
+	at := slices.IndexFunc(chains, func(c *chain) bool { return c.Find(v.Version) != nil && wanted(c.Chain) })
+	if err != nil || at < 0 {
+		return nil, err
+	}
+	err = chains[at].countOrders(ctx, db)
+	return chains[at].Chain, err
+}
+
+// Chain returns the versions that rolls have joined to v, or nil if there are none. Its facts are not of one snapshot.
+func (s *Store) Chain(ctx context.Context, v reservation.VersionID) (ledger.Chain, error) {
+	found, err := chainOf(ctx, s.pool, v, func(ledger.Chain) bool { return true })
+	return found, failed("count the orders of rolled versions", err)
+}
+
+// Leftover is the units of a rolled version whose orders were cancelled. Nobody can buy them there.
+type Leftover struct {
+	From      reservation.VersionID
+	To        reservation.VersionID // the version at the end of the rolls; it is on sale
+	Units     int64
+	Reference bool // the stock table is shop.stock, so the units can be moved there too
+}
+
+// Leftovers lists the rolled versions that have units left for a version on sale.
+func (s *Store) Leftovers(ctx context.Context) ([]Leftover, error) {
+	found, err := leftovers(ctx, s.pool, "", "")
+	return found, failed("look for units that rolls have left behind", err)
+}
+
+func leftovers(ctx context.Context, db querier, activityID, skuID string) (found []Leftover, _ error) {
+	chains, err := readChains(ctx, db, activityID, skuID)
+	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.onSale || !c.MayHaveLeftovers() })
+	if err != nil || len(chains) == 0 {
+		return nil, err
+	}
+	var reference bool
+	if err := db.QueryRow(ctx, referenceStock).Scan(&reference); err != nil {
+		return nil, err
+	}
+	for _, c := range chains {
+		if err := c.countOrders(ctx, db); err != nil {
+			return nil, err
+		}
+		for _, m := range c.Leftovers() {
+			v := c.Find(m.Version)
+			if v.Row == nil { // otherwise the counter includes them
+				m.Units -= c.unplaced
+			} else if reference { // an adopter may lower the old total before or after the stock adjustment
+				m.Units = min(m.Units, v.Row.Total-max(v.Row.Sold, v.Active))
+			}
+			if m.Units > 0 {
+				found = append(found, Leftover{c.id(m.Version), c.last, m.Units, reference})
+			}
+		}
+	}
+	return found, nil
+}
+
+// checkLeftover refuses more units than the rolled version has left for this one. Only one version can be at the end
+// of its rolls, so the lock of that one keeps two stock adjustments apart.
+func checkLeftover(ctx context.Context, db querier, r transfer.SupplyRequest) error {
+	found, err := leftovers(ctx, db, r.Key.ActivityID, r.Key.SKUID)
+	if err != nil {
+		return err
+	}
+	var units int64
+	if at := slices.IndexFunc(found, func(l Leftover) bool { return l.From.Version == *r.From && l.To == r.Key }); at >= 0 {
+		units = found[at].Units
+	}
+	if units < r.Units {
+		return fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status`",
+			transfer.ErrSupplyRefused, *r.From, units, r.Key.Version, r.Units)
+	}
+	return nil
+}
+
+// carry takes a stock adjustment's units from the rolled version. In shop.stock it also moves them.
+func carry(ctx context.Context, tx pgx.Tx, r transfer.SupplyRequest, reference bool) error {
+	from := r.Key
+	from.Version = *r.From
+	if err := changeKept(ctx, tx, from, -r.Units); err != nil || !reference {
+		return err
+	}
+	var moved bool
+	err := tx.QueryRow(ctx, `SELECT seckill.carry_reference_stock($1, $2, $3, $4, $5)`, versionArgs(from, r.Key.Version, r.Units)...).Scan(&moved)
+	if err == nil && !moved {
+		return fmt.Errorf("%w: a payment has just taken units of version %d", transfer.ErrSupplyRefused, from.Version)
+	}
+	return err
+}
