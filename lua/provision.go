@@ -49,6 +49,7 @@ type ProvisionArgs struct {
 	Buckets          int64
 	PreviousVersions string // such as "7:4,5:1": each version with its bucket count, the newest first
 	NextVersion      int64
+	RolledFrom       string // such as "7:600": the version that a roll has ended for this one, and the units that it kept
 }
 
 // optionalFields lists their names and values.
@@ -62,6 +63,7 @@ func (a ProvisionArgs) optionalFields() (fields []any) {
 	add(a.Buckets > 0, "buckets", decimal(a.Buckets))
 	add(a.PreviousVersions != "", "previous_versions", a.PreviousVersions)
 	add(a.NextVersion > 0, "next_version", decimal(a.NextVersion))
+	add(a.RolledFrom != "", "rolled_from", a.RolledFrom)
 	return fields
 }
 

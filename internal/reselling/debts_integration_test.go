@@ -88,7 +88,7 @@ func TestReconciliationRepaysADebtWithoutResellingOrAView(t *testing.T) {
 	s.equal("the task's cause", s.compare(onSale).Tasks(nil)[0].Cause, "paid_after_roll")
 	s.wantQuiet(s.configuredRepair())
 	s.equal("on sale", s.availableIn(next), []int64{6})
-	s.equal("the task closes", s.compare(onSale).Disproves(reconcile.CheckOffersTooMany, next), true)
+	s.equal("the task closes", s.compare(reconcile.Options{}).Disproves(reconcile.CheckOffersTooMany, next), true)
 }
 
 func TestRepaidUnitsStayOffSale(t *testing.T) {

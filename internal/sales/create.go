@@ -215,7 +215,7 @@ func provisionArgs(r pgstore.RegisteredScope, state lua.State, l lineage) lua.Pr
 	return lua.ProvisionArgs{
 		State: state, StartsAtMS: r.StartsAt.UnixMilli(), EndsAtMS: r.EndsAt.UnixMilli(),
 		RetentionUntilMS: r.RetentionUntil.UnixMilli(), SchemaVersion: schemaVersion, Initial: r.Initial,
-		Buckets: r.Buckets, PreviousVersions: l.previousVersions(), NextVersion: l.next,
+		Buckets: r.Buckets, PreviousVersions: l.previousVersions(), NextVersion: l.next, RolledFrom: l.rolledFrom,
 	}
 }
 

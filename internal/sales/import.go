@@ -111,7 +111,10 @@ func (m *Manager) register(ctx context.Context, id reservation.VersionID, keys [
 	if err := m.restoreReferenceStock(ctx, version); err != nil {
 		return err
 	}
-	return m.Postgres.Registry.ImportVersion(ctx, version, found, actor)
+	if err := m.Postgres.Registry.ImportVersion(ctx, version, found, actor); err != nil {
+		return err
+	}
+	return m.restoreRolls(ctx, id, keys[0], actor)
 }
 
 // times are those that the buckets of a version share.

@@ -17,6 +17,8 @@ const maxPreviousVersions = 100
 type lineage struct {
 	previous []reservation.Version // the newest first
 	next     int64                 // 0: none
+
+	rolledFrom string // see [Manager.restoreRoll]
 }
 
 // previousVersions is the value of meta's previous_versions.
@@ -28,7 +30,7 @@ func (l lineage) previousVersions() string {
 	return strings.Join(items, ",")
 }
 
-// lineages reads the lineage of each bucket's version, in one round trip.
+// lineages reads the lineage of each bucket's version, in two round trips.
 func (m *Manager) lineages(ctx context.Context, buckets []pgstore.RegisteredScope) (map[reservation.VersionID]lineage, error) {
 	ids := versionIDs(pgstore.ScopesOf(buckets))
 	skuOf := func(v reservation.VersionID) reservation.Selection {
@@ -52,9 +54,17 @@ func (m *Manager) lineages(ctx context.Context, buckets []pgstore.RegisteredScop
 		sku := skuOf(r.Scope.VersionID())
 		retained[sku] = append(retained[sku], r.Version())
 	}
+	rolled, err := m.Postgres.Registry.RolledInto(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
 	all := make(map[reservation.VersionID]lineage, len(ids))
 	for _, id := range ids {
-		all[id] = lineageOf(id.Version, retained[skuOf(id)])
+		l := lineageOf(id.Version, retained[skuOf(id)])
+		if from, byRoll := rolled[id]; byRoll {
+			l.rolledFrom = fmt.Sprintf(rolledFromFormat, from.Version, from.Units)
+		}
+		all[id] = l
 	}
 	return all, nil
 }

@@ -166,7 +166,7 @@ var free = []string{
 	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
 
 	// What Redis should offer.
-	"Chain", "WatchedCounters", "Differences", "Leftovers", "Owed", "ShopCounters",
+	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Leftovers", "Owed", "ShopCounters",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",

@@ -299,7 +299,7 @@ type SKUStock struct {
 	Kept        []KeptUnits
 }
 
-// KeptUnits is the total of a rolled version in shop.stock: what was sold at the roll, less what was carried since.
+// KeptUnits is what a rolled version has kept: its units at the roll, with those that were carried since.
 type KeptUnits struct{ Version, Units int64 }
 
 // Adjustment is one stock adjustment by an operator, or the sum of alike ones that keep Redis in line with the shop.
@@ -321,8 +321,9 @@ func (s SaleReports) StockOfSKU(ctx context.Context, activityID, skuID string) (
 			return err
 		}
 		if slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Moved }) {
-			if stock.Kept, err = query(ctx, tx, pgx.RowToStructByPos[KeptUnits], `SELECT activity_version, kept FROM seckill.scope_allocation
-				WHERE activity_id = $1 AND sku_id = $2 AND kept IS NOT NULL AND (`+referenceStock+`)`, activityID, skuID); err != nil {
+			if stock.Kept, err = query(ctx, tx, pgx.RowToStructByPos[KeptUnits], `SELECT activity_version, kept FROM seckill.scope_allocation AS a
+				WHERE activity_id = $1 AND sku_id = $2 AND kept IS NOT NULL AND ((`+referenceStock+`) OR EXISTS (
+					SELECT FROM seckill.scope WHERE activity_id = $1 AND sku_id = $2 AND activity_version = a.successor AND imported))`, activityID, skuID); err != nil {
 				return err
 			}
 		}

@@ -655,8 +655,8 @@
 
 - name: put back what was never withheld
   file: internal/stockcount/offer_change.go
-  find: "min(gap, max(o.Corrections.Withheld, 0))"
-  replace: "gap"
+  find: "min(free, max(o.Corrections.Withheld, 0))"
+  replace: "free"
   package: internal/reselling
   test: TestOnlyWhatWasWithheldIsPutBack
 
@@ -710,9 +710,9 @@
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: roll damaged stock on
-  file: internal/sales/roll.go
-  find: "proved.limits[step.SKUID].most)"
-  replace: "available)"
+  file: internal/ledger/moves.go
+  find: "min(units, e.Unheld, e.Granted()-e.Active-e.Unknown)"
+  replace: "units"
   package: internal/sales
   test: TestRollHandsOnNoUnitThatNeverExisted
 
@@ -723,8 +723,50 @@
   package: cmd/reconciler
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 
+- name: let a rolled version's debt stay on sale
+  file: internal/ledger/moves.go
+  find: "min(offered-c.Room(), offered+added)"
+  replace: "min(offered, added)"
+  package: internal/ledger
+  test: TestTheRoomIsWhatTheShopHasLeft
+
+- name: put added stock on sale during an oversale
+  file: internal/ledger/moves.go
+  find: "offered+added)"
+  replace: "offered)"
+  package: internal/ledger
+  test: TestAddedStockPaysADebtFirst
+
+- name: count a shared stock row for one version
+  file: internal/ledger/shared_row.go
+  find: "if !c.SharesRow() {"
+  replace: "if len(c) >= 0 {"
+  package: internal/ledger
+  test: TestTheRoomIsWhatTheShopHasLeft
+
+- name: let archived orders free their units
+  file: internal/ledger/ledger.go
+  find: "min(v.Kept, v.Active+v.Unknown+v.Cancelled)"
+  replace: "v.Kept"
+  package: internal/ledger
+  test: TestRoomAndMoves
+
+- name: roll repaid units on
+  file: internal/ledger/moves.go
+  find: "min(repaid, max(r.Total-registered, 0))"
+  replace: "0"
+  package: internal/ledger
+  test: TestWhatARollMoves
+
+- name: grant repaid units again
+  file: internal/stockcount/offer_change.go
+  find: " - o.Repaid - "
+  replace: " - "
+  package: internal/stockcount
+  test: TestOfferChange
+
 - name: carry more than a rolled version has left
-  file: internal/stores/pgstore/roll.go
+  file: internal/stores/pgstore/chains.go
   find: "if units < r.Units {"
   replace: "if units < 0 {"
   package: internal/reselling
