@@ -88,13 +88,13 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 	}](c.world, `SELECT (supply_id, state, kind, bucket_id, amount, booked) FROM seckill.stock_supply WHERE activity_version = $1`, version) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
 		moved, _ := c.redis.HGet(c.ctx, scope.TransferKey(row.ID), "amount").Int64()
-		if row.State == "OUT" && c.excuse(c.asks(scope, "invariant_broken")) { // no script changes a damaged stock
+		if row.State == "OUT" && c.excuse(scope, c.asks(scope, "invariant_broken")) { // no script changes a damaged stock
 			undone -= max(row.Booked-moved, 0)
 			continue
 		}
 		// A withdrawal does not begin while the bucket's own orders lack units.
 		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
-		waitsByDesign := row.Kind == "withheld" || row.Kind == "followed"
+		waitsByDesign := row.Kind != "supply"
 		awaitsRelease := waitsByDesign && row.Amount < 0 && moved < row.Booked && sums.available == 0 && row.Booked-moved <= sums.undecided
 		closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
 		empty := c.redis.HGet(c.ctx, scope.StockKey(), "available").Val() == "0"
@@ -108,9 +108,9 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 			}
 			undone += short
 			told := waitsByDesign || c.reportsStuckTransfer(scope)
-			noUnitIsFree := c.excuse(row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
+			noUnitIsFree := c.excuse(scope, row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
 			// A closed bucket sells nothing. A roll has left its withdrawn units behind, or an operator has been told of its damage.
-			known := noUnitIsFree || closed && (short > 0 || c.excuse(c.damaged[slotOf(scope)] && c.asks(scope, recounted...)))
+			known := noUnitIsFree || closed && (short > 0 || c.excuse(scope, c.damaged[slotOf(scope)] && c.asks(scope, recounted...)))
 			c.expectf(known, "L2: Redis and the shop disagree on a supply: %+v, %d moved", row, moved)
 		}
 	}

@@ -3,6 +3,7 @@
 package histories
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -122,7 +123,7 @@ func (c *campaign) mishandle(r *purchase, fault shop.Fault) {
 // declineFew leaves two buyers without an order or a claim. Their units must come back without an operator.
 func (c *campaign) declineFew(s step) {
 	c.pass(time.Until(c.limitUsedUntil))
-	buyers := c.crowd(s.with("expiry", "90s"), 2)
+	buyers := c.crowd(s.with("expiry", cmp.Or(s.option("expiry"), "90s")), 2)
 	for _, r := range buyers[:min(len(buyers), 2)] {
 		c.mishandle(r, shop.Fault(s.option("fault")))
 		c.declined[r] = true

@@ -30,7 +30,7 @@ const (
 func (d *dice) drawRoll(activity, decline string) string {
 	const resell = "cancel\nwait 25s\nrush\nwait 5s"
 	before := pick(d, "", "cancel", decline, decline+"\nwait 31s", decline+"\nwait 61s", resell, resell+"\npay")
-	return before + "\nroll" + activity + pick(d, "", " queued=8") + pick(d, "", " paid=1", " pulled=1")
+	return before + "\nroll" + activity + pick(d, "", " queued=8") + pick(d, "", " paid=1", " paid=moved", " pulled=1")
 }
 
 func (c *campaign) rollActivity(s step) {
@@ -64,9 +64,15 @@ func (c *campaign) rollActivity(s step) {
 	}
 	for _, a := range c.chosen(s) {
 		a.pauses = pauses{}
-		if s.option("paid") != "" {
+		switch s.option("paid") {
+		case "moved":
+			c.payLateWithMovedUnit(a)
+		case "1":
 			c.payLateInOldVersion(a)
 		}
+	}
+	if s.option("paid") == "moved" {
+		c.pass(15 * time.Second) // until the daemon has noticed, the shop would reject the buyer of that unit
 	}
 }
 
@@ -92,6 +98,20 @@ func (c *campaign) payLateInOldVersion(a *article) {
 			SELECT min(order_id) FILTER (WHERE status = 'CREATED') AS other, min(order_id) FILTER (WHERE status = 'CANCELLED') AS late
 			FROM shop.orders WHERE sku_id = $1 AND activity_version = $2) AS pair
 		WHERE other IS NOT NULL AND late IS NOT NULL`, a.sku, c.current(a).Version-1)
+}
+
+// payLateWithMovedUnit pays a cancelled order of the rolled version with a unit that the new one still offers.
+func (c *campaign) payLateWithMovedUnit(a *article) {
+	old := c.current(a)
+	if available, _ := c.available(old); available == 0 {
+		return
+	}
+	old.Version--
+	undo := c.moveBack(old)
+	paid := column[bool](c.world, `SELECT shop.pay_order(min(order_id)) FROM shop.orders WHERE sku_id = $1 AND activity_version = $2 AND status = 'CANCELLED'`, a.sku, old.Version)
+	if !paid[0] {
+		undo()
+	}
 }
 
 // timeRoll runs one step of a roll. Before it pauses the sale, it may wait for declined buyers and confirm findings once.

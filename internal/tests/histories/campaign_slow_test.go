@@ -59,7 +59,7 @@ var campaignEvents = map[string]func(*campaign, step){
 	// These need the option activity.
 	"pause":   (*campaign).pause,
 	"resume":  (*campaign).resume,
-	"roll":    (*campaign).rollActivity, // [queued=8] [killed=3] [abandoned=1] [paid=1] [pulled=1]
+	"roll":    (*campaign).rollActivity, // [queued=8] [killed=3] [abandoned=1] [paid=1|moved] [pulled=1]
 	"end":     (*campaign).endActivity,
 	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
 	"skip":    (*campaign).skipMany,
@@ -101,6 +101,7 @@ func (d *dice) campaignSteps(sku int) history {
 	}
 	return parse(pick(d,
 		"cancel\nwait 25s\nrush", "cancel\nwait 25s\nrush\nwait 5s\npay", "pay",
+		"cancel\nwait 25s\nrush\nwait 5s\n"+decline+" expiry=4m\npay\nwait 250s",
 		fmt.Sprint("supply", one, " units=3 killed=", d.IntN(2)),
 		fmt.Sprint(roll, " killed=", d.IntN(7)), roll+pick(d, "", " abandoned=1"),
 		"end"+whole+pick(d, "", "\npay"),
@@ -274,9 +275,21 @@ func (c *campaign) changeOne(a *article, function, status string) (found bool) {
 
 func (c *campaign) cancelOne(a *article) bool { return c.changeOne(a, "cancel_order", "CREATED") }
 
-// payLate pays the oldest cancelled order. Another is cancelled first, so that the shop has stock for it.
+// payLate pays the oldest cancelled order. The shop has stock for it if a declined buyer holds a unit that no other order
+// waits for. Otherwise another order is cancelled first.
 func (c *campaign) payLate(a *article, _ step) {
-	if c.cancelOne(a) {
+	version, verdicts := c.current(a), c.verdicts()
+	var spare int
+	for _, r := range c.purchases {
+		switch status := c.redis.status(r); {
+		case r.scope.VersionID() != version:
+		case c.declined[r] && status != "RELEASED" && status != "":
+			spare++
+		case verdicts[r.id].active() && status == "":
+			spare--
+		}
+	}
+	if available, _ := c.available(version); spare > 0 && available == 0 || c.cancelOne(a) {
 		c.changeOne(a, "pay_order", "CANCELLED")
 	}
 }
@@ -348,7 +361,8 @@ func (c *campaign) judgeAtRest() {
 		c.expectf(v.ordered() || c.declined[r], "queue: a queued buyer loses the purchase: %s in %s", r.name, r.scope)
 		if v.active() {
 			sold[r.scope.SKUID]++
-			c.expectf(status == "ORDER_CREATED" || c.forgotten[r], "stock: an order has no unit: %s in %s", r.name, r.scope)
+			rolled := r.scope.Version < c.current(&article{activity: r.scope.ActivityID}).Version // the sum below counts its unit
+			c.expectf(status == "ORDER_CREATED" || c.forgotten[r] || rolled && status == "", "stock: an order has no unit: %s in %s", r.name, r.scope)
 		}
 	}
 	for _, a := range c.articles {

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,8 +27,8 @@ type census struct {
 	*world
 	verdicts map[string]verdict
 	tasks    []task
-	// excused says that one of the exceptions applies, so a reconciliation rightly finds something.
-	excused bool
+	// excused holds the buckets to which an exception applies, so that a reconciliation rightly finds something there.
+	excused map[reservation.Scope]bool
 	broken  []string
 }
 
@@ -71,19 +72,42 @@ func (w *world) count(reconciliation string) []string {
 				c.expectf(version == newest || state == "CLOSED", "L2: two versions sell the same units: %s is %s", slotOf(b.Scope), state)
 			}
 		}
-		if c.countVersion(version, sums); version == newest && !c.excused && !w.rolling() && !w.pausedByRoll() {
+		if c.countVersion(version, sums); version == newest && !c.excusesVersion(version) && !w.rolling() && !w.pausedByRoll() {
 			c.countOffer(version, sums)
 		}
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
 	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded+w.withdrawnUnitsLostTwice(),
 		"L2: the shop has other units than people have granted: it has %d, and the ledger %+v", units, w.ledger)
-	if !c.excused {
+	if len(c.excused) == 0 {
 		alarmed := strings.Contains(reconciliation, "drift=") || strings.Contains(reconciliation, "incomplete=")
 		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", reconciliation)
 		c.expectf(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
+	} else {
+		c.countFindings()
 	}
 	return c.broken
+}
+
+// countFindings checks that the last reconciliation has found drift only where an exception applies. Checks that add up
+// a version, or the versions that rolls have joined, may name any of their buckets.
+func (c *census) countFindings() {
+	for _, f := range column[struct {
+		Check           string
+		Version, Bucket int64
+	}](c.world, `SELECT DISTINCT (check_id, activity_version, bucket_id) FROM seckill.finding
+		WHERE severity IN ('critical', 'error') AND repair_state <> 'done' AND bucket_id IS NOT NULL AND run_id = (
+			SELECT coalesce(findings_of, run_id) FROM seckill.reconcile_run ORDER BY finished_at DESC NULLS LAST LIMIT 1)`) {
+		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: f.Version, Bucket: f.Bucket}
+		known := c.excused[scope]
+		switch f.Check {
+		case "oversold":
+			known = true
+		case "allocation_mismatch", "transfer_conflict", "stuck_transfer", "sold_mismatch", "offers_too_many":
+			known = c.excusesVersion(f.Version)
+		}
+		c.expectf(known, "L2: the comparison does not end as consistent: %s in %s", f.Check, slotOf(scope))
+	}
 }
 
 func breaksRule(breaks []string, rule string) bool {
@@ -96,10 +120,19 @@ func (c *census) expectf(kept bool, format string, args ...any) {
 	}
 }
 
-// excuse notes that an exception applies, if it does.
-func (c *census) excuse(applies bool) bool {
-	c.excused = c.excused || applies
+// excuse notes that an exception applies to a bucket, if it does.
+func (c *census) excuse(scope reservation.Scope, applies bool) bool {
+	if applies && c.excused == nil {
+		c.excused = map[reservation.Scope]bool{}
+	}
+	if applies {
+		c.excused[scope] = true
+	}
 	return applies
+}
+
+func (c *census) excusesVersion(version int64) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(c.excused)), func(s reservation.Scope) bool { return s.Version == version })
 }
 
 // asks reports whether a task of one of these kinds or causes puts the scope in front of an operator.
@@ -121,7 +154,7 @@ func (c *census) countMoves(r *purchase) {
 	if v := c.verdicts[r.id]; len(moves) > 0 && moves[len(moves)-1] < 0 {
 		// Cancelling the late order is one of the task's remedies, and ends it.
 		cancelled := v.ordered() && !v.active()
-		known := c.excuse(r.fenceLostAt > 0 && (!v.excluded() || v.ordered()) && (cancelled || c.asks(r.scope, "order_after_release", "not_refenced")))
+		known := c.excuse(r.scope, r.fenceLostAt > 0 && (!v.excluded() || v.ordered()) && (cancelled || c.asks(r.scope, "order_after_release", "not_refenced")))
 		c.expectf(v.excluded() && !v.ordered() || known, "S1: a released unit has or can get an order: %s, %+v", r.name, v)
 	}
 }
@@ -152,10 +185,10 @@ func (c *census) countBucket(b bucket, sums *books) {
 	// Damage stays with an operator where the recount is refused: in a closed bucket, and beside a lost order.
 	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
 	refused := b.State == "CLOSED" || unnamed || s.Available == 0 && len(c.restoredAfterRelease(b)) > 0 || c.restored && c.asks(b.Scope, "order_created_without_order")
-	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
+	beyondRepair := c.excuse(b.Scope, refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
 		// Returns wait for the roll, and that for an operator. But a deficit is what a return would end.
-		if !c.excuse(c.pausedByRoll() && slices.ContainsFunc(c.tasks, func(t task) bool { return t.Kind != "deficit" })) {
+		if !c.excuse(b.Scope, c.pausedByRoll() && slices.ContainsFunc(c.tasks, func(t task) bool { return t.Kind != "deficit" })) {
 			c.countReturns(b)
 		}
 		sums.addAvailable(b, s.Available)
@@ -231,16 +264,16 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()
 	marked := c.redis.Get(c.ctx, r.scope.UserKey(r.user)).Val() == r.id
 	requestLost := status != "" && status != "RELEASED" && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
-	c.excuse(requestLost && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "request_result_mismatch"))
+	c.excuse(r.scope, requestLost && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "request_result_mismatch"))
 	halfReleased := frozen && v.excluded() && (c.indexed(r) || status != "" && !reservation.Status(status).Terminal())
-	if c.excuse(c.indexed(r) && c.waitsForAnOperator(r, status) || halfReleased) {
+	if c.excuse(r.scope, c.indexed(r) && c.waitsForAnOperator(r, status) || halfReleased) {
 		sums.idle++
 		sums.undecided++
 		return true
 	}
 	c.expectf(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)
 	if status == "" && v.active() && c.holdsUnprovedUnit(r) {
-		c.excused = true
+		c.excuse(r.scope, true)
 		return true
 	}
 	switch status {
@@ -248,7 +281,7 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 		if c.namedByNothing(r) && len(c.redis.moves(r)) == 0 {
 			return false // its unit serves an order whose reservation a failover lost, so no count shows either loss
 		}
-		known := c.excuse(r.orderLost && !v.ordered() && (frozen || c.asks(r.scope, "order_created_without_order")))
+		known := c.excuse(r.scope, r.orderLost && !v.ordered() && (frozen || c.asks(r.scope, "order_created_without_order")))
 		c.expectf(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
 		if !v.active() {
 			sums.idle++
@@ -302,7 +335,7 @@ func (c *census) countVersion(version int64, sums books) {
 	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
 	soldAgain := sums.available == 0 && int64(len(sums.deficits))+undone <= sums.idle
 	for _, r := range sums.deficits {
-		c.excused = true
+		c.excuse(r.scope, true)
 		c.expectf(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),
 			"L2: an order holds no unit: %s in %s; its version has %d available and %d idle", r.name, slotOf(r.scope), sums.available, sums.idle)
 	}

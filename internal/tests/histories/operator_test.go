@@ -100,7 +100,7 @@ func (w *world) roll(s step) string {
 		}
 		rolled, err := manager(d).Roll(ctx, sales.Roll{
 			Reopen:     strings.Fields(s.option("reopen")),
-			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && w.has("view", "none"),
+			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && (w.has("view", "none") || w.hasOneRow()),
 			Reconcile: w.settings.Reconcile,
 		}, operatorName, reason)
 		return fmt.Sprintf("%+v", rolled), err

@@ -39,12 +39,17 @@ func (d *dice) payLate() history {
 
 // payLate makes a cancelled order active again, if the shop has stock for it.
 func payLate(w *world, _ step, r *purchase) string {
+	undo := func() {}
+	if w.hasOneRow() || w.has("cap", "ignored") && !w.has("maker", "tool") {
+		undo = w.moveBack(r.scope.VersionID())
+	}
 	tag, err := w.db.Exec(w.ctx, `
 		WITH paid AS (UPDATE shop.orders SET status = 'PAID' WHERE reservation_id = $1 AND status = 'CANCELLED' RETURNING activity_version)
 		UPDATE shop.stock AS s SET sold = greatest(sold, -- a cancellation may have kept its stock
 			1 + (SELECT count(*) FROM shop.orders WHERE activity_version = s.activity_version AND status <> 'CANCELLED'))
 		WHERE activity_version IN (TABLE paid)`, r.id)
 	if tag.RowsAffected() == 0 { // no stock is left, or the user has ordered again
+		undo()
 		return skipped(fmt.Sprint("the shop refunds it: ", err))
 	}
 	w.uncancel(r)

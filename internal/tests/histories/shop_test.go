@@ -38,6 +38,8 @@ var simulationVariants = []variant{
 	{"expiry", []string{"", "", "2m"}},                     // of a reservation
 	{"polls", []string{"", "5s", "5s", "5s", "5s", "5s"}},  // the pause of the four workers, whose idle passes are most of what a simulation costs
 	{"person", []string{"", "", "slow"}},
+	{"rows", []string{"", "one"}},    // an own stock table has one row for the SKU, unless the shop's tool makes the sales
+	{"cap", []string{"", "ignored"}}, // a rolled version's late payment takes its unit from the newest row
 }
 
 func (d *dice) vary(sale step, variants []variant) step {
@@ -85,11 +87,47 @@ func (w *world) createSale(s step) string {
 		if w.has("table", "own") {
 			w.exec(`DELETE FROM seckill.reference_version`)
 		}
+		if w.hasOneRow() {
+			w.poolStockRows()
+		}
 		if w.has("view", "none") {
 			w.exec(`ALTER VIEW seckill.stock_evidence RENAME TO hidden_stock`)
 		}
 		return "done", nil
 	})
+}
+
+func (w *world) hasOneRow() bool {
+	return w.has("rows", "one") && w.has("table", "own") && !w.has("maker", "tool")
+}
+
+// poolStockRows makes shop.stock act as one row for the SKU, which the view shows under the newest version. The consumer
+// deducts by version, so all free units are kept in the newest row.
+func (w *world) poolStockRows() {
+	w.exec(`
+		CREATE OR REPLACE VIEW seckill.stock_evidence AS
+			SELECT activity_id, sku_id, max(activity_version) AS activity_version, sum(total)::bigint AS total, sum(sold)::bigint AS sold
+			FROM shop.stock GROUP BY 1, 2;
+		CREATE FUNCTION shop.pool() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+		DECLARE newest bigint := (SELECT max(activity_version) FROM shop.stock);
+		BEGIN
+			UPDATE shop.stock SET total = CASE activity_version WHEN newest THEN total + NEW.total - NEW.sold ELSE sold END
+			WHERE activity_version IN (NEW.activity_version, newest) AND NEW.activity_version < newest;
+			RETURN NULL;
+		END $$;
+		CREATE TRIGGER pool AFTER UPDATE OF sold ON shop.stock FOR EACH ROW EXECUTE FUNCTION shop.pool()`)
+}
+
+// moveBack takes a free unit from the SKU's newest row for an older one that has none. It returns how to undo that.
+func (w *world) moveBack(v reservation.VersionID) (undo func()) {
+	const move = `UPDATE shop.stock SET total = total + CASE activity_version WHEN $2 THEN $3::int ELSE -$3::int END
+		WHERE sku_id = $1 AND activity_version IN ($2, (SELECT max(activity_version) FROM shop.stock WHERE sku_id = $1))`
+	free := column[int64](w, `SELECT total - sold FROM shop.stock WHERE sku_id = $1 AND activity_version >= $2 ORDER BY activity_version`, v.SKUID, v.Version)
+	if len(free) < 2 || free[0] > 0 || free[len(free)-1] == 0 {
+		return func() {}
+	}
+	w.exec(move, v.SKUID, v.Version, 1)
+	return func() { w.exec(move, v.SKUID, v.Version, -1) }
 }
 
 func saleOf(version, units, buckets int64) sales.Spec {

@@ -23,6 +23,7 @@ type stockBooks struct {
 	// beyond is how many of the ledger's units the version on sale did not open with. They were sold, or a roll left them behind.
 	beyond     int64
 	soldBefore int64           // the counters of the older versions when it opened
+	paidLate   int64           // the most by which those counters have risen since
 	unasked    int64           // units that late payments, failovers and damage have put on top of the grant
 	closed     map[string]bool // buckets that an operator has closed
 	evicted    map[*purchase]bool
@@ -36,7 +37,7 @@ func (d *simulation) followGateways() {
 		return
 	}
 	d.version, d.onSale, d.beyond, d.soldBefore = current, nil, d.ledger.granted, 0
-	d.closed = map[string]bool{}
+	d.closed, d.paidLate = map[string]bool{}, 0
 	for bucket := int64(0); ; bucket++ {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: current, Bucket: bucket}
 		units, err := d.redis.HGet(d.ctx, scope.StockKey(), "initial").Int64()
@@ -72,6 +73,7 @@ type tally struct {
 	pending   int64 // reserved there for buyers whom the consumer has yet to see
 	undecided int64 // reserved there without an order, and not overdue
 	onItsWay  int64 // freed so lately that the daemon need not have put it on sale yet
+	unordered int64 // reserved in any bucket of the version without an order
 	expired   int64 // the consumer has made no order, and only a release can free the unit
 	silent    int64 // consumed, and without an answer for a minute
 
@@ -92,6 +94,11 @@ func (t tally) unsold() int64 { return t.due - t.offered - t.undecided - t.onIts
 
 // excess are units that Redis offers or has promised, and that the shop lacks or nobody has granted.
 func (t tally) excess() int64 { return t.offered + t.pending - t.room }
+
+// covered reports whether reservations without an order hold a unit for each order that lacks one, and no buyer can take any.
+func (t tally) covered() bool {
+	return len(t.lacking) > 0 && int64(len(t.lacking)) <= t.unordered && t.offered == 0
+}
 
 // backOnSale is the time in which the daemon puts the unit of a cancelled order, or of a refused buyer, on sale again.
 const backOnSale = 25 * time.Second
@@ -176,6 +183,9 @@ func (d *simulation) count() tally {
 			if here && !open[r.scope] {
 				keptBack++
 			}
+			if here {
+				t.unordered++
+			}
 		}
 	}
 	d.freed = d.freed.with(freed)
@@ -241,6 +251,7 @@ func (d *simulation) countStock(t *tally, gone int64) {
 		}
 	}
 	restocked += d.soldBefore
+	d.paidLate = max(d.paidLate, -restocked)
 	t.room = max(d.ledger.granted-t.taken+t.masking, 0)
 	if !d.has("view", "none") { // without it the daemon cannot know what the shop has
 		t.room = min(t.room, t.current.free())
@@ -249,7 +260,7 @@ func (d *simulation) countStock(t *tally, gone int64) {
 	if carries := d.settings.Returns.Enabled && !d.has("table", "own") && !d.has("view", "none"); carries {
 		t.due = min(owed+restocked, t.current.free()+min(freeBefore, max(restocked, 0)))
 	} else {
-		t.due = min(owed, t.current.free())
+		t.due = min(owed-d.paidLate, t.current.free())
 	}
 	t.due = min(t.due, d.ledger.granted-t.taken)
 }

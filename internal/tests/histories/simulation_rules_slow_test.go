@@ -181,6 +181,13 @@ func (d *simulation) judgeImpacts(t tally, h summary) {
 	for _, impact := range slices.Sorted(maps.Keys(d.impacts)) {
 		kind, _, _ := strings.Cut(impact, " ")
 		lasted := time.Since(d.impacts[impact])
+		if kind == "order" && t.covered() { // nobody need be notified, and in a healthy shop nobody may
+			d.impacts[impact] = time.Now().Add(-min(lasted, worthANotification))
+			if d.has("fill", "off") || recent(d.causeAt[decision]) || t.current.difference() != 0 {
+				d.impactAt = time.Now()
+			}
+			continue
+		}
 		if lasted >= worthANotification {
 			d.impactAt = time.Now()
 		}

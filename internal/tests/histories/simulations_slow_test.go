@@ -86,7 +86,13 @@ func randomSimulation(seed uint64) history {
 	wait := func(seconds int) { h, lasted = append(h, stepf("wait %ds", seconds)), lasted+seconds }
 	for wait(10 + d.IntN(60)); steps > 0; steps-- {
 		h = append(h, d.drawEvent(pick(d, enabled...)))
+		rolls := h[len(h)-1].verb() == "roll"
 		wait(pick(d, 1, 5, 20, 40) + d.IntN(20))
+		if rolls && d.oneIn(2) {
+			wait(60)
+			h = append(h, d.drawEvent("pay"))
+			wait(30)
+		}
 	}
 	if d.oneIn(10) {
 		wait(int(20*time.Minute/time.Second) - lasted)
