@@ -154,8 +154,7 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 type ShopStock struct {
 	Reference   bool  // the table is shop.stock, which we keep up to date
 	Visible     bool  // seckill.stock_evidence shows the version
-	Shared      bool  // one row serves the versions that rolls have joined, and the numbers are this version's share
-	Total, Sold int64 // if Visible
+	Total, Sold int64 // if Visible; of a row that rolled versions share, this version's part
 	Registered  int64 // what Total should be: the registry's total, with all stock adjustments and withheld units
 }
 
@@ -182,7 +181,7 @@ func readShopStock(ctx context.Context, db querier, v reservation.VersionID) (s 
 		return s, err
 	}
 	joined, err := chainOf(ctx, db, v, ledger.Chain.MayShareRow)
-	if s.Shared = joined.SharesRow(); s.Shared {
+	if joined.SharesRow() {
 		share := joined.Shares().Find(v.Version).Row
 		s.Visible, s.Total, s.Sold = true, share.Total, share.Sold
 	}

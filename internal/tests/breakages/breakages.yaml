@@ -765,6 +765,38 @@
   package: internal/stockcount
   test: TestOfferChange
 
+- name: repay a debt without crediting the rolled version
+  file: internal/stores/pgstore/corrections.go
+  find: "-transfer.Supplied(b.Repayments[version])"
+  replace: "0"
+  package: internal/reselling
+  test: TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments
+  tier: integration
+
+- name: let an ordered reservation cover a waiting order
+  file: internal/allocator/waits.go
+  find: "len(records[m.ID].Orders) == 0"
+  replace: "len(records) >= 0"
+  package: internal/reselling
+  test: TestUndecidedReservationsCoverAWaitingOrder
+  tier: integration
+
+- name: let an overdue reservation cover a waiting order
+  file: internal/allocator/waits.go
+  find: "if inTime && "
+  replace: "if _ = inTime; "
+  package: internal/reselling
+  test: TestUndecidedReservationsCoverAWaitingOrder
+  tier: integration
+
+- name: import a rolled version as new stock
+  file: internal/sales/import.go
+  find: "return m.restoreRolls(ctx, id, keys[0], actor)"
+  replace: "return nil"
+  package: internal/sales
+  test: TestAnImportRestoresTheRollsThatPostgresLost
+  tier: integration
+
 - name: carry more than a rolled version has left
   file: internal/stores/pgstore/chains.go
   find: "if units < r.Units {"
