@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -50,13 +51,17 @@ func (d *Daemon) InterceptTopic(topic sanitycheck.Topic) {
 
 // RunIntercepted runs the jobs on their schedules, and the calls, until ctx ends. Package histories uses it to live through
 // a day on a clock of its own. It leaves out what waits on a connection: the lease, and the probe of the real RocketMQ.
-func (d *Daemon) RunIntercepted(ctx context.Context) error {
+//
+// Each run of a job, and each background loop, starts late by the delay for its name. Since a simulated clock advances only
+// when everything is idle, distinct delays serialize work that is due at the same instant.
+func (d *Daemon) RunIntercepted(ctx context.Context, delay func(name string) time.Duration) error {
 	journal := newJournal(d.Postgres, d.log)
 	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}})
 	for _, job := range d.jobs() {
 		if job.Name == JobProbe {
 			job.Run = func(ctx context.Context) (schedule.Result, error) { return nil, d.sanityChecks.Review(ctx) }
 		}
+		job.Run, job.RunByHand = delayed(job.Run, delay(job.Name)), delayed(job.RunByHand, delay(job.Name))
 		if err := scheduler.Add(job); err != nil {
 			return err
 		}
@@ -65,15 +70,36 @@ func (d *Daemon) RunIntercepted(ctx context.Context) error {
 		return err
 	}
 	d.heldLast.Store(true)
-	stopNotifier := d.startNotifier(ctx)
-	defer stopNotifier()
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { journal.write(ctx) })
-	background.Go(func() { d.Monitor.ReadEvictions(ctx) })
-	background.Go(func() { d.runRequested(ctx, scheduler, &jobGate{store: d.Postgres}) })
+	for name, loop := range map[string]func(){
+		"evictions": func() { d.Monitor.ReadEvictions(ctx) },
+		"requests":  func() { d.runRequested(ctx, scheduler, &jobGate{store: d.Postgres}) },
+		"notifications": func() {
+			defer d.startNotifier(ctx)()
+			<-ctx.Done()
+		},
+	} {
+		background.Go(func() {
+			pause(ctx, delay(name))
+			loop()
+		})
+	}
 	<-ctx.Done()
 	return scheduler.Stop(context.WithoutCancel(ctx))
+}
+
+type jobFunc = func(context.Context) (schedule.Result, error)
+
+func delayed(run jobFunc, by time.Duration) jobFunc {
+	if run == nil {
+		return nil
+	}
+	return func(ctx context.Context) (schedule.Result, error) {
+		pause(ctx, by)
+		return run(ctx)
+	}
 }
 
 // Step runs a job once, without the schedule and the lease.

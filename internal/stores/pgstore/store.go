@@ -154,7 +154,10 @@ func (s *Store) Close() { s.pool.Close() }
 func (s *Store) Pool() *Pool { return s.pool }
 
 // Concurrency is how many SKUs one operation may work on at a time. It leaves half of the pool to others.
-func (s *Store) Concurrency() int { return min(max(s.settings.MaxConns/2, 1), 4) }
+func (s *Store) Concurrency() int { return min(max(s.settings.MaxConns/2, 1), MaxConcurrency) }
+
+// MaxConcurrency caps [Store.Concurrency]. Only a simulation changes it, to replay in the same order.
+var MaxConcurrency = 4
 
 // Ping makes one round trip.
 func (s *Store) Ping(ctx context.Context) error {

@@ -38,7 +38,7 @@
 // tables against a ledger of what operators have put on sale, and judges all that the daemon says by that count.
 //
 // To read the code, begin with the events in day_events_slow_test.go, then day_count_slow_test.go and day_rules_slow_test.go.
-// Jobs that are due at the same instant run side by side, so a replay may differ in their order.
+// Jobs that are due at the same instant run one by one, in an order that the first step's option "order" seeds.
 //
 //	go test ./internal/tests/histories -v -tags slow -run 'TestSlowSimulations/NAME'            plays a file, with its diary
 //	go test ./internal/tests/histories -v -tags slow -run RandomSimulations -seed 7 -days 1 -shrink 3m   plays one seed

@@ -55,16 +55,13 @@ func TestSlowRandomHistories(t *testing.T) {
 // ruleOf is a break without its details.
 func ruleOf(broken string) string { return strings.Join(strings.SplitN(broken, ":", 3)[:2], ":") }
 
-// shortest shrinks a history for as long as it fails in each of the trials.
-func shortest(t *testing.T, h history, trials ...func(*testing.T, history) bool) history {
+// shortest shrinks a history for as long as it fails the trial.
+func shortest(t *testing.T, h history, trial func(*testing.T, history) bool) history {
 	t.Helper()
 	deadline := time.Now().Add(*shrinkFor)
-	return shrink(h, func(h history) bool {
-		fails := time.Now().Before(deadline)
-		for _, trial := range trials {
-			if fails {
-				t.Run("shrink", func(t *testing.T) { fails = trial(t, h) })
-			}
+	return shrink(h, func(h history) (fails bool) {
+		if time.Now().Before(deadline) {
+			t.Run("shrink", func(t *testing.T) { fails = trial(t, h) })
 		}
 		return fails
 	})

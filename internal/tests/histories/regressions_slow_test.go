@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 )
 
 // expectPlayedAsWritten keeps a regression from passing only because its faults no longer happen.
@@ -46,6 +48,7 @@ func TestSlowRegressions(t *testing.T) {
 			t.Log("\n" + w.transcript())
 			w.expectPlayedAsWritten(h)
 			if len(w.breaks) > 0 {
+				seeded.Property(t)
 				t.Error(w.report())
 			}
 		})

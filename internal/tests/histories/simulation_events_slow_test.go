@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
@@ -464,15 +465,18 @@ func hangJobs(d *simulation, s step) string {
 		return skipped("they hang already")
 	}
 	p, thaw := d.processes["A"], make(chan struct{})
+	var hung atomic.Int64
 	p.beforeCall = func(name string) {
 		if slices.Contains([]string{"finish", "compensate", "return", "hand_over"}, name) {
+			turn := time.Duration(hung.Add(1))
 			<-thaw
+			time.Sleep(turn) // they go on one by one
 		}
 	}
 	return d.begin(s, func() {
 		p.beforeCall = nil
 		close(thaw)
-		time.Sleep(time.Nanosecond) // they go on before the shop does
+		time.Sleep(time.Duration(hung.Load() + 1)) // they go on before the shop does
 	})
 }
 

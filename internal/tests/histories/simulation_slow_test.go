@@ -5,7 +5,9 @@ package histories
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -48,7 +50,8 @@ type simulation struct {
 const shopsOffset, operatorsOffset = 137*time.Millisecond + 1, 411*time.Millisecond + 3
 
 // A simulated minute takes a moment, and PostgreSQL would spend a third of a simulation on warming up new connections.
-func init() { pgstore.ConnLifetime = forever }
+// A roll takes one SKU at a time, so that it crashes at the same write in a replay.
+func init() { pgstore.ConnLifetime, pgstore.MaxConcurrency = forever, 1 }
 
 // liveThrough plays a simulation, and returns it with the rules that it broke. It ends early once it breaks the rule until, if one is given.
 func liveThrough(t *testing.T, redisAddr string, h history, until string) (d *simulation) {
@@ -108,18 +111,22 @@ func simulationSettings(phone string) config.Config {
 	return c
 }
 
-// shareClock makes Redis and this one database read the simulation's clock. In between two settings PostgreSQL's creeps on by a
-// thousandth of the real time, so that one statement is still later than another.
+// shareClock makes Redis and this one database read the simulation's clock. PostgreSQL's also ticks by microseconds, so that
+// one transaction is later than another. A read-only transaction may not advance the sequence, and falls between two ticks.
 func (d *simulation) shareClock() {
 	d.exec(`
-		CREATE UNLOGGED SEQUENCE public.clock;
-		GRANT SELECT ON public.clock TO PUBLIC;
-		DO $$ DECLARE name text; column_default record; BEGIN
+		CREATE UNLOGGED SEQUENCE public.clock INCREMENT 2;
+		GRANT SELECT, USAGE ON public.clock TO PUBLIC;
+		DO $$ DECLARE
+			tick CONSTANT text := $t$CASE current_setting('transaction_read_only')
+				WHEN 'on' THEN pg_sequence_last_value('public.clock') + 1 ELSE nextval('public.clock') END$t$;
+			first_tick CONSTANT text := format($t$coalesce(nullif(current_setting('clock.now', true), ''), set_config('clock.now', (%s)::text, true))::bigint$t$, tick);
+			name text; column_default record;
+		BEGIN
 			FOREACH name IN ARRAY ARRAY['now', 'clock_timestamp', 'statement_timestamp'] LOOP
 				EXECUTE format('ALTER FUNCTION pg_catalog.%I() RENAME TO %I', name, 'real_' || name);
-				EXECUTE format($f$CREATE FUNCTION pg_catalog.%I() RETURNS timestamptz LANGUAGE sql %s SECURITY DEFINER
-					RETURN to_timestamp(pg_sequence_last_value('public.clock') / 1e6 + extract(epoch FROM %I()) / 1000)$f$,
-					name, CASE name WHEN 'clock_timestamp' THEN 'VOLATILE' ELSE 'STABLE' END, 'real_' || name);
+				EXECUTE format($f$CREATE FUNCTION pg_catalog.%I() RETURNS timestamptz LANGUAGE sql VOLATILE
+					RETURN timestamptz 'epoch' + %s * interval '1 microsecond'$f$, name, CASE name WHEN 'now' THEN first_tick ELSE tick END);
 			END LOOP;
 			FOR column_default IN SELECT adrelid::regclass AS of, attname, pg_get_expr(adbin, adrelid) AS is
 				FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE pg_get_expr(adbin, adrelid) LIKE '%real\_%' LOOP
@@ -131,7 +138,7 @@ func (d *simulation) shareClock() {
 		oneNotification.Lock()
 		if now := time.Now(); !now.Equal(d.redis.now) {
 			d.redis.setClock(now)
-			d.exec(`SELECT setval('public.clock', $1 - (extract(epoch FROM real_clock_timestamp()) * 1000)::bigint)`, now.UnixMicro())
+			d.exec(`SELECT setval('public.clock', greatest($1, pg_sequence_last_value('public.clock')))`, now.UnixMicro())
 		}
 		return oneNotification.Unlock
 	}
@@ -139,6 +146,13 @@ func (d *simulation) shareClock() {
 }
 
 func (d *simulation) setClocks() { d.redis.beforeCall()() }
+
+// delayOf orders the daemon's jobs that are due at the same instant, by the first step's option "order". It is less than
+// the millisecond that Redis counts in.
+func (d *simulation) delayOf(job string) time.Duration {
+	random := rand.New(rand.NewPCG(uint64(d.played[0].number("order")), uint64(crc32.ChecksumIEEE([]byte(job)))))
+	return time.Duration(1 + random.Int64N(int64(400*time.Microsecond)))
+}
 
 // startDaemon starts process A with no memory. It must be called at a whole second.
 func (d *simulation) startDaemon() {
@@ -161,7 +175,7 @@ func (d *simulation) startDaemon() {
 			d.killed.Store(true)
 			kill()
 		}
-		d.must(running.RunIntercepted(ctx))
+		d.must(running.RunIntercepted(ctx, d.delayOf))
 	})
 	d.stopDaemon = func() {
 		stop()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ func TestSlowSimulations(t *testing.T) {
 			}
 			d := liveThrough(t, redisAddr, parse(string(text)), "")
 			if t.Log("\n" + d.report()); len(d.breaks)+len(d.skipped) > 0 {
+				seeded.Property(t)
 				t.Errorf("%d rules are broken; skipped: %v", len(d.breaks), d.skipped)
 			}
 		})
@@ -55,6 +57,7 @@ func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
 	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
 		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := draw(seed)
+			h[0] = h[0].with("order", strconv.FormatUint(seed, 10))
 			d := liveThrough(t, redisAddr, h, "")
 			if t.Logf("%q\n%s", h.String(), d.figures()); len(d.breaks) == 0 {
 				return
@@ -62,12 +65,11 @@ func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
 			seeded.Property(t)
 			t.Errorf("\n%s\n%s", h, d.report())
 			if rule := ruleOf(d.breaks[0]); *shrinkFor > 0 {
-				// Jobs that are due at the same instant may change places, so a shorter day counts only if it fails twice.
 				breaks := func(t *testing.T, h history) bool {
 					t.Helper()
 					return breaksRule(liveThrough(t, redisAddr, h, rule).breaks, rule)
 				}
-				t.Logf("save this as testdata/NAME.day:\n\n%s", shortest(t, h, breaks, breaks))
+				t.Logf("save this as testdata/NAME.day:\n\n%s", shortest(t, h, breaks))
 			}
 		})
 		if !kept && *shrinkFor > 0 {
