@@ -238,17 +238,6 @@ func TestMarksInACrowdShareConnections(t *testing.T) {
 	})
 }
 
-// Every gateway opens its first connections at the same instant.
-func TestColdFleetStartsWithoutTimeouts(t *testing.T) {
-	simulate(t, 30, func(s *shop) {
-		s.open(1, 100)
-		for range 6 {
-			s.addGateway(client.Options{})
-		}
-		equal(s, "winners", s.arrive(s.buy, 0, 600).told(client.StateQueued), 100)
-		equal(s, "timeouts", s.counter("seckill_redis_timeout_total"), 0)
-	})
-}
 
 func TestWaitIsBoundedAndReservesNothing(t *testing.T) {
 	for name, c := range map[string]struct {

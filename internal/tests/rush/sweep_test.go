@@ -50,7 +50,7 @@ func randomLoad(r *rand.Rand) load {
 	}
 	l.Jitter = pick(r, 0, upTo(slowest-l.RoundTrip))
 	// A known limit, stated in the client guide: this near the budget, the call limit can take over a second to grow.
-	// Faster growth fails TestColdFleetStartsWithoutTimeouts.
+	// Faster growth fails TestSlowColdFleetStartsWithoutTimeouts.
 	if l.RoundTrip+l.Jitter > budget*3/4 {
 		l.QueueWait = 5 * time.Second
 	}
