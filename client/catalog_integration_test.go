@@ -4,6 +4,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -32,21 +33,22 @@ func (s *sale) metaKey(bucket int64) string {
 func (s *sale) redisCatalog() (*client.RedisCatalog, *atomic.Int64) {
 	s.t.Helper()
 	rdb, reads := s.connect(), &atomic.Int64{}
-	rdb.AddHook(metaReads{reads: reads})
+	rdb.AddHook(onMetaReads(func(n int) { reads.Add(int64(n)) }))
 	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: s.ActivityID, Key: []byte("key")})
 	s.must(err)
 	return catalog, reads
 }
 
-type metaReads struct {
-	stacktest.AroundPipelines
-	reads *atomic.Int64
-}
+// onMetaReads is told the size of each pipeline of HMGET before it is sent.
+type onMetaReads func(reads int)
 
-func (m metaReads) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+func (onMetaReads) DialHook(next redis.DialHook) redis.DialHook          { return next }
+func (onMetaReads) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+
+func (told onMetaReads) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
 		if cmds[0].Name() == "hmget" {
-			m.reads.Add(int64(len(cmds)))
+			told(len(cmds))
 		}
 		return next(ctx, cmds)
 	}
@@ -78,6 +80,70 @@ func TestFirstCrowdSharesOneRead(t *testing.T) {
 			t.Errorf("%d reads of meta, want at most %d", reads.Load(), most)
 		}
 	})
+}
+
+func TestRedisCatalogChangesItsKeyAtARoll(t *testing.T) {
+	t.Parallel()
+	s := on(t, "cluster", 4, 40)
+	s.makeCurrent(s.Version)
+	gateway := func(a client.Activity) *client.Gateway {
+		rdb := s.connect()
+		catalog, err := client.NewRedisCatalog(rdb, a)
+		s.must(err)
+		return s.gatewayOf(rdb, catalog, client.Options{})
+	}
+	leaked := client.Activity{ID: s.ActivityID, Key: []byte("leaked")}
+	won := s.accept(gateway(leaked), "alice")
+
+	previous := fmt.Sprintf("%d:%d", s.Version, s.Buckets)
+	s.Version, s.Buckets = s.Version+1, 1
+	s.provision(s.Sale, 10)
+	s.must(s.rdb.HSet(t.Context(), s.metaKey(0), "previous_versions", previous).Err())
+	s.makeCurrent(s.Version)
+	changed := leaked
+	changed.NewKeys = map[int64][]byte{s.Version: []byte("new")}
+	g := gateway(changed)
+
+	retry := s.click("alice")
+	retry.Retry = true
+	if r, err := g.Reserve(t.Context(), retry); err != nil || r.ReservationID != won.ReservationID {
+		t.Errorf("the winner's retry: reservation %q, want %q; %v", r.ReservationID, won.ReservationID, err)
+	}
+	s.Secret = client.Activity{ID: s.ActivityID, Key: []byte("new")}.Secret(s.Version)
+	if r := s.accept(g, "bob"); r.ReservationID != s.ReservationID("bob", "q-bob") {
+		t.Errorf("reservation %s in %s does not come from the new key", r.ReservationID, r.Scope)
+	}
+	s.wantUnits(9, 1)
+}
+
+func TestBatchReadsItsSKUsAtOnce(t *testing.T) {
+	t.Parallel()
+	const skus = 5
+	s := on(t, "standalone", 1, 1)
+	s.makeCurrent(s.Version)
+	var requests []client.Request
+	for i := range skus {
+		s.SKUID = fmt.Sprint("sku-", i)
+		s.provision(s.Sale, 1)
+		requests = append(requests, s.click("alice"))
+	}
+	var reading sync.WaitGroup
+	var reads atomic.Int64
+	reading.Add(skus)
+	rdb := s.connect()
+	rdb.AddHook(onMetaReads(func(int) {
+		if reads.Add(1) <= skus {
+			reading.Done()
+			reading.Wait()
+		}
+	}))
+	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: s.ActivityID, Key: []byte("key")})
+	s.must(err)
+	for _, a := range s.gatewayOf(s.connect(), catalog, client.Options{}).ReserveAll(t.Context(), requests) {
+		if !a.Accepted() {
+			t.Errorf("%s: %v", a.Request.SKUID, a.Err)
+		}
+	}
 }
 
 func TestRedisCatalogNeverInfersTheBucketCount(t *testing.T) {
@@ -123,7 +189,7 @@ func TestMadeUpSKUsCostBoundedReads(t *testing.T) {
 	var flood sync.WaitGroup
 	for i := range madeUp {
 		flood.Go(func() {
-			if _, err := catalog.Sale(s.ActivityID, fmt.Sprint("made-up-", i)); err == nil || strings.Contains(err.Error(), client.ErrNotOnSale.Error()) {
+			if _, err := catalog.Sale(s.ActivityID, fmt.Sprint("made-up-", i)); err == nil || errors.Is(err, client.ErrNotOnSale) {
 				t.Errorf("a made-up SKU: %v", err)
 			}
 			if _, err := catalog.Sale(s.ActivityID, s.SKUID); err != nil {

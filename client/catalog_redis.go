@@ -180,10 +180,7 @@ func (c *RedisCatalog) Versions(activityID, skuID string) []Sale {
 
 // sale is [RedisCatalog.Sale] with a context that ends the wait.
 func (c *RedisCatalog) sale(ctx context.Context, key skuKey) (Sale, error) {
-	e := c.cached(key)
-	if e.due() {
-		e = c.startRead(key)
-	}
+	e := c.entry(key)
 	if e.ready != nil {
 		select {
 		case <-e.ready:
@@ -195,6 +192,14 @@ func (c *RedisCatalog) sale(ctx context.Context, key skuKey) (Sale, error) {
 		return Sale{}, fmt.Errorf("SKU %.140q of activity %.140q: %w", key.skuID, key.activityID, e.state.err)
 	}
 	return e.state.versions[0], nil
+}
+
+// entry is [RedisCatalog.cached], and starts a read if one is due.
+func (c *RedisCatalog) entry(key skuKey) skuEntry {
+	if e := c.cached(key); !e.due() {
+		return e
+	}
+	return c.startRead(key)
 }
 
 // cached returns a copy of a SKU's entry.

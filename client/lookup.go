@@ -68,7 +68,9 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	if err := q.validate(); err != nil {
 		return Found{}, &RefusedError{q.RequestID, CodeInvalidRequest, err}
 	}
-	sale, err := g.saleOf(ctx, q.ActivityID, q.SKUID)
+	inCatalog, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
+	defer cancel()
+	sale, err := g.saleOf(inCatalog, q.ActivityID, q.SKUID)
 	versions := g.versionsOf(q.ActivityID, q.SKUID, sale, err)
 	switch {
 	case len(versions.all) > 0:

@@ -120,6 +120,7 @@ var spareTries = sync.Pool{New: func() any { return &try{answer: &Answer{}} }}
 // ReserveAll is [Gateway.Reserve] for several requests in one pipeline. Answers are in the order of the requests.
 // It bypasses the queues, so the caller must limit its own concurrency.
 func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
+	g.prefetchSales(requests)
 	answers := make([]Answer, len(requests))
 	tries := make([]*try, len(requests))
 	for i, r := range requests {

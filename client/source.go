@@ -11,13 +11,25 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// saleOf returns the version of a SKU that is on sale.
-func (g *Gateway) saleOf(_ context.Context, activityID, skuID string) (Sale, error) {
+// saleOf returns the version of a SKU that is on sale. ctx ends the wait for a [RedisCatalog].
+func (g *Gateway) saleOf(ctx context.Context, activityID, skuID string) (Sale, error) {
+	if catalog, ok := g.source.(*RedisCatalog); ok {
+		return catalog.sale(ctx, skuKey{activityID, skuID})
+	}
 	sale, err := g.source.Sale(activityID, skuID)
 	if err == nil {
 		err = g.validate(sale)
 	}
 	return sale, err
+}
+
+// prefetchSales starts the reads that the requests need, so that a batch does not wait once for each SKU.
+func (g *Gateway) prefetchSales(requests []Request) {
+	if catalog, ok := g.source.(*RedisCatalog); ok {
+		for _, r := range requests {
+			catalog.entry(skuKey{r.ActivityID, r.SKUID})
+		}
+	}
 }
 
 func (g *Gateway) validate(s Sale) error {
