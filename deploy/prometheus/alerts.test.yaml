@@ -674,6 +674,21 @@ tests:
             exp_annotations:
               summary: 'P99 latency of reserve.lua is 11.86ms'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
+  - name: a gateway is left behind by a roll for five minutes
+    interval: 1m
+    input_series:
+      - {series: 'seckill_catalog_mismatch{instance="g1",kind="version"}', values: '0 2x4 0x5'}
+      - {series: 'seckill_catalog_mismatch{instance="g1",kind="buckets"}', values: '0x11'}
+    alert_rule_test:
+      - {alertname: SeckillCatalogMismatch, eval_time: 1m, exp_alerts: []}
+      - alertname: SeckillCatalogMismatch
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g1, kind: version}
+            exp_annotations:
+              summary: 'The catalog of gateway g1 has the wrong version for 2 SKUs'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillCatalogMismatch.md
+      - {alertname: SeckillCatalogMismatch, eval_time: 8m, exp_alerts: []}
   - name: ten seconds of overload in a small sale
     interval: 15s
     input_series:

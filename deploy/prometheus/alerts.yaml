@@ -367,6 +367,14 @@ groups:
         annotations:
           summary: 'Gateways are returning SYSTEM_BUSY without calling Redis'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayShedding.md
+      - alert: SeckillCatalogMismatch
+        expr: 'seckill_catalog_mismatch > 0'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The catalog of gateway {{ $labels.instance }} has the wrong {{ $labels.kind }} for {{ $value }} SKUs'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillCatalogMismatch.md
       - alert: SeckillSKUStopped
         expr: 'seckill_sku_stopped > 0'
         for: 1m

@@ -721,6 +721,28 @@ SeckillGatewayShedding:
     en: Nothing is oversold. Fix it before the next sale.
     zh: 不会超卖。请在下一场活动前解决。
 
+SeckillCatalogMismatch:
+  title:
+    en: A gateway's catalog differs from Redis
+    zh: 网关的目录与 Redis 不一致
+  means:
+    en: The gateway lacks the version on sale, or has the wrong bucket count. Buyers are refused while units are left.
+    zh: 网关缺少当前在售的版本，或桶数有误。库存尚有剩余，用户却被拒绝。
+  steps:
+    - en: Find the activity and SKU in the gateway's log, in the error of `Follow` or of a request. `reconciler scope list` shows their buckets.
+      zh: 在网关日志中，从 `Follow` 或请求返回的错误里找到活动和 SKU。`reconciler scope list` 会列出它们的库存桶。
+    - en: If the `kind` label is `version`, add that version to the catalog of every gateway, with its bucket count and a new secret.
+      zh: '`kind` 标签为 `version`：把该版本加入每个网关的目录，写明桶数并使用新密钥。'
+    - en: >-
+        For `buckets`, list the next version with the right count, then run `reconciler scope roll`. Correct the running version only if
+        it has no buyers yet: another count moves them to other buckets, where they can reserve again.
+      zh: '`buckets`：在目录中加入下一个版本并写对桶数，再执行 `reconciler scope roll`。只有尚无用户购买时才可直接修正当前版本：桶数一变，用户会落到别的桶，可以再次预占。'
+    - en: If the error says that the sale `must be listed`, Redis has no bucket count for it. Use a listed catalog, or roll the sale.
+      zh: 错误中含有 `must be listed`：Redis 中没有该秒杀的桶数。请改用列表式目录，或切换到新版本。
+  wait:
+    en: Nothing is oversold, but units stay unsold until you act.
+    zh: 不会超卖，但在处理之前这些库存卖不出去。
+
 SeckillSKUStopped:
   title:
     en: A gateway has stopped selling a SKU
