@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 var (
@@ -162,7 +163,10 @@ func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 	if l.local {
 		o.SoldOutTTL = 0
 	}
-	r = &row{crowd: newCrowd(s, s.gateway(rdb, o)), n: n, redis: rdb}
+	s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), s.Version, time.Hour).Err())
+	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: s.ActivityID, Key: s.Secret})
+	s.must(err)
+	r = &row{crowd: newCrowd(s, s.gatewayOf(rdb, catalog, o)), n: n, redis: rdb}
 	r.nodes, r.workers, r.askAgain = l.nodes, workers, benchAgain
 	r.click = func(i int) client.Request {
 		userID, id := l.click(i, n)

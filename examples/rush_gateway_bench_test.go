@@ -52,7 +52,7 @@ func serveLines(activity, addr string, doomed bool) {
 	rlog.SetLogLevel("error")
 	ctx := context.Background()
 	rdb := must(client.Connect(ctx, &redis.UniversalOptions{Addrs: []string{os.Getenv("RECONCILER_REDIS_ADDRS")}}))
-	catalog := must(client.NewCatalog(client.Sale{ActivityID: activity, SKUID: sku, Version: 1, Secret: []byte(secret)}))
+	catalog := must(client.NewRedisCatalog(rdb, client.Activity{ID: activity, Key: []byte(secret)}))
 	g := &lineGateway{Gateway: must(client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})), doomed: doomed}
 	g.mq = must(rocketmq.NewProducer(producer.WithNameServer([]string{os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS")}), producer.WithRetry(0)))
 	must(0, g.mq.Start())

@@ -17,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
-	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -34,8 +33,8 @@ func TestBenchCost(t *testing.T) {
 	addr := stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()
 	rdb := redis.NewClient(client.RedisOptions(&redis.UniversalOptions{Addrs: []string{addr}, PoolSize: costCallers}).Simple())
 	defer rdb.Close()
-	sale := client.Sale{ActivityID: "10001", SKUID: "88001", Version: 1, Secret: []byte("secret")}
-	g := must(client.NewGateway(rdb, must(client.NewCatalog(sale)), client.Options{}))
+	sale := benchSale("88001")
+	g := must(client.NewGateway(rdb, must(client.NewRedisCatalog(rdb, benchActivity)), client.Options{}))
 	defer g.Close()
 	host := benchpage.Host()
 	var ours, plain costs
@@ -58,7 +57,7 @@ func (c *costs) measure(t *testing.T, rdb *redis.Client, g gateway, sale client.
 	t.Helper()
 	ctx := t.Context()
 	check(rdb.FlushAll(ctx).Err())
-	saletest.Provision(t, saletest.Scripts(t, rdb), sale.ScopeOf(""), 2*costPurchases)
+	openBenchSale(t, rdb, sale, 2*costPurchases)
 	requests := make([]client.Request, costPurchases)
 	for i := range requests {
 		requests[i] = requestOf(sale, i)

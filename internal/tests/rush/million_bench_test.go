@@ -18,7 +18,6 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
-	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -74,9 +73,8 @@ func (c millionScenario) measure(t *testing.T, rdb *redis.Client) (r millionResu
 	t.Helper()
 	ctx := t.Context()
 	check(rdb.FlushAll(ctx).Err())
-	scripts := saletest.Scripts(t, rdb)
 	for _, sale := range c.sales() {
-		saletest.Provision(t, scripts, sale.ScopeOf(""), int64(millionUnits/c.SKUs))
+		openBenchSale(t, rdb, sale, int64(millionUnits/c.SKUs))
 	}
 	before := redisCPU(ctx, rdb)
 	crowd := exec.CommandContext(ctx, must(os.Executable()), "million", string(must(json.Marshal(c))))

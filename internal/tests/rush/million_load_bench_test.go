@@ -61,7 +61,7 @@ type millionScenario struct {
 func (c millionScenario) sales() []client.Sale {
 	sales := make([]client.Sale, c.SKUs)
 	for i := range sales {
-		sales[i] = client.Sale{ActivityID: "10001", SKUID: strconv.Itoa(i), Version: 1, Secret: []byte("secret")}
+		sales[i] = benchSale(strconv.Itoa(i))
 	}
 	return sales
 }
@@ -92,7 +92,7 @@ func newLiveCrowd(s millionScenario) *liveCrowd {
 		if s.Baseline {
 			c.gateways = append(c.gateways, newBaseline(rdb, c.sales[0]))
 		} else {
-			c.gateways = append(c.gateways, must(client.NewGateway(rdb, must(client.NewCatalog(c.sales...)), client.Options{QueueWait: s.QueueWait})))
+			c.gateways = append(c.gateways, must(client.NewGateway(rdb, must(client.NewRedisCatalog(rdb, benchActivity)), client.Options{QueueWait: s.QueueWait})))
 		}
 	}
 	return c
