@@ -29,7 +29,7 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 		panic(err)
 	}
 	defer rdb.Close()
-	catalog, err := client.NewCatalog(client.Sale{ActivityID: "10001", SKUID: "88001", Version: 7, Buckets: 4, Secret: []byte("from a vault")})
+	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: "10001", Key: []byte("from a vault")})
 	if err != nil {
 		panic(err)
 	}
@@ -40,7 +40,6 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 	}
 	defer gateway.Close()
 	prometheus.MustRegister(gateway)
-	go catalog.Follow(context.Background(), rdb, 5*time.Second, nil) // current_version
 
 	var send producer // yours
 	http.HandleFunc("POST /buy", func(w http.ResponseWriter, r *http.Request) {
