@@ -436,6 +436,69 @@
   package: internal/approval
   test: TestTheWorldMovesBetweenShowAndApprove
 
+- name: answer NOT_FOUND while the bucket is lost
+  file: client/search_redis.go
+  find: "p.incomplete && p.age == onSale"
+  replace: "false"
+  package: client
+  test: TestLookupIsBusyWhileTheBucketIsMissing
+
+- name: answer NOT_FOUND for a lost reservation
+  file: client/search_redis.go
+  find: "return Found{}, errRecordLost"
+  replace: "return Found{}, ErrNotFound"
+  package: client
+  test: TestLostKeyIsNoRefusal
+
+- name: let a later release hide an order
+  file: client/search.go
+  find: "p.rank() > best.rank()"
+  replace: "best.rank() == rankNothing"
+  package: client
+  test: TestBestOutcomeOfAllVersionsIsTheAnswer
+
+- name: let a winner's retry buy again after a roll
+  file: client/retry_versions.go
+  find: "p.age != onSale && p.rank() > rankRefused"
+  replace: "false"
+  package: client
+  test: TestRetryAfterARoll
+
+- name: overlook the order of a version that Redis has lost
+  file: client/search.go
+  find: "p.age != later && p.incomplete"
+  replace: "false"
+  package: client
+  test: TestOrderOfALostVersion
+
+- name: refuse a retry that won in the next version
+  file: client/current_version.go
+  find: "return !listed"
+  replace: "return listed"
+  package: client
+  test: TestGatewayBehindARollRefusesNoWinner
+
+- name: keep a crowd of retries from a final answer
+  file: client/retry.go
+  find: "const shedWave = 2 * retryDelay"
+  replace: "const shedWave = time.Hour"
+  package: internal/tests/rush
+  test: TestRepeatedSoldOutBecomesFinal
+
+- name: start a call's budget when a hook reads it
+  file: lua/node.go
+  find: "func (k keyCount) String() string { return"
+  replace: "func (k keyCount) String() string { k.command.call.writing(); return"
+  package: internal/tests/rush
+  test: TestTracingChangesNoAnswer
+
+- name: keep a SKU stopped while its failed bucket has no buyers
+  file: client/breaker.go
+  find: " && now.Before(b.anyFrom)"
+  replace: ""
+  package: client
+  test: TestBreaker
+
 - name: stay sold out after a unit came back
   file: client/soldout.go
   find: m.until.Swap(0)

@@ -13,6 +13,7 @@
 //	restore_test.go       whether a lost order takes a unit, after a manual edit of the counter
 //	pause_test.go         a lost pause that is reapplied while an operator resumes
 //	rebuild_test.go       rebuilding lost buckets from PostgreSQL, interrupted at any step
+//	answers_test.go       what a buyer hears who retries and polls, across a roll and a rebuild
 //	transfers_test.go     units that move between two Redis nodes
 //	supplies_test.go      stock that is added or withdrawn, beside a roll and an older daemon's recount
 //	offer_test.go         how many units Redis offers, given the shop's stock
