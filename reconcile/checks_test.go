@@ -11,24 +11,6 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// counter sets the shop's counter of sold units, and lets the reconciliation see it.
-func (s *sale) counter(sold int) {
-	s.t.Helper()
-	b := s.scopes[0]
-	s.exec(`ALTER VIEW IF EXISTS seckill.hidden_stock RENAME TO stock_evidence`)
-	s.exec(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total, sold) VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE SET sold = excluded.sold`,
-		b.ActivityID, b.SKUID, b.Version, initial*len(s.scopes), sold)
-}
-
-// shopTotal sets the shop's total for a settled sale, and returns the subject of findings about it.
-func (s *sale) shopTotal(total int) string {
-	s.t.Helper()
-	s.counter(30)
-	s.exec(`UPDATE shop.stock SET total = $1`, total)
-	return s.scopes[0].Tag()
-}
-
 // fixedNodes are settings without a server.
 type fixedNodes []reconcile.RedisNode
 

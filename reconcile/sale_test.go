@@ -1,3 +1,5 @@
+//go:build integration || matrix
+
 package reconcile_test
 
 import (
@@ -23,8 +25,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
-
-func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
 // sale is a version of a SKU on real services, with the test's direct access to each of them.
 type sale struct {
@@ -292,4 +292,50 @@ func short(r *reconcile.Report) []string {
 		out = append(out, fmt.Sprintf("b%d %+d", s.Bucket, *s.Deviation))
 	}
 	return out
+}
+
+// counter sets the shop's counter of sold units, and lets the reconciliation see it.
+func (s *sale) counter(sold int) {
+	s.t.Helper()
+	b := s.scopes[0]
+	s.exec(`ALTER VIEW IF EXISTS seckill.hidden_stock RENAME TO stock_evidence`)
+	s.exec(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total, sold) VALUES ($1, $2, $3, $4, $5)
+		ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE SET sold = excluded.sold`,
+		b.ActivityID, b.SKUID, b.Version, initial*len(s.scopes), sold)
+}
+
+// shopTotal sets the shop's total for a settled sale, and returns the subject of findings about it.
+func (s *sale) shopTotal(total int) string {
+	s.t.Helper()
+	s.counter(30)
+	s.exec(`UPDATE shop.stock SET total = $1`, total)
+	return s.scopes[0].Tag()
+}
+
+// sell makes n reservations, and orders for half of them.
+func (s *sale) sell(n int) {
+	s.t.Helper()
+	for n > 0 {
+		page := s.reserve(min(n, 2000))
+		n -= len(page)
+		ordered := page[:len(page)/2]
+		ids, users, buckets := make([]string, len(ordered)), make([]string, len(ordered)), make([]int64, len(ordered))
+		for i, b := range ordered {
+			ids[i], users[i], buckets[i] = b.id, b.user, b.scope.Bucket
+		}
+		s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+			SELECT 'o-' || id, id, u, $4, $5, $6, b, u FROM unnest($1::text[], $2::text[], $3::bigint[]) AS t (id, u, b)`,
+			ids, users, buckets, s.scopes[0].ActivityID, s.scopes[0].SKUID, s.scopes[0].Version)
+		s.finish(ordered...)
+	}
+	s.exec(`ANALYZE`)
+}
+
+// filler moves units for repairs.
+func (s *sale) filler(drift transfer.Drift) *transfer.Filler {
+	return &transfer.Filler{
+		Planner: &transfer.Planner{Journal: s.orders, Stocks: s.stocks, Drift: drift},
+		Worker:  &transfer.Worker{Journal: s.orders, Stocks: s.stocks, Drift: drift, Tasks: s.orders},
+		Actor:   "test",
+	}
 }

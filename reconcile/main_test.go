@@ -1,0 +1,9 @@
+package reconcile_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
