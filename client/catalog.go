@@ -83,7 +83,11 @@ type ownCatalog interface {
 	mismatches() map[string]int
 }
 
-var _ VersionSource = (*Catalog)(nil)
+var (
+	_ VersionSource = (*Catalog)(nil)
+	_ ownCatalog    = (*Catalog)(nil)
+	_ ownCatalog    = (*RedisCatalog)(nil)
+)
 
 // Catalog is a [ScopeSource] and [VersionSource] over a list of sales. An activity with several versions answers
 // SYSTEM_BUSY until [Catalog.Use] or [Catalog.Refresh] has chosen one. It is safe for concurrent use.

@@ -83,13 +83,13 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"NoteTransfers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
 		return s.NoteTransfers(ctx, []transfer.Change{{ID: "t1", From: transfer.Planned, To: transfer.Done}})
 	},
-	"BeginSupply": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+	"BeginAdjustment": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
 	},
 	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
 	},
-	"Book": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+	"CommitCorrection": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.CommitCorrection(ctx, pgstore.StockCorrection{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID()}})
 	},
 	"NoteLatePayments": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
@@ -101,7 +101,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"ForgetOrdersWithoutUnit": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.ForgetOrdersWithoutUnit(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, nil, "test")
 	},
-	"NoteReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+	"NoteReselling": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteReselling(ctx, scope, []string{"r1"}, "test")
 	},
 	"NoteSkippedReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
@@ -125,7 +125,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Concurrency", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedRights",
+	"Close", "Concurrency", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedPermissions",
 
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
@@ -151,19 +151,19 @@ var free = []string{
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
 	// The sale reports.
-	"Accounts.Due", "Accounts.NoteLookedAt", "Accounts.OrderMarks", "Accounts.StockOfSKU", "Samples.DeleteAccounted", "Accounts.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
-	"ReturnedAt", "Accounts.Save", "Accounts.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
+	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.OrderMarks", "SaleReports.StockOfSKU", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
+	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.
-	"NoteBlockedReturns", "NoteWaits", "Observations", "LastObservations",
-	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteStockHarms", "Pauses", "TakenOffSale",
+	"NoteBlockedReselling", "NoteWaits", "Observations", "LastObservations",
+	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteStockImpact", "Pauses", "TakenOffSale",
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "Brokers.Forget", "Brokers.Forgotten", "RecordQueues",
 	"ConsumerGroup", "NewestConsumerClaims", "NoteGroupProgress", "NotePOP",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
-	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
+	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Leftovers", "Owed", "ShopCounters",
@@ -179,7 +179,7 @@ var free = []string{
 	"LatelyImported", "NoteDropped",
 
 	// What the sanity checks read and remember.
-	"ControlOverruled", "EndControlTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
+	"SanityCheckOverruled", "EndSanityCheckTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
 
 	// Tasks.
 	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
@@ -197,7 +197,7 @@ var free = []string{
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
 
 	// Reads for returns and stock adjustments.
-	"CancelledLines", "CheckSupply", "HasStockView", "LockSupply", "ReturnUse", "ShopStock", "SuppliedUnits", "SuppliedVersions",
+	"CancelledLines", "CheckAdjustment", "HasStockView", "LockAdjustment", "ReturnUse", "ShopStock", "AdjustedUnits", "AdjustedVersions",
 	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
 	// Records kept for operators.
