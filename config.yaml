@@ -270,10 +270,10 @@ fencer:
   backoff_max: 5m
   # Circuit breaker for releases that the daemon infers. If they exceed this limit, or
   # silent reservations would exceed it on expiry, the bucket's releases halt and a
-  # release_storm task opens. Silent reservations are also summed over each activity.
+  # release_storm task opens. Their share is also limited per activity and consumer group.
   max_release:
-    # Percentage of the bucket's reserved units at the start of the window. Above 50, it is
-    # also the share of an activity's reservations that may be silent.
+    # Percentage of the bucket's reserved and resold units. Twice this share of recent
+    # buyers, plus min, may be silent, but no majority unless it is above 50.
     # Reloadable.
     percent: 5
     # Number of releases always allowed, however few units are reserved.

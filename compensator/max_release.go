@@ -39,7 +39,7 @@ type Stock interface {
 
 // Reserved is how many units a scope has reserved, or why that is not known.
 type Reserved struct {
-	Units int64
+	Units int64 // includes the units that cancelled orders have returned
 	Err   error
 	// Broken means that the stock is missing or damaged, so no retry helps.
 	Broken bool

@@ -370,14 +370,14 @@ type Fencer struct {
 	BackoffMax time.Duration `yaml:"backoff_max" reload:"yes"`
 	// Circuit breaker for releases that the daemon infers. If they exceed this limit, or
 	// silent reservations would exceed it on expiry, the bucket's releases halt and a
-	// release_storm task opens. Silent reservations are also summed over each activity.
+	// release_storm task opens. Their share is also limited per activity and consumer group.
 	MaxRelease MaxRelease `yaml:"max_release"`
 }
 
 // MaxRelease bounds the releases of one scope in a window.
 type MaxRelease struct {
-	// Percentage of the bucket's reserved units at the start of the window. Above 50, it is
-	// also the share of an activity's reservations that may be silent.
+	// Percentage of the bucket's reserved and resold units. Twice this share of recent
+	// buyers, plus min, may be silent, but no majority unless it is above 50.
 	Percent float64 `yaml:"percent" reload:"yes"`
 	// Number of releases always allowed, however few units are reserved.
 	Min int64 `yaml:"min" reload:"yes"`

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -63,60 +64,78 @@ func (d *Detector) check(ctx context.Context, id string, cases []worker.Case) er
 	if err != nil {
 		return err
 	}
-	a := d.activity(id, buckets{}, tasks[id])
-	running := slices.DeleteFunc(worker.ScopesOf(cases), a.halted)
+	g := d.newGroup(d.GroupOf(id), tasks)
+	running := slices.DeleteFunc(worker.ScopesOf(cases), g.halted)
 	if len(running) == 0 {
 		return nil
 	}
-	if err := a.readStock(ctx); err != nil {
+	if err := g.readStock(ctx, id); err != nil {
 		return err
 	}
 	for _, s := range running {
-		if err := a.unreachable[s]; err != nil {
+		if err := g.unreachable[s]; err != nil {
 			return err
 		}
 	}
-	_, err, _ = d.scans.Do(id, func() (any, error) { return nil, a.scanAndHalt(ctx) })
+	result, err, _ := d.scans.Do(strconv.Itoa(g.index), func() (any, error) { return g.scanAndHalt(ctx) })
+	if unclear, _ := result.(map[string]bool); err == nil && unclear[id] {
+		return errInconclusive
+	}
 	return err
 }
 
-func (a *activity) scanAndHalt(ctx context.Context) error {
-	occupied := slices.DeleteFunc(slices.Clone(a.scopes), func(s reservation.Scope) bool { return a.stock[s].Expiry == 0 })
+// scanAndHalt is [group.haltIfSilent] without the result of an early check.
+func (g *group) scanAndHalt(ctx context.Context) (unclear map[string]bool, _ error) {
+	activities, err := g.listActivities(ctx)
+	if err == nil {
+		err = g.readStock(ctx, activities...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var occupied []reservation.Scope
 	indexed := 0
-	for _, s := range occupied {
-		indexed += int(a.stock[s].Expiry)
+	for _, id := range activities {
+		for _, s := range g.scopes[id] {
+			if n := int(g.stock[s].Expiry); n > 0 {
+				occupied = append(occupied, s)
+				indexed += n
+			}
+		}
 	}
-	if err := a.readReleases(ctx); err != nil || a.limit.alwaysAllows(indexed+len(a.released)) {
-		return err
+	if err := g.readReleases(ctx); err != nil || g.limit.alwaysAllows(indexed+len(g.released)) {
+		return nil, err
 	}
-	// If time runs out, the oldest reservations of each bucket stand for the rest.
-	limits := a.Fencer.Limits
+	if err := g.walkUndecided(ctx, occupied, g.addUnanswered); err != nil {
+		return nil, err
+	}
+	for s, all := range g.unanswered { // a reservation that was deferred during the walk is met twice
+		slices.SortFunc(all, func(x, y worker.Unanswered) int { return strings.Compare(x.ID, y.ID) })
+		g.unanswered[s] = slices.CompactFunc(all, func(x, y worker.Unanswered) bool { return x.ID == y.ID })
+	}
+	if unclear, err = g.haltIfSilent(ctx); err == nil {
+		g.remember(unclear)
+	}
+	return unclear, err
+}
+
+// walkUndecided reads the scopes' undecided reservations. If time runs out, the oldest of each bucket stand for the rest.
+func (g *group) walkUndecided(ctx context.Context, scopes []reservation.Scope, handle worker.Handler) error {
+	limits := g.Fencer.Limits
 	limits.Items = math.MaxInt
 	reading := worker.NewTally()
 	walk := worker.Walk{Index: reservation.ReservationExpiry, All: true}
-	walk.Each(ctx, a.Fencer.Pager, occupied, limits, reading, a.addUnanswered)
+	walk.Each(ctx, g.Fencer.Pager, scopes, limits, reading, handle)
 	if reading.HasFailed() {
 		return reading.Err()
 	}
-	for s, all := range a.unanswered { // a reservation that was deferred during the walk is met twice
-		slices.SortFunc(all, func(x, y worker.Unanswered) int { return strings.Compare(x.ID, y.ID) })
-		a.unanswered[s] = slices.CompactFunc(all, func(x, y worker.Unanswered) bool { return x.ID == y.ID })
-	}
-	conclusive, err := a.haltIfSilent(ctx)
-	if err != nil {
-		return err
-	}
-	if !conclusive {
-		return errInconclusive
-	}
-	a.remember(a)
 	return nil
 }
 
-func (a *activity) addUnanswered(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
+func (g *group) addUnanswered(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 	var inputs []reservation.Input
 	var nowMS int64
-	policy := a.Fencer.Policy()
+	policy := g.Fencer.Policy()
 	for _, page := range pages {
 		nowMS = max(nowMS, page.NowMS)
 		for _, m := range page.Members {
@@ -125,30 +144,30 @@ func (a *activity) addUnanswered(ctx context.Context, pages []reservation.Page, 
 			}
 		}
 	}
-	inputs = a.unclaimed(ctx, inputs, tally)
+	inputs = g.unclaimed(ctx, inputs, tally)
 	var queries []reservation.MessageQuery
 	for i := range inputs {
 		if worker.UnansweredOf(&inputs[i]).Overdue {
 			queries = append(queries, inputs[i].Member.InScope().MessageQuery())
 		}
 	}
-	messages := a.Fencer.Messages.Gather(ctx, nowMS, queries)
-	for _, in := range a.unclaimed(ctx, inputs, tally) { // the consumer may have answered meanwhile
+	messages := g.Fencer.Messages.Gather(ctx, nowMS, queries)
+	for _, in := range g.unclaimed(ctx, inputs, tally) { // the consumer may have answered meanwhile
 		in.Messages = messages[in.Member.Reservation.MessageID]
-		a.unanswered[in.Member.Scope] = append(a.unanswered[in.Member.Scope], worker.UnansweredOf(&in))
+		g.unanswered[in.Member.Scope] = append(g.unanswered[in.Member.Scope], worker.UnansweredOf(&in))
 	}
 }
 
-func (a *activity) unclaimed(ctx context.Context, inputs []reservation.Input, tally *worker.Tally) []reservation.Input {
+func (g *group) unclaimed(ctx context.Context, inputs []reservation.Input, tally *worker.Tally) []reservation.Input {
 	ids := make([]string, len(inputs))
 	for i := range inputs {
 		ids[i] = inputs[i].Member.ID
 	}
-	orders := worker.ReadOrders(ctx, a.Fencer.Claims, ids, tally)
+	orders := worker.ReadOrders(ctx, g.Fencer.Claims, ids, tally)
 	return slices.DeleteFunc(inputs, func(in reservation.Input) bool { return orders.Of(in.Member).State != reservation.OrderNone })
 }
 
-// checked is the silent reservations that an activity's last check counted. It saves their releases another scan.
+// checked is the silent reservations that a consumer group's last check counted. It saves their releases another scan.
 type checked struct {
 	ids map[string]bool
 	at  time.Time
@@ -156,29 +175,31 @@ type checked struct {
 
 func (c checked) stale() bool { return time.Since(c.at) > 30*time.Second }
 
-func (d *Detector) remember(a *activity) {
-	counted := a.unanswered.where(func(s reservation.Scope, u worker.Unanswered) bool { return u.Silent() && a.unreachable[s] == nil })
+func (g *group) remember(unclear map[string]bool) {
+	counted := g.unanswered.where(func(s reservation.Scope, u worker.Unanswered) bool {
+		return u.Silent() && g.unreachable[s] == nil && !unclear[s.ActivityID]
+	})
 	c := checked{ids: counted.idSet(), at: time.Now()}
 	if len(c.ids) == 0 {
 		return
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.checked == nil {
-		d.checked = map[string]checked{}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.checked == nil {
+		g.checked = map[int]checked{}
 	}
-	d.checked[a.id] = c
+	g.checked[g.index] = c
 }
 
 func (d *Detector) wasChecked(k *worker.Case) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	c := d.checked[k.Input.Member.Scope.ActivityID]
+	c := d.checked[d.GroupOf(k.Input.Member.Scope.ActivityID)]
 	return c.ids[k.Input.Member.ID] && !c.stale()
 }
 
 func (d *Detector) forgetStale() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.checked, func(_ string, c checked) bool { return c.stale() })
+	maps.DeleteFunc(d.checked, func(_ int, c checked) bool { return c.stale() })
 }

@@ -30,13 +30,15 @@ type Detector struct {
 	Scopes   *stores.Scopes
 	Fencer   *fencer.Fencer // its sources of evidence, policy and limits are used
 	Limit    func() compensator.MaxRelease
+	GroupOf  func(activityID string) int // identifies the activity's pair of topic and consumer group
 
-	scans   singleflight.Group // by activity: the fencer's batches overlap
+	scans   singleflight.Group // by consumer group: the fencer's batches overlap
+	times   timeCache
 	mu      sync.Mutex
-	checked map[string]checked // by activity
+	checked map[int]checked // by consumer group
 }
 
-// buckets holds the unanswered reservations of one activity.
+// buckets holds unanswered reservations.
 type buckets map[reservation.Scope][]worker.Unanswered
 
 func (b buckets) where(keep func(reservation.Scope, worker.Unanswered) bool) buckets {
@@ -48,6 +50,12 @@ func (b buckets) where(keep func(reservation.Scope, worker.Unanswered) bool) buc
 			}
 		}
 	}
+	return kept
+}
+
+func (b buckets) of(activityID string) buckets {
+	kept := maps.Clone(b)
+	maps.DeleteFunc(kept, func(s reservation.Scope, _ []worker.Unanswered) bool { return s.ActivityID != activityID })
 	return kept
 }
 
@@ -89,110 +97,29 @@ func (b buckets) count() (n int) {
 // Review applies the rules to the result of an early check. An incomplete one can open tasks, but closes no halt.
 func (d *Detector) Review(ctx context.Context, seen fencer.Seen) error {
 	d.forgetStale()
+	d.times.rotate()
 	tasks, err := d.openTasks(ctx)
 	if err != nil {
 		return err
 	}
-	activities := map[string]buckets{}
-	for id := range tasks {
-		activities[id] = buckets{}
-	}
-	for scope, unanswered := range seen.Unanswered {
-		if activities[scope.ActivityID] == nil {
-			activities[scope.ActivityID] = buckets{}
-		}
-		activities[scope.ActivityID][scope] = unanswered
-	}
 	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(activities)) {
-		a := d.activity(id, activities[id], tasks[id])
-		conclusive, err := a.haltIfSilent(ctx)
-		if err == nil && seen.Complete && conclusive {
-			d.remember(a)
-			err = a.closeRecovered(ctx)
+	groups := d.groups(seen.Unanswered, tasks)
+	for _, index := range slices.Sorted(maps.Keys(groups)) {
+		g := groups[index]
+		unclear, err := g.haltIfSilent(ctx)
+		if err == nil && seen.Complete {
+			g.remember(unclear)
+			err = g.closeAllRecovered(ctx, unclear)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("check activity %s for silent reservations: %w", id, err))
+			errs = append(errs, fmt.Errorf("check for silent reservations: %w", err))
 		}
 	}
-	return errors.Join(append(errs, d.reviewRejections(ctx, activities, tasks))...)
+	return errors.Join(append(errs, d.reviewRejections(ctx, tasks))...)
 }
 
-// openTasks returns the unresolved tasks of this package's kinds by activity. Read them before the operators' decisions:
-// a halt that is lifted in between would otherwise be reopened.
-func (d *Detector) openTasks(ctx context.Context) (map[string][]pgstore.Task, error) {
-	tasks, err := d.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{haltTask.Kind, rejectionTask.Kind}})
-	byActivity := map[string][]pgstore.Task{}
-	for _, t := range tasks {
-		for _, id := range t.Activities() {
-			byActivity[id] = append(byActivity[id], t)
-		}
-	}
-	return byActivity, err
-}
-
-// activity is one check of one activity.
-type activity struct {
-	*Detector
-
-	id         string
-	limit      limit
-	unanswered buckets
-	halts      map[reservation.Scope]pgstore.Task
-
-	released []pgstore.RecentClaim // set by readReleases
-
-	// Set by readStock.
-	scopes      []reservation.Scope
-	stock       map[reservation.Scope]redisstore.Snapshot
-	unreachable map[reservation.Scope]error
-}
-
-func (d *Detector) activity(id string, unanswered buckets, tasks []pgstore.Task) *activity {
-	a := &activity{Detector: d, id: id, limit: limit{d.Limit()}, unanswered: unanswered, halts: map[reservation.Scope]pgstore.Task{}}
-	for _, t := range tasks {
-		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.HaltsByLimit() {
-			a.halts[scope] = t
-		}
-	}
-	return a
-}
-
-func (a *activity) halted(scope reservation.Scope) bool { return a.halts[scope].ID != 0 }
-
-func (a *activity) registered(ctx context.Context) (scopes []reservation.Scope, _ error) {
-	all, err := a.Scopes.Registered(ctx)
-	for i := range all {
-		if all[i].Scope.ActivityID == a.id {
-			scopes = append(scopes, all[i].Scope)
-		}
-	}
-	return scopes, err
-}
-
-// readStock reads the activity's buckets once. It leaves out unreadable ones, so that they block no others.
-func (a *activity) readStock(ctx context.Context) error {
-	if a.stock != nil {
-		return nil
-	}
-	scopes, err := a.registered(ctx)
-	if err != nil {
-		return err
-	}
-	a.stock = map[reservation.Scope]redisstore.Snapshot{}
-	a.unreachable = map[reservation.Scope]error{}
-	for i, snapshot := range a.Redis.Snapshots(ctx, scopes) {
-		if snapshot.Err == nil && snapshot.Configured() {
-			a.scopes = append(a.scopes, scopes[i])
-			a.stock[scopes[i]] = snapshot
-		} else if snapshot.Unreachable() {
-			a.unreachable[scopes[i]] = snapshot.Err
-		}
-	}
-	return nil
-}
-
-func (a *activity) readable(scope reservation.Scope) bool {
-	_, read := a.stock[scope]
-	return read
+// openTasks returns the unresolved tasks of this package's kinds. Read them before the operators' decisions: a halt that
+// is lifted in between would otherwise be reopened.
+func (d *Detector) openTasks(ctx context.Context) ([]pgstore.Task, error) {
+	return d.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{haltTask.Kind, rejectionTask.Kind}})
 }

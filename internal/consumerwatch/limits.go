@@ -2,7 +2,6 @@ package consumerwatch
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -14,17 +13,26 @@ import (
 // limit holds the rules that follow from fencer.max_release. They are pure functions.
 type limit struct{ compensator.MaxRelease }
 
-// load is what the limit judges of one bucket, or of the sum of several. Times are relative to now.
+// load is what the limit judges of one bucket. Times are relative to now.
 type load struct {
 	reserved int64
 	released []time.Duration // when silent reservations were released, within the last window
 	expiries []time.Duration // of those that still wait
 }
 
-// share counts an activity's reservations since some time.
+// timeline lists when the reservations of an activity or a consumer group were made, oldest first.
+type timeline struct{ silentMS, allMS []int64 }
+
+// share counts the reservations that were made since some time.
 type share struct {
 	sinceMS       int64
 	silent, total int
+}
+
+func (t timeline) since(sinceMS int64) share {
+	earlierSilent, _ := slices.BinarySearch(t.silentMS, sinceMS)
+	earlier, _ := slices.BinarySearch(t.allMS, sinceMS)
+	return share{sinceMS, len(t.silentMS) - earlierSilent, len(t.allMS) - earlier}
 }
 
 func (l limit) disabled() bool { return l.Percent >= 100 }
@@ -32,22 +40,66 @@ func (l limit) disabled() bool { return l.Percent >= 100 }
 // alwaysAllows reports whether so many reservations can break no rule.
 func (l limit) alwaysAllows(n int) bool { return int64(n) <= l.Min || l.disabled() }
 
-// exceededIn returns the buckets of an activity to halt.
-func (l limit) exceededIn(loads map[reservation.Scope]load, recent share) []reservation.Scope {
-	var sum load
-	var over []reservation.Scope
-	for scope, one := range loads {
-		sum.reserved += one.reserved
-		sum.released = append(sum.released, one.released...)
-		sum.expiries = append(sum.expiries, one.expiries...)
-		if l.exceededBy(one) {
-			over = append(over, scope)
+// faultyActivities returns the activities of one consumer group to halt: those with too many silent reservations, and if the
+// whole group has too many, those that contribute to that.
+func (l limit) faultyActivities(group timeline, activities map[string]timeline) map[string]bool {
+	ofGroup := l.worstShare(group)
+	withoutMin := l
+	withoutMin.Min = 0
+	faulty := map[string]bool{}
+	for id, own := range activities {
+		contributes := ofGroup.silent > 0 && withoutMin.shortfall(own.since(ofGroup.sinceMS)) > 0
+		if contributes || l.worstShare(own).silent > 0 {
+			faulty[id] = true
 		}
 	}
-	if l.exceededBy(sum) || l.exceedsShare(recent.silent, recent.total) {
-		return slices.Collect(maps.Keys(loads))
+	return faulty
+}
+
+// worstShare returns the period, from a silent reservation until now, that most exceeds the tolerated share, or zero if
+// none does. Trying each start keeps earlier sales from hiding a late failure.
+func (l limit) worstShare(t timeline) (worst share) {
+	earlier, highest := 0, 0
+	for i, sinceMS := range t.silentMS {
+		for earlier < len(t.allMS) && t.allMS[earlier] < sinceMS {
+			earlier++
+		}
+		s := share{sinceMS, len(t.silentMS) - i, len(t.allMS) - earlier}
+		if shortfall := l.shortfall(s); shortfall > highest {
+			worst, highest = s, shortfall
+		}
 	}
-	return over
+	return worst
+}
+
+// shortfall is how many more reservations would make the silent ones a tolerated share.
+func (l limit) shortfall(s share) int {
+	if l.alwaysAllows(s.silent) {
+		return 0
+	}
+	return max(l.leastTotal(s.silent)-s.total, 0)
+}
+
+// leastTotal is the smallest total among which so many silent reservations are no majority, and at most max_release.min plus
+// twice max_release.percent. The margin keeps a shop that declines just that percentage from halting by chance.
+func (l limit) leastTotal(silent int) int {
+	beyondMin := float64(int64(silent) - l.Min)
+	return max(l.leastWithoutMajority(silent), int(math.Ceil(min(beyondMin*100/(2*l.Percent), math.MaxInt32))))
+}
+
+// majority is the limit whose percentage is half, or a higher max_release.percent.
+func (l limit) majority() limit {
+	l.Percent = max(l.Percent, 50)
+	return l
+}
+
+func (l limit) leastWithoutMajority(n int) int {
+	return int(math.Ceil(float64(n) * 100 / l.majority().Percent))
+}
+
+// isMajority reports whether n exceed max_release.min, and are most of the total.
+func (l limit) isMajority(n, total int) bool {
+	return !l.alwaysAllows(n) && total < l.leastWithoutMajority(n)
 }
 
 // exceededBy reports whether releasing each reservation at its expiry would exceed the budget of some window.
@@ -69,26 +121,6 @@ func (l limit) exceededBy(b load) bool {
 	return false
 }
 
-// exceedsShare reports whether n are too many among the total: over half, or over a higher max_release.percent.
-func (l limit) exceedsShare(n, total int) bool { return !l.alwaysAllows(n) && total < l.leastTotal(n) }
-
-// worstShare returns the period, from a silent reservation until now, that most exceeds the allowed share, or zero if
-// none does. Trying each start keeps an early decline from hiding a late failure. Both lists are sorted.
-func (l limit) worstShare(silentMS, allMS []int64) (worst share) {
-	excess := func(s share) int { return l.leastTotal(s.silent) - s.total }
-	for i, sinceMS := range silentMS {
-		earlier, _ := slices.BinarySearch(allMS, sinceMS)
-		s := share{sinceMS, len(silentMS) - i, len(allMS) - earlier}
-		if l.exceedsShare(s.silent, s.total) && excess(s) > excess(worst) {
-			worst = s
-		}
-	}
-	return worst
-}
-
-// leastTotal is the smallest total of which n is an allowed share.
-func (l limit) leastTotal(n int) int { return int(math.Ceil(float64(n) * 100 / max(l.Percent, 50))) }
-
 // suggestedPercent is a higher max_release.percent that suits a shop which silently declines that percentage of its
 // buyers. The margin is wide because the rules judge samples as small as max_release.min.
 func (l limit) suggestedPercent(declined float64) int {
@@ -103,35 +135,60 @@ type attempt struct {
 
 	userID       string // empty if unknown; never stored or logged
 	reservedAtMS int64
-	rejected     bool // only in Redis
+	outcome      outcome
 }
+
+type outcome int
+
+const (
+	claimed         outcome = iota // the consumer has ordered, or rejected with a claim
+	rejectedInRedis                // and only there
+	pending
+)
 
 func newestFirst(a, b attempt) int {
 	return cmp.Or(cmp.Compare(b.reservedAtMS, a.reservedAtMS), cmp.Compare(a.ID, b.ID))
 }
 
-// latestByBuyer keeps each buyer's latest attempt, newest first.
-func latestByBuyer(attempts []attempt) (latest []attempt) {
-	met := map[string]bool{}
-	for _, one := range slices.SortedFunc(slices.Values(attempts), newestFirst) {
-		if buyer := cmp.Or(one.userID, one.ID); !met[buyer] {
-			met[buyer] = true
-			latest = append(latest, one)
-		}
+// latestByBuyer keeps each buyer's latest attempt, newest first. Of two entries for one reservation, the first counts.
+func latestByBuyer(attempts []attempt) []attempt {
+	firstOfEach := func(all []attempt, key func(attempt) string) []attempt {
+		met := make(map[string]bool, len(all))
+		return slices.DeleteFunc(all, func(one attempt) bool {
+			repeated := met[key(one)]
+			met[key(one)] = true
+			return repeated
+		})
 	}
-	return latest
+	distinct := firstOfEach(slices.Clone(attempts), func(one attempt) string { return one.ID })
+	slices.SortFunc(distinct, newestFirst)
+	return firstOfEach(distinct, func(one attempt) string { return cmp.Or(one.userID, one.ID) })
 }
 
 // lastBuyers is how many buyers rejection_storm judges. It grows with max_release.min, which it could not exceed otherwise.
 func (l limit) lastBuyers() int { return max(100, 2*int(l.Min)) }
 
-// rejectionStorm returns the rejections among the last distinct buyers, if they are too many.
-func (l limit) rejectionStorm(attempts []attempt) []attempt {
+// rejectionStorm returns the rejections among the last distinct buyers if they are a majority, and since when it has judged
+// buyers. While pending buyers could tip the balance, it judges earlier ones.
+func (l limit) rejectionStorm(attempts []attempt) (rejected []attempt, sinceMS int64) {
 	latest := latestByBuyer(attempts)
-	buyers := min(len(latest), l.lastBuyers())
-	rejected := slices.DeleteFunc(latest[:buyers], func(one attempt) bool { return !one.rejected })
-	if !l.exceedsShare(len(rejected), buyers) {
-		return nil
+	counts := map[outcome]int{}
+	end := 0
+	for start := range latest {
+		for ; end < min(start+l.lastBuyers(), len(latest)); end++ {
+			counts[latest[end].outcome]++
+		}
+		judged := latest[start:end]
+		if l.isMajority(counts[rejectedInRedis], len(judged)) {
+			if len(judged) == l.lastBuyers() {
+				sinceMS = latest[end-1].reservedAtMS
+			}
+			return slices.DeleteFunc(judged, func(one attempt) bool { return one.outcome != rejectedInRedis }), sinceMS
+		}
+		if !l.isMajority(counts[rejectedInRedis]+counts[pending], len(judged)) {
+			break
+		}
+		counts[latest[start].outcome]--
 	}
-	return rejected
+	return nil, 0
 }

@@ -2,173 +2,130 @@ package consumerwatch
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-const (
-	readingLag = 10 * time.Second // allows for the time between reading Redis's clock and asking PostgreSQL
-	hashBatch  = 500
-)
+// longestFirstRead bounds the first list of claims, since a very low max_release.percent asks for any number.
+const longestFirstRead = 10_000
 
-// readReleases reads the window's releases of silent reservations. Read them after the unanswered ones, or a reservation
-// that is released in between counts as neither.
-func (a *activity) readReleases(ctx context.Context) error {
-	scopes, err := a.registered(ctx)
-	if err == nil {
-		a.released, err = a.Postgres.SilentReleases(ctx, scopes, a.limit.Window)
-	}
-	return err
-}
-
-// overLimit returns the buckets to halt if these reservations are silent. The stock and the releases must have been read.
-func (a *activity) overLimit(ctx context.Context, silent buckets) ([]reservation.Scope, error) {
+// overLimit returns the buckets to halt if these reservations are silent. Their stock and the releases must have been read.
+func (g *group) overLimit(ctx context.Context, silent buckets) (over []reservation.Scope, _ error) {
 	fenced := map[string]bool{} // the fencer works during the check
-	for _, c := range a.released {
+	for _, c := range g.released {
 		fenced[c.ID] = true
 	}
 	silent = silent.where(func(_ reservation.Scope, u worker.Unanswered) bool { return !fenced[u.ID] })
-	recent, err := a.worstShare(ctx, silent)
+	faulty, err := g.faultyActivities(ctx, silent)
 	if err != nil {
 		return nil, err
 	}
-	return a.limit.exceededIn(a.loads(silent), recent), nil
+	for _, id := range activitiesOf(silent) {
+		if faulty[id] {
+			over = append(over, g.scopes[id]...)
+		}
+	}
+	for scope, one := range g.loads(silent) {
+		if !faulty[scope.ActivityID] && g.limit.exceededBy(one) {
+			over = append(over, scope)
+		}
+	}
+	return over, nil
 }
 
-// worstShare measures [limit.worstShare].
-func (a *activity) worstShare(ctx context.Context, silent buckets) (share, error) {
-	silentMS := silent.reservedAt()
-	if a.limit.alwaysAllows(len(silentMS)) {
-		return share{}, nil
+// faultyActivities reads what [limit.faultyActivities] needs, and applies it.
+func (g *group) faultyActivities(ctx context.Context, waiting buckets) (map[string]bool, error) {
+	if len(waiting) == 0 || g.limit.alwaysAllows(waiting.count()+len(g.released)) {
+		return nil, nil
 	}
-	enough := a.limit.leastTotal(len(silentMS))
-	if a.purchases() < enough {
-		return share{silentMS[0], len(silentMS), a.purchases()}, nil
-	}
-	allMS, err := a.reservationsSince(ctx, silentMS[0], enough)
+	silentMS, err := g.silentTimes(ctx, waiting)
 	if err != nil {
-		return share{}, err
+		return nil, err
 	}
-	worst := a.limit.worstShare(silentMS, allMS)
-	if worst.silent > 0 && len(allMS) >= enough { // the read stopped early, and may have missed orders of that period
-		worst.total, err = a.countReservations(ctx, worst.sinceMS, a.limit.leastTotal(worst.silent))
+	ofGroup := slices.Concat(slices.Collect(maps.Values(silentMS))...)
+	slices.Sort(ofGroup)
+	if err := g.countEnough(ctx, g.activities, ofGroup, g.census.all); err != nil {
+		return nil, err
 	}
-	return worst, err
+	activities := map[string]timeline{}
+	for _, id := range activitiesOf(waiting) {
+		a := activity{g, id}
+		if err := g.countEnough(ctx, []string{id}, silentMS[id], a.reservedAt); err != nil {
+			return nil, err
+		}
+		activities[id] = timeline{silentMS[id], a.reservedAt()}
+	}
+	return g.limit.faultyActivities(timeline{ofGroup, g.census.all()}, activities), nil
 }
 
-func (a *activity) loads(silent buckets) map[reservation.Scope]load {
-	released := map[reservation.Scope][]time.Duration{}
-	for _, c := range a.released {
-		released[c.Scope(a.id)] = append(released[c.Scope(a.id)], -c.Age)
+// silentTimes lists by activity when the waiting and the released silent reservations were made, oldest first.
+func (g *group) silentTimes(ctx context.Context, waiting buckets) (map[string][]int64, error) {
+	if err := g.count(ctx, g.released); err != nil {
+		return nil, err
 	}
-	loads := make(map[reservation.Scope]load, len(a.stock))
-	for scope, stock := range a.stock {
-		one := load{reserved: stock.Reserved, released: released[scope]}
-		for _, u := range silent[scope] {
+	silentMS := map[string][]int64{}
+	for _, c := range g.released {
+		silentMS[c.ActivityID] = append(silentMS[c.ActivityID], g.census.reservedAtMS[c.ID])
+	}
+	for scope, all := range waiting {
+		for _, u := range all {
+			silentMS[scope.ActivityID] = append(silentMS[scope.ActivityID], u.ReservedAtMS)
+		}
+	}
+	for _, times := range silentMS {
+		slices.Sort(times)
+	}
+	return silentMS, nil
+}
+
+func (g *group) countUnanswered() {
+	for scope, all := range g.unanswered {
+		for _, u := range all {
+			g.census.add(scope.ActivityID, u.ID, u.ReservedAtMS)
+		}
+	}
+}
+
+// countEnough adds the activities' claims to the census until the silent reservations are a tolerable share of those
+// counted, or the period in which they are not is complete.
+func (g *group) countEnough(ctx context.Context, activityIDs []string, silentMS []int64, counted func() []int64) error {
+	needed := func() int64 {
+		if worst := g.limit.worstShare(timeline{silentMS, counted()}); worst.silent > 0 {
+			return worst.sinceMS
+		}
+		return needsNoMore
+	}
+	if needed() == needsNoMore {
+		return nil
+	}
+	list := func(most int) ([]pgstore.RecentClaim, error) {
+		return g.Postgres.RecentClaimsOfAll(ctx, activityIDs, g.periodSince(silentMS[0]), most)
+	}
+	return g.pageBack(min(g.limit.leastTotal(len(silentMS)), longestFirstRead), list, func(claims []pgstore.RecentClaim) (int64, error) {
+		err := g.count(ctx, claims)
+		return needed(), err
+	})
+}
+
+// loads describes the buckets that have silent reservations.
+func (g *group) loads(silent buckets) map[reservation.Scope]load {
+	released := map[reservation.Scope][]time.Duration{}
+	for _, c := range g.released {
+		released[c.Scope()] = append(released[c.Scope()], -c.Age)
+	}
+	loads := make(map[reservation.Scope]load, len(silent))
+	for scope, all := range silent {
+		stock := g.stock[scope]
+		one := load{reserved: stock.ReservedOrReturned(), released: released[scope]}
+		for _, u := range all {
 			one.expiries = append(one.expiries, time.Duration(u.ExpiresAtMS-stock.TimeMS)*time.Millisecond)
 		}
 		loads[scope] = one
 	}
 	return loads
-}
-
-func (a *activity) nowMS() (latest int64) {
-	for _, stock := range a.stock {
-		latest = max(latest, stock.TimeMS)
-	}
-	return latest
-}
-
-func (a *activity) purchases() (n int) {
-	for _, stock := range a.stock {
-		n += int(stock.Purchases())
-	}
-	return n
-}
-
-// countReservations counts the activity's reservations since that time, and stops once it has found enough.
-func (a *activity) countReservations(ctx context.Context, sinceMS int64, enough int) (int, error) {
-	enough = min(enough, a.purchases()) // claims that name no activity may be another's
-	found, err := a.reservationsSince(ctx, sinceMS, enough)
-	return min(len(found), enough), err
-}
-
-// reservationsSince lists when reservations were made, oldest first. It is complete only if there are fewer than enough.
-//
-// Redis has no index of decided reservations, so they are found through their claims. Only the hash tells when one was
-// made: a consumer with a backlog claims reservations that are much older.
-func (a *activity) reservationsSince(ctx context.Context, sinceMS int64, enough int) ([]int64, error) {
-	found := a.unanswered.where(func(_ reservation.Scope, u worker.Unanswered) bool { return u.ReservedAtMS >= sinceMS }).reservedAt()
-	met := a.unanswered.idSet() // some may have been claimed since
-	period := time.Duration(a.nowMS()-sinceMS)*time.Millisecond + readingLag
-	for most := enough; len(found) < enough; most *= 4 {
-		claims, err := a.Postgres.RecentClaims(ctx, a.id, period, most)
-		if err != nil {
-			return nil, err
-		}
-		exhausted := len(claims) < most
-		attempts, err := a.attemptsOf(ctx, slices.DeleteFunc(claims, func(c pgstore.RecentClaim) bool { return met[c.ID] }))
-		if err != nil {
-			return nil, err
-		}
-		for _, one := range attempts {
-			met[one.ID] = true
-			if one.reservedAtMS >= sinceMS {
-				found = append(found, one.reservedAtMS)
-			}
-		}
-		if exhausted {
-			break
-		}
-	}
-	slices.Sort(found)
-	return found, nil
-}
-
-// attemptsOf reads who made the claims' reservations, and when. If a claim names no SKU or its hash is gone, the buyer
-// is unknown and the claim's time is used.
-func (a *activity) attemptsOf(ctx context.Context, claims []pgstore.RecentClaim) ([]attempt, error) {
-	bySKU := map[string][]reservation.Scope{}
-	for _, s := range a.scopes {
-		bySKU[s.SKUID] = append(bySKU[s.SKUID], s)
-	}
-	attempts := make([]attempt, len(claims))
-	byID := make(map[string]*attempt, len(claims))
-	var refs []reservation.Ref
-	nowMS := a.nowMS()
-	for i, c := range claims {
-		attempts[i] = attempt{Ref: reservation.Ref{Scope: c.Scope(a.id), ID: c.ID}, reservedAtMS: nowMS - c.Age.Milliseconds()}
-		byID[c.ID] = &attempts[i]
-		for _, s := range bySKU[c.SKUID] {
-			if (c.Version < 0 || c.Version == s.Version) && (c.Bucket < 0 || c.Bucket == s.Bucket) {
-				refs = append(refs, reservation.Ref{Scope: s, ID: c.ID})
-			}
-		}
-	}
-	err := a.readMembers(ctx, refs, func(m reservation.Member) {
-		if m.Reservation.ReservedAtMS > 0 {
-			byID[m.ID].userID = m.Reservation.UserID
-			byID[m.ID].reservedAtMS = m.Reservation.ReservedAtMS
-		}
-	})
-	return attempts, err
-}
-
-// readMembers skips reservations whose keys are damaged.
-func (a *activity) readMembers(ctx context.Context, refs []reservation.Ref, visit func(reservation.Member)) error {
-	for batch := range slices.Chunk(refs, hashBatch) {
-		for _, reply := range a.Redis.Members(ctx, batch) {
-			if reply.Err == nil {
-				visit(reply.Member)
-			} else if !redisstore.Damaged(reply.Err) {
-				return reply.Err
-			}
-		}
-	}
-	return nil
 }

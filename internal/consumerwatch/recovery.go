@@ -2,6 +2,8 @@ package consumerwatch
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -55,12 +57,22 @@ func recovered(incident []progress, withinLimits bool) []pgstore.Task {
 	}
 }
 
-// closeRecovered closes the halts that protect nobody any more. It needs the result of a complete check.
-func (a *activity) closeRecovered(ctx context.Context) error {
-	if len(a.halts) == 0 {
-		return nil
+// closeAllRecovered closes the halts that protect nobody any more. It needs the result of a complete check.
+func (g *group) closeAllRecovered(ctx context.Context, unclear map[string]bool) error {
+	var errs []error
+	for _, id := range activitiesOf(g.halts) {
+		if unclear[id] {
+			continue
+		}
+		if err := (activity{g, id}).closeRecovered(ctx); err != nil {
+			errs = append(errs, fmt.Errorf("activity %s: %w", id, err))
+		}
 	}
-	if err := a.readStock(ctx); err != nil || len(a.unreachable) > 0 {
+	return errors.Join(errs...)
+}
+
+func (a activity) closeRecovered(ctx context.Context) error {
+	if err := a.readStock(ctx, a.id); err != nil || slices.Contains(activitiesOf(a.unreachable), a.id) {
 		return err
 	}
 	now, err := a.Postgres.ServerTime(ctx)
@@ -71,7 +83,7 @@ func (a *activity) closeRecovered(ctx context.Context) error {
 		return a.halted(s) && u.ReservedAtMS <= a.stock[s].TimeMS-now.Sub(a.halts[s].LastSeenAt).Milliseconds()
 	}
 	// Later buyers in the consumer's backlog are not at risk.
-	left, err := a.undecided(ctx, a.unanswered.where(func(s reservation.Scope, u worker.Unanswered) bool {
+	left, err := a.undecided(ctx, a.unanswered.of(a.id).where(func(s reservation.Scope, u worker.Unanswered) bool {
 		return !u.Queued || u.Resent || behindHalt(s, u)
 	}))
 	if err != nil {
@@ -93,27 +105,30 @@ func (a *activity) closeRecovered(ctx context.Context) error {
 	return a.Postgres.Tasks.CloseRecovered(ctx, closed, "the reservations have been answered or released; any that remain are within the release limit")
 }
 
-func (a *activity) withinLimits(ctx context.Context, left buckets) (bool, error) {
+// withinLimits reports whether no bucket of the activity would halt if the reservations that it has left were silent.
+func (a activity) withinLimits(ctx context.Context, left buckets) (bool, error) {
 	if err := a.readReleases(ctx); err != nil {
 		return false, err
 	}
-	over, err := a.overLimit(ctx, left)
-	return len(over) == 0, err
+	silent := a.silent.where(func(s reservation.Scope, _ worker.Unanswered) bool { return s.ActivityID != a.id })
+	maps.Copy(silent, left)
+	over, err := a.overLimit(ctx, silent)
+	return !slices.ContainsFunc(over, func(s reservation.Scope) bool { return s.ActivityID == a.id }), err
 }
 
 // haltsOfIncident returns the open halts, and those that have closed automatically in their time. Without the latter,
 // the result would depend on the order in which buyers are answered.
-func (a *activity) haltsOfIncident(ctx context.Context, now time.Time) ([]pgstore.Task, error) {
+func (a activity) haltsOfIncident(ctx context.Context, now time.Time) ([]pgstore.Task, error) {
 	unjudgeable := func(t pgstore.Task) bool { return t.Past || len(t.Sample) == 0 }
-	open := slices.DeleteFunc(slices.Collect(maps.Values(a.halts)), unjudgeable)
+	open := slices.DeleteFunc(a.openHalts(), unjudgeable)
 	began := now
 	for _, t := range open {
 		if t.FirstSeenAt.Before(began) {
 			began = t.FirstSeenAt
 		}
 	}
-	tags := make([]string, len(a.scopes))
-	for i, s := range a.scopes {
+	tags := make([]string, len(a.scopes[a.id]))
+	for i, s := range a.scopes[a.id] {
 		tags[i] = s.Tag()
 	}
 	closed, err := a.Postgres.Tasks.DecidedSince(ctx, tags, began)
@@ -126,7 +141,7 @@ func scopeOf(halt pgstore.Task) reservation.Scope {
 	return scope
 }
 
-func (a *activity) readProgress(ctx context.Context, halts []pgstore.Task, left, behindHalts buckets) ([]progress, error) {
+func (a activity) readProgress(ctx context.Context, halts []pgstore.Task, left, behindHalts buckets) ([]progress, error) {
 	fates, err := a.readFates(ctx, halts)
 	incident := make([]progress, len(halts))
 	for i, t := range halts {
@@ -157,8 +172,8 @@ const (
 )
 
 // readFates finds out what became of the reservations that the halts name.
-func (a *activity) readFates(ctx context.Context, halts []pgstore.Task) (map[string]fate, error) {
-	unanswered := a.unanswered.idSet()
+func (a activity) readFates(ctx context.Context, halts []pgstore.Task) (map[string]fate, error) {
+	unanswered := a.unanswered.of(a.id).idSet()
 	scopes := map[string]reservation.Scope{}
 	for _, t := range halts {
 		for _, id := range t.Sample {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
@@ -15,7 +14,7 @@ import (
 var rejectionTask = reservation.Task{Kind: reservation.TaskRejectionStorm, Cause: reservation.CauseRejectedInRedis}
 
 // reviewRejections keeps one task open for each activity whose consumer rejects most buyers, and only in Redis.
-func (d *Detector) reviewRejections(ctx context.Context, unanswered map[string]buckets, tasks map[string][]pgstore.Task) error {
+func (d *Detector) reviewRejections(ctx context.Context, tasks []pgstore.Task) error {
 	active, err := d.Scopes.UnsettledActivities(ctx)
 	if err != nil {
 		return err
@@ -26,18 +25,17 @@ func (d *Detector) reviewRejections(ctx context.Context, unanswered map[string]b
 		return err
 	}
 	open := map[string]pgstore.Task{}
-	for id, all := range tasks {
-		for _, t := range all {
-			if t.Kind == rejectionTask.Kind {
-				open[id] = t
-			}
+	for _, t := range tasks {
+		if t.Kind == rejectionTask.Kind {
+			open[scopeOf(t).ActivityID] = t
 		}
 	}
 	var errs []error
 	for _, r := range many {
 		switch t, reported := open[r.ActivityID]; {
 		case !reported:
-			errs = append(errs, d.activity(r.ActivityID, unanswered[r.ActivityID], nil).reportRejections(ctx, r.Count))
+			a := activity{d.newGroup(d.GroupOf(r.ActivityID), nil), r.ActivityID}
+			errs = append(errs, a.reportRejections(ctx, r.Count))
 		case int64(r.Count) > t.Count:
 			errs = append(errs, d.Postgres.Tasks.RaiseCounts(ctx, rejectionReport(t.Scope, r.Count, t.Sample)))
 		}
@@ -52,14 +50,14 @@ func rejectionReport(tag string, count int, sample []string) []reservation.TaskR
 }
 
 // reportRejections opens the task if most of the last buyers were rejected, unless an operator has closed one in this window.
-func (a *activity) reportRejections(ctx context.Context, count int) error {
+func (a activity) reportRejections(ctx context.Context, count int) error {
 	if a.limit.alwaysAllows(count) {
 		return nil
 	}
-	if err := a.readStock(ctx); err != nil {
+	if err := a.readStock(ctx, a.id); err != nil {
 		return err
 	}
-	dismissed, err := a.Postgres.Tasks.DismissedAgo(ctx, rejectionTask, a.scopes)
+	dismissed, err := a.Postgres.Tasks.DismissedAgo(ctx, rejectionTask, a.scopes[a.id])
 	if err != nil {
 		return err
 	}
@@ -79,51 +77,86 @@ func (a *activity) reportRejections(ctx context.Context, count int) error {
 	return a.Postgres.ReportTasks(ctx, rejectionReport(rejected[0].Scope.Tag(), count, ids))
 }
 
-// rejectedInStorm clears a healthy shop with a short read. Retries can fill that with a few buyers, and a lagging
-// queue with old orders, so a longer one settles all other cases.
-func (a *activity) rejectedInStorm(ctx context.Context) ([]attempt, error) {
-	buyers := a.limit.lastBuyers()
-	attempts, err := a.recentAttempts(ctx, 2*buyers)
-	retries := len(attempts) - len(latestByBuyer(attempts))
-	if err != nil || retries < buyers && len(a.limit.rejectionStorm(attempts)) == 0 {
+// rejectedInStorm measures [limit.rejectionStorm], and returns its rejections.
+func (a activity) rejectedInStorm(ctx context.Context) (storm []attempt, _ error) {
+	if calm, err := a.looksCalm(ctx); err != nil || calm {
 		return nil, err
 	}
-	attempts, err = a.recentAttempts(ctx, 20*buyers)
-	return a.limit.rejectionStorm(attempts), err
-}
-
-// recentAttempts reads up to so many rejections, and as many other answers. They are read apart because rejections are
-// fenced in batches, later than the orders of their time.
-func (a *activity) recentAttempts(ctx context.Context, most int) ([]attempt, error) {
-	fences, err := a.Postgres.RecentRedisRejections(ctx, a.id, a.limit.Window, most)
+	// Read the index before the claims, or a reservation that is decided in between is missed.
+	undecided, err := a.undecidedAttempts(ctx)
 	if err != nil {
 		return nil, err
 	}
-	fences = slices.DeleteFunc(fences, func(c pgstore.RecentClaim) bool { return !a.readable(c.Scope(a.id)) })
-	rejected, err := a.attemptsOf(ctx, fences)
+	rejected, fromMS, err := a.recentRejections(ctx, 20*a.limit.lastBuyers())
 	if err != nil || len(rejected) == 0 {
 		return nil, err
 	}
+	undecided = slices.DeleteFunc(undecided, func(one attempt) bool { return one.reservedAtMS < fromMS })
+	list := func(most int) ([]pgstore.RecentClaim, error) {
+		return a.Postgres.RecentAnswers(ctx, a.id, a.periodSince(fromMS), most)
+	}
+	err = a.pageBack(2*a.limit.lastBuyers(), list, func(claims []pgstore.RecentClaim) (sinceMS int64, _ error) {
+		answered, err := a.attemptsOf(ctx, claims)
+		storm, sinceMS = a.limit.rejectionStorm(slices.Concat(answered, rejected, undecided))
+		if len(storm) == 0 {
+			return needsNoMore, err
+		}
+		return sinceMS, err
+	})
+	return storm, err
+}
+
+// looksCalm clears a healthy shop with a short read, unless the retries of a few buyers have filled that.
+func (a activity) looksCalm(ctx context.Context) (bool, error) {
+	buyers := a.limit.lastBuyers()
+	rejected, fromMS, err := a.recentRejections(ctx, 2*buyers)
+	if err != nil || len(rejected) == 0 {
+		return true, err
+	}
+	claims, err := a.Postgres.RecentAnswers(ctx, a.id, a.periodSince(fromMS), 2*buyers)
+	if err != nil {
+		return false, err
+	}
+	answered, err := a.attemptsOf(ctx, claims)
+	attempts := slices.Concat(answered, rejected)
+	storm, _ := a.limit.rejectionStorm(attempts)
+	retries := len(attempts) - len(latestByBuyer(attempts))
+	return retries < buyers && len(storm) == 0, err
+}
+
+// recentRejections reads up to so many rejections, and returns since when other buyers are compared with them. They are read
+// apart from the other answers because they are fenced in batches, later than the orders of their time.
+func (a activity) recentRejections(ctx context.Context, most int) (rejected []attempt, fromMS int64, _ error) {
+	fences, err := a.Postgres.RecentRedisRejections(ctx, a.id, a.limit.Window, most)
+	if err != nil {
+		return nil, 0, err
+	}
+	fences = slices.DeleteFunc(fences, func(c pgstore.RecentClaim) bool { return !a.readable(c.Scope()) })
+	if rejected, err = a.attemptsOf(ctx, fences); err != nil || len(rejected) == 0 {
+		return nil, 0, err
+	}
 	for i := range rejected {
-		rejected[i].rejected = true
+		rejected[i].outcome = rejectedInRedis
 	}
 	slices.SortFunc(rejected, newestFirst)
 	// The window ends at the last rejection. Otherwise the orders would leave it first, and only rejections remain.
-	newestMS := rejected[0].reservedAtMS
-	fromMS := min(rejected[len(rejected)-1].reservedAtMS, newestMS-a.limit.Window.Milliseconds())
-	answers, err := a.Postgres.RecentAnswers(ctx, a.id, time.Duration(a.nowMS()-fromMS)*time.Millisecond, most)
-	if err != nil {
-		return nil, err
-	}
-	others, err := a.attemptsOf(ctx, answers)
-	// A consumer may reject at once, and write its orders later.
-	pending := a.unanswered.where(func(_ reservation.Scope, u worker.Unanswered) bool {
-		return !u.Queued && u.ReservedAtMS >= fromMS && u.ReservedAtMS <= newestMS
-	})
-	for scope, all := range pending {
-		for _, u := range all {
-			others = append(others, attempt{Ref: reservation.Ref{Scope: scope, ID: u.ID}, reservedAtMS: u.ReservedAtMS})
+	return rejected, min(rejected[len(rejected)-1].reservedAtMS, rejected[0].reservedAtMS-a.limit.Window.Milliseconds()), nil
+}
+
+// undecidedAttempts includes the youngest reservations, which the early check skips: a consumer may reject at once, and
+// write its orders later.
+func (a activity) undecidedAttempts(ctx context.Context) (attempts []attempt, _ error) {
+	err := a.walkUndecided(ctx, a.scopes[a.id], func(_ context.Context, pages []reservation.Page, _ *worker.Tally) {
+		for _, page := range pages {
+			for _, m := range page.Members {
+				one := attemptOf(m)
+				one.outcome = pending
+				if m.Reservation.Status == reservation.StatusRejected {
+					one.outcome = rejectedInRedis
+				}
+				attempts = append(attempts, one)
+			}
 		}
-	}
-	return slices.Concat(rejected, others), err
+	})
+	return attempts, err
 }

@@ -149,7 +149,7 @@ func (d *Daemon) wireWorkers() {
 		Settler: d.compensator, Resender: d.dispatch,
 	}
 	d.consumerWatch = &consumerwatch.Detector{
-		Redis: d.Redis, Postgres: d.Postgres, Scopes: registry, Fencer: d.fencer,
+		Redis: d.Redis, Postgres: d.Postgres, Scopes: registry, Fencer: d.fencer, GroupOf: d.Evidence.GroupOf,
 		Limit: func() compensator.MaxRelease { return compensator.MaxRelease(d.Config().Fencer.MaxRelease) },
 	}
 	d.fencer.Silence = d.consumerWatch

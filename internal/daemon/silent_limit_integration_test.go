@@ -80,8 +80,8 @@ func TestARecurringHaltAdvisesALimitThatEndsIt(t *testing.T) {
 	s := newSilentShop(t, 5)
 	declineAQuarter := func(ago time.Duration) {
 		for _, sku := range s.skus {
-			sku.expireNow(sku.sentAgo(1, ago))
-			sku.orderAll(sku.sentAgo(3, ago))
+			sku.expireNow(sku.sentAgo(2, ago))
+			sku.orderAll(sku.sentAgo(6, ago))
 		}
 	}
 	advice := func() string {
@@ -102,7 +102,7 @@ func TestARecurringHaltAdvisesALimitThatEndsIt(t *testing.T) {
 	s.restart()
 	declineAQuarter(6 * time.Minute)
 	s.orderAll(s.sentAgo(4, -time.Hour)) // too young to be compared with silent ones, however slow the test
-	s.wantAfterPass(3, 3)
+	s.wantAfterPass(3, 6)
 	if got := advice(); !strings.Contains(got, " 25% ") || !strings.Contains(got, "`fencer.max_release.percent` to 55 ") {
 		t.Fatalf("the second halt advises: %s", got)
 	}
@@ -110,7 +110,7 @@ func TestARecurringHaltAdvisesALimitThatEndsIt(t *testing.T) {
 	s.restart()
 	s.decideTogether(approval.Release)
 	declineAQuarter(3 * time.Minute)
-	s.wantAfterPass(0, 9)
+	s.wantAfterPass(0, 18)
 }
 
 func TestRejectionStormJudgesTheLastDistinctBuyers(t *testing.T) {

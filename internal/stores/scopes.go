@@ -90,7 +90,7 @@ func (s *Scopes) Held(ctx context.Context) (map[reservation.Scope]bool, error) {
 func (s *Scopes) Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved {
 	reserved := make([]compensator.Reserved, len(scopes))
 	for i, snapshot := range s.redis.Snapshots(ctx, scopes) {
-		r := compensator.Reserved{Units: snapshot.Reserved, Err: snapshot.Err}
+		r := compensator.Reserved{Units: snapshot.ReservedOrReturned(), Err: snapshot.Err}
 		if r.Err == nil && !snapshot.Configured() {
 			r.Err = redisstore.ErrNoStock
 		}

@@ -186,7 +186,7 @@ var free = []string{
 	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
 	// The release limit. An approved release still goes through Fence.
-	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims",
+	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims", "RecentClaimsOfAll",
 	"RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
 
 	// Runs of reconciliations, reports and proposals.

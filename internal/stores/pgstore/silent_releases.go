@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -10,20 +11,22 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// SilentReleases lists the unapproved fences of silent reservations in one activity's buckets, within the window. As in
+// SilentReleases lists the unapproved fences of silent reservations in the buckets' activities, within the window. As in
 // [Store.DaemonFences], an operator's decision on a halt resets the count: here that of all the buckets.
 func (s *Store) SilentReleases(ctx context.Context, scopes []reservation.Scope, window time.Duration) ([]RecentClaim, error) {
 	if len(scopes) == 0 {
 		return nil, nil
 	}
+	parts := splitScopes(scopes)
+	activityIDs := slices.Compact(slices.Sorted(slices.Values(parts.activities)))
 	return collect(ctx, s, "list the releases of silent reservations", pgx.RowToStructByPos[RecentClaim], `
 		SELECT `+recentClaimColumns+` FROM seckill.reservation_claim AS c
-		WHERE outcome = 'FENCED' AND activity_id = $1 AND reason = $3
+		WHERE outcome = 'FENCED' AND activity_id = ANY ($1) AND reason = $3
 		  AND claimed_at > (SELECT greatest(statement_timestamp() - $2::interval, max(decided_at)) FROM seckill.manual_task
 		      WHERE scope = ANY ($4) AND kind = $5 AND cause = $6 AND state IN ('rejected', 'resolved')
 		        AND decided_at <= statement_timestamp() AND decided_by IS DISTINCT FROM $7)
 		  AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id)`,
-		scopes[0].ActivityID, window, worker.CauseConsumed, splitScopes(scopes).tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
+		activityIDs, window, worker.CauseConsumed, parts.tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
 }
 
 // CountSilentReleases counts all fences of an activity's silent reservations by bucket, including approved ones.

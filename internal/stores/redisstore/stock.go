@@ -142,6 +142,9 @@ func (s Snapshot) Purchases() int64 {
 	return s.Reserved + max(s.ReleasedTotal, 0) + max(s.ReturnedTotal, 0)
 }
 
+// ReservedOrReturned is the base of the release limit. Returned units count, or unpaid orders would shrink it.
+func (s Snapshot) ReservedOrReturned() int64 { return s.Reserved + max(s.ReturnedTotal, 0) }
+
 // Snapshots reads the scopes' numbers. Each batch of scopes has its own timeout.
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))

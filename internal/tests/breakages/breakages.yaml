@@ -1055,10 +1055,47 @@
 
 - name: apply the release limit only to single buckets
   file: internal/consumerwatch/limits.go
-  find: "l.exceededBy(sum) || "
-  replace: ""
+  find: "if contributes || l.worstShare(own).silent > 0 {"
+  replace: "if contributes && false {"
   package: internal/daemon
   test: TestATrickleOfSilentBuyersReachesTheActivitysLimit
+
+- name: let small activities hide a faulty consumer
+  file: internal/consumerwatch/limits.go
+  find: "contributes := ofGroup.silent > 0 &&"
+  replace: "contributes := false &&"
+  package: internal/consumerwatch
+  test: TestWhichActivitiesAreFaulty
+
+- name: count silent buyers only from the first of them
+  file: internal/consumerwatch/limits.go
+  find: "range t.silentMS {"
+  replace: "range t.silentMS[:min(len(t.silentMS), 1)] {"
+  package: internal/consumerwatch
+  test: TestWhichActivitiesAreFaulty
+
+- name: halt a shop that declines as many buyers as it allows
+  file: internal/consumerwatch/limits.go
+  find: "(2*l.Percent)"
+  replace: "l.Percent"
+  package: internal/consumerwatch
+  test: TestSweep
+
+- name: let resold units shrink the release limit
+  file: internal/stores/redisstore/stock.go
+  find: "return s.Reserved + max(s.ReturnedTotal, 0) }"
+  replace: "return s.Reserved }"
+  package: internal/daemon
+  test: TestResoldUnitsShrinkNoLimit
+  tier: integration
+
+- name: judge rejections without the undecided buyers of their period
+  file: internal/consumerwatch/rejections.go
+  find: "one.reservedAtMS < fromMS"
+  replace: "one.reservedAtMS >= fromMS"
+  package: internal/daemon
+  test: TestRejectionStormCountsAllBuyersOfItsPeriod
+  tier: integration
 
 - name: lift a halt for other buyers' orders
   file: internal/consumerwatch/recovery.go

@@ -63,7 +63,7 @@ var campaignEvents = map[string]func(*campaign, step){
 	"end":     (*campaign).endActivity,
 	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
 	"skip":    (*campaign).skipMany,
-	"drop":    (*campaign).failQueues,  // faulty=1 queues=3 buyers=24 waves=4
+	"drop":    (*campaign).failQueues,  // faulty=1 queues=3 buyers=24 waves=4 [unpaid=4]
 	"lose":    (*campaign).loseBuckets, // [bucket=0] [queued=8] [after=70s] [interrupted=4 | killed=5]
 }
 
@@ -110,7 +110,7 @@ func (d *dice) campaignSteps(sku int) history {
 		fmt.Sprint("lose", whole, pick(d, "", " bucket=0"), pick(d, "", " queued=8"), pick(d, "", " after=70s"),
 			pick(d, fmt.Sprint(" interrupted=", d.IntN(8)), fmt.Sprint(" killed=", d.IntN(12)))),
 		pick(d, "skip"+whole, fmt.Sprintf("outage first=a%d then=a%d", sku%2, 1-sku%2)),
-		fmt.Sprint("drop", whole, pick(d, " faulty=1 queues=3", " faulty=3 queues=8", " faulty=1 queues=16"), pick(d, " buyers=72 waves=1", " buyers=24 waves=4")),
+		fmt.Sprint("drop", whole, pick(d, " faulty=1 queues=3", " faulty=3 queues=8", " faulty=1 queues=25 unpaid=4"), pick(d, " buyers=150 waves=1", " buyers=24 waves=4")),
 	))
 }
 

@@ -119,6 +119,9 @@ func (d *simulation) check() {
 // correctedAutomatically is by how much the counter may be above the orders without a task, with returns on.
 const correctedAutomatically = 5
 
+// fewBuyers is how many silent buyers never need an operator, however small the sale.
+const fewBuyers = 20
+
 // noteCauses notes what the count shows to be out of the ordinary.
 func (d *simulation) noteCauses(t tally) {
 	note := func(c cause, applies bool) {
@@ -131,7 +134,7 @@ func (d *simulation) noteCauses(t tally) {
 	d.allow(d.lastingCause)
 	note(outage, len(d.faults) > 0 || t.paused || t.late)
 	note(decision, difference != 0 && !books || slices.ContainsFunc(t.older, func(s shelf) bool { return s.difference() != 0 }))
-	note(decision, t.silent > d.settings.Fencer.MaxRelease.Min)
+	note(decision, t.silent > fewBuyers)
 	note(decision, t.expired > 0 || t.taken > d.ledger.granted)
 	note(decision, d.has("view", "none") && recent(d.refusalAt)) // the daemon cannot see why the shop refuses
 	note(shown, len(t.lacking)+len(t.waiting) > 0 || len(d.backlog()) > 0 || t.excess() > 0)
