@@ -281,11 +281,19 @@ func (a *Approver) finishOne(ctx context.Context, plan Plan, r *Result, now *Pro
 	return a.Keep(ctx, Plan{Task: plan.Task, Proposals: []Proposal{*now}})
 }
 
-// resolve resolves the task if everything selected is done and a new search finds nothing more.
-func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, error) {
+// mayBeOver reports whether the report leaves nothing to do, as far as it shows.
+func (a *Approver) mayBeOver(ctx context.Context, report Report) bool {
 	counts := report.Counts()
-	done := counts[Applied] + counts[Already]
-	if done == 0 || done < len(report.Results) {
+	if done := counts[Applied] + counts[Already]; done > 0 && done == len(report.Results) {
+		return true
+	}
+	// A bucket that Redis has lost only looks empty.
+	return a.remedy.findsAll && counts[Failed]+counts[Refused] == 0 && a.stock(ctx, report.Plan.Scope) != nil
+}
+
+// resolve resolves the task if nothing selected is left to do and a new search finds nothing more.
+func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, error) {
+	if !a.mayBeOver(ctx, report) {
 		return false, nil
 	}
 	if a.remedy.beyondLimit {
@@ -297,7 +305,7 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 	}
 	sent := map[string]bool{} // their orders are still to come; if none does, the task is opened again
 	for _, r := range report.Results {
-		if r.Action == Resend {
+		if r.Action == Resend && (r.Outcome == Applied || r.Outcome == Already) {
 			sent[r.ID] = true
 		}
 	}

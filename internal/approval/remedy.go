@@ -26,6 +26,8 @@ type remedy struct {
 	beyondLimit bool
 	// exemptWithMax: its releases do not count toward max_release if the operator has stated how many they may be.
 	exemptWithMax bool
+	// findsAll: find meets everybody behind the task, so an approval that finds nobody resolves it.
+	findsAll bool
 
 	// find fills the plan with a proposal for all that stands behind its task.
 	find func(*Approver, context.Context, *Plan) error

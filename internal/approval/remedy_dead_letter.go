@@ -14,6 +14,7 @@ func init() {
 	remedies[taskkind.DeadLetter] = remedy{
 		choices: []Action{Resend, Release}, plain: Release,
 		exemptWithMax: true,
+		findsAll:      true,
 		find:          (*Approver).findDeadLetters,
 		readsMessages: true,
 		propose:       (*Approver).deadLetter,
