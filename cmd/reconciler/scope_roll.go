@@ -36,12 +36,13 @@ buyers are queued, the roll first pauses the sale and lets the queue drain. It d
 for buyers whose message was consumed without an answer, unless releases are halted. Before
 it drops any buyer, it asks on a terminal; in a script it warns.
 With your own stock table:
-  1. Roll. While the sale continues, it waits for reservations older than 30 seconds and
+  1. Roll. While the sale continues, it waits for old reservations that are not queued and
      reconciles the old version. Then it pauses the sale, waits for the other
-     reservations, reconciles again, closes the old version and prepares the new one. If
-     a reservation outlasts a minute's pause, it resumes the sale, waits and starts over.
-     If it fails after the pause, the sale stays paused: roll again, or resume it with
-     --abort.
+     reservations, reconciles again, closes the old version and prepares the new one.
+     The pause lasts while the consumer's backlog shrinks, for up to three minutes or
+     --wait; then the roll resumes the sale and fails. If another reservation outlasts a
+     minute's pause, it resumes the sale, waits and starts over. After other failures the
+     sale stays paused: roll again, or resume it with --abort.
   2. In one transaction, set the old version's total to the units sold, and add the new
      version's row.
   3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
@@ -69,7 +70,7 @@ the plan and prompts for confirmation.`,
 	f.BoolVar(&r.LeaveLost, "leave-lost", false, "abandon buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
 	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "confirm that your stock table caps the old version's total at the units sold")
-	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise until they are decided)")
+	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise 3m for the pause)")
 	abort := f.Bool("abort", false, "abort an interrupted roll and resume the sales that it paused")
 	agreed := consentFlags(cmd, forceUsage)
 	require(cmd, "activity")

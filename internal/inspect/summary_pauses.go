@@ -17,7 +17,7 @@ import (
 const (
 	// remindAfter is how long a deliberate pause lasts before its one reminder.
 	remindAfter = 15 * time.Minute
-	// rollPatience is how long a running roll may lock buyers out before that is an incident.
+	// rollPatience is how long a running roll may lock buyers out without noting progress before that is an incident.
 	rollPatience = time.Minute
 
 	kindPausedByOperator = "paused_by_operator"

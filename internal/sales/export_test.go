@@ -2,8 +2,8 @@ package sales
 
 import "time"
 
-// WithLongestPause replaces [longestPause].
+// WithLongestPause replaces [usualPause].
 func (r Roll) WithLongestPause(d time.Duration) Roll {
-	r.longestPause = d
+	r.usualPause = d
 	return r
 }

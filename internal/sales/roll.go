@@ -36,7 +36,8 @@ type Roll struct {
 	// OldCapped asserts that the adopter's old stock row is capped, where no view shows it.
 	OldCapped bool
 
-	// Wait bounds all waits for reservations. 0 means no bound with an adopter's stock table, and 30 s with shop.stock.
+	// Wait bounds all waits for reservations. 0 means 30 s with shop.stock. With an adopter's stock table it means
+	// three minutes for a pause, and no bound while the sale goes on.
 	Wait time.Duration
 	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
 	Reconcile config.Reconcile
@@ -51,9 +52,10 @@ type Roll struct {
 	// Note receives warnings; it may be nil.
 	Note func(text string)
 
-	actor        string          // set by [Manager.Roll]
-	noted        map[string]bool // the warnings so far, which later attempts do not repeat
-	longestPause time.Duration   // 0: [longestPause]
+	actor      string          // set by [Manager.Roll]
+	noted      map[string]bool // the warnings so far, which later attempts do not repeat
+	waited     bool            // an earlier attempt has waited for stragglers
+	usualPause time.Duration   // 0: [usualPause]
 }
 
 // RolledSKU is what became of one SKU.
@@ -95,6 +97,7 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			return nil, err
 		}
 		r = r.until(deadline)
+		r.waited = true
 	}
 }
 

@@ -26,11 +26,12 @@ type draining struct {
 	versions []ending
 	queue    *queue
 	deadline time.Time // zero until the first wait
-	agreed   int       // how many buyers the operator has agreed to drop
+	notedAt  time.Time
+	agreed   int // how many buyers the operator has agreed to drop
 }
 
 func (c closing) drainAndClose(ctx context.Context, versions []ending) error {
-	d := &draining{closing: c, versions: versions, queue: c.newQueue(c.roll)}
+	d := &draining{closing: c, versions: versions, queue: c.newQueue(c.roll), notedAt: time.Now()}
 	if !slices.ContainsFunc(versions, ending.closedByRoll) {
 		if err := d.beforeClose(ctx); err != nil {
 			return c.backOut(ctx, err)
@@ -111,7 +112,10 @@ func (d *draining) drain(ctx context.Context) error {
 		if _, err := nextPoll(ctx, time.After(time.Until(d.deadline))); err != nil {
 			return err
 		}
-		err = d.queue.refresh(ctx)
+		before := len(d.queue.awaited)
+		if err = d.queue.refresh(ctx); err == nil && len(d.queue.awaited) < before {
+			err = d.noteProgress(ctx, d.versions, &d.notedAt)
+		}
 	}
 	return err
 }

@@ -56,7 +56,7 @@ func TestWhomARollWaitsFor(t *testing.T) {
 		"own, declined":         {ownTable: true, age: doubtful, message: consumed, waitsIn: lua.StateActive},
 		"own, unmarked order":   {ownTable: true, age: doubtful, message: consumed, ordered: true, waitsIn: lua.StatePaused},
 		"own, a short backlog":  {ownTable: true, age: doubtful, message: pending, waitsIn: lua.StatePaused},
-		"own, a longer backlog": {ownTable: true, age: old, message: pending, waitsIn: lua.StateActive},
+		"own, a longer backlog": {ownTable: true, age: old, message: pending, waitsIn: lua.StatePaused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

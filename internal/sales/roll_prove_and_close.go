@@ -11,7 +11,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -88,13 +87,12 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 // and only then closes them. A paused version can be recounted and resumed, a closed one
 // cannot. It returns numbers that were the same before the proof and after the close.
 func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, error) {
-	paused, err := c.pausedBefore(ctx, versions)
+	pause, err := c.newLockout(ctx, versions)
 	if err != nil {
 		return proof{}, err
 	}
-	timeUp, pauseOver := c.roll.timeUp(), time.After(cmp.Or(c.roll.longestPause, longestPause)-paused)
 	for range maxProofs {
-		before, err := c.awaitDecided(ctx, versions, timeUp, pauseOver)
+		before, err := pause.awaitDecided(ctx)
 		if err != nil {
 			return proof{}, err
 		}
@@ -116,27 +114,6 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 		}
 	}
 	return proof{}, fmt.Errorf("%w: its stock changed during each of %d reconciliations; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
-}
-
-// awaitDecided keeps the versions stopped until none of their reservations is undecided, or the pause is over.
-func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp, pauseOver <-chan time.Time) (numbers, error) {
-	for {
-		now, err := c.stop(ctx, versions)
-		if err != nil || now.undecided() == 0 {
-			return now, err
-		}
-		select {
-		case <-pauseOver:
-			if err := c.resumeForStragglers(ctx, versions); err != nil {
-				return nil, err
-			}
-		default:
-		}
-		c.roll.waiting(texts.Say("roll.waits_paused", "n", now.undecided()))
-		if inTime, err := nextPoll(ctx, timeUp); !inTime {
-			return nil, cmp.Or(err, fmt.Errorf("%w: the indexes hold %d; let the daemon settle them", ErrUndecided, now.undecided()))
-		}
-	}
 }
 
 // stop makes sure that the versions sell nothing, and then reads their numbers. Every step calls

@@ -13,12 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-const (
-	// stragglerAge is the age from which an unanswered reservation may stay undecided until it expires.
-	stragglerAge = 30 * time.Second
-	// longestPause is how long a roll of an adopter's stock table locks buyers out for undecided reservations.
-	longestPause = time.Minute
-)
+// stragglerAge is the age from which an unanswered reservation may stay undecided until it expires.
+const stragglerAge = 30 * time.Second
 
 // stragglersError ends an attempt to roll. The sale is open, and the next attempt follows once these are decided.
 type stragglersError struct{ refs []reservation.Ref }
@@ -31,7 +27,7 @@ func stillSelling(versions []ending) bool {
 }
 
 // stragglers lists the reservations for which a roll of an adopter's stock table would probably pause a running sale in vain.
-// Those that only wait for the consumer's backlog or the early check get more time, because a busy sale always has some.
+// A queued message is none, since only a pause drains a backlog. Answered ones get more time, for the early check.
 func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
 	ours, err := m.Postgres.HasReferenceStock(ctx)
 	if err != nil || ours || !stillSelling(versions) {
@@ -42,9 +38,15 @@ func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(u undecided) bool { return !u.olderThan(stragglerAge) })
-	old, doubtful := worker.Split(all, func(u *undecided) bool { return u.olderThan(longestPause) })
-	messages := r.searchMessages(ctx, doubtful)
-	doubtful = slices.DeleteFunc(doubtful, func(u undecided) bool { return messages[u.record.MessageID].State == reservation.MessagePending })
+	messages := r.searchMessages(ctx, all)
+	state := func(u undecided) reservation.MessageState { return messages[u.record.MessageID].State }
+	all = slices.DeleteFunc(all, func(u undecided) bool { return state(u) == reservation.MessagePending })
+	if r.waited {
+		// A consumer that is behind always has old reservations that were answered a moment ago, or that RocketMQ cannot locate.
+		all, err = m.unanswered(ctx, slices.DeleteFunc(all, func(u undecided) bool { return state(u) == "" || state(u) == reservation.MessageUnknown }))
+		return refsOf(all), err
+	}
+	old, doubtful := worker.Split(all, func(u *undecided) bool { return u.olderThan(usualPause) })
 	doubtful, err = m.unanswered(ctx, doubtful)
 	return refsOf(slices.Concat(old, doubtful)), err
 }
@@ -56,27 +58,6 @@ func (m *Manager) yieldToStragglers(ctx context.Context, r Roll, versions []endi
 		return err
 	}
 	return &stragglersError{refs}
-}
-
-// resumeForStragglers ends a pause that reservations have outlasted, and returns a [stragglersError]. It returns nil
-// if the roll has nothing to resume.
-func (c closing) resumeForStragglers(ctx context.Context, versions []ending) error {
-	left, err := c.readUndecided(ctx, versions)
-	if err != nil || len(left) == 0 {
-		return err
-	}
-	rolling, err := c.rollingBuckets(ctx, c.roll.ActivityID)
-	if err != nil {
-		return err
-	}
-	if paused, _, err := c.resumable(ctx, rolling); err != nil || len(paused) == 0 {
-		return err
-	}
-	if err := c.resume(ctx, "the roll waits for undecided reservations"); err != nil {
-		return err
-	}
-	c.roll.notef("%s", texts.Say("roll.resumed", "n", len(left)))
-	return &stragglersError{refsOf(left)}
 }
 
 // awaitStragglers waits until the reservations are decided, while the sale goes on.

@@ -104,8 +104,9 @@ func (m *Manager) expiryMembers(ctx context.Context, scopes []reservation.Scope)
 	return slices.Collect(maps.Keys(members)), nil
 }
 
-// searchMessages returns the state of the reservations' messages by message id, as far as RocketMQ tells in time.
+// searchMessages returns by message id the state of the messages that may still become orders, as far as RocketMQ tells in time.
 func (r Roll) searchMessages(ctx context.Context, of []undecided) map[string]reservation.MessageEvidence {
+	of = slices.DeleteFunc(slices.Clone(of), func(u undecided) bool { return !u.expectsOrder() })
 	if r.Messages == nil || len(of) == 0 {
 		return nil
 	}

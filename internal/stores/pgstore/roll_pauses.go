@@ -35,3 +35,17 @@ func (s Registry) PausesWithAnnounced(ctx context.Context, scopes []RegisteredSc
 	}
 	return all, err
 }
+
+// NoteRollProgress sets [RegisteredScope].UpdatedAt of the scopes that are paused. The status summary raises an alarm
+// about a running roll only when that time is old.
+func (s Registry) NoteRollProgress(ctx context.Context, scopes []reservation.Scope) error {
+	parts := splitScopes(scopes)
+	return s.write(ctx, "note the roll's progress", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `
+			UPDATE seckill.scope SET updated_at = clock_timestamp()
+			WHERE state = 'PAUSED' AND (activity_id, sku_id, activity_version, bucket_id) IN (
+				SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]))`,
+			parts.activities, parts.skus, parts.versions, parts.buckets)
+		return err
+	})
+}

@@ -1104,6 +1104,14 @@
   package: internal/daemon
   test: TestOtherBuyersOrdersLiftNoHalt
 
+- name: wait for a backlog while the sale goes on
+  file: internal/sales/roll_stragglers.go
+  find: "state(u) == reservation.MessagePending"
+  replace: "false"
+  package: internal/sales
+  test: TestARollStaysPausedWhileTheConsumerWorksOffItsBacklog
+  tier: integration
+
 - name: release lost messages with the declined ones
   file: internal/approval/remedy_declined.go
   find: " || !consumed"

@@ -1306,9 +1306,9 @@ roll.drops_silent:
   one: '1 queued buyer loses the purchase: the consumer took the message and gave no answer. Unless it declined the buyer on purpose, check its log.'
   zh: '{n} 位排队用户将购买失败：消费者已消费其消息，但既未成单也未拒单。如非有意拒单，请检查消费者日志。'
 roll.resumed:
-  en: '{n} reservations are still undecided after a one-minute pause. The sale is open again, and the roll continues once they are decided.'
-  one: 1 reservation is still undecided after a one-minute pause. The sale is open again, and the roll continues once it is decided.
-  zh: 暂停一分钟后仍有 {n} 条预占待判定。秒杀已恢复售卖，判定完成后将继续切换版本。
+  en: '{n} reservations are still undecided after the pause. The sale is open again, and the roll continues once they are decided.'
+  one: 1 reservation is still undecided after the pause. The sale is open again, and the roll continues once it is decided.
+  zh: 暂停后仍有 {n} 条预占待判定。秒杀已恢复售卖，判定完成后将继续切换版本。
 roll.catalogs:
   en: >-
     Gateways with a listed catalog need version {version} before it opens, with a new secret and a bucket count of {buckets}, or they refuse

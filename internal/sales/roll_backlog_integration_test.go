@@ -1,0 +1,108 @@
+//go:build integration
+
+package sales_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// backlog is a broker on which every message is queued. Its consumer passes so many others between two readings.
+type backlog struct {
+	allMessages
+
+	pace, passed int64
+}
+
+func newBacklog(pace int64) *backlog {
+	return &backlog{allMessages: allMessages(reservation.MessagePending), pace: pace}
+}
+
+func (*backlog) GroupOf(string) int { return 0 }
+
+func (b *backlog) Groups(context.Context) []worker.Group {
+	b.passed += b.pace
+	return []worker.Group{{Passed: b.passed}}
+}
+
+func newBackloggedBench(t *testing.T) bench {
+	t.Helper()
+	b := newAdjustmentBench(t, 1)
+	b.adoptStock()
+	b.reservedAgo("ann", 70*time.Second)
+	return b
+}
+
+func TestARollStaysPausedWhileTheConsumerWorksOffItsBacklog(t *testing.T) {
+	t.Parallel()
+	b := newBackloggedBench(t)
+	var noted []time.Time
+	r := sales.Roll{ActivityID: b.spec.ActivityID, Messages: newBacklog(1), Wait: stacktest.Patience}.WithLongestPause(time.Nanosecond)
+	r.Waiting = func(texts.Text) {
+		b.wantStates("PAUSED")
+		registered, err := b.Postgres.Registry.Scope(t.Context(), b.spec.Scopes()[0])
+		b.succeeds(err)
+		if noted = append(noted, registered.UpdatedAt); len(noted) == 2 {
+			b.consume(purchase(b.spec, "ann"))
+		}
+	}
+	rolled, err := b.Roll(t.Context(), r, "test", "")
+	if err != nil || rolled[0].Sold != 1 {
+		t.Fatalf("%+v, %v", rolled, err)
+	}
+	if !noted[1].After(noted[0]) {
+		t.Error("the status summary cannot tell that the roll makes progress")
+	}
+}
+
+func TestARollResumesTheSaleAndSaysWhyIfABacklogOutlastsIt(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		pace             int64
+		wait, usualPause time.Duration
+		says             string
+	}{
+		"the consumer has stopped": {0, stacktest.Patience, time.Nanosecond, "does not shrink"},
+		"the longest pause":        {1, 0, time.Nanosecond, "--wait 10m`"},
+		"a short wait":             {1, time.Nanosecond, time.Hour, "--wait 10m`"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBackloggedBench(t)
+			r := sales.Roll{ActivityID: b.spec.ActivityID, Messages: newBacklog(c.pace), Wait: c.wait}.WithLongestPause(c.usualPause)
+			if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) || !strings.Contains(err.Error(), c.says) {
+				t.Errorf("got %v, want it to say %q", err, c.says)
+			}
+			b.wantStates("ACTIVE")
+		})
+	}
+}
+
+func TestARollWaitsOnlyOnceForMessagesThatItCannotLocate(t *testing.T) {
+	t.Parallel()
+	b := newBackloggedBench(t)
+	polls := 0
+	r := sales.Roll{ActivityID: b.spec.ActivityID, Messages: allMessages(reservation.MessageUnknown), Wait: stacktest.Patience}
+	r.Waiting = func(texts.Text) {
+		if polls++; polls == 1 {
+			b.wantStates("ACTIVE")
+			b.reservedAgo("bob", 70*time.Second)
+			b.consume(purchase(b.spec, "ann"))
+			return
+		}
+		b.wantStates("PAUSED")
+		b.consume(purchase(b.spec, "bob"))
+	}
+	if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Sold != 2 {
+		t.Errorf("%+v, %v", rolled, err)
+	}
+}
