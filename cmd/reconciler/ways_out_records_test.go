@@ -10,6 +10,14 @@ import (
 
 var waysOutOfRecords = []wayOut{
 	{kind: "lost_reservation", raisedBy: noTask, stage: func(s *troubledShop) { s.failOver(s.sale, "zoe") }, steps: []step{typed}},
+	{kind: "lost_reservation", cause: "other_redis", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.keepDaemonRunning()
+		for _, user := range buyers(8) { // an order may arrive too early in a pass to count as new
+			if len(s.openTasks()) == 0 {
+				s.orderElsewhere(user)
+			}
+		}
+	}, steps: []step{byHand(func(s *troubledShop) { s.sell("ann") })}},
 	{kind: "leaked_reservation", stage: func(s *troubledShop) {
 		s.reserve(s.sale, "ann", reservation.StatusEnqueued)
 		s.inRedis("del", s.sale.ReservationKey("ann"), s.sale.UserKey("ann"), s.sale.IndexKey(reservation.ReservationExpiry))
@@ -68,4 +76,10 @@ var waysOutOfRecords = []wayOut{
 
 func (s *troubledShop) setSynchronousCommit(value string) {
 	s.sql(`ALTER DATABASE ` + pgx.Identifier{s.db.Config().ConnConfig.Database}.Sanitize() + ` SET synchronous_commit = ` + value)
+}
+
+// orderElsewhere makes an order that this Redis has never seen, and waits until the daemon has restored it.
+func (s *troubledShop) orderElsewhere(user string) {
+	s.order(user)
+	s.await(func() error { return s.redis.HGet(s.t.Context(), s.sale.ReservationKey(user), "status").Err() })
 }

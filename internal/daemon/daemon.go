@@ -88,6 +88,7 @@ type Daemon struct {
 	comparing   *stores.Stores
 	saleReports *salereport.Reader
 	runner      *reconcilerun.Runner
+	redisWatch  *reconcilerun.RedisWatch
 	gauges      *reconcilerun.Gauges
 	discovery   *sales.Discovery
 }

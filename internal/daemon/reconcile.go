@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -37,6 +38,7 @@ func (d *Daemon) openReconciliation(ctx context.Context) (err error) {
 	d.runner = reconcilerun.NewRunner(postgres, d.cfg, holder(), d.log)
 	d.runner.Reconciler = reconcilerun.Repairer(redis, postgres, d.LogChanges(redis), d.keeper(d.comparing))
 	d.runner.Sales = d.discovery
+	d.redisWatch = &reconcilerun.RedisWatch{Redis: redis, Postgres: postgres, Groups: d.consumerGroups}
 	d.Monitor.DriftIsOver = d.runner.DriftIsOver
 	return nil
 }
@@ -79,7 +81,22 @@ func (d *Daemon) compare(ctx context.Context, c *reconciliation) (schedule.Resul
 	d.logReapplied(out.Report)
 	d.placeOrders(limited, out.Report)
 	d.deleteRoutineReports(ctx)
-	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx))
+	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx), d.watchRedis(ctx, c, out.Report))
+}
+
+// watchRedis follows only the quick job, whose passes do not overlap.
+func (d *Daemon) watchRedis(ctx context.Context, c *reconciliation, report *reconcile.Report) error {
+	if c.deep {
+		return nil
+	}
+	return d.redisWatch.Review(ctx, report)
+}
+
+func (d *Daemon) consumerGroups(ctx context.Context) []worker.Group {
+	if d.earlyCheck.Consumers == nil {
+		return nil
+	}
+	return d.earlyCheck.Consumers.Groups(ctx)
 }
 
 // keepCurrent checks, and may restore, each activity's current_version.

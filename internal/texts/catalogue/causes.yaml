@@ -593,6 +593,9 @@ reservation_lost:
 lasting:
   en: three consecutive reconciliations have found it, and the daemon has not repaired it
   zh: 连续三次对账都发现该差异，守护进程未能修复
+other_redis:
+  en: new orders keep arriving whose reservations this Redis never had
+  zh: 新订单不断产生，而其预占从未出现在这个 Redis 中
 beside_deficit:
   en: orders are waiting for units that are reserved without a buyer
   zh: 有订单在等库存，同时又有库存被白白占用

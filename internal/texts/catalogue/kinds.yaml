@@ -1050,6 +1050,28 @@ lost_reservation:
     en: 'Safe with `reconcile.repair: auto` in `act` mode. Otherwise, repair it now.'
     zh: '`act` 模式下开启了 `reconcile.repair: auto` 就可以等，否则请立即修复。'
 
+lost_reservation/other_redis:
+  title:
+    en: 'New orders keep missing from Redis: do the gateways use this Redis?'
+    zh: 新订单持续在 Redis 中缺失：网关使用的是这个 Redis 吗？
+  means:
+    en: >-
+      Three reconciliations have found new orders whose reservations this Redis never had. If the gateways use another
+      Redis, nobody recovers its stuck buyers, and the daemon only copies orders into a server that sells nothing.
+    zh: 已有三次对账发现新订单的预占从未出现在这个 Redis 中。如果网关使用的是另一个 Redis，那里卡住的用户将无人处理，守护进程只是在把订单复制到一台不再售卖的服务器上。
+  steps:
+    - en: >-
+        Compare `redis.addrs`, `redis.db` and `redis.key_prefix` with the settings of every gateway. Correct the side that is
+        wrong, and restart it. The task closes automatically once the newest order was reserved in the daemon's Redis.
+      zh: 将 `redis.addrs`、`redis.db` 和 `redis.key_prefix` 与每个网关的配置逐一核对，改正有误的一方并重启。最新订单的预占出现在守护进程所用的 Redis 中后，任务会自动关闭。
+    - en: >-
+        If they match, find out why Redis keeps losing writes, or what else creates these orders. Then run `reconciler task
+        resolve {task} --reason "what you found"`.
+      zh: 如果配置一致，请排查 Redis 为何反复丢失写入，或这些订单由谁创建，然后执行 `reconciler task resolve {task} --reason "排查结论"`。
+  wait:
+    en: Not safe. Buyers whose messages were lost keep waiting, and their units stay off sale.
+    zh: 不能等。消息丢失的用户会一直等待，其库存也不会回补。
+
 deficit:
   risk: double_sale
   title:
