@@ -1,0 +1,160 @@
+package answercheck
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Rule is one part of the guarantee that a final answer is true.
+type Rule string
+
+// The rules.
+const (
+	NoFalseDenial     Rule = "false denial"     // a click with an active order heard no other final answer
+	NoFalseOrder      Rule = "false order"      // an order that a buyer heard of was committed
+	OneUnit           Rule = "second unit"      // a click has at most one reservation
+	NoBaselessRefusal Rule = "baseless refusal" // every refusal has a reason, and recovery is none
+	FinalAnswer       Rule = "no final answer"  // every click ends with a final answer
+)
+
+// rules pairs each rule with a function that lists the answers that break it.
+var rules = []struct {
+	Rule
+	brokenBy func(*checker, Click) []Answer
+}{
+	{NoFalseDenial, (*checker).falseDenials},
+	{NoFalseOrder, (*checker).falseOrders},
+	{OneUnit, (*checker).secondUnits},
+	{NoBaselessRefusal, (*checker).baselessRefusals},
+	{FinalAnswer, (*checker).openEnd},
+}
+
+// Check applies the rules to every click. Call it once the services are up and the apps have had time to finish.
+func Check(h History) Result {
+	c := newChecker(h)
+	result := Result{Clicks: len(h.Clicks), Excused: map[Cause]int{}}
+	for _, click := range h.Clicks {
+		result.Answers += len(click.Answers)
+		violations, excusedBy := c.check(click)
+		result.Violations = append(result.Violations, violations...)
+		for cause := range excusedBy {
+			result.Excused[cause]++
+		}
+	}
+	return result
+}
+
+type buyer struct{ activityID, skuID, userID string }
+
+func buyerOf(c Click) buyer { return buyer{c.ActivityID, c.SKUID, c.UserID} }
+
+type checker struct {
+	reasons []Reason
+	orders  map[string][]Order  // by request id
+	excuses map[string][]Excuse // by request id
+	clicks  map[buyer][]Click
+}
+
+func newChecker(h History) *checker {
+	c := &checker{reasons: h.Reasons, orders: map[string][]Order{}, excuses: map[string][]Excuse{}, clicks: map[buyer][]Click{}}
+	for _, o := range h.Orders {
+		c.orders[o.RequestID] = append(c.orders[o.RequestID], o)
+	}
+	for _, e := range h.Excuses {
+		c.excuses[e.RequestID] = append(c.excuses[e.RequestID], e)
+	}
+	for _, click := range h.Clicks {
+		c.clicks[buyerOf(click)] = append(c.clicks[buyerOf(click)], click)
+	}
+	return c
+}
+
+// check returns the first unexcused answer that breaks each rule, and the causes that excused earlier ones.
+func (c *checker) check(click Click) (violations []Violation, excusedBy map[Cause]bool) {
+	excuses, excusedBy := c.excuses[click.RequestID], map[Cause]bool{}
+	for _, rule := range rules {
+		for _, a := range rule.brokenBy(c, click) {
+			i := slices.IndexFunc(excuses, func(e Excuse) bool { return e.covers(rule.Rule, a) })
+			if i < 0 {
+				violations = append(violations, Violation{Rule: rule.Rule, Click: click, Answer: a, Orders: c.orders[click.RequestID]})
+				break
+			}
+			excusedBy[excuses[i].Cause] = true
+		}
+	}
+	return violations, excusedBy
+}
+
+func (c Click) answersWhere(matches func(Answer) bool) (found []Answer) {
+	for _, a := range c.Answers {
+		if matches(a) {
+			found = append(found, a)
+		}
+	}
+	return found
+}
+
+// Last is the newest answer, or the zero value.
+func (c Click) Last() Answer {
+	if len(c.Answers) == 0 {
+		return Answer{}
+	}
+	return c.Answers[len(c.Answers)-1]
+}
+
+func (c *checker) falseDenials(click Click) []Answer {
+	ordered := slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return o.Active })
+	return click.answersWhere(func(a Answer) bool { return ordered && a.Final && a.Code != OrderCreated })
+}
+
+func (c *checker) falseOrders(click Click) []Answer {
+	return click.answersWhere(func(a Answer) bool {
+		named := func(o Order) bool {
+			return cmp.Or(a.OrderID, o.ID) == o.ID && cmp.Or(a.ReservationID, o.ReservationID) == o.ReservationID
+		}
+		return (a.Code == OrderCreated || a.Code == OrderCancelled) && !slices.ContainsFunc(c.orders[click.RequestID], named)
+	})
+}
+
+// secondUnits also counts the reservations behind orders, because an app may never hear of one.
+func (c *checker) secondUnits(click Click) []Answer {
+	var first string
+	isSecond := func(reservationID string) bool {
+		first = cmp.Or(first, reservationID)
+		return reservationID != "" && reservationID != first
+	}
+	found := click.answersWhere(func(a Answer) bool { return a.Accepted() && isSecond(a.ReservationID) })
+	if len(found) == 0 && slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return isSecond(o.ReservationID) }) {
+		return []Answer{click.Last()}
+	}
+	return found
+}
+
+func (c *checker) baselessRefusals(click Click) []Answer {
+	return click.answersWhere(func(a Answer) bool { return a.Refused() && !c.hasReason(click, a) })
+}
+
+// hasReason accepts a reason from any time since the first attempt, whose stored refusal may be heard only later.
+func (c *checker) hasReason(click Click, a Answer) bool {
+	if a.Code == AlreadyReserved {
+		return slices.ContainsFunc(c.clicks[buyerOf(click)], func(other Click) bool {
+			return other.RequestID != click.RequestID && c.mayHaveReserved(other)
+		})
+	}
+	return slices.ContainsFunc(c.reasons, func(r Reason) bool {
+		sameSale := cmp.Or(r.ActivityID, click.ActivityID) == click.ActivityID && cmp.Or(r.SKUID, click.SKUID) == click.SKUID
+		return sameSale && r.Code == a.Code && r.overlaps(click.Answers[0].Asked, a.Heard)
+	})
+}
+
+// mayHaveReserved is false for a click that was only ever refused.
+func (c *checker) mayHaveReserved(click Click) bool {
+	return len(c.orders[click.RequestID]) > 0 || slices.ContainsFunc(click.Answers, func(a Answer) bool { return !a.Refused() })
+}
+
+func (*checker) openEnd(click Click) []Answer {
+	if last := click.Last(); !last.Final {
+		return []Answer{last}
+	}
+	return nil
+}
