@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/demo/answercheck"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -20,14 +22,16 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-const drillUnits = 200
+// A drill stages the purchase of at most stagedUnits. The other units are for walk-ins.
+const drillUnits, stagedUnits = 4000, 200
 
 // drillShop is the reference shop with one activity, whose units and buyers are spread evenly over its SKUs.
 type drillShop struct {
 	*troubledShop
+	drillBuyers
 	scripts   *lua.Runner
 	sales     []reservation.Scope
-	purchases map[string]saletest.Purchase // by reservation
+	purchases map[string]saletest.Purchase // the staged ones, by reservation
 	rejected  int                          // all others must end with an order
 	spared    int                          // SKUs that the disaster did not hit
 }
@@ -69,6 +73,14 @@ func (s *drillShop) create() {
 	file := filepath.Join(s.t.TempDir(), "skus.csv")
 	s.must(os.WriteFile(file, []byte(strings.Join(rows, "\n")), 0o600))
 	s.run(exitDone, "scope create $ACTIVITY --version 1 --starts now --ends +1h --file "+file)
+	s.startApps()
+}
+
+// run also notes whether the command gives a reason to refuse buyers.
+func (s *drillShop) run(status int, line string, texts ...string) string {
+	s.t.Helper()
+	defer s.noteCommand(line)()
+	return s.troubledShop.run(status, line, texts...)
 }
 
 // watch creates the sales, and returns once a daemon has written their authority records.
@@ -83,9 +95,9 @@ func (s *drillShop) watch() {
 // admit reserves a unit for each of n new buyers.
 func (s *drillShop) admit(n int, ttl time.Duration, statuses ...reservation.Status) (admitted []saletest.Purchase) {
 	for i := range n {
-		user := fmt.Sprint("buyer", len(s.purchases))
-		p := saletest.NewPurchase(s.sales[i%len(s.sales)], user, user)
+		p := s.purchaseOf(i, fmt.Sprint("buyer", len(s.purchases)))
 		s.purchases[p.Reserve(s.t, s.scripts, ttl, statuses...)] = p
+		s.giveApp(p)
 		admitted = append(admitted, p)
 	}
 	return admitted
@@ -100,6 +112,7 @@ func (s *drillShop) enqueue(topic string, purchases []saletest.Purchase) {
 }
 
 func (s *drillShop) sellTo(buyers int) {
+	s.openDoor()
 	s.enqueue(s.route.topic, s.admit(buyers, time.Hour, reservation.StatusEnqueued))
 	s.await(s.stockIsExact)
 }
@@ -109,12 +122,17 @@ func (s *drillShop) createOrder(body []byte) {
 	var message map[string]string
 	s.must(json.Unmarshal(body, &message))
 	p := s.purchases[message["reservation_id"]]
+	if walkIn, ok := s.walkIns.Load(message["reservation_id"]); ok {
+		p = walkIn.(saletest.Purchase)
+	}
 	if s.has("seckill.reservation_claim", p.ID) {
 		return
 	}
 	s.must(p.Sell(s.t.Context(), s.db))
 	batch := s.scripts.Batch()
-	batch.Transition(p.Scope, lua.TransitionArgs{ReservationID: p.ID, Target: reservation.StatusOrderCreated})
+	for _, status := range []reservation.Status{reservation.StatusEnqueued, reservation.StatusOrderCreated} { // the gateway's mark may be late
+		batch.Transition(p.Scope, lua.TransitionArgs{ReservationID: p.ID, Target: status})
+	}
 	_ = batch.Run(s.t.Context())
 }
 
@@ -144,22 +162,57 @@ func (s *drillShop) postgresLoses(changes func()) {
 	backup, err := s.stack.BackupPostgres(s.t.Context())
 	s.must(err)
 	changes()
+	before := s.orders()
 	s.must(backup.Restore(s.t.Context()))
 	s.db.Reset()
+	after, lost := s.orders(), map[string]bool{}
+	for _, o := range before {
+		if !slices.Contains(after, o) {
+			lost[o.RequestID] = true
+		}
+	}
+	s.ordersLost = len(lost)
+	s.excuse(answercheck.PostgresLostWrite, answercheck.Period{}, func(c answercheck.Click) bool { return lost[c.RequestID] }, answercheck.OrderCreated)
+}
+
+// redisLoses restarts Redis from a snapshot from before the changes.
+func (s *drillShop) redisLoses(changes func()) {
+	saved := time.Now()
+	s.inRedis("save")
+	changes()
+	s.redisStopped = time.Now()
+	s.must(s.stack.Redis().Restart(s.t.Context()))
+	s.turn.Lock() // a call that Redis answered before may still be sending its message
+	defer s.turn.Unlock()
+	restarted := time.Now()
+	reservedSince := func(c answercheck.Click) bool {
+		i := slices.IndexFunc(c.Answers, answercheck.Answer.Accepted)
+		return i >= 0 && c.Answers[i].Heard.After(saved) && c.Answers[i].Asked.Before(restarted)
+	}
+	s.excuse(answercheck.RedisLostWrite, answercheck.Period{From: s.redisStopped}, reservedSince, answercheck.NotFound)
 }
 
 // stockIsExact compares each SKU's orders, stock row, Redis counters and schedule with what the buyers were told.
+// Reservations may be undecided while walk-ins arrive.
 func (s *drillShop) stockIsExact() error {
-	ctx, units, sold := s.t.Context(), drillUnits/len(s.sales), (len(s.purchases)-s.rejected)/len(s.sales)
+	ctx, units, staged := s.t.Context(), drillUnits/len(s.sales), (len(s.purchases)-s.rejected)/len(s.sales)
 	for _, sale := range s.sales {
 		var shop []int
+		var walkIns int
 		var endsAt time.Time
 		err := s.db.QueryRow(ctx, `
-			SELECT ARRAY[total, sold, (SELECT count(*) FROM shop.orders WHERE sku_id = $1)], ends_at
-			FROM shop.stock JOIN seckill.scope USING (sku_id) WHERE sku_id = $1`, sale.SKUID).Scan(&shop, &endsAt)
-		got := fmt.Sprint(shop, s.redis.HMGet(ctx, sale.StockKey(), "available", "reserved").Val(),
-			s.redis.HMGet(ctx, sale.MetaKey(), "state", "ends_at_ms").Val(), s.redis.ZCard(ctx, sale.IndexKey(reservation.ReservationExpiry)).Val())
-		want := fmt.Sprint([]int{units, sold, sold}, []int{units - sold, sold}, []any{"ACTIVE", endsAt.UnixMilli()}, 0)
+			SELECT ARRAY[total, sold, (SELECT count(*) FROM shop.orders WHERE sku_id = $1)], ends_at,
+			       (SELECT count(*) FROM shop.orders WHERE sku_id = $1 AND starts_with(user_id, $2))
+			FROM shop.stock JOIN seckill.scope USING (sku_id) WHERE sku_id = $1`, sale.SKUID, walkInPrefix).Scan(&shop, &endsAt, &walkIns)
+		atOnce := s.redis.TxPipeline()
+		stock, index := atOnce.HMGet(ctx, sale.StockKey(), "available", "reserved"), atOnce.ZCard(ctx, sale.IndexKey(reservation.ReservationExpiry))
+		_, _ = atOnce.Exec(ctx) // a failed read differs from what is wanted
+		sold, undecided := staged+walkIns, 0
+		if !s.doorClosed.Load() {
+			undecided = int(index.Val())
+		}
+		got := fmt.Sprint(shop, stock.Val(), s.redis.HMGet(ctx, sale.MetaKey(), "state", "ends_at_ms").Val(), index.Val())
+		want := fmt.Sprint([]int{units, sold, sold}, []int{units - sold - undecided, sold + undecided}, []any{"ACTIVE", endsAt.UnixMilli()}, undecided)
 		if got != want {
 			return errors.Join(fmt.Errorf("%s: got %s, want %s; tasks: %v", sale, got, want, s.openTasks()), err)
 		}
@@ -174,8 +227,13 @@ func (s *drillShop) wantTrueReport() {
 	}
 	var want figures
 	sold := len(s.purchases) - s.rejected
+	for _, o := range s.orders() {
+		if strings.HasPrefix(o.RequestID, walkInPrefix) {
+			sold++
+		}
+	}
 	want.Units.Offered, want.Units.Sold, want.Units.Left = drillUnits, sold, drillUnits-sold
-	want.Buyers.Queued, want.Buyers.Ordered, want.Buyers.Refused = len(s.purchases), sold, s.rejected
+	want.Buyers.Queued, want.Buyers.Ordered, want.Buyers.Refused = sold+s.rejected, sold, s.rejected
 	var report struct{ Total figures }
 	if wantJSON(s.t, s.run(exitDone, "report sale $ACTIVITY --output json"), &report); report.Total != want {
 		s.t.Errorf("the sale report has %+v, want %+v", report.Total, want)

@@ -22,7 +22,6 @@ import (
 type drill struct {
 	name    string
 	breaks  devstack.Options
-	inCI    bool // the others run in the release check
 	stage   func(*drillShop)
 	recover func(*drillShop)
 }
@@ -33,7 +32,7 @@ const (
 )
 
 var drills = []drill{
-	{name: "Redis is empty", breaks: devstack.Options{Redis: true}, inCI: true, stage: func(s *drillShop) {
+	{name: "Redis is empty", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
 		s.watch()
 		s.sellTo(120)
 		s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
@@ -57,21 +56,22 @@ var drills = []drill{
 	{name: "Redis is restored", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
 		s.watch()
 		s.sellTo(40)
-		s.inRedis("save")
-		s.run(exitDone, "scope reschedule $ACTIVITY --longer-by 1h --yes")
-		s.sellTo(120)
-		s.must(s.stack.Redis().Restart(s.t.Context()))
+		s.redisLoses(func() {
+			s.run(exitDone, "scope reschedule $ACTIVITY --longer-by 1h --yes")
+			s.sellTo(120)
+		})
 	}, recover: func(*drillShop) {}},
 	{name: "Redis is restored to before an ended sale was extended", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
 		s.watch()
 		s.sellTo(40)
 		s.run(exitDone, "scope reschedule $ACTIVITY --ends now --yes")
-		s.inRedis("save")
-		s.run(exitDone, "scope reschedule $ACTIVITY --ends +1h --yes")
-		s.sellTo(120)
-		s.must(s.stack.Redis().Restart(s.t.Context()))
+		s.redisLoses(func() {
+			s.run(exitDone, "scope reschedule $ACTIVITY --ends +1h --yes")
+			s.sellTo(120)
+		})
 	}, recover: func(s *drillShop) {
 		s.obey("times_changed", "scope reschedule", fromStatus, fromReconcile, fromTask)
+		s.excuseLostExtension()
 	}},
 	{name: "PostgreSQL is restored to the middle of the sale", breaks: devstack.Options{Postgres: true}, stage: func(s *drillShop) {
 		s.watch()
@@ -82,16 +82,20 @@ var drills = []drill{
 	}},
 	{name: "PostgreSQL is restored to before the first order", breaks: devstack.Options{Postgres: true}, stage: func(s *drillShop) {
 		s.watch()
-		s.postgresLoses(func() { s.sellTo(120) })
+		s.postgresLoses(func() {
+			s.sellTo(120)
+			s.closeDoor()
+		})
 	}, recover: (*drillShop).recreateEveryOrder},
-	{name: "PostgreSQL is restored to before the sale", breaks: devstack.Options{Postgres: true, Redis: true}, inCI: true, stage: func(s *drillShop) {
+	{name: "PostgreSQL is restored to before the sale", breaks: devstack.Options{Postgres: true, Redis: true}, stage: func(s *drillShop) {
 		s.postgresLoses(func() {
 			s.watch()
 			s.sellTo(120)
+			s.closeDoor()
 		})
 	}, recover: func(s *drillShop) {
 		importAll := s.advised("unregistered_scope", "scope import", fromStatus, fromReconcile, fromTask)
-		s.run(exitDone, "status", "120 orders may be lost")
+		s.run(exitDone, "status", fmt.Sprint(s.ordersLost, " orders may be lost"))
 		s.enter(exitDone, importAll)
 		s.recreateEveryOrder()
 	}},
@@ -114,9 +118,11 @@ var drills = []drill{
 	}},
 }
 
-// recreateEveryOrder passes the sanity check that fails when a database has no order of a sale.
+// recreateEveryOrder passes the sanity check that fails when a database has no order of a sale. Walk-ins stay
+// away until it has failed, because one order would satisfy it.
 func (s *drillShop) recreateEveryOrder() {
 	s.enter(exitFailed, s.advised(lostOrders, resendAll, fromStatus, fromReconcile))
+	s.openDoor()
 	s.obey("control_failed", "task resolve", fromTask)
 	s.obey(lostOrders, resendAll, fromTask)
 }
@@ -133,9 +139,6 @@ const (
 func TestSlowDrills(t *testing.T) {
 	t.Parallel()
 	for _, d := range drills {
-		if !d.inCI && !stacktest.FullSize() {
-			continue
-		}
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
 			var playing sync.WaitGroup
@@ -151,6 +154,9 @@ func (d drill) play(t *testing.T, skus int) {
 	s := newDrillShop(t, d.breaks, skus)
 	d.stage(s)
 	d.recover(s)
+	s.await(s.stockIsExact)
+	s.closeDoor()
+	s.wantTrueAnswers()
 	s.await(s.stockIsExact)
 	s.awaitSlowly(s.allIsWell)
 	s.run(exitDone, "reconcile --deep --wait 1m")
@@ -235,13 +241,28 @@ func (s *drillShop) commandIn(printed, pattern string) (first string) {
 	return first
 }
 
-// enter runs a command as printed, and answers its prompt with yes.
+// enter runs a command as printed, and answers its prompt with yes. The consumer keeps working meanwhile.
 func (s *drillShop) enter(want int, command string) string {
 	s.t.Helper()
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(s.t.Context(), commandLimit)
 	defer cancel()
-	status, stdout, stderr := s.programUntil(ctx, argumentsOf(command)...)
+	defer s.noteCommand(command)()
+	var status int
+	var stdout, stderr string
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		status, stdout, stderr = s.programUntil(ctx, argumentsOf(command)...)
+	}()
+	for running := true; running; {
+		select {
+		case <-done:
+			running = false
+		case <-time.After(200 * time.Millisecond):
+			s.consume()
+		}
+	}
 	if ctx.Err() != nil {
 		s.t.Fatalf("`reconciler %s` did not finish, so it may wait for each SKU\n%s", command, stderr)
 	}
