@@ -28,7 +28,7 @@ func newTask(a *app) *cobra.Command {
 explains a task and proposes repairs; approve applies them. With --kind, approve, resolve
 and reject act on a group of tasks. Halts must be handled individually, except that
 approve accepts all release_storm tasks of one --activity, and resolve all its
-control_failed tasks with the cause no_orders_here.`,
+tasks with the cause no_orders_here or not_refenced.`,
 		newTaskList(a), newTaskShow(a), newTaskApprove(a), newTaskReject(a), newTaskResolve(a))
 	cmd.Example = "  reconciler task list"
 	return cmd

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -41,6 +42,8 @@ type approveFlags struct {
 	sel   *approval.Selection
 	by    *act
 	scope string
+
+	overrides rebuild.Overrides
 }
 
 func newTaskApprove(a *app) *cobra.Command {
@@ -65,7 +68,8 @@ tasks close automatically when the orders arrive.
 
 Approving config_missing rebuilds all lost buckets of the task's activity from PostgreSQL,
 regardless of --max, and refuses --scope. It first waits up to two minutes for the consumer to
-handle the queued buyers. Approve again to continue an interrupted rebuild.
+handle the queued buyers. Approve again to continue an interrupted rebuild. Several activities
+share that wait, and those that are selling come first.
 
 It prompts for confirmation unless you pass --yes. It only prints the plan with --dry-run,
 with the setting mode: observe, or with neither a terminal nor --yes. It is refused while
@@ -84,6 +88,8 @@ was skipped; 3 a dependency is unreachable.`,
 	}
 	f := approveFlags{taskGroup: groupFlags(cmd), sel: selectionFlags(cmd), by: actFlags(cmd)}
 	cmd.Flags().StringVar(&f.scope, "scope", "", "with --kind: only reservations in the bucket with this `tag`")
+	cmd.Flags().BoolVar(&f.overrides.IgnoreBacklog, "ignore-backlog", false, "config_missing: rebuild although the consumer has not passed all messages")
+	cmd.Flags().BoolVar(&f.overrides.DiscardKeys, "discard-keys", false, "config_missing: delete the keys that a lost bucket still has")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := f.check(cmd, args)
@@ -104,6 +110,8 @@ func (f approveFlags) check(cmd *cobra.Command, args []string) (id int64, err er
 		return 0, usageError(cmd, errors.New("--scope goes with --kind"))
 	case f.kind != "" && len(f.sel.Reservations) > 0:
 		return 0, usageError(cmd, errors.New("--reservation requires a task ID"))
+	case f.overrides != rebuild.Overrides{} && !f.rebuildsActivity():
+		return 0, usageError(cmd, errors.New("--ignore-backlog and --discard-keys go with --kind config_missing and --activity"))
 	case f.sel.Max <= 0:
 		return 0, usageError(cmd, errors.New("--max must be above 0"))
 	}
@@ -123,7 +131,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 		return err
 	}
 	approver := d.Approver().WaitingOnce(tasks)
-	approver.Rebuilder.Progress = a.rebuildProgress()
+	approver.Rebuilder.Progress, approver.Rebuilder.Overrides = a.rebuildProgress(), f.overrides
 	plans, unplanned := a.plansFor(ctx, approver.Together(tasks, f.sel.Action), approval.OneRebuildPerActivity(tasks), f)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
@@ -271,13 +279,12 @@ func (a *app) confirmed(ctx context.Context, plans []approval.Plan, actions int)
 
 // carryOut applies the plans, one after another, and prints what became of them.
 func carryOut(ctx context.Context, approver *approval.Approver, out *result, plans []approval.Plan, by approval.Act) error {
-	var reports []approval.Report
+	reports := make([]approval.Report, len(plans))
 	var errs []error
-	for _, plan := range plans {
-		report, err := approver.Apply(ctx, plan, by)
-		reports = append(reports, report)
-		if err != nil {
-			errs = append(errs, taskError(plan.Task, err))
+	for i := range approver.InTurn(ctx, plans) {
+		var err error
+		if reports[i], err = approver.Apply(ctx, plans[i], by); err != nil {
+			errs = append(errs, taskError(plans[i].Task, err))
 		}
 	}
 	var open, all int

@@ -32,7 +32,7 @@ var waysOutOfHalts = []wayOut{
 	{kind: "release_storm", cause: "not_refenced", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.failOverPostgres()
 		s.inRedis("hdel", s.sale.RequestKey("ann"), "ann")
-	}, steps: []step{skipped, typed, typed}},
+	}, steps: []step{typed}},
 	{kind: "postgres_changed", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.failOverPostgres()
 		s.run(exitDone, "job pause refence --reason maintenance")

@@ -60,7 +60,7 @@ type Group struct {
 
 // Excludes returns why the task is not decided with the group, or nil.
 func (g Group) Excludes(t pgstore.Task) error {
-	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.HaltsForMissingOrders() && g.Decision == Resolve; {
+	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.ResolvedPerActivity() && g.Decision == Resolve; {
 	case together && g.ActivityID == "":
 		return ErrHaltNeedsActivity
 	case taskkind.Of(t.Kind).Halts() && !together:

@@ -2,6 +2,8 @@ package approval
 
 import (
 	"context"
+	"iter"
+	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rebuild"
@@ -28,6 +30,25 @@ func OneRebuildPerActivity(tasks []pgstore.Task) []pgstore.Task {
 		covered[activities[0]] = true
 		return repeated
 	})
+}
+
+// InTurn yields the index of each plan when it is due. Rebuilds come last, and share their waits.
+func (a *Approver) InTurn(ctx context.Context, plans []Plan) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		rebuilds := map[string]int{} // by activity
+		for i, plan := range plans {
+			if _, repeated := rebuilds[plan.Scope.ActivityID]; plan.Rebuild != nil && !repeated {
+				rebuilds[plan.Scope.ActivityID] = i
+			} else if !yield(i) {
+				return
+			}
+		}
+		for activityID := range a.Rebuilder.InTurn(ctx, slices.Sorted(maps.Keys(rebuilds))) {
+			if !yield(rebuilds[activityID]) {
+				return
+			}
+		}
+	}
 }
 
 // UnreportedLoss returns a config_missing task if the activity has lost a bucket, so that a rebuild need not wait for

@@ -206,11 +206,11 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 func (c *Console) describeGroup(ctx context.Context, g pgstore.TaskGroup, filter taskFilter) groupData {
 	data := groupData{taskRow: rowOfGroup(g, filter.Activity), Filter: filter}
 	switch activities := g.Activities(); {
-	case !g.Tasks[0].HaltsByLimit() && !g.Tasks[0].HaltsForMissingOrders():
+	case !g.Tasks[0].HaltsByLimit() && !g.Tasks[0].ResolvedPerActivity():
 		data.Decisions = c.decisions(ctx, g.Tasks[0])
 	case len(activities) != 1:
 		data.ChooseActivity = activities
-	case g.Tasks[0].HaltsForMissingOrders():
+	case g.Tasks[0].ResolvedPerActivity():
 		data.Filter.Activity = activities[0]
 		data.Decisions = []approval.Decision{approval.Resolve}
 	default:

@@ -144,7 +144,7 @@ func (l *problems) first(id reservation.VersionID, fits func(Problem) bool) (fou
 
 // causes returns what stands in the way whether or not anybody is harmed yet.
 func (f *facts) causes(s sales) *problems {
-	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), f.openTasks(), f.warnings(s)))
+	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), f.rebuildsFirst(f.openTasks()), f.warnings(s)))
 	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
 		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
 		task := all.first(live.version, func(task Problem) bool {
@@ -450,7 +450,7 @@ func (h StatusSummary) Troubles() (all []Trouble) {
 		switch {
 		case t.Outage:
 			t.Key = p.Title.EN
-		case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit(), pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsForMissingOrders():
+		case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit(), pgstore.Task{Kind: p.kind, Cause: p.cause}.ResolvedPerActivity():
 			t.Key, t.Halt = p.kind+" a:"+p.version.ActivityID, p.task
 			t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{Cause: p.cause}).Title, "activity", p.version.ActivityID)
 		case taskkind.Of(p.kind).Halts():

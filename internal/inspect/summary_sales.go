@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -202,6 +203,22 @@ func (f *facts) closedUncompleted() (all []Problem) {
 		}
 	}
 	return all
+}
+
+// rebuildsFirst defers the halts that a change of PostgreSQL has left, as long as a bucket awaits its rebuild. They stop
+// only releases, whereas that bucket sells nothing, and its rebuild needs no decision about them.
+func (f *facts) rebuildsFirst(tasks []Problem) []Problem {
+	lost := false
+	for i, s := range f.Scopes {
+		b := f.Snapshots[i]
+		lost = lost || s.State != reservation.ScopeClosed && (s.Rebuilding || b.Err == nil && !b.Configured() && !s.ConfirmedAt.IsZero())
+	}
+	for i, p := range tasks {
+		if lost && p.cause == pgauthority.NotRefenced {
+			tasks[i].rank = rankRest
+		}
+	}
+	return tasks
 }
 
 // faultInKeys picks the advice for a bucket whose keys are not those of an open sale.

@@ -70,6 +70,7 @@ func (b *Rebuilder) describeStates(ctx context.Context, p *Plan) error {
 	for _, v := range p.with(Planned) {
 		v.Detail = texts.Clauses(states[v.VersionID]...)
 		v.awaitsShop = slices.Contains(states[v.VersionID], texts.Say("rebuild.imported"))
+		v.Detail = texts.Clauses(v.Detail, v.restocks)
 		if n := len(v.holders[missingOrder]); n > 0 {
 			v.Detail = texts.Clauses(v.Detail, texts.Say("rebuild.orders_missing", "n", n))
 		}
@@ -96,7 +97,8 @@ func heldText(scope reservation.Scope) texts.Text {
 }
 
 func (b *Rebuilder) partlyLostText(scope reservation.Scope) texts.Text {
-	return texts.Say("rebuild.partly_lost", "keys", strings.TrimSuffix(b.Redis.Keys().Meta(scope), "meta")+"*")
+	return texts.Say("rebuild.partly_lost", "keys", strings.TrimSuffix(b.Redis.Keys().Meta(scope), "meta")+"*",
+		"command", texts.RebuildCommand(scope.ActivityID)+" --discard-keys")
 }
 
 func kindText(id string) texts.Text { return texts.Named(texts.Kind(id, texts.About{}).Title, id) }

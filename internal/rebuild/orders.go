@@ -30,8 +30,8 @@ const (
 
 // holder is a reservation to restore. It is all that a rebuild keeps in memory for an order.
 type holder struct {
-	id     string
-	bucket int64
+	id, userID string
+	bucket     int64
 }
 
 // purchaseOf returns an order as it was reserved: staff may have edited it since, and its unit stays with its reservation.
@@ -173,8 +173,8 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 			continue
 		}
 		v := s.versions[owner.Scope.Version]
-		v.add(holder{o.ReservationID, owner.Scope.Bucket}, records[o.ReservationID])
-		if slices.Contains(v.lost, owner.Scope) {
+		v.add(holder{o.ReservationID, o.UserID, owner.Scope.Bucket}, records[o.ReservationID])
+		if slices.Contains(v.lost, owner.Scope) && !s.DiscardKeys {
 			lost = append(lost, stockcount.MemberQuery{Ref: reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
 		}
 	}

@@ -49,7 +49,8 @@ type Version struct {
 	lost    []reservation.Scope       // those of Scopes that have no keys yet
 	holders [holderKinds][]holder
 
-	awaitsShop bool // it is imported, and only the rebuild keeps it paused
+	awaitsShop bool       // it is imported, and only the rebuild keeps it paused
+	restocks   texts.Text // what becomes of the cancelled orders of an imported sale
 }
 
 // Withheld counts the units that stay off sale for cancelled or missing orders.
@@ -106,7 +107,7 @@ func (b *Rebuilder) Preview(ctx context.Context, activityID string) (*Plan, erro
 	if err != nil || !p.Approvable() {
 		return p, err
 	}
-	for _, read := range []func(context.Context, *Plan) error{b.readUnits, b.readOrders, b.describeStates} {
+	for _, read := range []func(context.Context, *Plan) error{b.readUnits, b.readOrders, b.readRestocks, b.describeStates} {
 		if err := read(ctx, p); err != nil {
 			return nil, err
 		}
@@ -171,6 +172,8 @@ func (b *Rebuilder) obstacle(bucket pgstore.RegisteredScope, s redisstore.Snapsh
 		return texts.Say("problem.not_opened_step")
 	case bucket.Hold != nil:
 		return heldText(bucket.Scope)
+	case b.DiscardKeys:
+		return texts.Text{}
 	case !s.Configured() && (s.State != "" || max(s.RetentionUntilMS, s.Initial, s.Available, s.Reserved) != lua.Missing || s.Pending+s.Expiry > 0):
 		return b.partlyLostText(bucket.Scope)
 	default:
@@ -214,7 +217,7 @@ func (b *Rebuilder) checkMarkers(v *Version, books transfer.Books) {
 	}
 	for _, scope := range v.lost {
 		for _, marker := range books.Buckets[scope.Bucket].Markers {
-			if marker.UpdatedAtMS > 0 { // the books invent those of an abandoned bucket, without a time
+			if marker.UpdatedAtMS > 0 && !b.DiscardKeys { // the books invent those of an abandoned bucket, without a time
 				v.stop(Refused, b.partlyLostText(scope))
 			}
 		}

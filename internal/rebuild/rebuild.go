@@ -42,6 +42,9 @@ type Rebuilder struct {
 	Patience time.Duration
 	// Progress, if set, is called when a step begins or advances.
 	Progress func(Progress)
+	Overrides
+
+	begun *wait // of the activity that [Rebuilder.InTurn] has just yielded
 }
 
 // Step is a stage of a rebuild.
@@ -79,8 +82,9 @@ type run struct {
 	keeper            *allocator.Keeper
 	guard             *pgauthority.Guard
 
-	moved    []string // see [pgstore.Registry.BeginRebuild]
-	restored int
+	moved      []string // see [pgstore.Registry.BeginRebuild]
+	restored   int
+	ignoredLag int64
 }
 
 // Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
@@ -137,6 +141,9 @@ func (r *run) write(ctx context.Context) error {
 	if err := r.openTasks(ctx); err != nil {
 		return err
 	}
+	if err := r.applyOverrides(ctx); err != nil {
+		return err
+	}
 	if r.moved, err = r.Postgres.Registry.BeginRebuild(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
 		return err
 	}
@@ -190,9 +197,9 @@ func (r *run) createKeys(ctx context.Context) error {
 	return r.sales.Recreate(ctx, r.plan.scopes(), setOf(r.plan.lost()))
 }
 
-func (r *run) report(step Step, detail texts.Text) {
-	if r.Progress != nil {
-		r.Progress(Progress{step, detail})
+func (b *Rebuilder) report(step Step, detail texts.Text) {
+	if b.Progress != nil {
+		b.Progress(Progress{step, detail})
 	}
 }
 

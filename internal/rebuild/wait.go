@@ -18,68 +18,118 @@ const (
 	recentClaims = 50_000
 )
 
-// awaitConsumer waits until the queued buyers have their orders, so that no new buyer takes their units. This is no
+// A wait lasts until an activity's queued buyers have their orders, so that no new buyer takes their units. This is no
 // proof: retries, dead letters, POP and proxies can deliver later. Such an order is repaired as after a failover.
-func (r *run) awaitConsumer(ctx context.Context) error {
-	if len(r.plan.lost()) == 0 { // an earlier attempt has waited, and created the keys
-		return nil
+type wait struct {
+	*Rebuilder
+
+	plan          *Plan
+	lostBy, until time.Time
+	drainedAt     time.Time // when the backlog was first seen gone
+	settling      bool      // fencer.settle has not passed since then
+	ignoredLag    int64
+}
+
+// newWait is nil if an earlier attempt has waited, and created the keys.
+func (b *Rebuilder) newWait(ctx context.Context, plan *Plan) (*wait, error) {
+	if len(plan.lost()) == 0 {
+		return nil, nil
 	}
-	r.report(Wait, texts.Text{})
-	patience := cmp.Or(r.Patience, defaultPatience)
+	patience := cmp.Or(b.Patience, defaultPatience)
 	if deadline, limited := ctx.Deadline(); limited {
 		patience = min(patience, time.Until(deadline)/2)
 	}
-	until := time.Now().Add(patience)
-	lostBy, err := r.lostBy(ctx)
-	if err != nil {
-		return err
+	w := &wait{Rebuilder: b, plan: plan, until: time.Now().Add(patience)}
+	var err error
+	if w.lostBy, err = w.lossTime(ctx); err != nil {
+		return nil, err
 	}
-	if err := r.awaitBacklog(ctx, lostBy, until); err != nil {
-		return err
+	return w, nil
+}
+
+// covers reports whether the plan's lost buckets were already lost, and have not been rebuilt, since the wait began.
+func (w *wait) covers(plan *Plan) bool {
+	return !slices.ContainsFunc(plan.with(Planned), func(v *Version) bool {
+		before := w.plan.version(v.VersionID)
+		return before == nil || before.Outcome != Planned || !slices.Equal(before.lost, v.lost) || !slices.EqualFunc(before.buckets, v.buckets, pgstore.RegisteredScope.Same)
+	})
+}
+
+// awaitConsumer continues the wait that [Rebuilder.InTurn] has begun, but reads the backlog and the claims again.
+func (r *run) awaitConsumer(ctx context.Context) (err error) {
+	w := r.begun
+	if w == nil || !w.covers(r.plan) {
+		if w, err = r.newWait(ctx, r.plan); w == nil {
+			return err
+		}
 	}
-	r.report(Wait, texts.Say("rebuild.settling", "settle", r.Config.Fencer.Settle))
-	for pause := r.Config.Fencer.Settle; ; pause = pollEvery {
+	r.report(Wait, texts.Text{})
+	w.plan = r.plan
+	for {
+		pause, err := w.poll(ctx)
+		if err != nil || pause == 0 {
+			r.ignoredLag = w.ignoredLag
+			return err
+		}
 		if err := sleep(ctx, pause); err != nil {
 			return err
-		}
-		if claimed, err := r.claimedLately(ctx); err != nil || !claimed {
-			return err
-		}
-		if time.Now().After(until) {
-			return &RefusedError{texts.Say("rebuild.still_ordering", "redis", r.plan.Redis)}
 		}
 	}
 }
 
-// awaitBacklog ignores messages that were sent after the loss, because other sales may share the topic.
-func (r *run) awaitBacklog(ctx context.Context, lostBy, until time.Time) error {
-	for {
-		switch g := r.Consumers.Backlog(ctx, r.plan.ActivityID); {
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case g.Unread != "" && !g.Absent: // the lag of a group that has never connected is the whole topic
-			return &RefusedError{texts.Say("rebuild.queue_unreadable", "cause", texts.Named(texts.Cause(g.Unread), g.Unread))}
-		case g.Lag == 0 || g.OldestMS > lostBy.UnixMilli():
-			return nil
-		case time.Now().After(until):
-			return &RefusedError{texts.Say("rebuild.backlog", "n", g.Lag, "group", g.Name)}
-		default:
-			r.report(Wait, texts.Say("rebuild.queued", "n", g.Lag))
-		}
-		if err := sleep(ctx, pollEvery); err != nil {
-			return err
-		}
+// poll returns the pause before the next poll, or 0 if the wait is over.
+func (w *wait) poll(ctx context.Context) (time.Duration, error) {
+	settle := w.Config.Fencer.Settle
+	if left := settle - time.Since(w.drainedAt); left > 0 {
+		return left, nil
+	}
+	w.settling = false
+	if drained, err := w.drained(ctx); !drained {
+		w.drainedAt = time.Time{}
+		return pollEvery, err
+	}
+	if w.drainedAt.IsZero() && settle > 0 {
+		w.drainedAt, w.settling = time.Now(), true
+		w.report(Wait, texts.Say("rebuild.settling", "settle", settle))
+		return settle, nil
+	}
+	if claimed, err := w.claimedLately(ctx); err != nil || !claimed {
+		return 0, err
+	}
+	if time.Now().After(w.until) {
+		return 0, &RefusedError{texts.Say("rebuild.still_ordering", "redis", w.plan.Redis)}
+	}
+	return pollEvery, nil
+}
+
+// drained ignores messages that were sent after the loss, because other sales may share the topic.
+func (w *wait) drained(ctx context.Context) (bool, error) {
+	switch g := w.Consumers.Backlog(ctx, w.plan.ActivityID); {
+	case ctx.Err() != nil:
+		return false, context.Cause(ctx)
+	case g.Unread != "" && !g.Absent: // the lag of a group that has never connected is the whole topic
+		return false, &RefusedError{texts.Say("rebuild.queue_unreadable", "cause", texts.Named(texts.Cause(g.Unread), g.Unread))}
+	case g.Lag == 0 || g.OldestMS > w.lostBy.UnixMilli():
+		return true, nil
+	case w.IgnoreBacklog:
+		w.ignoredLag = g.Lag
+		return true, nil
+	case time.Now().After(w.until):
+		return false, &RefusedError{texts.Say("rebuild.backlog", "n", g.Lag, "group", g.Name, "command", texts.RebuildCommand(w.plan.ActivityID)+" --ignore-backlog")}
+	default:
+		w.report(Wait, texts.Say("rebuild.queued", "n", g.Lag))
+		return false, nil
 	}
 }
 
 // claimedLately reports whether the consumer has decided a reservation of a lost bucket within fencer.settle.
-func (r *run) claimedLately(ctx context.Context) (bool, error) {
-	claims, err := r.Postgres.RecentClaims(ctx, r.plan.ActivityID, r.Config.Fencer.Settle, recentClaims)
+func (w *wait) claimedLately(ctx context.Context) (bool, error) {
+	claims, err := w.Postgres.RecentClaims(ctx, w.plan.ActivityID, w.Config.Fencer.Settle, recentClaims)
 	if err != nil {
 		return false, err
 	}
 	bySKU := map[string][]*Version{}
-	for _, v := range r.plan.with(Planned) {
+	for _, v := range w.plan.with(Planned) {
 		bySKU[v.SKUID] = append(bySKU[v.SKUID], v)
 	}
 	var ids []string
@@ -89,12 +139,12 @@ func (r *run) claimedLately(ctx context.Context) (bool, error) {
 		}
 	}
 	for page := range slices.Chunk(ids, pageSize) { // the order tells what its claim omits
-		records, err := r.Postgres.Records(ctx, page)
+		records, err := w.Postgres.Records(ctx, page)
 		if err != nil {
 			return false, err
 		}
 		for _, record := range records {
-			if o := claimedFor(record); o.ActivityID == r.plan.ActivityID && mayBeLost(bySKU[o.SKUID], o) {
+			if o := claimedFor(record); o.ActivityID == w.plan.ActivityID && mayBeLost(bySKU[o.SKUID], o) {
 				return true, nil
 			}
 		}
@@ -123,18 +173,18 @@ func mayBeLost(versions []*Version, o reservation.Order) bool {
 	})
 }
 
-// lostBy returns a time at which all lost buckets had stopped selling: when the last of their tasks was opened.
-func (r *run) lostBy(ctx context.Context) (time.Time, error) {
-	tasks, err := r.tasks(ctx, r.plan.ActivityID)
+// lossTime returns a time at which all lost buckets had stopped selling: when the last of their tasks was opened.
+func (w *wait) lossTime(ctx context.Context) (time.Time, error) {
+	tasks, err := w.tasks(ctx, w.plan.ActivityID)
 	if err != nil {
 		return time.Time{}, err
 	}
 	var latest pgstore.Task
-	for _, v := range r.plan.with(Planned) {
+	for _, v := range w.plan.with(Planned) {
 		for _, scope := range v.unclosed() {
 			switch t, open := tasks[scope.Tag()]; {
 			case !open:
-				return r.Postgres.ServerTime(ctx)
+				return w.Postgres.ServerTime(ctx)
 			case t.FirstSeenAt.After(latest.FirstSeenAt):
 				latest = t
 			}

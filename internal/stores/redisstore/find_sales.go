@@ -26,29 +26,36 @@ func (s *Store) ScanVersions(ctx context.Context) (map[reservation.VersionID]int
 	var mu sync.Mutex
 	found := map[reservation.VersionID]int64{}
 	before, after := s.keys.String()+"{", "}:meta"
-	err := eachMaster(ctx, s.reading, func(ctx context.Context, node *redis.Client) error {
+	err := s.scanKeys(ctx, before+"a:*"+after, func(keys []string) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, key := range keys {
+			if scope, err := reservation.ParseTag(strings.TrimSuffix(strings.TrimPrefix(key, before), after)); err == nil {
+				found[scope.VersionID()] = max(found[scope.VersionID()], scope.Bucket+1)
+			}
+		}
+	})
+	return found, err
+}
+
+// scanKeys passes each page of matching keys to take, concurrently for several masters.
+func (s *Store) scanKeys(ctx context.Context, pattern string, take func(keys []string)) error {
+	return eachMaster(ctx, s.reading, func(ctx context.Context, node *redis.Client) error {
 		for cursor := uint64(0); ; {
-			keys, next, err := node.Scan(ctx, cursor, before+"a:*"+after, keysPerScan).Result()
+			keys, next, err := node.Scan(ctx, cursor, pattern, keysPerScan).Result()
 			if withheld(err) {
 				return fmt.Errorf("%w: %w", ErrNoScan, err)
 			}
 			if err != nil {
 				return fmt.Errorf("scan %s for sales: %w", node.Options().Addr, err)
 			}
-			mu.Lock()
-			for _, key := range keys {
-				if scope, err := reservation.ParseTag(strings.TrimSuffix(strings.TrimPrefix(key, before), after)); err == nil {
-					found[scope.VersionID()] = max(found[scope.VersionID()], scope.Bucket+1)
-				}
-			}
-			mu.Unlock()
+			take(keys)
 			if cursor = next; cursor == 0 {
 				return nil
 			}
 			time.Sleep(scanPause)
 		}
 	})
-	return found, err
 }
 
 // HeldVersions returns those of the versions that Redis holds. A version of -1 stands for all of its SKU that lie near

@@ -46,6 +46,9 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 			ReservationID: lost.ReservationID, RequestID: "q", UserID: "lost", MessageID: lost.MessageID, SchemaVersion: 1,
 		}})[0].Err
 	},
+	"DiscardKeys": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return s.DiscardKeys(ctx, []reservation.Scope{scope})
+	},
 	"MoveUnits": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return s.MoveUnits(ctx, []transfer.Move{{Scope: scope, TransferID: "t1", Leg: transfer.LegOut, Target: 5}})[0].Err
 	},
@@ -53,7 +56,7 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 		_, err := s.Recount(ctx, scope, lua.RecountArgs{})
 		return err
 	},
-	"RenewNotes": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+	"RenewRecords": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return all(s.RenewRecords(ctx, []pgauthority.Change{{Scope: scope}}))
 	},
 	"SaveIdentity": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
@@ -65,11 +68,11 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 // depends on. A new method that changes data belongs in changes, and must run its batch through Store.change.
 var (
 	reads = []string{
-		"Backlogs", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
+		"Backlogs", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "UserKeys",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
-		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
+		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Records", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
 	}
-	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "SetNextVersions", "Writer"}
+	control = []string{"AwaitDurability", "ForceRecords", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "SetNextVersions", "Writer"}
 )
 
 var lost = lua.RestoreArgs{
@@ -99,7 +102,7 @@ func TestNothingIsChangedWithoutPermission(t *testing.T) {
 		guarded := s.store.Guarded(func(context.Context) error { return handsOff })
 		for name, change := range changes {
 			err := change(s.t.Context(), guarded, scope, id)
-			if !errors.Is(err, handsOff) || name != "SaveIdentity" && name != "RenewNotes" && lua.Classify(err) != lua.ClassNotExecuted {
+			if !errors.Is(err, handsOff) || !slices.Contains([]string{"DiscardKeys", "RenewRecords", "SaveIdentity"}, name) && lua.Classify(err) != lua.ClassNotExecuted {
 				s.t.Errorf("%s: %v, want the refusal", name, err)
 			}
 		}

@@ -35,10 +35,11 @@ func (e *RoutedEvidence) GroupOf(activityID string) int {
 }
 
 // Backlog is [Evidence.Group] for an activity's route. It is also unread if a broker that was seen before has left the
-// route, because that broker's messages may still be delivered.
+// route, because that broker's messages may still be delivered. It skips leading messages that are no orders.
 func (e *RoutedEvidence) Backlog(ctx context.Context, activityID string) workers.Group {
-	reader := e.readers[e.GroupOf(activityID)]
-	r := reader.readGroup(ctx)
+	route := e.routes[e.settings.RouteOf(activityID)]
+	reader := route.reader
+	r := reader.readGroup(ctx, foreignTo(route.tag, e.settings.Key))
 	if r.Unread != "" && !r.Absent {
 		return r.Group
 	}
@@ -56,11 +57,11 @@ func (e *RoutedEvidence) Backlog(ctx context.Context, activityID string) workers
 
 // Group reads how far the consumer group has got. That costs a few requests for each queue, however long the backlog
 // is. It proves nothing about a single message, and does not wait for a running pass.
-func (e *Evidence) Group(ctx context.Context) workers.Group { return e.readGroup(ctx).Group }
+func (e *Evidence) Group(ctx context.Context) workers.Group { return e.readGroup(ctx, nil).Group }
 
-func (e *Evidence) readGroup(ctx context.Context) *groupReading {
+func (e *Evidence) readGroup(ctx context.Context, foreign func(remoting.Record) bool) *groupReading {
 	r := &groupReading{
-		e: e, cfg: e.cfg, unpassed: map[queueKey]remoting.QueueRange{},
+		e: e, cfg: e.cfg, foreign: foreign, unpassed: map[queueKey]remoting.QueueRange{},
 		Group: workers.Group{Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.knownAsOpaque(ctx)},
 	}
 	r.Awaits = r.awaits
@@ -87,6 +88,7 @@ type groupReading struct {
 
 	e        *Evidence
 	cfg      setup
+	foreign  func(remoting.Record) bool // nil: every message counts
 	mu       sync.Mutex
 	known    bool // a broker knows the group, or does not say
 	unlisted bool // a broker does not list its consumers
@@ -174,7 +176,7 @@ func (r *groupReading) readQueue(ctx context.Context, peer *remoting.Peer, key q
 	if open.Min < open.Max {
 		kept, err := peer.MinOffset(ctx, key.topic, key.queue)
 		if open.Min = max(open.Min, kept); err == nil && open.Min < open.Max {
-			oldest, err = queueReader{peer: peer, topic: key.topic, queue: key.queue}.record(ctx, open.Min)
+			oldest, open.Min, err = r.oldestIn(ctx, queueReader{peer: peer, topic: key.topic, queue: key.queue}, open)
 		}
 		if err != nil {
 			return err
@@ -188,6 +190,15 @@ func (r *groupReading) readQueue(ctx context.Context, peer *remoting.Peer, key q
 		r.OldestMS = oldest.StoreMS
 	}
 	return nil
+}
+
+// oldestIn returns the first record that counts as backlog, and its offset.
+func (r *groupReading) oldestIn(ctx context.Context, q queueReader, open remoting.QueueRange) (remoting.Record, int64, error) {
+	if r.foreign != nil {
+		return q.skipForeign(ctx, open, r.foreign)
+	}
+	oldest, err := q.record(ctx, open.Min)
+	return oldest, open.Min, err
 }
 
 // GroupRecord is what is kept of a consumer group on a topic.

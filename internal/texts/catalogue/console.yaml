@@ -180,6 +180,12 @@ audited_return:
 audited_return_skipped:
   en: Return skipped
   zh: 已跳过库存退回
+audited_rebuild_backlog_ignored:
+  en: Backlog ignored for a rebuild
+  zh: 重建时忽略消息积压
+audited_rebuild_keys_discarded:
+  en: Surviving keys deleted for a rebuild
+  zh: 重建时删除残留的键
 audited_rebuild_started:
   en: Rebuild started
   zh: 开始重建

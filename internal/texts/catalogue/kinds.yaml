@@ -62,16 +62,14 @@ release_storm/not_refenced:
     en: >-
       PostgreSQL failed over or was restored, and Redis has lost some of this bucket's released reservations. They
       cannot be fenced again, so a late message could still create an order for a unit that was sold to someone else.
-    zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设禁单标记。迟到的消息仍可能成单，而对应库存已经卖给了别人。
+      If Redis has lost the whole bucket, rebuild it first. If the task lists a damaged key, repair that first.
+    zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设禁单标记。迟到的消息仍可能成单，而对应库存已经卖给了别人。如果整个桶已丢失，请先重建；如果任务列出了损坏的键，请先修复。
   steps:
-    - en: Repair the key listed in the task, restore Redis, or close the bucket.
-      zh: 修复任务中列出的键，或恢复 Redis 数据，或关闭该桶。
-    - en: 'Fence the reservations that can still be found: `reconciler reconcile {bucket} --deep --repair`.'
-      zh: 为还能找到的预占补设禁单标记：`reconciler reconcile {bucket} --deep --repair`。
     - en: >-
-        Wait until old messages can no longer be delivered. Then run `reconciler task resolve {task} --reason "what you
-        found"`.
-      zh: 确认不会再有旧消息投递后，执行 `reconciler task resolve {task} --reason "排查结论"`。
+        Fence the released reservations that can still be found: `reconciler reconcile --activity {activity} --deep --repair`.
+        Once old messages can no longer be delivered, end the activity's halts: `reconciler task resolve --kind release_storm
+        --cause not_refenced --activity {activity} --reason "what you found"`.
+      zh: 先为还能找到的已释放预占补设禁单标记：`reconciler reconcile --activity {activity} --deep --repair`。确认不会再有旧消息投递后，解除该活动的全部熔断：`reconciler task resolve --kind release_storm --cause not_refenced --activity {activity} --reason "排查结论"`。
   wait:
     en: It is safe to stay halted. Do not replay old messages in the meantime.
     zh: 保持熔断是安全的。期间不要重放旧消息。

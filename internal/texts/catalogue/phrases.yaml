@@ -916,6 +916,12 @@ rebuild.orders_missing:
   en: '{n} orders were deleted or archived, and their units stay off sale (`order_missing`)'
   one: '{n} order was deleted or archived, and its unit stays off sale (`order_missing`)'
   zh: '{n} 个订单已被删除或归档，其库存不再售卖（`order_missing`）'
+rebuild.restocks:
+  en: 'units of cancelled orders: {restocked} restocked and back on sale, {kept} off sale'
+  zh: 已取消订单的库存：{restocked} 件已回补并重新开售，{kept} 件不再售卖
+rebuild.restocks_unknown:
+  en: 'units of cancelled orders: {kept} off sale, because no view `seckill.stock_evidence` shows whether the shop has restocked them'
+  zh: 已取消订单的库存：{kept} 件不再售卖，因为没有 `seckill.stock_evidence` 视图能表明商城是否已回补
 rebuild.blocked:
   en: >-
     Rebuilt, but left paused: {why}. Run `reconciler reconcile {flags} --deep --repair` and follow its advice. Then run
@@ -933,10 +939,10 @@ rebuild.held:
   zh: 该秒杀已暂停自动修复。请执行 `reconciler scope unhold {flags} --reason "理由"`，然后再次批准。
 rebuild.partly_lost:
   en: >-
-    Redis has lost only some of the keys `{keys}`, and new stock beside the others would offer sold units. Restore Redis or
-    close the sale. To rebuild it anyway, stop any key eviction, delete all those keys and approve again. Buyers whose
-    messages were never sent then get no order.
-  zh: Redis 只丢失了 `{keys}` 中的部分键，此时重建库存会把已售库存再卖一遍。请恢复 Redis 数据或关闭该秒杀。如仍要重建，请先关闭键淘汰，删除上述全部键后再次批准；消息尚未发出的用户将无法出单。
+    Redis has lost only some of the keys `{keys}`, and new stock next to the others would offer sold units. Restore Redis, or
+    stop any key eviction and run `{command}`. That deletes the other keys, so buyers whose messages were never sent lose
+    their reservations.
+  zh: Redis 只丢失了 `{keys}` 中的部分键，此时新建库存会把已售库存再卖一遍。请恢复 Redis，或先停止键淘汰，再执行 `{command}`。该命令会删除其余的键，消息尚未发出的用户将失去预占。
 rebuild.no_column:
   en: >-
     The order of reservation `{example}` has no valid `{column}`, so it cannot be restored. Make the view
@@ -956,8 +962,9 @@ rebuild.queue_unreadable:
 rebuild.backlog:
   en: >-
     Nothing was rebuilt, because new buyers could take the units of queued ones: consumer group `{group}` still has a
-    backlog of {n}. Start or scale up the consumer, then approve again.
-  zh: 未做任何重建，否则新用户可能抢走排队用户的库存：消费者组 `{group}` 仍积压 {n} 条消息。请启动或扩容消费者，然后再次批准。
+    backlog of {n}. Start or scale up the consumer, then approve again. If the consumer is idle because it filters these
+    messages out, run `{command}`.
+  zh: 未执行重建，否则新用户可能抢走排队用户的库存：消费组 `{group}` 仍积压 {n} 条消息。请启动消费者或为其扩容，然后再次批准。如果消费者因过滤掉这些消息而空闲，请执行 `{command}`。
 rebuild.still_ordering:
   en: >-
     Nothing was rebuilt, because purchases keep arriving for the lost buckets. The gateways may use another Redis than
