@@ -40,3 +40,19 @@ func TestLateRetriesAreAllAnswered(t *testing.T) {
 		})
 	}
 }
+
+// The first seconds of a million buyers, at a thirtieth of the size. Every retry also searches the earlier version.
+func TestShedBuyersHearSoldOutAfterARoll(t *testing.T) {
+	const units = 600
+	simulate(t, 30, func(s *shop) {
+		s.open(1, 1)
+		catalog := s.roll(units)
+		g := must(client.NewGateway(s.connect(), catalog, client.Options{}))
+		s.t.Cleanup(g.Close)
+		s.gateways = []gateway{g}
+		buyers := s.arrive(s.buy, time.Second, 10_000, 7000)
+		equal(s, "buyers were shed", s.counter(shedName) > 0, true)
+		equal(s, "winners", buyers.told(client.StateQueued), units)
+		equal(s, "buyers without an answer", buyers.unanswered(), 0)
+	})
+}

@@ -39,6 +39,16 @@ func TestRepeatedSoldOutBecomesFinal(t *testing.T) {
 	simulate(t, 1, func(s *shop) { s.insistingCrowd(1, 4*time.Second, time.Second, 1000) })
 }
 
+// roll opens the next version of the only SKU, and returns a catalog that lists both.
+func (s *shop) roll(units int64) *client.Catalog {
+	old := s.sales[0]
+	s.sales[0].Version, s.sales[0].Secret = 2, []byte("the next secret")
+	saletest.Provision(s.t, saletest.Scripts(s.t, s.admin), s.sales[0].ScopeOf(""), units)
+	catalog := must(client.NewCatalog(old, s.sales[0]))
+	catalog.Use(s.activity, 2)
+	return catalog
+}
+
 // followedCatalog is a source that could lag behind current_version.
 type followedCatalog struct{ *client.Catalog }
 
@@ -48,9 +58,7 @@ func TestRetriesShareTheirReadsAfterARoll(t *testing.T) {
 		s.open(1, winners)
 		s.addGateway(client.Options{})
 		won := s.arrive(s.buy, 0, winners)
-		old := s.sales[0]
-		s.sales[0].Version, s.sales[0].Secret = 2, []byte("the next secret")
-		saletest.Provision(s.t, saletest.Scripts(s.t, s.admin), s.sales[0].ScopeOf(""), winners)
+		catalog := s.roll(winners)
 		s.setMeta("state", "PAUSED")
 
 		var reads atomic.Int64
@@ -61,8 +69,6 @@ func TestRetriesShareTheirReadsAfterARoll(t *testing.T) {
 			}
 			return send()
 		})})
-		catalog := must(client.NewCatalog(old, s.sales[0]))
-		catalog.Use(s.activity, 2)
 		g := must(client.NewGateway(rdb, followedCatalog{catalog}, client.Options{}))
 		s.t.Cleanup(g.Close)
 		s.gateways = []gateway{g}
