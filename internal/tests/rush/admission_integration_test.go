@@ -238,7 +238,6 @@ func TestMarksInACrowdShareConnections(t *testing.T) {
 	})
 }
 
-
 func TestWaitIsBoundedAndReservesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		options         client.Options
