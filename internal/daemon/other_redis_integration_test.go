@@ -50,8 +50,11 @@ func TestOrdersThatKeepNeedingARestoreQuestionTheRedis(t *testing.T) {
 	}
 	s.daemon = s.open()
 	s.wantAfterPass(1) // the sale is over in the other Redis
-	if todo := s.daemon.StatusSummary(t.Context()).Troubles(); !slices.ContainsFunc(todo, func(t inspect.Trouble) bool { return strings.Contains(t.Title.EN, "this Redis") }) {
-		t.Errorf("nobody is asked: %+v", todo)
+	s.exec(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('deficit', $1, 'no_unit', 1)`, s.scope.Tag())
+	troubles := s.daemon.StatusSummary(t.Context()).Troubles()
+	asked := slices.IndexFunc(troubles, func(t inspect.Trouble) bool { return strings.Contains(t.Title.EN, "this Redis") })
+	if asked < 0 || asked > slices.IndexFunc(troubles, func(t inspect.Trouble) bool { return t.Key == reconcile.CheckDeficit }) {
+		t.Errorf("the question does not come before its consequences: %+v", troubles)
 	}
 	s.ordered()
 	s.wantAfterPass(0)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -315,6 +316,9 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 	// With too low a total or too high a counter the shop refuses its buyers, and their releases may be what has caused a halt.
 	if id == reconcile.CheckOffersTooMany || id == reservation.TaskReturnsWaiting && about.Cause == string(reselling.ReasonSoldAbove) {
 		p.rank = rankBuyers
+	}
+	if about.Cause == reconcilerun.CauseOtherRedis { // no repair helps in the wrong Redis
+		p.rank = rankDaemon
 	}
 	if paused && e.PauseStep == 1 {
 		p.Step = texts.Say("problem.found_step") // which opens the task

@@ -1050,8 +1050,8 @@ lost_reservation:
 
 lost_reservation/other_redis:
   title:
-    en: 'New orders keep missing from Redis: do the gateways use this Redis?'
-    zh: 新订单持续在 Redis 中缺失：网关使用的是这个 Redis 吗？
+    en: 'Check that the gateways use this Redis: new orders keep needing a restore'
+    zh: 请确认网关使用的是这个 Redis：新订单的预占不断需要恢复
   means:
     en: >-
       Three reconciliations have found new orders whose reservations this Redis never had. If the gateways use another
