@@ -62,7 +62,8 @@ func (c *campaign) rebuilding(s step) operation {
 		defer interrupt()
 		rebuilder := c.processes[operatorName].daemon.Approver().Rebuilder
 		rebuilder.Progress = func(p rebuild.Progress) {
-			if c.setClocks(); int64(p.Step) == s.number("interrupted") {
+			c.setClocks()
+			if c.serveBuyers(); int64(p.Step) == s.number("interrupted") {
 				interrupt()
 			}
 		}

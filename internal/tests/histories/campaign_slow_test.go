@@ -25,6 +25,7 @@ var campaigns = flag.Uint64("campaigns", 2, "how many random campaigns to play")
 // operator, so any notification, task or warning breaks a rule.
 type campaign struct {
 	*simulation
+	bystanders
 	articles       []*article
 	ended          map[string]bool    // by activity
 	declined       map[*purchase]bool // by the consumer, permanently
@@ -117,13 +118,14 @@ func (d *dice) campaignSteps(sku int) history {
 func playCampaign(d *simulation, h history) {
 	c := &campaign{simulation: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
 	c.open(h[0])
+	c.openGateways()
 	d.startDaemon()
 	defer func() { d.stopDaemon() }()
 	time.Sleep(shopsOffset)
 	for _, s := range h[1:] {
 		d.notef("%s", s)
 		d.setClocks()
-		campaignEvents[s.verb()](c, s)
+		c.amongBuyers(s, campaignEvents[s.verb()])
 		c.judgeStates()
 		if len(c.breaks) > 0 {
 			return
@@ -131,7 +133,9 @@ func playCampaign(d *simulation, h history) {
 	}
 	c.pass(twoReconciliations)
 	c.resumeAll(step{"resume"})
+	c.awaitApps()
 	c.judgeAtRest()
+	c.judgeAnswers()
 }
 
 func (c *campaign) open(s step) {
@@ -208,6 +212,7 @@ func (c *campaign) pass(span time.Duration) {
 		c.setClocks()
 		c.played = append(c.played, step{"second"})
 		c.noteReminders()
+		c.serveBuyers()
 		backlog := c.backlog()
 		for _, r := range backlog[:min(len(backlog), int(c.sale.number("pace")))] {
 			if !c.stands("consumer") {
@@ -252,16 +257,13 @@ func (c *campaign) available(v reservation.VersionID) (units, buckets int64) {
 }
 
 func (c *campaign) sellOut(a *article, s step) {
-	v := c.current(a)
-	units, buckets := c.available(v)
+	units, _ := c.available(c.current(a))
+	entrance := c.freshGateway(c.span(cmp.Or(s.option("expiry"), c.expiry().String())))
 	for tries := 0; units > 0 && tries < 80 && c.onOffer(a); tries++ {
 		c.buyers++
-		answer := c.reserve(stepf("reserve r%[1]d user=%[1]d activity=%s sku=%s version=%d buckets=%d", c.buyers, a.activity, a.sku, v.Version, buckets).with("expiry", s.option("expiry")))
-		if strings.HasPrefix(answer, "QUEUED") {
+		if c.click(entrance, a.activity, a.sku, c.buyers).Accepted() {
 			c.queued++
 			units--
-		} else {
-			c.purchases = c.purchases[:len(c.purchases)-1]
 		}
 	}
 }

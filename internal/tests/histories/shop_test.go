@@ -130,11 +130,14 @@ func (w *world) moveBack(v reservation.VersionID) (undo func()) {
 	return func() { w.exec(move, v.SKUID, v.Version, -1) }
 }
 
+// saleMonths is how long a sale lasts.
+const saleMonths = 1
+
 func saleOf(version, units, buckets int64) sales.Spec {
 	now := time.Now().Truncate(time.Millisecond)
 	return sales.Spec{
 		ActivityID: activity, SKUID: sku, Version: version, Total: units, Buckets: buckets, AllowSmall: true,
-		StartsAt: now, EndsAt: now.AddDate(0, 1, 0), Retention: sales.DefaultRetention,
+		StartsAt: now, EndsAt: now.AddDate(0, saleMonths, 0), Retention: sales.DefaultRetention,
 	}
 }
 

@@ -293,6 +293,7 @@ func moveEnd(d *simulation, s step) string {
 	if by > 0 {
 		ends = t.endsAt.Add(by)
 	}
+	d.endedByHand = d.endedByHand || by == 0
 	if !d.has("maker", "tool") {
 		return d.errand(s, func() string {
 			return d.inDaemon(operatorName, s, func(ctx context.Context, cli *daemon.Daemon) (any, error) {

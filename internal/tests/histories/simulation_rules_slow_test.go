@@ -409,6 +409,8 @@ func (d *simulation) evening() {
 		c.countMoves(r)
 	}
 	d.breaks = append(d.breaks, c.broken...)
+	d.awaitApps()
+	d.judgeAnswers()
 	if !d.last.selling && !d.last.endsAt.IsZero() {
 		d.pass(twoReconciliations) // the sale report is stored after the last cancellation
 		d.must(d.redis.Del(d.ctx, d.redis.Keys(d.ctx, "seckill:{*").Val()...).Err())

@@ -32,6 +32,8 @@ type simulation struct {
 	stockBooks
 	judge
 	operator
+	arrivals
+	front storefront
 
 	outputs
 	stopDaemon func()

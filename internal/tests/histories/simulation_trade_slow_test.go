@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
@@ -51,6 +50,7 @@ func (d *simulation) openShop(sale step) {
 	d.exec(`ALTER TABLE shop.orders DROP CONSTRAINT orders_status_check`) // a shop may invent a status
 	d.trade = trade{sale: sale, ordering: map[*purchase]bool{}}
 	d.followGateways()
+	d.openStorefront(d.refusalsDue, activity)
 }
 
 func (d *simulation) after(span time.Duration, do func()) {
@@ -78,6 +78,7 @@ func (d *simulation) trading() {
 	if time.Now().After(d.lullUntil) {
 		d.buy()
 	}
+	d.serveApps()
 	backlog := d.backlog()
 	if pace := int(d.sale.number("pace")); pace > 0 {
 		backlog = backlog[:min(len(backlog), pace)]
@@ -91,12 +92,10 @@ func (d *simulation) trading() {
 
 func (d *simulation) buy() {
 	d.buyers++
-	outcome := d.reserve(stepf("reserve r%[1]d user=%[1]d version=%d buckets=%d", d.buyers, d.version, len(d.onSale)).with("send", d.fate))
-	r := d.purchases[len(d.purchases)-1]
-	if !strings.HasPrefix(outcome, "QUEUED") {
-		d.purchases = d.purchases[:len(d.purchases)-1]
+	if !d.arrive().Accepted() {
 		return
 	}
+	r := d.purchases[len(d.purchases)-1]
 	d.queued++
 	d.judgeTurn(r)
 	if d.loseNext {

@@ -56,7 +56,7 @@ func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
 	redisAddr := ownRedis(t)
 	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
 		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			h := draw(seed)
+			h := draw(seed).withCatalogs(seed)
 			h[0] = h[0].with("order", strconv.FormatUint(seed, 10))
 			d := liveThrough(t, redisAddr, h, "")
 			if t.Logf("%q\n%s", h.String(), d.figures()); len(d.breaks) == 0 {

@@ -70,6 +70,9 @@ func ofScopes(do func(*world, step, []reservation.Scope) string) func(*world, st
 	}
 }
 
+// firstSecret gives the reservation ids of every history, and of the first version in a simulation.
+const firstSecret = "the same secret in every history"
+
 // reserve uses a new gateway each time, since a gateway's breaker runs on the host's clock.
 func (w *world) reserve(s step) string {
 	buckets := s.number("buckets") // for a version that may not be registered
@@ -83,7 +86,7 @@ func (w *world) reserve(s step) string {
 	activity, sku := cmp.Or(s.option("activity"), activity), cmp.Or(s.option("sku"), sku)
 	g := &shop.Gateway{
 		Activity: shop.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: buckets},
-		Secret:   []byte("the same secret in every history"), TTL: w.expiry(), Timeout: forever, Redis: p.redisClient(),
+		Secret:   []byte(firstSecret), TTL: w.expiry(), Timeout: forever, Redis: p.redisClient(),
 	}
 	if s.option("expiry") != "" {
 		g.TTL = w.span(s.option("expiry"))
