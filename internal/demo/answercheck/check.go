@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Rule is one part of the guarantee that a final answer is true.
+// Rule is one part of guarantee S4, that a final answer is true.
 type Rule string
 
 // The rules.

@@ -1,6 +1,6 @@
 # Each entry replaces one text in one file, and names the package and the test that must fail then.
 # Where `file` is a pattern, the last file with the text is changed: a later migration overrides an earlier one.
-# `make test` runs the test, unless `tier` names its build tag.
+# `make test` runs the test, unless `tier` names its build tag. `reports` is a text that the failure must contain.
 
 - name: skip the fence
   file: compensator/compensator.go
@@ -1132,6 +1132,51 @@
   replace: moved := map[string]bool{}
   package: internal/rebuild
   test: TestAnInterruptedRebuildContinues
+
+- name: turn queued buyers away while Redis is empty
+  file: client/search_redis.go
+  find: p.incomplete && p.age == onSale
+  replace: "false"
+  package: internal/tests/histories
+  test: TestSlowSimulations/buyers_retry_during_a_rebuild
+  tier: slow
+  reports: "× false denial:"
+
+- name: tell a queued buyer of an order
+  file: client/search.go
+  find: return StateQueued
+  replace: return StateOrderCreated
+  package: internal/tests/histories
+  test: TestSlowSimulations/winners_retry_after_a_roll
+  tier: slow
+  reports: "× false order:"
+
+- name: give a winner a second unit after a roll
+  file: client/retry_versions.go
+  find: p.age != onSale && p.rank() > rankRefused
+  replace: "false"
+  package: internal/tests/histories
+  test: TestSlowSimulations/winners_retry_after_a_roll
+  tier: slow
+  reports: "× second unit:"
+
+- name: let a rebuild refuse new buyers
+  file: internal/sales/rebuild.go
+  find: args.Incomplete = true
+  replace: args.Incomplete = false
+  package: internal/tests/histories
+  test: TestSlowSimulations/buyers_retry_during_a_rebuild
+  tier: slow
+  reports: "× baseless refusal:"
+
+- name: never tell a winner of their order
+  file: client/search.go
+  find: return StateOrderCreated
+  replace: return StateQueued
+  package: internal/tests/histories
+  test: TestSlowSimulations/winners_retry_after_a_roll
+  tier: slow
+  reports: "× no final answer:"
 
 - name: refuse retrying buyers during a rebuild
   file: internal/sales/rebuild.go

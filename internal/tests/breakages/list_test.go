@@ -21,6 +21,7 @@ type breakage struct {
 	Package string `yaml:"package"`
 	Test    string `yaml:"test"`
 	Tier    string `yaml:"tier"`
+	Reports string `yaml:"reports"`
 }
 
 func list(t *testing.T) (all []breakage) {

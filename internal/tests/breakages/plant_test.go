@@ -26,7 +26,7 @@ func TestBreakagesAreCaught(t *testing.T) {
 				t.Fatalf("%s does not pass without the breakage, so its failure would prove nothing:\n%s", b.Test, out)
 			}
 			b.plant(t, root)
-			if out := b.runTest(t, root); !strings.Contains(out, "--- FAIL: "+b.Test+" ") {
+			if out := b.runTest(t, root); !strings.Contains(out, "--- FAIL: "+b.Test+" ") || !strings.Contains(out, b.Reports) {
 				t.Fatalf("%s does not catch it:\n%s", b.Test, out)
 			}
 			t.Logf("caught by %s of %s", b.Test, b.Package)

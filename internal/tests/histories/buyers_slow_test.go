@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"testing/synctest"
 	"time"
 
 	"github.com/seckill/reconciler/client"
@@ -155,6 +156,7 @@ func (s simulatedShop) serve(r client.Request, call func(context.Context, client
 		answer = call(ctx, r)
 		return nil
 	})
+	synctest.Wait() // for a catalog's background read, so that the next call sees its result in every replay
 	if answer.Refused() && answer.Code != answercheck.SoldOut && slices.Contains(s.front.refusalsDue(r), answer.Code) {
 		now := answercheck.Period{From: time.Now(), Until: time.Now()}
 		s.front.reasons = append(s.front.reasons, answercheck.Reason{Period: now, Code: answer.Code, ActivityID: r.ActivityID, SKUID: r.SKUID})

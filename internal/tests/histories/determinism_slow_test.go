@@ -29,6 +29,10 @@ func TestSlowASimulationReplaysIdentically(t *testing.T) {
 			rush
 			cancel
 			roll activity=a0 queued=8 killed=3`,
+		"buyers": `
+			campaign skus=2 pace=1 polls=5s catalog=both order=7
+			rush
+			lose activity=a1 queued=4`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			play := func() (events []string) {

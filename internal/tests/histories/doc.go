@@ -43,5 +43,7 @@
 //	go test ./internal/tests/histories -v -tags slow -run 'TestSlowSimulations/NAME'            plays a file, with its diary
 //	go test ./internal/tests/histories -v -tags slow -run RandomSimulations -seed 7 -days 1 -shrink 3m   plays one seed
 //
+// Each buyer has an app whose answers are checked at the end: see buyers_slow_test.go.
+//
 // A simulation whose first step is "campaign" has two activities and many SKUs. Its steps and rules are in campaign_slow_test.go.
 package histories
