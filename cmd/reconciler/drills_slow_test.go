@@ -99,6 +99,16 @@ var drills = []drill{
 		s.enter(exitDone, importAll)
 		s.recreateEveryOrder()
 	}},
+	{name: "Redis is empty and PostgreSQL is restored", breaks: devstack.Options{Postgres: true, Redis: true}, stage: func(s *drillShop) {
+		s.watch()
+		s.sellTo(120)
+		s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
+		s.must(s.stack.Redis().Restart(s.t.Context()))
+		s.postgresLoses(func() {})
+	}, recover: func(s *drillShop) {
+		s.obey("release_storm", "task approve --kind config_missing", fromStatus)
+		s.obey("release_storm", "task resolve", fromStatus, fromTask)
+	}},
 	{name: "the daemon was off", stage: (*drillShop).sellUnattended, recover: func(s *drillShop) {
 		s.run(exitDone, "status", "`reconciler run`")
 		s.keepDaemonRunning()
