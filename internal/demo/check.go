@@ -10,7 +10,7 @@ import (
 
 // Violation is a broken guarantee.
 type Violation struct {
-	Guarantee string `json:"promise"` // S1, S2, L1, L2, stock, transfer, sale report
+	Guarantee string `json:"promise"` // S1, S2, S4, L1, L2, stock, transfer, account
 	Scope     string `json:"scope"`   // tag; empty: the whole activity
 	Subject   string `json:"subject"` // a reservation or order id; empty: the scope
 	Message   string `json:"message"`

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/demo/buyer"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/reservation"
@@ -207,9 +208,9 @@ func (p *play) sell(ctx context.Context) error {
 	faults := shop.Evenly(p.o.Seed, p.o.Share, shop.AllFaults[1:]...)
 	gateway := &shop.Gateway{
 		Activity: s.activity, Secret: []byte("the demo's secret"), TTL: ttl, Redis: s.client, Sender: s.sender,
-		Transfers: s.transfers,
+		Orders: s.owner, Transfers: s.transfers,
 	}
-	p.late = &shop.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate}
+	p.late = &shop.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate, Apps: &buyer.Crowd{}}
 	faultOf := func(reservationID string) shop.Fault {
 		if p.late.Ledger().Has(reservationID) {
 			return shop.None
@@ -221,7 +222,7 @@ func (p *play) sell(ctx context.Context) error {
 	}
 	p.sale = &shop.Sale{
 		Gateway: gateway,
-		Users:   p.o.Users, Popularity: p.o.popularity(), Rate: p.o.Rate, Faults: faults, Recall: true,
+		Users:   p.o.Users, Popularity: p.o.popularity(), Rate: p.o.Rate, Faults: faults, Recall: true, Apps: &buyer.Crowd{},
 		Delays: shop.Delays{Mark: markLate, Send: sendLate, Replay: replayLate},
 		Outage: &shop.Outage{Broker: s.stack.Brokers()[0], At: outageStart, For: outageTime},
 		Rollback: &shop.Rollback{
@@ -236,6 +237,7 @@ func (p *play) sell(ctx context.Context) error {
 		return err
 	}
 	s.subscriber = subscriber
+	s.stopApps = runApps(ctx, p.sale, p.late)
 	p.saleEnd = make(chan struct{})
 	ctx, s.endSale = context.WithCancel(ctx)
 	go func() {
@@ -384,6 +386,9 @@ func (p *play) count(ctx context.Context) error {
 	s := p.stage
 	s.endSale()
 	<-p.saleEnd
+	if err := p.checkAnswers(ctx); err != nil {
+		return err
+	}
 	stop, cancel := context.WithTimeout(ctx, stopLimit)
 	defer cancel()
 	if err := errors.Join(s.subscriber.Stop(stop), s.daemon.stop()); err != nil {

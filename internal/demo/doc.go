@@ -11,6 +11,8 @@
 // Then a quarter of the orders is not paid and is cancelled, and some are paid late. Their units are
 // sold again, through another kill and another failover, until each is paid for or on sale.
 //
+// Each buyer has an app that repeats and polls, and package answercheck compares its answers with the orders.
+//
 // The check ([Snapshot] and [State.Check]) reads Redis and PostgreSQL directly and
 // shares only the names of keys with the daemon, so it does not share the daemon's mistakes.
 package demo

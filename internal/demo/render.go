@@ -44,7 +44,7 @@ type section struct {
 
 func (r *Report) sections() []section {
 	return []section{
-		r.scopeSection(), r.rollbackSection(), r.planSection(), r.lastSection(), r.paymentsSection(),
+		r.scopeSection(), r.rollbackSection(), r.planSection(), r.lastSection(), r.paymentsSection(), r.answersSection(),
 		r.faultSection(), r.rowSection(), r.doneSection(), r.deliverySection(), r.phaseSection(),
 	}
 }

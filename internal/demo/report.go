@@ -47,6 +47,7 @@ type Report struct {
 	Rollback    RollbackReport     `json:"rollback"`
 	Last        LastUnits          `json:"last_units"`
 	Payments    Payments           `json:"payments"`
+	Answers     Answers            `json:"answers"`
 	Faults      []FaultReport      `json:"faults"`
 	Rows        []RowCount         `json:"decisions"`
 	Done        []DoneCount        `json:"done"`

@@ -38,6 +38,7 @@ type stage struct {
 	subscriber *shop.Subscriber
 	endSale    context.CancelFunc
 	saleEnd    <-chan struct{}
+	stopApps   func()
 }
 
 // Files in the demo's directory.
@@ -238,6 +239,9 @@ func (s *stage) close() error {
 	if s.endSale != nil {
 		s.endSale()
 		<-s.saleEnd // a broker that the sale stopped is started again first
+	}
+	if s.stopApps != nil {
+		s.stopApps()
 	}
 	if s.subscriber != nil {
 		errs = append(errs, s.subscriber.Stop(ctx))

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/demo"
+	"github.com/seckill/reconciler/internal/demo/answercheck"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
@@ -66,6 +67,9 @@ func TestSlowDemo(t *testing.T) {
 		t.Errorf("%d reservations restored, %d orders were lost: %+v", restored, b.Orders, b)
 	}
 	checkFitsAScreen(t, progress.String()+report.Summary(false))
+	if a := report.Answers; a.Requests < o.Users || a.Answers < a.Requests+report.Sale.Accepted || a.Excused[answercheck.RedisLostWrite] > b.Orders {
+		t.Errorf("not every buyer's answers were checked, or too many were excused: %+v", a)
+	}
 	checkLastUnits(t, o, report)
 	checkPayments(t, o, report.Payments)
 	if err := report.Save(o.Dir); err != nil {

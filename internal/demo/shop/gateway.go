@@ -29,6 +29,7 @@ type Gateway struct {
 
 	Redis  redis.UniversalClient // with [client.RedisOptions]
 	Sender Sender
+	Orders client.Querier // PostgreSQL, for lookups; may be nil
 
 	// Transfers lists the activity's transfers, whose user keys are among a scope's keys; nil means none. Only dumps and
 	// rollbacks of a scope need it.
@@ -53,7 +54,7 @@ func (g *Gateway) client() (*client.Gateway, error) {
 			return
 		}
 		g.own, g.err = client.NewGateway(g.Redis, catalog, client.Options{
-			ReservationTTL: g.TTL, Budget: g.timeout(), Timeout: g.timeout(), SoldOutTTL: -1,
+			ReservationTTL: g.TTL, Budget: g.timeout(), Timeout: g.timeout(), SoldOutTTL: -1, Orders: g.Orders,
 		})
 	})
 	return g.own, g.err
@@ -63,6 +64,7 @@ func (g *Gateway) client() (*client.Gateway, error) {
 type Request struct {
 	UserID    string
 	RequestID string
+	Retry     bool
 }
 
 // Answer is what the gateway knows after a request. It says "queued", never
@@ -74,6 +76,8 @@ type Answer struct {
 	// Reservation is what there is to send, when Accepted.
 	Reservation reservation.Reservation
 	Err         error // [*client.BusyError] or [*client.RefusedError]
+
+	result client.Result
 }
 
 // Accepted reports whether the user has a reservation whose message is to be sent.
@@ -93,14 +97,16 @@ func (g *Gateway) Reserve(ctx context.Context, requests []Request) []Answer {
 	}
 	page := make([]client.Request, len(requests))
 	for i, r := range requests {
-		page[i] = client.Request{
-			ActivityID: g.Activity.ActivityID, SKUID: g.Activity.SKUID, UserID: r.UserID, RequestID: r.RequestID,
-		}
+		page[i] = g.request(r)
 	}
 	for i, a := range own.ReserveAll(ctx, page) {
-		answers[i] = Answer{Request: requests[i], Scope: a.Scope, Reply: a.ReserveReply, Reservation: a.Reservation, Err: a.Err}
+		answers[i] = Answer{Request: requests[i], Scope: a.Scope, Reply: a.ReserveReply, Reservation: a.Reservation, Err: a.Err, result: a.Result}
 	}
 	return answers
+}
+
+func (g *Gateway) request(r Request) client.Request {
+	return client.Request{ActivityID: g.Activity.ActivityID, SKUID: g.Activity.SKUID, UserID: r.UserID, RequestID: r.RequestID, Retry: r.Retry}
 }
 
 // propertyReplay marks a message of a [Replayed] reservation that is there for

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/demo/buyer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -41,6 +42,8 @@ type Sale struct {
 	Rollback *Rollback
 	// Recall keeps the users who are told SOLD_OUT, for [Sale.TurnedAway].
 	Recall bool
+	// Apps, if set, gets an app for each request. They repeat and poll through [Sale.Buy] and [Sale.Poll].
+	Apps *buyer.Crowd
 
 	ledger Ledger
 	// paging is held by pages until they are delivered. A rollback waits for them,
@@ -234,6 +237,7 @@ func (s *Sale) sell(ctx, saleCtx context.Context, users []Request, faults *defer
 
 // reserve makes the requests of one page and returns what is to be delivered.
 func (s *Sale) reserve(ctx context.Context, users []Request) []reservation.Reservation {
+	asked := time.Now()
 	answers := s.Gateway.Reserve(ctx, users)
 	var accepted []reservation.Reservation
 	for _, a := range answers {
@@ -243,6 +247,7 @@ func (s *Sale) reserve(ctx context.Context, users []Request) []reservation.Reser
 	}
 	s.ledger.add(accepted, s.Faults)
 	s.count(answers)
+	s.startApps(asked, answers)
 	return accepted
 }
 
