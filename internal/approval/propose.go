@@ -14,12 +14,19 @@ import (
 )
 
 // Propose finds the task's reservations and proposes an action for each. It changes nothing.
+// A resend of lost orders that the shop's stock cannot cover is a [*ShortfallError].
 func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
 	plan, err := a.findProposals(ctx, t, sel)
-	if err == nil {
-		plan.Warning = cmp.Or(plan.Warning, a.resendWarning(ctx, plan))
+	if err != nil {
+		return plan, err
 	}
-	return plan, err
+	stockWarning, err := a.checkResendStock(ctx, plan)
+	if err != nil {
+		plan.Proposals = nil
+		return plan, err
+	}
+	plan.Warning = texts.Sentences(cmp.Or(plan.Warning, a.resendWarning(ctx, plan)), stockWarning)
+	return plan, nil
 }
 
 func (a *Approver) findProposals(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {

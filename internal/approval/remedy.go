@@ -42,7 +42,7 @@ type remedy struct {
 	// describe replaces the general description of its actions.
 	describe func(Action) texts.Text
 
-	// apply carries out a plan with proposals about a whole bucket or version. nil: [Approver.applyPages].
+	// apply carries out a plan that needs more than its single reservations. nil: [Approver.applyPages].
 	apply func(*Approver, context.Context, *Report, Act) error
 }
 

@@ -19,6 +19,7 @@ func init() {
 		find:    (*Approver).proposeLostOrders,
 		propose: (*Approver).lostOrder,
 		steps:   []step{{Resend, (*Approver).resend}, {Release, (*Approver).releaseLostOrders}},
+		apply:   (*Approver).applyLostOrders,
 	}
 }
 

@@ -33,16 +33,11 @@ func (a *Approver) resendWarning(ctx context.Context, plan Plan) texts.Text {
 
 // compareResend takes the plan's first page as a sample.
 func (a *Approver) compareResend(ctx context.Context, plan Plan) ([]string, error) {
-	var ids []string
-	for _, p := range plan.Proposals {
-		if p.Action == Resend && len(ids) < findPage {
-			ids = append(ids, p.ID)
-		}
-	}
+	ids := plan.resends()
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	page, err := a.read(ctx, plan.Scope, ids)
+	page, err := a.read(ctx, plan.Scope, ids[:min(len(ids), findPage)])
 	var resent []reservation.Reservation
 	for _, m := range page.Members {
 		if readable(m) {

@@ -28,6 +28,7 @@ func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 	}
 	with := *a
 	with.otherSides = map[int64]bool{}
+	with.lostByRow = map[reservation.VersionID][]string{}
 	if len(scopes) > 1 {
 		with.Messages = &sharedSearch{source: a.Messages, pager: a.Redis, scopes: scopes}
 	}

@@ -86,6 +86,7 @@ var refusals = []refusal{
 	{one(approval.ErrBeyondMax), http.StatusConflict, "group_max", true},
 	{one(approval.ErrNothingToApprove), http.StatusConflict, "group_nothing", true},
 	{isA[*approval.NoActionError], http.StatusConflict, "action", false},
+	{isA[*approval.ShortfallError], http.StatusConflict, "shortfall", true},
 	{one(approval.ErrHeld), http.StatusConflict, "held", false},
 	{one(mode.ErrObserve), http.StatusConflict, "observe", false},
 	{one(mode.ErrCeiling), http.StatusConflict, "ceiling", false},
@@ -150,7 +151,7 @@ func statusOf(err error) int {
 // pageError is the name of a translated sentence, the error's own English text, and the field of the form that is wrong.
 type pageError struct {
 	Word, Detail, Field string
-	Rows                []texts.Text // the problems of a SKU list
+	Rows                []texts.Text // the problems of a SKU list, or a shortfall of stock
 }
 
 func describeError(err error) pageError {
@@ -165,6 +166,9 @@ func describeError(err error) pageError {
 	}
 	if list, is := errors.AsType[*skulist.Error](err); is {
 		described.Rows = list.Problems
+	}
+	if short, is := errors.AsType[*approval.ShortfallError](err); is {
+		described.Rows = []texts.Text{short.Text()}
 	}
 	return described
 }

@@ -89,6 +89,7 @@ type taskData struct {
 	Unclear     int
 	Warning     texts.Text
 	NotProposed *pageError // why nothing is proposed
+	SomeFit     bool       // the shop's stock covers only a part of the resend
 	Fingerprint string     // of the plan shown, see [Console.approve]
 }
 
@@ -159,6 +160,9 @@ func (c *Console) propose(ctx context.Context, t pgstore.Task, sel approval.Sele
 		data.NoAction = true
 	case err != nil:
 		data.NotProposed = new(describeError(err))
+		if short, is := errors.AsType[*approval.ShortfallError](err); is {
+			data.SomeFit = short.Fit > 0
+		}
 	default:
 		return data.take(plan)
 	}

@@ -1240,6 +1240,9 @@ refused_session:
 refused_short:
   en: Fewer units were withdrawn than you requested, because buyers reserved some first.
   zh: 部分库存已被抢走，实际撤回的件数少于申请的件数。
+refused_shortfall:
+  en: The shop's stock cannot cover these orders, so nothing is resent for this SKU. To resend only some, enter their number on the task's page.
+  zh: 商城库存不足以承接这些订单，因此不会为该 SKU 重发任何消息。如只重发一部分，请在任务页面输入数量。
 refused_shown:
   en: The proposal has changed since you saw it, so nothing was done. Open the task again.
   zh: 将要执行的操作已不是你所看到的：请重新打开任务并核对。

@@ -716,6 +716,27 @@ approval.resend_differs:
     The daemon's message differs from the gateway's: {differences}. If the consumer depends on that, these buyers get no
     order. Apply the message settings that `reconciler doctor` suggests, restart the daemon, and then resend.
   zh: 守护进程的消息与网关的不一致：{differences}。如果消费者依赖这些内容，这些用户仍然无法成单。请按 `reconciler doctor` 的建议修改消息配置，重启守护进程后再重发。
+approval.resend_short:
+  en: >-
+    The shop is short of {n} units of SKU {sku} in activity {activity}: {needed} buyers need one, and {free} are free. A resend would get
+    buyers rejected permanently. Cancel any orders that a restore has revived, or raise the total in the shop's stock table by {n}, then
+    approve again. The stock now covers {fit} of the lost orders.
+  one: >-
+    The shop is short of 1 unit of SKU {sku} in activity {activity}: {needed} needed, {free} free. A resend would get a buyer rejected
+    permanently. Cancel any order that a restore has revived, or raise the total in the shop's stock table by 1, then approve again.
+    The stock now covers {fit} of the lost orders.
+  zh: 活动 {activity} 的 SKU {sku} 在商城缺 {n} 件库存：{needed} 位用户需要库存，而剩余 {free} 件。此时重发会让用户被永久拒单。请重新取消因数据库恢复而复活的订单，或把商城库存表中的总量调高 {n} 件，然后重新批准。现有库存可承接 {fit} 笔丢失的订单。
+approval.resend_beyond_stock:
+  en: The shop's stock of SKU {sku} in activity {activity} is {n} short of its waiting buyers, so the consumer will reject some. If the goods exist, raise the shop's total first.
+  zh: 活动 {activity} 的 SKU {sku} 的商城库存比等待中的用户少 {n} 件，消费者会拒绝其中一部分。如确有货源，请先调高商城的库存总量。
+approval.resend_competes:
+  en: 'New buyers can still take the stock that these orders need. Pause the sale until the orders exist: `reconciler scope pause {flags}`.'
+  zh: 新用户仍可能抢走这些订单所需的库存。请先暂停秒杀，待订单生成后再恢复：`reconciler scope pause {flags}`。
+approval.resend_stock_unknown:
+  en: >-
+    `seckill.stock_evidence` does not show this sale, so the shop's stock was not checked. Make sure that it covers these orders, because a
+    buyer who is rejected as out of stock stays rejected. A restore also undoes stock additions and cancellations.
+  zh: '`seckill.stock_evidence` 中没有该秒杀，因此未核对商城库存。请确认库存足以承接这些订单：因缺货被拒的用户无法再挽回。数据库恢复也会撤销此前的库存追加和订单取消。'
 approval.resend_unchecked:
   en: The daemon's message could not be compared with the gateway's. If these buyers get no order, run `reconciler doctor`.
   zh: 未能比对守护进程与网关的消息。如果这些用户仍未成单，请执行 `reconciler doctor`。

@@ -1,0 +1,242 @@
+package approval
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A consumer rejects a message that finds no stock, and a rejection is final. So a lost order, whose buyer may have
+// paid, is resent only if the shop's stock covers it. Other resends get a warning: a release is their only alternative.
+
+// ShortfallError refuses a resend that the shop's stock cannot cover.
+type ShortfallError struct {
+	Sale         reservation.VersionID
+	Needed, Free int64 // reservations that need a unit in the shop, and the units that it has
+	Fit          int64 // how many more can be resent now
+}
+
+// Text names the shortfall and how to remove it.
+func (e *ShortfallError) Text() texts.Text {
+	return texts.Say("approval.resend_short", "n", e.Needed-e.Free, "needed", e.Needed, "free", e.Free, "fit", e.Fit,
+		"activity", e.Sale.ActivityID, "sku", e.Sale.SKUID)
+}
+
+func (e *ShortfallError) Error() string {
+	if e.Fit == 0 {
+		return e.Text().EN
+	}
+	return fmt.Sprintf("%s To resend only those, approve one task with --max %[2]d or ?max=%[2]d, or name them with --reservation", e.Text().EN, e.Fit)
+}
+
+// stockDemand compares a resend with the stock row that its orders will draw on. It counts reservations without a claim.
+type stockDemand struct {
+	free    int64
+	pending int64 // queued or already resent: their messages come first
+	planned int64 // the plan's, apart from the pending ones
+	lost    int64 // all lost orders of the stock row, likewise; at least planned
+}
+
+// requested is how many lost orders a selection adds to the pending ones. Unless the operator has limited it, that is
+// all of them, so that the order of the tasks does not decide which buyers are left out.
+func (d stockDemand) requested(sel Selection, proposed int) int64 {
+	if sel.Many {
+		return min(d.lost, d.planned+int64(max(sel.Max-proposed, 0)))
+	}
+	return d.lost
+}
+
+func (d stockDemand) spare() int64 { return d.free - d.pending }
+
+func (d stockDemand) shortfall(sale reservation.VersionID) *ShortfallError {
+	return &ShortfallError{Sale: sale, Needed: d.pending + d.lost, Free: d.free, Fit: max(d.spare(), 0)}
+}
+
+// checkResendStock returns a [*ShortfallError] or a warning if the shop's stock may not cover the plan's resends.
+func (a *Approver) checkResendStock(ctx context.Context, plan Plan) (texts.Text, error) {
+	ids := plan.resends()
+	if len(ids) == 0 {
+		return texts.Text{}, nil
+	}
+	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
+	row, err := a.stockRowOf(ctx, plan.Scope.VersionID())
+	switch {
+	case err != nil:
+		return texts.Text{}, err
+	case row == nil && recreates:
+		return texts.Say("approval.resend_stock_unknown"), nil
+	case row == nil:
+		return texts.Text{}, nil
+	}
+	var lost []string
+	if recreates && len(plan.Selection.Reservations) == 0 && (plan.Truncated || len(row.buckets) > 1) {
+		if lost, err = a.lostOrders(ctx, row); err != nil {
+			return texts.Text{}, err
+		}
+	}
+	demand, err := a.readDemand(ctx, row, ids, lost)
+	switch left := demand.spare() - demand.requested(plan.Selection, len(ids)); {
+	case err != nil:
+		return texts.Text{}, err
+	case left < 0 && recreates:
+		return texts.Text{}, demand.shortfall(plan.Scope.VersionID())
+	case left < 0:
+		return texts.Say("approval.resend_beyond_stock", "n", -left, "activity", plan.Scope.ActivityID, "sku", plan.Scope.SKUID), nil
+	case recreates && a.unitsOnSale(ctx, row.buckets) > left:
+		return texts.Say("approval.resend_competes", "flags", texts.VersionFlags(plan.Scope.VersionID())), nil
+	default:
+		return texts.Text{}, nil
+	}
+}
+
+// applyLostOrders checks the stock again, because the plan may have waited for a confirmation.
+func (a *Approver) applyLostOrders(ctx context.Context, report *Report, by Act) error {
+	plan := report.Plan
+	plan.Selection = Selection{Reservations: plan.resends()}
+	if _, err := a.checkResendStock(ctx, plan); err != nil {
+		return err
+	}
+	return a.applyPages(ctx, report, by)
+}
+
+// resends lists the reservations whose messages the plan resends.
+func (p Plan) resends() (ids []string) {
+	for _, proposal := range p.Proposals {
+		if proposal.Action == Resend {
+			ids = append(ids, proposal.ID)
+		}
+	}
+	return ids
+}
+
+// stockRow is a row of the shop's stock, with the live versions and buckets whose orders draw on it.
+type stockRow struct {
+	id       reservation.VersionID
+	versions []reservation.VersionID
+	buckets  []reservation.Scope
+}
+
+// stockRowOf returns nil if the stock view has no row for the version. A version without a row of its own uses that of
+// the version it was rolled from.
+func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*stockRow, error) {
+	rows, err := a.Postgres.StockRows(ctx, v.ActivityID)
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	registered, err := a.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
+	if err != nil {
+		return nil, err
+	}
+	rowOf := map[int64]reservation.VersionID{}
+	for _, r := range registered { // sorted by version
+		if id := r.Scope.VersionID(); slices.Contains(rows, id) {
+			rowOf[id.Version] = id
+		}
+		if id, known := rowOf[r.Scope.Version]; known && r.Successor != 0 {
+			rowOf[r.Successor] = id
+		}
+	}
+	id, known := rowOf[v.Version]
+	if !known {
+		return nil, nil
+	}
+	row := &stockRow{id: id}
+	for _, r := range registered {
+		if rowOf[r.Scope.Version] == id && r.RetentionUntil.After(time.Now()) {
+			row.versions, row.buckets = slices.Compact(append(row.versions, r.Scope.VersionID())), append(row.buckets, r.Scope)
+		}
+	}
+	return row, nil
+}
+
+// lostOrders lists the lost orders of all buckets of a stock row, as far as they can be read.
+func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, error) {
+	if ids, known := a.lostByRow[row.id]; known {
+		return ids, nil
+	}
+	report, err := a.runReconciliation(ctx,
+		reconciliation{stocks: anyStock{a.Redis}, checks: []string{reconcile.CheckOrderCreatedWithoutOrder}},
+		reconcile.Options{
+			Filter: reconcile.Filter{ActivityID: row.id.ActivityID, SKUID: row.id.SKUID},
+			Only:   func(s reservation.Scope) bool { return slices.Contains(row.versions, s.VersionID()) },
+		})
+	if err != nil {
+		return nil, fmt.Errorf("count the lost orders of SKU %s: %w", row.id.SKUID, err)
+	}
+	var ids []string
+	for _, f := range report.Findings {
+		ids = append(ids, f.Subject)
+	}
+	if a.lostByRow != nil {
+		a.lostByRow[row.id] = ids
+	}
+	return ids, nil
+}
+
+func (a *Approver) readDemand(ctx context.Context, row *stockRow, planned, lost []string) (stockDemand, error) {
+	pending, err := a.pendingMessages(ctx, row)
+	if err != nil {
+		return stockDemand{}, err
+	}
+	ids := slices.DeleteFunc(slices.Concat(slices.Collect(maps.Keys(pending)), planned, lost), func(id string) bool { return reservation.ValidateID(id) != nil })
+	free, unclaimed, err := a.Postgres.FreeStock(ctx, row.id, ids)
+	demand := stockDemand{free: free}
+	planned = slices.Sorted(slices.Values(planned))
+	for _, id := range unclaimed {
+		if pending[id] {
+			demand.pending++
+			continue
+		}
+		demand.lost++
+		if _, inPlan := slices.BinarySearch(planned, id); inPlan {
+			demand.planned++
+		}
+	}
+	return demand, err
+}
+
+// pendingMessages returns the reservations whose message may be on its way: the undecided and the resent ones.
+func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[string]bool, error) {
+	pending := map[string]bool{}
+	for _, v := range row.versions {
+		resent, err := a.Postgres.RecreatedOrders(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(pending, resent)
+	}
+	requests := make([]reconcile.PageRequest, len(row.buckets))
+	for i, scope := range row.buckets {
+		requests[i] = reconcile.PageRequest{Scope: scope, Limit: findPage}
+	}
+	for len(requests) > 0 {
+		for i, reply := range a.Redis.ExpiryPages(ctx, requests) {
+			if reply.Err != nil {
+				return nil, fmt.Errorf("read the undecided reservations of %s: %w", requests[i].Scope, reply.Err)
+			}
+			for _, id := range reply.IDs {
+				pending[id] = true
+			}
+			requests[i].Cursor = reply.Cursor
+		}
+		requests = slices.DeleteFunc(requests, func(r reconcile.PageRequest) bool { return r.Cursor.End })
+	}
+	return pending, nil
+}
+
+// unitsOnSale counts the units that new buyers can reserve in the buckets.
+func (a *Approver) unitsOnSale(ctx context.Context, buckets []reservation.Scope) (units int64) {
+	for _, s := range a.Redis.Snapshots(ctx, buckets) {
+		if s.Err == nil && string(s.State) == reservation.ScopeActive {
+			units += max(s.Available, 0)
+		}
+	}
+	return units
+}
