@@ -40,6 +40,9 @@ var waysOutOfStock = []wayOut{
 		typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) }),
 	}},
 	{kind: "offers_too_few", raisedBy: noTask, stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 12`) }, steps: []step{typed}},
+	{kind: "offers_too_few", cause: "no_stock_row", name: "added", raisedBy: theDaemon, stage: (*troubledShop).forgetStockRow, steps: []step{
+		byHand(func(s *troubledShop) { saletest.Stock(s.t, s.db, s.large(), 10) }),
+	}},
 	{kind: "offers_too_few", cause: "followed_units_free", stage: func(s *troubledShop) {
 		s.sql(`UPDATE shop.stock SET total = sold`)
 		s.run(exitDone, "scope supply $SKU --version 1 --follow --reason counted")
@@ -155,4 +158,10 @@ func (s *troubledShop) sendUnitsOff() {
 		s.t.Fatal(err)
 	}
 	s.wantStock(s.sale, "ACTIVE", 7, 1)
+}
+
+// forgetStockRow adds a SKU that the shop's stock table lacks.
+func (s *troubledShop) forgetStockRow() {
+	s.run(exitDone, "scope create $ACTIVITY --sku large --version 1 --total 10 --starts now --ends +1h")
+	s.sql(`DELETE FROM shop.stock WHERE sku_id = 'large'`)
 }

@@ -109,10 +109,10 @@ func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation
 }
 
 // workersOnly reports whether only another job can see the task's cause: a script refused a hash that looks
-// right, a sale was found by its orders, its note or its waiting buyers, or one is sold out.
+// right, a sale was found by its orders, its note or its waiting buyers, or one is sold out or lacks its stock row.
 func workersOnly(t pgstore.Task) bool {
 	return t.Cause == reservation.CauseDiscovered || t.Cause == reservation.CauseNoOrderYet || t.Cause == reservation.CauseRegistrationLost || t.Cause == reservation.CauseSoldOut ||
-		t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
+		t.Cause == reconcile.CauseNoStockRow || t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 
 // escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter, or at once

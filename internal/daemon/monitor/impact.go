@@ -135,6 +135,9 @@ func (m *Monitor) noteStock(ctx context.Context, registered []pgstore.Registered
 		return err
 	}
 	sales, err := m.readStock(ctx, on.Scopes, on.Snapshots)
+	if err == nil {
+		err = m.watchStockRows(ctx, on, sales)
+	}
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,6 @@ import (
 // With returns on there is none, since those units come back.
 func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) error {
 	const kind = reconcile.CheckCancelledHoldsStock
-	store := m.stores.Postgres
 	var reports []reservation.TaskReport
 	if !m.cfg.Returns.Enabled {
 		began := time.Now()
@@ -31,10 +30,17 @@ func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.Registe
 			return err
 		}
 	}
+	return m.replaceTasks(ctx, pgstore.TaskFilter{Kinds: []string{kind}}, reports, "over: no cancelled order keeps a buyer from this sale any more")
+}
+
+// replaceTasks stores the reports, and resolves the other open tasks that match the filter.
+func (m *Monitor) replaceTasks(ctx context.Context, filter pgstore.TaskFilter, reports []reservation.TaskReport, reason string) error {
+	store := m.stores.Postgres
 	if err := store.ReportTasks(ctx, reports); err != nil {
 		return err
 	}
-	open, err := store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{kind}})
+	filter.States = pgstore.Unresolved
+	open, err := store.Tasks.List(ctx, filter)
 	if err != nil {
 		return err
 	}
@@ -46,7 +52,7 @@ func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.Registe
 			latest = slices.MaxFunc([]time.Time{latest, t.LastSeenAt}, time.Time.Compare)
 		}
 	}
-	_, err = store.Tasks.ResolveOver(ctx, over, latest.Add(time.Millisecond), "reconciler", "over: no cancelled order keeps a buyer from this sale any more")
+	_, err = store.Tasks.ResolveOver(ctx, over, latest.Add(time.Millisecond), "reconciler", reason)
 	return err
 }
 

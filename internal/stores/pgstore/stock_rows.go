@@ -33,3 +33,36 @@ func (s *Store) FreeStock(ctx context.Context, row reservation.VersionID, ids []
 		versionArgs(row, ids)...).Scan(&free, &unclaimed)
 	return free, unclaimed, failed("read the shop's free stock of "+row.String(), err)
 }
+
+// LackingStockRows returns those of the versions whose row is missing from seckill.stock_evidence although other SKUs
+// of their activity have theirs. The shop then probably rejects all their buyers.
+func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+	activities := make([]string, len(versions))
+	for i, v := range versions {
+		activities[i] = v.ActivityID
+	}
+	rows, err := s.StockRows(ctx, activities...)
+	return lackingRows(versions, rows), err
+}
+
+// lackingRows allows for views that omit a whole activity, and for those with one row per SKU whatever its version.
+func lackingRows(versions, rows []reservation.VersionID) []reservation.VersionID {
+	const anyVersion = -1
+	shown := map[reservation.VersionID]bool{} // an empty SKU stands for any
+	for _, row := range rows {
+		for _, sku := range []string{row.SKUID, ""} {
+			shown[reservation.VersionID{ActivityID: row.ActivityID, SKUID: sku, Version: row.Version}] = true
+			shown[reservation.VersionID{ActivityID: row.ActivityID, SKUID: sku, Version: anyVersion}] = true
+		}
+	}
+	onlyOthersHave := func(v reservation.VersionID, number int64) bool {
+		return shown[reservation.VersionID{ActivityID: v.ActivityID, Version: number}] &&
+			!shown[reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: number}]
+	}
+	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool {
+		return !onlyOthersHave(v, v.Version) && !onlyOthersHave(v, anyVersion)
+	})
+}

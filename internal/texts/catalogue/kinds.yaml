@@ -907,6 +907,28 @@ offers_too_few:
       starts.
     zh: 总量偏高时可以等，只是多出的部分卖不出去。缺少的记录须在秒杀开始前补上。
 
+offers_too_few/no_stock_row:
+  risk: buyers_wait
+  title:
+    en: A SKU is on sale, but the shop has no stock row for it
+    zh: SKU 正在售卖，商城却没有它的库存记录
+  means:
+    en: >-
+      `seckill.stock_evidence` has rows for the activity's other SKUs, but not for this one. Redis offers units that the
+      shop does not have, so buyers are probably queued and then rejected.
+    zh: '`seckill.stock_evidence` 中有该活动其他 SKU 的记录，却没有这个 SKU 的。Redis 在售卖商城没有的库存，用户很可能先看到排队中，随后被拒绝。'
+  pause_step: 2
+  steps:
+    - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically.
+      zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量。之后任务自动关闭。
+    - en: 'Until then, or if the product was withdrawn, stop selling it: `reconciler scope pause {version}`.'
+      zh: 补上之前，或者商品已下架时，请先停售：`reconciler scope pause {version}`。
+    - en: 'If the shop sells this SKU without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'
+      zh: 如果商城售卖该 SKU 本就不需要库存记录，可对该版本忽略此任务：`reconciler task reject {task} --reason "理由"`。
+  wait:
+    en: Do not wait while buyers are still arriving.
+    zh: 仍有用户在抢购时不能等。
+
 offers_too_few/followed_units_free:
   means:
     en: >-

@@ -1,0 +1,68 @@
+//go:build integration
+
+package daemon_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+func TestASellingSKUWithoutItsStockRowNotifies(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), comparing)
+	d := s.open()
+	wantTasks := func(when string, n int) []pgstore.Task {
+		t.Helper()
+		s.steps(d, daemon.JobImpact, daemon.JobReconcileQuick)
+		tasks, err := d.Postgres.Tasks.List(t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved, Cause: reconcile.CauseNoStockRow})
+		notifies := false
+		for _, trouble := range d.StatusSummary(t.Context()).Troubles() {
+			notifies = notifies || strings.Contains(trouble.Title.EN, "no stock row")
+		}
+		if err != nil || len(tasks) != n || notifies != (n > 0) {
+			t.Fatalf("%s: tasks %+v, notifies %t, %v", when, tasks, notifies, err)
+		}
+		return tasks
+	}
+	s.exec(`INSERT INTO shop.stock SELECT activity_id, 'other', activity_version, total FROM shop.stock`)
+	wantTasks("with its row", 0)
+	const hide, show = `UPDATE shop.stock SET sku_id = sku_id || '~'`, `UPDATE shop.stock SET sku_id = rtrim(sku_id, '~')`
+	s.exec(hide)
+	wantTasks("without its row", 1)
+	s.exec(show)
+	wantTasks("once the row is back", 0)
+	s.exec(hide)
+	if err := d.Postgres.Tasks.Reject(t.Context(), wantTasks("without its row again", 1)[0].ID, "alice", "kept elsewhere"); err != nil {
+		t.Fatal(err)
+	}
+	wantTasks("after the rejection", 0)
+}
+
+func TestCreatingASKUWithoutItsStockRowWarns(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	d := s.open()
+	warns := func(sku string) bool {
+		warnings, err := (&sales.Manager{Redis: d.Redis, Postgres: d.Postgres}).Warnings(t.Context(), []sales.Spec{{
+			ActivityID: s.scope.ActivityID, SKUID: sku, Version: s.scope.Version, Total: 10, Buckets: 1, EndsAt: time.Now().Add(time.Hour),
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(strings.Join(warnings, "\n"), "none for SKU "+sku)
+	}
+	if warns("new") {
+		t.Error("a warning although the creation adds the row to shop.stock")
+	}
+	s.exec(`ALTER TABLE shop.stock RENAME TO inventory`)
+	if !warns("new") || warns(s.scope.SKUID) {
+		t.Error("with the shop's own table, only the SKU without a row needs a warning")
+	}
+}
