@@ -83,6 +83,9 @@ func foundRecord(places []place, id string, record reservation.Record, userID st
 		return found, nil
 	case reservation.OrderFenced, reservation.OrderRejected:
 		found.State = StateReleasing
+		if orders.Reason == claims.ReasonOrderRolledBack {
+			found.State = StateOrderCancelled
+		}
 		return found, nil
 	case reservation.OrderNone:
 		return Found{}, ErrNotFound

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -142,9 +143,12 @@ func (r recordReads) outcome(p *place, q Query) (Found, error) {
 		return Found{}, ErrNotFound
 	case q.RequestID != "" && stored.Status == reservation.StatusReserved && (malformed != nil || result.Remaining == lua.Missing):
 		return Found{}, errUnproven
-	default:
-		return Found{Source: FromRedis, State: stateOf(stored.Status), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored}, nil
 	}
+	found := Found{Source: FromRedis, State: stateOf(stored.Status), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored}
+	if found.State == StateReleased && stored.ReleaseReason == claims.ReasonOrderRolledBack {
+		found.State = StateOrderCancelled
+	}
+	return found, nil
 }
 
 func (r recordReads) withoutReservation(p *place, userID string) (Found, error) {

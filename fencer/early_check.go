@@ -23,7 +23,7 @@ type BlockedSends interface {
 }
 
 // FirstLook walks all undecided reservations, expired or not. It finds out what their buyers wait for, and does what
-// [reservation.DecideEarly] allows. It stores no task. Its memory only saves questions, so a new one is always safe.
+// [reservation.DecideEarly] allows. The only task that it stores is order_missing. Its memory only saves questions, so a new one is always safe.
 // Passes must not overlap.
 type FirstLook struct {
 	worker.Worker
@@ -55,6 +55,9 @@ func (l *FirstLook) Pass(ctx context.Context) (Seen, *worker.Tally) {
 		r = l.walk(ctx, scopes, tally)
 	}
 	l.groups.refresh(ctx, l.Consumers, idleReading)
+	if l.Tasks != nil && !worker.Finish(ctx, l.Tasks, r.missing) {
+		tally.Failed(r.missing.Err())
+	}
 	return l.sumUp(r), tally
 }
 
@@ -68,12 +71,14 @@ type round struct {
 	asked    bool          // the groups were read
 	complete bool          // every reservation was seen
 	measures func() bool   // the check changes nothing in any scope
+	missing  *worker.Tally // the tasks for orders that have disappeared
 	done     *worker.Tally // apart from that of the walk: a failed effect hides no buyer
 }
 
 func (l *FirstLook) walk(ctx context.Context, in worker.Workable, tally *worker.Tally) *round {
 	r := &round{FirstLook: l, readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{}, done: tally}
 	r.measures = sync.OnceValue(func() bool { return l.Policy().FirstLook <= 0 || l.mayNotAct(ctx) })
+	r.missing = worker.NewTally()
 	reading := worker.NewTally()
 	var scopes []reservation.Scope
 	for i, list := range [][]reservation.Scope{in.Scopes, in.Held} {
@@ -130,6 +135,9 @@ func (r *round) check(ctx context.Context, pages []reservation.Page, tally *work
 	for _, in := range all {
 		if state := in.Orders.State; (state == reservation.OrderExists || state == reservation.OrderRejected) && r.onlyMeasures(in.Member.Scope) {
 			r.answered.add(refOf(in))
+		}
+		if m := in.Member; in.Orders.Cause == reservation.CauseOrderMissing && policy.FirstLook > 0 && !r.readOnly[m.Scope] {
+			r.missing.Task(m.Scope, in.Orders.Cause, in.Orders.Cause, m.ID)
 		}
 	}
 	r.act(ctx, inputs, r.done)

@@ -362,7 +362,7 @@ CREATE INDEX released_reservation_user ON seckill.released_reservation USING btr
 GRANT DELETE, INSERT, SELECT ON seckill.released_reservation TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT ON seckill.released_reservation TO seckill_operator;
 
--- One row per decided reservation: whoever inserts first wins and the outcome never changes. Only purge_claims() deletes.
+-- One row per decided reservation: whoever inserts first wins. Only fence_missing_orders() changes an outcome, and only purge_claims() deletes.
 CREATE TABLE seckill.reservation_claim (
     reservation_id text COLLATE "C" NOT NULL,
     outcome text NOT NULL,
@@ -1093,6 +1093,33 @@ BEGIN
            ON c.reservation_id = w.id COLLATE "C"
     LEFT JOIN unnest(fenced_ids) AS f (id) ON f.id = w.id
     LEFT JOIN unnest(ordered_ids, ordered_by) AS o (id, order_id) ON o.id = w.id;
+END $$;
+
+-- Turns the ORDER claims whose order is gone into FENCED, and returns their ids. It skips a claim that an open
+-- transaction holds. The claims are locked before the view is read, so an order that was inserted again is seen.
+-- The caller verifies the restock before it commits.
+-- In force since 00480_rolled_back_orders.sql.
+CREATE FUNCTION seckill.fence_missing_orders(reservation_ids text[], reason text, scope text) RETURNS SETOF text
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+    locked  text[];
+    missing text[];
+BEGIN
+    PERFORM FROM fence_reservations('{}', reason, NULL); -- for its checks of the server and the order trigger
+    locked := ARRAY(SELECT c.reservation_id FROM reservation_claim AS c
+                    WHERE c.reservation_id = ANY (reservation_ids) AND c.outcome = 'ORDER' FOR UPDATE SKIP LOCKED);
+    missing := ARRAY(SELECT unnest(locked) COLLATE "C"
+                     EXCEPT SELECT e.reservation_id COLLATE "C" FROM order_evidence AS e WHERE e.reservation_id = ANY (locked));
+    -- Not as a SET clause of the function, which takes a superuser to write.
+    PERFORM set_config('seckill.fencing_missing_orders', 'on', true);
+    UPDATE reservation_claim AS c
+    SET outcome = 'FENCED', order_id = NULL, reason = fence_missing_orders.reason, claimed_by = DEFAULT, claimed_at = DEFAULT,
+        activity_id = coalesce(c.activity_id, s.activity_id), sku_id = coalesce(c.sku_id, s.sku_id),
+        activity_version = coalesce(c.activity_version, s.activity_version), bucket_id = coalesce(c.bucket_id, s.bucket_id)
+    FROM parse_scope(fence_missing_orders.scope) AS s
+    WHERE c.reservation_id = ANY (missing);
+    PERFORM set_config('seckill.fencing_missing_orders', 'off', true);
+    RETURN QUERY SELECT unnest(missing);
 END $$;
 
 -- ======== Installing the order trigger ========
@@ -2008,9 +2035,9 @@ LANGUAGE sql IMMUTABLE RETURN
 
 -- ======== Claims ========
 
--- A claim's outcome is immutable. Its empty columns may be filled in, its user id may be cleared, and
--- its order number follows the order through renumber_claim().
--- In force since 00440_erasable_user_id.sql.
+-- A claim's outcome is immutable, except in fence_missing_orders(). Its empty columns may be filled in, its user id
+-- may be cleared, and its order number follows the order through renumber_claim().
+-- In force since 00480_rolled_back_orders.sql.
 CREATE OR REPLACE FUNCTION seckill.guard_claim() RETURNS trigger
 LANGUAGE plpgsql SET search_path = seckill, pg_temp AS $$
 BEGIN
@@ -2027,6 +2054,10 @@ BEGIN
     END IF;
     IF applying_replication() THEN
         RETURN NEW; -- the publisher's guard has passed it
+    END IF;
+    IF current_setting('seckill.fencing_missing_orders', true) = 'on'
+       AND (OLD.outcome, NEW.outcome, NEW.reservation_id) = ('ORDER', 'FENCED', OLD.reservation_id) THEN
+        RETURN NEW;
     END IF;
     IF (NEW.reservation_id, NEW.outcome, NEW.reason, NEW.claimed_by, NEW.claimed_at) IS DISTINCT FROM
        (OLD.reservation_id, OLD.outcome, OLD.reason, OLD.claimed_by, OLD.claimed_at)
@@ -2082,8 +2113,8 @@ END $$;
 -- insert waits for it. enable_seqscan: a plan that a session makes while the
 -- table is small would read it whole until the next ANALYZE; jit: what has to
 -- be scanned all the same would look dear enough to be compiled.
--- In force since 00001_claims.sql.
-CREATE FUNCTION seckill.claim_once(
+-- In force since 00480_rolled_back_orders.sql.
+CREATE OR REPLACE FUNCTION seckill.claim_once(
     claim seckill.reservation_claim, OUT outcome text, OUT order_id text, OUT won boolean)
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
 #variable_conflict use_column
@@ -2099,8 +2130,9 @@ BEGIN
         won := true;
         RETURN;
     END IF;
+    -- The lock keeps fence_missing_orders() away until this transaction's order is visible.
     SELECT c.outcome, c.order_id, false INTO outcome, order_id, won
-    FROM reservation_claim AS c WHERE c.reservation_id = claim.reservation_id;
+    FROM reservation_claim AS c WHERE c.reservation_id = claim.reservation_id FOR KEY SHARE;
     IF NOT FOUND THEN
         RAISE EXCEPTION 'the claim of reservation % was purged meanwhile', claim.reservation_id
             USING ERRCODE = 'serialization_failure', HINT = 'Retry the transaction.';

@@ -56,8 +56,11 @@ var waysOutOfOrders = []wayOut{
 	{kind: "order_missing", name: "restored", stage: (*troubledShop).archive, steps: []step{
 		skipped, byHand(func(s *troubledShop) { s.sql(`INSERT INTO shop.orders TABLE shop.archive`) }),
 	}},
-	{kind: "order_missing", name: "closed", stage: (*troubledShop).archive, steps: []step{skipped, skipped, typed}},
-	{kind: "order_missing", name: "accept", stage: (*troubledShop).archive, steps: []step{skipped, skipped, skipped, typedThen(func(s *troubledShop) {
+	{kind: "order_missing", name: "closed", stage: (*troubledShop).archive, steps: []step{skipped, skipped, skipped, typed}},
+	{kind: "order_missing", name: "rolled back", stage: func(s *troubledShop) {
+		s.sql(`DELETE FROM shop.orders; UPDATE shop.stock SET sold = 0`)
+	}, steps: []step{skipped, skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 10, 0) })}},
+	{kind: "order_missing", name: "accept", stage: (*troubledShop).archive, steps: []step{skipped, skipped, skipped, skipped, typedThen(func(s *troubledShop) {
 		s.follow("sold_mismatch", "above", typed, skipped, typed)
 	})}},
 	{kind: "duplicate_order", stage: func(s *troubledShop) {

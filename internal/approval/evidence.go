@@ -24,6 +24,7 @@ type subject struct {
 	wasReleased     bool       // its lost hash was RELEASED
 	releaseUnknown  texts.Text // why it is not known whether its lost hash was RELEASED
 	traceless       bool       // Redis has nothing of it: it was returned, or lost as a whole
+	notRestocked    texts.Text // why the restock of its deleted order is not proven
 	approved        bool       // an operator has approved its release at the expiry
 }
 

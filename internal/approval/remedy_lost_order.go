@@ -25,7 +25,7 @@ func init() {
 
 const reasonLostOrder = "lost_order_approved"
 
-// proposeLostOrders proposes the chosen action for each reservation whose order PostgreSQL has lost. No index names
+// proposeLostOrders proposes the chosen action for each reservation whose order is gone. No index names
 // them, so a reconciliation finds them.
 func (a *Approver) proposeLostOrders(ctx context.Context, plan *Plan) error {
 	if a.chosen == "" {
@@ -72,12 +72,12 @@ func (a *Approver) releaseLostOrders(ctx context.Context, w *work, results []*Re
 		}
 	}
 	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
-	a.unconfirm(ctx, w, a.passSanityChecks(ctx, w, claimed))
-	a.unconfirm(ctx, w, a.fence(ctx, w, unclaimed, reasonLostOrder))
+	a.unconfirm(ctx, w, a.passSanityChecks(ctx, w, claimed), reasonLostOrder)
+	a.unconfirm(ctx, w, a.fence(ctx, w, unclaimed, reasonLostOrder), reasonLostOrder)
 }
 
 // unconfirm runs unconfirm.lua and, where it took effect, compensate.lua.
-func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result) {
+func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result, reason string) {
 	if len(results) == 0 {
 		return
 	}
@@ -95,7 +95,7 @@ func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result) {
 			r.failed(err)
 		case reply.Status == reservation.StatusReleasePending:
 			s := w.subjects[r.ID]
-			pending, cases = append(pending, r), append(cases, releaseCase(s, nil, cmp.Or(s.orders.Reason, reasonLostOrder)))
+			pending, cases = append(pending, r), append(cases, releaseCase(s, nil, cmp.Or(s.orders.Reason, reason)))
 		default:
 			r.set(Refused, refusal("unconfirm", reply.Code))
 		}

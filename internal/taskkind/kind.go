@@ -60,8 +60,9 @@ type Remedy string
 // The remedies.
 const (
 	NoRemedy   Remedy = ""
-	BothSides  Remedy = "both_sides" // no action is provably safe, so it only shows the evidence
-	LostOrder  Remedy = "lost_order" // the same, unless the operator chooses to resend or to release
+	BothSides  Remedy = "both_sides"  // no action is provably safe, so it only shows the evidence
+	LostOrder  Remedy = "lost_order"  // the same, unless the operator chooses to resend or to release
+	RolledBack Remedy = "rolled_back" // the same, unless the operator chooses to release
 	Confirm    Remedy = "confirm"
 	DeadLetter Remedy = "dead_letter"
 	Declined   Remedy = "declined"
@@ -143,5 +144,5 @@ func (t Traits) HoldsReleases() bool { return t.Halt == HoldsReleases }
 
 // Approvable reports whether a plain approval acts on its task, whatever the cause.
 func (t Traits) Approvable() bool {
-	return t.Remedy != NoRemedy && t.Remedy != BothSides && t.Remedy != LostOrder && !t.SomeCauses
+	return !slices.Contains([]Remedy{NoRemedy, BothSides, LostOrder, RolledBack}, t.Remedy) && !t.SomeCauses
 }

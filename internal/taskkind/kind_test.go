@@ -66,7 +66,7 @@ func words(row taskkind.Traits) (all []string) {
 		"gathered":                       row.Gathered,
 		"ends_when_quiet":                row.EndsWhenQuiet,
 		"recounted":                      row.Remedy == taskkind.Recount,
-		"shows_both_sides":               row.Remedy == taskkind.BothSides || row.Remedy == taskkind.LostOrder,
+		"shows_both_sides":               row.Remedy == taskkind.BothSides || row.Remedy == taskkind.LostOrder || row.Remedy == taskkind.RolledBack,
 		"accepted":                       row.Accept == taskkind.Always,
 		"accepted_once_closed":           row.Accept == taskkind.OnceClosed,
 		"only_reported":                  row.OnlyReported,

@@ -46,7 +46,7 @@ var table = map[string]Traits{
 	"order_after_release":         {Remedy: LateOrder, Accept: OnceClosed, AboutOrders: true, AllowsRecount: true, CausedByLag: true},
 	"order_after_release_pending": {Remedy: Confirm, Turn: StatusTurn, AllowsRecount: true},
 	"order_created_without_order": {Remedy: LostOrder, Accept: Always, AboutOrders: true, CausedByLag: true},
-	"order_missing":               {Remedy: BothSides, Accept: Always, AboutOrders: true, Needs: NeedsClaims},
+	"order_missing":               {Remedy: RolledBack, Accept: Always, AboutOrders: true, Needs: NeedsClaims},
 	"order_renumbered":            {Turn: RenumberTurn, AllowsRecount: true, CausedByLag: true},
 	"order_scope_mismatch":        {Remedy: BothSides, Accept: Always},
 	"order_without_claim":         {Remedy: BothSides, Needs: NeedsClaims},

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -60,6 +61,22 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 // Refence claims RELEASED reservations as FENCED again. That counts as no release.
 func (s *Store) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	return s.Fence(ctx, ReasonRefence, requests)
+}
+
+// FenceMissingOrders turns the ORDER claims of reservations without an order into FENCED, and returns their ids. It
+// commits only if verify succeeds. That runs while the claims are locked, so none of them can get its order back.
+func (s *Store) FenceMissingOrders(ctx context.Context, scope reservation.Scope, ids []string, verify func() error) (fenced []string, _ error) {
+	err := s.change(ctx, "fence the reservations of deleted orders", func(tx pgx.Tx) (err error) {
+		fenced, err = query(ctx, tx, pgx.RowTo[string], `SELECT seckill.fence_missing_orders($1, $2, $3)`, ids, claims.ReasonOrderRolledBack, scope.Tag())
+		if err != nil {
+			return err
+		}
+		return verify()
+	})
+	if err != nil {
+		return nil, err
+	}
+	return fenced, nil
 }
 
 // fencePage fences in one transaction, and retries after a deadlock or a serialization failure.

@@ -9,6 +9,7 @@
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
 //	debts_test.go         the units that such orders take from the version on sale
+//	rolled_back_test.go   the approved release of orders that the shop has deleted
 //	count_test.go         whether the quick reconciliation can tell drift from returns
 //	restore_test.go       whether a lost order takes a unit, after a manual edit of the counter
 //	pause_test.go         a lost pause that is reapplied while an operator resumes

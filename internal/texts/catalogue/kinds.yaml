@@ -1292,8 +1292,12 @@ order_missing:
   steps:
     - en: If it was archived, make `seckill.order_evidence` include the archive.
       zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。
-    - en: If it was deleted, restore the row. Cancel orders by changing their status, not by deleting them.
-      zh: 如果被删除了，请恢复该行。取消订单应改状态，不要删行。
+    - en: If it was deleted by mistake, restore the row.
+      zh: 如果是误删，请恢复该行。
+    - en: >-
+        If the shop rolled the purchase back and restocked, release the unit: `reconciler task approve {task} --action
+        release --reason "why"`. To avoid this task, cancel orders by changing their status.
+      zh: 如果商城已回滚该笔购买并回补了库存，请释放：`reconciler task approve {task} --action release --reason "理由"`。取消订单时改状态而不删行，即可避免此任务。
     - en: >-
         If the sale has ended and its orders are permanently archived, run `reconciler scope close {version} --reason
         "why"` and `reconciler task resolve {task}`.

@@ -716,6 +716,18 @@ approval.resend_differs:
     The daemon's message differs from the gateway's: {differences}. If the consumer depends on that, these buyers get no
     order. Apply the message settings that `reconciler doctor` suggests, restart the daemon, and then resend.
   zh: 守护进程的消息与网关的不一致：{differences}。如果消费者依赖这些内容，这些用户仍然无法成单。请按 `reconciler doctor` 的建议修改消息配置，重启守护进程后再重发。
+approval.restock_unknown:
+  en: 'only `seckill.stock_evidence` can prove that the shop has restocked: {error}'
+  zh: 只有 `seckill.stock_evidence` 能证明商城已回补库存：{error}
+approval.not_restocked:
+  en: the restock is not proven, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
+  zh: 无法证明库存已回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
+approval.order_back:
+  en: its order exists again, or is being inserted
+  zh: 其订单已重新出现，或正在写入
+approval.fence_released:
+  en: block any order for it; its unit is already released
+  zh: 设禁单标记；其库存此前已释放
 approval.resend_short:
   en: >-
     The shop is short of {n} units of SKU {sku} in activity {activity}: {needed} buyers need one, and {free} are free. A resend would get
@@ -1892,6 +1904,9 @@ reason.orphan:
 reason.order_lost:
   en: its order was lost, and an operator released it
   zh: 订单丢失，由操作人释放
+reason.rolled_back:
+  en: the shop cancelled its order by deleting it, and an operator released it
+  zh: 商城以删除订单的方式取消了购买，由操作人释放
 reason.leaked:
   en: nothing followed it up any more, and an operator released it
   zh: 预占已无人跟进，由操作人释放

@@ -11,6 +11,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// ReasonOrderRolledBack is the reason of the fence and the release of a reservation whose order the shop has deleted.
+const ReasonOrderRolledBack = "order_rolled_back"
+
 // Querier runs one statement; pgx pools, connections and transactions do.
 type Querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)

@@ -1,0 +1,136 @@
+package approval
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A reservation has an ORDER claim and no order. A plain approval only shows the evidence. The operator can choose to
+// release it if the shop has deleted the order and restocked. Its claim then becomes FENCED.
+func init() {
+	remedies[taskkind.RolledBack] = remedy{
+		choices:  []Action{Release},
+		find:     (*Approver).proposeLostOrders,
+		readMore: (*Approver).readRestock,
+		propose:  (*Approver).rolledBack,
+		steps:    []step{{Release, (*Approver).releaseRolledBack}, {Fence, (*Approver).refenceRolledBack}},
+		describe: func(action Action) texts.Text {
+			if action == Fence {
+				return texts.Say("approval.fence_released")
+			}
+			return texts.Effect(string(action))
+		},
+	}
+}
+
+// whyNotRestocked is zero if the shop's sold counter equals its active orders. A surplus cannot be excused, not even a
+// recorded one: it may be this very order, archived or deleted without a restock.
+func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID) (texts.Text, error) {
+	count, err := a.keeper().Plan(ctx, v, stockcount.Permission{})
+	switch {
+	case allocator.Refused(err):
+		return texts.Say("approval.restock_unknown", "error", err), nil
+	case err != nil || count.Seen.Difference() == 0:
+		return texts.Text{}, err
+	default:
+		return texts.Say("approval.not_restocked", "sold", count.Seen.Sold, "active", count.Seen.Active), nil
+	}
+}
+
+func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }
+
+func (a *Approver) readRestock(ctx context.Context, _ pgstore.Task, scope reservation.Scope, subjects []subject) error {
+	if a.chosen != Release || !slices.ContainsFunc(subjects, subject.orderMissing) {
+		return nil
+	}
+	why, err := a.whyNotRestocked(ctx, scope.VersionID())
+	for i := range subjects {
+		subjects[i].notRestocked = why
+	}
+	return err
+}
+
+func (a *Approver) rolledBack(s subject) (Action, texts.Text) {
+	switch {
+	case a.chosen != Release, !readable(s.Member), !s.orderMissing():
+		return None, s.bothSides()
+	case !s.notRestocked.IsZero():
+		return None, s.notRestocked
+	case s.Reservation.Status == reservation.StatusReleased: // PostgreSQL has lost the earlier approval
+		return Fence, texts.Text{}
+	default:
+		return Release, texts.Text{}
+	}
+}
+
+func (a *Approver) releaseRolledBack(ctx context.Context, w *work, results []*Result) {
+	var confirmed, undecided []*Result
+	var cases []worker.Case
+	for _, r := range a.fenceRolledBack(ctx, w, results) {
+		s := w.subjects[r.ID]
+		if s.Reservation.Status == reservation.StatusOrderCreated {
+			confirmed = append(confirmed, r)
+			continue
+		}
+		path := reservation.Path(s.Reservation.Status, reservation.StatusReleasePending)
+		undecided, cases = append(undecided, r), append(cases, releaseCase(s, path, claims.ReasonOrderRolledBack))
+	}
+	a.release(ctx, undecided, cases)
+	a.unconfirm(ctx, w, confirmed, claims.ReasonOrderRolledBack)
+}
+
+func (a *Approver) refenceRolledBack(ctx context.Context, w *work, results []*Result) {
+	for _, r := range a.fenceRolledBack(ctx, w, results) {
+		r.set(Applied, texts.Text{})
+	}
+}
+
+var errNotRestocked = errors.New("the restock is not proven")
+
+// fenceRolledBack returns the results whose claim it has fenced, and gives the others their outcome. The shop's counter
+// vouches for these releases, so they do not count toward max_release.
+func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Result) (fenced []*Result) {
+	if results = a.passSanityChecks(ctx, w, results); len(results) > 0 {
+		results = a.exempt(ctx, w, results)
+	}
+	if len(results) == 0 {
+		return nil
+	}
+	ids := make([]string, len(results))
+	for i, r := range results {
+		ids[i] = r.ID
+	}
+	var notRestocked texts.Text
+	ids, err := a.Postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, func() (err error) {
+		if notRestocked, err = a.whyNotRestocked(ctx, w.plan.Scope.VersionID()); !notRestocked.IsZero() {
+			return errNotRestocked
+		}
+		return err
+	})
+	if err == nil { // as after every fence, so that a restore which loses it is noticed
+		err = a.Gate.ReadyIn(ctx, []reservation.Scope{w.plan.Scope})
+	}
+	for _, r := range results {
+		switch {
+		case !notRestocked.IsZero():
+			r.set(Refused, notRestocked)
+		case err != nil:
+			r.failed(err)
+		case slices.Contains(ids, r.ID):
+			fenced = append(fenced, r)
+		default:
+			r.set(Moved, texts.Say("approval.order_back"))
+		}
+	}
+	return fenced
+}

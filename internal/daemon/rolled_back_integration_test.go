@@ -1,0 +1,33 @@
+//go:build integration
+
+package daemon_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestTheEarlyCheckReportsADeletedOrderAndReleasesNothing(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.EarlyCheck = time.Millisecond })
+	id := s.reserve(stacktest.Patience)
+	s.walk(id, reservation.StatusEnqueued)
+	s.mustOrder(id)
+	s.exec(`DELETE FROM shop.orders`)
+	d := s.open()
+	stacktest.Eventually(t, func() bool {
+		s.steps(d, daemon.JobEarlyCheck, daemon.JobFencer, daemon.JobCompensator)
+		return len(s.tasks()) == 0
+	})
+	if tasks := s.tasks(); len(tasks) != 1 || tasks[reservation.CauseOrderMissing] != 1 {
+		t.Errorf("the tasks are %v", tasks)
+	}
+	if status := s.redis.HGet(t.Context(), s.scope.ReservationKey(id), "status").Val(); status != string(reservation.StatusEnqueued) {
+		t.Errorf("the reservation is %s", status)
+	}
+}
