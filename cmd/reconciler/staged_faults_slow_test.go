@@ -100,7 +100,7 @@ var stagedFaults = []stagedFault{
 	},
 	{
 		name: "trigger disabled", stage: func(s *ownShop) { s.sql(`ALTER TABLE public.sales DISABLE TRIGGER USER`) },
-		selling: stillOpen, risk: "Stock may be oversold.", cause: "order trigger", next: "reconciler doctor",
+		selling: stillOpen, risk: "A safeguard for the stock may not be in effect.", cause: "order trigger", next: "reconciler doctor",
 	},
 	{
 		name: "left in observe", stage: func(s *ownShop) {

@@ -38,6 +38,11 @@ var waysOutOfHalts = []wayOut{
 		s.run(exitDone, "job pause refence --reason maintenance")
 		s.dueForRelease("bob")
 	}, steps: []step{typedThen(func(s *troubledShop) { s.run(exitDone, "job resume refence") }), typed}},
+	{kind: "postgres_changed", cause: "claims_lost", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.release("ann")
+		s.run(exitDone, "job pause refence --reason maintenance")
+		s.sql(`VACUUM FULL seckill.reservation_claim`)
+	}, steps: []step{typedThen(func(s *troubledShop) { s.run(exitDone, "job resume refence") }), typed}},
 	{kind: "postgres_changed", cause: "other_server", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.program("run", "--once") // Redis learns which server decides
 		s.useNewDatabase()

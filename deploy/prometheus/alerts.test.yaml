@@ -157,15 +157,18 @@ tests:
   - name: SeckillJobHalted
     interval: 1m
     input_series:
-      - {series: 'seckill_job_halted{instance="a",worker="compensator"}', values: '0 2 2'}
+      - {series: 'seckill_job_halted{instance="a",worker="compensator"}', values: '0 2 2 2 0 2'}
+      - {series: 'seckill_tasks_oldest_age_seconds{instance="a",kind="postgres_changed"}', values: '_ 0 0 0 0 20'}
     alert_rule_test:
+      - {alertname: SeckillJobHalted, eval_time: 1m, exp_alerts: []}
       - alertname: SeckillJobHalted
-        eval_time: 2m
-        exp_alerts:
+        eval_time: 3m
+        exp_alerts: &halted
           - exp_labels: {severity: critical, instance: a, worker: compensator}
             exp_annotations:
               summary: 'Releases are halted in 2 buckets'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobHalted.md
+      - {alertname: SeckillJobHalted, eval_time: 5m, exp_alerts: *halted}
   - name: SeckillReturnsHalted
     interval: 1m
     input_series:

@@ -72,7 +72,8 @@ groups:
           summary: 'Jobs are skipping {{ $value }} buckets that need an operator'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesSkipped.md
       - alert: SeckillJobHalted
-        expr: 'seckill_job_halted > 0'
+        # Maintenance of PostgreSQL halts releases for seconds. Its task has no age unless data was lost.
+        expr: 'seckill_job_halted > 0 and on (job, instance) (min_over_time(seckill_job_halted[2m]) > 0 or seckill_tasks_oldest_age_seconds{kind=~"release_storm|control_failed|fence_not_ready|postgres_changed"} > 0)'
         labels:
           severity: critical
         annotations:

@@ -152,7 +152,7 @@ func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 
 var riskPhrases = map[texts.Risk]string{
 	texts.Oversold: "money.double_sale", texts.Oversell: "money.oversell", texts.OrderInDoubt: "money.order_in_doubt",
-	texts.BuyersWait: "money.buyers_wait", texts.StockHeld: "money.stock_held",
+	texts.Unguarded: "money.unguarded", texts.BuyersWait: "money.buyers_wait", texts.StockHeld: "money.stock_held",
 }
 
 // worstRisk returns the first cause or symptom of the worst risk, and how many orders or reservations have that risk.
@@ -187,7 +187,7 @@ func (f *facts) money(h StatusSummary, symptoms []symptom) Line {
 	worst, n := worstRisk(h.Todo, symptoms)
 	line := Line{Warn, texts.Say(riskPhrases[worst.risk], "n", n), sentence(worst.Title), worst.Path, worst.Command}
 	switch orders := h.Conditions[len(h.Conditions)-1].Status; {
-	case worst.risk.Money() || orders == "true":
+	case worst.risk.Money() && !worst.routine || orders == "true":
 		line.Level = Bad
 	case orders == "unknown":
 		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: texts.Say("money.unknown_detail")}
@@ -352,6 +352,7 @@ func (f *facts) readLastReconciliation(ctx context.Context) error {
 	}
 	if f.compared.ID != "" && f.compared.Verdict != reconcile.VerdictConsistent {
 		f.drifts, err = f.Postgres.Runs.Drifts(ctx, f.compared.ID)
+		f.excuseRebuilds()
 	}
 	return err
 }

@@ -38,6 +38,7 @@ type Problem struct {
 	count       int64
 	affected    byActivity // by the symptoms that it explains
 	stops       bool       // it keeps a sale from selling
+	routine     bool       // it may be maintenance, which needs nobody unless it lasts
 	needsPause  bool       // its repair pauses the sale
 	reminder    string     // the key of its reminder, once that is due
 	finish      string     // the command that finishes its roll
@@ -91,7 +92,7 @@ const (
 )
 
 func rankOf(risk texts.Risk) rank {
-	if risk == texts.Oversold || risk == texts.Oversell {
+	if risk == texts.Oversold || risk == texts.Oversell || risk == texts.Unguarded {
 		return rankGrave
 	}
 	return rankTask
@@ -349,7 +350,10 @@ func (f *facts) openTasks() (all []Problem) {
 			p.version = scope.VersionID()
 			p.Title = in(p.Title, p.version)
 		}
-		if !t.Notifies() {
+		if taskkind.Of(t.Kind).AboutVersion {
+			p.risk = f.riskOfAllocation(p.version)
+		}
+		if p.routine = t.Routine; !t.Notifies() {
 			p.rank, p.notifies = rankRest, silent
 		}
 		if f.covers(p.version) {
@@ -386,7 +390,11 @@ func (f *facts) haltsWithoutTask() (all []Problem) {
 		all = append(all, ofKind(reservation.TaskPostgresChanged, texts.About{Cause: pgauthority.CauseOtherServer}, false))
 	}
 	if f.fenceNotReady() {
-		all = append(all, ofKind(reservation.TaskFenceNotReady, texts.About{}, false))
+		p := ofKind(reservation.TaskFenceNotReady, texts.About{}, false)
+		if p.routine = pgauthority.ViewSuspended(f.fenceErr); p.routine {
+			p.notifies = ifItLasts
+		}
+		all = append(all, p)
 	}
 	return all
 }

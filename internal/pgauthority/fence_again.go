@@ -65,9 +65,13 @@ func (f Fences) Restore(ctx context.Context, scope reservation.Scope, tally *wor
 func (f Fences) refence(ctx context.Context, scope reservation.Scope, tally *worker.Tally) error {
 	fenceReleased := func(ctx context.Context, ids []string) error {
 		outcomes, err := f.fence(ctx, scope, ids, tally)
-		cancelled, readErr := f.cancelled(ctx, scope, outcomes, tally)
+		orders, readErr := f.orders(ctx, scope, outcomes, tally)
 		for _, id := range ids {
-			if outcomes[id] == reservation.OutcomeOrder && !cancelled[id] && readErr == nil {
+			switch order, claimed := orders[id]; {
+			case !claimed, cancelled(order):
+			case order.Cause == reservation.CauseOrderMissing: // no order has the unit, so nothing is oversold
+				tally.Task(scope, order.Cause, order.Cause, id)
+			default:
 				tally.Task(scope, reservation.TaskOrderAfterRelease, f.causeOfLateOrder(), id)
 			}
 		}
@@ -98,23 +102,28 @@ func (f Fences) causeOfLateOrder() string {
 	return reservation.TaskPostgresChanged
 }
 
-// cancelled picks the reservations whose order is cancelled. A shop may give their units back in Redis itself.
-func (f Fences) cancelled(ctx context.Context, scope reservation.Scope, outcomes map[string]reservation.Outcome, tally *worker.Tally) (map[string]bool, error) {
+// cancelled reports whether the order is cancelled. A shop may give their units back in Redis itself.
+func cancelled(order reservation.OrderEvidence) bool {
+	return order.State == reservation.OrderExists && !order.Active
+}
+
+// orders reads the evidence of the reservations whose claim is ORDER.
+func (f Fences) orders(ctx context.Context, scope reservation.Scope, outcomes map[string]reservation.Outcome, tally *worker.Tally) (map[string]reservation.OrderEvidence, error) {
 	var ordered []string
 	for id, outcome := range outcomes {
 		if outcome == reservation.OutcomeOrder {
 			ordered = append(ordered, id)
 		}
 	}
-	orders, cancelled := worker.ReadOrders(ctx, f.Claims, ordered, tally), map[string]bool{}
+	orders, evidence := worker.ReadOrders(ctx, f.Claims, ordered, tally), map[string]reservation.OrderEvidence{}
 	for _, id := range ordered {
 		order := orders.Of(reservation.Member{Scope: scope, ID: id})
 		if order.State == reservation.OrderUnknown {
 			return nil, fmt.Errorf("cannot tell yet whether the order of %s of %s is cancelled", id, scope)
 		}
-		cancelled[id] = order.State == reservation.OrderExists && !order.Active
+		evidence[id] = order
 	}
-	return cancelled, nil
+	return evidence, nil
 }
 
 // vanishedPage is how many vanished reservations are fenced in one call.
@@ -134,12 +143,12 @@ func (f Fences) fenceVanished(ctx context.Context, scope reservation.Scope, acco
 		if err != nil {
 			return 0, err
 		}
-		cancelled, err := f.cancelled(ctx, scope, outcomes, tally)
+		orders, err := f.orders(ctx, scope, outcomes, tally)
 		if err != nil {
 			return 0, err
 		}
 		for _, v := range page {
-			if outcome, known := outcomes[v.ID]; known && (outcome != reservation.OutcomeOrder || f.First && cancelled[v.ID]) && !v.Marked {
+			if outcome, known := outcomes[v.ID]; known && (outcome != reservation.OutcomeOrder || f.First && cancelled(orders[v.ID])) && !v.Marked {
 				missing--
 			}
 		}

@@ -249,7 +249,7 @@ func (g *Guard) checkIdentity(ctx context.Context, records ServerAndRecords, dou
 var ErrOtherServer = errors.New("this PostgreSQL server is not authoritative")
 
 // ErrPostgresChanged means that claims may be lost. No stock moves until they are made again.
-var ErrPostgresChanged = errors.New("PostgreSQL was replaced or went back in time, and its lost claims have not been fenced again: wait for the daemon, or run `reconciler run --once`")
+var ErrPostgresChanged = errors.New("PostgreSQL has changed, and the released reservations have not been fenced again: wait for the daemon, or run `reconciler run --once`")
 
 // PartlyRefencedError is an [ErrPostgresChanged] that concerns only some of the scopes in question. The others have
 // passed every check.
@@ -270,4 +270,10 @@ type FenceNotReadyError struct{ Problems []string }
 
 func (e *FenceNotReadyError) Error() string {
 	return "the order fence is not in place: " + strings.Join(e.Problems, "; ")
+}
+
+// ViewSuspended reports whether the error only says that the order view is suspended for a schema change.
+func ViewSuspended(err error) bool {
+	e, is := errors.AsType[*FenceNotReadyError](err)
+	return is && len(e.Problems) == 1 && strings.HasPrefix(e.Problems[0], "the view seckill.order_evidence was taken off")
 }

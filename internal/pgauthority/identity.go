@@ -3,6 +3,7 @@ package pgauthority
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -72,6 +73,18 @@ func (i Identity) ChangedSince(stored Identity, seen []Identity) (why string, be
 		}
 	}
 	return "", Identity{}
+}
+
+// DetailLoss is the detail of a postgres_changed task with evidence that data was lost.
+const DetailLoss = "a fence or other recent commits are missing"
+
+// LostCommits reports whether the stored identity is older than one that was committed before. A clean switchover
+// loses none. A row from a later history shows nothing: another process has already compared it.
+func LostCommits(stored Identity, seen []Identity) bool {
+	return slices.ContainsFunc(seen, func(before Identity) bool {
+		sameHistory := stored.SystemIdentifier == before.SystemIdentifier && stored.Timeline <= before.Timeline
+		return stored == Identity{} || sameHistory && stored.WALPosition < before.WALPosition
+	})
 }
 
 // NextCount is the counter that replaces an unreadable WAL position. It exceeds all earlier

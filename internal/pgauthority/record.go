@@ -135,6 +135,14 @@ func (r Reading) Doubt(now Record, fenceKept bool) string {
 	return ""
 }
 
+// Loss is [DetailLoss] if the recorded fence is gone, and otherwise empty.
+func (r Reading) Loss(fences ScopeFences) string {
+	if record, _ := r.Record(); record.LastFence != "" && !fences.RecordedKept {
+		return DetailLoss
+	}
+	return ""
+}
+
 // ErrTaken means that another server wrote the authority record after it was read.
 var ErrTaken = errors.New("another server has taken the scope meanwhile")
 
@@ -237,6 +245,7 @@ func (n ServerAndRecords) PlanRenewal(fences []ScopeFences) Renewal {
 		if cause := r.Doubt(now, fences[i].RecordedKept); cause != "" {
 			due.Doubts = append(due.Doubts, reservation.TaskReport{
 				Kind: reservation.TaskPostgresChanged, Cause: cause, Count: 1, Sample: []string{"scope " + n.Scopes[i].Tag()},
+				Detail: r.Loss(fences[i]),
 			})
 		}
 	}

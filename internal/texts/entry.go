@@ -19,6 +19,7 @@ const (
 	Oversold     Risk = "double_sale"    // an existing order may have no unit of its own
 	Oversell     Risk = "oversell"       // more may be sold than there is
 	OrderInDoubt Risk = "order_in_doubt" // a buyer may have paid for an order that is missing or wrong
+	Unguarded    Risk = "unguarded"      // a safeguard is off or unverified, but nothing shows that a unit can be sold twice
 	BuyersWait   Risk = "buyers_wait"
 	StockHeld    Risk = "stock_held" // units stay unsold
 	NoRisk       Risk = "none"
@@ -26,11 +27,19 @@ const (
 
 // Rank orders risks, the worst first.
 func (r Risk) Rank() int {
-	return slices.Index([]Risk{Oversold, Oversell, OrderInDoubt, BuyersWait, StockHeld, NoRisk}, r)
+	return slices.Index([]Risk{Oversold, Oversell, OrderInDoubt, Unguarded, BuyersWait, StockHeld, NoRisk}, r)
 }
 
 // Money reports whether the shop may take money for something that it cannot deliver.
-func (r Risk) Money() bool { return r.Rank() <= OrderInDoubt.Rank() }
+func (r Risk) Money() bool { return r.Rank() <= Unguarded.Rank() }
+
+// published is the risk's value in JSON, which keeps to the released ones.
+func (r Risk) published() Risk {
+	if r == Unguarded {
+		return Oversell
+	}
+	return r
+}
 
 // Entry explains a kind of task or finding, or an alert. kinds.yaml describes the fields.
 type Entry struct {
@@ -42,6 +51,7 @@ type Entry struct {
 	Wait    Text   `yaml:"wait"`
 	Ask     Text   `yaml:"ask"`
 	ByCause bool   `yaml:"by_cause"`
+	SameAs  string `yaml:"same_as"`
 
 	PauseStep int  `yaml:"pause_step"` // which step pauses the sale, from 1; 0: none
 	NamesTask bool `yaml:"-"`          // a step has a command that needs an open task
@@ -59,7 +69,7 @@ type Advice struct {
 
 // In returns the entry in one language.
 func (e Entry) In(lang Language) Advice {
-	a := Advice{Language: cmp.Or(lang, English), Risk: e.Risk, Title: e.Title.In(lang), Means: e.Means.In(lang), Wait: e.Wait.In(lang)}
+	a := Advice{Language: cmp.Or(lang, English), Risk: e.Risk.published(), Title: e.Title.In(lang), Means: e.Means.In(lang), Wait: e.Wait.In(lang)}
 	for _, step := range e.Steps {
 		a.Steps = append(a.Steps, step.In(lang))
 	}
@@ -98,12 +108,15 @@ func Kind(kind string, about About) Entry {
 	e, known := kinds()[kind]
 	if !known {
 		return Entry{
-			Name: kind, Risk: Oversell, Title: Say("unknown.title", "kind", kind), Means: Say("unknown.means"),
+			Name: kind, Risk: Unguarded, Title: Say("unknown.title", "kind", kind), Means: Say("unknown.means"),
 			Steps: []Text{Say("unknown.step")}, Wait: Say("unknown.wait"),
 		}
 	}
 	cause, _, _ := strings.Cut(about.Cause, ": ") // a detail may follow
 	special := kinds()[kind+"/"+cause]
+	if special.SameAs != "" {
+		special = kinds()[kind+"/"+special.SameAs]
+	}
 	e.Name, e.Risk, e.Title = kind, cmp.Or(special.Risk, e.Risk), cmp.Or(special.Title, e.Title)
 	e.Means, e.Wait, e.Ask = cmp.Or(special.Means, e.Means), cmp.Or(special.Wait, e.Wait), cmp.Or(special.Ask, e.Ask)
 	if special.Steps != nil {
@@ -201,8 +214,10 @@ func Alert(name string) (Entry, bool) {
 	return e, known
 }
 
-// Kinds lists the entries of kinds.yaml, as KIND or KIND/CAUSE.
-func Kinds() []string { return slices.Sorted(maps.Keys(kinds())) }
+// Kinds lists the entries of kinds.yaml, as KIND or KIND/CAUSE, without those that only refer to another.
+func Kinds() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(kinds())), func(name string) bool { return kinds()[name].SameAs != "" })
+}
 
 // Causes lists the entries of causes.yaml.
 func Causes() []string { return slices.Sorted(maps.Keys(causes())) }

@@ -101,6 +101,9 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, server pgauthority.Server, se
 			Kind: reservation.TaskPostgresChanged, Cause: check.Changed, Count: 1,
 			Sample: []string{"before: " + before.String(), "now: " + now.String()},
 		}
+		if pgauthority.LostCommits(stored, seen) {
+			report.Detail = pgauthority.DetailLoss
+		}
 		if err := reportTasks(ctx, tx, []reservation.TaskReport{report}); err != nil {
 			return pgauthority.IdentityCheck{}, err
 		}
@@ -131,8 +134,16 @@ func reportDoubts(ctx context.Context, tx pgx.Tx, doubts []reservation.TaskRepor
 	if len(doubts) == 0 {
 		return nil
 	}
+	var loss string
+	for _, doubt := range doubts {
+		loss = cmp.Or(loss, doubt.Detail)
+	}
+	for i := range doubts { // they become one task
+		doubts[i].Detail = loss
+	}
 	marked, err := tx.Exec(ctx, `
-		UPDATE seckill.manual_task SET last_seen_at = clock_timestamp() WHERE kind = $1 AND state IN ('open', 'approved')`, reservation.TaskPostgresChanged)
+		UPDATE seckill.manual_task SET last_seen_at = clock_timestamp(), detail = coalesce(nullif($2, ''), detail)
+		WHERE kind = $1 AND state IN ('open', 'approved')`, reservation.TaskPostgresChanged, loss)
 	if err != nil || marked.RowsAffected() > 0 {
 		return err
 	}
@@ -256,6 +267,10 @@ func (s *Store) Designate(ctx context.Context, records pgauthority.Keeper, name,
 	if err := before.Unread(); err != nil {
 		return fmt.Errorf("nothing was changed, since every scope has to be told: %w", err)
 	}
+	loss, err := s.lossOfFences(ctx, before)
+	if err != nil {
+		return err
+	}
 	record := pgauthority.Record{Server: before.Server, ClaimsFile: before.ClaimsFile}
 	record.Server.Designation = strings.ToLower(rand.Text()[:12])
 	changes := make([]pgauthority.Change, len(before.Scopes))
@@ -267,7 +282,7 @@ func (s *Store) Designate(ctx context.Context, records pgauthority.Keeper, name,
 		if err := mayDesignate(ctx, tx, before.Server); err != nil {
 			return err
 		}
-		if err := recordDesignation(ctx, tx, record.Server, AuditEntry{
+		if err := recordDesignation(ctx, tx, record.Server, loss, AuditEntry{
 			Actor: actor, Action: "postgres_designated", Subject: name, Reason: reason,
 			Detail: map[string]any{"server": record.Server.String(), "scopes": len(changes), "objection": before.Objection()},
 		}); err != nil {
@@ -281,6 +296,15 @@ func (s *Store) Designate(ctx context.Context, records pgauthority.Keeper, name,
 		return fmt.Errorf("not every scope was told, and releases may be halted until the command is run again: %w", authorityErr)
 	}
 	return err
+}
+
+// lossOfFences is [pgauthority.DetailLoss] if this server lacks a fence that Redis has recorded.
+func (s *Store) lossOfFences(ctx context.Context, n pgauthority.ServerAndRecords) (loss string, _ error) {
+	fences, err := s.NewestFences(ctx, n)
+	for i, f := range fences {
+		loss = cmp.Or(loss, n.Readings[i].Loss(f))
+	}
+	return loss, err
 }
 
 func mayDesignate(ctx context.Context, tx pgx.Tx, server pgauthority.Server) error {
@@ -303,7 +327,7 @@ const subscribedSQL = `EXISTS (
 	WHERE r.srrelid = 'seckill.reservation_claim'::regclass AND s.subenabled)`
 
 // recordDesignation replaces the halt that waits for an operator by one that the job refence ends.
-func recordDesignation(ctx context.Context, tx pgx.Tx, server pgauthority.Server, entry AuditEntry) error {
+func recordDesignation(ctx context.Context, tx pgx.Tx, server pgauthority.Server, loss string, entry AuditEntry) error {
 	if _, err := tx.Exec(ctx, `
 		INSERT INTO seckill.server_designation (designation) VALUES ($1)
 		ON CONFLICT (only_row) DO UPDATE SET designation = excluded.designation`, server.Designation); err != nil {
@@ -319,7 +343,7 @@ func recordDesignation(ctx context.Context, tx pgx.Tx, server pgauthority.Server
 		return err
 	}
 	if err := reportTasks(ctx, tx, []reservation.TaskReport{{
-		Kind: reservation.TaskPostgresChanged, Cause: pgauthority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()},
+		Kind: reservation.TaskPostgresChanged, Cause: pgauthority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()}, Detail: loss,
 	}}); err != nil {
 		return err
 	}

@@ -57,6 +57,7 @@ type Task struct {
 	Decision    string
 	Detail      string // what a server last said about it
 	Past        bool   // its sale's retention is over, so nothing is left to compare or repair
+	Routine     bool   // maintenance may explain this halt: it is recent, and no data is known to be lost
 	Recurrence  Recurrence
 }
 
@@ -108,7 +109,8 @@ type TaskFilter struct {
 const taskColumns = `id, kind, scope, scopes, cause, count, occurrences, sample, state, first_seen_at, last_seen_at, decided_at, decided_by, decision, detail,
 	coalesce((SELECT s.retention_until <= statement_timestamp() AND NOT (` + followed + `) FROM seckill.scope s
 		WHERE (s.activity_id, s.sku_id, s.activity_version::text, s.bucket_id::text)
-			= (split_part(manual_task.scope, ':', 2), split_part(manual_task.scope, ':', 4), split_part(manual_task.scope, ':', 6), split_part(manual_task.scope, ':', 8))), false)`
+			= (split_part(manual_task.scope, ':', 2), split_part(manual_task.scope, ':', 4), split_part(manual_task.scope, ':', 6), split_part(manual_task.scope, ':', 8))), false),
+	` + routine
 
 // List lists tasks, the one seen last first.
 func (s Tasks) List(ctx context.Context, f TaskFilter) ([]Task, error) {
@@ -147,7 +149,7 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	var decidedAt *time.Time
 	var decidedBy, decision *string
 	err := row.Scan(&t.ID, &t.Kind, &t.Scope, &t.Scopes, &t.Cause, &t.Count, &t.Occurrences, &t.Sample, &t.State,
-		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail, &t.Past)
+		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail, &t.Past, &t.Routine)
 	t.FirstSeenAt, t.LastSeenAt, t.DecidedAt = t.FirstSeenAt.UTC(), t.LastSeenAt.UTC(), moment(decidedAt)
 	t.DecidedBy, t.Decision = text(decidedBy), text(decision)
 	if len(t.Scopes) == 0 {
@@ -171,12 +173,16 @@ type TaskAge struct {
 
 // Notifies is false for a task that is only listed. It agrees with the condition notifies.
 func (t Task) Notifies() bool {
-	return t.Cause != reservation.CauseSoldOut && (t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0)
+	return !t.Routine && t.Cause != reservation.CauseSoldOut && (t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0)
 }
 
 // notifies leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
 // its sales. If an import was tried, the sample says why it failed. A shop may also leave its cancelled orders unsold.
-const notifies = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0 OR cause = '` + reservation.CauseSoldOut + `')`
+const notifies = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0 OR cause = '` + reservation.CauseSoldOut + `' OR ` + routine + `)`
+
+// routine is [Task].Routine. A switchover, an upgrade or a rewrite of the claims table halts releases for seconds.
+const routine = `(kind = '` + reservation.TaskPostgresChanged + `' AND detail = '' AND first_seen_at > statement_timestamp() - interval '2 minutes'
+	AND cause IN ('timeline_changed', 'claims_lost', 'designated', 'database_changed', 'system_identifier_changed'))`
 
 // Ages counts the unresolved tasks by kind, with the age of the oldest that notifies somebody, by the server's clock.
 func (s Tasks) Ages(ctx context.Context) ([]TaskAge, error) {

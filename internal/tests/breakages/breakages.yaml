@@ -114,6 +114,28 @@
   package: internal/approval
   test: TestALostOrderIsReleasedOnlyBehindAFence
 
+- name: release a deleted order's unit without the restock
+  file: internal/approval/remedy_rolled_back.go
+  find: "err != nil || count.Seen.Difference() == 0"
+  replace: "true"
+  package: internal/approval
+  test: TestARolledBackOrderIsReleasedOnlyAfterItsRestock
+
+- name: fence a deleted order while the shop inserts it again
+  file: migrations/sql/00480_rolled_back_orders.sql
+  find: " FOR KEY SHARE;"
+  replace: ";"
+  package: internal/approval
+  test: TestARolledBackOrderThatComesBackKeepsItsUnit
+
+- name: resend lost orders beyond the shop's stock
+  file: internal/approval/resend_stock.go
+  find: "case left < 0 && recreates:"
+  replace: "case false:"
+  package: internal/approval
+  tier: integration
+  test: TestLostOrdersAreResentOnlyAsFarAsTheShopHasStock
+
 - name: approve a gathered task beyond the scope that was named
   file: internal/approval/gathered.go
   find: "r.Scope.Tag() != only"

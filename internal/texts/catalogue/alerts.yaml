@@ -414,8 +414,8 @@ SeckillReconcileDrift:
     en: Redis and PostgreSQL disagree
     zh: 对账发现差异
   means:
-    en: Reconciliation found the same difference in two consecutive reads. Units may be oversold or left unsold.
-    zh: 连续两轮读到同样的差异，可能导致超卖或少卖。
+    en: Reconciliation found the same difference in two consecutive reads. Its finding says whether buyers or stock are affected.
+    zh: 连续两轮读到同样的差异。是否影响用户或库存，请查看具体差异项。
   steps:
     - en: 'Review the findings and how to fix them: `reconciler report show latest`.'
       zh: 查看差异及处理步骤：`reconciler report show latest`。

@@ -1,12 +1,14 @@
 # Every kind of task and finding. After a change, run `go generate ./internal/texts`.
 #
-#   risk      double_sale, oversell, order_in_doubt, buyers_wait, stock_held or none
+#   risk      double_sale, oversell, order_in_doubt, unguarded, buyers_wait, stock_held or none. The first two say
+#             "oversold", so they need evidence that a sold unit has a second buyer or is on sale again
 #   means     what it means for buyers and money
 #   steps     what to do; `status` shows the first step alone
 #   pause_step  the number of the step that pauses the sale, if one does
 #   wait      whether it is safe to wait
 #   ask       a question that must be answered to resolve the task
 #   by_cause  the steps of the cause (causes.yaml) come first
+#   same_as   the cause whose entry this one shares
 #
 # KIND/CAUSE replaces parts of KIND for one cause. {task}, {activity} and {sku} are ids. {version} and {bucket} are
 # the flags that select the version or the bucket. Write commands for one task: commands.go turns them into bulk commands.
@@ -54,16 +56,16 @@ release_storm:
     zh: Topic、消费组和消费者的排查结论是什么？
 
 release_storm/not_refenced:
-  risk: oversell
+  risk: unguarded
   title:
     en: 'Old releases could not be secured: releasing is halted'
     zh: 历史释放未能补设禁单标记，已熔断
   means:
     en: >-
-      PostgreSQL failed over or was restored, and Redis has lost some of this bucket's released reservations. They
-      cannot be fenced again, so a late message could still create an order for a unit that was sold to someone else.
+      This bucket's released reservations had to be fenced again, but Redis has lost some of them. Their fences cannot
+      be verified, so a late message could still create an order for a unit that was sold to someone else.
       If Redis has lost the whole bucket, rebuild it first. If the task lists a damaged key, repair that first.
-    zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设禁单标记。迟到的消息仍可能成单，而对应库存已经卖给了别人。如果整个桶已丢失，请先重建；如果任务列出了损坏的键，请先修复。
+    zh: 该桶已释放的预占需要补设禁单标记，但 Redis 丢失了其中一部分，无法核实。迟到的消息仍可能成单，而对应库存已经卖给了别人。如果整个桶已丢失，请先重建；如果任务列出了损坏的键，请先修复。
   steps:
     - en: >-
         Fence the released reservations that can still be found: `reconciler reconcile --activity {activity} --deep --repair`.
@@ -103,7 +105,7 @@ rejection_storm:
     zh: 不会超卖，但被拒绝的用户需要重新抢购。
 
 postgres_changed:
-  risk: oversell
+  risk: unguarded
   title:
     en: 'PostgreSQL failed over or was restored: releasing is halted'
     zh: PostgreSQL 发生切换或恢复，释放已熔断
@@ -117,11 +119,26 @@ postgres_changed:
         Wait for the `refence` job, which lifts the halt automatically. Check what is blocking it: `reconciler job
         list`.
       zh: 等待 `refence` 作业跑完，熔断会自动解除。查看进度或卡点：`reconciler job list`。
-    - en: 'Then check for lost orders and overselling: `reconciler reconcile --deep`.'
-      zh: 完成后检查是否丢单或一货两卖：`reconciler reconcile --deep`。
+    - en: 'Then check that no order was lost: `reconciler reconcile --deep`.'
+      zh: 完成后检查是否丢单：`reconciler reconcile --deep`。
   wait:
     en: It is safe to wait while a daemon is running in `act` mode. This task cannot be resolved manually.
     zh: 只要守护进程以 `act` 模式运行，就可以等。此任务不能手动关闭。
+
+postgres_changed/claims_lost:
+  title:
+    en: 'PostgreSQL has changed: releasing is halted until its fences are verified'
+    zh: PostgreSQL 发生变更，核实禁单标记之前释放已熔断
+  means:
+    en: >-
+      The claims table was rewritten or lacks a fence, or this is another database. Maintenance such as `VACUUM FULL` or
+      an upgrade does this too, and loses nothing. The daemon fences all released reservations again to be sure.
+    zh: 裁决表被重写或缺少禁单标记，或者数据库已更换。`VACUUM FULL`、升级等维护操作也会如此，且不会丢失数据。为保险起见，守护进程会为所有已释放的预占补设禁单标记。
+
+postgres_changed/database_changed: {same_as: claims_lost}
+postgres_changed/designated: {same_as: claims_lost}
+postgres_changed/not_noted: {same_as: claims_lost}
+postgres_changed/system_identifier_changed: {same_as: claims_lost}
 
 postgres_changed/other_server:
   risk: buyers_wait
@@ -145,7 +162,7 @@ postgres_changed/other_server:
     zh: 保持现状是安全的。指定错了服务器会导致一货两卖。
 
 fence_not_ready:
-  risk: oversell
+  risk: unguarded
   title:
     en: 'The order trigger is not in place: releasing is halted'
     zh: 禁单标记机制未就绪，释放已熔断
@@ -213,7 +230,7 @@ control_failed/no_orders_here:
       zh: 仅当确认是生产库、且这些订单确已不存在时，才跳过此项校验：`reconciler task resolve --kind control_failed --cause no_orders_here --activity {activity} --reason "排查结论"`，然后重新执行被拒绝的审批。否则校验通过后任务自动关闭。
 
 control_failed/orders_unclaimed:
-  risk: oversell
+  risk: unguarded
   title:
     en: 'The order trigger misses orders: releasing is halted'
     zh: 有订单未经过触发器，释放已暂停
@@ -694,7 +711,7 @@ oversold:
     zh: 不能等，须在发货前处理。
 
 state_regressed:
-  risk: oversell
+  risk: unguarded
   title:
     en: A pause, resume or close was lost
     zh: 暂停、恢复或关闭操作丢失
@@ -724,10 +741,10 @@ times_changed:
     zh: 秒杀在 Redis 中的时间与登记的不同
   means:
     en: >-
-      Either a failover rolled back a `scope reschedule`, or the shop's own tool changed the retention, moved the end
+      Either Redis lost a `scope reschedule`, or the shop's own tool changed the retention, moved the end
       time out of range, or gave the buckets different schedules. Purchases follow the schedule in Redis, while the
       reconciler uses the registered one. Keys may expire during the sale.
-    zh: 故障切换撤销了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。买家遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
+    zh: Redis 丢失了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。买家遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
   steps:
     - en: 'List the differences: `reconciler reconcile {version}`.'
       zh: 查看差异：`reconciler reconcile {version}`。
@@ -760,7 +777,7 @@ retention_risk:
     zh: 须在保留期结束前处理。
 
 sold_mismatch:
-  risk: oversell
+  risk: unguarded
   title:
     en: The shop's sold counter and its orders disagree
     zh: 商城已售计数与订单数不符
@@ -827,6 +844,7 @@ sold_mismatch/below:
     zh: Redis 仍在限量，短时间可以等；但切换版本之前必须修正。
 
 sold_mismatch/beyond_total:
+  risk: oversell
   title:
     en: The shop has sold more than its total
     zh: 商城已售计数超过总量
@@ -1220,7 +1238,7 @@ order_after_release:
     zh: 不能等，剩余库存随时可能售罄。
 
 release_without_claim:
-  risk: oversell
+  risk: unguarded
   title:
     en: A released reservation is not fenced
     zh: 已释放的预占缺少禁单标记

@@ -239,6 +239,9 @@ money.order_in_doubt:
   en: '{n} orders may be lost or wrong.'
   one: 1 order may be lost or wrong.
   zh: '{n} 笔订单可能丢失或有误。'
+money.unguarded:
+  en: A safeguard for the stock may not be in effect.
+  zh: 有一项库存保护措施可能未生效。
 money.buyers_wait:
   en: No overselling detected, but buyers may be waiting.
   zh: 未发现超卖，但可能有用户在等待出单。
