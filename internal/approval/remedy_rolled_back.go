@@ -37,14 +37,22 @@ func init() {
 // recorded one: it may be this very order, archived or deleted without a restock.
 func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, stockcount.Permission{})
-	switch {
-	case allocator.Refused(err):
-		return texts.Say("approval.restock_unknown", "error", err), nil
-	case err != nil || count.Seen.Difference() == 0:
-		return texts.Text{}, err
-	default:
-		return texts.Say("approval.not_restocked", "sold", count.Seen.Sold, "active", count.Seen.Active), nil
+	if err == nil && !count.Seen.HasRow {
+		err = stockcount.ErrNoRow
 	}
+	if allocator.Refused(err) {
+		return texts.Say("approval.restock_unknown", "error", err), nil
+	}
+	sold, active := count.Seen.Sold, count.Seen.Active
+	for _, joined := range count.Seen.Chain.Shares() { // a row that they share may show the surplus in another version
+		if sold == active && joined.Row != nil {
+			sold, active = joined.Row.Sold, joined.Active+joined.Unknown
+		}
+	}
+	if err != nil || sold == active {
+		return texts.Text{}, err
+	}
+	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil
 }
 
 func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }

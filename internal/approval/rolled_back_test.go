@@ -29,7 +29,7 @@ func TestARolledBackOrderIsReleasedOnlyAfterItsRestock(t *testing.T) {
 	for _, c := range []struct{ change, undo, why string }{
 		{`UPDATE shop.stock SET sold = 2`, `UPDATE shop.stock SET sold = 1`, "counts 2 units as sold"},
 		{`UPDATE shop.stock SET sold = 0`, `UPDATE shop.stock SET sold = 1`, "counts 0 units as sold"},
-		{`ALTER VIEW seckill.stock_evidence RENAME TO gone`, `ALTER VIEW seckill.gone RENAME TO stock_evidence`, "stock_evidence"},
+		{`ALTER VIEW seckill.stock_evidence RENAME TO gone`, `ALTER VIEW seckill.gone RENAME TO stock_evidence`, "does not show it"},
 	} {
 		s.exec(c.change)
 		report := s.mustApprove(task, release)

@@ -116,7 +116,7 @@
 
 - name: release a deleted order's unit without the restock
   file: internal/approval/remedy_rolled_back.go
-  find: "err != nil || count.Seen.Difference() == 0"
+  find: "err != nil || sold == active"
   replace: "true"
   package: internal/approval
   test: TestARolledBackOrderIsReleasedOnlyAfterItsRestock
