@@ -5,6 +5,7 @@ package examples
 import (
 	"testing"
 
+	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -15,7 +16,7 @@ func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 1000, 1)
 	s.start(stacktest.Program(t), "run")
 	s.start(s.build("consumer"))
-	s.start(s.build("gateway"), "-activity", s.ActivityID, "-listen", s.gateway)
+	s.startGoGateway()
 
 	s.buy("alice")
 	s.awaitStatus("alice", "ORDER_CREATED")
@@ -28,4 +29,11 @@ func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
 	s.awaitStatus("bob", "RELEASED")
 	s.refuseForWantOfStock("carol")
 	s.awaitGuarantees()
+}
+
+// startGoGateway starts the example with its catalog that reads Redis, which derives the secret.
+func (s *sale) startGoGateway() {
+	s.t.Helper()
+	s.Secret = client.Activity{ID: s.ActivityID, Key: []byte(secret)}.Secret(s.Version)
+	s.start(s.build("gateway"), "-activity", s.ActivityID, "-listen", s.gateway)
 }

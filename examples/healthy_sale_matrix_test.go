@@ -42,7 +42,7 @@ func TestMatrixAHealthySaleNotifiesNobody(t *testing.T) {
 		return strings.HasPrefix(v, "RECONCILER_FENCER_") || strings.HasPrefix(v, "RECONCILER_RECONCILE_")
 	}), "RECONCILER_ADMIN_LISTEN="+admin, "RECONCILER_NOTIFY_SLACK_URL="+chat.URL, "RECONCILER_RETURNS_ENABLED=true")
 	program, consumer := stacktest.Program(t), s.build("consumer")
-	s.start(s.build("gateway"), "-activity", s.ActivityID, "-listen", s.gateway)
+	s.startGoGateway()
 	first := s.start(consumer)
 	s.awaitLog(first, "waiting for order messages")
 	daemon := s.start(program, "run")

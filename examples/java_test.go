@@ -224,15 +224,20 @@ func buildJava(t *testing.T) {
 	}
 }
 
+// startJava starts the shop with a listed sale.
 func (s *sale) startJava(profiles string, args ...string) *process {
+	s.t.Helper()
+	return s.startJavaShop(profiles, append(args, fmt.Sprint("--shop.sale.buckets=", s.Buckets), "--shop.reservation-ttl=10s")...)
+}
+
+func (s *sale) startJavaShop(profiles string, args ...string) *process {
 	s.t.Helper()
 	_, port, _ := net.SplitHostPort(s.gateway)
 	scratch := s.t.TempDir()
 	return s.start("java", append([]string{
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx256m", "-Duser.home=" + scratch, "-Djava.io.tmpdir=" + scratch,
 		"-jar", "java/shop/target/shop.jar", "--spring.profiles.active=" + profiles, "--server.port=" + port,
-		"--shop.sale.activity=" + s.ActivityID, fmt.Sprint("--shop.sale.buckets=", s.Buckets),
-		"--shop.reservation-ttl=10s",
+		"--shop.sale.activity=" + s.ActivityID,
 	}, args...)...)
 }
 

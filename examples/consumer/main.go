@@ -34,10 +34,10 @@ type shop struct {
 
 func main() {
 	rlog.SetLogLevel("error")
-	rdb := must(client.Connect(context.Background(), &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
+	redisOptions := &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}
 	s := shop{
 		db:       must(pgxpool.New(context.Background(), os.Getenv("SHOP_POSTGRES_URL"))),
-		contract: must(client.NewConsumer(rdb, client.ConsumerOptions{})),
+		contract: must(client.OpenConsumer(redisOptions, client.ConsumerOptions{KeyPrefix: os.Getenv("RECONCILER_REDIS_KEY_PREFIX")})),
 	}
 	mq := must(rocketmq.NewPushConsumer(
 		consumer.WithNameServer(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ",")),
@@ -78,9 +78,14 @@ func (s shop) handle(ctx context.Context, body []byte) error {
 	}
 	log.Printf("reservation %s: %s %s", m.ReservationID, claim.Outcome, claim.OrderID)
 	if claim.Excluded() {
-		return s.contract.MarkRejected(ctx, m, "no_order")
+		err = s.contract.MarkRejected(ctx, m, "no_order")
+	} else {
+		err = s.contract.MarkOrderCreated(ctx, m, claim.OrderID)
 	}
-	return s.contract.MarkOrderCreated(ctx, m, claim.OrderID)
+	if err != nil { // acknowledge anyway: PostgreSQL has decided
+		log.Printf("cannot mark reservation %s; the daemon catches up: %v", m.ReservationID, err)
+	}
+	return nil
 }
 
 // order commits claim, order and stock together, or none of them.

@@ -1,10 +1,14 @@
-// Command gateway is a whole flash sale gateway: POST /buy with user, request_id and, if
-// that may have been sent before, retry=1. It runs on what `make up` started: see the README.
+// Command gateway is a complete flash sale gateway. It runs on what `make up` started: see the README.
+//
+// POST /buy reserves a unit, and POST /result says what became of it. Both take user, request_id and optionally sku.
+// The buyer's app adds retry=0 to a request's first attempt. Any other request may hold a unit already.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"log"
 	"net/http"
@@ -15,45 +19,120 @@ import (
 	"github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
 )
+
+const defaultSKU = "88001"
+
+var (
+	activity = flag.String("activity", "10001", "activity")
+	buckets  = flag.Int64("buckets", 0, "sell only version 1 of SKU "+defaultSKU+", with this many buckets, as an imported sale needs")
+	listen   = flag.String("listen", "127.0.0.1:8643", "address")
+)
+
+type shop struct {
+	gateway *client.Gateway
+	mq      rocketmq.Producer
+}
+
+func main() {
+	flag.Parse()
+	ctx := context.Background()
+	rdb := must(client.Connect(ctx, &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
+	options := client.Options{
+		KeyPrefix: os.Getenv("RECONCILER_REDIS_KEY_PREFIX"),
+		QueueWait: 5 * time.Second, // longer than the stock takes to sell out
+	}
+	if url := os.Getenv("SHOP_POSTGRES_URL"); url != "" {
+		options.Orders = must(pgxpool.New(ctx, url)) // finds the orders that Redis has lost
+	}
+	servers := primitive.NewPassthroughResolver(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ","))
+	s := shop{
+		gateway: must(client.NewGateway(rdb, newCatalog(ctx, rdb, options.KeyPrefix), options)),
+		mq:      must(rocketmq.NewProducer(producer.WithNsResolver(servers), producer.WithRetry(0))), // a retry would be a second message
+	}
+	must(0, s.mq.Start())
+	http.HandleFunc("POST /buy", s.buy)
+	http.HandleFunc("POST /result", s.result) // a POST keeps the user out of access logs
+	log.Print("listening on ", *listen)
+	log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: 10 * time.Second}).ListenAndServe())
+}
+
+// newCatalog reads the activity's SKUs, versions and buckets from Redis, unless -buckets lists a sale.
+func newCatalog(ctx context.Context, rdb redis.UniversalClient, keyPrefix string) client.ScopeSource {
+	key := []byte(cmp.Or(os.Getenv("SHOP_SALE_SECRET"), "change me"))
+	if *buckets == 0 {
+		catalog := must(client.NewRedisCatalog(rdb, client.Activity{ID: *activity, Key: key}))
+		must(0, catalog.SetKeyPrefix(keyPrefix))
+		return catalog
+	}
+	listed := must(client.NewCatalog(client.Sale{ActivityID: *activity, SKUID: defaultSKU, Version: 1, Buckets: *buckets, Secret: key}))
+	must(0, listed.SetKeyPrefix(keyPrefix))
+	go listed.Follow(ctx, rdb, 10*time.Second, func(err error) { log.Print(err) })
+	return listed
+}
+
+// buy may die between any two steps: the daemon does the rest. A real shop takes the user from the session.
+func (s shop) buy(w http.ResponseWriter, r *http.Request) {
+	request := client.Request{
+		ActivityID: *activity, SKUID: cmp.Or(r.FormValue("sku"), defaultSKU),
+		UserID: r.FormValue("user"), RequestID: r.FormValue("request_id"), Retry: r.FormValue("retry") != "0",
+	}
+	result, err := s.gateway.Reserve(r.Context(), request)
+	if err != nil {
+		answerError(w, err, request.RequestID)
+		return
+	}
+	if result.Unsent() {
+		s.send(context.WithoutCancel(r.Context()), result) // even if the buyer has left
+	}
+	_ = json.NewEncoder(w).Encode(map[string]any{"code": result.State(), "final": !result.Local, "reservation_id": result.ReservationID})
+}
+
+// send ignores a failed mark, because the daemon sends every reservation that is not marked ENQUEUED.
+func (s shop) send(ctx context.Context, result client.Result) {
+	key, body, err := result.Message()
+	if err != nil {
+		log.Print(err)
+		return
+	}
+	message := primitive.NewMessage(os.Getenv("RECONCILER_ROCKETMQ_TOPIC"), body).WithKeys([]string{key}).WithTag(os.Getenv("RECONCILER_ROCKETMQ_TAG"))
+	sent, err := s.mq.SendSync(ctx, message)
+	if err != nil || sent.Status != primitive.SendOK {
+		_ = s.gateway.MarkSendUnknown(ctx, result.Reservation, "send_failed")
+		return
+	}
+	position := client.Position(sent.MessageQueue.BrokerName, sent.MessageQueue.QueueId, sent.QueueOffset, sent.OffsetMsgID)
+	_ = s.gateway.MarkEnqueued(ctx, result.Reservation, position)
+}
+
+// result is polled until its answer is neither QUEUED nor SYSTEM_BUSY.
+func (s shop) result(w http.ResponseWriter, r *http.Request) {
+	query := client.Query{
+		ActivityID: *activity, SKUID: cmp.Or(r.FormValue("sku"), defaultSKU),
+		UserID: r.FormValue("user"), RequestID: r.FormValue("request_id"),
+	}
+	found, err := s.gateway.Lookup(r.Context(), query)
+	if err != nil {
+		answerError(w, err, query.RequestID)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(map[string]any{"code": found.State, "reservation_id": found.ReservationID})
+}
+
+func answerError(w http.ResponseWriter, err error, requestID string) {
+	if !errors.Is(err, client.ErrNotFound) {
+		log.Print(err)
+	}
+	_ = json.NewEncoder(w).Encode(client.ResponseTo(err, requestID))
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {
 		log.Fatal(err)
 	}
 	return value
-}
-
-func main() {
-	activity, buckets, listen := flag.String("activity", "10001", "activity"), flag.Int64("buckets", 1, "as given to scope create"), flag.String("listen", "127.0.0.1:8643", "address")
-	flag.Parse()
-	rdb := must(client.Connect(context.Background(), &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
-	catalog := must(client.NewCatalog(client.Sale{ActivityID: *activity, SKUID: "88001", Version: 1, Buckets: *buckets, Secret: []byte("change me")}))
-	gateway := must(client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})) // longer than the stock takes to sell out
-	servers := primitive.NewPassthroughResolver(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ","))
-	mq := must(rocketmq.NewProducer(producer.WithNsResolver(servers), producer.WithRetry(0))) // a retry would be a second message
-	must(0, mq.Start())
-	http.HandleFunc("POST /buy", func(w http.ResponseWriter, r *http.Request) {
-		request := client.Request{ActivityID: *activity, SKUID: "88001", UserID: r.FormValue("user"), RequestID: r.FormValue("request_id"), Retry: r.FormValue("retry") != ""}
-		result, err := gateway.Reserve(r.Context(), request)
-		if err != nil {
-			log.Print(err)
-			_ = json.NewEncoder(w).Encode(client.ResponseTo(err, request.RequestID))
-			return
-		}
-		if key, body, err := result.Message(); err == nil && result.Unsent() {
-			message := primitive.NewMessage(os.Getenv("RECONCILER_ROCKETMQ_TOPIC"), body).WithKeys([]string{key}).WithTag(os.Getenv("RECONCILER_ROCKETMQ_TAG"))
-			if sent, err := mq.SendSync(context.WithoutCancel(r.Context()), message); err == nil && sent.Status == primitive.SendOK { // even if the user has gone
-				_ = gateway.MarkEnqueued(r.Context(), result.Reservation, client.Position(sent.MessageQueue.BrokerName, sent.MessageQueue.QueueId, sent.QueueOffset, sent.OffsetMsgID))
-			} else { // the daemon sends every reservation that is not marked ENQUEUED
-				_ = gateway.MarkSendUnknown(r.Context(), result.Reservation, "send_failed")
-			}
-		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"code": result.State(), "final": !result.Local, "reservation_id": result.ReservationID})
-	})
-	log.Print("listening on ", *listen)
-	log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: 10 * time.Second}).ListenAndServe())
 }

@@ -26,7 +26,10 @@
         <configuration>
           <configLocation>checkstyle.xml</configLocation>
           <!-- Add each new file. -->
-          <includes>**/Admission.java,**/AdmissionTest.java,**/RedisConnections.java</includes>
+          <includes>
+            **/Admission*.java,**/RedisConnections.java,**/*Catalog*.java,**/VersionReader.java,**/Purchases*.java,
+            **/Finding.java,**/*OrderSource.java,**/PrefixedRedis.java,**/SaleSettings.java,**/FakeRedis.java
+          </includes>
           <includeTestSourceDirectory>true</includeTestSourceDirectory>
           <includeResources>false</includeResources>
           <includeTestResources>false</includeTestResources>

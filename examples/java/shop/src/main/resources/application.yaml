@@ -1,12 +1,17 @@
 # The variables are those that `make up` writes to .run/env.
 shop:
-  # As given to `reconciler scope create`. Set the secret by SHOP_SALE_SECRET.
   sale:
+    # As given to `reconciler scope create`. Its SKUs, versions and buckets are read from Redis.
     activity: "10001"
+    # For requests that name no SKU.
     sku: "88001"
-    version: 1
-    buckets: 1
+    # The shop's key. Set it by SHOP_SALE_SECRET.
     secret: change me
+    # To change the key, give all gateways a new one from the next version on, and then roll.
+    # new-keys: {2: another key}
+    # Either of these sells only this version of the SKU above, with the secret as it is. An imported sale needs that.
+    # version: 1
+    # buckets: 1
   # After this time the daemon looks for a reservation's order.
   reservation-ttl: 15m
   # The longest wait for Redis in a rush. It should exceed the time that the stock takes to sell out.
@@ -15,7 +20,8 @@ shop:
   redis-connection-life: 50s
   # false leaves the claim to the order table's trigger. That is as safe, but refuses a late message only at the insert.
   claim-first: true
-  # These four must be the daemon's.
+  # These five must be the daemon's.
+  key-prefix: ${RECONCILER_REDIS_KEY_PREFIX:seckill:}
   name-servers: ${RECONCILER_ROCKETMQ_NAME_SERVERS}
   topic: ${RECONCILER_ROCKETMQ_TOPIC}
   tag: ${RECONCILER_ROCKETMQ_TAG:}

@@ -23,6 +23,11 @@ public final class Ids {
         return new Base32().encodeToString(mac).substring(0, 26).toLowerCase(Locale.ROOT);
     }
 
+    /** The secret of one version, derived from the shop's key. */
+    public static byte[] versionSecret(String key, String activity, long version) {
+        return new HmacUtils(HmacAlgorithms.HMAC_SHA_256, key.getBytes(UTF_8)).hmac(join(activity, Long.toString(version)));
+    }
+
     public static String messageId(String reservationId) {
         return "reserve-order:" + reservationId + ":v1";
     }

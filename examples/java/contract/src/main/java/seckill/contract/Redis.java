@@ -11,6 +11,11 @@ public interface Redis {
     /** HMGET, from the master. A missing field is null. A failed read is never a {@link NoReply}. */
     List<String> fields(String key, String... names) throws Failure;
 
+    /** GET, from the master. A missing key is null. Only {@link Purchases} and the catalogs need it. */
+    default String value(String key) throws Failure {
+        throw new Failure("cannot read " + key + ": implement Redis.value");
+    }
+
     /** Redis gave no usable answer. Tell the buyer SYSTEM_BUSY, to ask again with the same request id. */
     class Failure extends Exception {
         /** The words in which Redis, or a proxy that checks scripts, refuses a script before it runs. */

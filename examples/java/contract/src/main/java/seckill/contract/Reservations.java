@@ -2,6 +2,7 @@ package seckill.contract;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Takes units of one sale. It never gives one back: only the daemon may. Safe for concurrent use. */
@@ -9,6 +10,8 @@ public final class Reservations {
     private static final long SOLD_OUT = 15;
     private static final long CONFIG_MISSING = 17;
     private static final long INVARIANT_VIOLATION = 19;
+    private static final String[] META_FIELDS = {"activity_id", "sku_id", "bucket_id", "version", "state",
+        "starts_at_ms", "ends_at_ms", "retention_until_ms", "schema_version"};
 
     /**
      * What to tell the buyer.
@@ -50,17 +53,39 @@ public final class Reservations {
         }
     }
 
-    /** Tells what became of a request, as far as Redis knows, and changes nothing. */
+    /** Tells what became of a request in this version, as far as Redis knows. {@link Purchases} searches further. */
     public Answer lookUp(String user, String request) throws Redis.Failure {
         if (!Ids.isValid(user) || !Ids.isValid(request)) {
             return new Answer("INVALID_REQUEST", "");
         }
-        String packed = redis.fields(sale.scopeOf(user).requestKey(request), request).get(0);
-        RequestResult result = packed == null ? null : RequestResult.unpack(packed);
-        if (result == null || !result.user().equals(user)) {
-            return new Answer("NOT_FOUND", "");
+        boolean complete = hasMeta(user);
+        Optional<Answer> found = find(user, request);
+        if (found.isEmpty() && !complete) {
+            throw new Redis.Failure(sale.scopeOf(user).tag() + " is missing in Redis: run reconciler status");
         }
-        return presentState(result, request, false);
+        return found.orElse(new Answer("NOT_FOUND", ""));
+    }
+
+    /** Whether the user's bucket can sell. If not, a missing request proves nothing. */
+    boolean hasMeta(String user) throws Redis.Failure {
+        return redis.fields(sale.scopeOf(user).key("meta"), META_FIELDS).stream().allMatch(Objects::nonNull);
+    }
+
+    /** The request's reservation or stored refusal. It fails if what Redis holds proves neither. */
+    Optional<Answer> find(String user, String request) throws Redis.Failure {
+        Scope scope = sale.scopeOf(user);
+        String id = sale.reservationId(user, request);
+        boolean reserved = redis.fields(scope.reservationKey(id), "status").get(0) != null;
+        String packed = redis.fields(scope.requestKey(request), request).get(0);
+        RequestResult result = packed == null ? null : RequestResult.unpack(packed);
+        if (result != null && result.user().equals(user) && (!reserved || result.code() == RequestResult.ACCEPTED)) {
+            return Optional.of(presentState(result, request, false));
+        }
+        if (reserved) {
+            var unproven = new RequestResult(RequestResult.ACCEPTED, id, -1, "QUEUED", user);
+            return Optional.of(presentState(unproven, request, false));
+        }
+        return Optional.empty();
     }
 
     private Answer attempt(String user, String request, boolean replyWasLost) throws Redis.Failure {
@@ -92,7 +117,9 @@ public final class Reservations {
     /** A stored QUEUED is only a receipt: the reservation may have moved on. */
     private Answer presentState(RequestResult result, String request, boolean maySend) throws Redis.Failure {
         String id = result.reservationId();
-        if (result.code() != RequestResult.ACCEPTED) {
+        // A user key that names the request's own reservation is no refusal.
+        boolean own = result.status().equals("USER_ALREADY_RESERVED") && id.equals(sale.reservationId(result.user(), request));
+        if (result.code() != RequestResult.ACCEPTED && !own) {
             return new Answer(result.status(), id);
         }
         Scope scope = sale.scopeOf(result.user());

@@ -2,8 +2,16 @@ package seckill.contract;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-/** One version of a SKU on sale. All gateways must agree on it, and each version needs a secret of its own. */
-public record Sale(String activity, String sku, long version, long buckets, String secret) {
+/**
+ * One version of a SKU on sale. All gateways must agree on it, and each version needs a secret of its own.
+ *
+ * @param derived whether secret is the shop's key, from which the version's secret is derived
+ */
+public record Sale(String activity, String sku, long version, long buckets, String secret, boolean derived) {
+    public Sale(String activity, String sku, long version, long buckets, String secret) {
+        this(activity, sku, version, buckets, secret, false);
+    }
+
     public Sale {
         if (!Ids.isValid(activity) || !Ids.isValid(sku)) {
             throw new IllegalArgumentException("activity and sku must be 1 to 128 of A-Z a-z 0-9 _ -");
@@ -18,7 +26,8 @@ public record Sale(String activity, String sku, long version, long buckets, Stri
     }
 
     public String reservationId(String user, String request) {
-        return Ids.reservationId(secret.getBytes(UTF_8), activity, sku, user, request);
+        byte[] versionSecret = derived ? Ids.versionSecret(secret, activity, version) : secret.getBytes(UTF_8);
+        return Ids.reservationId(versionSecret, activity, sku, user, request);
     }
 
     /** Leaves the secret out. */

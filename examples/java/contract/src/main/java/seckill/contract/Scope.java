@@ -4,12 +4,19 @@ import java.util.Locale;
 
 /** One stock bucket, and the names of its keys. */
 public record Scope(String activity, String sku, long version, long bucket) {
+    /** {@link PrefixedRedis} replaces it. */
+    static final String DEFAULT_PREFIX = "seckill:";
+
+    static String currentVersionKey(String activity) {
+        return DEFAULT_PREFIX + "activity:" + activity + ":current_version";
+    }
+
     public String tag() {
         return "a:" + activity + ":s:" + sku + ":v:" + version + ":b:" + bucket;
     }
 
     public String key(String suffix) {
-        return "seckill:{" + tag() + "}:" + suffix;
+        return DEFAULT_PREFIX + "{" + tag() + "}:" + suffix;
     }
 
     public String requestKey(String request) {

@@ -9,7 +9,10 @@ import static seckill.contract.Vectors.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.Locale;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -42,6 +45,21 @@ class FormulasTest {
             String id = sale.reservationId(text(row, "user_id"), text(row, "request_id"));
             assertEquals(text(row, "reservation_id"), id);
             assertEquals(text(row, "message_id"), Ids.messageId(id));
+        }
+    }
+
+    @Test
+    void secrets() throws Redis.Failure {
+        for (JsonNode row : section("secrets")) {
+            String activity = text(row, "activity_id");
+            long version = number(row, "activity_version");
+            Map<Long, String> newKeys = new HashMap<>();
+            row.path("new_keys").forEachEntry((from, key) -> newKeys.put(Long.valueOf(from), key.textValue()));
+            var redis = new FakeRedis();
+            redis.open(new Scope(activity, "88001", version, 0), "buckets", "1");
+            Sale sale = new RedisCatalog(redis, activity, text(row, "key"), newKeys).listing("88001").orElseThrow().onSale();
+            byte[] secret = HexFormat.of().parseHex(text(row, "secret_hex"));
+            assertEquals(Ids.reservationId(secret, activity, "88001", "alice", "q-1"), sale.reservationId("alice", "q-1"));
         }
     }
 

@@ -3,37 +3,48 @@ package seckill.shop;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import javax.sql.DataSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Profile;
 import org.springframework.http.HttpStatus;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
 import seckill.contract.Admission;
+import seckill.contract.Catalog;
+import seckill.contract.JdbcOrderSource;
+import seckill.contract.ListedCatalog;
 import seckill.contract.Marks;
 import seckill.contract.OrderMessage;
+import seckill.contract.Purchases;
 import seckill.contract.Redis;
 import seckill.contract.Reservations;
 
 /** Reserves, sends and marks. It may die between any two steps: the daemon does the rest. */
 @RestController
 @Profile("gateway")
+@EnableScheduling
 class Gateway {
     private static final Logger log = LoggerFactory.getLogger(Gateway.class);
 
-    private final Reservations reservations;
-    private final Admission admission;
+    private final Redis redis;
+    private final Catalog catalog;
+    private final Purchases purchases;
     private final Marks marks;
     private final Sender sender;
 
-    Gateway(Redis redis, Sender sender, Shop.Settings settings,
+    Gateway(Redis redis, DataSource database, Sender sender, Shop.Settings settings,
             @Value("${spring.data.redis.timeout}") Duration redisTimeout) {
-        this.reservations = new Reservations(redis, settings.sale(), settings.reservationTtl());
-        this.admission = new Admission(reservations::reserve, settings.sale(),
+        this.redis = redis;
+        this.catalog = settings.sale().catalog(redis);
+        this.purchases = new Purchases(redis, catalog, new JdbcOrderSource(database), settings.reservationTtl(),
                 new Admission.Limits(redisTimeout, settings.queueWait()));
         this.marks = new Marks(redis);
         this.sender = sender;
@@ -44,9 +55,10 @@ class Gateway {
      * the sold-out hint answer it. Any other request may hold a unit already, so it goes to Redis.
      */
     @PostMapping("/buy")
-    Map<String, ?> buy(@RequestParam String user, @RequestParam("request_id") String request,
-            @RequestParam(defaultValue = "") String retry) throws Redis.Failure {
-        Admission.Outcome outcome = admission.reserve(user, request, !"0".equals(retry));
+    Map<String, ?> buy(@RequestParam(defaultValue = "${shop.sale.sku}") String sku, @RequestParam String user,
+            @RequestParam("request_id") String request, @RequestParam(defaultValue = "") String retry)
+            throws Redis.Failure {
+        Admission.Outcome outcome = purchases.buy(sku, user, request, !"0".equals(retry));
         Reservations.Answer answer = outcome.answer();
         answer.unsent().ifPresent(this::sendAndMark);
         return Map.of("code", answer.code(), "reservation_id", answer.reservationId(), "final", !outcome.local());
@@ -54,8 +66,21 @@ class Gateway {
 
     /** A POST, which keeps the user out of access logs. */
     @PostMapping("/result")
-    Map<String, ?> result(@RequestParam String user, @RequestParam("request_id") String request) throws Redis.Failure {
-        return response(reservations.lookUp(user, request));
+    Map<String, ?> result(@RequestParam(defaultValue = "${shop.sale.sku}") String sku, @RequestParam String user,
+            @RequestParam("request_id") String request) throws Redis.Failure {
+        return response(purchases.result(sku, user, request));
+    }
+
+    @Scheduled(fixedDelay = 10, timeUnit = TimeUnit.SECONDS)
+    void checkListedSale() {
+        try {
+            if (catalog instanceof ListedCatalog listed) {
+                listed.mismatch(redis).ifPresent(mismatch ->
+                        log.warn("{}: correct shop.sale.version and shop.sale.buckets", mismatch));
+            }
+        } catch (Redis.Failure e) {
+            log.warn("cannot compare the listed sale with Redis: {}", e.getMessage());
+        }
     }
 
     @ExceptionHandler

@@ -5,7 +5,10 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
-import seckill.contract.Sale;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Primary;
+import seckill.contract.PrefixedRedis;
+import seckill.contract.Redis;
 
 /** Starts gateway and order consumer. */
 @SpringBootApplication(proxyBeanMethods = false)
@@ -13,7 +16,7 @@ import seckill.contract.Sale;
 public class Shop {
     /** Explained in application.yaml. */
     @ConfigurationProperties("shop")
-    record Settings(Sale sale, Duration reservationTtl, Duration queueWait, boolean claimFirst,
+    record Settings(SaleSettings sale, String keyPrefix, Duration reservationTtl, Duration queueWait, boolean claimFirst,
             String nameServers, String topic, String tag, String consumerGroup) {
         Settings {
             nameServers = nameServers.replace(',', ';');
@@ -22,6 +25,12 @@ public class Shop {
         String tagFilter() {
             return tag.isEmpty() ? "*" : tag;
         }
+    }
+
+    @Bean
+    @Primary
+    Redis prefixedRedis(SpringRedis redis, Settings settings) {
+        return new PrefixedRedis(redis, settings.keyPrefix());
     }
 
     public static void main(String[] args) {

@@ -52,6 +52,15 @@ class SpringRedis implements Redis {
         }
     }
 
+    @Override
+    public String value(String key) throws Failure {
+        try {
+            return template.opsForValue().get(key);
+        } catch (DataAccessException e) {
+            throw new Failure(withRemedy(e.getMostSpecificCause().toString()));
+        }
+    }
+
     /** A cluster may stand behind one address. A standalone client then sells only the buckets of one node. */
     private String withRemedy(String error) {
         boolean standalone = template.getConnectionFactory() instanceof LettuceConnectionFactory factory

@@ -1,0 +1,89 @@
+//go:build slow
+
+package examples
+
+import (
+	"net/url"
+	"testing"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+// Both examples know only the activity. They start before the sale exists, follow a roll, and survive the loss of Redis.
+func TestSlowBothExamplesAnswerAlike(t *testing.T) {
+	t.Parallel()
+	t.Run("Go", func(t *testing.T) {
+		t.Parallel()
+		sellRollAndLoseRedis(t, (*sale).startGoGateway, func(s *sale) *process { return s.start(s.build("consumer")) })
+	})
+	t.Run("Java", func(t *testing.T) {
+		t.Parallel()
+		buildJava(t)
+		sellRollAndLoseRedis(t,
+			func(s *sale) { s.startJavaShop("gateway", "--spring.data.redis.timeout=10s") },
+			func(s *sale) *process { return s.startJavaShop("consumer") })
+	})
+}
+
+func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer func(*sale) *process) {
+	t.Helper()
+	const otherSKU = "88002"
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
+	s := openShop(t, stack, []string{stack.Redis().Addr()})
+	s.env = append(s.env, "RECONCILER_REDIS_KEY_PREFIX=shop:flash:")
+	must(s.db.Exec(t.Context(), `GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO seckill_consumer`))
+	form := func(user string, more ...string) url.Values {
+		values := url.Values{"user": {user}, "request_id": {requestOf(user)}, "sku": {otherSKU}}
+		for i := 0; i < len(more); i += 2 {
+			values.Set(more[i], more[i+1])
+		}
+		return values
+	}
+	// expect repeats the request while it is busy or queued. Any other answer is final, and must be the wanted one.
+	expect := func(path string, form url.Values, want string) {
+		t.Helper()
+		s.await(path+" to answer "+want, func() bool {
+			code := s.post(path, form)
+			if code != want && code != client.CodeSystemBusy && code != "QUEUED" {
+				t.Fatalf("%s answers %v with %s, want %s", path, form, code, want)
+			}
+			return code == want
+		})
+	}
+
+	startGateway(s)
+	consumer := startConsumer(s)
+	s.start(stacktest.Program(t), "run")
+	expect("/buy", form("alice", "user", "not valid"), client.CodeInvalidRequest)
+	s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", sku+","+otherSKU, "--version", "1",
+		"--total", "30", "--buckets", "3", "--starts", "now", "--ends", "+2h")
+	expect("/buy", form("alice", "retry", "1"), "ORDER_CREATED")
+	expect("/result", form("alice", "sku", ""), client.CodeNotFound) // the default SKU
+
+	s.run(stacktest.Program(t), "scope", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--yes")
+	newcomers := 0
+	s.await("the gateway to follow the roll", func() bool {
+		newcomers++
+		return s.post("/buy", form(buyer(newcomers), "retry", "0")) == "QUEUED"
+	})
+	expect("/buy", form("alice", "retry", "1"), "ORDER_CREATED")
+	expect("/buy", form("alice"), "ORDER_CREATED")
+	expect("/result", form("alice"), "ORDER_CREATED")
+
+	consumer.kill()
+	expect("/buy", form("bob"), "QUEUED")
+	s.await("bob's message", func() bool { return len(must(s.redis.Keys(t.Context(), "shop:flash:*:send_pending").Result())) == 0 })
+	must(0, stack.Redis().Kill())
+	consumer = startConsumer(s)
+	s.awaitLog(consumer, "the daemon catches up")
+	expect("/result", form("bob"), "ORDER_CREATED")
+
+	must(0, stack.Redis().Start(t.Context()))
+	s.await("Redis to be empty", func() bool { return s.redis.FlushAll(t.Context()).Err() == nil })
+	expect("/result", form("alice"), "ORDER_CREATED")
+	if code := s.post("/result", form("carol")); code != client.CodeSystemBusy {
+		t.Errorf("a request that Redis may have lost is answered %s", code)
+	}
+}

@@ -1,0 +1,99 @@
+package seckill.contract;
+
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import javax.sql.DataSource;
+
+/** Reads claims and orders. The login needs SELECT on seckill.reservation_claim and seckill.order_evidence. */
+public final class JdbcOrderSource implements OrderSource {
+    private static final System.Logger LOG = System.getLogger(JdbcOrderSource.class.getName());
+    private static final String INSUFFICIENT_PRIVILEGE = "42501";
+    /** Fewer than a default pool has, so that a polling crowd leaves connections to the consumer. */
+    private static final int MAX_QUERIES = 4;
+    private static final long MAX_WAIT_MILLIS = 100;
+    private static final int TIMEOUT_SECONDS = 2;
+    /** One statement, so that a claim and its order are seen together. */
+    private static final String QUERY = """
+            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active
+            FROM (SELECT reservation_id, outcome FROM seckill.reservation_claim WHERE reservation_id = ANY (?)) AS c
+            FULL JOIN (SELECT reservation_id, bool_or(active) AS active FROM seckill.order_evidence
+                       WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
+                ON o.reservation_id COLLATE "C" = c.reservation_id""";
+
+    private final DataSource database;
+    private final Semaphore queries = new Semaphore(MAX_QUERIES);
+    private volatile boolean denied;
+
+    /** Connects at the first lookup. */
+    public JdbcOrderSource(DataSource database) {
+        this.database = database;
+    }
+
+    @Override
+    public Map<String, String> outcomes(List<String> reservationIds) throws Redis.Failure {
+        if (denied) {
+            return Map.of();
+        }
+        acquire();
+        try {
+            return query(reservationIds);
+        } catch (SQLException e) {
+            if (!INSUFFICIENT_PRIVILEGE.equals(e.getSQLState())) {
+                throw new Redis.Failure("cannot read orders in PostgreSQL: " + e.getMessage());
+            }
+            // Otherwise a login that was set up for the consumer alone would leave every lookup busy.
+            denied = true;
+            LOG.log(System.Logger.Level.WARNING, "lookups use only Redis, and miss orders that it has lost: grant "
+                    + "SELECT on seckill.reservation_claim and seckill.order_evidence, and restart the gateway");
+            return Map.of();
+        } finally {
+            queries.release();
+        }
+    }
+
+    private void acquire() throws Redis.Failure {
+        try {
+            if (!queries.tryAcquire(MAX_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
+                throw new Redis.Failure("too many lookups are waiting for PostgreSQL");
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new Redis.Failure("interrupted while waiting for PostgreSQL");
+        }
+    }
+
+    private Map<String, String> query(List<String> reservationIds) throws SQLException, Redis.Failure {
+        try (Connection connection = database.getConnection();
+                PreparedStatement statement = connection.prepareStatement(QUERY)) {
+            var ids = connection.createArrayOf("text", reservationIds.toArray());
+            statement.setArray(1, ids);
+            statement.setArray(2, ids);
+            statement.setQueryTimeout(TIMEOUT_SECONDS);
+            try (ResultSet rows = statement.executeQuery()) {
+                Map<String, String> outcomes = new HashMap<>();
+                while (rows.next()) {
+                    outcomes.put(rows.getString(1), outcome(rows));
+                }
+                return outcomes;
+            }
+        }
+    }
+
+    private static String outcome(ResultSet row) throws SQLException, Redis.Failure {
+        Boolean active = row.getObject(3, Boolean.class);
+        if (active != null) {
+            return active ? "ORDER_CREATED" : "ORDER_CANCELLED";
+        }
+        if (List.of("FENCED", "REJECTED").contains(String.valueOf(row.getString(2)))) {
+            return "RELEASING";
+        }
+        throw new Redis.Failure("the order of reservation " + row.getString(1) + " is missing or has no known status");
+    }
+}

@@ -1,0 +1,14 @@
+package seckill.contract;
+
+import java.util.List;
+import java.util.Map;
+
+/** Reads the outcome of reservations from PostgreSQL, which keeps orders that Redis may have lost. */
+@FunctionalInterface
+public interface OrderSource {
+    /** For a gateway without access to PostgreSQL. */
+    OrderSource NONE = reservationIds -> Map.of();
+
+    /** Maps each decided reservation to ORDER_CREATED, ORDER_CANCELLED or RELEASING, and omits the others. */
+    Map<String, String> outcomes(List<String> reservationIds) throws Redis.Failure;
+}
