@@ -17,12 +17,13 @@ import (
 type connector struct {
 	driver.Connector
 
-	settings pgsession.Settings
+	settings  pgsession.Settings
+	configure pgsession.Configurer
 }
 
-func newConnector(config *pgx.ConnConfig) connector {
+func newConnector(config *pgx.ConnConfig, configure pgsession.Configurer) connector {
 	config, settings := pgsession.Portable(config, sessionLimits)
-	return connector{stdlib.GetConnector(*config), settings}
+	return connector{stdlib.GetConnector(*config), settings, configure}
 }
 
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -34,7 +35,7 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("pgx returned a connection of type %T", opened), opened.Close())
 	}
-	switch local, err := pgsession.Configure(ctx, conn.Conn(), c.settings); {
+	switch local, err := c.configure(ctx, conn.Conn(), c.settings); {
 	case err != nil:
 		return nil, errors.Join(err, conn.Close())
 	case local != "":

@@ -185,7 +185,11 @@ func withDB(ctx context.Context, url string, activity pgsession.Activity, do fun
 	}
 	stopWatching := pgsession.WatchWaits(ctx, config, activity)
 	defer stopWatching()
-	db := sql.OpenDB(newConnector(config))
+	configure := pgsession.Configure
+	if len(activity.AdvisoryLocks) > 0 { // with a session, one connection suffices, and index builds get the URL's role
+		configure = pgsession.ConfigureProbed
+	}
+	db := sql.OpenDB(newConnector(config, configure))
 	defer func() { err = errors.Join(err, db.Close()) }()
 	return untilUnlocked(ctx, func() error { return do(db) })
 }

@@ -31,9 +31,17 @@ func Postgres(p servicehealth.Postgres) []Row {
 		r.backups(p)
 		r.postgresPermissions(p)
 	}
+	r.pooler(p)
+	return r.list
+}
+
+func (r *rows) pooler(p servicehealth.Postgres) {
+	if p.PoolerErr != nil {
+		r.unread("pooler", p.PoolerErr, "check that the login can connect")
+		return
+	}
 	r.judge("pooler", !p.TransactionPooler, "a dedicated session", Broken,
 		"postgres.url points at a transaction-mode pooler: the daemon cannot run through it", "connect directly to PostgreSQL, or through a pooler in session mode")
-	return r.list
 }
 
 // serverChecks are judged by package reconcile. Unless marked broken, they are warnings.

@@ -3,12 +3,16 @@
 package pgsession_test
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgsession"
@@ -57,12 +61,92 @@ func TestSlowThePoolModeIsDetectedUnderAnyLoad(t *testing.T) {
 				shared, attempts = false, 2
 			}
 			for range attempts {
-				if s, err := pgsession.Inspect(t.Context(), ours); err != nil || s.Shared != shared {
-					t.Fatalf("%+v, %v", s, err)
+				if dedicated, err := pgsession.IsDedicated(t.Context(), ours); err != nil || dedicated == shared {
+					t.Fatalf("dedicated: %t, %v", dedicated, err)
 				}
 			}
 		})
 	}
+}
+
+// Kubernetes operators and Cloud SQL run several pooler processes behind one address.
+func TestSlowSeveralPoolersLeaveTheShopsSessionsAlone(t *testing.T) {
+	t.Parallel()
+	direct := stacktest.EmptyDatabase(t, stacktest.Shared(t))
+	url := stacktest.PgBouncers(t, direct, 4, "pool_mode=transaction")
+	config, err := pgx.ParseConfig(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings := pgsession.Settings{"application_name": "changed"}
+	for range 20 {
+		if _, err := pgsession.ConnectDedicated(t.Context(), config, settings); !errors.Is(err, pgsession.ErrTransactionPooler) {
+			t.Fatalf("a dedicated connection: %v", err)
+		}
+		conn, local, err := pgsession.Connect(t.Context(), config, settings)
+		if err != nil || local == "" {
+			t.Fatalf("local settings %q, %v", local, err)
+		}
+		_ = conn.Close(t.Context())
+	}
+	var changed int
+	err = connect(t, direct).QueryRow(t.Context(),
+		`SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'changed'`).Scan(&changed)
+	if err != nil || changed > 0 {
+		t.Errorf("%d sessions have changed: %v", changed, err)
+	}
+}
+
+// pinningConn stands in for a proxy that dedicates a session at the first SET: it then moves from a transaction pool to a session pool.
+type pinningConn struct {
+	net.Conn
+
+	pinned  net.Conn
+	startup []byte
+}
+
+func (c *pinningConn) Write(message []byte) (int, error) {
+	if c.startup == nil {
+		c.startup = bytes.Clone(message)
+	}
+	if c.pinned != nil && bytes.Contains(message, []byte("SET ")) {
+		if _, err := c.pinned.Write(c.startup); err != nil {
+			return 0, err
+		}
+		for server := pgproto3.NewFrontend(c.pinned, c.pinned); ; {
+			reply, err := server.Receive()
+			if err != nil {
+				return 0, err
+			}
+			if _, ready := reply.(*pgproto3.ReadyForQuery); ready {
+				break
+			}
+		}
+		_ = c.Close()
+		c.Conn, c.pinned = c.pinned, nil
+	}
+	return c.Conn.Write(message)
+}
+
+func TestSlowAProxyThatPinsSessionsIsDedicated(t *testing.T) {
+	t.Parallel()
+	direct := stacktest.EmptyDatabase(t, stacktest.Shared(t))
+	config, err := pgx.ParseConfig(stacktest.PgBouncer(t, direct, "pool_mode=transaction"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	sessions := connect(t, stacktest.PgBouncer(t, direct, "pool_mode=session", "max_client_conn=1000")).PgConn().Conn().RemoteAddr().String()
+	dial := config.DialFunc
+	config.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		shared, sharedErr := dial(ctx, network, addr)
+		pinned, pinnedErr := dial(ctx, network, sessions)
+		return &pinningConn{Conn: shared, pinned: pinned}, errors.Join(sharedErr, pinnedErr)
+	}
+	conn, err := pgsession.ConnectDedicated(t.Context(), config, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.Close(t.Context())
 }
 
 func connect(t *testing.T, url string) *pgx.Conn {

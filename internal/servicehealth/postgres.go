@@ -47,6 +47,7 @@ type Postgres struct {
 	PermissionsErr    error
 	// TransactionPooler means that a lease cannot be held over this URL.
 	TransactionPooler bool
+	PoolerErr         error
 	// Locks block reads or writes of the tables that the daemon uses.
 	Locks    []TableLock
 	LocksErr error

@@ -93,8 +93,8 @@ func open(ctx context.Context, c config.Config, o Options, connect func(context.
 	}
 	s.Mode = mode.New(s.Postgres, c, o.DryRun, s.log)
 	err := connect(ctx, s)
-	if err == nil && o.NeedsLease && s.Postgres.Pool().Shared() {
-		err = pgstore.ErrTransactionPooler
+	if err == nil && o.NeedsLease {
+		err = s.Postgres.Pool().RequireSessions(ctx)
 	}
 	if err == nil {
 		err = s.openRocketMQ()

@@ -16,6 +16,15 @@ import (
 // same login and database that leads through it.
 func PgBouncer(tb testing.TB, databaseURL string, settings ...string) string {
 	tb.Helper()
+	return PgBouncers(tb, databaseURL, 1, settings...)
+}
+
+// PgBouncers is [PgBouncer] with several processes behind one address.
+func PgBouncers(tb testing.TB, databaseURL string, processes int, settings ...string) string {
+	tb.Helper()
+	if processes > 1 {
+		settings = append(settings, "so_reuseport=1")
+	}
 	u, err := url.Parse(databaseURL)
 	if err != nil {
 		tb.Fatal(err)
@@ -35,10 +44,10 @@ func PgBouncer(tb testing.TB, databaseURL string, settings ...string) string {
 	); err != nil {
 		tb.Fatal(err)
 	}
-	StartServer(tb, exec.CommandContext(tb.Context(), Tool(tb, "/usr/sbin/pgbouncer", "pgbouncer"), ini)).Await("it listens", func() bool {
-		conn, err := new(net.Dialer).DialContext(tb.Context(), "tcp", addr)
-		return err == nil && conn.Close() == nil
-	})
+	for range processes {
+		pooler := StartServer(tb, exec.CommandContext(tb.Context(), Tool(tb, "/usr/sbin/pgbouncer", "pgbouncer"), ini))
+		pooler.Await("it listens", func() bool { return pooler.hasLogged("process up") })
+	}
 	u.Host = addr
 	return u.String()
 }

@@ -1,6 +1,7 @@
 package stacktest
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -20,6 +21,7 @@ type Server struct {
 	tb    testing.TB
 	cmd   *exec.Cmd
 	ended chan struct{}
+	log   string
 }
 
 // StartServer starts a program that must be a single process. If the test fails, the end of its output is shown.
@@ -34,7 +36,7 @@ func StartServer(tb testing.TB, cmd *exec.Cmd) *Server {
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)
 	}
-	s := &Server{tb, cmd, make(chan struct{})}
+	s := &Server{tb, cmd, make(chan struct{}), log.Name()}
 	go func() {
 		defer close(s.ended)
 		_ = cmd.Wait() // Await notices an early end
@@ -46,6 +48,11 @@ func StartServer(tb testing.TB, cmd *exec.Cmd) *Server {
 		}
 	})
 	return s
+}
+
+func (s *Server) hasLogged(text string) bool {
+	log, _ := os.ReadFile(s.log)
+	return bytes.Contains(log, []byte(text))
 }
 
 // Kill ends the program without warning, and waits until it is gone.

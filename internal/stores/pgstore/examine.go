@@ -28,7 +28,9 @@ func (s *Store) Examine(ctx context.Context) servicehealth.Postgres {
 		p.Err = failed("reach PostgreSQL", p.Err)
 		return p
 	}
-	p.TransactionPooler = s.pool.Shared()
+	if p.PoolerErr = s.pool.RequireSessions(ctx); errors.Is(p.PoolerErr, ErrTransactionPooler) {
+		p.TransactionPooler, p.PoolerErr = true, nil
+	}
 	p.Locks, p.LocksErr = s.LastingLocks(ctx)
 	p.SchemaErr = migrations.Check(ctx, s.pool)
 	p.Settings, p.SettingsErr = s.Server(ctx)

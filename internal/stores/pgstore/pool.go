@@ -18,10 +18,10 @@ import (
 	"github.com/seckill/reconciler/internal/pgsession"
 )
 
-// Pool runs every statement with the store's settings. A dedicated session gets them once. If a connection turns out
-// to lead to a transaction pooler, the pool permanently switches to running each statement in a transaction with local settings.
+// Pool runs every statement with the store's settings. A direct connection gets them once. If a connection turns out
+// to lead to a pooler, the pool permanently switches to running each statement in a transaction with local settings.
 type Pool struct {
-	*pgxpool.Pool // of dedicated sessions; it refuses to connect through a transaction pooler
+	*pgxpool.Pool // of direct connections; it refuses to connect through a pooler
 
 	shared   *pgxpool.Pool
 	settings pgsession.Settings
@@ -48,7 +48,7 @@ func newPool(ctx context.Context, config *pgxpool.Config, statementTimeout time.
 	p.settings.TakeFrom(config.ConnConfig, "application_name", "role", "lock_timeout")
 	shared := config.Copy()
 	pgsession.UseUnnamedStatements(shared.ConnConfig)
-	config.AfterConnect = p.prepareDedicated
+	config.AfterConnect = p.prepareDirect
 	var err error
 	if p.Pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return nil, err
@@ -60,11 +60,14 @@ func newPool(ctx context.Context, config *pgxpool.Config, statementTimeout time.
 	return p, nil
 }
 
-// pidKey is where a dedicated connection keeps its server's process id. A pooler announces a different one.
+// pidKey is where a direct connection keeps its server's process id. A pooler announces a different one.
 const pidKey = "pid"
 
-func (p *Pool) prepareDedicated(ctx context.Context, conn *pgx.Conn) error {
-	session, err := pgsession.Inspect(ctx, conn)
+// errPooled sends a statement to the pool of shared sessions.
+var errPooled = errors.New("the connection leads to a pooler")
+
+func (p *Pool) prepareDirect(ctx context.Context, conn *pgx.Conn) error {
+	session, err := pgsession.Describe(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -72,9 +75,9 @@ func (p *Pool) prepareDedicated(ctx context.Context, conn *pgx.Conn) error {
 	if session.SynchronousCommit == "remote_apply" { // which is stronger
 		settings["synchronous_commit"] = session.SynchronousCommit
 	}
-	if session.Shared {
+	if session.Pooled {
 		p.local.Store(new(session.Local(settings)))
-		return ErrTransactionPooler
+		return errPooled
 	}
 	conn.PgConn().CustomData()[pidKey] = session.PID
 	return session.Apply(ctx, conn, settings)
@@ -89,18 +92,32 @@ func backendPID(ctx context.Context, tx pgx.Tx) (pid uint32, err error) {
 	return pid, err
 }
 
-// Shared reports whether a connection has led to a transaction pooler.
-func (p *Pool) Shared() bool { return p.local.Load() != nil }
+// pooled reports whether a connection has led to a pooler.
+func (p *Pool) pooled() bool { return p.local.Load() != nil }
 
-// executor is a pool of dedicated sessions or a transaction.
+// RequireSessions returns [ErrTransactionPooler] if the URL cannot hold session locks. Call it after a first statement.
+func (p *Pool) RequireSessions(ctx context.Context) error {
+	if !p.pooled() {
+		return nil
+	}
+	return p.shared.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		dedicated, err := pgsession.IsDedicated(ctx, conn.Conn())
+		if err == nil && !dedicated {
+			return ErrTransactionPooler
+		}
+		return err
+	})
+}
+
+// executor is a pool of direct connections or a transaction.
 type executor interface {
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
 }
 
 func (p *Pool) run(ctx context.Context, statement func(executor) error) error {
-	if !p.Shared() {
-		if err := statement(p.Pool); !errors.Is(err, ErrTransactionPooler) {
+	if !p.pooled() {
+		if err := statement(p.Pool); !errors.Is(err, errPooled) {
 			return err
 		}
 	}
@@ -112,8 +129,8 @@ func (p *Pool) Begin(ctx context.Context) (pgx.Tx, error) { return p.BeginTx(ctx
 
 // BeginTx starts a transaction with options.
 func (p *Pool) BeginTx(ctx context.Context, o pgx.TxOptions) (pgx.Tx, error) {
-	if !p.Shared() {
-		if tx, err := p.Pool.BeginTx(ctx, o); !errors.Is(err, ErrTransactionPooler) {
+	if !p.pooled() {
+		if tx, err := p.Pool.BeginTx(ctx, o); !errors.Is(err, errPooled) {
 			return tx, err
 		}
 	}
@@ -144,8 +161,8 @@ func (p *Pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 
 // Query runs a query. Its rows must be closed or read to the end.
 func (p *Pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	if !p.Shared() {
-		if rows, err := p.Pool.Query(ctx, sql, args...); !errors.Is(err, ErrTransactionPooler) {
+	if !p.pooled() {
+		if rows, err := p.Pool.Query(ctx, sql, args...); !errors.Is(err, errPooled) {
 			return rows, err
 		}
 	}
@@ -190,8 +207,8 @@ func (p *Pool) runBatch(ctx context.Context, batch *pgx.Batch) error {
 
 // Ping checks that the server answers.
 func (p *Pool) Ping(ctx context.Context) error {
-	if !p.Shared() {
-		if err := p.Pool.Ping(ctx); !errors.Is(err, ErrTransactionPooler) {
+	if !p.pooled() {
+		if err := p.Pool.Ping(ctx); !errors.Is(err, errPooled) {
 			return err
 		}
 	}
