@@ -72,28 +72,17 @@ func (r *rows) serverSettings(p servicehealth.Postgres) {
 	}
 }
 
-// schema reports whether the schema is usable. The other checks need it.
-func (r *rows) schema(p servicehealth.Postgres) bool {
-	if timedOut(p.SchemaErr) || pgstore.Cause(p.SchemaErr) == servicehealth.CauseDropped {
-		r.unread("schema", p.SchemaErr, "run doctor again")
-		return false
-	}
-	r.judge("schema", p.SchemaErr == nil, "up to date", Broken, fmt.Sprint(p.SchemaErr),
-		"run `reconciler migrate up`, or use the release that matches the schema")
-	return p.SchemaErr == nil
-}
-
 func (r *rows) fence(p servicehealth.Postgres) {
 	const remedy = "run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
 		r.add("order-fence", Broken, "cannot be checked on a standby", "point postgres.url at the primary")
 	case p.FenceErr != nil:
-		r.unread("order-fence", p.FenceErr, "see `reconciler migrate status`")
+		r.unread("order-fence", p.FenceErr, schemaRemedy(p, p.FenceErr))
 	case len(p.FenceProblems) > 0:
 		r.add("order-fence", Broken, "nothing is released: "+strings.Join(p.FenceProblems, "; "), remedy)
 	case p.FenceWarningsErr != nil:
-		r.unread("order-fence", p.FenceWarningsErr, "see `reconciler migrate status`")
+		r.unread("order-fence", p.FenceWarningsErr, schemaRemedy(p, p.FenceWarningsErr))
 	case len(p.FenceWarnings) > 0:
 		r.add("order-fence", Warning, "releases continue, but "+strings.Join(p.FenceWarnings, "; "), remedy)
 	default:

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"time"
 
+	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -26,6 +27,7 @@ type Postgres struct {
 	Certificates []*x509.Certificate
 	// SchemaErr says why this build cannot work with the schema.
 	SchemaErr error
+	Access    schemaaccess.Access
 	// FenceProblems block releases.
 	FenceProblems []string
 	FenceErr      error

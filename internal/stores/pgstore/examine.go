@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/migrations"
@@ -32,7 +33,9 @@ func (s *Store) Examine(ctx context.Context) servicehealth.Postgres {
 		p.TransactionPooler, p.PoolerErr = true, nil
 	}
 	p.Locks, p.LocksErr = s.LastingLocks(ctx)
-	p.SchemaErr = migrations.Check(ctx, s.pool)
+	if p.Access, p.SchemaErr = schemaaccess.Scan(s.pool.QueryRow(ctx, schemaaccess.Query)); p.SchemaErr == nil {
+		p.SchemaErr = migrations.Check(ctx, s.pool)
+	}
 	p.Settings, p.SettingsErr = s.Server(ctx)
 	p.Certificates, p.DiskErr = s.tryDisk(ctx)
 	began := time.Now()

@@ -227,10 +227,16 @@ connect directly to PostgreSQL, or through a pooler in session mode: 请使用�
 a dedicated session: 独占会话
 check that the login can connect: 请确认该账号可以连接
 it is the primary: 这是主库
-run `reconciler migrate up`, or use the release that matches the schema: 请执行 `reconciler migrate up`，或使用与表结构匹配的程序版本
+use the release that migrated the schema, or a newer one: 请使用执行过迁移的程序版本，或更新的版本
+? 'a restore has dropped the schema''s grants: run `reconciler migrate up` as its owner {owner}, which restores them. On a new server, also grant seckill_daemon and seckill_operator to the daemon''s login, and seckill_consumer to the consumer''s (docs/operate/postgres.md)'
+: 恢复数据时丢失了该 schema 的授权：请以其所有者 {owner} 的身份执行 `reconciler migrate up` 以恢复授权。如果是新服务器，还要把 seckill_daemon 和 seckill_operator 授予守护进程的账号，把 seckill_consumer 授予消费者的账号（docs/operate/postgres.md）
+it has lost its grants, so the consumer's and the operators' logins may be denied: 授权已丢失，消费者和操作人的账号可能被拒绝访问
+check that postgres.url names the order database. If it does, install the schema (docs/adopt/adopting.md): 请确认 postgres.url 指向订单库。如果是，请安装 schema（docs/adopt/adopting.md）
+run `reconciler migrate up` as the schema's owner {owner}: 请以 schema 所有者 {owner} 的身份执行 `reconciler migrate up`
+as an administrator, run `ALTER ROLE {login} INHERIT; GRANT seckill_daemon, seckill_operator TO {member}`: 请以管理员身份执行 `ALTER ROLE {login} INHERIT; GRANT seckill_daemon, seckill_operator TO {member}`
+'the schema differs from what the migrations made: undo the manual change, or restore it from a backup (docs/operate/postgres.md)': 表结构与迁移的结果不一致：请撤销手工修改，或从备份恢复（docs/operate/postgres.md）
 run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopt/adopting.md）
 cannot be checked on a standby: 无法在备库上检查
-see `reconciler migrate status`: 参见 `reconciler migrate status`
 'nothing is released: {problems}': 所有释放已暂停：{problems}
 releases continue, but {warnings}: 释放照常，但是：{warnings}
 installed, enabled and backfilled on every order table: 每张订单表都已安装、启用并完成回填

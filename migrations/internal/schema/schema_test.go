@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/migrations"
 )
 
-var update = flag.Bool("update", false, "write schema.sql")
+var update = flag.Bool("update", false, "write schema.sql and grants.sql")
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -23,7 +23,6 @@ func must(t *testing.T, err error) {
 }
 
 func TestSchemaFile(t *testing.T) {
-	const file = "../../schema.sql"
 	url := stacktest.EmptyDatabase(t, stacktest.Shared(t))
 	_, err := migrations.Up(t.Context(), url, migrations.Options{})
 	must(t, err)
@@ -36,14 +35,10 @@ func TestSchemaFile(t *testing.T) {
 		return text
 	}
 	schema := generate()
-	if *update {
-		must(t, os.WriteFile(file, []byte(schema), 0o600))
-	}
-	committed, err := os.ReadFile(file)
+	wantFile(t, "schema.sql", schema)
+	grants, err := Grants(t.Context(), conn)
 	must(t, err)
-	if diff := cmp.Diff(string(committed), schema); diff != "" {
-		t.Errorf("schema.sql is out of date: run `go generate ./migrations` while the test stack is up (-file +database):\n%s", diff)
-	}
+	wantFile(t, "grants.sql", grants)
 	wantAllFunctions(t, conn, schema)
 
 	for _, change := range []string{
@@ -60,6 +55,18 @@ func TestSchemaFile(t *testing.T) {
 			t.Errorf("schema.sql would not show %s", change)
 		}
 		schema = changed
+	}
+}
+
+func wantFile(t *testing.T, name, generated string) {
+	t.Helper()
+	if *update {
+		must(t, os.WriteFile("../../"+name, []byte(generated), 0o600))
+	}
+	committed, err := os.ReadFile("../../" + name)
+	must(t, err)
+	if diff := cmp.Diff(string(committed), generated); diff != "" {
+		t.Errorf("%s is out of date: run `go generate ./migrations` while the test stack is up (-file +database):\n%s", name, diff)
 	}
 }
 

@@ -1,0 +1,40 @@
+// Package schemaaccess reads who owns schema seckill and who may use it. It reads only the catalogs, so it also works
+// for a login that is denied the schema.
+package schemaaccess
+
+import "fmt"
+
+// Access describes schema seckill for the connected login. Without the schema, only Login is set.
+type Access struct {
+	Login       string // quoted for SQL
+	Owner       string // of the version table, which a migration must write
+	ActsAsOwner bool
+	// GrantsDropped means that the schema was restored without its privileges, as in a move to a managed server.
+	GrantsDropped bool
+}
+
+// Query returns one row, for [Scan]. The first step grants both privileges that it tests, and none revokes them. A
+// function without an ACL is open to everybody, which the steps never leave so.
+const Query = `
+	SELECT quote_ident(current_user), coalesce(c.relowner::regrole::text, ''), coalesce(pg_has_role(c.relowner, 'USAGE'), false),
+	       coalesce(f.oid IS NOT NULL AND (f.proacl IS NULL OR r.oid IS NULL
+	                OR NOT has_schema_privilege(r.oid, n.oid, 'USAGE') OR NOT has_table_privilege(r.oid, c.oid, 'SELECT')), false)
+	FROM (SELECT) AS one
+	LEFT JOIN pg_namespace AS n ON n.nspname = 'seckill'
+	LEFT JOIN pg_class AS c ON c.relnamespace = n.oid AND c.relname = 'schema_version'
+	LEFT JOIN pg_proc AS f ON f.pronamespace = n.oid AND f.proname = 'reject_reservation'
+	LEFT JOIN pg_roles AS r ON r.rolname = 'seckill_daemon'
+	LIMIT 1`
+
+// Row is a row of pgx or of database/sql.
+type Row interface {
+	Scan(dest ...any) error
+}
+
+// Scan reads the result of [Query].
+func Scan(row Row) (a Access, err error) {
+	if err := row.Scan(&a.Login, &a.Owner, &a.ActsAsOwner, &a.GrantsDropped); err != nil {
+		return Access{}, fmt.Errorf("read the owner and grants of schema seckill: %w", err)
+	}
+	return a, nil
+}
