@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -90,7 +91,7 @@ func (last comparison) judge(first, beyond catalogMeta, versionListed bool) comp
 	case c.buckets == 0 && (first.exists() || !versionListed): // otherwise a roll has skipped the SKU
 		c.kind, c.problem = mismatchVersion, "is on sale but not listed, so its buyers are refused: list it with its bucket count and a new secret"
 	case first.buckets > 0 && first.buckets != c.buckets:
-		c.kind, c.problem = mismatchBuckets, wrongCount(c.buckets, fmt.Sprint(first.buckets))
+		c.kind, c.problem = mismatchBuckets, wrongCount(c.buckets, strconv.FormatInt(first.buckets, 10))
 	case first.buckets == 0 && beyond.exists(): // an imported or older sale has no count, and a missing bucket may be a lost one
 		c.kind, c.problem = mismatchBuckets, wrongCount(c.buckets, "more")
 	case first.err != nil || beyond.err != nil:

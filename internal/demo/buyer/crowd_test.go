@@ -3,8 +3,8 @@ package buyer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -90,7 +90,7 @@ func TestOnlyBuyersWithAUnitReload(t *testing.T) {
 	t.Parallel()
 	var crowd Crowd
 	for i, code := range []string{answercheck.OrderCreated, answercheck.SoldOut, answercheck.Queued, answercheck.Released, answercheck.Queued, answercheck.Busy} {
-		crowd.Join(client.Request{RequestID: fmt.Sprint(i)}, answercheck.Answer{Code: code})
+		crowd.Join(client.Request{RequestID: strconv.Itoa(i)}, answercheck.Answer{Code: code})
 	}
 	shop := &scriptedShop{answers: []string{answercheck.OrderCreated}}
 	for range 6 {
