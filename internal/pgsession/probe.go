@@ -41,12 +41,15 @@ func IsDedicated(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	}
 	config := conn.Config()
 	pool := fmt.Sprint(config.Host, " ", config.Port, " ", config.Database, " ", config.User)
-	p := probe{conn: conn, pid: s.PID, clients: clientsPerRound, patience: queuedAfter}
+	p := probe{conn: conn, pid: s.PID, clients: clientsPerRound, patience: queuedAfter, replies: make(chan reply, clientsPerRound)}
 	if _, passed := probed.Load(pool); passed {
 		p.clients = 1
 	}
+	defer p.asking.Wait()
+	others, giveUp := context.WithCancel(ctx)
+	defer giveUp()
 	for range probeRounds {
-		if shared, err := p.round(ctx); shared || err != nil {
+		if shared, err := p.round(ctx, others); shared || err != nil {
 			probed.Delete(pool)
 			return false, err
 		}
@@ -60,56 +63,59 @@ type probe struct {
 	pid      uint32
 	clients  int
 	patience time.Duration
+
+	asking  sync.WaitGroup
+	replies chan reply
+	queued  int // clients without a reply
 }
 
-// round lets new clients ask for their session once.
+type reply struct {
+	pid uint32
+	err error
+}
+
+// round lets new clients ask for their session once. They end with the context others.
 //
-// A full session pool never serves them, so conn does not wait for long. A full transaction pool serves its queue in
-// order, so there their replies arrive before those of conn.
-func (p *probe) round(ctx context.Context) (shared bool, err error) {
-	others, err := p.connect(ctx)
-	if err != nil {
+// A full session pool never serves them, so conn does not wait for long. They then stay queued instead of being
+// replaced, because PgBouncer counts abandoned ones toward max_client_conn. A full transaction pool serves its queue
+// in order, so there their replies arrive between those of conn.
+func (p *probe) round(ctx, others context.Context) (shared bool, err error) {
+	fresh, err := p.connect(ctx, p.clients-p.queued)
+	if err != nil && p.queued == 0 {
 		return false, fmt.Errorf("open a second connection to detect the pooler's mode: %w", err)
 	}
-	asking, giveUp := context.WithCancel(ctx)
-	pids, errs := make([]uint32, len(others)), make([]error, len(others))
-	var clients sync.WaitGroup
-	for i, other := range others {
-		clients.Go(func() {
-			defer other.Close(context.WithoutCancel(ctx)) // at once, so that a session pool can serve the next
-			if s, err := Describe(asking, other); err == nil {
-				pids[i] = s.PID
-			} else if asking.Err() == nil {
-				errs[i] = err
-			}
+	for _, other := range fresh {
+		p.queued++
+		p.asking.Go(func() {
+			s, err := Describe(others, other)
+			_ = other.Close(context.WithoutCancel(ctx)) // at once, so that a session pool can serve the next
+			p.replies <- reply{s.PID, err}
 		})
 	}
-	answered := make(chan struct{})
-	go func() {
-		clients.Wait()
-		close(answered)
-	}()
-	select {
-	case <-answered:
-	case <-time.After(p.patience):
-		p.patience = queuedAgainAfter
+	for timeout := time.After(p.patience); p.queued > 0; p.queued-- {
+		select {
+		case theirs := <-p.replies:
+			if theirs.err != nil || theirs.pid == p.pid {
+				return true, theirs.err
+			}
+		case <-timeout:
+			p.patience = queuedAgainAfter
+			return p.moved(ctx)
+		}
 	}
-	moved, err := p.moved(ctx)
-	giveUp()
-	<-answered
-	return moved || slices.Contains(pids, p.pid), cmp.Or(append(errs, err)...)
+	return p.moved(ctx)
 }
 
 // connect returns the connections that the pooler accepts. It fails only if there is none.
-func (p *probe) connect(ctx context.Context) ([]*pgx.Conn, error) {
-	others, errs := make([]*pgx.Conn, p.clients), make([]error, p.clients)
+func (p *probe) connect(ctx context.Context, n int) ([]*pgx.Conn, error) {
+	others, errs := make([]*pgx.Conn, n), make([]error, n)
 	var connecting sync.WaitGroup
 	for i := range others {
 		connecting.Go(func() { others[i], errs[i] = pgx.ConnectConfig(ctx, p.conn.Config()) })
 	}
 	connecting.Wait()
 	if others = slices.DeleteFunc(others, func(other *pgx.Conn) bool { return other == nil }); len(others) == 0 {
-		return nil, errs[0]
+		return nil, cmp.Or(errs...)
 	}
 	return others, nil
 }
