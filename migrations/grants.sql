@@ -14,6 +14,7 @@ GRANT EXECUTE ON ROUTINE seckill.create_fence_triggers(seckill.order_table) TO s
 GRANT EXECUTE ON ROUTINE seckill.drop_fence_triggers(regclass) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.evidence_hash() TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.evidence_is_shipped() TO seckill_daemon, seckill_operator;
+GRANT EXECUTE ON ROUTINE seckill.fence_missing_orders(text[],text,text) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.fence_problems() TO seckill_daemon, seckill_installer, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.fence_reservations(text[],text,text[]) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.fence_triggers(seckill.order_table) TO seckill_installer;
