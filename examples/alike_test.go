@@ -57,8 +57,10 @@ func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer 
 	consumer := startConsumer(s)
 	s.start(stacktest.Program(t), "run")
 	expect("/buy", form("alice", "user", "not valid"), client.CodeInvalidRequest)
-	s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", sku+","+otherSKU, "--version", "1",
-		"--total", "30", "--buckets", "3", "--starts", "now", "--ends", "+2h")
+	for _, each := range []string{sku, otherSKU} {
+		s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", each, "--version", "1",
+			"--total", "30", "--buckets", "3", "--starts", "now", "--ends", "+2h")
+	}
 	expect("/buy", form("alice", "retry", "1"), "ORDER_CREATED")
 	expect("/result", form("alice", "sku", ""), client.CodeNotFound) // the default SKU
 

@@ -39,6 +39,13 @@ var waysOutOfStock = []wayOut{
 	{kind: "offers_too_many", stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 4`) }, steps: []step{
 		typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) }),
 	}},
+	{kind: "offers_too_many", cause: "paid_after_roll", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("RECONCILE_REPAIR=off")
+		s.sell("bob")
+		s.cancel("bob")
+		s.typeIn("reconciler scope roll --activity " + s.sale.ActivityID + " --reason test --yes")
+		s.sql(`SELECT shop.pay_order('o-bob')`)
+	}, steps: []step{typed}},
 	{kind: "offers_too_few", raisedBy: noTask, stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 12`) }, steps: []step{typed}},
 	{kind: "offers_too_few", cause: "no_stock_row", name: "added", raisedBy: theDaemon, stage: (*troubledShop).forgetStockRow, steps: []step{
 		byHand(func(s *troubledShop) { saletest.Stock(s.t, s.db, s.large(), 10) }),

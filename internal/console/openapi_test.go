@@ -201,6 +201,12 @@ func (s *schemas) of(t reflect.Type) object {
 	return nil
 }
 
+// releasedSchemaNames keeps the names that generated clients use, where the Go type has another.
+var releasedSchemaNames = map[string]string{
+	"Adjustments": "Supplies", "AdjustmentAnswer": "SupplyAnswer", "AdjustmentList": "SupplyList",
+	"InspectStatusSummary": "InspectHeadline", "WorkerCounted": "PassCounted",
+}
+
 func (s *schemas) ofStruct(t reflect.Type) object {
 	describe := func() object {
 		properties := object{}
@@ -211,8 +217,11 @@ func (s *schemas) ofStruct(t reflect.Type) object {
 	}
 	title := func(word string) string { return strings.ToUpper(word[:1]) + word[1:] }
 	name := title(t.Name())
-	if from := path.Base(t.PkgPath()); from != "view" && from != "console" {
+	if from := path.Base(t.PkgPath()); from != "apitypes" && from != "console" {
 		name = title(from) + name
+	}
+	if released, differs := releasedSchemaNames[name]; differs {
+		name = released
 	}
 	switch known := s.types[name]; known {
 	case nil:

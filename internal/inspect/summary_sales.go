@@ -187,7 +187,7 @@ func incomplete(b stores.LiveBucket) bool { return b.Redis.Incomplete }
 // uncompleted explains a rebuilt bucket whose state was changed by a tool that cannot complete it.
 func uncompleted(command string, scope reservation.Scope) Problem {
 	return Problem{
-		Title: texts.Say("problem.uncompleted"), Step: texts.Say("problem.uncompleted_step", "command", command, "flags", texts.BucketFlags(scope)),
+		Title: texts.Say("problem.uncompleted"), Step: texts.Say("problem.uncompleted_step", "command", "reconciler scope "+command+" "+texts.BucketFlags(scope)),
 		rank: rankSale, kind: "uncompleted",
 	}
 }

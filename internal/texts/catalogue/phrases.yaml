@@ -337,8 +337,8 @@ problem.uncompleted:
   en: The rebuilt sale still answers SYSTEM_BUSY
   zh: 重建后的秒杀仍在返回 SYSTEM_BUSY
 problem.uncompleted_step:
-  en: A daemon in `act` mode ends that within 15 seconds. If it lasts, run `reconciler scope {command} {flags}`.
-  zh: 处于 `act` 模式的守护进程会在 15 秒内解决。如果持续存在，请执行 `reconciler scope {command} {flags}`。
+  en: A daemon in `act` mode ends that within 15 seconds. If it lasts, run `{command}`.
+  zh: 处于 `act` 模式的守护进程会在 15 秒内解决。如果持续存在，请执行 `{command}`。
 problem.paused_unrecorded:
   en: The sale was paused in Redis, and there is no record of who did it
   zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
