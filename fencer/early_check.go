@@ -132,15 +132,20 @@ func (r *round) check(ctx context.Context, pages []reservation.Page, tally *work
 	}
 	r.readOrders(ctx, all, tally)
 	r.findMessages(ctx, all, tally)
-	for _, in := range all {
+	r.recordOrders(all, policy.FirstLook > 0)
+	r.act(ctx, inputs, r.done)
+}
+
+// recordOrders remembers the answered reservations, and reports those whose order has disappeared.
+func (r *round) recordOrders(inputs []*reservation.Input, reportMissing bool) {
+	for _, in := range inputs {
 		if state := in.Orders.State; (state == reservation.OrderExists || state == reservation.OrderRejected) && r.onlyMeasures(in.Member.Scope) {
 			r.answered.add(refOf(in))
 		}
-		if m := in.Member; in.Orders.Cause == reservation.CauseOrderMissing && policy.FirstLook > 0 && !r.readOnly[m.Scope] {
+		if m := in.Member; in.Orders.Cause == reservation.CauseOrderMissing && reportMissing && !r.readOnly[m.Scope] {
 			r.missing.Task(m.Scope, in.Orders.Cause, in.Orders.Cause, m.ID)
 		}
 	}
-	r.act(ctx, inputs, r.done)
 }
 
 func (r *round) readOrders(ctx context.Context, inputs []*reservation.Input, tally *worker.Tally) {

@@ -79,7 +79,8 @@ func (s *drillShop) create() {
 // run also notes whether the command gives a reason to refuse buyers.
 func (s *drillShop) run(status int, line string, texts ...string) string {
 	s.t.Helper()
-	defer s.noteCommand(line)()
+	ended := s.noteCommand(line)
+	defer ended()
 	return s.troubledShop.run(status, line, texts...)
 }
 

@@ -257,7 +257,8 @@ func (s *drillShop) enter(want int, command string) string {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(s.t.Context(), commandLimit)
 	defer cancel()
-	defer s.noteCommand(command)()
+	ended := s.noteCommand(command)
+	defer ended()
 	var status int
 	var stdout, stderr string
 	done := make(chan struct{})

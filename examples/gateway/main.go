@@ -89,7 +89,7 @@ func (s shop) buy(w http.ResponseWriter, r *http.Request) {
 	if result.Unsent() {
 		s.send(context.WithoutCancel(r.Context()), result) // even if the buyer has left
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"code": result.State(), "final": !result.Local, "reservation_id": result.ReservationID})
+	answer(w, map[string]any{"code": result.State(), "final": !result.Local, "reservation_id": result.ReservationID})
 }
 
 // send ignores a failed mark, because the daemon sends every reservation that is not marked ENQUEUED.
@@ -120,14 +120,20 @@ func (s shop) result(w http.ResponseWriter, r *http.Request) {
 		answerError(w, err, query.RequestID)
 		return
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"code": found.State, "reservation_id": found.ReservationID})
+	answer(w, map[string]any{"code": found.State, "reservation_id": found.ReservationID})
+}
+
+func answer(w http.ResponseWriter, body any) {
+	if err := json.NewEncoder(w).Encode(body); err != nil {
+		log.Print(err)
+	}
 }
 
 func answerError(w http.ResponseWriter, err error, requestID string) {
 	if !errors.Is(err, client.ErrNotFound) {
 		log.Print(err)
 	}
-	_ = json.NewEncoder(w).Encode(client.ResponseTo(err, requestID))
+	answer(w, client.ResponseTo(err, requestID))
 }
 
 func must[T any](value T, err error) T {

@@ -104,7 +104,7 @@ func (k *Keeper) comingFree(ctx context.Context, books transfer.Books) (map[int6
 		}
 	}
 	if unreadable := books.Check() != nil; unreadable {
-		return nil, nil
+		return nil, nil //nolint:nilerr // nothing counts as covered, and reconciliation reports the books
 	}
 	coming := map[int64]int64{}
 	for _, page := range k.redis.Pages(ctx, requests) {

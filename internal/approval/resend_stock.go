@@ -82,9 +82,15 @@ func (a *Approver) checkResendStock(ctx context.Context, plan Plan) (texts.Text,
 		}
 	}
 	demand, err := a.readDemand(ctx, row, ids, lost)
-	switch left := demand.spare() - demand.requested(plan.Selection, len(ids)); {
-	case err != nil:
+	if err != nil {
 		return texts.Text{}, err
+	}
+	return a.judgeDemand(ctx, plan, row, demand)
+}
+
+func (a *Approver) judgeDemand(ctx context.Context, plan Plan, row *stockRow, demand stockDemand) (texts.Text, error) {
+	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
+	switch left := demand.spare() - demand.requested(plan.Selection, len(plan.resends())); {
 	case left < 0 && recreates:
 		return texts.Text{}, demand.shortfall(plan.Scope.VersionID())
 	case left < 0:

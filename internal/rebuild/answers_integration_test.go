@@ -58,8 +58,8 @@ func (s *shop) wantCurrent(want string) {
 	}
 }
 
-// todo is what the status summary asks of an operator.
-func (s *shop) todo() string {
+// nextStep is what the status summary asks of an operator.
+func (s *shop) nextStep() string {
 	scopes, err := s.Postgres.Registry.Scopes(s.ctx, pgstore.ScopeFilter{Live: true})
 	s.must(err)
 	var steps []string
@@ -122,8 +122,8 @@ func TestTheDaemonCompletesWhatOtherToolsHaveChanged(t *testing.T) {
 	s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), "state", "ACTIVE").Err())
 	s.must(s.redis.HSet(s.ctx, b[1].MetaKey(), "state", "CLOSED").Err())
 	s.must(s.Postgres.Registry.PauseScopes(s.ctx, b[2:3], pgstore.PauseOfSKU, "an older command", "wrong price"))
-	s.wantText(s.todo(), "scope resume --activity "+s.activity+" --sku resumed")
-	s.wantText(s.todo(), "scope close --activity "+s.activity+" --sku closed")
+	s.wantText(s.nextStep(), "scope resume --activity "+s.activity+" --sku resumed")
+	s.wantText(s.nextStep(), "scope close --activity "+s.activity+" --sku closed")
 
 	s.work(daemon.JobSales)
 	for i, want := range []string{queued, notActive, notActive, busy, busy} {

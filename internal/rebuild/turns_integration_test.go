@@ -80,11 +80,11 @@ func TestTheRebuildComesBeforeTheHaltsOfAChangedPostgres(t *testing.T) {
 	}
 	s.lose(b...)
 	const resolve = "task resolve --kind release_storm --cause not_refenced --activity "
-	if todo := s.todo(); !strings.Contains(todo[:max(strings.Index(todo, resolve), 0)], "--kind config_missing") {
+	if todo := s.nextStep(); !strings.Contains(todo[:max(strings.Index(todo, resolve), 0)], "--kind config_missing") {
 		t.Errorf("the rebuild does not come first: %s", todo)
 	}
 	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
-	s.wantText(s.todo(), resolve+s.activity)
+	s.wantText(s.nextStep(), resolve+s.activity)
 	halts, err := s.Postgres.Tasks.List(s.ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
 	s.must(err)
 	for _, halt := range halts {

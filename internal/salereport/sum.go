@@ -108,7 +108,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			handedOver := Count(next.buckets[0].Total) + s.carriedFrom(v)
 			surplus := s.followRolledRow(&c.Units, v, handedOver)
 			c.handOver(handedOver)
-			rolledInto[next.Version] = append(rolledInto[v.Version], c.facts())
+			rolledInto[next.Version] = append(slices.Clone(rolledInto[v.Version]), c.facts())
 			neverTaken[next.Version] = max(fresh+surplus-max(c.reservations(), 0), 0)
 		} else if row, read := counters[v.VersionID]; read && v.ended() {
 			v.dropObsoleteWithholding(&c.Units, row)

@@ -100,7 +100,7 @@ func (g *Gateway) Reserve(ctx context.Context, requests []Request) []Answer {
 		page[i] = g.request(r)
 	}
 	for i, a := range own.ReserveAll(ctx, page) {
-		answers[i] = Answer{Request: requests[i], Scope: a.Scope, Reply: a.ReserveReply, Reservation: a.Reservation, Err: a.Err, result: a.Result}
+		answers[i] = Answer{Request: requests[i], Scope: a.Scope, Reply: a.ReserveReply, Reservation: a.Reservation, Err: a.Err, result: a.Result} //nolint:gosec // one answer per request
 	}
 	return answers
 }

@@ -70,10 +70,10 @@ func withSkip(flags, tests []string) []string {
 	}
 	pattern := "^(" + strings.Join(tests, "|") + ")$"
 	var others []string
-	var patternSb73 strings.Builder
+	var alternatives strings.Builder
 	for i := 0; i < len(flags); i++ {
 		if own, found := strings.CutPrefix(flags[i], "-skip="); found {
-			patternSb73.WriteString("|" + own)
+			alternatives.WriteString("|" + own)
 		} else if flags[i] == "-skip" && i+1 < len(flags) {
 			i++
 			pattern += "|" + flags[i]
@@ -81,7 +81,7 @@ func withSkip(flags, tests []string) []string {
 			others = append(others, flags[i])
 		}
 	}
-	pattern += patternSb73.String()
+	pattern += alternatives.String()
 	return append([]string{"-skip", pattern}, others...)
 }
 

@@ -355,7 +355,7 @@ type JobControl struct {
 	Requested bool // [Jobs.TakeRunRequests] has something to take
 }
 
-// Sanity check reads the pauses and requests of all jobs.
+// Control reads the pauses and requests of all jobs.
 func (s Jobs) Control(ctx context.Context) (c JobControl, err error) {
 	err = s.pool.QueryRow(ctx, `
 		SELECT array_agg(name) FILTER (WHERE paused), count(run_requested_at) > 0 FROM seckill.job`).Scan(&c.Paused, &c.Requested)

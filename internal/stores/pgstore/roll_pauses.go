@@ -44,7 +44,7 @@ func (s Registry) NoteRollProgress(ctx context.Context, scopes []reservation.Sco
 		_, err := tx.Exec(ctx, `
 			UPDATE seckill.scope SET updated_at = clock_timestamp()
 			WHERE state = 'PAUSED' AND (activity_id, sku_id, activity_version, bucket_id) IN (
-				SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]))`,
+				SELECT activity, sku, version, bucket FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS b (activity, sku, version, bucket))`,
 			parts.activities, parts.skus, parts.versions, parts.buckets)
 		return err
 	})
