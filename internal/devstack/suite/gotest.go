@@ -68,21 +68,19 @@ func withSkip(flags, tests []string) []string {
 	if len(tests) == 0 {
 		return flags
 	}
-	pattern := "^(" + strings.Join(tests, "|") + ")$"
+	patterns := []string{"^(" + strings.Join(tests, "|") + ")$"}
 	var others []string
-	var alternatives strings.Builder
 	for i := 0; i < len(flags); i++ {
 		if own, found := strings.CutPrefix(flags[i], "-skip="); found {
-			alternatives.WriteString("|" + own)
+			patterns = append(patterns, own)
 		} else if flags[i] == "-skip" && i+1 < len(flags) {
 			i++
-			pattern += "|" + flags[i]
+			patterns = append(patterns, flags[i])
 		} else {
 			others = append(others, flags[i])
 		}
 	}
-	pattern += alternatives.String()
-	return append([]string{"-skip", pattern}, others...)
+	return append([]string{"-skip", strings.Join(patterns, "|")}, others...)
 }
 
 // follow prints what a plain `go test` would, and returns the packages that came to an end.
