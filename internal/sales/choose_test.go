@@ -73,7 +73,7 @@ func TestOneStoppedSKUBlocksNoOther(t *testing.T) {
 	b.succeed(err)
 
 	paused, err := b.choose().ForState(lua.StatePaused)
-	b.wantChosen(paused, err, "[open rolling] without [closed lost reopened (failed)]")
+	b.wantChosen(paused, err, "[lost open rolling] without [closed reopened (failed)]")
 	b.succeed(b.Change(t.Context(), paused.Scopes(), lua.StatePaused, "olga", "wrong prices"))
 	resumed, err := b.choose().ForState(lua.StateActive)
 	b.wantChosen(resumed, err, "[open] without [closed lost reopened (failed) rolling]")
