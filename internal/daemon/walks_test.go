@@ -21,7 +21,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// On the three walks that docs/learn/architecture.md describes, no call goes back into a package that is already on the stack.
+// On the three walks that internal/README.md describes, no call goes back into a package that is already on the stack.
 func TestNoWalkCallsBackUp(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {

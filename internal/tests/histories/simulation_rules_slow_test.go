@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The rules of a simulation are those of docs/contribute/testing.md. Each break reads "rule: what is wrong: details".
+// The rules of a simulation are those of internal/tests/README.md. Each break reads "rule: what is wrong: details".
 
 const (
 	// tooLong is for how long somebody may be harmed before the status summary must say so, and a notification must have gone out.

@@ -16,7 +16,7 @@ var (
 
 func TestThePictureIsTrueToTheImports(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/learn/architecture.md")
+	page, err := os.ReadFile("../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestThePictureIsTrueToTheImports(t *testing.T) {
 				return row
 			}
 		}
-		t.Fatalf("the picture in architecture.md lacks %s", dir)
+		t.Fatalf("the picture in internal/README.md lacks %s", dir)
 		return 0
 	}
 	imports, arrows := ownImports(t), map[[2]int]bool{}
