@@ -44,10 +44,8 @@ func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID)
 		return texts.Say("approval.restock_unknown", "error", err), nil
 	}
 	sold, active := count.Seen.Sold, count.Seen.Active
-	for _, joined := range count.Seen.Chain.Shares() { // a row that they share may show the surplus in another version
-		if sold == active && joined.Row != nil {
-			sold, active = joined.Row.Sold, joined.Active+joined.Unknown
-		}
+	if row, orders, shared := count.Seen.Chain.SharedRow(); shared { // the surplus may be in another version's share
+		sold, active = row.Sold, orders
 	}
 	if err != nil || sold == active {
 		return texts.Text{}, err
@@ -56,6 +54,11 @@ func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID)
 }
 
 func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }
+
+// releasedAsRolledBack means that PostgreSQL has lost an earlier approval. Fencing again frees no unit, so it needs no proof.
+func (s subject) releasedAsRolledBack() bool {
+	return s.Reservation.Status == reservation.StatusReleased && s.Reservation.ReleaseReason == claims.ReasonOrderRolledBack
+}
 
 func (a *Approver) readRestock(ctx context.Context, _ pgstore.Task, scope reservation.Scope, subjects []subject) error {
 	if a.chosen != Release || !slices.ContainsFunc(subjects, subject.orderMissing) {
@@ -72,9 +75,9 @@ func (a *Approver) rolledBack(s subject) (Action, texts.Text) {
 	switch {
 	case a.chosen != Release, !readable(s.Member), !s.orderMissing():
 		return None, s.bothSides()
-	case !s.notRestocked.IsZero():
+	case !s.notRestocked.IsZero() && !s.releasedAsRolledBack():
 		return None, s.notRestocked
-	case s.Reservation.Status == reservation.StatusReleased: // PostgreSQL has lost the earlier approval
+	case s.Reservation.Status == reservation.StatusReleased:
 		return Fence, texts.Text{}
 	default:
 		return Release, texts.Text{}
@@ -114,12 +117,15 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 	if len(results) == 0 {
 		return nil
 	}
-	ids := make([]string, len(results))
+	ids, needsProof := make([]string, len(results)), false
 	for i, r := range results {
-		ids[i] = r.ID
+		ids[i], needsProof = r.ID, needsProof || !w.subjects[r.ID].releasedAsRolledBack()
 	}
 	var notRestocked texts.Text
 	ids, err := a.Postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, func() (err error) {
+		if !needsProof {
+			return nil
+		}
 		if notRestocked, err = a.whyNotRestocked(ctx, w.plan.Scope.VersionID()); !notRestocked.IsZero() {
 			return errNotRestocked
 		}

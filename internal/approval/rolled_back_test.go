@@ -119,7 +119,10 @@ func TestAReleaseOfARolledBackOrderIsFencedAgainAfterARestore(t *testing.T) {
 	}
 	id := s.rollBack("ENQUEUED", "RELEASE_PENDING")
 	s.release(id)
+	s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "release_reason", "order_rolled_back")
+	s.exec(`UPDATE shop.stock SET sold = sold + 1`) // the backup precedes the restock
 	wantOutcomes(t, s.mustApprove(s.task(reconcile.CheckOrderMissing), release), map[approval.Outcome]int{approval.Applied: 1})
+	s.exec(`UPDATE shop.stock SET sold = sold - 1`)
 	s.wantStock(units-1, 1, 1)
 	s.keepsGuarantees()
 }

@@ -52,19 +52,27 @@ func (c Chain) SharesRow() bool {
 	return cmp.Or(bySold, byTotal) > 0
 }
 
+// SharedRow returns the row that serves the whole chain, if there is one, and the orders that it should count as sold.
+func (c Chain) SharedRow() (row Row, orders int64, shared bool) {
+	if !c.SharesRow() {
+		return Row{}, 0, false
+	}
+	for _, v := range c {
+		orders += v.Active + v.Unknown
+	}
+	return *c.onlyRow(), orders, true
+}
+
 func distance(a, b int64) int64 { return max(a-b, b-a) }
 
 // Shares returns the chain with a shared row divided among its versions, so that each can be compared with a row of its
 // own. A rolled version gets what it has sold, and the last one the rest. Any other chain is returned as it is.
 func (c Chain) Shares() Chain {
-	if !c.SharesRow() {
+	rest, allOrders, shared := c.SharedRow()
+	if !shared {
 		return c
 	}
-	rest := *c.onlyRow()
-	withoutOrder := rest.Sold - max(c.Last().Withheld, 0)
-	for _, v := range c {
-		withoutOrder -= v.Active + v.Unknown
-	}
+	withoutOrder := rest.Sold - allOrders - max(c.Last().Withheld, 0)
 	unexplained := withoutOrder
 	for _, v := range c.rolled() {
 		unexplained -= max(v.Withheld, 0)
