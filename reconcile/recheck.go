@@ -30,7 +30,7 @@ func (v view) paidLate() bool {
 // between leaves a difference that no member explains. noted holds the findings from before the repairs.
 func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]MemberQuery) *Report {
 	report := last.report
-	if cancelled(ctx) || !report.Drift() {
+	if last.excuseRepaidOrders(); cancelled(ctx) || !report.Drift() {
 		return report
 	}
 	late := map[Scope]lateOrders{}
@@ -108,7 +108,7 @@ func (c reconciliation) recheckLatePayments(ctx context.Context, payments LatePa
 func (c reconciliation) lateFindings() (findings []*Finding, queries []MemberQuery) {
 	for i, f := range c.report.Findings {
 		query := c.queries[findingKey{CheckLostReservation, f.Scope.Reservation(), f.Subject}]
-		if c.paidLate[query.Ref] && f.Stands() && (f.Check == CheckLostReservation || f.Check == CheckDeficit) {
+		if c.paidLate[query.Ref] && f.Stands() && !f.inProgress && (f.Check == CheckLostReservation || f.Check == CheckDeficit) {
 			findings = append(findings, &c.report.Findings[i])
 			queries = append(queries, query)
 		}

@@ -60,6 +60,7 @@ type Report struct {
 	unfiltered bool           // it covered all scopes
 	members    map[Scope]bool // scopes whose members were compared
 	closed     map[Scope]bool // scopes whose version takes no reservations any more
+	repaid     map[Scope]bool // sold-out scopes of rolled versions whose SKU has a unit for each order
 	exact      map[Scope]bool // scopes whose deviation is known to the unit
 
 	unconfirmed map[Scope]bool // scopes whose difference a second count did not confirm: no task opens or ends for it
@@ -142,7 +143,7 @@ type Finding struct {
 	noTask  bool   // the job `returns` opens its task, or a run that includes the version on sale
 	unasked bool   // a repair withholds its units without anybody's approval
 
-	inProgress bool // it is due to a late payment that is not overdue
+	inProgress bool // it is due to a late payment that is not overdue, or that a later version covers
 
 	// See [Finding.Difference].
 	facts  string
@@ -254,7 +255,8 @@ func newReport(checks []Check, startedAt time.Time) *Report {
 	r := &Report{
 		Schema: SchemaVersion, RunID: NewRunID(), Mode: ModeQuick, StartedAt: startedAt.UTC(),
 		Scopes: []ScopeReport{}, Findings: []Finding{}, Incomplete: []Incomplete{}, Summary: map[string]int{},
-		members: map[Scope]bool{}, closed: map[Scope]bool{}, exact: map[Scope]bool{}, unregistered: map[skuName]int64{}, versionless: map[skuName]bool{},
+		members: map[Scope]bool{}, closed: map[Scope]bool{}, repaid: map[Scope]bool{}, exact: map[Scope]bool{},
+		unregistered: map[skuName]int64{}, versionless: map[skuName]bool{},
 	}
 	for _, c := range checks {
 		r.Summary[c.ID] = 0

@@ -70,4 +70,8 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 			}
 		}
 	}
+	for _, s := range k.Scopes {
+		chain := k.SKU.chains[s.Scope.Version]
+		s.Covered = len(chain) > 0 && chain.Last().Number != s.Scope.Version && chain.Room() >= 0
+	}
 }

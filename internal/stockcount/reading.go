@@ -105,6 +105,7 @@ type ScopeReading struct {
 	UnplacedInWalk Unplaced
 
 	SoldCompared bool // the counter of the version's sold units was there
+	Covered      bool // its version was rolled, and the SKU has a unit for each of its orders
 }
 
 // Fail makes the scope incomplete. It keeps the first reason of each source, as one line.
