@@ -85,6 +85,7 @@ func (w *world) count(reconciliation string) []string {
 		c.expectf(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
 	} else {
 		c.countFindings()
+		c.countUnchecked()
 	}
 	return c.broken
 }
@@ -101,12 +102,24 @@ func (c *census) countFindings() {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: f.Version, Bucket: f.Bucket}
 		known := c.excused[scope]
 		switch f.Check {
-		case "oversold":
-			known = true
+		case "oversold": // no exception makes a false alarm true
+			known = column[int64](c.world, `SELECT count(*) FROM shop.orders WHERE status <> 'CANCELLED'`)[0] > c.ledger.granted-c.ledger.maybeWithdrawn
 		case "allocation_mismatch", "transfer_conflict", "stuck_transfer", "sold_mismatch", "offers_too_many":
 			known = c.excusesVersion(f.Version)
 		}
 		c.expectf(known, "L2: the comparison does not end as consistent: %s in %s", f.Check, slotOf(scope))
+	}
+}
+
+// countUnchecked checks that the last reconciliation was incomplete only where an exception applies. A damaged bucket
+// keeps the sums of its version from being checked.
+func (c *census) countUnchecked() {
+	for _, gap := range column[struct {
+		Version int64
+		Reason  string
+	}](c.world, `SELECT (coalesce((gap -> 'scope' ->> 'activity_version')::bigint, -1), gap ->> 'reason')
+		FROM jsonb_array_elements((SELECT report -> 'incomplete' FROM seckill.reconcile_run ORDER BY finished_at DESC NULLS LAST LIMIT 1)) AS gap`) {
+		c.expectf(c.excusesVersion(gap.Version), "L2: the comparison does not end as consistent: incomplete in v%d: %s", gap.Version, gap.Reason)
 	}
 }
 
