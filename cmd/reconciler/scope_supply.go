@@ -106,6 +106,9 @@ func (a *app) adjustment(ctx context.Context, m *sales.Manager, change func(cont
 		a.warn(fmt.Sprintf("%s started this stock adjustment at %s, and it is applied only once. For another one, use a different --reason or --id",
 			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt)))
 	}
+	if done.Recovered {
+		a.warn("Redis already has these units, and PostgreSQL had lost their record, so they are recorded without being added again")
+	}
 	if err := printAdjusted(out, s, done, unfinished); err != nil {
 		return err
 	}

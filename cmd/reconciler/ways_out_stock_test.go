@@ -24,6 +24,9 @@ var waysOutOfStock = []wayOut{
 		s.run(exitDone, "scope close $SKU --version 1 --reason over")
 	}, steps: []step{skipped, skipped, skipped, typed}},
 	{kind: "allocation_mismatch", stage: (*troubledShop).addStockByHand, steps: []step{typed, typed, skipped, typed}},
+	{kind: "allocation_mismatch", name: "restored", stage: (*troubledShop).loseAddition, steps: []step{typed, skipped, typed, typedThen(func(s *troubledShop) {
+		s.wantStock(s.sale, "ACTIVE", 1, 12)
+	})}},
 	{kind: "count_drift", cause: "held_units_for_sale", stage: func(s *troubledShop) { s.shift(s.sale, 1, -1) }, steps: []step{typed, typed, typed}},
 	{kind: "count_drift", cause: "units_held_by_nobody", stage: func(s *troubledShop) { s.shift(s.sale, -1, 1) }, steps: []step{typed, typed, typed}},
 	{kind: "count_drift", cause: "beside_deficit", stage: func(s *troubledShop) {
@@ -40,12 +43,17 @@ var waysOutOfStock = []wayOut{
 		typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) }),
 	}},
 	{kind: "offers_too_many", cause: "paid_after_roll", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("RECONCILE_REPAIR=off")
+		s.set("RETURNS_ENABLED=true")
 		s.sell("bob")
 		s.cancel("bob")
+		s.run(exitDone, "run --once")
 		s.typeIn("reconciler scope roll --activity " + s.sale.ActivityID + " --reason test --yes")
-		s.sql(`SELECT shop.pay_order('o-bob')`)
-	}, steps: []step{typed}},
+		s.sql(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence; UPDATE shop.orders SET status = 'PAID'`)
+		s.set("RETURNS_ENABLED=false", "RECONCILE_REPAIR=off")
+	}, steps: []step{typedThen(func(s *troubledShop) {
+		s.wantStock(s.at(2, 0), "ACTIVE", 8, 0)
+		s.set("RECONCILE_REPAIR=auto")
+	})}},
 	{kind: "offers_too_few", raisedBy: noTask, stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 12`) }, steps: []step{typed}},
 	{kind: "offers_too_few", cause: "no_stock_row", name: "added", raisedBy: theDaemon, stage: (*troubledShop).forgetStockRow, steps: []step{
 		byHand(func(s *troubledShop) { saletest.Stock(s.t, s.db, s.large(), 10) }),
@@ -125,6 +133,14 @@ var waysOutOfStock = []wayOut{
 func (s *troubledShop) addStockByHand() {
 	s.inRedis("hincrby", s.sale.StockKey(), "initial", 2)
 	s.shift(s.sale, 2, 0)
+}
+
+// loseAddition sells added stock, and then loses its record as a restore does. The shop has since made up for its orders.
+func (s *troubledShop) loseAddition() {
+	s.run(exitDone, "scope supply $SKU --version 1 --add 3 --reason delivery")
+	s.sell(buyers(11)...)
+	s.sql(`DELETE FROM seckill.stock_supply; UPDATE seckill.scope SET added = 0; UPDATE shop.stock SET total = sold`)
+	s.fill["N"] = "3"
 }
 
 // oversell lets Redis lose zoe's reservation and sell all units to others, in a shop whose own total does not stop it.

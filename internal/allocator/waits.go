@@ -113,9 +113,11 @@ func (k *Keeper) comingFree(ctx context.Context, books transfer.Books) (map[int6
 		if err != nil {
 			return nil, err
 		}
+		slices.Sort(undecided)
 		for _, m := range page.Members {
+			_, isUndecided := slices.BinarySearch(undecided, m.ID)
 			inTime := page.NowMS < m.Reservation.ExpiresAtMS+k.escalateAfter.Milliseconds()
-			if inTime && len(records[m.ID].Orders) == 0 && slices.Contains(undecided, m.ID) {
+			if inTime && len(records[m.ID].Orders) == 0 && isUndecided {
 				coming[page.Scope.Bucket]++
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -21,12 +20,18 @@ type ShortfallError struct {
 	Sale         reservation.VersionID
 	Needed, Free int64 // reservations that need a unit in the shop, and the units that it has
 	Fit          int64 // how many more can be resent now
+	Unrecorded   int64 // units that the buckets have beyond the registry, as after a restore that undid an addition
 }
 
 // Text names the shortfall and how to remove it.
 func (e *ShortfallError) Text() texts.Text {
-	return texts.Say("approval.resend_short", "n", e.Needed-e.Free, "needed", e.Needed, "free", e.Free, "fit", e.Fit,
-		"activity", e.Sale.ActivityID, "sku", e.Sale.SKUID)
+	remedy := texts.Say("approval.resend_raise_total", "units", e.Needed-e.Free)
+	if e.Unrecorded > 0 {
+		remedy = texts.Say("approval.resend_repeat_addition", "units", e.Unrecorded, "flags", texts.VersionFlags(e.Sale))
+	}
+	return texts.Sentences(
+		texts.Say("approval.resend_short", "n", e.Needed-e.Free, "needed", e.Needed, "free", e.Free, "activity", e.Sale.ActivityID, "sku", e.Sale.SKUID),
+		remedy, texts.Say("approval.resend_fit", "fit", e.Fit))
 }
 
 func (e *ShortfallError) Error() string {
@@ -92,7 +97,11 @@ func (a *Approver) judgeDemand(ctx context.Context, plan Plan, row *stockRow, de
 	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
 	switch left := demand.spare() - demand.requested(plan.Selection, len(plan.resends())); {
 	case left < 0 && recreates:
-		return texts.Text{}, demand.shortfall(plan.Scope.VersionID())
+		short := demand.shortfall(plan.Scope.VersionID())
+		if books, err := a.keeper().Books(ctx, short.Sale); err == nil && books.Check() == nil { // it only refines the advice
+			short.Unrecorded = max(books.Difference(), 0)
+		}
+		return texts.Text{}, short
 	case left < 0:
 		return texts.Say("approval.resend_beyond_stock", "n", -left, "activity", plan.Scope.ActivityID, "sku", plan.Scope.SKUID), nil
 	case recreates && a.unitsOnSale(ctx, row.buckets) > left:
@@ -129,37 +138,28 @@ type stockRow struct {
 	buckets  []reservation.Scope
 }
 
-// stockRowOf returns nil if the stock view has no row for the version. A version without a row of its own uses that of
-// the version it was rolled from.
+// stockRowOf returns nil if the stock view has no row for the version, neither its own nor one that it shares.
 func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*stockRow, error) {
-	rows, err := a.Postgres.StockRows(ctx, v.ActivityID)
-	if err != nil || len(rows) == 0 {
+	shown, err := a.Postgres.StockRows(ctx, v.ActivityID)
+	if err != nil || len(shown) == 0 {
 		return nil, err
 	}
-	registered, err := a.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
-	if err != nil {
+	row := &stockRow{}
+	if row.versions, err = a.Postgres.SharingRow(ctx, v); err != nil {
 		return nil, err
 	}
-	rowOf := map[int64]reservation.VersionID{}
-	for _, r := range registered { // sorted by version
-		if id := r.Scope.VersionID(); slices.Contains(rows, id) {
-			rowOf[id.Version] = id
-		}
-		if id, known := rowOf[r.Scope.Version]; known && r.Successor != 0 {
-			rowOf[r.Successor] = id
-		}
-	}
-	id, known := rowOf[v.Version]
-	if !known {
+	at := slices.IndexFunc(row.versions, func(id reservation.VersionID) bool { return slices.Contains(shown, id) })
+	if at < 0 {
 		return nil, nil
 	}
-	row := &stockRow{id: id}
+	row.id = row.versions[at]
+	registered, err := a.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
 	for _, r := range registered {
-		if rowOf[r.Scope.Version] == id && r.RetentionUntil.After(time.Now()) {
-			row.versions, row.buckets = slices.Compact(append(row.versions, r.Scope.VersionID())), append(row.buckets, r.Scope)
+		if slices.Contains(row.versions, r.Scope.VersionID()) {
+			row.buckets = append(row.buckets, r.Scope)
 		}
 	}
-	return row, nil
+	return row, err
 }
 
 // lostOrders lists the lost orders of all buckets of a stock row, as far as they can be read.

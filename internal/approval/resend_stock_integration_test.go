@@ -76,6 +76,20 @@ func TestLostOrdersAreResentOnlyAsFarAsTheShopHasStock(t *testing.T) {
 	wantOutcomes(t, s.mustApprove(task, resend), map[approval.Outcome]int{approval.Applied: 4})
 }
 
+func TestAShortfallAfterALostAdditionAdvisesRepeatingIt(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	task := s.loseOrders(2)
+	s.leaveFree(1)
+	for _, advice := range []string{"raise the total in the shop's stock table by 1", "--add 5"} {
+		if _, err := s.approve(task, resend); err == nil || !strings.Contains(err.Error(), advice) {
+			t.Errorf("got %v, want the advice %q", err, advice)
+		}
+		s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "initial", 5)
+		s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", 5)
+	}
+}
+
 func TestAShortfallRefusesEveryBucketOfItsSKUAndNoOtherSKU(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -30,6 +30,9 @@ func InProgress(p reservation.Policy) func(reservation.Reservation) bool {
 // CauseLasting is the cause of a task for drift that the daemon should have repaired, or that has no task of its own.
 const CauseLasting = "lasting"
 
+// causeLastingSurplus replaces it for a bucket that has too many reserved units, which cannot oversell.
+const causeLastingSurplus = "lasting_surplus"
+
 const (
 	// lastingAfter is how many routine reconciliations in a row must find a drift before it opens a task.
 	lastingAfter = 3
@@ -66,16 +69,16 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 		if !askedBefore[scope.VersionID()] { // after a decision, the job whose task it was gets its time to ask again
 			seen[name] = m.seen[name] + 1
 		}
-		own := reservation.TaskReport{Kind: f.Check, Scope: scope.Tag(), Cause: CauseLasting, Count: 1}
+		own := reservation.TaskReport{Kind: f.Check, Scope: scope.Tag(), Cause: lastingCause(report, f), Count: 1}
 		if f.Subject != own.Scope {
 			own.Sample = []string{f.Subject}
 		}
 		switch {
 		case slices.ContainsFunc(open, func(t pgstore.Task) bool {
-			return t.Kind == own.Kind && t.Scope == own.Scope && t.Cause == CauseLasting
+			return t.Kind == own.Kind && t.Scope == own.Scope && (t.Cause == CauseLasting || t.Cause == causeLastingSurplus)
 		}):
 		case q.Routine && seen[name] >= lastingAfter && !asked[scope.VersionID()]:
-			asked[scope.VersionID()], open = true, append(open, pgstore.Task{Kind: own.Kind, Scope: own.Scope, Cause: CauseLasting})
+			asked[scope.VersionID()], open = true, append(open, pgstore.Task{Kind: own.Kind, Scope: own.Scope, Cause: own.Cause})
 		default:
 			continue
 		}
@@ -85,6 +88,16 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 		m.seen = seen
 	}
 	return tasks
+}
+
+func lastingCause(report *reconcile.Report, f reconcile.Finding) string {
+	surplus := func(s reconcile.ScopeReport) bool {
+		return s.Scope == f.Scope && s.Deviation != nil && *s.Deviation > 0
+	}
+	if f.Check == reconcile.CheckCountDrift && slices.ContainsFunc(report.Scopes, surplus) {
+		return causeLastingSurplus
+	}
+	return CauseLasting
 }
 
 func salesThatAsk(open []pgstore.Task) map[reservation.VersionID]bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -35,6 +36,22 @@ func TestLastingDriftOpensOneTaskForItsSale(t *testing.T) {
 	open := []pgstore.Task{{Kind: reconcile.CheckLostReservation, Scope: tag, Cause: CauseLasting}}
 	if tasks := new(driftMemory).lasting(Request{}, report, nil, open); len(tasks) != 1 {
 		t.Errorf("a person's comparison would end the task while its drift stands: %v", tasks)
+	}
+}
+
+func TestALastingCountDriftMayOversellOnlyIfUnitsAreMissing(t *testing.T) {
+	t.Parallel()
+	scope := reconcile.Scope{ActivityID: "a", SKUID: "s", Version: 1}
+	open := []pgstore.Task{{Kind: reconcile.CheckCountDrift, Scope: scope.Reservation().Tag(), Cause: CauseLasting}}
+	for deviation, want := range map[int64]texts.Risk{-1: texts.Oversell, 1: texts.StockHeld} {
+		report := &reconcile.Report{
+			Scopes:   []reconcile.ScopeReport{{Scope: scope, Deviation: &deviation}},
+			Findings: []reconcile.Finding{{Check: reconcile.CheckCountDrift, Severity: reconcile.SeverityError, Scope: scope}},
+		}
+		tasks := new(driftMemory).lasting(Request{}, report, nil, open)
+		if len(tasks) != 1 || texts.Kind(tasks[0].Kind, texts.About{Cause: tasks[0].Cause}).Risk != want {
+			t.Errorf("deviation %+d: %v, want the risk %s", deviation, tasks, want)
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ package reselling_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,6 +65,9 @@ func TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments(t *testing.T) {
 			s, late, next := rolledWithCancelled(t)
 			s.sql(shop)
 			s.pay(late...)
+			sharing, err := s.postgres.SharingRow(t.Context(), s.scope.VersionID())
+			s.must(err)
+			s.equal("one row serves both versions", len(sharing) == 2, strings.HasPrefix(name, "one row"))
 			s.equal("the report before the withdrawal", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
 			for range 2 {
 				s.must(s.twice().Err)
@@ -124,6 +129,32 @@ func TestARepaymentWaitsForUndecidedUnits(t *testing.T) {
 	s.must(err)
 	s.equal("repaid, and on sale", []int64{added.Repaid(), s.availableIn(next)[0]}, []int64{1, 2})
 	s.equal("oversold", oversold(next.Version), 0)
+}
+
+func TestARepaidOrderOfASoldOutVersionIsNoDrift(t *testing.T) {
+	s := newSelling(t, 2)
+	late := s.sell(2)[0]
+	s.cancel(late)
+	s.want(s.twice(), "returned=1", 1)
+	s.buy(s.scope, "joe")
+	next := s.roll()
+	s.sql(`ALTER TABLE shop.stock DROP CONSTRAINT stock_check`)
+	s.pay(late)
+	s.must(s.twice().Err)
+	oversold := s.repair()
+	s.equal("3 orders for 2 units", oversold.Summary[reconcile.CheckOversold], 1)
+	s.equal("the deficit is drift", slices.ContainsFunc(oversold.Findings, func(f reconcile.Finding) bool {
+		return f.Check == reconcile.CheckDeficit && f.Severity.Drift()
+	}), true)
+
+	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: 3, Actor: "alice"}})
+	s.must(err)
+	s.equal("on sale", s.availableIn(next), []int64{2})
+	s.sql(`UPDATE shop.stock SET total = CASE WHEN sold > 0 THEN sold ELSE total - 1 END`) // the shop moves the unit too
+	s.wantQuiet(s.repair())
+	s.wantQuiet(s.compare(reconcile.Options{}))
+	s.wantQuiet(s.compare(reconcile.Options{Deep: true}))
+	s.equal("the report", s.unitsInReport(), []salereport.Count{5, 3, 2, 0})
 }
 
 func TestUndecidedReservationsCoverAWaitingOrder(t *testing.T) {

@@ -32,6 +32,7 @@ type Adjusted struct {
 	Total     int64 // of the version, afterwards
 	Available int64 // of the version, afterwards
 	Repeated  bool  // an earlier call began it
+	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	ShopTotal int64 // what the shop's total should be afterwards: Total and the withheld units
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 
@@ -144,6 +145,19 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 		result.ShopTotal = stock.Registered
 		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
+	if s.Units > 0 {
+		lost, err := m.reader().LostAdjustments(ctx, books)
+		if err != nil {
+			return Adjusted{}, err
+		}
+		if len(lost) > 0 {
+			return m.planRecovery(ctx, s, result, lost)
+		}
+	}
+	return m.planNewAdjustment(ctx, s, result, books)
+}
+
+func (m *Manager) planNewAdjustment(ctx context.Context, s Adjustment, result Adjusted, books transfer.Books) (_ Adjusted, err error) {
 	if s.Units > 0 && s.From == nil {
 		if result.repayment, err = m.repayer(s).PlanRepayment(ctx, s.Key, s.Units); err != nil {
 			return Adjusted{}, err

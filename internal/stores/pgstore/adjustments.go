@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -103,7 +104,11 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 		if !stock.Reference || r.Units < 0 {
 			return nil
 		}
-		return raiseReferenceStock(ctx, tx, r.Key, r.Units) // last, because orders wait for this row
+		units := r.Units
+		if !slices.ContainsFunc(rows, transfer.Transfer.Open) { // recovered after a restore: the total may have been raised again
+			units = min(units, stock.Registered+units-stock.Total)
+		}
+		return raiseReferenceStock(ctx, tx, r.Key, max(units, 0)) // last, because orders wait for this row
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -21,6 +22,19 @@ func (s *Store) StockRows(ctx context.Context, activityIDs ...string) ([]reserva
 		SELECT DISTINCT activity_id, sku_id, activity_version::bigint FROM seckill.stock_evidence
 		WHERE activity_id = ANY ($1::text[]) AND (sku_id, activity_version, total, sold) IS NOT NULL`,
 		slices.Compact(slices.Sorted(slices.Values(activityIDs))))
+}
+
+// SharingRow returns the versions whose orders draw on the same stock row as those of v, including v.
+func (s *Store) SharingRow(ctx context.Context, v reservation.VersionID) ([]reservation.VersionID, error) {
+	joined, err := chainOf(ctx, s.pool, v, ledger.Chain.MayShareRow)
+	if err != nil || !joined.SharesRow() {
+		return []reservation.VersionID{v}, failed("count the orders of rolled versions", err)
+	}
+	versions := slices.Repeat([]reservation.VersionID{v}, len(joined))
+	for i, version := range joined {
+		versions[i].Version = version.Number
+	}
+	return versions, nil
 }
 
 // FreeStock returns the unsold units of a stock row, and those of the reservations that have no claim yet. Both come
@@ -45,7 +59,20 @@ func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.Ver
 		activities[i] = v.ActivityID
 	}
 	rows, err := s.StockRows(ctx, activities...)
-	return lackingRows(versions, rows), err
+	if err != nil {
+		return nil, err
+	}
+	var lacking []reservation.VersionID
+	for _, v := range lackingRows(versions, rows) {
+		sharing, err := s.SharingRow(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		if len(sharing) == 1 {
+			lacking = append(lacking, v)
+		}
+	}
+	return lacking, nil
 }
 
 // lackingRows allows for views that omit a whole activity, and for those with one row per SKU whatever its version.

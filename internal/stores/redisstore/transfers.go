@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync"
 
 	"github.com/redis/go-redis/v9"
 
@@ -133,6 +135,34 @@ func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, id
 			return nil, fmt.Errorf("the transfer marker %s is damaged: leg %q, amount %q", s.keys.Transfer(scope, id), leg, amount)
 		}
 		markers[id] = transfer.Marker{Leg: transfer.Leg(leg), Amount: n}
+	}
+	return markers, nil
+}
+
+// FindTransferMarkers returns all markers of a version by bucket and id, including those that the journal lacks. It walks
+// all keys of every master.
+func (s *Store) FindTransferMarkers(ctx context.Context, v reservation.VersionID) (map[int64]map[string]transfer.Marker, error) {
+	var mu sync.Mutex
+	ids := map[int64][]string{}
+	beforeBucket, beforeID, _ := strings.Cut(s.keys.Transfer(v.Scope(0), ""), "0}")
+	err := s.scanKeys(ctx, beforeBucket+"*}"+beforeID+"*", func(keys []string) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, key := range keys {
+			number, id, _ := strings.Cut(strings.TrimPrefix(key, beforeBucket), "}"+beforeID)
+			if bucket, err := reservation.ParseNumber(number); err == nil {
+				ids[bucket] = append(ids[bucket], id)
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	markers := map[int64]map[string]transfer.Marker{}
+	for bucket, some := range ids {
+		if markers[bucket], err = s.TransferMarkers(ctx, v.Scope(bucket), some); err != nil {
+			return nil, err
+		}
 	}
 	return markers, nil
 }

@@ -128,6 +128,13 @@
   package: internal/approval
   test: TestARolledBackOrderThatComesBackKeepsItsUnit
 
+- name: record lost stock adjustments that do not explain the surplus
+  file: internal/allocator/lost_adjustments.go
+  find: "transfer.Supplied(rows) == surplus"
+  replace: "transfer.Supplied(rows) <= surplus"
+  package: internal/allocator
+  test: TestLostAdjustmentsMustExplainTheSurplusExactly
+
 - name: resend lost orders beyond the shop's stock
   file: internal/approval/resend_stock.go
   find: "case left < 0 && recreates:"

@@ -593,6 +593,9 @@ reservation_lost:
 lasting:
   en: three consecutive reconciliations have found it, and the daemon has not repaired it
   zh: 连续三次对账都发现该差异，守护进程未能修复
+lasting_surplus:
+  en: three consecutive reconciliations have found reserved units without a buyer
+  zh: 连续三次对账都发现有已预占但没有买家的库存
 other_redis:
   en: new orders keep arriving whose reservations this Redis never had
   zh: 新订单不断产生，而其预占从未出现在这个 Redis 中

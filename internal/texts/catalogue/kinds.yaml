@@ -515,8 +515,10 @@ allocation_mismatch:
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
-    - en: If PostgreSQL was restored, repeat any stock adjustments missing from `reconciler transfer list {version}`.
-      zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减。
+    - en: >-
+        If PostgreSQL was restored, repeat any stock adjustments missing from `reconciler transfer list {version}`, even if the
+        recount was refused. `reconciler scope supply {version} --add N --reason "why"` does not add units that Redis still has.
+      zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减，即使盘点被拒绝也是如此。`reconciler scope supply {version} --add N --reason "理由"` 不会重复追加 Redis 中仍在的库存。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
       zh: 恢复秒杀：`reconciler scope resume {version}`。
     - en: >-
@@ -567,6 +569,8 @@ count_drift/units_held_by_nobody:
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
+
+count_drift/lasting_surplus: {same_as: units_held_by_nobody}
 
 count_drift/beside_deficit:
   risk: stock_held

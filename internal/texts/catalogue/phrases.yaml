@@ -734,13 +734,23 @@ approval.fence_released:
 approval.resend_short:
   en: >-
     The shop is short of {n} units of SKU {sku} in activity {activity}: {needed} buyers need one, and {free} are free. A resend would get
-    buyers rejected permanently. Cancel any orders that a restore has revived, or raise the total in the shop's stock table by {n}, then
-    approve again. The stock now covers {fit} of the lost orders.
+    buyers rejected permanently.
   one: >-
     The shop is short of 1 unit of SKU {sku} in activity {activity}: {needed} needed, {free} free. A resend would get a buyer rejected
-    permanently. Cancel any order that a restore has revived, or raise the total in the shop's stock table by 1, then approve again.
-    The stock now covers {fit} of the lost orders.
-  zh: 活动 {activity} 的 SKU {sku} 在商城缺 {n} 件库存：{needed} 位用户需要库存，而剩余 {free} 件。此时重发会让用户被永久拒单。请重新取消因数据库恢复而复活的订单，或把商城库存表中的总量调高 {n} 件，然后重新批准。现有库存可承接 {fit} 笔丢失的订单。
+    permanently.
+  zh: 活动 {activity} 的 SKU {sku} 在商城缺 {n} 件库存：{needed} 位用户需要库存，而剩余 {free} 件。此时重发会让用户被永久拒单。
+approval.resend_raise_total:
+  en: Cancel any orders that a restore has revived, or raise the total in the shop's stock table by {units}, then approve again.
+  zh: 请重新取消因数据库恢复而复活的订单，或把商城库存表中的总量调高 {units} 件，然后重新批准。
+approval.resend_repeat_addition:
+  en: >-
+    Redis has more stock than PostgreSQL records. If a restore has undone a stock addition, repeat it with `reconciler scope supply {flags}
+    --add {units} --reason "why"`; if the shop has its own stock table, raise that total by {units} first. Cancel any orders that the restore
+    has revived, then approve again.
+  zh: Redis 中的库存多于 PostgreSQL 的记录。如果数据库恢复撤销了一次追加库存，请用 `reconciler scope supply {flags} --add {units} --reason "理由"` 重做；使用自有库存表时，请先把其总量调高 {units} 件。重新取消因恢复而复活的订单，然后重新批准。
+approval.resend_fit:
+  en: The stock now covers {fit} of the lost orders.
+  zh: 现有库存可承接 {fit} 笔丢失的订单。
 approval.resend_beyond_stock:
   en: The shop's stock of SKU {sku} in activity {activity} is {n} short of its waiting buyers, so the consumer will reject some. If the goods exist, raise the shop's total first.
   zh: 活动 {activity} 的 SKU {sku} 的商城库存比等待中的用户少 {n} 件，消费者会拒绝其中一部分。如确有货源，请先调高商城的库存总量。
@@ -846,8 +856,8 @@ recount.moving:
   en: 'the numbers changed or could not be compared: check again'
   zh: 数据仍在变动或未能比对：请重新查看
 recount.oversold:
-  en: '{n} units are held, but the bucket has only {initial}: cancel orders first, or close the sale and accept the difference'
-  zh: 已占用 {n} 件，而该桶只有 {initial} 件：请先取消超卖的订单，或关闭秒杀后接受该差异
+  en: '{n} units are held, but the bucket has only {initial}: cancel orders first, or close the sale and accept the difference. If a restore has undone a stock addition, repeat that instead'
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件：请先取消超出的订单，或关闭秒杀后接受该差异。如果是数据库恢复撤销了追加的库存，请改为重做该次追加
 recount.closed:
   en: a `CLOSED` bucket cannot be recounted, since its orders may be archived
   zh: 已关闭的桶不能盘点，其订单可能已归档
