@@ -137,7 +137,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 }
 
 // mayWait reports whether the pair only waits to keep units from buyers, and no buyer can get one meanwhile: the sale is
-// sold out, has ended, is closed or is being rolled. It may then wait permanently, and a roll allows for its units.
+// sold out, has ended, is closed or is being rolled. It may then wait indefinitely, and a roll allows for its units.
 // It goes on when a unit comes free.
 func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 	rolled := slices.ContainsFunc(k.SKU.Versions, func(v Version) bool { return v.Number == books.Version.Key.Version && v.Successor != 0 })

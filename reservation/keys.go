@@ -32,7 +32,7 @@ func (s Scope) StockKey() string { return DefaultKeyspace.Stock(s) }
 // PostgresKey notes which PostgreSQL decides the scope. Only the reconciler uses it.
 func (s Scope) PostgresKey() string { return DefaultKeyspace.Postgres(s) }
 
-// SoldOutKey is the user key that a gateway reads before it runs the script.
+// SoldOutKey is the flag that a gateway reads before it runs the script.
 func (s Scope) SoldOutKey() string { return DefaultKeyspace.SoldOut(s) }
 
 // UserKey holds the reservation id of the user's live reservation.
@@ -46,7 +46,7 @@ func (s Scope) ReservationKey(reservationID string) string {
 // IndexKey is the key of one of the two indexes.
 func (s Scope) IndexKey(index Index) string { return DefaultKeyspace.Index(s, index) }
 
-// TransferKey is the idempotency user key of a cross-bucket transfer leg.
+// TransferKey is the idempotency key of a cross-bucket transfer leg.
 func (s Scope) TransferKey(transferID string) string { return DefaultKeyspace.Transfer(s, transferID) }
 
 // RequestShardKey is the shard'th request-result hash, 0 ≤ shard < [RequestShards].

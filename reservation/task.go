@@ -45,7 +45,7 @@ const (
 	TaskConfigMissing     = "config_missing"     // Redis lost meta or stock; an approval rebuilds them
 	TaskUnregisteredScope = "unregistered_scope" // orders or Redis name a scope that the registry lacks
 	TaskInvariantBroken   = "invariant_broken"   // the stock does not add up
-	TaskTransferConflict  = "transfer_conflict"  // user keys or stock contradict the journal
+	TaskTransferConflict  = "transfer_conflict"  // transfer keys or stock contradict the journal
 	TaskTransferStranded  = "transfer_stranded"  // units were on their way from or to a bucket that was given up
 )
 

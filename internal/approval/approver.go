@@ -37,7 +37,7 @@ type Approver struct {
 	Gate         Gate
 	SanityChecks SanityChecks // nil: none
 	Policy       reservation.Policy
-	// Settle is the time between two checks at what contradicts.
+	// Settle is the time between two checks of contradictory evidence.
 	Settle time.Duration
 	// Config decides who gets the units that an approval frees.
 	Config config.Config

@@ -15,7 +15,7 @@ type Verdict struct {
 	Jobs       []JobVerdict `json:"jobs"`
 	Incomplete bool         `json:"incomplete"` // some evidence could not be read
 	Drift      bool         `json:"drift"`      // Redis and PostgreSQL still disagree
-	// Reconciliation is the reconciliation after the workers, or nil if it failed.
+	// Reconciliation is the one after the workers, or nil if it failed.
 	Reconciliation *reconcile.Report `json:"reconciliation"`
 }
 

@@ -166,8 +166,8 @@ func (b *books) units(bucket int64, by int) {
 	}
 }
 
-// userKey changes how many units a bucket's user key says were moved.
-func (b *books) userKey(bucket int64, to int) {
+// transferKey changes how many units a bucket's transfer key says were moved.
+func (b *books) transferKey(bucket int64, to int) {
 	b.t.Helper()
 	b.redis("hset", b.activity.Scope(bucket).TransferKey(moved), "amount", to)
 }
@@ -325,11 +325,11 @@ func TestTampering(t *testing.T) {
 			[]string{"L2: ORDER_CREATED, but there is no order", "L2: reserved is", "stock: belongs to no bucket"},
 		},
 		"a unit is in two buckets": {
-			func(b *books) { b.units(0, 1); b.userKey(0, 2) },
+			func(b *books) { b.units(0, 1); b.transferKey(0, 2) },
 			[]string{"transfer: 3 units came in and 2 went out: some are in two buckets (t-1)"},
 		},
 		"a unit is on its way for good": {
-			func(b *books) { b.units(1, -1); b.userKey(1, 2) },
+			func(b *books) { b.units(1, -1); b.transferKey(1, 2) },
 			[]string{"transfer: 3 units went out and 2 came in: some are lost in transit (t-1)"},
 		},
 		"a unit that left one bucket never came into the other": {
@@ -414,7 +414,7 @@ func TestUnitsOnTheirWay(t *testing.T) {
 	b := open(t)
 	b.journal("t-2", "PLANNED")
 	b.units(1, -1)
-	b.userKey(1, 2)
+	b.transferKey(1, 2)
 	look := func() []demo.Violation {
 		state, err := demo.Snapshot(t.Context(), b.client, b.db, b.activity)
 		if err != nil {

@@ -239,7 +239,7 @@ type LastBucket struct {
 	Orders  int    `json:"orders"` // of those who asked again
 	Unsold  int64  `json:"unsold"`
 
-	in, out int64 // the user keys' sums before this phase
+	in, out int64 // the transfer keys' sums before this phase
 }
 
 // PlanRole is what `rebalance --plan` says of a bucket.

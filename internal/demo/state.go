@@ -22,7 +22,7 @@ import (
 type State struct {
 	Activity shop.Activity
 	Scopes   []ScopeState
-	// Transfers are the journal's transfers, with the amounts in their buckets' user keys.
+	// Transfers are the journal's transfers, with the amounts in their buckets' transfer keys.
 	Transfers []Transfer
 	// Sold and Total are shop.stock's.
 	Sold, Total int64
@@ -39,7 +39,7 @@ type ScopeState struct {
 	Scope                                       reservation.Scope
 	Initial, Available, Reserved, ReleasedTotal int64
 	ReturnedTotal                               int64
-	In, Out                                     int64 // units that transfers brought and took, by the bucket's own user keys
+	In, Out                                     int64 // units that transfers brought and took, by the bucket's own transfer keys
 	Reservations                                map[string]*Reservation
 	OrphanTasks                                 int64 // subjects of open orphan_member tasks
 }
@@ -116,8 +116,8 @@ func Snapshot(ctx context.Context, client redis.UniversalClient, db *pgxpool.Poo
 // journalled.
 const journalTries = 20
 
-// readBuckets reads each bucket's stock and transfer user keys atomically. A transfer is journalled before
-// it moves a unit. So if the journal is the same before and after, no user key was missed.
+// readBuckets reads each bucket's stock and transfer keys atomically. A transfer is journalled before
+// it moves a unit. So if the journal is the same before and after, no transfer key was missed.
 func readBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
 	journal, err := readJournal(ctx, db, activity)
 	for range journalTries {
@@ -202,14 +202,14 @@ func (s *ScopeState) at(id string) *Reservation {
 	return r
 }
 
-// readNumbers reads the stock and, for each transfer, the amount in the bucket's user key by leg.
+// readNumbers reads the stock and, for each transfer, the amount in the bucket's transfer key by leg.
 func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClient, transfers []Transfer) ([]map[string]int64, error) {
 	var stock *redis.MapStringStringCmd
-	userKeys := make([]*redis.SliceCmd, len(transfers))
+	transferKeys := make([]*redis.SliceCmd, len(transfers))
 	_, err := client.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
 		stock = pipe.HGetAll(ctx, s.Scope.StockKey())
 		for i, t := range transfers {
-			userKeys[i] = pipe.HMGet(ctx, s.Scope.TransferKey(t.ID), "leg", "amount")
+			transferKeys[i] = pipe.HMGet(ctx, s.Scope.TransferKey(t.ID), "leg", "amount")
 		}
 		return nil
 	})
@@ -228,11 +228,11 @@ func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClie
 	}
 	moved := make([]map[string]int64, len(transfers))
 	for i, t := range transfers {
-		leg, there := userKeys[i].Val()[0].(string)
+		leg, there := transferKeys[i].Val()[0].(string)
 		if !there {
 			continue
 		}
-		amount, _ := userKeys[i].Val()[1].(string) // a missing amount fails to parse
+		amount, _ := transferKeys[i].Val()[1].(string) // a missing amount fails to parse
 		n, err := strconv.ParseInt(amount, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("the marker of transfer %s: %w", t.ID, err)

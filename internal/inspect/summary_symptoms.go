@@ -24,7 +24,7 @@ const (
 	OrdersWithoutStock = "OrdersWithoutStock"
 )
 
-// Condition says whether one kind of customer impact is being done.
+// Condition says whether there is customer impact of one kind.
 type Condition struct {
 	Type   string     `json:"type"`
 	Status string     `json:"status"` // true, false or unknown
@@ -71,7 +71,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 	return todo
 }
 
-// atStake reports whether a customer impact could be done now: a sale is on, or reservations are undecided.
+// atStake reports whether customers could be affected now: a sale is on, or reservations are undecided.
 func (f *facts) atStake(s sales) bool {
 	return s.open+len(s.stopped)+len(s.paused) > 0 || slices.ContainsFunc(f.Snapshots, func(b redisstore.Snapshot) bool { return b.Expiry > 0 })
 }

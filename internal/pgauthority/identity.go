@@ -99,7 +99,7 @@ func NextCount(stored Identity, seen []Identity) uint64 {
 	return highest + 1
 }
 
-// IdentityCheck is what a reconciliation of the server with its earlier identities found.
+// IdentityCheck is what a comparison of the server with its earlier identities found.
 type IdentityCheck struct {
 	Identity Identity
 	Server   string // its name, under which its identity is saved

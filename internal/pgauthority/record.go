@@ -65,7 +65,7 @@ func parseRecord(text string) (Record, bool) {
 		part, rest, _ = strings.Cut(rest, separator)
 		return part
 	}
-	// A missing part or a bad number fails the reconciliation below.
+	// A missing part or a bad number fails the comparison below.
 	system, _ := strconv.ParseInt(upTo("/"), 10, 64)
 	database, _ := strconv.ParseUint(upTo("/"), 10, 32)
 	timeline, _ := strconv.ParseInt(upTo("/"), 10, 64)

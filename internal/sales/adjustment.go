@@ -39,7 +39,7 @@ type Adjusted struct {
 	repayment allocator.Plan
 }
 
-// Errors of a stock adjustment that was begun. They come with a [Adjusted].
+// Errors of a stock adjustment that was begun. They come with an [Adjusted].
 var (
 	ErrAdjustmentUnfinished = errors.New("the stock adjustment is recorded but not finished: wait for the daemon to finish it, or repeat the request")
 	ErrAdjustmentShort      = errors.New("fewer units were withdrawn than asked for")

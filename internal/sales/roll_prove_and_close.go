@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// pollInterval is the pause between two checks at what is undecided.
+	// pollInterval is the pause between two polls of the undecided reservations.
 	pollInterval = 500 * time.Millisecond
 	// maxProofs is how often one roll proves versions whose numbers keep changing.
 	maxProofs = 5

@@ -22,7 +22,7 @@ func WaitCauses() []string {
 	return []string{WaitUnsent, WaitLost, WaitQueued, WaitRetrying, WaitDead, WaitUnknown, WaitHalted}
 }
 
-// EarlyCheckEvery is the pause between two checks at all undecided reservations.
+// EarlyCheckEvery is the pause between two checks of all undecided reservations.
 const EarlyCheckEvery = 5 * time.Second
 
 // LongWait is the wait from which somebody should look. By then the daemon has mended what it can.

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 )
 
-// Times, counted in looks at the status summary. A poll takes place every five seconds, by default.
+// Times, counted in polls of the status summary. A poll takes place every five seconds, by default.
 const (
 	pollsToBegin = 3   // a pause for a roll, or a quick failover, is shorter
 	pollsToDoubt = 24  // for a harm that merely cannot be ruled out

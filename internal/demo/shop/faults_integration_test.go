@@ -476,7 +476,7 @@ func TestRollback(t *testing.T) {
 	}
 }
 
-// TestRollbackTakesTransfersBack checks that a rollback undoes the transfers since the dump and removes their user keys,
+// TestRollbackTakesTransfersBack checks that a rollback undoes the transfers since the dump and removes their keys,
 // in this scope only.
 func TestRollbackTakesTransfersBack(t *testing.T) {
 	t.Parallel()

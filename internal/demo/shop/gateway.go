@@ -31,7 +31,7 @@ type Gateway struct {
 	Sender Sender
 	Orders client.Querier // PostgreSQL, for lookups; may be nil
 
-	// Transfers lists the activity's transfers, whose user keys are among a scope's keys; nil means none. Only dumps and
+	// Transfers lists the activity's transfers, whose keys are among a scope's keys; nil means none. Only dumps and
 	// rollbacks of a scope need it.
 	Transfers func(context.Context) ([]string, error)
 

@@ -18,7 +18,7 @@ type Dump struct {
 	expireAt map[string]int64  // milliseconds since 1970
 }
 
-// scopeKeys lists a scope's keys, including those of the given reservations and the user keys of all transfers. It does
+// scopeKeys lists a scope's keys, including those of the given reservations and those of all transfers. It does
 // not scan, so it misses the keys of any other reservation.
 func (g *Gateway) scopeKeys(ctx context.Context, s reservation.Scope, sold []Sold) ([]string, error) {
 	keys := []string{
@@ -87,7 +87,7 @@ func (g *Gateway) DumpScope(ctx context.Context, s reservation.Scope, sold []Sol
 }
 
 // RestoreScope resets the scope to the dump, like a failover that lost every later write. sold lists all reservations
-// so far. The keys of those that are newer than the dump are deleted, as are the user keys of later transfers.
+// so far. The keys of those that are newer than the dump are deleted, as are those of later transfers.
 func (g *Gateway) RestoreScope(ctx context.Context, d *Dump, sold []Sold) error {
 	err := g.step(ctx, d.Scope, sold, func(pipe redis.Pipeliner, keys []string) {
 		for _, key := range keys {

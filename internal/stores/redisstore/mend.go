@@ -24,7 +24,7 @@ type Mendable interface {
 // Automatic repairs and approvals decide whether to; the Mender knows how. Each call is one batch, and each reply has its own error.
 type Mender struct{ Mendable }
 
-// MarkUsers points user keys at reservations, unless a marker has changed since it was read.
+// MarkUsers points user keys at reservations, unless one has changed since it was read.
 func (m Mender) MarkUsers(ctx context.Context, requests []reservation.MarkRequest) []reservation.MarkReply {
 	results := make([]*lua.Result[lua.MarkUserReply], len(requests))
 	m.Change(ctx, func(batch *lua.Batch) {
