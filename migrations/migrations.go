@@ -75,7 +75,7 @@ func Latest() int64 {
 // Up applies what is missing and returns it, oldest first. The role of url
 // owns, or may create, schema seckill; it needs CREATEROLE the first time that
 // the server sees the seckill roles. Several Ups at once wait for each other.
-// It also sets the sequences that logical replication has left behind, and restores the grants that a restore has dropped.
+// It also sets the sequences that logical replication has left behind.
 // On a newer schema that this binary may run on, there is nothing to apply.
 //
 // So that backups go on, it lets the database's owner read the new tables, and
@@ -87,10 +87,6 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 			return err
 		}
 		if err := advanceSequences(ctx, db); err != nil {
-			return err
-		}
-		dropped, err := privilegesDropped(ctx, db)
-		if err != nil {
 			return err
 		}
 		roles, err := backupRoles(ctx, db)
@@ -108,9 +104,6 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 			if err != nil {
 				return err
 			}
-		}
-		if dropped {
-			return restorePrivileges(ctx, db)
 		}
 		return nil
 	})

@@ -23,7 +23,7 @@ func newMigrate(a *app) *cobra.Command {
 	cmd := group("migrate", "Create and migrate the seckill database schema",
 		`Applies the numbered migrations of schema seckill, which holds the claims. It connects
 with postgres.migrate_url if set, otherwise with postgres.url.`,
-		newMigrateUp(a), newMigrateDown(a), newMigrateStatus(a), newMigrateEvidence(a))
+		newMigrateUp(a), newMigrateDown(a), newMigrateStatus(a), newMigrateEvidence(a), newMigrateGrants(a))
 	cmd.Example = "  reconciler migrate up"
 	return cmd
 }
@@ -134,6 +134,29 @@ func newMigrateStatus(a *app) *cobra.Command {
 		return printSteps(out, "no steps", steps)
 	}
 	return cmd
+}
+
+func newMigrateGrants(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   "grants",
+		Short: "Restore the grants of the seckill roles",
+		Long: `Gives the seckill roles every privilege that the migrations grant, and creates missing
+roles. Run it as the schema's owner after a restore without grants (pg_restore --no-acl).
+It also grants again what an administrator has revoked from these roles. It does not grant
+the roles to your logins.`,
+		Example: "  reconciler migrate grants",
+		Args:    args(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			url, err := a.migrateURL(cmd)
+			if err == nil {
+				err = migrations.RestoreGrants(cmd.Context(), url)
+			}
+			if err == nil {
+				a.sayf("the grants are restored; run `reconciler doctor` as the daemon's login")
+			}
+			return err
+		},
+	}
 }
 
 // schemaOf names the schema that a set of steps makes.

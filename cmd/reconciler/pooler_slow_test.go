@@ -40,6 +40,7 @@ var pooledCommands = []struct {
 	{line: "migrate down"},
 	{line: "migrate status"},
 	{line: "migrate up"},
+	{line: "migrate grants"},
 	{line: "migrate evidence $DIR/orders.sql"},
 	{line: "migrate evidence --suspend"},
 	{line: "migrate evidence --resume"},

@@ -94,8 +94,8 @@ func (r *rows) fence(p servicehealth.Postgres) {
 func (r *rows) unreserved(p servicehealth.Postgres) {
 	const name = "order-reservations"
 	if p.UnreservedErr != nil {
-		r.skipped(name, p.UnreservedErr,
-			"if this recurs, index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually")
+		r.skipped(name, p.UnreservedErr, unlessDenied(p, p.UnreservedErr,
+			"if this recurs, index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually"))
 		return
 	}
 	var orders, unknown []string
@@ -123,7 +123,7 @@ func (r *rows) unreserved(p servicehealth.Postgres) {
 
 func (r *rows) plans(p servicehealth.Postgres) {
 	if p.ScansErr != nil {
-		r.unread("evidence-indexes", p.ScansErr, "check that the login can read seckill.order_evidence (docs/adopt/adopting.md)")
+		r.unread("evidence-indexes", p.ScansErr, schemaRemedy(p, p.ScansErr))
 		return
 	}
 	var parts []string

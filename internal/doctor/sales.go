@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -73,7 +74,11 @@ func examineReselling(ctx context.Context, store *pgstore.Store) []Row {
 func (r *rows) adjustments(p servicehealth.Postgres) {
 	const name = "supplies"
 	if p.AdjustmentsErr != nil {
-		r.unread(name, p.AdjustmentsErr, "check that the login can read seckill.stock_evidence")
+		remedy := "check that the login can read seckill.stock_evidence"
+		if !strings.Contains(p.AdjustmentsErr.Error(), "stock_evidence") { // the shop owns that view
+			remedy = unlessDenied(p, p.AdjustmentsErr, remedy)
+		}
+		r.unread(name, p.AdjustmentsErr, remedy)
 		return
 	}
 	for _, v := range p.Adjustments {

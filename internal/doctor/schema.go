@@ -26,27 +26,42 @@ func (r *rows) schema(p servicehealth.Postgres) bool {
 	return p.SchemaErr == nil
 }
 
-// schemaRemedy says what ends an error in schema seckill. `migrate up` does so only for a missing step or dropped grants.
+// schemaRemedy says what ends an error in schema seckill. `migrate up` does so only for a missing step.
 func schemaRemedy(p servicehealth.Postgres, err error) string {
-	const insufficientPrivilege = "42501"
 	_, tooOld := errors.AsType[*migrations.SchemaTooOldError](err)
 	_, tooNew := errors.AsType[*migrations.SchemaTooNewError](err)
-	refused, _ := errors.AsType[*pgconn.PgError](err)
+	_, refused := errors.AsType[*pgconn.PgError](err)
 	switch access := p.Access; {
 	case tooNew:
 		return "use the release that migrated the schema, or a newer one"
 	case access.GrantsDropped:
-		return fmt.Sprintf("a restore has dropped the schema's grants: run `reconciler migrate up` as its owner %s, which restores them. "+
+		return fmt.Sprintf("the schema's grants are missing, as after a restore: run `reconciler migrate grants` as its owner %s. "+
 			"On a new server, also grant seckill_daemon and seckill_operator to the daemon's login, and seckill_consumer to the consumer's (docs/operate/postgres.md)", access.Owner)
 	case tooOld && access.Owner == "":
 		return "check that postgres.url names the order database. If it does, install the schema (docs/adopt/adopting.md)"
 	case tooOld:
 		return "run `reconciler migrate up` as the schema's owner " + access.Owner
-	case refused != nil && refused.Code == insufficientPrivilege:
+	case denied(err) && (access.HasRoles || access.ActsAsOwner): // our functions and views use their owner's privileges
+		return fmt.Sprintf("if the error names your own table or schema, grant SELECT or USAGE on it to %s. Otherwise run `reconciler migrate grants` as that role", access.Owner)
+	case denied(err):
 		return fmt.Sprintf("as an administrator, run `ALTER ROLE %s INHERIT; GRANT seckill_daemon, seckill_operator TO %s`", access.Login, access.Login)
-	case refused != nil:
+	case refused:
 		return "the schema differs from what the migrations made: undo the manual change, or restore it from a backup (docs/operate/postgres.md)"
 	default:
 		return "run doctor again"
 	}
+}
+
+// unlessDenied returns a check's usual remedy, which would not help if the check was denied access.
+func unlessDenied(p servicehealth.Postgres, err error, usual string) string {
+	if denied(err) {
+		return schemaRemedy(p, err)
+	}
+	return usual
+}
+
+func denied(err error) bool {
+	const insufficientPrivilege = "42501"
+	refused, is := errors.AsType[*pgconn.PgError](err)
+	return is && refused.Code == insufficientPrivilege
 }

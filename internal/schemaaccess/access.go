@@ -9,7 +9,8 @@ type Access struct {
 	Login       string // quoted for SQL
 	Owner       string // of the version table, which a migration must write
 	ActsAsOwner bool
-	// GrantsDropped means that the schema was restored without its privileges, as in a move to a managed server.
+	HasRoles    bool // the login has the privileges of seckill_daemon or seckill_operator
+	// GrantsDropped means that the schema's basic grants are missing, as after a move to a managed server.
 	GrantsDropped bool
 }
 
@@ -17,6 +18,7 @@ type Access struct {
 // function without an ACL is open to everybody, which the steps never leave so.
 const Query = `
 	SELECT quote_ident(current_user), coalesce(c.relowner::regrole::text, ''), coalesce(pg_has_role(c.relowner, 'USAGE'), false),
+	       EXISTS (SELECT FROM pg_roles WHERE rolname IN ('seckill_daemon', 'seckill_operator') AND pg_has_role(oid, 'USAGE')),
 	       coalesce(f.oid IS NOT NULL AND (f.proacl IS NULL OR r.oid IS NULL
 	                OR NOT has_schema_privilege(r.oid, n.oid, 'USAGE') OR NOT has_table_privilege(r.oid, c.oid, 'SELECT')), false)
 	FROM (SELECT) AS one
@@ -33,7 +35,7 @@ type Row interface {
 
 // Scan reads the result of [Query].
 func Scan(row Row) (a Access, err error) {
-	if err := row.Scan(&a.Login, &a.Owner, &a.ActsAsOwner, &a.GrantsDropped); err != nil {
+	if err := row.Scan(&a.Login, &a.Owner, &a.ActsAsOwner, &a.HasRoles, &a.GrantsDropped); err != nil {
 		return Access{}, fmt.Errorf("read the owner and grants of schema seckill: %w", err)
 	}
 	return a, nil

@@ -228,8 +228,10 @@ a dedicated session: 独占会话
 check that the login can connect: 请确认该账号可以连接
 it is the primary: 这是主库
 use the release that migrated the schema, or a newer one: 请使用执行过迁移的程序版本，或更新的版本
-? 'a restore has dropped the schema''s grants: run `reconciler migrate up` as its owner {owner}, which restores them. On a new server, also grant seckill_daemon and seckill_operator to the daemon''s login, and seckill_consumer to the consumer''s (docs/operate/postgres.md)'
-: 恢复数据时丢失了该 schema 的授权：请以其所有者 {owner} 的身份执行 `reconciler migrate up` 以恢复授权。如果是新服务器，还要把 seckill_daemon 和 seckill_operator 授予守护进程的账号，把 seckill_consumer 授予消费者的账号（docs/operate/postgres.md）
+? 'the schema''s grants are missing, as after a restore: run `reconciler migrate grants` as its owner {owner}. On a new server, also grant seckill_daemon and seckill_operator to the daemon''s login, and seckill_consumer to the consumer''s (docs/operate/postgres.md)'
+: 该 schema 的授权缺失，常见于恢复数据之后：请以其所有者 {owner} 的身份执行 `reconciler migrate grants`。如果是新服务器，还要把 seckill_daemon 和 seckill_operator 授予守护进程的账号，把 seckill_consumer 授予消费者的账号（docs/operate/postgres.md）
+? if the error names your own table or schema, grant SELECT or USAGE on it to {owner}. Otherwise run `reconciler migrate grants` as that role
+: 如果报错涉及你自己的表或 schema，请把其 SELECT 或 USAGE 权限授予 {owner}；否则请以该角色的身份执行 `reconciler migrate grants`
 it has lost its grants, so the consumer's and the operators' logins may be denied: 授权已丢失，消费者和操作人的账号可能被拒绝访问
 check that postgres.url names the order database. If it does, install the schema (docs/adopt/adopting.md): 请确认 postgres.url 指向订单库。如果是，请安装 schema（docs/adopt/adopting.md）
 run `reconciler migrate up` as the schema's owner {owner}: 请以 schema 所有者 {owner} 的身份执行 `reconciler migrate up`
@@ -248,7 +250,6 @@ at least {n}: 至少 {n}
 have the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
 'not counted: {why}': 未统计：{why}
 every order of a live activity has a reservation id: 保留期内活动的订单都有预占 ID
-check that the login can read seckill.order_evidence (docs/adopt/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopt/adopting.md）
 the query for {query} scans all of {table}: 查询 {query} 会全表扫描 {table}
 every evidence query has its index: 所有订单查询都有索引
 create an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
