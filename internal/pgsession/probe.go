@@ -92,18 +92,33 @@ func (p *probe) round(ctx, others context.Context) (shared bool, err error) {
 			p.replies <- reply{s.PID, err}
 		})
 	}
+	if shared, err := p.awaitReplies(); shared || err != nil {
+		return true, err
+	}
+	return p.moved(ctx)
+}
+
+// awaitReplies reports whether a client has got our session. A proxy at a connection limit may refuse some clients at
+// their first query, so it fails only if all are refused.
+func (p *probe) awaitReplies() (shared bool, _ error) {
+	var refusal error
+	served := false
 	for timeout := time.After(p.patience); p.queued > 0; p.queued-- {
 		select {
 		case theirs := <-p.replies:
-			if theirs.err != nil || theirs.pid == p.pid {
-				return true, theirs.err
+			if theirs.err == nil && theirs.pid == p.pid {
+				return true, nil
 			}
+			refusal, served = cmp.Or(refusal, theirs.err), served || theirs.err == nil
 		case <-timeout:
 			p.patience = queuedAgainAfter
-			return p.moved(ctx)
+			return false, nil
 		}
 	}
-	return p.moved(ctx)
+	if served {
+		return false, nil
+	}
+	return false, refusal
 }
 
 // connect returns the connections that the pooler accepts. It fails only if there is none.

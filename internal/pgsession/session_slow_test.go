@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -147,6 +148,56 @@ func TestSlowAProxyThatPinsSessionsIsDedicated(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = conn.Close(t.Context())
+}
+
+// refusedConn stands in for a proxy that accepts a client, and then finds no session for it.
+type refusedConn struct{ net.Conn }
+
+func (c refusedConn) Write(message []byte) (int, error) {
+	if bytes.Contains(message, []byte("pg_backend_pid")) {
+		return 0, errors.Join(errors.New("too many connections"), c.Close())
+	}
+	return c.Conn.Write(message)
+}
+
+func TestSlowTheProbeFitsSmallConnectionLimits(t *testing.T) {
+	t.Parallel()
+	stack := stacktest.Shared(t)
+	for name, c := range map[string]struct {
+		pooler       string
+		ofDatabase   int
+		oneServedPer int64
+	}{
+		"of the pooler":             {"max_client_conn=3", -1, 1},
+		"of the database":           {"max_client_conn=100", 3, 1},
+		"enforced at a first query": {"max_client_conn=100", -1, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			direct := stacktest.Database(t, stack)
+			config, err := pgx.ParseConfig(stacktest.PgBouncer(t, stacktest.LoginURL(t, stack, direct, "seckill_daemon"), "pool_mode=session", c.pooler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := connect(t, direct).Exec(t.Context(), fmt.Sprint("ALTER DATABASE ", pgx.Identifier{config.Database}.Sanitize(), " CONNECTION LIMIT ", c.ofDatabase)); err != nil {
+				t.Fatal(err)
+			}
+			var dials atomic.Int64
+			dial := config.DialFunc
+			config.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+				conn, err := dial(ctx, network, addr)
+				if err == nil && (dials.Add(1)-1)%c.oneServedPer > 0 {
+					conn = refusedConn{conn}
+				}
+				return conn, err
+			}
+			conn, err := pgsession.ConnectDedicated(t.Context(), config, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = conn.Close(t.Context())
+		})
+	}
 }
 
 func connect(t *testing.T, url string) *pgx.Conn {
