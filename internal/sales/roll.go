@@ -52,10 +52,11 @@ type Roll struct {
 	// Note receives warnings; it may be nil.
 	Note func(text string)
 
-	actor      string          // set by [Manager.Roll]
-	noted      map[string]bool // the warnings so far, which later attempts do not repeat
-	waited     bool            // an earlier attempt has waited for stragglers
-	usualPause time.Duration   // 0: [usualPause]
+	actor       string          // set by [Manager.Roll]
+	noted       map[string]bool // the warnings so far, which later attempts do not repeat
+	waited      bool            // an earlier attempt has waited for stragglers
+	answersLate bool            // the last stragglers were answered after all, so a pause will drain the next ones
+	usualPause  time.Duration   // 0: [usualPause]
 }
 
 // RolledSKU is what became of one SKU.
@@ -93,10 +94,12 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			r.notef("%s", texts.Say("roll.waits_again"))
 		}
 		// The wait holds no lock: it can take minutes, in which stock and times must stay adjustable.
-		if err := m.awaitStragglers(ctx, r.until(deadline), stragglers.refs); err != nil {
+		expired, err := m.awaitStragglers(ctx, r.until(deadline), stragglers.refs)
+		if err != nil {
 			return nil, err
 		}
 		r = r.until(deadline)
+		r.answersLate = r.waited && !expired // the first wait also covers buyers who had their answer already
 		r.waited = true
 	}
 }

@@ -5,6 +5,7 @@ package sales_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -103,6 +104,27 @@ func TestARollWaitsOnlyOnceForMessagesThatItCannotLocate(t *testing.T) {
 		b.consume(purchase(b.spec, "bob"))
 	}
 	if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Sold != 2 {
+		t.Errorf("%+v, %v", rolled, err)
+	}
+}
+
+func TestARollPausesForAConsumerThatOrdersLongAfterItsAcknowledgement(t *testing.T) {
+	t.Parallel()
+	b := newAdjustmentBench(t, 1)
+	b.adoptStock()
+	b.reservedAgo("buyer1", 45*time.Second)
+	polls := 0
+	r := sales.Roll{ActivityID: b.spec.ActivityID, Messages: allMessages(reservation.MessageConsumed), Wait: stacktest.Patience}
+	r.Waiting = func(texts.Text) {
+		if polls++; polls < 3 {
+			b.wantStates("ACTIVE")
+			b.reservedAgo(fmt.Sprint("buyer", polls+1), 45*time.Second)
+		} else {
+			b.wantStates("PAUSED")
+		}
+		b.consume(purchase(b.spec, fmt.Sprint("buyer", polls)))
+	}
+	if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Sold != 3 {
 		t.Errorf("%+v, %v", rolled, err)
 	}
 }

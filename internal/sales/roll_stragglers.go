@@ -30,7 +30,7 @@ func stillSelling(versions []ending) bool {
 // A queued message is none, since only a pause drains a backlog. Answered ones get more time, for the early check.
 func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
 	ours, err := m.Postgres.HasReferenceStock(ctx)
-	if err != nil || ours || !stillSelling(versions) {
+	if err != nil || ours || r.answersLate || !stillSelling(versions) {
 		return nil, err
 	}
 	all, err := m.readUndecided(ctx, versions)
@@ -60,41 +60,46 @@ func (m *Manager) yieldToStragglers(ctx context.Context, r Roll, versions []endi
 	return &stragglersError{refs}
 }
 
-// awaitStragglers waits until the reservations are decided, while the sale goes on.
-func (m *Manager) awaitStragglers(ctx context.Context, r Roll, left []reservation.Ref) error {
+// awaitStragglers waits until the reservations are decided, while the sale goes on. It reports whether one of them
+// stayed undecided until its expiry.
+func (m *Manager) awaitStragglers(ctx context.Context, r Roll, left []reservation.Ref) (someExpired bool, _ error) {
 	timeUp := r.timeUp()
 	for len(left) > 0 {
 		if err := m.refuseHeld(ctx, r, left); err != nil {
-			return err
+			return false, err
 		}
 		r.waiting(texts.Say("roll.waits_selling", "n", len(left)))
 		inTime, err := nextPoll(ctx, timeUp)
 		if err != nil {
-			return err
+			return false, err
 		}
-		if left, err = m.stillUndecided(ctx, left); err != nil {
-			return err
+		var expired bool
+		if left, expired, err = m.stillUndecided(ctx, left); err != nil {
+			return false, err
 		}
+		someExpired = someExpired || expired
 		if !inTime && len(left) > 0 {
-			return fmt.Errorf("%w: %d of them are older than %s, and `reconciler status` says what they wait for. The sale stays open. Try again later: `%s`",
+			return false, fmt.Errorf("%w: %d of them are older than %s, and `reconciler status` says what they wait for. The sale stays open. Try again later: `%s`",
 				ErrUndecided, len(left), stragglerAge, r.command())
 		}
 	}
-	return nil
+	return someExpired, nil
 }
 
-func (m *Manager) stillUndecided(ctx context.Context, refs []reservation.Ref) (left []reservation.Ref, _ error) {
+func (m *Manager) stillUndecided(ctx context.Context, refs []reservation.Ref) (left []reservation.Ref, someExpired bool, _ error) {
 	for page := range slices.Chunk(refs, pageSize) {
 		for i, reply := range m.Redis.Members(ctx, page) {
-			if reply.Err != nil {
-				return nil, reply.Err
-			}
-			if reply.InExpiry {
+			switch {
+			case reply.Err != nil:
+				return nil, false, reply.Err
+			case reply.InExpiry:
 				left = append(left, page[i])
+			case reply.Reservation.ReleasedAtMS >= reply.Reservation.ExpiresAtMS:
+				someExpired = true
 			}
 		}
 	}
-	return left, nil
+	return left, someExpired, nil
 }
 
 // refuseHeld fails if one of the reservations waits for an operator, and not for the daemon.
