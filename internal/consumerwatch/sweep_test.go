@@ -1,7 +1,6 @@
 package consumerwatch
 
 import (
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -11,10 +10,17 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/worker"
 )
 
-var sweepRuns = flag.Int("sweep", 25, "how many random sales TestSweep plays for each row; the full size is 2000")
+// sweepRuns is how many random sales each row plays. Only the full size can show a rate of 1%.
+func sweepRuns() int {
+	if stacktest.FullSize() {
+		return 2000
+	}
+	return 25
+}
 
 // reservationTTL is the gateway's default.
 const reservationTTL = 15 * time.Minute
@@ -34,7 +40,11 @@ type sweptSale struct {
 	buyers []sweptBuyer
 }
 
-func (s *sweptSale) between(low, high int) int { return low + s.IntN(high-low+1) }
+// between favours the ends of the range, which a uniform draw would hardly meet.
+func (s *sweptSale) between(low, high int) int {
+	inside := low + s.IntN(high-low+1)
+	return []int{low, high, inside, inside, inside, inside}[s.IntN(6)]
+}
 
 func (s *sweptSale) within(d time.Duration) time.Duration {
 	return time.Duration(s.Int64N(int64(d) + 1))
@@ -52,11 +62,11 @@ func (s *sweptSale) sell(buyers int, silent float64, activities int, prefix stri
 		opens := s.within(span) * time.Duration(s.IntN(2))
 		skus[i] = sku{prefix + strconv.Itoa(i%activities), opens, s.within(span - opens)}
 	}
-	unpaid := s.Float64() / 2
+	unpaid := float64(s.between(0, 50)) / 100
 	for range buyers {
 		of := skus[s.IntN(1+s.IntN(len(skus)))]
 		at := of.opens + s.within(of.lasts)
-		if s.Float64() < unpaid/(1+unpaid) {
+		if s.Float64() < unpaid {
 			at += s.within(window - at)
 		}
 		s.buyers = append(s.buyers, sweptBuyer{at, of.activity, s.Float64() < silent})
@@ -116,8 +126,10 @@ func TestSweep(t *testing.T) {
 		"2% of 300 to 10000":                     {silent: 0.02, fewest: 300, most: 10_000},
 		"5% of 300 to 1000":                      {silent: 0.05, fewest: 300, most: 1000},
 		"5% of 300 to 10000":                     {silent: 0.05, fewest: 300, most: 10_000},
+		"6% with percent 15":                     {silent: 0.06, fewest: 300, most: 10_000, percent: 15},
 		"10% with percent 25":                    {silent: 0.10, fewest: 300, most: 10_000, percent: 25},
 		"20% with percent 50":                    {silent: 0.20, fewest: 300, most: 10_000, percent: 50},
+		"45% with percent 75":                    {silent: 0.45, fewest: 300, most: 3000, percent: 75},
 		"a fifth of 600":                         {silent: 0.20, fewest: 600, most: 600, faulty: true},
 		"an eighth of 3000":                      {silent: 0.125, fewest: 3000, most: 3000, faulty: true},
 		"a fifth of 600 beside a healthy one":    {silent: 0.20, fewest: 600, most: 600, faulty: true, besideHealthy: true},
@@ -129,7 +141,7 @@ func TestSweep(t *testing.T) {
 			random, l := seeded.Rand(t), defaults
 			l.Percent = max(l.Percent, r.percent)
 			wrong := 0
-			for range *sweepRuns {
+			for range sweepRuns() {
 				s := &sweptSale{Rand: random}
 				activities := s.between(1, 12)
 				if r.besideHealthy {
@@ -143,9 +155,9 @@ func TestSweep(t *testing.T) {
 					wrong++
 				}
 			}
-			t.Logf("wrong in %d of %d runs", wrong, *sweepRuns)
-			if wrong > 1 && 100*wrong >= *sweepRuns { // a short sweep may have one unlucky run
-				t.Errorf("a false or missing halt in %d of %d runs, want under 1%%", wrong, *sweepRuns)
+			t.Logf("wrong in %d of %d runs", wrong, sweepRuns())
+			if wrong > 1 && 100*wrong >= sweepRuns() { // a short sweep may have one unlucky run
+				t.Errorf("a false or missing halt in %d of %d runs, want under 1%%", wrong, sweepRuns())
 			}
 		})
 	}

@@ -120,11 +120,16 @@ func (c *campaign) mishandle(r *purchase, fault shop.Fault) {
 	deliver(c.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, fault), r)
 }
 
-// declineFew leaves two buyers without an order or a claim. Their units must come back without an operator.
+// declineFew leaves a run of buyers, two by default, without an order or a claim. Their units must come back without an operator.
 func (c *campaign) declineFew(s step) {
 	c.pass(time.Until(c.limitUsedUntil))
-	buyers := c.crowd(s.with("expiry", cmp.Or(s.option("expiry"), "90s")), 2)
-	for _, r := range buyers[:min(len(buyers), 2)] {
+	const usualRun, longestExpiry = 2, 4 * time.Minute
+	run := max(int(s.number("buyers")), usualRun)
+	if run > usualRun { // another such run in the same window would be a fault
+		c.limitUsedUntil = time.Now().Add(longestExpiry + c.settings.Fencer.MaxRelease.Window)
+	}
+	buyers := c.crowd(s.with("expiry", cmp.Or(s.option("expiry"), "90s")), run)
+	for _, r := range buyers[:min(len(buyers), run)] {
 		c.mishandle(r, shop.Fault(s.option("fault")))
 		c.declined[r] = true
 	}

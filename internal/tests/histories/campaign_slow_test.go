@@ -62,7 +62,7 @@ var campaignEvents = map[string]func(*campaign, step){
 	"resume":  (*campaign).resume,
 	"roll":    (*campaign).rollActivity, // [queued=8] [killed=3] [abandoned=1] [paid=1|moved] [pulled=1]
 	"end":     (*campaign).endActivity,
-	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
+	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim [buyers=12]
 	"skip":    (*campaign).skipMany,
 	"drop":    (*campaign).failQueues,  // faulty=1 queues=3 buyers=24 waves=4 [unpaid=4]
 	"lose":    (*campaign).loseBuckets, // [bucket=0] [queued=8] [after=70s] [interrupted=4 | killed=5]
@@ -94,7 +94,7 @@ func randomCampaign(seed uint64) history {
 func (d *dice) campaignSteps(sku int) history {
 	whole := fmt.Sprint(" activity=a", sku%2)
 	one := fmt.Sprint(whole, " sku=s", sku)
-	decline := "decline" + whole + " fault=" + pick(d, "dropped_by_consumer", "reject_without_claim")
+	decline := "decline" + whole + " fault=" + pick(d, "dropped_by_consumer", "reject_without_claim") + pick(d, "", "", " buyers=7", " buyers=12")
 	roll := d.drawRoll(whole, decline)
 	var switches strings.Builder
 	for range 2 + d.IntN(5) {
