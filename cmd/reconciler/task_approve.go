@@ -63,8 +63,8 @@ no units move. For evidence_stuck and release_storm tasks, approve one --reserva
 give a count with --max.
 
 --kind release_storm --activity ACTIVITY decides an activity's halts together. Releases wait
-for each reservation's expiry. --action resend covers all buyers unless you set --max, and the
-tasks close automatically when the orders arrive.
+for each reservation's expiry. --action resend needs no --activity and covers all buyers unless
+you set --max. The tasks then close automatically when the orders arrive.
 
 Approving config_missing rebuilds all lost buckets of the task's activity from PostgreSQL,
 regardless of --max, and refuses --scope. It first waits up to two minutes for the consumer to
@@ -231,7 +231,7 @@ func (a *app) plansFor(ctx context.Context, approver *approval.Approver, tasks [
 			a.warn(texts.Say("task.beyond_max", "n", len(tasks)-i, "max", f.sel.Max).In(a.language()))
 			break
 		}
-		if why := (approval.Group{ActivityID: f.filter.ActivityID}).Excludes(t); why != nil && f.kind != "" {
+		if why := (approval.Group{Decision: approval.Decision(sel.Action), ActivityID: f.filter.ActivityID}).Excludes(t); why != nil && f.kind != "" {
 			errs = append(errs, taskError(t, why))
 			continue
 		}

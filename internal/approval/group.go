@@ -61,7 +61,7 @@ type Group struct {
 // Excludes returns why the task is not decided with the group, or nil.
 func (g Group) Excludes(t pgstore.Task) error {
 	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.ResolvedPerActivity() && g.Decision == Resolve; {
-	case together && g.ActivityID == "":
+	case together && g.ActivityID == "" && g.Decision.Action() != Resend: // which cancels no purchase, and one consumer fails many activities
 		return ErrHaltNeedsActivity
 	case taskkind.Of(t.Kind).Halts() && !together:
 		return ErrHaltInGroup
@@ -111,11 +111,18 @@ func (a *Approver) proposeItem(ctx context.Context, item *GroupItem, sel Selecti
 	if item.Plan, err = a.Propose(ctx, item.Task, sel); err != nil {
 		return err
 	}
+	if item.Plan.FindsNobody() {
+		item.Fingerprint = nobodyFingerprint
+		return nil
+	}
 	if item.Fingerprint, err = item.Plan.Fingerprint(); item.Fingerprint == "" {
 		return cmp.Or(err, ErrNothingToApprove)
 	}
 	return nil
 }
+
+// nobodyFingerprint stands for a plan that finds nobody. That plan's own is empty, which would leave its task out.
+const nobodyFingerprint = "nobody"
 
 // fingerprintOf changes when a task comes to stand for more than the operator saw.
 func fingerprintOf(t pgstore.Task) string {
@@ -168,6 +175,8 @@ func (a *Approver) decideSeen(ctx context.Context, d Decision, t pgstore.Task, f
 		return Report{}, a.Postgres.Tasks.Resolve(ctx, t.ID, by.Actor, by.Reason)
 	case d == Reject:
 		return Report{}, a.Postgres.Tasks.Reject(ctx, t.ID, by.Actor, by.Reason)
+	case fingerprint == nobodyFingerprint:
+		fingerprint = ""
 	}
 	plan, err := a.Shown(ctx, t, d.Action(), fingerprint)
 	if err != nil {

@@ -103,6 +103,18 @@ func TestOnlyMissingOrdersAreOverruledForAWholeActivity(t *testing.T) {
 	}
 }
 
+func TestOnlyAResendDecidesTheHaltsOfSeveralActivities(t *testing.T) {
+	t.Parallel()
+	halt := pgstore.Task{Kind: reservation.TaskReleaseStorm, Cause: pgstore.CauseMaxRelease, Scope: "a:mine:s:a:v:1:b:0"}
+	for decision, want := range map[approval.Decision]error{
+		"resend": nil, "release": approval.ErrHaltNeedsActivity, approval.Approve: approval.ErrHaltNeedsActivity, approval.Resolve: approval.ErrHaltInGroup,
+	} {
+		if got := (approval.Group{Decision: decision}).Excludes(halt); !errors.Is(got, want) {
+			t.Errorf("%s: got %v", decision, got)
+		}
+	}
+}
+
 func TestAPreviewThatTakesTooLongCoversFewerTasks(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -178,6 +178,11 @@ type Plan struct {
 	Rebuild *rebuild.Plan
 }
 
+// FindsNobody reports whether a complete search has found nobody behind the task, so that approving it resolves it.
+func (p Plan) FindsNobody() bool {
+	return remedyOf(p.Task).findsAll && len(p.Proposals) == 0 && p.Unclear == 0
+}
+
 // Act is who approves, and why.
 type Act struct{ Actor, Reason string }
 

@@ -159,6 +159,8 @@ func TestAGroupOfTasksIsDecidedAsItWasShown(t *testing.T) {
 	reads(t, v.page("/tasks/group?kind=release_storm&action=resend"), "Decide in bulk", "!cannot be decided in bulk", "!add --activity")
 	s.ask(reservation.Scope{ActivityID: "third", SKUID: "a"}, "release_storm", "max_release")
 	reads(t, v.page("/tasks/group?kind=release_storm"), "Activity third")
+	reads(t, v.page("/tasks/group?kind=release_storm&action=release"), "!skipped #")
+	reads(t, v.page("/tasks/group?kind=release_storm&action=resend"), "3 skipped", "!add --activity")
 
 	group := "/tasks/group?kind=config_missing&activity=" + s.spec.ActivityID
 	preview := v.page(group + "&action=resolve")
@@ -234,5 +236,25 @@ func TestTextAndRequestsHaveALimit(t *testing.T) {
 	}
 	if status, _, _ := s.stranger().post("/login", url.Values{"token": {readToken}, "actor": {strings.Repeat("名", 128)}}); status != http.StatusOK {
 		t.Errorf("a name of 128 characters: %d", status)
+	}
+}
+
+func TestTheAdvisedResendResolvesDeadLetterTasksThatHaveNobodyLeft(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	var tasks []int64
+	for _, scope := range s.sellToo("a", "b", "c") {
+		tasks = append(tasks, s.ask(scope, "dead_letter", "dead_letter"))
+	}
+	form := map[string]string{"action": "resend", "reason": "replayed"}
+	if status, answer := s.program(changeToken).call(http.MethodPost, fmt.Sprint("/api/v1/tasks/", tasks[0]), form); status != http.StatusOK {
+		t.Errorf("over the API: %d %v", status, answer)
+	}
+	v := s.browser(changeToken)
+	preview := v.page("/tasks/group?kind=dead_letter&action=resend")
+	reads(t, preview, "Resolve 2 tasks")
+	reads(t, v.press(preview, "resend", "replayed"), "2 tasks decided")
+	if resolved := s.count(`seckill.manual_task WHERE state = 'resolved' AND id = ANY ($1)`, tasks); resolved != 3 {
+		t.Errorf("%d of 3 tasks are resolved", resolved)
 	}
 }

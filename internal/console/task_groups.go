@@ -178,7 +178,7 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 		return c.seeOther(w, r, filter.On("/tasks"), "")
 	}
 	g := groups[i]
-	data := c.describeGroup(r.Context(), g, filter)
+	data := c.describeGroup(r.Context(), g, filter, approval.Decision(r.FormValue("action")))
 	shown := g.Tasks
 	if r.FormValue("all") == "" {
 		shown, data.More = firstN(g.Tasks, overviewTasks)
@@ -203,11 +203,13 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (c *Console) describeGroup(ctx context.Context, g pgstore.TaskGroup, filter taskFilter) groupData {
+func (c *Console) describeGroup(ctx context.Context, g pgstore.TaskGroup, filter taskFilter, asked approval.Decision) groupData {
 	data := groupData{taskRow: rowOfGroup(g, filter.Activity), Filter: filter}
 	switch activities := g.Activities(); {
 	case !g.Tasks[0].HaltsByLimit() && !g.Tasks[0].ResolvedPerActivity():
 		data.Decisions = c.decisions(ctx, g.Tasks[0])
+	case len(activities) != 1 && (approval.Group{Decision: asked}).Excludes(g.Tasks[0]) == nil:
+		data.Decisions = []approval.Decision{asked}
 	case len(activities) != 1:
 		data.ChooseActivity = activities
 	case g.Tasks[0].ResolvedPerActivity():

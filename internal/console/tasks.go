@@ -86,6 +86,7 @@ type taskData struct {
 	Proposals   []apitypes.Proposal
 	Actions     []approval.Proposal // those that do something
 	Truncated   bool
+	FindsNobody bool // so resolving is the next step
 	Unclear     int
 	Warning     texts.Text
 	NotProposed *pageError // why nothing is proposed
@@ -184,7 +185,7 @@ func (c *Console) choices(ctx context.Context, t pgstore.Task) []approval.Action
 
 func (d *taskData) take(plan approval.Plan) error {
 	d.Proposals, d.Truncated, d.Unclear = apitypes.OfProposals(plan.Proposals), plan.Truncated, plan.Unclear
-	d.Warning = plan.Warning
+	d.Warning, d.FindsNobody = plan.Warning, plan.FindsNobody()
 	for _, p := range plan.Proposals {
 		d.NeedsPause = d.NeedsPause || p.ID == d.Scope && p.NeedsPause
 		if p.Action != approval.None {

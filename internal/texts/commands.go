@@ -22,6 +22,8 @@ var (
 	// A cause may quote a user's data. Only these forms are safe in a shell, bare and in double quotes.
 	bareCause     = regexp.MustCompile(`^\w[\w/.-]*$`)
 	quotableCause = regexp.MustCompile(`^\w[\w/.<>: ]*$`)
+	// resendEverywhere widens the one decision on halts that may cover several activities.
+	resendEverywhere = strings.NewReplacer(" --activity {activity} --action resend", " --action resend")
 )
 
 // exampleCommands fills in the commands that only show one of the affected items.
@@ -57,8 +59,9 @@ func newCoverage(kind string, about About) *coverage {
 func (c *coverage) steps(steps []Text) (rewritten []Text) {
 	examples := exampleCommands(c.Example)
 	for _, step := range steps {
-		if strings.Contains(step.EN, "{activity}") && len(c.scopes) > 1 && c.activityFlag() == "" {
-			c.partial = true
+		if len(c.scopes) > 1 && c.activityFlag() == "" {
+			step = Text{EN: resendEverywhere.Replace(step.EN), ZH: resendEverywhere.Replace(step.ZH)}
+			c.partial = c.partial || strings.Contains(step.EN, "{activity}")
 		}
 		rewritten = append(rewritten, c.Fill(Text{
 			EN: selectingCommand.ReplaceAllStringFunc(examples.Replace(step.EN), c.command),
