@@ -58,7 +58,8 @@ func (g group) counts() []*stockcount.SKUReading {
 func (g group) unread() group {
 	copies := make(group, len(g))
 	for i, k := range g {
-		copies[i] = &skuReading{SKUReading: stockcount.NewReading(k.SKU), wantsUnregistered: k.wantsUnregistered}
+		copies[i] = new(*k)
+		copies[i].SKUReading = stockcount.NewReading(k.SKU)
 		for _, s := range k.Scopes {
 			copies[i].Add(new(*s))
 		}
