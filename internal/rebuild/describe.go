@@ -98,7 +98,7 @@ func heldText(scope reservation.Scope) texts.Text {
 
 func (b *Rebuilder) partlyLostText(scope reservation.Scope) texts.Text {
 	return texts.Say("rebuild.partly_lost", "keys", strings.TrimSuffix(b.Redis.Keys().Meta(scope), "meta")+"*",
-		"command", texts.RebuildCommand(scope.ActivityID)+" --discard-keys")
+		"command", Overrides{DiscardKeys: true, IgnoreBacklog: b.IgnoreBacklog}.command(scope.ActivityID))
 }
 
 func kindText(id string) texts.Text { return texts.Named(texts.Kind(id, texts.About{}).Title, id) }

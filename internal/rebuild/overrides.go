@@ -2,9 +2,15 @@ package rebuild
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
 
 // Overrides are the refusals that an operator has overruled. Each is audited.
@@ -13,6 +19,18 @@ type Overrides struct {
 	IgnoreBacklog bool
 	// DiscardKeys deletes the keys that a lost bucket still has.
 	DiscardKeys bool
+}
+
+// command approves an activity's rebuild with these overrides. Advice keeps those in force, or two refusals would take turns.
+func (o Overrides) command(activityID string) string {
+	command := texts.RebuildCommand(activityID)
+	if o.DiscardKeys {
+		command += " --discard-keys"
+	}
+	if o.IgnoreBacklog {
+		command += " --ignore-backlog"
+	}
+	return command
 }
 
 // applyOverrides comes after the wait, in which the consumer may still need the surviving keys.
@@ -28,10 +46,70 @@ func (r *run) applyOverrides(ctx context.Context) error {
 	if err := r.auditLost(ctx, "rebuild_keys_discarded", nil); err != nil {
 		return err
 	}
-	if err := r.Redis.DiscardKeys(ctx, r.plan.lost()); err != nil {
+	if err := r.discardKeys(ctx); err != nil {
 		return fmt.Errorf("delete the surviving keys: %w", err)
 	}
 	return nil
+}
+
+// discardKeys also works where SCAN is forbidden, as for the Redis user of release 0.1.0.
+func (r *run) discardKeys(ctx context.Context) error {
+	if err := r.Redis.DiscardKeys(ctx, r.plan.lost()); !errors.Is(err, redisstore.ErrNoScan) {
+		return err
+	}
+	books, err := r.readBooks(ctx, r.plan)
+	if err != nil {
+		return err
+	}
+	for _, v := range r.plan.with(Planned) {
+		if len(v.lost) == 0 {
+			continue
+		}
+		buyers, err := r.everOrdered(ctx, v)
+		if err != nil {
+			return err
+		}
+		for _, scope := range v.lost {
+			if err := r.Redis.DiscardNamedKeys(ctx, scope, keyIDs(scope, buyers, books[v.VersionID])); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// everOrdered adds the orders that hold no unit to a version's holders. A negative bucket is unknown.
+func (r *run) everOrdered(ctx context.Context, v *Version) ([]holder, error) {
+	ids, err := r.Postgres.OrderedReservations(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(v.holders[:]...)
+	for page := range slices.Chunk(ids, pageSize) {
+		records, err := r.Postgres.Records(ctx, page)
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range page {
+			if o, kind, _ := purchaseOf(records[id]); kind == cancelledOrder {
+				all = append(all, holder{id, o.UserID, o.Bucket})
+			}
+		}
+	}
+	return all, nil
+}
+
+// keyIDs lists what PostgreSQL knows of a bucket's keys.
+func keyIDs(scope reservation.Scope, buyers []holder, books transfer.Books) (ids redisstore.KeyIDs) {
+	for _, h := range buyers {
+		if knownOr(h.bucket, scope.Bucket) == scope.Bucket {
+			ids.Reservations, ids.Users = append(ids.Reservations, h.id), append(ids.Users, h.userID)
+		}
+	}
+	for _, t := range books.Version.Transfers {
+		ids.Transfers = append(ids.Transfers, t.ID)
+	}
+	return ids
 }
 
 func (r *run) auditLost(ctx context.Context, action string, detail map[string]any) error {

@@ -113,7 +113,7 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	}
 	if err := r.write(ctx); err != nil {
 		if _, refused := errors.AsType[*RefusedError](err); !refused {
-			err = fmt.Errorf("%w. The rebuild is unfinished: continue it with `%s`", cmp.Or(context.Cause(ctx), err), texts.RebuildCommand(activityID))
+			err = fmt.Errorf("%w. The rebuild is unfinished: continue it with `%s`", cmp.Or(context.Cause(ctx), err), b.command(activityID))
 		}
 		return nil, err
 	}

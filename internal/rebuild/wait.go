@@ -115,7 +115,8 @@ func (w *wait) drained(ctx context.Context) (bool, error) {
 		w.ignoredLag = g.Lag
 		return true, nil
 	case time.Now().After(w.until):
-		return false, &RefusedError{texts.Say("rebuild.backlog", "n", g.Lag, "group", g.Name, "command", texts.RebuildCommand(w.plan.ActivityID)+" --ignore-backlog")}
+		command := Overrides{IgnoreBacklog: true, DiscardKeys: w.DiscardKeys}.command(w.plan.ActivityID)
+		return false, &RefusedError{texts.Say("rebuild.backlog", "n", g.Lag, "group", g.Name, "command", command)}
 	default:
 		w.report(Wait, texts.Say("rebuild.queued", "n", g.Lag))
 		return false, nil

@@ -49,6 +49,9 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 	"DiscardKeys": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return s.DiscardKeys(ctx, []reservation.Scope{scope})
 	},
+	"DiscardNamedKeys": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return s.DiscardNamedKeys(ctx, scope, redisstore.KeyIDs{})
+	},
 	"MoveUnits": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return s.MoveUnits(ctx, []transfer.Move{{Scope: scope, TransferID: "t1", Leg: transfer.LegOut, Target: 5}})[0].Err
 	},
@@ -102,7 +105,7 @@ func TestNothingIsChangedWithoutPermission(t *testing.T) {
 		guarded := s.store.Guarded(func(context.Context) error { return handsOff })
 		for name, change := range changes {
 			err := change(s.t.Context(), guarded, scope, id)
-			if !errors.Is(err, handsOff) || !slices.Contains([]string{"DiscardKeys", "RenewRecords", "SaveIdentity"}, name) && lua.Classify(err) != lua.ClassNotExecuted {
+			if !errors.Is(err, handsOff) || !slices.Contains([]string{"DiscardKeys", "DiscardNamedKeys", "RenewRecords", "SaveIdentity"}, name) && lua.Classify(err) != lua.ClassNotExecuted {
 				s.t.Errorf("%s: %v, want the refusal", name, err)
 			}
 		}
