@@ -14,7 +14,7 @@ if #KEYS ~= 1 or #ARGV ~= 0 then return wrong('ARGV') end
 local t = redis.call('TYPE', KEYS[1]).ok
 if t ~= 'none' and t ~= 'hash' then return wrong(KEYS[1]) end
 local meta = redis.call('HMGET', KEYS[1], 'ends_at_ms', 'pending_ends_at_ms')
-if meta[1] or (meta[2] or '') == '' then return {0} end
--- The released Redis users may not run HDEL. An empty string counts as absent.
-redis.call('HSET', KEYS[1], 'ends_at_ms', meta[2], 'pending_ends_at_ms', '')
+if (meta[2] or '') == '' then return {0} end
+-- An end that the shop's own tool has written stays. The released Redis users may not run HDEL, and an empty string counts as absent.
+redis.call('HSET', KEYS[1], 'ends_at_ms', meta[1] or meta[2], 'pending_ends_at_ms', '')
 return {1}

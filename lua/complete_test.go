@@ -21,6 +21,7 @@ func TestAnIncompleteScopeGetsItsEndLast(t *testing.T) {
 			return b.SetTimes(w.scope, lua.SetTimesArgs{StartsAtMS: 5, EndsAtMS: w.until})
 		})
 	}
+	endedByTheShop := func(w *world) { w.must(w.client.HSet(w.ctx(), w.scope.MetaKey(), "ends_at_ms", w.until-5).Err()) }
 	endsBeforeRetention := func(ms int64) func(*world, dump) {
 		return func(w *world, d dump) {
 			d.set(w, "meta", "ends_at_ms", strconv.FormatInt(w.until-ms, 10), "pending_ends_at_ms", "")
@@ -29,6 +30,7 @@ func TestAnIncompleteScopeGetsItsEndLast(t *testing.T) {
 	runCases(t, []scriptCase{
 		{"completed", incomplete, complete, true, endsBeforeRetention(60_000)},
 		{"rescheduled meanwhile", then(incomplete, moved), complete, true, endsBeforeRetention(0)},
+		{"the shop has written an end", then(incomplete, endedByTheShop), complete, true, endsBeforeRetention(5)},
 		{"completed before", then(incomplete, func(w *world) { complete(w) }), complete, false, nil},
 		{"never incomplete", func(w *world) { w.sale(9, 1) }, complete, false, nil},
 		{"meta gone", nothing, complete, false, nil},

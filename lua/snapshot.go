@@ -23,7 +23,7 @@ type SnapshotReply struct {
 
 	ReturnedTotal int64 // units that cancelled orders gave back; not part of ReleasedTotal
 
-	Incomplete bool // it awaits [Batch.Complete], and answers no new request
+	Incomplete bool // it awaits [Batch.Complete]
 }
 
 // Snapshot reads a scope's numbers at one instant. It never writes.

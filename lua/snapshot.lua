@@ -35,7 +35,7 @@ if bad then return wrong(bad) end
 
 local reply = {millis(redis.call('TIME'))}
 
-local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms', 'ends_at_ms', 'pending_ends_at_ms')
+local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms', 'pending_ends_at_ms')
 reply[2], reply[3] = meta[1] or '', ''
 if meta[2] then
   reply[3] = num(meta[2])
@@ -60,5 +60,5 @@ for i = 3, 4 do
   end
 end
 reply[12] = num(stock[5]) or 0
-reply[13] = not meta[3] and (meta[4] or '') ~= '' and 1 or 0
+reply[13] = (meta[3] or '') ~= '' and 1 or 0
 return reply

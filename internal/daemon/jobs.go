@@ -313,12 +313,13 @@ func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
 		return schedule.Result{}, nil
 	}
 	followed, followErr := d.discovery.FollowOwners(ctx, "", "", actor)
+	versionsErr := d.discovery.NoteVersionsOnSale(ctx)
 	completeErr := d.completeRebuilt(ctx)
 	imported, err := d.discovery.Pass(ctx)
 	for _, v := range imported {
 		d.log.Info("imported a sale that the shop's own tool has made", "activity", v.ActivityID, "sku", v.SKUID, "version", v.Version)
 	}
-	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, completeErr, err)
+	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err)
 }
 
 // completeRebuilt lets rebuilt buckets answer buyers once somebody has resumed, paused or closed them.

@@ -420,7 +420,7 @@ func (f *facts) warnings(s sales) (all []Problem) {
 		p.Title, p.version, p.notifies = in(p.Title, v), v, silent
 		add(p)
 	}
-	for _, p := range f.closedUncompleted() {
+	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions()) {
 		add(p)
 	}
 	if f.unsearched {

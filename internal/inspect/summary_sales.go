@@ -205,6 +205,27 @@ func (f *facts) closedUncompleted() (all []Problem) {
 	return all
 }
 
+// lostCurrentVersions finds the activities whose imported sales are open, and have lost the key that sends gateways to
+// them. The daemon does not restore it, because the shop may have deleted it on purpose.
+func (f *facts) lostCurrentVersions() (all []Problem) {
+	reported := map[string]bool{}
+	for i, s := range f.Scopes {
+		b, id := f.bucket(i), s.Scope.ActivityID
+		last, hadKey := f.seen.OnSale[id]
+		open := b.Imported && string(b.Redis.State) == reservation.ScopeActive && !b.Ended() && !incomplete(b)
+		if !hadKey || !open || b.Current != stores.NoVersion || reported[id] || !f.covers(s.Scope.VersionID()) {
+			continue
+		}
+		reported[id] = true
+		key := reservation.Keyspace(f.Config.Redis.KeyPrefix).CurrentVersion(id)
+		all = append(all, Problem{
+			Title: texts.Say("problem.in_activity", "what", texts.Say("problem.no_current"), "activity", id),
+			Step:  texts.Say("problem.no_current_step", "key", key, "version", last), kind: string(stores.NoCurrentVersion), version: s.Scope.VersionID(),
+		})
+	}
+	return all
+}
+
 // rebuildsFirst defers the halts that a change of PostgreSQL has left, as long as a bucket awaits its rebuild. They stop
 // only releases, whereas that bucket sells nothing, and its rebuild needs no decision about them.
 func (f *facts) rebuildsFirst(tasks []Problem) []Problem {

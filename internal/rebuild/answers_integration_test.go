@@ -137,6 +137,7 @@ func TestTheResumeRestoresTheNewestOpenedVersion(t *testing.T) {
 	for change, want := range map[string]string{
 		`state = 'ACTIVE'`:                       "2",
 		`state = 'PREPARED'`:                     "1",
+		`state = 'CLOSED'`:                       "", // it may never have been on sale
 		`starts_at = now() + interval '30 mins'`: "", // only the shop knows
 	} {
 		s := newShop(t)
@@ -157,6 +158,88 @@ func TestTheResumeRestoresTheNewestOpenedVersion(t *testing.T) {
 		}
 		s.must(err)
 		s.wantAnswer(s.buyer(old[0]), queued)
+	}
+}
+
+// The shop prepares version 2, and its key survives the loss.
+func TestAVersionKeyThatSurvivedIsRaisedOnlyByALaterVersionsResume(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	onSale, next, abandoned := s.create("sku", 1), s.createVersion("sku", 2, 1), s.createVersion("other", 2, 1)
+	s.markImported()
+	s.lose(slices.Concat(onSale, next, abandoned)...)
+	s.must(s.redis.Set(s.ctx, reservation.CurrentVersionKey(s.activity), 1, time.Hour).Err())
+	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt)
+	s.must(s.sales.Change(s.ctx, abandoned, lua.StateClosed, "alice", "not needed"))
+	s.must(s.sales.Change(s.ctx, onSale, lua.StateActive, "alice", "as advised"))
+	s.wantCurrent("1")
+	s.must(s.sales.Change(s.ctx, next, lua.StateActive, "alice", "it is on sale now"))
+	s.wantCurrent("2")
+}
+
+func TestTheResumeDoesNotBringBackAVersionThatAnUnregisteredOneHasReplaced(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	b := s.create("sku", 1)
+	s.markImported()
+	s.must(s.redis.Set(s.ctx, reservation.CurrentVersionKey(s.activity), 2, time.Hour).Err())
+	s.work(daemon.JobSales)
+	s.lose(b...)
+	s.work(daemon.JobSales)
+	s.rebuild(rebuild.Rebuilt)
+	s.wantText(s.sales.Change(s.ctx, b, lua.StateActive, "alice", "as advised"), "may have named version 2")
+	s.wantCurrent("")
+	s.wantAnswer(s.buyer(b[0]), busy)
+}
+
+// So it is when a Cluster master that held none of the buckets comes back empty.
+func TestTheStatusReportsALostVersionKeyOfAnImportedSale(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.create("sku", 2)
+	s.markImported()
+	key := reservation.CurrentVersionKey(s.activity)
+	for _, c := range []struct {
+		name           string
+		exists, advice bool
+	}{
+		{"the shop has never written it", false, false},
+		{"it is there", true, false},
+		{"it is lost", false, true},
+		{"it is set as advised", true, false},
+	} {
+		s.must(s.redis.Del(s.ctx, key).Err())
+		if c.exists {
+			s.must(s.redis.Set(s.ctx, key, 1, time.Hour).Err())
+		}
+		s.work(daemon.JobSales)
+		if step := s.nextStep(); strings.Contains(step, key) != c.advice {
+			t.Errorf("%s: the status advises %s", c.name, step)
+		}
+	}
+}
+
+func TestTheDaemonCompletesASaleHoweverItWasPausedAndResumed(t *testing.T) {
+	t.Parallel()
+	for name, resume := range map[string][]any{
+		"the tool writes the state":   {"state", "ACTIVE"},
+		"the tool writes its end too": {"state", "ACTIVE", "ends_at_ms", time.Now().Add(time.Hour).UnixMilli()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t)
+			b := s.create("sku", 1)
+			s.must(s.sales.Change(s.ctx, b, lua.StatePaused, "bob", "so the rebuild records no pause"))
+			s.markImported()
+			s.exec(`UPDATE shop.stock SET total = 4`)
+			s.lose(b...)
+			s.rebuild(rebuild.Blocked)
+			s.wantAnswer(s.buyer(b[0]), busy)
+			s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), resume...).Err())
+			s.work(daemon.JobSales)
+			s.wantAnswer(s.buyer(b[0]), queued)
+			s.wantCurrent("1")
+		})
 	}
 }
 

@@ -3,9 +3,8 @@ package sales
 import (
 	"context"
 	"errors"
-	"fmt"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
@@ -32,7 +31,7 @@ func (m *Manager) Complete(ctx context.Context, scopes []reservation.Scope) erro
 
 // CompleteAll is [Manager.Complete] for the daemon. The shop's own tool and older commands write only a bucket's state.
 func (m *Manager) CompleteAll(ctx context.Context) (completed int, err error) {
-	buckets, err := m.Postgres.Registry.OncePausedByRebuild(ctx)
+	buckets, err := m.Postgres.Registry.OnceLost(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -48,24 +47,47 @@ func (m *Manager) complete(ctx context.Context, buckets []pgstore.RegisteredScop
 		return 0, err
 	}
 	errs := []error{unread}
-	restored := map[string]error{} // by activity
-	due = slices.DeleteFunc(due, func(b pgstore.RegisteredScope) bool {
-		id := b.Scope.ActivityID
-		if _, tried := restored[id]; b.Imported && !tried {
-			restored[id] = m.restoreCurrent(ctx, id)
-			errs = append(errs, restored[id])
+	withoutVersion := map[string]bool{} // by activity
+	resumed := newestResumed(due)
+	for _, id := range slices.Sorted(maps.Keys(resumed)) {
+		if err := m.restoreCurrent(ctx, id, resumed[id]); err != nil {
+			withoutVersion[id], errs = true, append(errs, err)
 		}
-		return b.Imported && b.State != reservation.ScopeClosed && restored[id] != nil
-	})
-	for portion := range slices.Chunk(due, portionBuckets) {
-		n, err := m.writeEnds(ctx, pgstore.ScopesOf(portion))
+	}
+	var ready []reservation.Scope
+	for _, b := range due {
+		if !b.Imported || b.State == reservation.ScopeClosed || !withoutVersion[b.Scope.ActivityID] {
+			ready = append(ready, b.Scope)
+		}
+	}
+	for portion := range slices.Chunk(ready, portionBuckets) {
+		n, err := m.writeEnds(ctx, portion)
 		completed, errs = completed+n, append(errs, err)
 	}
 	return completed, errors.Join(errs...)
 }
 
+// newestResumed returns, for each activity with imported buckets, the newest version in which one of them is active, or
+// [stores.NoVersion].
+func newestResumed(buckets []stores.LiveBucket) map[string]int64 {
+	newest := map[string]int64{}
+	for _, b := range buckets {
+		if !b.Imported {
+			continue
+		}
+		id, version := b.Scope.ActivityID, int64(stores.NoVersion)
+		if b.Redis.State == lua.StateActive {
+			version = b.Scope.Version
+		}
+		if before, met := newest[id]; !met || version > before {
+			newest[id] = version
+		}
+	}
+	return newest
+}
+
 // dueBuckets also returns the first failure: an unreadable bucket does not hold up the others.
-func (m *Manager) dueBuckets(ctx context.Context, buckets []pgstore.RegisteredScope) (due []pgstore.RegisteredScope, unread error) {
+func (m *Manager) dueBuckets(ctx context.Context, buckets []pgstore.RegisteredScope) (due []stores.LiveBucket, unread error) {
 	var incomplete []stores.LiveBucket
 	var registered []pgstore.RegisteredScope
 	for i, snapshot := range m.Redis.Snapshots(ctx, pgstore.ScopesOf(buckets)) {
@@ -82,7 +104,7 @@ func (m *Manager) dueBuckets(ctx context.Context, buckets []pgstore.RegisteredSc
 	}
 	for _, b := range incomplete {
 		if dueForCompletion(b, pauses[b.Scope]) {
-			due = append(due, b.RegisteredScope)
+			due = append(due, b)
 		}
 	}
 	return due, unread
@@ -122,58 +144,4 @@ func (m *Manager) writeEnds(ctx context.Context, scopes []reservation.Scope) (co
 		}
 	}
 	return completed, err
-}
-
-// restoreCurrent raises current_version to the activity's newest opened version. The registry does not record that,
-// because the shop's own tool may replace an imported version at any time.
-func (m *Manager) restoreCurrent(ctx context.Context, activityID string) error {
-	buckets, err := m.Postgres.Registry.RecentScopes(ctx, activityID, time.Now())
-	if err != nil {
-		return err
-	}
-	newest, running := newestOpened(buckets, time.Now())
-	key := m.Redis.Keys().CurrentVersion(activityID)
-	if running != nil {
-		if _, known, err := m.Redis.CurrentVersion(ctx, activityID); err != nil || known {
-			return err
-		}
-		return &StateError{running.Scope, fmt.Sprintf("answers SYSTEM_BUSY, because Redis has lost the key %s, and version %d is open too but has not started. "+
-			"Set that key to the version that is on sale, then resume the sale", key, newest.Scope.Version)}
-	}
-	if newest == nil {
-		return nil
-	}
-	if err := m.Redis.RaiseVersion(ctx, key, newest.Scope.Version, newest.EndsAt.Add(currentVersionKept)); err != nil {
-		return fmt.Errorf("set the current version of activity %s: %w", activityID, err)
-	}
-	return nil
-}
-
-// newestOpened returns the bucket that ends last in the newest opened version. If that version is imported and has not
-// started, only the shop knows whether it has replaced an older one that is still running: running is a bucket of that.
-func newestOpened(buckets []pgstore.RegisteredScope, now time.Time) (newest, running *pgstore.RegisteredScope) {
-	for i, b := range buckets {
-		wasOpened := !b.CurrentSince.IsZero() || b.Imported && b.State != reservation.ScopePrepared
-		if wasOpened && (newest == nil || b.Scope.Version > newest.Scope.Version || b.Scope.Version == newest.Scope.Version && b.EndsAt.After(newest.EndsAt)) {
-			newest = &buckets[i]
-		}
-	}
-	if newest == nil || !newest.CurrentSince.IsZero() {
-		return newest, nil
-	}
-	return newest, runningBefore(newest.Scope.Version, buckets, now)
-}
-
-// runningBefore returns a running bucket of an older version, unless a bucket of this version has started.
-func runningBefore(version int64, buckets []pgstore.RegisteredScope, now time.Time) (running *pgstore.RegisteredScope) {
-	for i, b := range buckets {
-		switch {
-		case b.StartsAt.After(now):
-		case b.Scope.Version == version:
-			return nil
-		case b.Scope.Version < version && opened(b) && b.EndsAt.After(now):
-			running = &buckets[i]
-		}
-	}
-	return running
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -326,7 +327,7 @@ func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reserv
 				if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 					return behind, err
 				}
-				err = m.setCurrentAgain(ctx, v, known)
+				err = m.setCurrentAgain(ctx, v)
 			}
 		}
 		errs = append(errs, err)
@@ -335,12 +336,10 @@ func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reserv
 }
 
 // setCurrentAgain does not bring back a version that an imported one has replaced.
-func (m *Manager) setCurrentAgain(ctx context.Context, v reservation.Version, keyExists bool) error {
-	if !keyExists {
-		err := m.restoreCurrent(ctx, v.ActivityID)
-		if _, undecided := errors.AsType[*StateError](err); err != nil && !undecided {
-			return err
-		}
+func (m *Manager) setCurrentAgain(ctx context.Context, v reservation.Version) error {
+	err := m.restoreCurrent(ctx, v.ActivityID, stores.NoVersion)
+	if _, undecided := errors.AsType[*StateError](err); err != nil && !undecided {
+		return err
 	}
 	return m.setCurrent(ctx, v)
 }

@@ -140,7 +140,7 @@ var free = []string{
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// Rebuilds, apart from their start.
-	"AwaitRepairLock", "ClaimsWithoutOrder", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OrderedReservations", "Rebuilding",
+	"AwaitRepairLock", "ClaimsWithoutOrder", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding",
 
 	// Repairs after a data loss.
 	"Intents", "RecreatedOrders", "ResumeScopes", "ScopesWithRecreatedOrders",
@@ -176,7 +176,7 @@ var free = []string{
 	"RequestFollowUp", "TakeRunRequests",
 
 	// Which imported sales Redis still holds.
-	"LatelyImported", "NoteDropped",
+	"LatelyImported", "NoteDropped", "NoteVersionsOnSale",
 
 	// What the sanity checks read and remember.
 	"SanityCheckOverruled", "EndSanityCheckTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",

@@ -16,7 +16,7 @@ import (
 // ObservationLasts is how long an observation counts. The daemon renews each one well within that time.
 const ObservationLasts = 90 * time.Second
 
-// Observations are what the leader has seen lately. Apart from the evictions, what is older than
+// Observations are what the leader has seen lately. Apart from the evictions and OnSale, what is older than
 // [ObservationLasts] is left out.
 type Observations struct {
 	Waits     *worker.Waits // nil: nobody has looked lately
@@ -24,6 +24,7 @@ type Observations struct {
 	Reselling []BlockedReselling
 	Disks     map[string]float64 // the used share of each broker's disk that is filling up
 	Evictions Evictions
+	OnSale    map[string]int64 // the last value of current_version, for each activity with imported sales that ever had the key
 }
 
 // StockImpact are the sales in which Redis has long offered other units than the shop has free.
@@ -67,6 +68,7 @@ const (
 	subjectStock     = "stock"
 	subjectDisks     = "disks"
 	subjectEvictions = "evictions"
+	subjectOnSale    = "versions on sale"
 )
 
 // NoteWaits replaces what is known of the buyers who wait.
@@ -94,6 +96,11 @@ func (s *Store) NoteEvictions(ctx context.Context, evictions Evictions) error {
 	return s.observe(ctx, subjectEvictions, evictions)
 }
 
+// NoteVersionsOnSale replaces [Observations].OnSale.
+func (s *Store) NoteVersionsOnSale(ctx context.Context, byActivity map[string]int64) error {
+	return s.observe(ctx, subjectOnSale, byActivity)
+}
+
 func (s *Store) observe(ctx context.Context, subject string, value any) error {
 	encoded, err := json.Marshal(value)
 	if err == nil {
@@ -115,12 +122,13 @@ func (s *Store) LastObservations(ctx context.Context) (Observations, error) {
 }
 
 func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Observations, err error) {
-	rows, err := s.pool.Query(ctx, `SELECT subject, value::text FROM seckill.observation WHERE seen_at > clock_timestamp() - $1::interval OR subject = $2`,
-		age, subjectEvictions)
+	rows, err := s.pool.Query(ctx, `SELECT subject, value::text FROM seckill.observation WHERE seen_at > clock_timestamp() - $1::interval OR subject IN ($2, $3)`,
+		age, subjectEvictions, subjectOnSale)
 	if err == nil {
 		var subject, value string
 		into := map[string]any{
 			subjectWaits: &o.Waits, subjectStock: &o.Stock, subjectReselling: &o.Reselling, subjectDisks: &o.Disks, subjectEvictions: &o.Evictions,
+			subjectOnSale: &o.OnSale,
 		}
 		_, err = pgx.ForEachRow(rows, []any{&subject, &value}, func() error {
 			if into[subject] == nil { // of a newer release

@@ -106,14 +106,15 @@ func (s Registry) Rebuilding(ctx context.Context) ([]reservation.Scope, error) {
 		WHERE rebuild_transfers IS NOT NULL AND state <> 'CLOSED' AND retention_until > statement_timestamp()`)
 }
 
-// OncePausedByRebuild lists the live buckets that a rebuild has paused at some time.
-func (s Registry) OncePausedByRebuild(ctx context.Context) ([]RegisteredScope, error) {
-	// LIMIT forces one lookup for each live bucket. A join would read the state changes of all past sales.
+// OnceLost lists the live buckets that have or had a config_missing task. A rebuild opens one before it creates keys.
+func (s Registry) OnceLost(ctx context.Context) ([]RegisteredScope, error) {
+	// LIMIT forces one lookup for each live bucket. A join would read the tasks of all past sales.
 	return collect(ctx, s, "list the rebuilt buckets", scanScope, `
 		SELECT `+scopeColumns+` FROM `+scopesWithVersions+`
 		WHERE s.retention_until > statement_timestamp() AND (
-			SELECT true FROM seckill.audit_log AS e WHERE e.action = 'scope_state' AND e.detail ->> 'origin' = $1
-			AND e.scope = format('a:%s:s:%s:v:%s:b:%s', s.activity_id, s.sku_id, s.activity_version, s.bucket_id) COLLATE "default" LIMIT 1)`, PauseOfRebuild)
+			SELECT true FROM seckill.manual_task AS t WHERE t.kind = $1
+			AND t.scope = format('a:%s:s:%s:v:%s:b:%s', s.activity_id, s.sku_id, s.activity_version, s.bucket_id) COLLATE "default" LIMIT 1)`,
+		reservation.TaskConfigMissing)
 }
 
 // ClaimsWithoutOrder lists, by SKU, an activity's ORDER claims since a time whose order is gone or now names another SKU.

@@ -14,9 +14,10 @@
 //	restore_test.go       whether a lost order takes a unit, after a manual edit of the counter
 //	pause_test.go         a lost pause that is reapplied while an operator resumes
 //	rebuild_test.go       rebuilding lost buckets from PostgreSQL, interrupted at any step
+//	completion_test.go    when a rebuilt bucket stops answering SYSTEM_BUSY
 //	answers_test.go       what a buyer hears who retries and polls, across a roll and a rebuild
 //	transfers_test.go     units that move between two Redis nodes
-//	supplies_test.go      stock that is added or withdrawn, beside a roll and an older daemon's recount
+//	adjustments_test.go   stock that is added or withdrawn, beside a roll and an older daemon's recount
 //	offer_test.go         how many units Redis offers, given the shop's stock
 //
 // All but the last visit every state that can be reached. In each they check what must always hold; then they let all

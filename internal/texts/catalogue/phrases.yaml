@@ -339,6 +339,14 @@ problem.uncompleted:
 problem.uncompleted_step:
   en: A daemon in `act` mode ends that within 15 seconds. If it lasts, run `{command}`.
   zh: 处于 `act` 模式的守护进程会在 15 秒内解决。如果持续存在，请执行 `{command}`。
+problem.no_current:
+  en: Gateways cannot read which version is on sale
+  zh: 网关无法读取当前售卖的版本
+problem.no_current_step:
+  en: >-
+    Redis no longer has a readable key `{key}`, so gateways that start now may sell nothing. Set it to the version that is on sale.
+    Its last known value is {version}.
+  zh: Redis 中已读不到键 `{key}`，此时启动的网关可能无法售卖。请将其设为正在售卖的版本，该键最后一次读到的值为 {version}。
 problem.paused_unrecorded:
   en: The sale was paused in Redis, and there is no record of who did it
   zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
