@@ -60,6 +60,10 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		_, err := s.Fence(ctx, "test", []reservation.FenceRequest{{ID: "r1", Scope: scope}})
 		return err
 	},
+	"FenceMissingOrders": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		_, err := s.FenceMissingOrders(ctx, scope, []string{"r3"}, func() error { return nil })
+		return err
+	},
 	"CorrectOrderNumbers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
 		_, err := s.CorrectOrderNumbers(ctx, []string{"r1"})
 		return err
@@ -167,6 +171,7 @@ var free = []string{
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Leftovers", "Owed", "ShopCounters",
+	"FreeStock", "LackingStockRows", "StockRows",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",
