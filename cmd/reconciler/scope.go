@@ -164,7 +164,7 @@ func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter 
 		Schema int           `json:"schema"`
 		Scopes []listedScope `json:"scopes"`
 	}{1, views}, func() error {
-		return out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "STARTS", "ENDS", "RETAINED UNTIL", "SALE", "HELD"}, rows)
+		return out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "STARTS", "ENDS", "RETAINED UNTIL", "SALE", "HELD"}, rows)
 	})
 }
 

@@ -323,7 +323,7 @@ func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *
 		Scopes []apitypes.LiveScope `json:"scopes"`
 		List   *apitypes.SKUList    `json:"list,omitempty"`
 	}{1, apitypes.NonNil(live), list}, func() error {
-		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printAdjustmentSums(out, registered), printReturned(out, scopes, live))
+		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printAdjustmentSums(out, registered), printReturned(out, scopes, live))
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}

@@ -248,7 +248,7 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
 		Prepared   bool         `json:"prepared"` // not open yet: run it again without --prepare
 		SKUs       []rolledView `json:"skus"`
 	}{1, r.ActivityID, prepared, views}, func() error {
-		err := out.table("no SKU", table.Row{"SKU", "FROM", "TO", "SOLD", "LEFT", "BUCKETS"}, rows)
+		err := out.table("no SKU", table.Row{"SKU", "VERSION", "NEW VERSION", "SOLD", "AVAILABLE", "BUCKETS"}, rows)
 		if err == nil && prepared {
 			err = out.line("\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare")
 		}

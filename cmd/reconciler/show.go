@@ -99,6 +99,7 @@ evidence. The user id is not printed.`,
 			for _, s := range v.Stories {
 				sheet.Line(texts.Say("labelled", "label", strings.TrimSpace(s.Scope+" "+s.ReservationID), "text", s.Story))
 			}
+			sheet.Line(texts.Sentences(v.Unknown...))
 			p := newPage(texts.Label("user").In(sheet.Language) + " " + v.UserIDHash)
 			for _, m := range v.UserKeys {
 				p.add("redis", "live reservation", m.Scope+": "+m.ReservationID)

@@ -34,8 +34,8 @@ func newStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show whether customers can buy, whether money is at risk, and what to do",
 		Long: `The first three lines show what cannot be sold, the worst risk and the next step. They are
-followed by other problems that need attention, the daemon's state, the backlog, and what
-reservations are waiting for. All data is read live, and nothing is changed.
+followed by other problems that need attention, the daemon's state, and the undecided
+reservations with what they wait for. All data is read live, and nothing is changed.
 
 If Redis or PostgreSQL is down, it shows the data from the other and exits with 3.`,
 		Example: "  reconciler status\n  reconciler status --watch --lang zh-Hans",
@@ -46,7 +46,7 @@ If Redis or PostgreSQL is down, it shows the data from the other and exits with 
 	cmd.Flags().BoolVar(&f.watch, "watch", false, "refresh until interrupted")
 	cmd.Flags().DurationVar(&f.every, "every", 2*time.Second, "refresh interval for --watch")
 	cmd.Flags().IntVar(&f.most, "most", 20_000, "maximum number of undecided reservations to inspect")
-	cmd.Flags().BoolVar(&f.all, "all", false, "list every row, including buckets without a backlog")
+	cmd.Flags().BoolVar(&f.all, "all", false, "list every row, including buckets without undecided reservations")
 	cmd.Flags().BoolVar(&f.delayed, "delayed", false, "also search the brokers' delayed messages (reads those of every application)")
 	cmd.Flags().StringSliceVar(&tags, "scope", nil, "a `scope` to read from Redis while PostgreSQL cannot list them (a:…:s:…:v:…:b:…)")
 	out := outputFlag(a, cmd)
@@ -196,7 +196,7 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 			rows = append(rows, append(row, string(stock.State), stock.Available, stock.Reserved, stock.Expiry))
 		}
 	}
-	addCapped(sheet, table.Row{"SCOPE", "TO SEND", "OLDEST", "DUE", "OLDEST", "STATE", "AVAILABLE", "RESERVED", "BACKLOG"}, rows, all, "--all")
+	addCapped(sheet, table.Row{"SCOPE", "TO SEND", "OLDEST", "DUE", "OLDEST", "STATE", "AVAILABLE", "RESERVED", "UNDECIDED"}, rows, all, "--all")
 	if idle := len(s.Backlogs) - len(rows); idle > 0 {
 		sheet.Line(texts.Say("status.idle", "n", idle))
 	}

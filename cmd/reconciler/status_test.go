@@ -52,11 +52,11 @@ func TestStatusShowsAReturnStormAsAHalt(t *testing.T) {
 }
 
 // A buyer whose message is queued is neither due nor unsent, but is backlog, as in the console.
-func TestStatusCountsQueuedBuyersAsBacklog(t *testing.T) {
+func TestStatusCountsQueuedBuyersAsUndecided(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
 	r.redis.ZRem(t.Context(), r.scope.IndexKey(reservation.SendPending), r.reserve("queued", 3_600_000))
-	if _, out, _ := r.program("status"); !strings.Contains(out, "BACKLOG") || strings.Contains(out, "no backlog") {
+	if _, out, _ := r.program("status"); !strings.Contains(out, "UNDECIDED") || strings.Contains(out, "no undecided reservations") {
 		t.Errorf("want a backlog:\n%s", out)
 	}
 }

@@ -94,6 +94,7 @@ type Next struct {
 	When     texts.Text   `json:"when"`
 	At       *time.Time   `json:"at"`
 	HeldBack []texts.Text `json:"held_back"`
+	Tasks    []int64      `json:"tasks"` // the open tasks that hold it back
 }
 
 // Indexed is a place in one of the indexes.
@@ -114,7 +115,7 @@ func OfExplanation(e inspect.Explanation, hasher telemetry.UserHasher) Explanati
 	v := Explanation{
 		Schema: 1, ReservationID: e.ID, Story: e.Story, Held: e.Held, Postgres: ofRecord(e), Indexes: []Indexed{}, Unread: OfUnread(e.Unread),
 		MQ:   Message{State: string(e.Messages.State), Since: AtMS(e.Messages.SinceMS), Cause: e.Messages.Cause, Detail: e.Messages.Detail},
-		Next: Next{e.Next.Does, e.Next.Why, e.Next.When, OrNull(e.Next.At), NonNil(e.Next.HeldBack)},
+		Next: Next{e.Next.Does, e.Next.Why, e.Next.When, OrNull(e.Next.At), NonNil(e.Next.HeldBack), NonNil(e.Next.Tasks)},
 	}
 	if e.Scope != (reservation.Scope{}) {
 		v.Scope = e.Scope.Tag()
@@ -242,6 +243,7 @@ type UserFinding struct {
 	Reservations []Explanation `json:"reservations"`
 	Stories      []Story       `json:"stories"` // also of the released reservations beyond those
 	Unread       []Unread      `json:"unread"`
+	Unknown      []texts.Text  `json:"unknown"` // why some of the user's reservations may be in no record
 }
 
 // Story says in a sentence what happened to one reservation.
@@ -261,7 +263,7 @@ type UserKey struct {
 func OfUser(userID string, f inspect.UserFinding, hasher telemetry.UserHasher) UserFinding {
 	v := UserFinding{
 		Schema: 1, UserIDHash: hasher.Hash(userID), UserKeys: []UserKey{}, Orders: ofOrders(f.Orders),
-		Reservations: ofExplanations(f.Reservations, hasher), Unread: OfUnread(f.Unread),
+		Reservations: ofExplanations(f.Reservations, hasher), Unread: OfUnread(f.Unread), Unknown: NonNil(f.Unknown),
 	}
 	for _, m := range f.UserKeys {
 		v.UserKeys = append(v.UserKeys, UserKey{m.Scope.Tag(), m.ReservationID})

@@ -26,8 +26,8 @@ func TestAPageUsesOneReading(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := s.browser(changeToken)
-	reads(t, v.page("/"), "has waited 111 s", "Create a sale", "Pause activity", "Emergency stop",
-		"Backlog 1", "Longest wait 111 s", "With problems 1", "selling no order for 111 s", "199 1 1 111 s")
+	reads(t, v.page("/"), "has waited 111 s", "Create a sale", "Pause activity", "Stop all repairs",
+		"Undecided 1", "Longest wait 111 s", "With problems 1", "selling no order for 111 s", "199 1 1 111 s")
 	reads(t, v.page(s.activityPath()+"?show=sold_out"), "Sold out 1", "gone sold out", "!sku selling")
 }
 

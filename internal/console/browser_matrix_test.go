@@ -701,7 +701,7 @@ func (s *staged) switchMode(b *tab) {
 	b.do(chromedp.Click(chromedp.CSS(".who a.badge")))
 	b.until(`location.hash === "#mode" && document.querySelector("#mode-reason")`)
 	b.do(chromedp.SendKeys(chromedp.CSS("#mode-reason"), "compared by hand, all is well"), chromedp.Click(chromedp.CSS(`button[value="act"]`)))
-	b.until(`document.querySelector("[role=status]")?.innerText === "Switched to act mode." && !document.querySelector(".banner.bad h2")?.innerText.includes("Emergency stop")`)
+	b.until(`document.querySelector("[role=status]")?.innerText === "Switched to act mode." && !document.querySelector(".banner.bad h2")?.innerText.includes("All repairs are stopped")`)
 	if !s.audited("mode_switched", "alice") {
 		b.t.Error("the audit trail has no switch by alice")
 	}

@@ -128,11 +128,18 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	if _, err := s.daemon.Monitor.Samples(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Longest wait 3 h")
+	reads(t, v.page("/"), "Sold per minute 13", "Undecided 1", "Longest wait 3 h")
 	reads(t, v.page(s.versionPath()), "Available 190", "Returned 4")
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'; UPDATE seckill.sample_round SET at = at - interval '10 minutes'`)
 	s.redis.ZRem(t.Context(), scope.IndexKey(reservation.ReservationExpiry), id)
-	reads(t, v.page("/"), "Sold per minute 14 in total", "Backlog 0") // a stale number must not be shown as current
+	reads(t, v.page("/"), "Sold per minute 14 in total", "Undecided 0") // a stale number must not be shown as current
+	s.redis.HSet(t.Context(), scope.StockKey(), "available", 91, "reserved", 9)
+	s.exec(`UPDATE seckill.version_sample SET at = at - interval '9 hours'; UPDATE seckill.sample_round SET at = at - interval '9 hours'`)
+	for _, page := range []string{"/", s.versionPath()} { // last night's rush
+		reads(t, v.page(page), "Period with sales", "Sold per minute 13 in total", "Undecided 0 now")
+		reads(t, v.page(page+"?range=6h"), "Sold per minute 0 in total", "Undecided 0", "!0 now")
+		reads(t, v.page(page+"?range=24h"), "Sold per minute 13 in total")
+	}
 	s.exec(`REVOKE SELECT ON seckill.version_sample FROM seckill_daemon`)
 	reads(t, v.page("/"), "The charts could not be read", "!PostgreSQL cannot be read")
 }

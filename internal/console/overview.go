@@ -56,7 +56,7 @@ const (
 	overviewTasks     = 5
 	overviewCampaigns = 5
 	overviewWaiting   = 500 // undecided reservations that are looked at
-	overviewTrend     = time.Hour
+	overviewTrend     = 24 * time.Hour
 )
 
 // withPatience bounds a call to a service that may be down.
@@ -99,7 +99,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	}
 	rows, h := c.readSales(r.Context(), from)
 	if data.Outage == nil {
-		data.Known.Trends = c.trends(r.Context(), c.translatorOf(r), reservation.Selection{}, rows, overviewTrend, soldSeries, backlogSeries, waitSeries)
+		data.Known.Trends = c.trends(r, trendQuery{page: "/", rows: rows, within: overviewTrend, series: []series{soldSeries, backlogSeries, waitSeries}})
 	}
 	asked.Wait()
 	for _, v := range rows {

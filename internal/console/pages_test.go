@@ -476,7 +476,7 @@ func TestModeIsSwitched(t *testing.T) {
 		}
 	}
 	status, body := turn("observe", "odd <numbers>")
-	if status != http.StatusOK || !strings.Contains(body, "Emergency stop") || !strings.Contains(body, "alice") || !strings.Contains(body, "odd &lt;numbers&gt;") {
+	if status != http.StatusOK || !strings.Contains(body, "All repairs are stopped") || !strings.Contains(body, "alice") || !strings.Contains(body, "odd &lt;numbers&gt;") {
 		t.Errorf("observe: %d\n%s", status, body)
 	}
 	if !s.audited("mode_switched", "alice") {
@@ -502,7 +502,7 @@ func TestModeIsSwitched(t *testing.T) {
 	if status, answer := changing.call(http.MethodPost, "/api/v1/mode", map[string]string{"mode": "act", "reason": "all is well"}); status != http.StatusOK {
 		t.Errorf("act: %d %v", status, answer)
 	}
-	if status, body, _ := v.get("/"); status != http.StatusOK || strings.Contains(body, "Emergency stop: switched") || !strings.Contains(body, "all is well") {
+	if status, body, _ := v.get("/"); status != http.StatusOK || strings.Contains(body, "All repairs are stopped") || !strings.Contains(body, "all is well") {
 		t.Errorf("act again: %d", status)
 	}
 }

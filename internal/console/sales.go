@@ -184,8 +184,17 @@ func (v *versionRow) busy() bool {
 
 func (v *versionRow) upcoming() bool { return v.Status == inspect.SaleUpcoming }
 
-// idle reports whether the sale has neither trouble nor buyers, and is not still to come.
-func (v *versionRow) idle() bool { return !v.troubled() && !v.busy() && !v.upcoming() }
+func (v *versionRow) ended() bool {
+	return v.Status == inspect.SaleEnded || v.Status == inspect.SaleStandby
+}
+
+// settled reports whether the sale is over, and has left nothing to look at.
+func (v *versionRow) settled() bool { return v.ended() && !v.troubled() && !v.busy() }
+
+// idle reports whether the sale is open, and has had neither trouble nor a buyer.
+func (v *versionRow) idle() bool {
+	return v.Status == inspect.SaleSelling && !v.troubled() && v.Reserved+v.Undecided+v.Released+v.Returned == 0
+}
 
 // urgency sorts trouble first. It has few levels, so that rows keep their places between refreshes.
 func (v *versionRow) urgency() int {
@@ -218,12 +227,14 @@ func unreadBuckets(rows []*versionRow) []unread {
 type salesList struct {
 	Page                      string // the address without the filter
 	Version, Text, Show, Sort string
+	Range                     string // of the page's charts
 
 	Tabs     []tab
 	Matching []*versionRow
 	Rows     []*versionRow // those of them that are shown
 	More     int           // cut off
 	Idle     int           // folded into one line
+	Ended    int           // likewise
 }
 
 type tab struct {
@@ -242,6 +253,7 @@ var salesTabs = []struct {
 	{"sold_out", func(v *versionRow) bool { return v.Status == inspect.SaleSoldOut }},
 	{"upcoming", (*versionRow).upcoming},
 	{"idle", (*versionRow).idle},
+	{"ended", (*versionRow).ended},
 }
 
 // salesOrders are ascending. A "-" before the name reverses one.
@@ -265,11 +277,24 @@ var salesOrders = map[string]func(a, b *versionRow) int{
 	"ends":     func(a, b *versionRow) int { return a.EndsAt.Compare(b.EndsAt) },
 }
 
-// shownIdle is how many idle sales still get rows: somebody who has just created a sale wants to see it.
-const shownIdle = 3
+// foldAbove is how many quiet sales of one kind still get rows: somebody who has just created or closed one wants to see it.
+const foldAbove = 3
+
+// fold takes the quiet sales off the list if they are many, and returns how many it took.
+func (l *salesList) fold(quiet func(*versionRow) bool) int {
+	n := len(only(l.Rows, quiet))
+	if n <= foldAbove {
+		return 0
+	}
+	l.Rows = slices.DeleteFunc(l.Rows, quiet)
+	return n
+}
 
 func listSales(page string, all []*versionRow, query url.Values) salesList {
-	l := salesList{Page: page, Version: query.Get("version"), Text: strings.TrimSpace(query.Get("q")), Show: query.Get("show"), Sort: query.Get("sort")}
+	l := salesList{
+		Page: page, Version: query.Get("version"), Text: strings.TrimSpace(query.Get("q")), Show: query.Get("show"), Sort: query.Get("sort"),
+		Range: query.Get("range"),
+	}
 	words := strings.Fields(strings.ToLower(l.Text))
 	all = only(all, func(v *versionRow) bool {
 		name := strings.ToLower(v.SKUID)
@@ -286,8 +311,9 @@ func listSales(page string, all []*versionRow, query url.Values) salesList {
 			l.Rows = rows
 		}
 	}
-	if idle := len(only(all, (*versionRow).idle)); idle > shownIdle && l.Text+l.Show+l.Sort == "" {
-		l.Rows, l.Idle = slices.DeleteFunc(l.Rows, (*versionRow).idle), idle
+	if l.Text+l.Show+l.Sort == "" {
+		l.Idle = l.fold((*versionRow).idle)
+		l.Ended = l.fold((*versionRow).settled)
 	}
 	column, descending := strings.CutPrefix(l.Sort, "-")
 	if salesOrders[column] == nil {
@@ -305,7 +331,7 @@ func listSales(page string, all []*versionRow, query url.Values) salesList {
 
 // With returns the address of the list with one parameter changed.
 func (l salesList) With(name, value string) string {
-	query := url.Values{"version": {l.Version}, "q": {l.Text}, "show": {l.Show}, "sort": {l.Sort}}
+	query := url.Values{"version": {l.Version}, "q": {l.Text}, "show": {l.Show}, "sort": {l.Sort}, "range": {l.Range}}
 	query.Set(name, value)
 	return withQuery(l.Page, query) + "#sales"
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -41,5 +42,42 @@ func TestManySales(t *testing.T) {
 	}
 	if got := (salesList{Page: "/", Text: "a&b", Sort: "left"}).Column("left", "").Path; got != "/?q=a%26b&sort=-left#sales" {
 		t.Errorf("a second click on a column leads to %s", got)
+	}
+}
+
+func TestOnlyOpenSalesWithoutBuyersAreIdle(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sale              versionRow
+		rows, idle, ended int
+	}{
+		"nobody came":              {versionRow{Status: inspect.SaleSelling}, 0, 4, 0},
+		"selling":                  {versionRow{Status: inspect.SaleSelling, Reserved: 1}, 4, 0, 0},
+		"all buyers were released": {versionRow{Status: inspect.SaleSelling, Released: 1}, 4, 0, 0},
+		"all orders were returned": {versionRow{Status: inspect.SaleSelling, Returned: 1}, 4, 0, 0},
+		"sold out":                 {versionRow{Status: inspect.SaleSoldOut, Reserved: 5}, 4, 0, 0},
+		"all stock was withdrawn":  {versionRow{Status: inspect.SaleSoldOut}, 4, 0, 0},
+		"ended":                    {versionRow{Status: inspect.SaleEnded, Reserved: 5}, 0, 0, 4},
+		"rolled":                   {versionRow{Status: inspect.SaleStandby, Reserved: 5}, 0, 0, 4},
+		"ended, and a buyer waits": {versionRow{Status: inspect.SaleEnded, Reserved: 5, Undecided: 1}, 4, 0, 0},
+		"ended with drift":         {versionRow{Status: inspect.SaleEnded, Verdict: reconcile.VerdictDrift}, 4, 0, 0},
+	} {
+		l := listSales("/", []*versionRow{&c.sale, &c.sale, &c.sale, &c.sale}, nil)
+		if len(l.Rows) != c.rows || l.Idle != c.idle || l.Ended != c.ended {
+			t.Errorf("%s: %d rows, %d idle, %d ended", name, len(l.Rows), l.Idle, l.Ended)
+		}
+	}
+}
+
+func TestPagesNameColumnsAsCommandsDo(t *testing.T) {
+	t.Parallel()
+	for word, head := range map[string]string{
+		"initial": "TOTAL", "column_left": "AVAILABLE", "chart_left": "AVAILABLE", "column_reserved": "RESERVED", "column_sold": "SOLD",
+		"released": "RELEASED", "returned": "RETURNED", "to_send": "TO SEND", "column_backlog": "UNDECIDED", "chart_backlog": "UNDECIDED",
+		"deviation": "DEVIATION",
+	} {
+		if page := texts.Word(word); strings.ToUpper(page.EN) != head || page.ZH != texts.Label(head).ZH {
+			t.Errorf("pages say %s and %s, but commands %s and %s", page.EN, page.ZH, head, texts.Label(head).ZH)
+		}
 	}
 }

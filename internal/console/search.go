@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -29,6 +30,8 @@ type search struct {
 	Found         []apitypes.Explanation
 	Earlier       []apitypes.Story // a user's reservations beyond those
 	Unread        []unread
+	Unknown       []texts.Text // why a buyer's reservations may be in no record
+	OfUser        bool
 	BuyersSkipped bool
 
 	inspector *inspect.Inspector // writes times in the reader's zone
@@ -182,7 +185,7 @@ func (c *Console) explain(ctx context.Context, s *search, id string) error {
 func (c *Console) findRequest(ctx context.Context, s *search) error {
 	f, err := s.inspector.Request(ctx, s.ID, inspect.In{})
 	v := apitypes.OfRequest(f, c.Hasher)
-	s.Results = v.Results
+	s.Results, s.Unknown = v.Results, f.Unknown
 	s.add(v.Reservations, v.Unread...)
 	return err
 }
@@ -204,7 +207,7 @@ func (c *Console) findUser(ctx context.Context, s *search) error {
 	s.Earlier = only(v.Stories, func(story apitypes.Story) bool {
 		return !slices.ContainsFunc(s.Found, func(e apitypes.Explanation) bool { return e.ReservationID == story.ReservationID })
 	})
-	if len(v.Reservations) > 0 {
+	if s.Unknown, s.OfUser = f.Unknown, len(v.Reservations) > 0; s.OfUser {
 		s.ID = ""
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"html/template"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 
 // trends are charts over time, and their numbers as a table for screen readers.
 type trends struct {
+	Ranges []tab
+	Period period
 	Charts []trendChart
 	Rows   []trendRow // the newest first
 	Unread error
@@ -59,7 +62,7 @@ func (s series) text(words translator, value *float64) string {
 }
 
 // liveSamples converts the page's own reading, so that the charts end at the numbers of its tables. Sales that ended
-// before the period and have no backlog keep their stored sample: a large shop has thousands of them.
+// before the period and have no undecided reservations keep their stored sample: a large shop has thousands of them.
 func liveSamples(rows []*versionRow, since time.Time) (samples []pgstore.VersionSample) {
 	for _, v := range rows {
 		if v.EndsAt.After(since) || v.Undecided > 0 {
@@ -73,10 +76,14 @@ func liveSamples(rows []*versionRow, since time.Time) (samples []pgstore.Version
 }
 
 // caption is the number next to a chart's title: the sum of the points for units sold, otherwise the current value.
-func (s series) caption(words translator, points []chart.Point, sum *versionRow) string {
+func (s series) caption(words translator, points []chart.Point, sum *versionRow, live bool) string {
 	current := s.value(pgstore.TrendPoint{Available: new(float64(sum.Available)), Undecided: new(float64(sum.Undecided)), OldestWait: new(sum.OldestWait.Seconds())})
 	if current != nil {
-		return sum.AtLeast(s.text(words, current))
+		text := sum.AtLeast(s.text(words, current))
+		if live || text == dash {
+			return text
+		}
+		return words.must("chart_now", "value", text)
 	}
 	var total float64
 	for _, p := range points {
@@ -89,34 +96,62 @@ func (s series) caption(words translator, points []chart.Point, sum *versionRow)
 	return words.must("chart_total", "units", text)
 }
 
-// trends draws the sales in rows. It never fails: the rest of a page matters more than its charts.
-func (c *Console) trends(ctx context.Context, words translator, of reservation.Selection, rows []*versionRow, last time.Duration, all ...series) trends {
-	ctx, cancel := c.withPatience(ctx)
+// trendQuery says what a page's charts are about.
+type trendQuery struct {
+	page   string // its address, without a query
+	of     reservation.Selection
+	rows   []*versionRow // the page's own reading of those sales
+	within time.Duration // how far back to look for sales
+	series []series
+}
+
+// readTrend reads the points of a range. Without one, it reads those of the latest period with sales.
+func (c *Console) readTrend(ctx context.Context, q trendQuery, last time.Duration) ([]pgstore.TrendPoint, period, error) {
+	samples, chosen := c.Daemon.Postgres.Samples, last > 0
+	if !chosen {
+		ago, err := samples.SinceLastReservation(ctx, q.of, q.within)
+		if err != nil {
+			return nil, period{}, err
+		}
+		last = ago + longestSalesPeriod
+	}
+	points, err := samples.Trend(ctx, q.of, last, liveSamples(q.rows, time.Now().Add(-last))...)
+	if chosen {
+		return points, upTo(time.Now(), last), err
+	}
+	shown := salesPeriod(points, time.Now())
+	return only(points, shown.contains), shown, err
+}
+
+// trends draws the charts of a page. It never fails: the rest of a page matters more than its charts.
+func (c *Console) trends(r *http.Request, q trendQuery) trends {
+	ctx, cancel := c.withPatience(r.Context())
 	defer cancel()
-	points, err := c.Daemon.Postgres.Samples.Trend(ctx, of, last, liveSamples(rows, time.Now().Add(-last))...)
+	ranges, last := chooseRange(q.page, r.URL.Query())
+	points, shown, err := c.readTrend(ctx, q, last)
 	if err != nil {
 		return trends{Unread: err}
 	}
-	var t trends
-	now, sum := time.Now(), sumOf(rows)
-	for _, s := range all {
+	t := trends{Ranges: ranges, Period: shown}
+	words, sum := c.translatorOf(r), sumOf(q.rows)
+	for _, s := range q.series {
 		one := trendChart{Title: words.state("chart", s.name), Note: words.state("chart", s.name+"_note")}
 		line := chart.Line{
 			ID: "trend-" + s.name, Title: one.Title, Description: words.must("trend_description"), None: words.must("no_samples"),
-			From: now.Add(-last), To: now, Gap: sampleGap, Class: s.colour, Format: func(v float64) string { return s.text(words, &v) },
+			From: shown.From, To: shown.To, Gap: sampleGap, Class: s.colour, Format: func(v float64) string { return s.text(words, &v) },
 		}
 		for _, p := range points {
 			if v := s.value(p); v != nil {
 				line.Points = append(line.Points, chart.Point{At: p.At, Value: *v})
 			}
 		}
-		one.Caption = s.caption(words, line.Points, sum)
+		one.Caption = s.caption(words, line.Points, sum, shown.Live)
 		one.SVG = template.HTML(line.SVG()) //nolint:gosec // the chart escapes its texts
 		t.Charts = append(t.Charts, one)
 	}
 	for _, p := range slices.Backward(points) {
 		row := trendRow{At: p.At}
-		for _, s := range all {
+		for _, s := range q.series {
 			row.Values = append(row.Values, s.text(words, s.value(p)))
 		}
 		t.Rows = append(t.Rows, row)

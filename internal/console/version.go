@@ -41,6 +41,9 @@ func (d *versionData) Adjustable() bool {
 	return d.Outage == nil && !damaged && d.Status != inspect.SaleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
 }
 
+// versionTrend is how far back a version's charts look for its sales. By default, older samples are deleted.
+const versionTrend = 7 * 24 * time.Hour
+
 // version shows what Redis knows even while PostgreSQL is down: the overview leads here.
 func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	id, err := versionOf(r)
@@ -68,7 +71,10 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	}
 	if data.Outage == nil {
 		c.addReturns(r.Context(), &data)
-		if err := c.addHistory(r.Context(), c.translatorOf(r), &data); err != nil {
+		data.Trends = c.trends(r, trendQuery{
+			page: versionPath(id), of: id.Selection(), rows: rows[i : i+1], within: versionTrend, series: []series{soldSeries, leftSeries, backlogSeries},
+		})
+		if err := c.addHistory(r.Context(), &data); err != nil {
 			return err
 		}
 	}
@@ -87,10 +93,8 @@ func (c *Console) addReturns(ctx context.Context, d *versionData) {
 }
 
 // addHistory adds what PostgreSQL knows of the version.
-func (c *Console) addHistory(ctx context.Context, words translator, d *versionData) error {
+func (c *Console) addHistory(ctx context.Context, d *versionData) error {
 	store := c.Daemon.Postgres
-	span := min(max(time.Since(d.StartsAt), 15*time.Minute), 6*time.Hour) // a young sale fills its charts
-	d.Trends = c.trends(ctx, words, d.Selection(), []*versionRow{d.versionRow}, span, soldSeries, leftSeries, backlogSeries)
 	tasks, err := c.taskRows(ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
 	if err != nil {
 		return err

@@ -144,7 +144,7 @@ func TestBuyersWaitUntilTheConsumerHasPassedTheirMessages(t *testing.T) {
 	ids := s.queued(5, 37*time.Minute)
 	d := s.open()
 	s.checksUntil(d, map[string]int{worker.WaitQueued: 5})
-	s.firstLineSays(d, inspect.Bad, "minutes for their order. No consumer of group `"+s.config.RocketMQ.ConsumerGroup+"` is online.")
+	s.firstLineSays(d, inspect.Bad, "minutes for their order. 1 sale is open. No consumer of group `"+s.config.RocketMQ.ConsumerGroup+"` is online.")
 	if _, err := d.Step(t.Context(), daemon.JobSamples); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -97,6 +98,26 @@ func TestInspect(t *testing.T) {
 	}
 	if _, err := i.Reservation(t.Context(), "nothing", inspect.In{}); !errors.Is(err, inspect.ErrNoReservation) {
 		t.Errorf("an id that is nowhere: %v", err)
+	}
+}
+
+func TestInspectNamesTheHaltUntilAReleaseIsApproved(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	id := s.expired(reservation.StatusEnqueued, reservation.StatusReleasePending)
+	halt := reservation.TaskReport{Kind: reservation.TaskReleaseStorm, Scope: s.scope.Tag(), Cause: pgstore.CauseMaxRelease, Count: 1}
+	if err := s.operator().ReportTasks(t.Context(), []reservation.TaskReport{halt}); err != nil {
+		t.Fatal(err)
+	}
+	task, i := s.tasksOf(halt.Kind)[0].ID, s.inspector(nil)
+	if e, err := i.Reservation(t.Context(), id, inspect.In{}); err != nil || !slices.Equal(e.Next.Tasks, []int64{task}) {
+		t.Errorf("behind task %d: %+v, %v", task, e.Next, err)
+	}
+	if err := s.operator().Tasks.ApproveReleases(t.Context(), task, pgstore.Approvals{id: math.MaxInt64}); err != nil {
+		t.Fatal(err)
+	}
+	if e, err := i.Reservation(t.Context(), id, inspect.In{}); err != nil || len(e.Next.Tasks) > 0 {
+		t.Errorf("approved: %+v, %v", e.Next, err)
 	}
 }
 

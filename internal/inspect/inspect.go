@@ -79,6 +79,7 @@ type candidate struct {
 	scope   reservation.Scope
 	buckets int64 // of its version; 0: not known
 	held    bool
+	opened  bool // Redis has held it
 }
 
 // candidates are the scopes named, or else the registered ones.
@@ -100,7 +101,7 @@ func (i *Inspector) candidates(ctx context.Context, in In) ([]candidate, error) 
 	}
 	all := make([]candidate, len(registered))
 	for k, r := range registered {
-		all[k] = candidate{r.Scope, r.Buckets, r.Hold != nil}
+		all[k] = candidate{r.Scope, r.Buckets, r.Hold != nil, !r.ConfirmedAt.IsZero()}
 	}
 	if len(named) == 0 {
 		return all, nil

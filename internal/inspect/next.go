@@ -2,13 +2,11 @@ package inspect
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/mode"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
@@ -22,54 +20,16 @@ type Next struct {
 	When     texts.Text   // in words
 	At       time.Time    // the earliest time, on the clock of the scope's node; zero: no time is set
 	HeldBack []texts.Text // what keeps it from happening
-}
-
-// situation holds the conditions that block all work, or one scope's releases.
-type situation struct {
-	mode     mode.State
-	known    bool // PostgreSQL answered, so the other fields are valid
-	running  bool // some instance holds the lease
-	paused   []pgstore.Job
-	halts    []pgstore.Task
-	notReady bool // the order trigger is not ready
-}
-
-// situation reads the conditions that could block work. Without PostgreSQL they are unknown, and no work is done
-// either.
-func (i *Inspector) situation(ctx context.Context) situation {
-	now := situation{mode: mode.State{Configured: i.Config.Mode}}
-	if i.Stores.PostgresErr != nil {
-		return now
-	}
-	lease, err := i.Stores.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon)
-	if err != nil {
-		return now
-	}
-	jobs, err := i.Stores.Postgres.Jobs.List(ctx)
-	if err != nil {
-		return now
-	}
-	if now.halts, err = i.Stores.Postgres.Tasks.Halts(ctx); err != nil {
-		return now
-	}
-	now.mode = i.Stores.Mode.Now(ctx)
-	now.known, now.running = true, lease.Held
-	for _, j := range jobs {
-		if j.Paused {
-			now.paused = append(now.paused, j)
-		}
-	}
-	now.notReady = i.Stores.Postgres.FenceReady(ctx) != nil
-	return now
+	Tasks    []int64      // the open tasks among those
 }
 
 // next puts the decision into words.
 func (now situation) next(e Explanation, c config.Config) Next {
 	if !e.Decided {
-		return undecided(e)
+		return now.withTasks(undecided(e), e)
 	}
 	if e.Against != nil {
-		return contradicted(e)
+		return now.withTasks(contradicted(e), e)
 	}
 	n := Next{Does: does(e), Why: why(e)}
 	job, every := firstWorker(e, c)
@@ -84,7 +44,8 @@ func (now situation) next(e Explanation, c config.Config) Next {
 		e.Input.Member.ExpiryScoreMS = early.NowMS
 		n.When, n.At = when(e, worker.JobEarlyCheck, worker.EarlyCheckEvery)
 	}
-	n.HeldBack = now.heldBack(e, job)
+	n = now.withTasks(n, e)
+	n.HeldBack = append(n.HeldBack, now.heldBack(e, job)...)
 	return n
 }
 
@@ -99,7 +60,7 @@ func undecided(e Explanation) Next {
 	case e.ScopeLost:
 		const kind = reservation.TaskConfigMissing
 		return Next{Does: texts.Say("next.scope_lost"), Why: titled(kind), When: texts.Say("next.by_person", "kind", kind)}
-	case len(e.Record.Orders) == 1 && e.Record.Orders[0].StatusKnown && !e.Record.Orders[0].Active:
+	case cancelled(e.Record):
 		return Next{Does: texts.Say("next.cancelled"), Why: texts.Say("next.cancelled_why"), When: texts.Say("next.gone_when")}
 	case e.Scope == (reservation.Scope{}) && inPostgres(e.Record):
 		return Next{Does: texts.Say("next.postgres_only"), Why: texts.Say("next.postgres_only_why"), When: never}
@@ -110,6 +71,10 @@ func undecided(e Explanation) Next {
 	default:
 		return Next{Does: texts.Say("next.gone"), Why: texts.Say("next.gone_why"), When: texts.Say("next.gone_when")}
 	}
+}
+
+func cancelled(r reservation.Record) bool {
+	return len(r.Orders) == 1 && r.Orders[0].StatusKnown && !r.Orders[0].Active
 }
 
 func titled(kind string) texts.Text { return texts.Named(texts.Kind(kind, texts.About{}).Title, kind) }
@@ -203,35 +168,6 @@ func when(e Explanation, job string, every time.Duration) (texts.Text, time.Time
 func duration(ms int64) time.Duration {
 	d := time.Duration(ms) * time.Millisecond
 	return d.Round(max(time.Millisecond, d/1000))
-}
-
-// heldBack lists what keeps the worker from acting.
-func (now situation) heldBack(e Explanation, job string) (back []texts.Text) {
-	add := func(applies bool, text texts.Text) {
-		if applies {
-			back = append(back, text)
-		}
-	}
-	add(e.Held, texts.Say("held.scope"))
-	add(now.mode.Mode() != config.ModeAct, texts.Say("held.mode", "mode", ModeText(now.mode)))
-	add(!now.known, texts.Say("held.postgres"))
-	add(now.known && !now.running, texts.Say("held.no_daemon"))
-	for _, j := range now.paused {
-		by := j.PausedBy
-		if j.PausedReason != "" {
-			by += " (" + j.PausedReason + ")"
-		}
-		add(j.Name == job, texts.Say("held.job", "job", job, "by", by))
-	}
-	releases := e.Action.Verb == reservation.VerbRelease || e.Action.Verb == reservation.VerbCompensate
-	for _, t := range now.halts {
-		if t.HaltsByLimit() && e.Input.Member.Reservation.Status == reservation.StatusRejected {
-			continue
-		}
-		add((releases || e.Action.Verb == reservation.VerbResend && t.Kind == reservation.TaskControlFailed) && t.Covers(e.Scope), texts.Say("held.halt", "task", t.ID))
-	}
-	add(releases && now.notReady, texts.Say("held.fence"))
-	return back
 }
 
 // ModeText says which mode is in force, and why.

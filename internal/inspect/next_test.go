@@ -107,7 +107,7 @@ func TestHeldBack(t *testing.T) {
 	now := situation{
 		mode:  mode.State{Configured: config.ModeAct, Switch: mode.Turn{Mode: config.ModeObserve, By: "carol", Reason: "odd numbers"}},
 		known: true, paused: []pgstore.Job{{Name: worker.JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: worker.JobScanner}}, notReady: true,
-		halts: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
+		tasks: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
 	}
 	got := fmt.Sprint(now.next(e, config.Default()).HeldBack)
 	for _, want := range []string{"bucket is held", "switched to observe by carol", "(odd numbers)", "no daemon", "job `fencer` is paused by dora (new consumer)", "task 7", "task 8", "order trigger"} {

@@ -2,11 +2,11 @@ package inspect
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -18,6 +18,7 @@ type RequestFinding struct {
 	Orders       []pgstore.FoundOrder
 	Reservations []Explanation
 	Unread       []Unread
+	Unknown      []texts.Text // if it is not found: why it may be in no record
 }
 
 // ResultFinding is what a scope keeps of a request.
@@ -36,13 +37,18 @@ func (i *Inspector) Request(ctx context.Context, requestID string, in In) (Reque
 	if err := reservation.ValidateBuyerID(requestID); err != nil {
 		return f, err
 	}
+	var searched []candidate
 	f.Orders, f.Reservations = i.lookUp(ctx, in, pgstore.OrderQuery{RequestID: requestID}, &f.Unread, func(where []candidate, homes map[string][]candidate) {
+		searched = where
 		i.results(ctx, &f, where, homes)
 	})
-	if len(f.Results)+len(f.Orders) == 0 && len(f.Unread) == 0 {
-		return f, fmt.Errorf("no such request in any registered scope: %w", pgstore.ErrNotFound)
+	if len(f.Results)+len(f.Orders)+len(f.Unread) > 0 {
+		return f, nil
 	}
-	return f, nil
+	if f.Unknown = i.lostRecords(ctx, searched, &f.Unread); len(f.Unread) > 0 {
+		return f, nil
+	}
+	return f, notFound("no such request in any registered scope", f.Unknown)
 }
 
 // lookUp explains the reservations that either side knows. inRedis notes in homes where it finds each one.

@@ -30,6 +30,8 @@ type Explanation struct {
 	Story     texts.Text // what happened, in a sentence; empty if a source did not answer
 	Next      Next
 	Unread    []Unread
+
+	gate releaseGate
 }
 
 // ErrNoReservation means that neither Redis nor PostgreSQL knows the id.
@@ -62,6 +64,7 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	e.Scope = member.Scope
 	if i.Stores.RedisErr == nil && !hasUnread(e, SourceRedis) {
 		i.decide(ctx, &e, member)
+		i.readGate(ctx, &e)
 	}
 	e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
 	return e

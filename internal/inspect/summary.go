@@ -79,8 +79,7 @@ func (f *facts) summary() StatusSummary {
 	waits := f.waiting()
 	symptoms := slices.Concat(stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales))
 	h := StatusSummary{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
-	h.Selling, h.Money, h.Next = f.withWaits(f.selling(sales), waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
-	h.Selling = f.withHalts(h.Selling)
+	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.Tasks = f.worstTasks()
 	h.PostgresDown = f.postgresDown
 	h.Notices = f.unsoldNotices()
@@ -109,20 +108,45 @@ func nameStopped(stopped []Stopped) texts.Text {
 	return sentence(texts.Clauses(named...))
 }
 
-func (f *facts) selling(s sales) Line {
-	if len(s.stopped) > 0 {
+// selling says whether customers can buy. A line that is not good starts with its problem.
+func (f *facts) selling(s sales, waits []waiting, troubled bool) Line {
+	line := f.stops(s)
+	stopped := line.Level == Bad
+	line = f.withHalts(f.withWaits(line, waits, troubled))
+	onSale := texts.Sentences(counted("selling.open", s.open), counted("selling.sold_out", s.soldOut))
+	switch {
+	case stopped:
+	case line.Level == Good:
+		line.Short = texts.Sentences(cmp.Or(onSale, texts.Say("selling.none")), line.Short)
+	default:
+		line.Short = texts.Sentences(line.Short, onSale)
+	}
+	return line
+}
+
+// stops names what keeps sales from selling.
+func (f *facts) stops(s sales) Line {
+	switch {
+	case len(s.stopped) > 0:
 		short := texts.Sentences(counted("selling.stopped", len(s.stopped)-s.unread), counted("selling.unread", s.unread), counted("selling.paused", len(s.paused)))
 		return Line{Bad, short, nameStopped(s.stopped), s.stopped[0].Path, s.stopped[0].Command}
-	}
-	if f.postgresDown || f.RocketMQErr != nil && s.open+s.soldOut > 0 {
+	case f.postgresDown || f.RocketMQErr != nil && s.open+s.soldOut > 0:
 		outage := f.outages(s)[0]
 		return Line{Bad, texts.Say("selling.no_orders"), sentence(outage.Title), "", outage.Command}
+	case len(s.paused) > 0:
+		return Line{Warn, counted("selling.paused", len(s.paused)), nameStopped(s.paused), s.paused[0].Path, s.paused[0].Command}
+	default:
+		return Line{Level: Good}
 	}
-	short := texts.Sentences(counted("selling.open", s.open), counted("selling.sold_out", s.soldOut))
-	if len(s.paused) > 0 {
-		return Line{Warn, texts.Sentences(short, counted("selling.paused", len(s.paused))), nameStopped(s.paused), s.paused[0].Path, s.paused[0].Command}
+}
+
+// withProblem makes the line bad. The first such problem leads it, and decides where it points.
+func (l Line) withProblem(what texts.Text, path, command string) Line {
+	if l.Level == Bad {
+		l.Short = texts.Sentences(l.Short, what)
+		return l
 	}
-	return Line{Level: Good, Short: cmp.Or(short, texts.Say("selling.none"))}
+	return Line{Bad, texts.Sentences(what, l.Short), l.Detail, path, command}
 }
 
 // withWaits adds the buyers who wait to the line that says whether customers can buy.
@@ -138,15 +162,16 @@ func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 		buyers, known = buyers+w.Buyers, known && w.Cause != worker.WaitUnknown
 	}
 	worst := all[max(slices.IndexFunc(all, func(w waiting) bool { return !w.harmless }), 0)]
-	line.Short = texts.Sentences(line.Short, sentence(waited(buyers, all[0].Longest, known)))
 	if line.Level != Bad { // the buyers come before a deliberate pause
 		line.Detail = texts.Sentences(sentence(worst.reason), line.Detail)
 	} else if f.RocketMQErr == nil {
 		line.Detail = texts.Sentences(line.Detail, sentence(worst.reason))
 	}
-	if line.Level != Bad && !worst.harmless {
-		line.Level, line.Path, line.Command = Bad, salePath(worst.Sale), "reconciler doctor"
+	who := sentence(waited(buyers, all[0].Longest, known))
+	if !worst.harmless {
+		return line.withProblem(who, salePath(worst.Sale), "reconciler doctor")
 	}
+	line.Short = texts.Sentences(line.Short, who)
 	return line
 }
 
@@ -189,6 +214,9 @@ func (f *facts) money(h StatusSummary, symptoms []symptom) Line {
 	switch orders := h.Conditions[len(h.Conditions)-1].Status; {
 	case worst.risk.Money() && !worst.routine || orders == "true":
 		line.Level = Bad
+		if !worst.risk.Money() { // the phrases of the milder risks start with an all-clear
+			line.Short = texts.Say("money.lacking")
+		}
 	case orders == "unknown":
 		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: texts.Say("money.unknown_detail")}
 		if i := slices.IndexFunc(h.Todo, func(p Problem) bool { return p.rank > rankDaemon && !p.deliberate() && p.risk == texts.NoRisk }); i >= 0 {

@@ -133,7 +133,7 @@ func TestTheSummaryOfOneSale(t *testing.T) {
 	f.addWait(worker.WaitQueued, "", 12*time.Minute, worker.Group{Lag: 80})
 	f.addTask("dead_letter", "dead_letter_held", 1)
 	for sku, want := range map[string]string{
-		"s": "1 sale is open. 80 buyers have waited up to 12 minutes for their order. No overselling detected, but buyers may be waiting. 2 things need you.",
+		"s": "80 buyers have waited up to 12 minutes for their order. 1 sale is open. No overselling detected, but buyers may be waiting. 2 things need you.",
 		"t": "1 sale is open. No financial risk detected. Nothing needs you.",
 	} {
 		f.Only = func(id reservation.VersionID) bool { return id.SKUID == sku }

@@ -37,7 +37,7 @@ func TestSummaryOfWhatBuyersSuffer(t *testing.T) {
 		things            int
 		change            func(*facts)
 	}{
-		{"killed consumer", Bad, "80 buyers have waited up to 37 minutes for their order. No consumer of group `orders` is online.", 1, queued(worker.Group{Lag: 80})},
+		{"killed consumer", Bad, "80 buyers have waited up to 37 minutes for their order. 1 sale is open. No consumer of group `orders` is online.", 1, queued(worker.Group{Lag: 80})},
 		{"hung consumer", Bad, "has been stuck on its oldest message for 2 minutes", 1, queued(worker.Group{Online: 2, Lag: 80, Stuck: 2 * time.Minute})},
 		{"consumers that cannot be seen", Bad, "has been stuck on", 1, queued(worker.Group{Online: -1, Lag: 80, Stuck: time.Hour})},
 		{"a backlog that outlasts its reservations", Bad, "6000 messages behind with 2 consumers online, which will take about 10 minutes", 1, queued(worker.Group{Online: 2, Lag: 6000, PerSecond: 10})},
@@ -51,7 +51,7 @@ func TestSummaryOfWhatBuyersSuffer(t *testing.T) {
 			f.addWait(worker.WaitQueued, "", 2*time.Minute, worker.Group{Online: 2, Lag: 600, PerSecond: 10})
 		}},
 		{"delivered under POP", Good, "does not tell whether", 0, func(f *facts) { f.seen.Waits = &worker.Waits{Delivered: 15} }},
-		{"mistyped group", Bad, "80 buyers have had no answer for up to 37 minutes. No broker knows the consumer group `orders`.", 1, func(f *facts) {
+		{"mistyped group", Bad, "80 buyers have had no answer for up to 37 minutes. 1 sale is open. No broker knows the consumer group `orders`.", 1, func(f *facts) {
 			f.addWait(worker.WaitUnknown, "group_absent", long, worker.Group{Absent: true})
 		}},
 		{"mistyped group, and nobody waits", Warn, "Correct `rocketmq.consumer_group`", 1, func(f *facts) {

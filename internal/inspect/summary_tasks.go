@@ -89,9 +89,5 @@ func (f *facts) withHalts(line Line) Line {
 	if halted == 0 {
 		return line
 	}
-	line.Short = texts.Sentences(line.Short, texts.Say("selling.halted", "n", halted))
-	if line.Level != Bad {
-		line.Level, line.Path, line.Command = Bad, "/?show=trouble#sales", "reconciler task list --kind "+reservation.TaskReleaseStorm
-	}
-	return line
+	return line.withProblem(texts.Say("selling.halted", "n", halted), "/?show=trouble#sales", "reconciler task list --kind "+reservation.TaskReleaseStorm)
 }

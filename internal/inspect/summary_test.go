@@ -134,6 +134,45 @@ func TestStatusSummary(t *testing.T) {
 	}
 }
 
+// Whatever combination of troubles turns a line red or amber, it does not start with good news.
+func TestALineStartsWithItsProblem(t *testing.T) {
+	troubles := []func(*facts){
+		func(f *facts) { f.addWait(worker.WaitQueued, "", time.Hour, worker.Group{Lag: 80}) },
+		func(f *facts) { f.addTask(reservation.TaskReleaseStorm, pgstore.CauseMaxRelease, 80) },
+		func(f *facts) {
+			f.seen.Stock.Lacking = []pgstore.SaleImpact{{Sale: f.Scopes[0].Scope.VersionID(), Units: 3, Lasted: time.Hour}}
+		},
+		func(f *facts) {
+			f.addBucket("pulled", 1, 0)
+			f.Snapshots[2].State = lua.StatePaused
+			f.pauses = map[reservation.Scope]pgstore.Pauses{f.Scopes[2].Scope: {{Origin: pgstore.PauseOfSKU, By: "ann", At: f.now}}}
+		},
+	}
+	for set := 1; set < 1<<len(troubles); set++ {
+		f := healthy()
+		for i, add := range troubles {
+			if set>>i&1 == 1 {
+				add(f)
+			}
+		}
+		h := f.summary()
+		if h.Level == Good || !strings.Contains(h.Selling.Short.EN, "1 sale is open.") {
+			t.Errorf("%04b is %s: %s", set, h.Level, h.Summary())
+		}
+		for _, line := range h.Lines() {
+			mild := []string{"1 sale is open", "1 场秒杀进行中"}
+			if line.Level == Bad {
+				mild = append(mild, "1 sale is paused", "1 场秒杀已暂停", "No ", "未发现")
+			}
+			for _, start := range mild {
+				if line.Level != Good && (strings.HasPrefix(line.Short.EN, start) || strings.HasPrefix(line.Short.ZH, start)) {
+					t.Errorf("%04b: a %s line says %s", set, line.Level, line.Short)
+				}
+			}
+		}
+	}
+}
+
 // scope list shows the availability, the console the status, and the first line counts the stopped sales.
 func TestSaleFollowsAvailability(t *testing.T) {
 	for name, c := range map[string]struct {

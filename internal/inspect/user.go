@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -21,6 +22,7 @@ type UserFinding struct {
 	Released     []salereport.Purchase // the reservations that ended without an order, the newest first
 	Reservations []Explanation         // of some; each has its story
 	Unread       []Unread
+	Unknown      []texts.Text // why some of the user's reservations may be in no record
 }
 
 // UserKeyFinding is the live reservation that a user has in a scope.
@@ -44,9 +46,10 @@ func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding
 	})
 	if i.Stores.PostgresErr == nil {
 		i.released(ctx, &f, userID, in, own)
+		f.Unknown = i.lostRecords(ctx, own, &f.Unread)
 	}
 	if len(f.UserKeys)+len(f.Orders)+len(f.Released) == 0 && len(f.Unread) == 0 {
-		return f, fmt.Errorf("the user has no reservation in any registered scope, and no order: %w", pgstore.ErrNotFound)
+		return f, notFound("the user has no reservation in any registered scope, and no order", f.Unknown)
 	}
 	return f, nil
 }

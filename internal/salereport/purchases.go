@@ -88,6 +88,14 @@ func (p *Purchase) takeRelease(r reservation.Reservation, claim reservation.Clai
 	}
 }
 
+func storedPurchase(row pgstore.ReleasedReservation) Purchase {
+	scope := reservation.Scope{ActivityID: row.ActivityID, SKUID: row.SKUID, Version: row.Version, Bucket: row.Bucket}
+	return Purchase{
+		Ref: reservation.Ref{Scope: scope, ID: row.ReservationID}, UserID: row.UserID, Outcome: Outcome(row.Outcome), Reason: row.Reason,
+		ReservedAt: orZero(row.ReservedAt), DecidedAt: orZero(row.DecidedAt),
+	}
+}
+
 func atMS(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}
@@ -150,8 +158,9 @@ func ReasonText(outcome Outcome, reason string) texts.Text {
 // found is one reservation of a version.
 type found struct {
 	scope  reservation.Scope
-	userID string             // by its request, or by the stored sale report
-	order  *pgstore.SaleOrder // nil: the version's orders do not have it
+	userID string                       // by its request, or by the stored sale report
+	stored *pgstore.ReleasedReservation // how it ended, by the stored sale report
+	order  *pgstore.SaleOrder           // nil: the version's orders do not have it
 	loaded bool
 	member reservation.Member
 	record reservation.Record
@@ -216,8 +225,9 @@ func (s *skuReading) meetDecided(ctx context.Context, v *version) error {
 		return err
 	}
 	stored, err := s.Postgres.SaleReports.ReleasedOfVersion(ctx, v.VersionID)
-	for _, row := range stored {
-		v.meet(reservation.Ref{Scope: v.Scope(row.Bucket), ID: row.ReservationID}).userID = row.UserID
+	for i, row := range stored {
+		f := v.meet(reservation.Ref{Scope: v.Scope(row.Bucket), ID: row.ReservationID})
+		f.userID, f.stored = row.UserID, &stored[i]
 	}
 	return err
 }
@@ -318,6 +328,9 @@ func (v *version) purchase(f *found) Purchase {
 		record.Orders = []reservation.Order{{UserID: o.UserID, Active: o.Active > 0, StatusKnown: o.Active > 0 || o.Cancelled, CreatedAt: o.CreatedAt}}
 	}
 	p := PurchaseOf(f.member, record)
+	if f.stored != nil && f.member.Missing && !p.HoldsUnit && (p.GotNothing() || record.Claim == nil && len(record.Orders) == 0) {
+		return storedPurchase(*f.stored) // it was stored while Redis still had the reason and the times
+	}
 	p.UserID = cmp.Or(p.UserID, f.userID)
 	if len(f.record.Orders) > 0 { // it was made a moment ago, or is counted elsewhere
 		if o := f.record.Orders[0]; o.ActivityID != v.ActivityID || o.SKUID != v.SKUID || o.Version >= 0 && o.Version != v.Version {

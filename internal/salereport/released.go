@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -22,6 +24,8 @@ type ReleasedList struct {
 	RealIDs bool                          `json:"real_user_ids"`
 	Buyers  []pgstore.ReleasedReservation `json:"buyers"`
 	Unread  []Unread                      `json:"unread"`
+	// Unknown says what no record tells any more. Unlike with Unread, a second try would not help.
+	Unknown []texts.Text `json:"unknown,omitempty"`
 }
 
 // Export says who takes a list of buyers away, and why.
@@ -40,7 +44,9 @@ const listDeleted = "its list of buyers who got no order was deleted, as by purg
 // seckill_operator, and then only once the audit trail has the export. Errors are those of [Reader.Read].
 func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedList, error) {
 	list := &ReleasedList{Schema: 1, ActivityID: q.ActivityID, MadeAt: time.Now().UTC(), Buyers: []pgstore.ReleasedReservation{}, Unread: []Unread{}}
+	var scopes []reservation.Scope
 	err := r.eachSKU(ctx, q, func(s *skuReading) error {
+		scopes = append(scopes, s.scopes()...)
 		for _, v := range s.versions {
 			rows, err := s.released(ctx, v)
 			if err != nil {
@@ -55,6 +61,9 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		}
 		return nil
 	})
+	if err == nil {
+		list.Unknown, err = r.unknownBuyers(ctx, scopes, list.Buyers)
+	}
 	if err == nil {
 		list.RealIDs, err = r.Postgres.IsOperator(ctx)
 	}
@@ -72,6 +81,38 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		}
 	}
 	return list, nil
+}
+
+// unknownBuyers says who may be missing from a list, and how many of its rows lack their user.
+func (r *Reader) unknownBuyers(ctx context.Context, scopes []reservation.Scope, rows []pgstore.ReleasedReservation) ([]texts.Text, error) {
+	rebuilt, err := r.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
+	unknown := LostRecords(rebuilt)
+	unnamed := 0
+	for _, row := range rows {
+		if row.UserID == "" {
+			unnamed++
+		}
+	}
+	if unnamed > 0 {
+		unknown = append(unknown, texts.Say("buyers.unnamed", "n", unnamed))
+	}
+	return unknown, err
+}
+
+// namedActivities is how many activities [LostRecords] names.
+const namedActivities = 5
+
+// LostRecords says what is unknown about the buyers of activities whose keys Redis has lost. A rebuild restores only
+// the reservations that have an order.
+func LostRecords(activities []string) []texts.Text {
+	if len(activities) == 0 {
+		return nil
+	}
+	named := strings.Join(activities[:min(len(activities), namedActivities)], ", ")
+	if len(activities) > namedActivities {
+		named += ", …"
+	}
+	return []texts.Text{texts.Say("buyers.lost", "n", len(activities), "activities", named)}
 }
 
 // released lists a version's reservations that ended without an order, by their id.
@@ -99,11 +140,16 @@ func (s *skuReading) released(ctx context.Context, v *version) (rows []pgstore.R
 	return rows, err
 }
 
-func (r *Reader) releasedByClaims(ctx context.Context, v reservation.VersionID) (all []Purchase, _ error) {
+func (r *Reader) releasedByClaims(ctx context.Context, v reservation.VersionID) ([]Purchase, error) {
 	refs, err := r.Postgres.SaleReports.UnorderedClaims(ctx, v)
 	if err != nil {
 		return nil, err
 	}
+	return r.byClaims(ctx, refs)
+}
+
+// byClaims is [Reader.gotNothing] for reservations that Redis no longer holds.
+func (r *Reader) byClaims(ctx context.Context, refs []reservation.Ref) (all []Purchase, _ error) {
 	for some := range slices.Chunk(refs, page) {
 		members := make([]reservation.Member, len(some))
 		for i, ref := range some {

@@ -5,6 +5,7 @@ package salereport_test
 import (
 	"context"
 	"errors"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
@@ -222,6 +223,28 @@ func TestAUsersReleasesAreFoundBeforeAndAfter(t *testing.T) {
 	look("stored")
 	s.forget()
 	look("forgotten")
+}
+
+// A rebuild brings back the stock, but no hash of a reservation without an order.
+func TestAStoredListKeepsWhatRedisHasLost(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 6)
+	s.sellOut()
+	s.fence("wendy", "dead_letter")
+	s.end()
+	s.wantStored(1)
+	export := func() []pgstore.ReleasedReservation {
+		list, err := s.readerAs("seckill_operator").Released(t.Context(), s.query(), salereport.Export{Actor: "ann"})
+		s.must(err)
+		return list.Buyers
+	}
+	before := export()
+	for _, b := range before {
+		s.must(s.redis.Del(t.Context(), s.scope.ReservationKey(b.ReservationID)).Err())
+	}
+	if after := export(); len(before) != 5 || !reflect.DeepEqual(before, after) {
+		t.Errorf("before: %+v\nafter: %+v", before, after)
+	}
 }
 
 func TestASaleThatIsExtendedAndClosedIsStoredAgain(t *testing.T) {

@@ -22,17 +22,14 @@ func ofRedis(err error) error {
 
 // ReleasedOf finds the reservations of a user that ended without an order: those in all stored sale reports, and those in
 // the given buckets. Neither a marker nor an order leads to them. Beside an error it returns what it could find.
-func (r *Reader) ReleasedOf(ctx context.Context, userID string, buckets []reservation.Scope) (all []Purchase, _ error) {
+func (r *Reader) ReleasedOf(ctx context.Context, userID string, buckets []reservation.Scope) ([]Purchase, error) {
 	rows, err := r.Postgres.SaleReports.ReleasedOfUser(ctx, userID)
 	if err != nil {
 		return nil, err
 	}
+	var all []Purchase
 	for _, row := range rows {
-		scope := reservation.Scope{ActivityID: row.ActivityID, SKUID: row.SKUID, Version: row.Version, Bucket: row.Bucket}
-		all = append(all, Purchase{
-			Ref: reservation.Ref{Scope: scope, ID: row.ReservationID}, UserID: userID, Outcome: Outcome(row.Outcome), Reason: row.Reason,
-			ReservedAt: orZero(row.ReservedAt), DecidedAt: orZero(row.DecidedAt),
-		})
+		all = append(all, storedPurchase(row))
 	}
 	if r.RedisErr != nil {
 		return all, nil //nolint:nilerr // the caller knows that Redis is down, and shows what PostgreSQL has
@@ -48,11 +45,25 @@ func (r *Reader) ReleasedOf(ctx context.Context, userID string, buckets []reserv
 			err = cmp.Or(err, ofRedis(stock.Err))
 		} else if stock.ReleasedTotal > 0 || stock.Err != nil {
 			more, failure := r.releasedIn(ctx, buckets[i], userID, stock.Err != nil, stock.ReleasedTotal)
-			more = slices.DeleteFunc(more, func(p Purchase) bool { return slices.ContainsFunc(all, func(q Purchase) bool { return q.ID == p.ID }) })
-			all, err = append(all, more...), cmp.Or(err, failure)
+			all, err = withNew(all, more), cmp.Or(err, failure)
 		}
 	}
-	return all, err
+	claimed, failure := r.Postgres.SaleReports.UnorderedClaimsOfUser(ctx, userID, buckets)
+	if failure != nil {
+		return all, cmp.Or(err, failure)
+	}
+	more, failure := r.byClaims(ctx, claimed) // last, since a claim knows less than a hash
+	return withNew(all, more), cmp.Or(err, failure)
+}
+
+// withNew adds the purchases that are not known yet.
+func withNew(known, more []Purchase) []Purchase {
+	for _, p := range more {
+		if !slices.ContainsFunc(known, func(q Purchase) bool { return q.ID == p.ID }) {
+			known = append(known, p)
+		}
+	}
+	return known
 }
 
 // releasedIn goes by the claims. It reads the bucket's requests only if its counter knows of more releases, or is damaged.

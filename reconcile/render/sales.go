@@ -21,8 +21,8 @@ type Sale struct {
 
 // SalesHeader titles a table of [Sales]: activity, SKU, version, result, and the numbers.
 func SalesHeader(language string) []string {
-	return tally{language: texts.Language(language)}.words(
-		"account.activity", "sales.sku", "account.version", "sales.result", "sales.units", "account.sold", "sales.cancelled", "account.waiting", "account.left")
+	t := tally{language: texts.Language(language)}
+	return append(t.words("account.activity", "sales.sku", "account.version", "sales.result"), t.titles("TOTAL", "SOLD", "CANCELLED", "UNDECIDED", "AVAILABLE")...)
 }
 
 // Sales lists the sales of a report, those that need a check first.

@@ -157,7 +157,7 @@ func columnsOf(r *reconcile.Report) columns {
 
 // heads are in capitals, as the catalogue's labels are.
 func (c columns) heads() []string {
-	heads := []string{"INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "PENDING", "EXPIRY", "ACTIVE", "CANCELLED", "DEVIATION"}
+	heads := []string{"TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "SOLD", "CANCELLED", "DEVIATION"}
 	if c.returned {
 		heads = append(heads, "RETURNED")
 	}
@@ -168,9 +168,12 @@ func (c columns) heads() []string {
 }
 
 // titles are the heads for Markdown and HTML.
-func (c columns) titles(t tally) []string {
-	titles := c.heads()
-	for i, head := range titles {
+func (c columns) titles(t tally) []string { return t.titles(c.heads()...) }
+
+// titles writes column heads as a page does, so that pages and terminals share their names.
+func (t tally) titles(heads ...string) []string {
+	titles := make([]string, len(heads))
+	for i, head := range heads {
 		titles[i] = t.say(texts.Text{EN: head[:1] + strings.ToLower(head[1:]), ZH: texts.Label(head).ZH})
 	}
 	return titles

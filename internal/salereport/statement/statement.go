@@ -271,6 +271,9 @@ func OfReleased(list *salereport.ReleasedList, lang texts.Language, zone *time.L
 	if len(list.Unread) > 0 {
 		s.Mood, s.Lead = "warn", append(s.Lead, s.word("account.lead_unread"))
 	}
+	for _, note := range list.Unknown {
+		s.Mood, s.Lead = "warn", append(s.Lead, s.say(note))
+	}
 	section := Section{
 		Heading: s.word("buyers.heading"),
 		Header: slices.Concat([]string{"SKU"}, s.words("account.version", user, "buyers.reservation", "account.outcome", "account.reason"),
@@ -284,19 +287,26 @@ func OfReleased(list *salereport.ReleasedList, lang texts.Language, zone *time.L
 			s.stamp(b.ReservedAt), s.stamp(b.DecidedAt), s.say(texts.Label(map[bool]string{true: "yes", false: "no"}[b.HasOrder])),
 		}
 		if b.UserID == "" {
-			cells[2], cells[len(cells)-1] = "", s.word("account.unknown")
+			cells[len(cells)-1] = s.word("account.unknown")
 		}
-		section.Rows = append(section.Rows, Row{Cells: cells})
 		row := []string{markup.TextCell(list.ActivityID)}
 		for _, cell := range cells {
 			row = append(row, markup.TextCell(cell))
 		}
 		s.csv = append(s.csv, append(row, markup.TextCell(b.Reason)))
+		cells[2] = cmp.Or(b.UserID, s.word("account.unknown")) // in a spreadsheet, that word would pass for an id
+		section.Rows = append(section.Rows, Row{Cells: cells})
 	}
-	for _, u := range list.Unread { // a spreadsheet has no other place to say that buyers may be missing
+	addNote := func(what, note string) { // a spreadsheet has no other place to say that buyers may be missing
 		row := make([]string, len(s.csv[0]))
-		row[0], row[5], row[6] = markup.TextCell(list.ActivityID), s.word("account.unread"), markup.TextCell(u.Of+": "+s.say(texts.Translate(u.Reason)))
+		row[0], row[5], row[6] = markup.TextCell(list.ActivityID), s.word(what), markup.TextCell(note)
 		s.csv = append(s.csv, row)
+	}
+	for _, u := range list.Unread {
+		addNote("account.unread", u.Of+": "+s.say(texts.Translate(u.Reason)))
+	}
+	for _, note := range list.Unknown {
+		addNote("account.unknown", s.say(note))
 	}
 	s.addUnread(list.Unread)
 	if len(section.Rows) > 0 {

@@ -152,6 +152,9 @@ var free = []string{
 	// History that the daemon trims itself.
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept",
 
+	// Reads for the charts, and for buyers whom Redis has lost.
+	"SinceLastReservation", "RebuiltActivities", "UnorderedClaimsOfUser",
+
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
 	// The sale reports.

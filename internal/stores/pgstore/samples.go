@@ -152,5 +152,20 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 		of.ActivityID, of.SKUID, of.Version, last, encoded)
 }
 
+// SinceLastReservation is the age of the newest sample that shows a new reservation in the selected versions. It looks
+// back no further than within, and is 0 if it finds none. A version's first sample in that time may count as new.
+func (s Samples) SinceLastReservation(ctx context.Context, of reservation.Selection, within time.Duration) (age time.Duration, err error) {
+	const taken = `reserved + released_total + returned_total`
+	var seconds float64
+	err = s.pool.QueryRow(ctx, `
+		SELECT coalesce(extract(epoch FROM now() - max(first_at)), 0)::float8 FROM (
+			SELECT min(at) AS first_at FROM seckill.version_sample
+			WHERE `+chosenSKUs(of.ActivityID, of.SKUID)+` AND `+onlyIf(of.Version != nil, `activity_version = $3`)+`
+			  AND at > now() - $4::interval AND `+taken+` > 0
+			GROUP BY activity_id, sku_id, activity_version, `+taken+`) AS steps`,
+		of.ActivityID, of.SKUID, of.Version, within).Scan(&seconds)
+	return time.Duration(seconds * float64(time.Second)), failed("read samples", err)
+}
+
 // samplesOfVersion is the samples v of the version k.
 const samplesOfVersion = `seckill.version_sample AS v WHERE (v.activity_id, v.sku_id, v.activity_version) = (k.activity_id, k.sku_id, k.activity_version)`

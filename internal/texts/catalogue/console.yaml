@@ -12,8 +12,8 @@ account_of_activity:
   en: Sale report for this activity
   zh: 活动账单
 acting_note:
-  en: 'The daemon repairs automatically. In an emergency, switch to observe mode: the daemon stops making changes, and sales continue.'
-  zh: 守护进程会自动修复。紧急时可切换为只观察：它不再改动任何数据，秒杀照常进行。
+  en: 'The daemon repairs automatically. Stopping repairs switches it to observe mode. Sales continue: to stop one, pause it.'
+  zh: 守护进程会自动修复。停止修复即切换为只观察，秒杀照常进行；要停止售卖，请暂停秒杀。
 action:
   en: Action
   zh: 动作
@@ -307,17 +307,20 @@ change_unhold:
   en: Lift the hold
   zh: 恢复自动修复
 chart_backlog:
-  en: Backlog
-  zh: 积压
+  en: Undecided
+  zh: 待判定
 chart_backlog_note:
-  en: Reservations waiting for an order
-  zh: 尚在等待成单的预占
+  en: Reservations that have no order yet and are not released
+  zh: 尚未成单、也未释放的预占
 chart_left:
   en: Available
-  zh: 可用库存
+  zh: 可用
 chart_left_note:
   en: Units still available to buyers
   zh: 用户还能抢到的件数
+chart_now:
+  en: '{value} now'
+  zh: 当前 {value}
 chart_sold:
   en: Sold per minute
   zh: 每分钟售出
@@ -350,8 +353,8 @@ close_omitted:
   one: End this SKU permanently…
   zh: 永久结束这 {n} 个 SKU…
 close_undecided:
-  en: Reservations that will still be processed
-  zh: 仍会继续处理的预占
+  en: Undecided reservations, which will still be processed
+  zh: 待判定的预占（仍会继续处理）
 close_unsold:
   en: Units left unsold
   zh: 不再出售的件数
@@ -362,8 +365,8 @@ colon:
   en: ': '
   zh: ：
 column_backlog:
-  en: Backlog
-  zh: 积压
+  en: Undecided
+  zh: 待判定
 column_ends:
   en: Ends
   zh: 结束时间
@@ -432,8 +435,8 @@ deviation:
   en: Deviation
   zh: 偏差
 do_act:
-  en: Switch to act mode…
-  zh: 恢复执行…
+  en: Resume repairs…
+  zh: 恢复修复…
 do_again:
   en: Reapply the schedule…
   zh: 重新写入时间…
@@ -542,6 +545,9 @@ download:
 earlier_reservations:
   en: Earlier reservations
   zh: 更早的预占
+ended_sales:
+  en: '{n} sales have ended or were replaced, with no problems'
+  zh: '{n} 场秒杀已结束或已被替换，均无异常'
 ends_no_repair:
   en: This only closes the tasks. It does not repair anything or change stock.
   zh: 此操作只关闭任务，不做修复，也不改动库存。
@@ -812,6 +818,9 @@ lower_total:
 maybe_elsewhere:
   en: Not found so far, but the search is incomplete
   zh: 暂未找到，但有数据源未能查询
+maybe_lost:
+  en: No match, but some records were lost
+  zh: 没有找到，但部分记录已丢失
 means_consistent:
   en: Redis and PostgreSQL agree
   zh: Redis 与 PostgreSQL 账目一致
@@ -1020,9 +1029,6 @@ open_tasks:
 order:
   en: Order
   zh: 订单
-orders:
-  en: Orders
-  zh: 订单
 orders_CONTRADICTORY:
   en: The records contradict each other
   zh: 记录互相矛盾
@@ -1183,6 +1189,21 @@ rebuild_running:
 rebuild_refresh:
   en: Refresh
   zh: 刷新
+range_sales:
+  en: Period with sales
+  zh: 售卖时段
+range_15m:
+  en: 15 min
+  zh: 15 分钟
+range_1h:
+  en: 1 h
+  zh: 1 小时
+range_6h:
+  en: 6 h
+  zh: 6 小时
+range_24h:
+  en: 24 h
+  zh: 24 小时
 off_sale:
   en: Off sale
   zh: 不再售卖
@@ -1340,9 +1361,6 @@ request:
 reservation:
   en: Reservation
   zh: 预占
-reserved:
-  en: Reserved
-  zh: 已占
 reserved_at:
   en: Reserved
   zh: 预占于
@@ -1482,6 +1500,9 @@ shortens_note:
 show_all:
   en: All
   zh: 全部
+show_ended:
+  en: Ended
+  zh: 已结束
 show_idle:
   en: Idle
   zh: 空闲
@@ -1583,14 +1604,14 @@ supply_repeated:
   en: This form was already submitted. The stock was adjusted only once.
   zh: 此表单已提交过，库存只调整了一次。
 switch_act:
-  en: Switch to act mode
-  zh: 恢复执行
+  en: Resume repairs
+  zh: 恢复修复
 switch_observe:
-  en: 'Emergency stop: switch to observe mode'
-  zh: 紧急停止：切换为只观察
+  en: Stop all repairs
+  zh: 停止全部修复
 switched:
-  en: 'Emergency stop: switched to observe mode'
-  zh: 已紧急停止：模式已切换为只观察
+  en: All repairs are stopped (observe mode)
+  zh: 全部修复已停止（只观察模式）
 switched_note:
   en: All instances keep evaluating and reconciling, but make no changes. Manual changes are also rejected.
   zh: 所有实例继续判断与对账，但不改动任何数据；人工改动同样会被拒绝。
@@ -1627,6 +1648,9 @@ ticked_or_all:
 time:
   en: Time
   zh: 时间
+time_range:
+  en: Time range of the charts
+  zh: 图表的时间范围
 time_ago:
   en: '{time} ago'
   zh: '{time}前'
@@ -1699,9 +1723,6 @@ trend_description:
 unclear_behind:
   en: Skipped because evidence is missing
   zh: 证据不足而无法判断
-undecided:
-  en: No order yet
-  zh: 其中尚未成单
 under_way:
   en: in progress
   zh: 进行中
@@ -1759,9 +1780,6 @@ version:
 waiting:
   en: What reservations are waiting for
   zh: 预占在等待什么
-waiting_for_order:
-  en: Still waiting for an order
-  zh: 另有等待成单
 waits:
   en: Waits
   zh: 等待次数

@@ -29,7 +29,6 @@ TO SEND: 待发送
 OLDEST: 最久
 DUE: 已到期
 STATE: 状态
-BACKLOG: 积压
 AVAILABLE: 可用
 RESERVED: 已占
 COUNT: 数量
@@ -111,13 +110,10 @@ release reason: 释放原因
 released: 释放时间
 
 # reconcile
-INITIAL: 初始
+TOTAL: 总量
 RELEASED: 已释放
 RETURNED: 取消退回
 SUPPLIED: 库存增减
-PENDING: 待发送
-EXPIRY: 待判定
-ACTIVE: 有效订单
 CANCELLED: 已取消
 DEVIATION: 偏差
 VERDICT: 结论

@@ -248,6 +248,9 @@ money.buyers_wait:
 money.stock_held:
   en: No overselling detected, but units remain unsold.
   zh: 未发现超卖，但有库存卖不出去。
+money.lacking:
+  en: Redis offers units that the shop does not have.
+  zh: Redis 在售的库存多于商城实有库存。
 money.unknown:
   en: The financial risk cannot be checked.
   zh: 暂时无法确认是否有资损。
@@ -633,6 +636,12 @@ held.job:
 held.halt:
   en: 'releases are halted by task {task}: `reconciler task show {task}`'
   zh: 释放已因任务 {task} 熔断：`reconciler task show {task}`
+held.task:
+  en: 'task {task} is open ({what}): `reconciler task show {task}`'
+  zh: 任务 {task} 尚未了结（{what}）：`reconciler task show {task}`
+held.until:
+  en: not while task {task} is open; after that, {when}
+  zh: 任务 {task} 了结之后：{when}
 held.fence:
   en: 'releases are waiting for the order trigger: `reconciler doctor`'
   zh: 禁单标记机制未就绪，释放暂停：`reconciler doctor`
@@ -1100,9 +1109,9 @@ status.return_halts:
   one: 'HALTED: 1 task is blocking the resale of cancelled orders'
   zh: 已熔断：{n} 个任务阻止了已取消订单的库存退回
 status.idle:
-  en: '{n} buckets have no backlog (`--all` lists them)'
-  one: 1 bucket has no backlog (`--all` lists it)
-  zh: '{n} 个库存桶没有积压（用 `--all` 列出）'
+  en: '{n} buckets have no undecided reservations (`--all` lists them)'
+  one: 1 bucket has no undecided reservations (`--all` lists it)
+  zh: '{n} 个库存桶没有待判定的预占（用 `--all` 列出）'
 status.no_registry:
   en: >-
     Redis is reachable, but only PostgreSQL lists the sales. To see a bucket, add `--scope
@@ -1868,6 +1877,14 @@ buyers.lead:
 buyers.hashed:
   en: Users appear under pseudonyms. Their real ids need a login with the role `seckill_operator`.
   zh: 用户以化名显示。查看真实 ID 需要具有 `seckill_operator` 角色的数据库账号。
+buyers.lost:
+  en: Redis lost records of {n} activities ({activities}). Unless PostgreSQL names them, it is unknown who got no order before that loss.
+  one: Redis lost records of activity {activities}. Unless PostgreSQL names them, it is unknown who got no order before that loss.
+  zh: Redis 曾丢失 {n} 个活动（{activities}）的记录。此前未成单的用户，若 PostgreSQL 中没有记名，则无法得知。
+buyers.unnamed:
+  en: The buyers of {n} listed reservations are unknown, because no record names them.
+  one: The buyer of 1 listed reservation is unknown, because no record names them.
+  zh: 名单中有 {n} 条预占的用户未知，因为没有任何记录写明其用户。
 buyers.heading:
   en: Buyers
   zh: 用户
@@ -1973,12 +1990,6 @@ sales.sku:
 sales.result:
   en: Result
   zh: 结论
-sales.units:
-  en: Units
-  zh: 库存总量
-sales.cancelled:
-  en: Cancelled
-  zh: 已取消
 sales.agree:
   en: Redis and the orders agree
   zh: Redis 与订单一致

@@ -1,0 +1,36 @@
+package pgstore
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// RebuiltActivities lists the activities in which one of the buckets was rebuilt, or is being rebuilt.
+func (s SaleReports) RebuiltActivities(ctx context.Context, scopes []reservation.Scope) ([]string, error) {
+	return collect(ctx, s, "list the rebuilt activities", pgx.RowTo[string], `
+		SELECT DISTINCT split_part(scope, ':', 2) FROM seckill.audit_log WHERE action = 'rebuild_started' AND scope = ANY ($1) ORDER BY 1`,
+		splitScopes(scopes).tags)
+}
+
+// UnorderedClaimsOfUser lists the claims that exclude an order and name the user, in the versions of the user's buckets.
+// Few claims do: those that were an order's before it was rolled back.
+func (s SaleReports) UnorderedClaimsOfUser(ctx context.Context, userID string, buckets []reservation.Scope) ([]reservation.Ref, error) {
+	versions := make([]reservation.VersionID, len(buckets))
+	for i, b := range buckets {
+		versions[i] = b.VersionID()
+	}
+	const claims = `SELECT reservation_id FROM seckill.reservation_claim AS c
+		WHERE (c.activity_id, c.sku_id, c.activity_version) = (v.activity_id, v.sku_id, v.activity_version) AND user_id = $4 AND outcome = `
+	return collect(ctx, s, "read a user's refusals and releases", func(row pgx.CollectableRow) (reservation.Ref, error) {
+		var id string
+		var place int
+		if err := row.Scan(&id, &place); err != nil {
+			return reservation.Ref{}, err
+		}
+		return reservation.Ref{Scope: buckets[place-1], ID: id}, nil
+	}, `SELECT reservation_id, place FROM `+versionsInOrder+` CROSS JOIN LATERAL (`+claims+`'FENCED' UNION ALL `+claims+`'REJECTED' OFFSET 0) AS own`,
+		append(versionColumns(versions), storable(userID))...)
+}
