@@ -46,8 +46,10 @@ CREATE TABLE seckill.audit_log (
     subject text NOT NULL DEFAULT ''::text,
     reason text NOT NULL DEFAULT ''::text,
     detail jsonb NOT NULL DEFAULT '{}'::jsonb,
+    command_id text,
     CONSTRAINT audit_log_pkey PRIMARY KEY (id)
 );
+CREATE INDEX audit_log_activity ON seckill.audit_log USING btree ("left"(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 2), 128), at);
 CREATE INDEX audit_log_decisions ON seckill.audit_log USING btree (scope) WHERE action = ANY (ARRAY['repair_ended'::text, 'task_resolved'::text, 'task_rejected'::text, 'supply_begun'::text]);
 CREATE INDEX audit_log_purges ON seckill.audit_log USING btree (id) WHERE action = 'purge_ended'::text;
 CREATE INDEX audit_log_recreated ON seckill.audit_log USING btree (scope, at) WHERE action = 'repair_started'::text AND (detail ->> 'kind'::text) = 'order_created_without_order'::text AND (detail ->> 'action'::text) = 'resend'::text;

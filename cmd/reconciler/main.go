@@ -41,7 +41,7 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	err := withList(root.ExecuteContextC(ctx))
+	err := withList(root.ExecuteContextC(pgstore.WithCommand(ctx)))
 	if message := errorMessage(err); message != "" {
 		fmt.Fprintf(a.stderr, "reconciler: %s\n", message)
 	}

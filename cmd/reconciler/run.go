@@ -50,6 +50,7 @@ changes nothing.`,
 	settingFlag(cmd.Flags(), "mode", "mode", "`observe|act`")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cmd.SetContext(pgstore.WithoutCommand(cmd.Context()))
 		metrics := telemetry.NewMetrics(readBuild().Version)
 		a.stderr = &telemetry.LogOutput{To: a.stderr, Dropped: func() { metrics.DroppedLines(1) }, Resumed: func(dropped int) {
 			slog.Warn("nobody read the log for a while, so lines were dropped while the work went on. Check what collects the log",

@@ -113,6 +113,7 @@ type activityData struct {
 	List          salesList
 	Problems      []unread
 	Tasks         groupedTasks
+	Timeline      timelineData
 }
 
 // activity shows what Redis knows even while PostgreSQL is down, as a sale's page does.
@@ -147,6 +148,7 @@ func (c *Console) activity(w http.ResponseWriter, r *http.Request) error {
 		for _, v := range data.Sales {
 			v.Verdict = last.verdict(v)
 		}
+		data.Timeline = c.timelineOf(r.Context(), scopes)
 	}
 	query.Set("show", cmp.Or(query.Get("show"), "all")) // here no sale is folded away as idle
 	data.List, data.Problems = listSales(activityPath(id), data.Sales, query), unreadBuckets(data.Sales)

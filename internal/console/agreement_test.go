@@ -35,7 +35,7 @@ func TestTheAuditTrailIsFiltered(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope, reason) VALUES ('ann', 'scope_state', 'a:1:s:tee:v:1:b:0', 'wrong price');
-		INSERT INTO seckill.audit_log (actor, action, scope, reason) SELECT 'bob', 'scope_hold', 'a:11:s:tee2:v:1:b:0', 'deployment' FROM generate_series(1, 101)`)
+		INSERT INTO seckill.audit_log (actor, action, scope, reason) SELECT 'bob', 'scope_hold', 'a:11:s:tee2:v:1:b:0', 'deployment ' || n FROM generate_series(1, 101) AS n`)
 	v := s.browser(readToken)
 	for _, query := range []string{"by=ann", "action=scope_state", "activity=1", "sku=tee"} {
 		reads(t, v.page("/audit?"+query), "wrong price", "!deployment")

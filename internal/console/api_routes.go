@@ -95,6 +95,7 @@ func (c *Console) readingRoutes() []route {
 			serve: c.apiAudit, answer: apitypes.AuditList{}, query: []field{
 				optional("before", "Only entries below this id."), optional("by", "Only entries under this name."), optional("action", "Only entries of this action."),
 				optional("activity", "Only entries about this activity."), optional("sku", "Only entries about this SKU."),
+				optional("since", "Only entries from this time on, in RFC 3339."), optional("until", "Only entries before this time."),
 			},
 		},
 	}

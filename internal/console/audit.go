@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -10,52 +11,107 @@ import (
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/timeline"
 )
 
-// auditPage is how many entries of the trail are shown at once.
+// auditPage is how many entries or commands are shown at once.
 const auditPage = 100
 
-// auditOf reads one page of the trail, newest first. older is where the next page begins, or 0.
-func (c *Console) auditOf(r *http.Request) (entries []pgstore.AuditRecord, older int64, err error) {
-	var before int64
-	if text := r.URL.Query().Get("before"); text != "" {
-		if before, err = strconv.ParseInt(text, 10, 64); err != nil || before <= 0 {
-			return nil, 0, failedWith(http.StatusBadRequest, "before: %q is not the number of an entry", text)
+// auditFilter reads the filter of the page and of the API.
+func auditFilter(r *http.Request) (pgstore.AuditFilter, error) {
+	typed := &form{r: r}
+	f := pgstore.AuditFilter{
+		Actor: typed.text("by"), Action: typed.text("action"), ActivityID: typed.text("activity"), SKUID: typed.text("sku"), CommandID: typed.text("command"),
+		Limit: auditPage,
+	}
+	for name, id := range map[string]*int64{"before": &f.Before, "after": &f.After} {
+		text := typed.text(name)
+		if *id, _ = strconv.ParseInt(text, 10, 64); text != "" && *id <= 0 {
+			return f, failedWith(http.StatusBadRequest, "%s: %q is not the number of an entry", name, text)
 		}
 	}
-	filter := &form{r: r}
-	entries, err = c.Daemon.Postgres.AuditTrail(r.Context(), pgstore.AuditFilter{
-		Actor: filter.text("by"), Action: filter.text("action"), ActivityID: filter.text("activity"), SKUID: filter.text("sku"), Before: before, Limit: auditPage,
-	})
-	if len(entries) == auditPage {
-		older = entries[auditPage-1].ID
+	if since := typed.instant("since"); since != nil {
+		f.Since = since.At
 	}
-	return entries, older, err
+	if until := typed.instant("until"); until != nil {
+		f.Until = until.At
+	}
+	return f, typed.err
 }
 
-// auditRow is an entry with the pages of what it is about.
-type auditRow struct {
+type auditData struct {
+	Commands []auditCommand
+	Entries  []auditEntry // instead, for the entries behind one command
+	Filter   url.Values
+	Older    string // the address of the next page, with the same filter
+}
+
+// auditCommand is one command, or one stretch of the daemon's work.
+type auditCommand struct {
+	timeline.AuditRow
+
+	Details []auditEntry
+	Path    string // of all its entries
+}
+
+// auditEntry is an entry with the page of what it is about.
+type auditEntry struct {
 	pgstore.AuditRecord
 
 	About link
 }
 
+func auditEntries(records []pgstore.AuditRecord) []auditEntry {
+	entries := make([]auditEntry, len(records))
+	for i, e := range records {
+		entries[i] = auditEntry{AuditRecord: e, About: link{Text: e.Subject}}
+		switch {
+		case strings.HasPrefix(e.Action, "task_"):
+			entries[i].About = link{"#" + e.Subject, "/tasks/" + e.Subject}
+		case strings.HasPrefix(e.Action, "repair_"):
+			entries[i].About = named("", e.Subject)
+		}
+	}
+	return entries
+}
+
+// entriesPath is the address of a row's entries, within the page's own filter.
+func entriesPath(r *http.Request, all pgstore.AuditFilter) string {
+	query := r.URL.Query()
+	query.Set("view", "entries")
+	query.Set("before", strconv.FormatInt(all.Before, 10))
+	if all.After > 0 {
+		query.Set("after", strconv.FormatInt(all.After, 10))
+	}
+	for name, value := range map[string]string{"by": all.Actor, "action": all.Action, "activity": all.ActivityID, "command": all.CommandID} {
+		query.Set(name, cmp.Or(value, query.Get(name)))
+	}
+	return withQuery("/audit", query)
+}
+
 func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
-	entries, older, err := c.auditOf(r)
+	filter, err := auditFilter(r)
 	if err != nil {
 		return err
 	}
-	rows := make([]auditRow, len(entries))
-	for i, e := range entries {
-		rows[i] = auditRow{AuditRecord: e, About: link{Text: e.Subject}}
-		switch {
-		case strings.HasPrefix(e.Action, "task_"):
-			rows[i].About = link{"#" + e.Subject, "/tasks/" + e.Subject}
-		case strings.HasPrefix(e.Action, "repair_"):
-			rows[i].About = named("", e.Subject)
+	data := auditData{Filter: r.URL.Query()}
+	var older int64
+	if data.Filter.Get("view") == "entries" {
+		var records []pgstore.AuditRecord
+		records, err = c.Daemon.Postgres.AuditTrail(r.Context(), filter)
+		if data.Entries = auditEntries(records); len(records) == auditPage {
+			older = records[auditPage-1].ID
+		}
+	} else {
+		var rows []timeline.AuditRow
+		rows, older, err = timeline.ReadAudit(r.Context(), c.Daemon.Postgres, filter, auditPage)
+		for _, row := range rows {
+			data.Commands = append(data.Commands, auditCommand{row, auditEntries(row.Examples), entriesPath(r, row.All)})
 		}
 	}
-	data := auditData{Entries: rows, Filter: r.URL.Query()}
+	if err != nil {
+		return err
+	}
 	if older > 0 {
 		next := r.URL.Query()
 		next.Set("before", strconv.FormatInt(older, 10))
@@ -63,12 +119,6 @@ func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
 	}
 	c.render(w, r, http.StatusOK, "audit", data)
 	return nil
-}
-
-type auditData struct {
-	Entries []auditRow
-	Filter  url.Values
-	Older   string // the address of the next page, with the same filter
 }
 
 // Actions lists the actions that the filter offers.
@@ -83,7 +133,11 @@ func (auditData) Actions() (actions []string) {
 }
 
 func (c *Console) apiAudit(w http.ResponseWriter, r *http.Request) error {
-	entries, _, err := c.auditOf(r)
+	filter, err := auditFilter(r)
+	if err != nil {
+		return err
+	}
+	entries, err := c.Daemon.Postgres.AuditTrail(r.Context(), filter)
 	if err != nil {
 		return err
 	}

@@ -57,6 +57,7 @@ func TestMatrixConsoleCampaign(t *testing.T) {
 			c.extend()
 			c.surviveOutage()
 			c.surviveHalt()
+			c.readTimeline()
 			c.decideGroup()
 			c.end()
 			c.readSaleReport()

@@ -145,7 +145,8 @@ const pageLimit = 40 * time.Second
 func (c *Console) handle(h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		caller := admin.CallerOf(r.Context())
-		ctx, cancel := context.WithTimeout(pgstore.WithCaller(r.Context(), caller.Actor, caller.Verified), max(pageLimit, 10*c.Patience))
+		ctx := pgstore.WithCommand(pgstore.WithCaller(r.Context(), caller.Actor, caller.Verified))
+		ctx, cancel := context.WithTimeout(ctx, max(pageLimit, 10*c.Patience))
 		defer cancel()
 		if err := h(w, r.WithContext(ctx)); err != nil {
 			c.fail(w, r, statusOf(err), err)

@@ -14,6 +14,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/markup"
+	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -59,6 +61,8 @@ func functions(s translator, changes bool) template.FuncMap {
 		"named":        named,
 		"path":         versionPath,
 		"scopeOf":      scopeOf,
+		"spans":        func(text texts.Text) []markup.Span { return markup.Spans(text.In(s.lang)) },
+		"sentence":     func(e timeline.Event) []markup.Span { return e.Sentence(s.lang) },
 	}
 }
 

@@ -151,7 +151,7 @@ func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 		tally, err := w.pass(work.In(ctx))
 		acting := tally.Seen == 0 || !d.Stores.Mode.Observes(ctx) // an idle pass need not read the mode
 		d.Monitor.Progress.Passed(w.name, began, acting, tally, err)
-		d.Monitor.Decided(tally)
+		d.recordPass(ctx, tally)
 		counts := tally.Counts()
 		if held := int(work.HeldBack() / time.Second); held > 0 {
 			counts[worker.CountHeldBack] = held
@@ -159,6 +159,22 @@ func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 		return counts, err
 	}
 	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: worker.QuietCounts(), Run: run}
+}
+
+// auditLimit is how long a pass waits for its audit entries. Sends must go on while PostgreSQL is down.
+const auditLimit = 2 * time.Second
+
+// recordPass counts a pass in the metrics, and audits its resends and releases, even if the pass was cancelled.
+func (d *Daemon) recordPass(ctx context.Context, tally *worker.Tally) {
+	d.Monitor.Decided(tally)
+	if len(tally.Recovered) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLimit)
+	defer cancel()
+	if err := d.Postgres.AuditRecoveries(ctx, actor, tally.Recovered); err != nil {
+		d.log.WarnContext(ctx, "resends or releases succeeded, but are missing from the audit trail", "error", err)
+	}
 }
 
 // hardLimit is when a pass is cancelled. It leaves time for a batch that began just before the limit.
@@ -243,7 +259,7 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	began := time.Now()
 	seen, tally := d.earlyCheck.Pass(ctx)
 	tally.Failed(d.consumerWatch.Review(ctx, seen))
-	d.Monitor.Decided(tally)
+	d.recordPass(ctx, tally)
 	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)
 	}
@@ -254,7 +270,7 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 func (d *Daemon) earlyCheckOnce(ctx context.Context) []JobVerdict {
 	seen, tally := d.earlyCheck.Pass(ctx)
 	tally.Failed(d.consumerWatch.Review(ctx, seen))
-	d.Monitor.Decided(tally)
+	d.recordPass(ctx, tally)
 	if tally.HasFailed() {
 		d.log.Warn("the first look at reservations that have not expired failed", "error", tally.Err())
 	}

@@ -34,7 +34,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 	v := Verdict{Jobs: d.salesOnce(ctx)}
 	for _, w := range d.workers() {
 		tally, err := w.pass(ctx)
-		d.Monitor.Decided(tally)
+		d.recordPass(ctx, tally)
 		job := JobVerdict{Job: w.name, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}
 		if err != nil {
 			job.Error = err.Error()

@@ -135,21 +135,13 @@ func when(at time.Time, zone *time.Location) texts.Text {
 	return texts.Say("story.at", "time", at.In(zone).Format(time.DateTime), "zone", zone)
 }
 
-// releaseReasons has words that can be passed on to a buyer.
-var releaseReasons = map[string]string{
-	"message_lost": "reason.lost", "unsent_absent": "reason.unsent", "consumed_without_claim": "reason.no_order", "release_pending": "reason.declined",
-	"dead_letter": "reason.failed", "dead_letter_approved": "reason.failed_approved", "unsent_approved": "reason.unsent_approved",
-	"force_settled": "reason.forced", "orphan_approved": "reason.orphan", "leaked_approved": "reason.leaked", "lost_order_approved": "reason.order_lost",
-	"order_rolled_back": "reason.rolled_back",
-}
-
 // ReasonText explains why a buyer got nothing. The shop's own reasons, and rare ones, stay as they are.
 func ReasonText(outcome Outcome, reason string) texts.Text {
-	switch phrase, known := releaseReasons[reason]; {
+	switch explained := texts.ReleaseReason(reason); {
 	case reason == "":
 		return texts.Say("reason.none")
-	case outcome == Released && known:
-		return texts.Say(phrase)
+	case outcome == Released && !explained.IsZero():
+		return explained
 	default:
 		return texts.Verbatim(reason)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -64,16 +65,17 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 	if err := comparer.judge(ctx, versions); err != nil {
 		return nil, err
 	}
-	history, err := r.readTimeline(ctx, q.ActivityID)
+	history, err := r.readHistory(ctx, q.ActivityID)
 	if err != nil {
 		return nil, err
 	}
 	var total tally
+	var buckets []pgstore.RegisteredScope
 	for _, s := range readings {
-		s.timeline = history
+		s.history = history
 		for _, v := range s.versions {
 			a.Unread = append(append(a.Unread, v.unread...), v.counted.Unread...)
-			a.Final = a.Final && v.final()
+			a.Final, buckets = a.Final && v.final(), append(buckets, v.buckets...)
 			if v.counted.At.Before(a.AsOf) {
 				a.AsOf = v.counted.At
 			}
@@ -94,7 +96,7 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 		total.add(counted)
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
 	}
-	a.Total = total.figures()
+	a.Total, a.Timeline = total.figures(), timeline.Read(ctx, r.Postgres, buckets)
 	return a, nil
 }
 
@@ -163,9 +165,9 @@ type skuReading struct {
 	versions     []*version           // the oldest first
 	adjustments  []pgstore.Adjustment // of the same instant as the versions' buckets
 	kept         []pgstore.KeptUnits
-	timeline     timeline // also of the versions that lack this SKU
-	everyRequest bool     // read the request results, even if the counters say that no reservation is missing
-	turnedAway   bool     // show how many requests got no reservation
+	history      versionHistory // also of the versions that lack this SKU
+	everyRequest bool           // read the request results, even if the counters say that no reservation is missing
+	turnedAway   bool           // show how many requests got no reservation
 
 	hasPaid bool
 	ordered map[string]bool // the reservations that have an order, in the versions that Redis holds

@@ -7,25 +7,25 @@ import (
 	"time"
 )
 
-// timeline says when an activity's versions became current, and when its buckets were closed.
-type timeline struct {
+// versionHistory says when an activity's versions became current, and when its buckets were closed.
+type versionHistory struct {
 	currentSince map[int64]time.Time
 	firstClosed  map[string]time.Time // by tag
 }
 
-func (r *Reader) readTimeline(ctx context.Context, activityID string) (t timeline, err error) {
-	if t.currentSince, err = r.Postgres.SaleReports.CurrentSince(ctx, activityID); err != nil {
-		return t, err
+func (r *Reader) readHistory(ctx context.Context, activityID string) (h versionHistory, err error) {
+	if h.currentSince, err = r.Postgres.SaleReports.CurrentSince(ctx, activityID); err != nil {
+		return h, err
 	}
-	t.firstClosed, err = r.Postgres.SaleReports.FirstClosed(ctx, activityID)
-	return t, err
+	h.firstClosed, err = r.Postgres.SaleReports.FirstClosed(ctx, activityID)
+	return h, err
 }
 
 // closedAt returns when the last bucket of a closed version was closed. UpdatedAt is only a fallback, because a hold or
 // a repeated close moves it.
-func (t timeline) closedAt(v *version) (last time.Time) {
+func (h versionHistory) closedAt(v *version) (last time.Time) {
 	for _, b := range v.buckets {
-		if at := cmp.Or(t.firstClosed[b.Scope.Tag()], b.UpdatedAt); at.After(last) {
+		if at := cmp.Or(h.firstClosed[b.Scope.Tag()], b.UpdatedAt); at.After(last) {
 			last = at
 		}
 	}
@@ -33,8 +33,8 @@ func (t timeline) closedAt(v *version) (last time.Time) {
 }
 
 // supersedes reports whether a later version was current by the given time.
-func (t timeline) supersedes(version int64, by time.Time) bool {
-	for later, since := range t.currentSince {
+func (h versionHistory) supersedes(version int64, by time.Time) bool {
+	for later, since := range h.currentSince {
 		if later > version && !since.After(by) {
 			return true
 		}
@@ -50,13 +50,13 @@ func (s *skuReading) retracted(v *version) bool {
 		return false
 	}
 	stopped := s.sellsUntil(v)
-	if !stopped.After(b.StartsAt) || s.timeline.supersedes(v.Version, b.StartsAt) {
+	if !stopped.After(b.StartsAt) || s.history.supersedes(v.Version, b.StartsAt) {
 		return true
 	}
 	createdTooLate := !b.Imported && !b.CreatedAt.Before(b.EndsAt)
 	next := slices.IndexFunc(s.versions, func(later *version) bool { return later.Version > v.Version })
 	if createdTooLate {
-		return next >= 0 || s.timeline.supersedes(v.Version, b.RetentionUntil)
+		return next >= 0 || s.history.supersedes(v.Version, b.RetentionUntil)
 	}
 	return next >= 0 && stopped.Before(b.EndsAt) && s.versions[next].buckets[0].CreatedAt.Before(b.EndsAt)
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -25,6 +26,7 @@ type Report struct {
 	Total      Figures           `json:"total"`
 	SKUs       []SKU             `json:"skus"`
 	Unread     []Unread          `json:"unread"`
+	Timeline   timeline.Timeline `json:"timeline"`
 }
 
 // NotCompared is the verdict of a version that no deep reconciliation is known of.

@@ -234,7 +234,7 @@ func (s *skuReading) sellsUntil(v *version) time.Time {
 	first := v.buckets[0]
 	stops := []time.Time{first.EndsAt}
 	if !slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed }) {
-		stops = append(stops, s.timeline.closedAt(v))
+		stops = append(stops, s.history.closedAt(v))
 	}
 	for _, later := range s.versions {
 		if since := later.buckets[0].CurrentSince; later.Version > v.Version && !since.IsZero() {

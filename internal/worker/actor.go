@@ -145,6 +145,9 @@ func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 		tally.Failed(fmt.Errorf("%s reservation %s of %s: %w", last.Effect.Op, last.Effect.ID, last.Effect.Scope, last.Err))
 	case last.Result == reservation.Changed:
 		tally.Did(doneName(last.Effect), 1)
+		if last.Effect.Op == reservation.OpCompensate {
+			tally.Recovered[releaseOf(c)]++
+		}
 	case last.Result == reservation.Refused && last.Err != nil:
 		// A key holds damaged data, so no retry will help.
 		tally.Did(DoneRefused, 1)
@@ -156,6 +159,14 @@ func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 		reportRefusal(c.Member(), applied, tally)
 	}
 	return last.Done()
+}
+
+func releaseOf(c Case) Recovery {
+	release := Recovery{Scope: c.Member().Scope, Released: true, Cause: c.Action.Cause}
+	if c.Input.Orders.State == reservation.OrderRejected { // the cause may be the shop's own text
+		release.Cause = RecoveredRejected
+	}
+	return release
 }
 
 // reportRefusal opens a task for the refusals that no retry can end.

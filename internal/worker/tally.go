@@ -41,12 +41,27 @@ const (
 	DoneNoticeLost   = "notice_lost" // a restock notice that no gateway got
 )
 
+// Recovery is the key under which the audit trail counts the resends and releases of a pass.
+type Recovery struct {
+	Scope    reservation.Scope
+	Released bool // or else resent
+	Cause    string
+}
+
+// Causes of a [Recovery]. Other releases have the cause of their decision.
+const (
+	RecoveredUnconfirmed = "unconfirmed" // no broker had acknowledged the message
+	RecoveredLost        = "message_lost"
+	RecoveredRejected    = "rejected"
+)
+
 // Tally is the counted result of a pass. It is not safe for concurrent use.
 type Tally struct {
 	Seen      int              // members looked at
 	Decisions map[Decision]int // of those decided
 	Done      map[string]int   // effects by name
 	Unknown   int              // decisions that rested on UNKNOWN evidence
+	Recovered map[Recovery]int // reservations, for the audit trail
 	Complete  bool             // every due range was walked to its end, those of skipped scopes aside
 
 	tasks      map[taskKey]*reservation.TaskReport
@@ -63,7 +78,10 @@ const sampleSize = 10
 
 // NewTally is an empty tally.
 func NewTally() *Tally {
-	return &Tally{Decisions: map[Decision]int{}, Done: map[string]int{}, tasks: map[taskKey]*reservation.TaskReport{}, batchBegan: time.Now()}
+	return &Tally{
+		Decisions: map[Decision]int{}, Done: map[string]int{}, Recovered: map[Recovery]int{},
+		tasks: map[taskKey]*reservation.TaskReport{}, batchBegan: time.Now(),
+	}
 }
 
 // RoundAge is [Tally.BatchAge].
@@ -142,6 +160,9 @@ func (t *Tally) add(batch *Tally) {
 	}
 	for name, n := range batch.Done {
 		t.Did(name, n)
+	}
+	for recovery, n := range batch.Recovered {
+		t.Recovered[recovery] += n
 	}
 	for key, report := range batch.tasks {
 		if before := t.tasks[key]; before != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Of lays out a sale report: the answer first, then the totals, then each SKU, and last how it was counted.
+// Of lays out a sale report: the answer first, then the timeline, the totals, then each SKU, and last how it was counted.
 func Of(a *salereport.Report, lang texts.Language, zone *time.Location) *Statement {
 	s := &Statement{Language: lang, zone: zone, data: a}
 	title := texts.Say("account.title", "activity", a.ActivityID)
@@ -21,8 +21,11 @@ func Of(a *salereport.Report, lang texts.Language, zone *time.Location) *Stateme
 		title = texts.Say("account.title_sku", "activity", a.ActivityID, "sku", a.SKUs[0].SKUID)
 	}
 	s.Title, s.Footer = s.say(title), s.say(texts.Say("account.footer", "at", s.stamp(&a.MadeAt), "zone", zone))
+	s.fillCSV(a)
+	a = countingCommands(a)
 	s.addLead(a)
 	s.addPictures(a.Total)
+	s.addTimeline(a.Timeline)
 	for _, g := range groups {
 		s.addTotal(g, a.Total)
 	}
@@ -33,11 +36,10 @@ func Of(a *salereport.Report, lang texts.Language, zone *time.Location) *Stateme
 		s.addReasons(a)
 	}
 	s.addAdjustments(a)
-	s.addDecisions(a)
+	s.addDecisions(a.Timeline)
 	s.addAccepted(a)
 	s.addUnread(a.Unread)
 	s.addVersions(a)
-	s.fillCSV(a)
 	return s
 }
 
@@ -226,21 +228,6 @@ func (s *Statement) addReasons(a *salereport.Report) {
 			for _, reason := range f.commonestFirst() {
 				section.Rows = append(section.Rows, Row{Cells: []string{sku.SKUID, s.word(f.label), s.say(salereport.ReasonText(f.outcome, reason)), s.number(f.reasons[reason])}})
 			}
-		}
-	}
-	s.addBounded(section)
-}
-
-func (s *Statement) addDecisions(a *salereport.Report) {
-	section := Section{
-		Heading: s.word("account.decisions"), Numbers: 1,
-		Header: append([]string{"SKU"}, s.words("account.task", "account.decision", "account.actor", "account.reason", "account.last", "account.unit_count")...),
-	}
-	for _, sku := range a.SKUs {
-		for _, d := range sku.Decisions {
-			section.Rows = append(section.Rows, Row{Cells: []string{
-				sku.SKUID, s.say(texts.Kind(d.Kind, texts.About{}).Title), s.say(texts.Label(d.Action)), d.Actor, d.Reason, s.stamp(&d.Last), s.number(salereport.Count(d.Count)),
-			}})
 		}
 	}
 	s.addBounded(section)

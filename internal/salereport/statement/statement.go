@@ -44,7 +44,8 @@ type Statement struct {
 // Section is a heading with a table, a picture, or both.
 type Section struct {
 	Heading string
-	Half    bool // it fits beside another one
+	Half    bool   // it fits beside another one
+	Class   string // for the page's style sheet
 	Header  []string
 	Numbers int // how many of the last columns are numbers
 	Rows    []Row
@@ -58,6 +59,9 @@ type Row struct {
 	Cells []string
 	// Technical, if set, titles the last cell, which is a message that may be English.
 	Technical string
+	// Spans, if set, are the last cell as a page shows it.
+	Spans []markup.Span
+	Class string // for the page's style sheet, unless it has a style
 }
 
 // The styles of rows.

@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/salereport/statement"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -57,6 +58,13 @@ func example(text string) *salereport.Report {
 	return &salereport.Report{
 		Schema: 1, ActivityID: "double11", MadeAt: noon.Add(24 * time.Hour), AsOf: noon.Add(2 * time.Hour), Verdict: reconcile.VerdictConsistent, Total: figures(2),
 		SKUs: []salereport.SKU{sku("phone-256g"), sku("690123456789012345")}, Unread: []salereport.Unread{},
+		Timeline: timeline.Timeline{Events: []timeline.Event{
+			{At: noon, Kind: timeline.Sale, What: texts.Say("timeline.opened", "n", "10,000", "skus", texts.Say("timeline.skus", "n", 2))},
+			{
+				At: noon.Add(time.Hour), Kind: timeline.Decision, Actor: text, What: texts.Say("timeline.resent", "n", 4), Reason: text,
+				TaskKind: "dead_letter", SKUs: []string{"phone-256g", "690123456789012345"},
+			},
+		}},
 	}
 }
 
@@ -163,6 +171,23 @@ func TestOperatorsReadTheirOwnZoneAndWhatStaffSold(t *testing.T) {
 		if !regexp.MustCompile(want).MatchString(written) {
 			t.Errorf("no %s in\n%s", want, written)
 		}
+	}
+}
+
+func TestPeopleSeeOneDecisionForEachCommand(t *testing.T) {
+	a := example("olga")
+	s := statement.Of(a, texts.English, time.UTC)
+	for format, want := range map[string]string{
+		"table": `(?s)13:00:00 +olga resent 4 messages \("olga"\).*Decisions by people +1\n`, "json": `"decided_by_people": 4`, "csv": `,24,4,`,
+	} {
+		if written := write(t, s, format); !regexp.MustCompile(want).MatchString(written) {
+			t.Errorf("no %s in\n%s", want, written)
+		}
+	}
+	a.Timeline = timeline.Timeline{Unread: "timeout"}
+	written := write(t, statement.Of(a, texts.English, time.UTC), "table")
+	if !regexp.MustCompile(`(?s)events may be missing\. +timeout.*Decisions by people +unknown`).MatchString(written) {
+		t.Errorf("without the audit trail:\n%s", written)
 	}
 }
 

@@ -3,6 +3,7 @@ package pgstore
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -51,12 +52,9 @@ func (r AuditRecord) Verified() bool { return r.verified != nil && *r.verified }
 
 // SelfNamed reports whether the actor's name rests only on the actor's word. The daemon's own entries do not count,
 // but those of a caller of the console who takes its name do.
-func (r AuditRecord) SelfNamed() bool {
-	if r.verified != nil {
-		return !*r.verified
-	}
-	return r.Actor != "reconciler" && r.Actor != controlActor
-}
+func (r AuditRecord) SelfNamed() bool { return !r.Verified() && !r.byDaemon() }
+
+func (r AuditRecord) byDaemon() bool { return r.verified == nil && ClosedByDaemon(r.Actor) }
 
 type callerKey struct{}
 
@@ -70,26 +68,68 @@ func WithCaller(ctx context.Context, actor string, verified bool) context.Contex
 	return context.WithValue(ctx, callerKey{}, caller{actor, verified})
 }
 
-// AuditFilter selects entries. Its zero values select all, except for Limit.
-type AuditFilter struct {
-	Before                    int64 // an id
-	Since                     time.Time
-	Actor, Action, ActivityID string
-	SKUID                     string
-	Limit                     int
+type commandKey struct{}
+
+// WithCommand gives all entries that are written under the context one new command id.
+func WithCommand(ctx context.Context) context.Context {
+	return context.WithValue(ctx, commandKey{}, new(rand.Text()))
 }
 
-// AuditTrail lists the newest of the selected entries.
+// WithoutCommand undoes [WithCommand], for the daemon: its entries of many days are not one command.
+func WithoutCommand(ctx context.Context) context.Context {
+	return context.WithValue(ctx, commandKey{}, nil)
+}
+
+func commandID(ctx context.Context) *string {
+	id, _ := ctx.Value(commandKey{}).(*string)
+	return id
+}
+
+// AuditFilter selects entries. Its zero values select all.
+type AuditFilter struct {
+	After, Before             int64 // ids
+	IDs                       []int64
+	Since, Until              time.Time
+	Actor, Action, ActivityID string
+	SKUID, CommandID          string
+	Limit                     int // of the newest
+
+	installation bool // instead of an activity's entries, those that name none
+}
+
+const (
+	// auditPlace is the bucket or version that an entry is about, or else its subject.
+	auditPlace = `coalesce(nullif(scope, ''), subject)`
+	// auditActivity is the expression of the index audit_log_activity.
+	auditActivity = `left(split_part(` + auditPlace + `, ':', 2), 128)`
+)
+
+func (f AuditFilter) sql() string {
+	newest := `ORDER BY id DESC LIMIT $6`
+	if f.Limit == 0 {
+		newest = `LIMIT nullif($6, 0)`
+	}
+	return `SELECT * FROM seckill.audit_log
+		WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
+		  AND ` + onlyIf(f.SKUID != "", `split_part(`+auditPlace+`, ':', 4) = $7`) + ` AND id > $8 AND ` + onlyIf(!f.Until.IsZero(), `at < $9`) + `
+		  AND ` + onlyIf(f.CommandID != "", `command_id = $10`) + ` AND ` + onlyIf(f.IDs != nil, `id = ANY ($11)`) + ` ` + newest
+}
+
+func (f AuditFilter) args() []any {
+	return []any{cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit, f.SKUID, f.After, f.Until, f.CommandID, f.IDs}
+}
+
+// auditVerified is [AuditRecord].verified.
+const auditVerified = `detail -> '` + verifiedKey + `' = 'true'`
+
+// AuditTrail lists the selected entries, the newest first.
 func (s *Store) AuditTrail(ctx context.Context, f AuditFilter) ([]AuditRecord, error) {
 	return collect(ctx, s, "read the audit trail", func(row pgx.CollectableRow) (AuditRecord, error) {
 		var r AuditRecord
 		err := row.Scan(&r.ID, &r.At, &r.Login, &r.Actor, &r.Action, &r.Scope, &r.Subject, &r.Reason, &r.Detail, &r.verified)
 		r.At = r.At.UTC()
 		return r, err
-	}, `SELECT id, at, login, actor, action, scope, subject, reason, detail, detail -> '`+verifiedKey+`' = 'true' FROM seckill.audit_log
-	    WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ($5 = '' OR starts_with(coalesce(nullif(scope, ''), subject), 'a:' || $5 || ':'))
-	      AND $7 IN ('', split_part(coalesce(nullif(scope, ''), subject), ':', 4))
-	    ORDER BY id DESC LIMIT $6`, cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit, f.SKUID)
+	}, `SELECT id, at, login, actor, action, scope, subject, reason, detail, `+auditVerified+` FROM (`+f.sql()+`) AS e ORDER BY id DESC`, f.args()...)
 }
 
 func addAudit(ctx context.Context, tx pgx.Tx, entries ...AuditEntry) error {
@@ -106,9 +146,9 @@ func addAudit(ctx context.Context, tx pgx.Tx, entries ...AuditEntry) error {
 		return fmt.Errorf("encode %d audit entries: %w", len(entries), err)
 	}
 	_, err = tx.Exec(ctx, `
-		INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail)
-		SELECT actor, action, scope, subject, reason, coalesce(detail, '{}')
-		FROM jsonb_to_recordset($1::jsonb) AS r (actor text, action text, scope text, subject text, reason text, detail jsonb)`, encoded)
+		INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail, command_id)
+		SELECT actor, action, scope, subject, reason, coalesce(detail, '{}'), $2
+		FROM jsonb_to_recordset($1::jsonb) AS r (actor text, action text, scope text, subject text, reason text, detail jsonb)`, encoded, commandID(ctx))
 	return err
 }
 

@@ -209,7 +209,7 @@ var free = []string{
 	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
 	// Records kept for operators.
-	"Audit", "AuditEach", "AuditTrail", "Purge.Plan", "Samples.Record", "Trend",
+	"Audit", "AuditEach", "AuditGroups", "AuditRecoveries", "AuditTrail", "ActivityRecords", "OrderTimes", "Purge.Plan", "Samples.Record", "Trend",
 }
 
 func TestNothingIsChangedWithoutPermission(t *testing.T) {

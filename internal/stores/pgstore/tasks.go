@@ -458,9 +458,9 @@ func (s Tasks) ResolveOver(ctx context.Context, ids []int64, notSince time.Time,
 				UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
 				WHERE id = ANY ($1) AND state = 'open' AND last_seen_at < $2 RETURNING id, kind, scope, cause),
 			noted AS (
-				INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail)
-				SELECT $3, 'task_resolved', scope, id::text, $4, jsonb_build_object('kind', kind, 'cause', cause) FROM over RETURNING id)
-			SELECT count(*) FROM noted`, ids, notSince, actor, reason).Scan(&resolved)
+				INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail, command_id)
+				SELECT $3, 'task_resolved', scope, id::text, $4, jsonb_build_object('kind', kind, 'cause', cause), $5 FROM over RETURNING id)
+			SELECT count(*) FROM noted`, ids, notSince, actor, reason, commandID(ctx)).Scan(&resolved)
 	})
 	return resolved, err
 }

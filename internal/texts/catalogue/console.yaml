@@ -114,6 +114,15 @@ at_most:
 audit:
   en: Audit trail
   zh: 审计记录
+audit_entries:
+  en: All {n} entries
+  zh: 全部 {n} 条记录
+audit_since:
+  en: From
+  zh: 起始时间
+audit_until:
+  en: Until
+  zh: 截止时间
 audit_note:
   en: Who changed what, and why. Entries cannot be edited or deleted.
   zh: 谁在何时因何作了哪些修改。任何人都不能修改或删除记录。
@@ -147,6 +156,9 @@ audited_job_resumed:
 audited_job_run_requested:
   en: Job started manually
   zh: 手动运行作业
+audited_messages_resent:
+  en: Order messages resent
+  zh: 重发下单消息
 audited_mode_switched:
   en: Mode switched
   zh: 切换模式
@@ -219,6 +231,9 @@ audited_transfer_cancelled:
 audited_transfer_planned:
   en: Transfer planned
   zh: 发起调拨
+audited_units_released:
+  en: Units released
+  zh: 释放库存
 audited_version_registered:
   en: Sale created
   zh: 创建版本
@@ -1645,6 +1660,19 @@ technical:
 ticked_or_all:
   en: Applies to the selected SKUs, or to all {n} if none is selected. You will see a preview first.
   zh: 作用于勾选的 SKU；未勾选时作用于全部 {n} 个。会先显示预览。
+timeline:
+  en: Timeline
+  zh: 时间线
+timeline_earlier:
+  en: '{n} earlier events'
+  one: '{n} earlier event'
+  zh: 更早的 {n} 个事件
+timeline_empty:
+  en: Nothing has happened yet.
+  zh: 暂无事件。
+timeline_unread:
+  en: Some records could not be read, so events may be missing.
+  zh: 部分记录无法读取，事件可能不全。
 time:
   en: Time
   zh: 时间

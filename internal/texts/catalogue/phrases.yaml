@@ -1801,6 +1801,214 @@ account.outcome:
 account.reason:
   en: Reason
   zh: 原因
+timeline.heading:
+  en: Timeline
+  zh: 时间线
+timeline.time:
+  en: Time
+  zh: 时间
+timeline.event:
+  en: Event
+  zh: 事件
+timeline.unread:
+  en: Some records could not be read, so events may be missing.
+  zh: 部分记录无法读取，事件可能不全。
+timeline.sku:
+  en: SKU {sku}
+  zh: SKU {sku}
+timeline.skus:
+  en: '{n} SKUs'
+  zh: '{n} 个 SKU'
+timeline.under_a_second:
+  en: less than 1 s
+  zh: 不到 1 秒
+timeline.seconds:
+  en: '{s} s'
+  zh: '{s} 秒'
+timeline.minutes:
+  en: '{min} min {s} s'
+  zh: '{min} 分 {s} 秒'
+timeline.hours:
+  en: '{h} h {min} min'
+  zh: '{h} 小时 {min} 分钟'
+timeline.over:
+  en: '{text} (over {time})'
+  zh: '{text}（历时 {time}）'
+timeline.reason:
+  en: ' ("{reason}")'
+  zh: （“{reason}”）
+timeline.opened:
+  en: 'Opened: {skus}, {n} units'
+  one: 'Opened: {skus}, {n} unit'
+  zh: 开售：{skus}，共 {n} 件
+timeline.sold_out:
+  en: '{skus} sold out, after {after}'
+  zh: '{skus} 售罄，用时 {after}'
+timeline.first_sold_out:
+  en: First SKU sold out, after {after}
+  zh: 首个 SKU 售罄，用时 {after}
+timeline.within_a_minute:
+  en: '{n} of {of} within a minute'
+  zh: '{of} 个中有 {n} 个在一分钟内售罄'
+timeline.more_sold_out:
+  en: '{n} of {of} SKUs had sold out, after {after}'
+  zh: '{of} 个 SKU 中已有 {n} 个售罄，用时 {after}'
+timeline.ended:
+  en: 'Ended: {skus}'
+  zh: 秒杀结束：{skus}
+timeline.halted:
+  en: 'Releases halted in {skus}: {n} buyers without an answer'
+  one: 'Releases halted in {skus}: {n} buyer without an answer'
+  zh: '{skus} 的库存释放已熔断：{n} 位用户未得到结果'
+timeline.halt_ended:
+  en: Halt ended, after {after}
+  zh: 熔断解除，历时 {after}
+timeline.task_opened:
+  en: '{title} ({skus})'
+  zh: '{title}（{skus}）'
+timeline.task_closed:
+  en: 'Task closed, after {after}: {title}'
+  zh: 任务已关闭，历时 {after}：{title}
+timeline.resent_lost:
+  en: resent {n} lost order messages
+  one: resent {n} lost order message
+  zh: 重发了 {n} 条丢失的下单消息
+timeline.resent_unconfirmed:
+  en: sent {n} order messages that no broker had confirmed
+  one: sent {n} order message that no broker had confirmed
+  zh: 补发了 {n} 条未获 Broker 确认的下单消息
+timeline.released:
+  en: 'released {n} units: {why}'
+  one: 'released {n} unit: {why}'
+  zh: 释放了 {n} 件库存：{why}
+timeline.rejected:
+  en: the shop refused {n} buyers
+  one: the shop refused {n} buyer
+  zh: 商城拒绝了 {n} 位用户
+timeline.returned:
+  en: put {n} units of cancelled orders back on sale
+  one: put {n} unit of a cancelled order back on sale
+  zh: 退回了已取消订单的 {n} 件库存
+timeline.return_skipped:
+  en: skipped {n} of those returns
+  zh: 其中 {n} 件已跳过
+timeline.order_lacks_unit:
+  en: found {n} orders without a unit
+  one: found {n} order without a unit
+  zh: 发现 {n} 个订单没有库存
+timeline.order_got_unit:
+  en: allocated units to {n} waiting orders
+  one: allocated a unit to {n} waiting order
+  zh: 为 {n} 个等待中的订单补扣了库存
+timeline.created:
+  en: created {skus} with {n} units
+  one: created {skus} with {n} unit
+  zh: 创建了 {skus}，共 {n} 件
+timeline.rolled:
+  en: rolled {skus} to a new version
+  zh: 将 {skus} 切换到新版本
+timeline.rescheduled:
+  en: rescheduled {skus}
+  zh: 修改了 {skus} 的时间
+timeline.roll_restored:
+  en: restored the lost roll of {skus}
+  zh: 恢复了 {skus} 丢失的版本切换记录
+timeline.state_changed:
+  en: changed the state of {skus}
+  zh: 变更了 {skus} 的状态
+timeline.resumed:
+  en: resumed {skus}
+  zh: 恢复了 {skus} 的售卖
+timeline.paused:
+  en: paused {skus}
+  zh: 暂停了 {skus} 的售卖
+timeline.closed:
+  en: closed {skus}
+  zh: 关闭了 {skus}
+timeline.held:
+  en: put repairs on hold in {skus}
+  zh: 暂停了 {skus} 的自动修复
+timeline.unheld:
+  en: lifted the hold in {skus}
+  zh: 恢复了 {skus} 的自动修复
+timeline.added:
+  en: added {n} units to {skus}
+  one: added {n} unit to {skus}
+  zh: 为 {skus} 追加了 {n} 件库存
+timeline.withdrew:
+  en: withdrew up to {n} units from {skus}
+  one: withdrew up to {n} unit from {skus}
+  zh: 从 {skus} 撤回至多 {n} 件库存
+timeline.transferred:
+  en: planned transfers of {n} units between buckets
+  one: planned a transfer of {n} unit between buckets
+  zh: 发起库存桶间调拨，共 {n} 件
+timeline.repair_started:
+  en: 'started {n} repairs: {title}'
+  one: 'started {n} repair: {title}'
+  zh: 开始了 {n} 项修复：{title}
+timeline.repaired:
+  en: 'made {n} repairs: {title}'
+  one: 'made {n} repair: {title}'
+  zh: 完成了 {n} 项修复：{title}
+timeline.repair_unchanged:
+  en: 'tried {n} repairs without effect: {title}'
+  one: 'tried {n} repair without effect: {title}'
+  zh: 有 {n} 项修复未生效：{title}
+timeline.restored:
+  en: restored {n} reservations that Redis had lost
+  one: restored {n} reservation that Redis had lost
+  zh: 恢复了 Redis 丢失的 {n} 条预占
+timeline.resent:
+  en: resent {n} messages
+  one: resent {n} message
+  zh: 重发了 {n} 条消息
+timeline.approved_release:
+  en: 'released {n} units: {title}'
+  one: 'released {n} unit: {title}'
+  zh: 释放了 {n} 件库存：{title}
+timeline.recounted:
+  en: recounted {skus}
+  zh: 重新盘点了 {skus}
+timeline.releases_approved:
+  en: approved releasing {n} more if their orders never come
+  zh: 批准另外 {n} 件在始终未成单时释放
+timeline.accepted:
+  en: 'accepted {n} differences: {title}'
+  one: 'accepted {n} difference: {title}'
+  zh: 接受了 {n} 处差异：{title}
+timeline.rebuild_started:
+  en: started to rebuild {skus}
+  zh: 开始重建 {skus}
+timeline.rebuilt:
+  en: rebuilt {skus}
+  zh: 重建了 {skus}
+timeline.task_resolved:
+  en: 'resolved {n} tasks: {title}'
+  one: 'resolved {n} task: {title}'
+  zh: 解决了 {n} 个任务：{title}
+timeline.task_rejected:
+  en: 'rejected {n} tasks: {title}'
+  one: 'rejected {n} task: {title}'
+  zh: 拒绝了 {n} 个任务：{title}
+timeline.mode_observe:
+  en: stopped all repairs
+  zh: 停止了全部自动修复
+timeline.mode_act:
+  en: switched repairs on
+  zh: 开启了自动修复
+timeline.job_paused:
+  en: paused the job {name}
+  zh: 暂停了作业 {name}
+timeline.job_resumed:
+  en: resumed the job {name}
+  zh: 恢复了作业 {name}
+timeline.job_run:
+  en: started the job {name}
+  zh: 手动运行了作业 {name}
+timeline.other:
+  en: 'recorded: {title}'
+  zh: 记录：{title}
 account.decisions:
   en: Operator decision log
   zh: 人工处理记录
@@ -1945,6 +2153,12 @@ reason.order_lost:
 reason.rolled_back:
   en: the shop cancelled its order by deleting it, and an operator released it
   zh: 商城以删除订单的方式取消了购买，由操作人释放
+reason.rejected:
+  en: the shop refused the purchase
+  zh: 商城拒绝下单
+reason.other:
+  en: another reason
+  zh: 其他原因
 reason.leaked:
   en: nothing followed it up any more, and an operator released it
   zh: 预占已无人跟进，由操作人释放

@@ -1,0 +1,45 @@
+package pgstore
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
+)
+
+// The audit trail's actions for the recoveries of a pass.
+const (
+	ActionResent   = "messages_resent"
+	ActionReleased = "units_released"
+)
+
+// AuditRecoveries adds one entry for each bucket and cause in which a pass resent messages or released units.
+func (s *Store) AuditRecoveries(ctx context.Context, actor string, recovered map[worker.Recovery]int) error {
+	counts := map[worker.Recovery]int{}
+	for r, n := range recovered {
+		if r.Released && texts.ReleaseReason(r.Cause).IsZero() {
+			r.Cause = "" // a shop's own text may differ for each reservation, or name its buyer
+		}
+		counts[r] += n
+	}
+	var entries []AuditEntry
+	for r, n := range counts {
+		e := AuditEntry{Actor: actor, Action: ActionResent, Scope: r.Scope.Tag(), Detail: map[string]any{"count": n, "cause": r.Cause}}
+		switch {
+		case r.Released:
+			e.Action = ActionReleased
+			e.Reason = texts.Say("timeline.released", "n", n, "why", cmp.Or(texts.ReleaseReason(r.Cause), texts.Say("reason.other"))).EN
+		case r.Cause == worker.RecoveredUnconfirmed:
+			e.Reason = texts.Say("timeline.resent_unconfirmed", "n", n).EN
+		default:
+			e.Reason = texts.Say("timeline.resent_lost", "n", n).EN
+		}
+		entries = append(entries, e)
+	}
+	slices.SortFunc(entries, func(a, b AuditEntry) int {
+		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Reason, b.Reason))
+	})
+	return s.AuditEach(ctx, entries)
+}

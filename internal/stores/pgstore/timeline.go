@@ -1,0 +1,188 @@
+package pgstore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/worker"
+)
+
+// AuditGroup sums up the alike audit entries of one place within ten seconds.
+type AuditGroup struct {
+	CommandID string // empty for the daemon, and for releases before 0.7.0
+	Actor     string
+	ByDaemon  bool
+	SelfNamed bool
+	Action    string
+	// Variant tells the entries of one action apart: a state, a cause, an approved action, or one of the variants below.
+	Variant string
+	Kind    string // of the task, the check or the stock adjustment
+	Place   string // the tag of a bucket or version, or else the subject
+	Reason  string // empty if it differs for each entry
+
+	Entries         int64
+	Amount          int64 // the units or messages that the entries name, or else their number
+	FirstID, LastID int64
+	First, Last     time.Time
+}
+
+// Variants of an [AuditGroup].
+const (
+	VariantRepaired  = "repaired"  // a reconciliation's repair succeeded
+	VariantUnchanged = "unchanged" // a repair or approval had no effect
+	VariantWithdrawn = "withdrawn" // a stock adjustment took units off sale
+)
+
+// tenSeconds numbers the periods that bound a group.
+func tenSeconds(column string) string { return `floor(date_part('epoch', ` + column + `) / 10)` }
+
+func auditGroups(ctx context.Context, db querier, f AuditFilter) ([]AuditGroup, error) {
+	return query(ctx, db, func(row pgx.CollectableRow) (g AuditGroup, _ error) {
+		var r AuditRecord
+		err := row.Scan(&g.CommandID, &r.Actor, &r.verified, &g.Action, &g.Variant, &g.Kind, &g.Place, &g.Reason,
+			&g.Entries, &g.Amount, &g.FirstID, &g.LastID, &g.First, &g.Last)
+		g.Actor, g.ByDaemon, g.SelfNamed = r.Actor, r.byDaemon(), r.SelfNamed()
+		return g, err
+	}, `SELECT coalesce(command_id, ''), actor, `+auditVerified+`, action,
+		       coalesce(CASE action
+		           WHEN 'repair_ended' THEN CASE WHEN detail ->> 'outcome' = 'applied' THEN detail ->> 'action'
+		               WHEN detail ->> 'outcome' LIKE 'done:%' THEN '`+VariantRepaired+`' ELSE '`+VariantUnchanged+`' END
+		           WHEN 'supply_begun' THEN CASE WHEN detail -> 'units' < '0' THEN '`+VariantWithdrawn+`' END
+		           WHEN 'scope_state' THEN detail ->> 'state'
+		           WHEN 'mode_switched' THEN subject
+		           ELSE detail ->> 'cause' END, ''),
+		       coalesce(detail ->> 'check', detail ->> 'kind', ''), `+auditPlace+`, CASE WHEN detail ?| '{check,count}' THEN '' ELSE reason END,
+		       count(*), sum(coalesce(CASE
+		           WHEN action = 'version_registered' THEN (detail ->> 'total')::bigint
+		           WHEN action = 'supply_begun' THEN abs((detail ->> 'units')::bigint)
+		           WHEN action = 'transfer_planned' THEN (detail ->> 'amount')::bigint
+		           WHEN action = 'releases_approved' THEN (detail ->> 'in_flight')::bigint
+		           WHEN action IN ('`+ActionResent+`', '`+ActionReleased+`') THEN (detail ->> 'count')::bigint
+		           WHEN jsonb_typeof(detail -> 'reservations') = 'array' THEN jsonb_array_length(detail -> 'reservations') END, 1))::bigint,
+		       min(id), max(id), min(at), max(at)
+		FROM (`+f.sql()+`) AS e GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, `+tenSeconds("at"), f.args()...)
+}
+
+// withoutJIT runs queries that would take longer to compile than to run.
+func (s database) withoutJIT(ctx context.Context, action string, read func(pgx.Tx) error) error {
+	return failed(action, pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, read))
+}
+
+// AuditGroups sums up the selected entries, in no order.
+func (s *Store) AuditGroups(ctx context.Context, f AuditFilter) (groups []AuditGroup, err error) {
+	err = s.withoutJIT(ctx, "read the audit trail", func(tx pgx.Tx) error {
+		groups, err = auditGroups(ctx, tx, f)
+		return err
+	})
+	return groups, err
+}
+
+// ActivityRecords is what PostgreSQL has recorded of an activity and of the whole installation during it. It may
+// include other SKUs and versions of the activity than were asked for.
+type ActivityRecords struct {
+	Now     time.Time
+	Entries []AuditGroup
+	// Claims has the fences as [ActionReleased] and the rejections as [ActionRejected]. It leaves out the fences that an
+	// approval's audit entries account for, and those that only restore a lost one.
+	Claims []AuditGroup
+	Tasks  []Task
+}
+
+// ActionRejected is the action of rejections in [ActivityRecords].Claims. No audit entry has it.
+const ActionRejected = "buyers_rejected"
+
+// activitySpan is what the queries need of some buckets of one activity.
+type activitySpan struct {
+	activityID   string
+	skus         []string
+	versions     []int64
+	since, until time.Time
+}
+
+// afterEnd is how long after a sale's end the installation's events can still concern its buyers.
+const afterEnd = time.Hour
+
+func spanOf(scopes []RegisteredScope) activitySpan {
+	span := activitySpan{activityID: scopes[0].Scope.ActivityID}
+	skus, versions := map[string]bool{}, map[int64]bool{}
+	var times []time.Time
+	for _, r := range scopes {
+		skus[r.Scope.SKUID], versions[r.Scope.Version] = true, true
+		times = append(times, r.CreatedAt, r.StartsAt, r.EndsAt)
+	}
+	span.skus, span.versions = slices.Collect(maps.Keys(skus)), slices.Collect(maps.Keys(versions))
+	span.since, span.until = slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare).Add(afterEnd)
+	return span
+}
+
+// ActivityRecords reads the records of some buckets, which must be of one activity.
+func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (ActivityRecords, error) {
+	var r ActivityRecords
+	span := spanOf(scopes)
+	err := s.withoutJIT(ctx, "read the records of activity "+span.activityID, func(tx pgx.Tx) error {
+		if err := tx.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&r.Now); err != nil {
+			return err
+		}
+		for _, f := range []AuditFilter{{ActivityID: span.activityID, Since: span.since}, {installation: true, Since: span.since, Until: span.until}} {
+			groups, err := auditGroups(ctx, tx, f)
+			if err != nil {
+				return err
+			}
+			r.Entries = append(r.Entries, groups...)
+		}
+		var err error
+		if r.Claims, err = claimGroups(ctx, tx, span); err != nil {
+			return err
+		}
+		r.Tasks, err = query(ctx, tx, scanTask, `SELECT `+taskColumns+` FROM seckill.manual_task
+			WHERE scope = ANY ($1) OR scope = '' AND first_seen_at < $3 AND coalesce(decided_at >= $2, true)`,
+			splitScopes(ScopesOf(scopes)).tags, span.since, span.until)
+		return err
+	})
+	return r, err
+}
+
+func claimGroups(ctx context.Context, db querier, span activitySpan) ([]AuditGroup, error) {
+	const ofSpan = `activity_id = $1 AND sku_id = ANY ($2) AND activity_version = ANY ($3)`
+	return query(ctx, db, func(row pgx.CollectableRow) (AuditGroup, error) {
+		g := AuditGroup{Actor: "reconciler", ByDaemon: true}
+		err := row.Scan(&g.Action, &g.Variant, &g.Place, &g.Amount, &g.First, &g.Last)
+		return g, err
+	}, `SELECT action, cause, format('a:%s:s:%s:v:%s', $1::text, sku_id, activity_version), count(*), min(claimed_at), max(claimed_at) FROM (
+			SELECT '`+ActionReleased+`' AS action, coalesce(reason, '') AS cause, sku_id, activity_version, claimed_at FROM seckill.reservation_claim
+			WHERE outcome = 'FENCED' AND `+ofSpan+` AND reason IS DISTINCT FROM $5 AND reservation_id NOT IN (
+				SELECT subject COLLATE "C" FROM seckill.audit_log WHERE `+auditActivity+` = $1 AND at >= $4 AND action = 'repair_ended'
+				AND detail ->> 'outcome' = 'applied' AND detail ->> 'action' IN ('release', 'adopt', 'fence'))
+			UNION ALL
+			SELECT '`+ActionRejected+`', '`+worker.RecoveredRejected+`', sku_id, activity_version, claimed_at FROM seckill.reservation_claim
+			WHERE outcome = 'REJECTED' AND `+ofSpan+`) AS c
+		GROUP BY action, cause, sku_id, activity_version, `+tenSeconds("claimed_at"),
+		span.activityID, span.skus, span.versions, span.since, ReasonRefence)
+}
+
+// OrderTimes is when the orders of one version of a SKU were made, cancelled ones included, in no order.
+type OrderTimes struct {
+	SKUID   string
+	Version int64 // -1: the orders name none
+	Times   []time.Time
+}
+
+// OrderTimes reads them for some buckets, which must be of one activity. Orders without a time are left out.
+func (s *Store) OrderTimes(ctx context.Context, scopes []RegisteredScope) (times []OrderTimes, err error) {
+	span := spanOf(scopes)
+	err = s.withoutJIT(ctx, "read the order times of activity "+span.activityID, func(tx pgx.Tx) error {
+		times, err = query(ctx, tx, pgx.RowToStructByPos[OrderTimes], `
+			SELECT sku_id, coalesce(version, -1), array_agg(created_at) FROM (
+				SELECT sku_id, min(activity_version) AS version, min(created_at) AS created_at FROM seckill.order_evidence
+				WHERE activity_id = $1 AND sku_id = ANY ($2) AND reservation_id IS NOT NULL AND isfinite(created_at)
+				  AND (activity_version = ANY ($3) OR activity_version IS NULL AND created_at >= $4)
+				GROUP BY sku_id, reservation_id) AS o
+			GROUP BY 1, 2`, span.activityID, span.skus, span.versions, span.since)
+		return err
+	})
+	return times, err
+}

@@ -1,0 +1,152 @@
+// Package timeline tells what happened in an activity, and sums up the audit trail in the same words.
+//
+// Events are derived from the registry, the audit trail, claims, tasks and order times. Nothing is stored or
+// estimated, so an event disappears with its records.
+package timeline
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Timeline is the events of an activity, the oldest first. Its JSON form is part of docs/account.schema.json.
+type Timeline struct {
+	Events []Event `json:"events"`
+	Unread string  `json:"unread"` // why events may be missing, or empty
+}
+
+// Kind says what an event is about.
+type Kind string
+
+// The kinds of events.
+const (
+	Sale       Kind = "sale" // it opened, sold out or ended
+	TaskOpened Kind = "task_opened"
+	TaskClosed Kind = "task_closed"
+	Daemon     Kind = "daemon"
+	Command    Kind = "command"
+	Decision   Kind = "decision" // a command that decided tasks
+)
+
+// Event is one line of a timeline.
+type Event struct {
+	At     time.Time  `json:"at"` // when it began
+	Kind   Kind       `json:"kind"`
+	Actor  string     `json:"actor"` // the operator, or empty
+	What   texts.Text `json:"text"`  // it follows the operator's name
+	Reason string     `json:"reason"`
+	// TaskKind and SKUs are what a [Decision] was about.
+	TaskKind string   `json:"task_kind,omitempty"`
+	SKUs     []string `json:"skus,omitempty"`
+}
+
+// Facts are the records that a timeline is made from.
+type Facts struct {
+	pgstore.ActivityRecords
+
+	Scopes []pgstore.RegisteredScope // of one activity. Records of its other SKUs and versions are ignored
+	Orders []pgstore.OrderTimes
+}
+
+// Read makes the timeline of some buckets of one activity, in a fixed number of queries. It does not fail, so that the
+// page or report around it stays readable. Orders are read last, since only they grow with the sale.
+func Read(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) Timeline {
+	records, err := store.ActivityRecords(ctx, scopes)
+	if err != nil {
+		return Timeline{Events: []Event{}, Unread: err.Error()}
+	}
+	orders, err := store.OrderTimes(ctx, scopes)
+	t := Timeline{Events: Of(Facts{records, scopes, orders})}
+	if err != nil {
+		t.Unread = err.Error()
+	}
+	return t
+}
+
+// Of derives the events from the facts.
+func Of(f Facts) []Event {
+	wanted := map[reservation.VersionID]bool{}
+	for _, r := range f.Scopes {
+		wanted[r.Scope.VersionID()] = true
+	}
+	tasks := slices.DeleteFunc(slices.Clone(f.Tasks), func(t pgstore.Task) bool { return !concerns(t, wanted) })
+	records := f.records(wanted, tasks)
+	events := append([]Event{}, saleEvents(f, records)...)
+	for _, b := range batchesOf(records) {
+		events = append(events, b.event())
+	}
+	events = append(events, taskEvents(tasks, wanted)...)
+	for i := range events {
+		events[i].At = events[i].At.UTC()
+	}
+	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
+	return events
+}
+
+// affectAllSales are the actions without an activity that a timeline shows.
+var affectAllSales = []string{"mode_switched", "job_paused", "job_resumed", "postgres_designated", "broker_forgotten", "evidence_suspended", "evidence_resumed"}
+
+// records selects the claims and audit entries that the timeline shows.
+//
+// Releases come from the claims, which older releases write too and a crash cannot lose. Their audit entries stand in
+// only for the claims that a purge has deleted.
+func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Task) (shown []record) {
+	oldestClaim := f.Now
+	for _, r := range recordsOf(f.Claims) {
+		if wanted[r.version] {
+			shown, oldestClaim = append(shown, r), earlier(oldestClaim, r.First)
+		}
+	}
+	taskIDs := map[string]bool{}
+	for _, t := range tasks {
+		taskIDs[strconv.FormatInt(t.ID, 10)] = true
+	}
+	for _, r := range recordsOf(f.Entries) {
+		show := wanted[r.version]
+		switch {
+		case r.Action == "withdrawal_booked": // it follows the withdrawal's own entry
+			show = false
+		case r.Action == pgstore.ActionReleased:
+			show = show && r.Last.Before(oldestClaim)
+		case r.closesTask(): // the end of a task is an event of its own
+			show = !r.ByDaemon && (show || taskIDs[r.Place])
+		case r.version.ActivityID == "":
+			show = slices.Contains(affectAllSales, r.Action)
+		}
+		if show {
+			shown = append(shown, r)
+		}
+	}
+	return shown
+}
+
+// Decisions lists the commands that decided tasks of the SKU, or of any SKU if it is empty. known is false if the audit
+// trail could not be read.
+func (t Timeline) Decisions(skuID string) (decisions []Event, known bool) {
+	for _, e := range t.Events {
+		if e.Kind == Decision && (skuID == "" || slices.Contains(e.SKUs, skuID)) {
+			decisions = append(decisions, e)
+		}
+	}
+	return decisions, len(t.Events) > 0 || t.Unread == ""
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
