@@ -172,7 +172,7 @@ func (d *activityData) Narrowed() []string {
 func (d *activityData) Actions() []string {
 	open := d.Sum.Any(reservation.ScopeActive) || d.Sum.Any(reservation.ScopePaused)
 	offered := map[string]bool{
-		"pause": d.Sum.Any(reservation.ScopeActive), "resume": d.Sum.Any(reservation.ScopePaused), "reschedule": open,
+		"pause": d.Sum.Any(reservation.ScopeActive) || d.Sum.Lost(), "resume": d.Sum.Any(reservation.ScopePaused), "reschedule": open,
 		"close": d.Sum.Closable(), "hold": true, "unhold": d.Sum.Held,
 	}
 	return only(saleActions, func(action string) bool { return offered[action] })

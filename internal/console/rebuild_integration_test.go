@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/lua"
 )
 
 func TestOneButtonRebuildsAnActivity(t *testing.T) {
@@ -33,6 +35,39 @@ func TestOneButtonRebuildsAnActivity(t *testing.T) {
 			})
 			s.wantRebuilt()
 			reads(t, v.page(path), "no lost bucket")
+		})
+	}
+}
+
+func TestAPausedLostSaleStaysPausedAfterItsRebuild(t *testing.T) {
+	t.Parallel()
+	for _, from := range []string{"the sale's page", "the activity's page", "the API"} {
+		t.Run(from, func(t *testing.T) {
+			t.Parallel()
+			s, _ := lostShop(t)
+			v := s.browser(changeToken)
+			switch from {
+			case "the sale's page":
+				v.press(v.page(s.versionPath()), "pause", "wrong price")
+			case "the activity's page":
+				if !strings.Contains(v.page(s.activityPath()), `formaction="`+s.activityPath()+`/pause"`) {
+					t.Error("it has no button to pause")
+				}
+				_, preview := v.submit(s.activityPath(), s.activityPath()+"/pause", url.Values{"dry_run": {"true"}})
+				v.press(preview, "pause", "wrong price")
+			default:
+				s.program(changeToken).call(http.MethodPost, "/api/v1"+s.versionPath(), map[string]string{"action": "pause", "reason": "wrong price"})
+			}
+			reads(t, v.page(s.activityPath()+"/rebuild"), "wrong price")
+			if _, err := s.daemon.Approver().Rebuilder.Run(t.Context(), s.spec.ActivityID, "alice", "Redis restarted"); err != nil {
+				t.Fatal(err)
+			}
+			s.wantRebuilt()
+			for _, b := range s.daemon.Redis.Snapshots(t.Context(), s.spec.Scopes()) {
+				if b.State != lua.StatePaused || b.Incomplete {
+					t.Errorf("a bucket is %s, incomplete: %t", b.State, b.Incomplete)
+				}
+			}
 		})
 	}
 }
