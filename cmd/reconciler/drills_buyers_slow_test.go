@@ -54,8 +54,7 @@ func (s *drillShop) startApps() {
 	s.must(err)
 	activity := client.Activity{ID: s.sale.ActivityID, Key: []byte("the shop's key")}
 	fleet := &buyer.Fleet{
-		Redis:        s.redis,
-		RedisCatalog: func() (*client.RedisCatalog, error) { return client.NewRedisCatalog(s.redis, activity) },
+		Redis: s.redis,
 		// An attempt that timed out could still reach Redis after its retry.
 		Options: client.Options{ReservationTTL: time.Hour, Budget: stacktest.Patience, Timeout: stacktest.Patience, Orders: s.db},
 		Send: func(ctx context.Context, r reservation.Reservation) reservation.SendResult {
@@ -63,6 +62,9 @@ func (s *drillShop) startApps() {
 			sent := sender.Send(ctx, []rocketmq.Outgoing{{MessageID: r.MessageID, Key: r.MessageID, Body: body}})[0]
 			return reservation.SendResult{Outcome: sent.Outcome, Position: sent.Position, Cause: sent.Cause}
 		},
+	}
+	if !s.imported { // an imported sale must be listed
+		fleet.RedisCatalog = func() (*client.RedisCatalog, error) { return client.NewRedisCatalog(s.redis, activity) }
 	}
 	for _, scope := range s.sales {
 		sale := client.Sale{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Secret: activity.Secret(1)}
@@ -137,6 +139,17 @@ func (s *drillShop) closeDoor() {
 	for end := time.Now().Add(stacktest.Patience); len(s.apps.Waiting()) > 0 && time.Now().Before(end); time.Sleep(appTick) {
 		s.consume()
 	}
+}
+
+// awaitWalkIns leaves things as they are until a gateway has restarted, and buyers have come to each one.
+func (s *drillShop) awaitWalkIns() {
+	want := len(s.apps.Clicks()) + restartEvery/arriveEvery + 3
+	s.await(func() error {
+		if n := len(s.apps.Clicks()); n < want {
+			return fmt.Errorf("%d buyers have arrived, want %d", n, want)
+		}
+		return nil
+	})
 }
 
 func (s *drillShop) openDoor() { s.doorClosed.Store(false) }

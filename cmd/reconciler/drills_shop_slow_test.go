@@ -34,6 +34,7 @@ type drillShop struct {
 	purchases map[string]saletest.Purchase // the staged ones, by reservation
 	rejected  int                          // all others must end with an order
 	spared    int                          // SKUs that the disaster did not hit
+	imported  bool                         // the shop's own tool makes the sales
 }
 
 func newDrillShop(t *testing.T, breaks devstack.Options, skus int) *drillShop {
@@ -66,6 +67,26 @@ func (s *drillShop) must(err error) {
 }
 
 func (s *drillShop) create() {
+	if s.imported {
+		s.createByOwnTool()
+	} else {
+		s.createByCommand()
+	}
+	s.startApps()
+}
+
+func (s *drillShop) createByOwnTool() {
+	units := int64(drillUnits / len(s.sales))
+	for _, sale := range s.sales {
+		saletest.Provision(s.t, s.scripts, sale, units)
+		s.inRedis("hdel", sale.MetaKey(), "buckets")
+		saletest.Stock(s.t, s.db, sale, units)
+	}
+	s.inRedis("set", reservation.CurrentVersionKey(s.sale.ActivityID), 1)
+	s.run(exitDone, "scope import $ACTIVITY")
+}
+
+func (s *drillShop) createByCommand() {
 	rows := []string{"SKU,Units"}
 	for _, sale := range s.sales {
 		rows = append(rows, fmt.Sprint(sale.SKUID, ",", drillUnits/len(s.sales)))
@@ -73,7 +94,6 @@ func (s *drillShop) create() {
 	file := filepath.Join(s.t.TempDir(), "skus.csv")
 	s.must(os.WriteFile(file, []byte(strings.Join(rows, "\n")), 0o600))
 	s.run(exitDone, "scope create $ACTIVITY --version 1 --starts now --ends +1h --file "+file)
-	s.startApps()
 }
 
 // run also notes whether the command gives a reason to refuse buyers.
@@ -181,6 +201,10 @@ func (s *drillShop) redisLoses(changes func()) {
 	saved := time.Now()
 	s.inRedis("save")
 	changes()
+	ordered := map[string]bool{} // a lookup finds these in PostgreSQL
+	for _, o := range s.orders() {
+		ordered[o.RequestID] = true
+	}
 	s.redisStopped = time.Now()
 	s.must(s.stack.Redis().Restart(s.t.Context()))
 	s.turn.Lock() // a call that Redis answered before may still be sending its message
@@ -188,12 +212,12 @@ func (s *drillShop) redisLoses(changes func()) {
 	restarted := time.Now()
 	reservedSince := func(c answercheck.Click) bool {
 		i := slices.IndexFunc(c.Answers, answercheck.Answer.Accepted)
-		return i >= 0 && c.Answers[i].Heard.After(saved) && c.Answers[i].Asked.Before(restarted)
+		return i >= 0 && !ordered[c.RequestID] && c.Answers[i].Heard.After(saved) && c.Answers[i].Asked.Before(restarted)
 	}
 	s.excuse(answercheck.RedisLostWrite, answercheck.Period{From: s.redisStopped}, reservedSince, answercheck.NotFound)
 }
 
-// stockIsExact compares each SKU's orders, stock row, Redis counters and schedule with what the buyers were told.
+// stockIsExact compares each SKU's orders, stock row, Redis counters, schedule and version with what the buyers were told.
 // Reservations may be undecided while walk-ins arrive.
 func (s *drillShop) stockIsExact() error {
 	ctx, units, staged := s.t.Context(), drillUnits/len(s.sales), (len(s.purchases)-s.rejected)/len(s.sales)
@@ -212,8 +236,9 @@ func (s *drillShop) stockIsExact() error {
 		if !s.doorClosed.Load() {
 			undecided = int(index.Val())
 		}
-		got := fmt.Sprint(shop, stock.Val(), s.redis.HMGet(ctx, sale.MetaKey(), "state", "ends_at_ms").Val(), index.Val())
-		want := fmt.Sprint([]int{units, sold, sold}, []int{units - sold - undecided, sold + undecided}, []any{"ACTIVE", endsAt.UnixMilli()}, undecided)
+		current := s.redis.Get(ctx, reservation.CurrentVersionKey(sale.ActivityID)).Val()
+		got := fmt.Sprint(shop, stock.Val(), s.redis.HMGet(ctx, sale.MetaKey(), "state", "ends_at_ms").Val(), []string{current}, index.Val())
+		want := fmt.Sprint([]int{units, sold, sold}, []int{units - sold - undecided, sold + undecided}, []any{"ACTIVE", endsAt.UnixMilli()}, []int64{sale.Version}, undecided)
 		if got != want {
 			return errors.Join(fmt.Errorf("%s: got %s, want %s; tasks: %v", sale, got, want, s.openTasks()), err)
 		}

@@ -40,6 +40,18 @@ var drills = []drill{
 	}, recover: func(s *drillShop) {
 		s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
 	}},
+	{name: "Redis is empty and the sale is imported", breaks: devstack.Options{Redis: true}, stage: (*drillShop).loseImportedSales, recover: func(s *drillShop) {
+		approved := s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
+		s.awaitWalkIns()
+		s.enter(exitDone, s.commandIn(approved, "scope resume"))
+	}},
+	{name: "Redis is empty and the shop's tool resumes", breaks: devstack.Options{Redis: true}, stage: (*drillShop).loseImportedSales, recover: func(s *drillShop) {
+		s.obey("config_missing", "task approve", fromStatus)
+		s.awaitWalkIns()
+		for _, sale := range s.sales {
+			s.inRedis("hset", sale.MetaKey(), "state", "ACTIVE")
+		}
+	}},
 	{name: "one Cluster master is empty", breaks: devstack.Options{Cluster: true}, stage: func(s *drillShop) {
 		s.watch()
 		s.sellTo(120)
@@ -126,6 +138,15 @@ var drills = []drill{
 		approved := s.obey("invariant_broken", "task approve", fromStatus, fromReconcile, fromTask)
 		s.enter(exitDone, s.commandIn(approved, "scope resume"))
 	}},
+}
+
+// loseImportedSales empties Redis while buyers are queued for sales that the shop's own tool has made.
+func (s *drillShop) loseImportedSales() {
+	s.imported = true
+	s.watch()
+	s.sellTo(120)
+	s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
+	s.must(s.stack.Redis().Restart(s.t.Context()))
 }
 
 // recreateEveryOrder passes the sanity check that fails when a database has no order of a sale. Walk-ins stay
