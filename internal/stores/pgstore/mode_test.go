@@ -174,7 +174,7 @@ var free = []string{
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Leftovers", "Owed", "ShopCounters",
-	"FreeStock", "LackingStockRows", "StockRows",
+	"FreeStock", "LackingStockRows", "SharingRow", "StockRows",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",
