@@ -24,6 +24,9 @@ renew the certificate: 请更新证书
 'no run has succeeded for over a minute: {error}': 已超过一分钟没有成功运行：{error}
 the job is stuck: 作业卡住
 fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
+no notification channel is configured, so the daemon tells nobody when a sale needs an operator: 未配置通知渠道，秒杀需要人工处理时，守护进程不会通知任何人
+? set a channel under notify, and run `reconciler notify test` (docs/operate/calls.md). If its URL is in credentials/, run doctor with sudo
+: 请在 notify 下配置一个渠道，并执行 `reconciler notify test`（docs/operate/calls.md）。如果其 URL 放在 credentials/ 中，请用 sudo 执行 doctor
 
 # Rebuilding a lost sale
 there is no order yet to show whether a lost sale could be rebuilt: 尚无订单，无法判断丢失的秒杀能否重建
