@@ -84,7 +84,7 @@ func newCheckFlags(cmd *cobra.Command) *checkFlags {
 	settingFlag(flags, "postgres.url", "postgres", "`URL` of the order database")
 	settingFlag(flags, "rocketmq.name_servers", "rocketmq", "`host:port` of RocketMQ's name servers (default: messages are not checked)")
 	settingFlag(flags, "reconcile.settle", "settle", "`pause` between rounds")
-	flags.StringVar(&given.orders, "orders", "", "`file` with the SELECT for the orders, as in docs/adopt/adopting.md (default: find them)")
+	flags.StringVar(&given.orders, "orders", "", "`file` with the SELECT for the orders, as in docs/adopt/manual-setup.md (default: find them)")
 	flags.StringArrayVar(&given.cancelled, "cancelled", nil, "`column=values` that mean cancelled, or none; may be repeated (default: ask)")
 	flags.BoolVar(&given.whole, "read-whole-tables", false, "allow full scans of large tables that have no suitable index")
 	cmd.MarkFlagsMutuallyExclusive("orders", "cancelled")

@@ -33,7 +33,7 @@ func TestThePlanQuotesTheBenchmark(t *testing.T) {
 }
 
 func TestThePlanAndTheGuideShowTheSameConsumer(t *testing.T) {
-	if !strings.Contains(page(t, "adopt/adopting.md"), acknowledgeRefusals) {
-		t.Errorf("adopting.md lacks:\n%s", acknowledgeRefusals)
+	if !strings.Contains(page(t, "adopt/manual-setup.md"), acknowledgeRefusals) {
+		t.Errorf("manual-setup.md lacks:\n%s", acknowledgeRefusals)
 	}
 }

@@ -230,7 +230,7 @@ func (l *laden) newPartitions() {
 
 // backOut checks that the shop is back in its old state, and that its original consumer works.
 func (l *laden) backOut() {
-	l.follow("Backing out")
+	l.follow("Uninstalling")
 	if _, err := l.consumer.Exec(l.t.Context(), `INSERT INTO retail.orders (customer_no, campaign) VALUES (1, 'x')`); err != nil {
 		l.t.Error(err)
 	}

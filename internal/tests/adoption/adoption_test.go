@@ -1,6 +1,6 @@
 //go:build integration || slow || matrix
 
-// Package adoption_test follows the adopting guide, docs/adopt/adopting.md, word for word on a shop with its own tables. It
+// Package adoption_test follows the guide docs/adopt/manual-setup.md word for word on a shop with its own tables. It
 // then puts that shop through every kind of trouble. The package has only tests.
 package adoption_test
 

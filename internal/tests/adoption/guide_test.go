@@ -28,7 +28,7 @@ var (
 // readGuide returns the blocks of the guide's three pages, in order.
 func readGuide(t *testing.T) []block {
 	t.Helper()
-	text := readFile(t, "docs/adopt/adopting.md") + readFile(t, "docs/operate/schema-changes.md") + readFile(t, "docs/operate/postgres.md")
+	text := readFile(t, "docs/adopt/manual-setup.md") + readFile(t, "docs/operate/schema-changes.md") + readFile(t, "docs/operate/postgres.md")
 	headings := titled.FindAllStringSubmatchIndex(text, -1)
 	var blocks []block
 	for _, m := range pieces.FindAllStringSubmatchIndex(text, -1) {

@@ -37,7 +37,7 @@ func TestSlowCancelledOrdersAreSoldAgain(t *testing.T) {
 		return m
 	}
 	says(`create the view seckill.stock_evidence`, "doctor", "--output", "json")
-	l.follow("Cancelled orders")
+	l.follow("The stock view")
 	says(`shows whether the shop has restocked`, "doctor", "--output", "json")
 
 	first := cancelled()

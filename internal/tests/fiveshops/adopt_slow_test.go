@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,12 +42,21 @@ func (s *shop) sellByMessages(n int) (sold []reservation.Reservation, topic, gro
 	for _, sent := range sender.Send(s.t.Context(), messages) {
 		s.must(sent.Err)
 	}
-	broker := remoting.NewPeer(s.stack.Brokers()[0].Addr(), remoting.Options{DialTimeout: stacktest.Patience, CallTimeout: stacktest.Patience})
-	defer broker.Close()
-	const commitOffset = 15
-	_, err = broker.Do(s.t.Context(), commitOffset, map[string]string{"consumerGroup": group, "topic": route.Topic, "queueId": "0", "commitOffset": "0"}, nil)
-	s.must(err)
+	s.commitOffset(s.broker(s.stack.Brokers()[0]), route.Topic, group, 0)
 	return sold, route.Topic, group
+}
+
+func (s *shop) broker(service *devstack.Service) *remoting.Peer {
+	peer := remoting.NewPeer(service.Addr(), remoting.Options{DialTimeout: stacktest.Patience, CallTimeout: stacktest.Patience})
+	s.t.Cleanup(peer.Close)
+	return peer
+}
+
+func (s *shop) commitOffset(broker *remoting.Peer, topic, group string, offset int64) {
+	s.t.Helper()
+	const request = 15
+	_, err := broker.Do(s.t.Context(), request, map[string]string{"consumerGroup": group, "topic": topic, "queueId": "0", "commitOffset": strconv.FormatInt(offset, 10)}, nil)
+	s.must(err)
 }
 
 // daemon runs with the plan's settings, in mode act, while do runs.
@@ -158,15 +166,6 @@ func TestSlowPlanApplySellUndo(t *testing.T) {
 	}
 }
 
-// guideBlock is the first code block under a heading of the guide.
-func (s *shop) guideBlock(heading string) string {
-	s.t.Helper()
-	guide, err := os.ReadFile("../../../docs/adopt/adopting.md")
-	s.must(err)
-	_, section, _ := strings.Cut(string(guide), "# "+heading+"\n")
-	return regexp.MustCompile("(?s)```[a-z]+\n(.*?)```").FindStringSubmatch(section)[1]
-}
-
 // The server is a managed one: it has none of our roles, wants the daemon's password, and its first user is no superuser.
 func TestSlowGuideOnAManagedServer(t *testing.T) {
 	t.Parallel()
@@ -181,11 +180,8 @@ func TestSlowGuideOnAManagedServer(t *testing.T) {
 	sold, topic, _ := s.sellByMessages(8)
 	before, admin := s.structure(), strings.Replace(s.url, "postgres@", "admin@", 1)
 	var commands [][]string
-	for line := range strings.Lines(strings.NewReplacer(
-		"redis-1:6379", s.stack.Redis().Addr(), "mq-1:9876", s.stack.NameServer().Addr(),
-		"postgres://reader@db/shop", strings.Replace(s.url, "postgres@", "reader@", 1), "postgres://admin@db/shop", admin,
-	).Replace(s.guideBlock("Adoption guide"))) {
-		commands = append(commands, strings.Fields(line)[1:])
+	for _, block := range s.codeBlocks(adoptionPage)["sh"][:3] {
+		commands = append(commands, strings.Fields(s.withAddresses(block, strings.Replace(s.url, "postgres@", "reader@", 1), admin))[1:])
 	}
 	out, _ := s.run(0, commands[0]...)
 	s.wantSaid(out, "No units are leaked", "on topic "+topic, "reconciler adopt plan DIR")
@@ -250,7 +246,7 @@ func (s *shop) orderIsMadeAgain(r reservation.Reservation) {
 	if _, err := s.db.Exec(s.t.Context(), again, r.ID, r.UserID); sqlState(err) != "SK002" {
 		s.t.Errorf("an order that is made again with another number: %v", err)
 	}
-	s.exec(`SET ROLE seckill_owner;` + strings.ReplaceAll(s.guideBlock("Working with an ORM"), "RESERVATION_ID", r.ID) + `RESET ROLE; RESET search_path`)
+	s.exec(`SET ROLE seckill_owner;` + strings.ReplaceAll(s.codeBlocks("adopt/special-cases.md")["sql"][0], "RESERVATION_ID", r.ID) + `RESET ROLE; RESET search_path`)
 	s.exec(again, r.ID, r.UserID)
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -22,8 +21,7 @@ import (
 // sender hands a message to RocketMQ.
 type sender func(key string, body []byte) error
 
-// The next three functions stand in docs/adopt/plain-counter.md, word for word.
-
+// buyBefore is a gateway with a plain counter.
 func buyBefore(ctx context.Context, rdb redis.Scripter, send sender, user string) (string, error) {
 	answer, err := rdb.Eval(ctx, `
 		if redis.call('SISMEMBER', KEYS[2], ARGV[1]) == 1 then return 'USER_ALREADY_RESERVED' end
@@ -36,6 +34,8 @@ func buyBefore(ctx context.Context, rdb redis.Scripter, send sender, user string
 	}
 	return answer, send(user, []byte(user)) // if this fails, nothing remembers it
 }
+
+// The next two functions stand in docs/adopt/plain-counter.md, word for word.
 
 func buy(ctx context.Context, gateway *client.Gateway, send sender, user, request string) (client.State, error) {
 	result, err := gateway.Reserve(ctx, client.Request{ActivityID: "10002", SKUID: "88001", UserID: user, RequestID: request, Retry: true})
@@ -61,19 +61,7 @@ func consume(ctx context.Context, db *pgx.Conn, body []byte) error {
 	return err
 }
 
-// pageBlocks are the code blocks of the page, by language.
-func (s *shop) pageBlocks() map[string][]string {
-	s.t.Helper()
-	page, err := os.ReadFile("../../../docs/adopt/plain-counter.md")
-	s.must(err)
-	blocks := map[string][]string{}
-	for _, block := range regexp.MustCompile("(?s)```([a-z]+)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		blocks[block[1]] = append(blocks[block[1]], block[2])
-	}
-	return blocks
-}
-
-// ownKeys keeps the page's plain keys apart from those of other tests.
+// ownKeys keeps the counter's plain keys apart from those of other tests.
 type ownKeys struct {
 	redis.Scripter
 	prefix string
@@ -92,16 +80,14 @@ func TestSlowComingFromAPlainCounter(t *testing.T) {
 	_, topic, group := s.sellByMessages(1) // for a topic whose consumer has run
 	s.keys = "counter-" + s.keys           // under which Redis has no sale
 	s.set("REDIS_KEY_PREFIX="+string(s.keys), "ROCKETMQ_TOPIC="+topic, "ROCKETMQ_CONSUMER_GROUP="+group)
-	blocks := s.pageBlocks()
+	blocks := s.codeBlocks("adopt/plain-counter.md")
 	source, err := os.ReadFile("plain_counter_slow_test.go")
 	s.must(err)
-	if s.wantSaid(string(source), blocks["go"]...); len(blocks["go"]) != 3 {
+	if s.wantSaid(string(source), blocks["go"]...); len(blocks["go"]) != 2 {
 		t.Errorf("the page has %d blocks of Go", len(blocks["go"]))
 	}
 	typed := func(block string) (out string) {
-		for line := range strings.Lines(strings.NewReplacer(
-			"redis-1:6379", s.stack.Redis().Addr(), "mq-1:9876", s.stack.NameServer().Addr(), "postgres://reader@db/shop", s.url, "postgres://admin@db/shop", s.url,
-		).Replace(block)) {
+		for line := range strings.Lines(s.withAddresses(block, s.url, s.url)) {
 			out, _ = s.run(0, strings.Fields(line)[1:]...)
 		}
 		return out
