@@ -44,16 +44,18 @@ comment in the file. This includes the order table, unless the data identifies i
 --orders FILE, the trigger is installed on a table that your SELECT reads. The output ends
 with what will change for your applications.
 
-Exit status: 0 files written, regardless of findings; 3 something could not be found.`,
+A rerun replaces the plan in DIR, unless that was edited or partly applied, or is for
+another database. To keep an edited SELECT, pass it as --orders DIR/orders.sql.
+
+Exit status: 0 files written, regardless of findings; 1 nothing written; 3 something could
+not be found.`,
 		Example: "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40",
 		Args:    args("DIR"),
 	}
 	given := newCheckFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		dir := args[0]
-		if err := adopt.Unused(dir); err != nil {
-			return err
-		}
+		replaces := adopt.Exists(dir)
 		found, err := a.check(cmd, given, func(found *check.Result, shop *pgstore.Shop) error {
 			return adopt.Plan{Found: found, Settings: a.current}.Write(cmd.Context(), dir, shop)
 		})
@@ -72,6 +74,9 @@ Exit status: 0 files written, regardless of findings; 3 something could not be f
 			return err
 		}
 		a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.planned", "dir", dir))
+		if replaces {
+			a.printLines(a.stdout, texts.Say("adopt.replaced"))
+		}
 		for _, warning := range warnings {
 			a.printLines(a.stdout, texts.Say("adopt.warning", "text", warning))
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/check/ordertable"
+	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
@@ -45,6 +46,15 @@ type database struct {
 }
 
 func (db database) lacks(role string) bool { return slices.Contains(db.NewRoles, role) }
+
+// fingerprint identifies the database, and changes with the first steps of setup.sql, whoever runs them.
+func (db database) fingerprint(url string) (string, error) {
+	address, err := connstring.AsLogin(url, daemonLogin, "")
+	if err != nil {
+		return "", fmt.Errorf("postgres.url: %w", err)
+	}
+	return checksum(fmt.Sprintln(address, db.Name, db.NewRoles, db.MayConnect, db.HasSchema, db.Migrated, db.View)), nil
+}
 
 // dependentsSQL takes the order table, and whether columns are added to it.
 const dependentsSQL = `

@@ -42,21 +42,7 @@ type Plan struct {
 	Settings config.Loaded
 }
 
-// Unused fails if a file of a plan is in the directory. An earlier undo.sql may be the only record of what was installed.
-func Unused(dir string) error {
-	for _, name := range files {
-		_, err := os.Lstat(filepath.Join(dir, name))
-		if err == nil {
-			return fmt.Errorf("%s exists: name a new directory, or delete the earlier plan if it was never applied", filepath.Join(dir, name))
-		}
-		if !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
-
-// Write makes the files. It only reads the database.
+// Write makes the files, and replaces an earlier plan if that loses nothing. It only reads the database.
 func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 	db, err := readDatabase(ctx, shop, p.Found.Mapping)
 	if err != nil {
@@ -81,15 +67,11 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o750); err != nil {
+	fingerprint, err := db.fingerprint(p.Settings.Config.Postgres.URL)
+	if err != nil {
 		return err
 	}
-	for _, name := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(content[name]), 0o600); err != nil {
-			return err
-		}
-	}
-	return nil
+	return draft{content: content, database: fingerprint, ownSelect: p.Found.OwnSelect}.save(dir)
 }
 
 // mark is a comment line, in the language of the settings.
@@ -101,14 +83,18 @@ func (p Plan) warning(comment string, text texts.Text) string {
 	return p.line(comment+" "+warningWord, text)
 }
 
+func (p Plan) comment(text texts.Text) string { return p.line("#", text) }
+
 func (p Plan) line(prefix string, text texts.Text) string {
 	return prefix + " " + strings.Join(strings.Fields(text.In(texts.Language(p.Settings.Config.Language))), " ") + "\n"
 }
 
+const ordersHeader = "-- How the daemon reads your orders: this SELECT becomes the view seckill.order_evidence (docs/adopt/manual-setup.md#4-the-view).\n"
+
 func (p Plan) ordersSQL() string {
 	var text strings.Builder
-	text.WriteString("-- How the daemon reads your orders: this SELECT becomes the view seckill.order_evidence (docs/adopt/adopting.md).\n")
-	query := pgstore.WithoutSemicolon(p.Found.OwnSelect)
+	text.WriteString(ordersHeader)
+	query := pgstore.WithoutSemicolon(strings.TrimPrefix(p.Found.OwnSelect, ordersHeader)) // it may be an earlier plan's
 	if query == "" {
 		for _, question := range p.questionsOnOrders() {
 			text.WriteString(p.mark("--", question))

@@ -24,11 +24,9 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 		return "", fmt.Errorf("postgres.url: %w", err)
 	}
 	var y strings.Builder
-	y.WriteString("# Settings of the daemon. The config.yaml that comes with the program explains these and all others.\n" +
-		"mode: observe # it only reports. Write act once you agree with it.\nlanguage: " + c.Language + "\n" +
-		"scopes:\n  discover: import # your own tool makes the sales\n")
-	y.WriteString(p.zoneSettings(databaseZone))
-
+	y.WriteString(p.shopSettings(databaseZone))
+	y.WriteString("\n" + p.comment(texts.Say("adopt.config_detected")))
+	y.WriteString("scopes:\n  discover: import # your own tool makes the sales\n")
 	y.WriteString("redis:\n  addrs: " + flow(c.Redis.Addrs) + "\n")
 	if p.Found.Report == nil {
 		y.WriteString(p.mark("  #", texts.Say("adopt.mark_no_sale", "prefix", c.Redis.KeyPrefix, "db", c.Redis.DB)))
@@ -55,10 +53,29 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 		c.RocketMQ = check.Routed(c.RocketMQ, p.Found.Routes)
 	}
 	m := c.RocketMQ
-	fmt.Fprintf(&y, "  topic: %s\n  consumer_group: %s\n  tag: %s\n  key: %s\n  body: %s\n", quoted(m.Topic), quoted(m.ConsumerGroup), quoted(m.Tag), quoted(m.Key), quoted(m.Body))
+	y.WriteString(messageSettings(m))
 	y.WriteString(p.propertiesAndRoutes(m))
 	y.WriteString(p.given("rocketmq", "name_servers", "topic", "consumer_group", "tag", "key", "body", "properties", "routes"))
 	return y.String(), nil
+}
+
+// shopSettings are those that a shop must decide. The unset sections are comments, so that a script can still append its own.
+func (p Plan) shopSettings(databaseZone string) string {
+	return p.comment(texts.Say("adopt.config_decide")) +
+		"\n" + p.comment(texts.Say("adopt.config_mode")) + "mode: observe\n" +
+		"\n" + p.comment(texts.Say("adopt.config_locale")) + "language: " + p.Settings.Config.Language + "\n" + p.zoneSettings(databaseZone) +
+		"\n" + p.comment(texts.Say("adopt.config_login")) + "# admin:\n#   change_token_sha256: SHA256\n" +
+		"\n" + p.comment(texts.Say("adopt.config_notify")) + "# notify:\n#   dingtalk:\n#     url: WEBHOOK_URL\n" +
+		"\n" + p.comment(texts.Say("adopt.config_reselling")) + "# returns:\n#   enabled: true\n"
+}
+
+// messageSettings leaves out the templates of a gateway that sends the default message.
+func messageSettings(m config.RocketMQ) string {
+	text := fmt.Sprintf("  topic: %s\n  consumer_group: %s\n  tag: %s\n", quoted(m.Topic), quoted(m.ConsumerGroup), quoted(m.Tag))
+	if defaults := config.Default().RocketMQ; m.Key != defaults.Key || m.Body != defaults.Body {
+		text += fmt.Sprintf("  key: %s\n  body: %s\n", quoted(m.Key), quoted(m.Body))
+	}
+	return text
 }
 
 func (p Plan) questionsOnMessages() (questions []texts.Text) {

@@ -73,3 +73,31 @@ func TestAPlanForOneSaleHidesNoOrderOfAnother(t *testing.T) {
 		t.Errorf("the view would show %d orders:\n%s", n, s.planned("orders.sql"))
 	}
 }
+
+// The plan's comments advise planning again with --cancelled, or with a corrected orders.sql.
+func TestPlanningAgainKeepsEdits(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	s.haveRoles()
+	s.sell(6)
+	s.wantSaid(s.plan(0), "plan again with `--cancelled`")
+	s.wantSaid(s.plan(0, "--cancelled", "status=40"), "replaces the earlier plan")
+	s.wantQuestions()
+
+	const mine = "-- checked by Olga"
+	edited := s.planned("orders.sql") + mine + "\n"
+	s.write("adoption/orders.sql", edited)
+	for range 2 { // the edit stays protected after a plan has taken it over
+		s.wantSaid(s.plan(1, "--cancelled", "none"), "your edits in adoption/orders.sql", "--orders adoption/orders.sql")
+		s.plan(0, "--orders", "adoption/orders.sql")
+		if got := s.planned("orders.sql"); got != edited {
+			t.Errorf("orders.sql is now:\n%s\nwant:\n%s", got, edited)
+		}
+	}
+
+	undo := s.planned("undo.sql")
+	s.exec(`CREATE SCHEMA seckill AUTHORIZATION seckill_owner`) // as by an interrupted setup.sql
+	if s.wantSaid(s.plan(1, "--orders", "adoption/orders.sql"), "partly applied"); s.planned("undo.sql") != undo {
+		t.Error("the rollback script of a partly applied plan was replaced")
+	}
+}

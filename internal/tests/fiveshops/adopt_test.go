@@ -97,9 +97,7 @@ func TestAdoptionRefusesWhatNobodyHasDecided(t *testing.T) {
 	plan, apply := append([]string{"adopt", "plan", "adoption"}, s.addresses()...), []string{"adopt", "apply", "adoption", "--postgres", s.url}
 	out, _ := s.run(0, plan...)
 	s.wantSaid(out, "Found the orders in", "2 items need your decision", "adoption/orders.sql:2: Which orders are cancelled?", "messages were not found")
-	_, said := s.run(1, plan...)
-	s.wantSaid(said, "adoption/config.yaml exists")
-	_, said = s.run(1, apply[:3]...)
+	_, said := s.run(1, apply[:3]...)
 	s.wantSaid(said, "--postgres is missing")
 	_, said = s.run(1, apply...)
 	s.wantSaid(said, "nothing was changed", "adoption/orders.sql:2:", "adoption/config.yaml:")

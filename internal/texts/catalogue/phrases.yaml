@@ -2671,6 +2671,30 @@ check.next_installed:
 adopt.planned:
   en: No service was changed. The plan is in {dir}. Read its files, and keep undo.sql.
   zh: 未修改任何服务。接入方案在 {dir} 中。请阅读其中的文件，并保留 undo.sql。
+adopt.replaced:
+  en: It replaces the earlier plan there. No edit was lost.
+  zh: 它已取代该目录中原有的方案，没有丢失任何改动。
+adopt.config_decide:
+  en: These are the settings that a shop must decide. `reconciler config show` lists all others.
+  zh: 以下是商城必须自行决定的配置。其余配置可用 `reconciler config show` 查看。
+adopt.config_mode:
+  en: In observe mode the daemon only reports. Change it to act once you agree with `reconciler status`.
+  zh: 在 observe 模式下，守护进程只报告不修改。认可 `reconciler status` 的判断后，请改为 act。
+adopt.config_locale:
+  en: The language (en or zh-Hans) and time zone of commands and notifications.
+  zh: 命令和通知使用的语言（en 或 zh-Hans）与时区。
+adopt.config_login:
+  en: The console login. `reconciler config token` prints a token and its hash.
+  zh: 控制台登录。`reconciler config token` 会输出令牌及其哈希。
+adopt.config_notify:
+  en: 'Where the daemon asks for help: dingtalk, feishu, wecom, slack, alertmanager or webhook (docs/operate/calls.md).'
+  zh: 守护进程的通知渠道：dingtalk、feishu、wecom、slack、alertmanager 或 webhook（docs/operate/calls.md）。
+adopt.config_reselling:
+  en: Whether to resell the units of cancelled orders. Check the requirements first (docs/operate/stock.md).
+  zh: 是否重新售卖已取消订单的库存。请先确认满足前提条件（docs/operate/stock.md）。
+adopt.config_detected:
+  en: The plan detected the settings below, or was given them.
+  zh: 以下配置由接入方案自动检测，或取自生成方案时的参数。
 adopt.marks:
   en: '{n} items need your decision. Resolve each, and delete its line:'
   one: '1 item needs your decision. Resolve it, and delete its line:'
@@ -2715,7 +2739,8 @@ adopt.applied:
   en: >-
     Installed. Copy {file} to /etc/reconciler/config.yaml, and run `systemctl enable --now reconciler`.
     In `mode: observe` the daemon only reports; set `mode: act` once you agree with `reconciler status`.
-  zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。'
+    Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
+  zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
 adopt.mark_cancelled:
   en: >-
     Which orders are cancelled? Replace `true AS active` by a CASE that is false for those and true for the other known statuses,
