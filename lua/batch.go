@@ -43,6 +43,9 @@ func (b *Batch) Refuse(cause error) {
 // The scripts check the type of each key and then use it, so their time grows with their keys.
 const costPerKey = 12 * time.Microsecond
 
+// argsBeforeKeys are the command's name, the script's hash and the number of keys.
+const argsBeforeKeys = 3
+
 // call is one script call on its way.
 type call struct {
 	script *script
@@ -76,7 +79,7 @@ func enqueue[T any](
 	result := &Result[T]{err: ErrNotRun}
 	c := &call{script: s, scope: scope, keys: keys, cost: time.Duration(len(keys)) * costPerKey}
 	c.invalid = scope.Validate()
-	c.args = make([]any, 0, 3+len(keys)+len(argv))
+	c.args = make([]any, 0, argsBeforeKeys+len(keys)+len(argv))
 	c.args = append(c.args, s.command, s.sha, len(keys))
 	for _, key := range keys {
 		c.args = append(c.args, key)

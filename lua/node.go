@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -142,18 +141,20 @@ func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []
 // 9.23). Once it is written to a connection, its outcome may be unknown.
 //
 // The library calls Args only to write the command. Hooks, such as those for tracing, call it earlier. That merely
-// overstates what is unknown, but it would start a call's timeout too soon: see [keyCount].
+// overstates what is unknown, but it would start a call's timeout too soon: see [lastArgument].
 type command struct {
 	*redis.Cmd
 	written atomic.Bool
 	call    *call
+	wrapped bool // it ends with a lastArgument
 }
 
 func newCommand(ctx context.Context, of *call) *command {
 	c, args := &command{call: of}, of.args
-	if of.writing != nil {
+	last := len(args) - 1
+	if text, ok := args[last].(string); ok && of.writing != nil && last >= argsBeforeKeys+len(of.keys) {
 		args = slices.Clone(args)
-		args[2] = keyCount{c}
+		args[last], c.wrapped = lastArgument{c, text}, true
 	}
 	c.Cmd = redis.NewCmd(ctx, args...)
 	return c
@@ -173,7 +174,7 @@ func (c *command) Cost() time.Duration { return c.call.cost }
 func (c *command) NoRetry() bool { return true }
 
 func (c *command) Args() []any {
-	if c.call.progress.Load()&callWithdrawn != 0 || c.call.writing == nil && !c.beginWrite() {
+	if c.call.progress.Load()&callWithdrawn != 0 || !c.wrapped && !c.beginWrite() {
 		return []any{"ping"} // go-redis cannot drop a command from a running pipeline
 	}
 	return c.Cmd.Args()
@@ -184,21 +185,31 @@ func (c *command) beginWrite() (ok bool) {
 	if c.call.progress.Or(callWritten)&callWithdrawn != 0 {
 		return false
 	}
+	if c.call.writing != nil {
+		c.call.writing()
+	}
 	c.written.Store(true)
 	return true
 }
 
-// keyCount is the numkeys argument of a timed call. Hooks print it, and only the connection's writer marshals it.
-type keyCount struct{ command *command }
+// lastArgument ends the ARGV of a timed call. Hooks print it, and only the connection's writer marshals it. They may
+// rely on the types of the arguments before ARGV, whereas ARGV can hold any.
+type lastArgument struct {
+	command *command
+	text    string
+}
 
-func (k keyCount) String() string { return strconv.Itoa(len(k.command.call.keys)) }
+func (a lastArgument) String() string { return a.text }
 
-func (k keyCount) MarshalBinary() ([]byte, error) {
-	if !k.command.beginWrite() {
-		return []byte("-1"), nil // withdrawn since Args: Redis refuses the call without running it
+func (a lastArgument) MarshalText() ([]byte, error) { return []byte(a.text), nil }
+
+// MarshalBinary fails if the call was withdrawn since Args. The library then closes the connection, and Redis never
+// sees the end of the command.
+func (a lastArgument) MarshalBinary() ([]byte, error) {
+	if !a.command.beginWrite() {
+		return nil, errors.New("the call timed out while it was being written")
 	}
-	k.command.call.writing()
-	return []byte(k.String()), nil
+	return a.MarshalText()
 }
 
 // outcome returns a command's reply or its classified error. It works around three habits of go-redis. A
