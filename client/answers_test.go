@@ -289,11 +289,6 @@ func TestLookupPastRetentionIsNotFound(t *testing.T) {
 	s.lose(s.Sale, "ann")
 	s.wantLookup(sawTheSale, "ann", nothing, "it has read the retention")
 	s.wantLookup(s.gateway(s.rdb, client.Options{}), "ann", unknown, "it cannot tell")
-	s.RetentionUntil = past
-	s.wantLookup(s.gateway(s.rdb, client.Options{}), "ann", nothing, "the catalog has the retention")
-	next := s.Sale
-	next.Version, next.Secret = s.Version+1, []byte("the next secret")
-	s.wantLookup(s.gatewayOf(s.rdb, s.catalog(0, s.Sale, next), client.Options{}), "ann", nothing, "current_version has expired too")
 }
 
 func TestLostKeyIsNoRefusal(t *testing.T) {

@@ -23,8 +23,6 @@ type Sale struct {
 	Version    int64
 	Buckets    int64  // 0 counts as 1
 	Secret     []byte // HMAC key of the reservation ids, pinned per activity version
-	// RetentionUntil is when the sale's keys expire; zero: unknown. [Catalog.Follow] and [RedisCatalog] read it from Redis.
-	RetentionUntil time.Time
 }
 
 // maxBuckets bounds what a gateway keeps in memory for a sale.
@@ -50,6 +48,8 @@ func (s Sale) validate() error {
 func (s Sale) scope(bucket int64) reservation.Scope {
 	return reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket}
 }
+
+func (s Sale) key() saleKey { return saleKey{s.ActivityID, s.SKUID, s.Version} }
 
 // ScopeOf is the one bucket that a user has for the whole version.
 func (s Sale) ScopeOf(userID string) reservation.Scope {
@@ -81,6 +81,7 @@ type VersionSource interface {
 type ownCatalog interface {
 	keyspace() reservation.Keyspace
 	mismatches() map[string]int
+	knownRetentions() *retentions
 }
 
 var (
@@ -100,8 +101,8 @@ type Catalog struct {
 	current  map[string]int64   // by activity
 	keys     reservation.Keyspace
 
-	compared  map[skuKey]comparison // nil until Follow has run
-	retention map[saleKey]time.Time // as read from Redis
+	compared   map[skuKey]comparison // nil until Follow has run
+	retentions retentions
 }
 
 type saleKey struct {
@@ -134,7 +135,7 @@ func (c *Catalog) Replace(sales ...Sale) error {
 			return fmt.Errorf("activity %s: versions %d and %d have the same secret: each needs its own", s.ActivityID, owner, s.Version)
 		}
 		owners[pinned] = s.Version
-		known[saleKey{s.ActivityID, s.SKUID, s.Version}] = s
+		known[s.key()] = s
 		if !slices.Contains(versions[s.ActivityID], s.Version) {
 			versions[s.ActivityID] = append(versions[s.ActivityID], s.Version)
 		}
@@ -151,11 +152,7 @@ func (c *Catalog) Replace(sales ...Sale) error {
 			current[activity] = of[0]
 		}
 	}
-	learned := c.retention
-	c.sales, c.versions, c.current, c.retention = known, versions, current, map[saleKey]time.Time{}
-	for key, until := range learned {
-		c.learnRetention(key, until)
-	}
+	c.sales, c.versions, c.current = known, versions, current
 	return nil
 }
 
@@ -227,6 +224,8 @@ func (c *Catalog) keyspace() reservation.Keyspace {
 	defer c.mu.RUnlock()
 	return c.keys
 }
+
+func (c *Catalog) knownRetentions() *retentions { return &c.retentions }
 
 func (c *Catalog) activities() []string {
 	c.mu.RLock()

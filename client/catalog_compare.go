@@ -49,7 +49,7 @@ func (c *Catalog) compare(ctx context.Context, rdb redis.UniversalClient, curren
 		result := all[key]
 		all[key] = result.judge(first, beyond, slices.Contains(c.versions[key.activityID], result.id.Version))
 		if first.exists() {
-			c.learnRetention(saleKey{key.activityID, key.skuID, result.id.Version}, time.UnixMilli(first.retentionUntilMS))
+			c.retentions.remember(saleKey{key.activityID, key.skuID, result.id.Version}, time.UnixMilli(first.retentionUntilMS))
 		}
 	}
 	c.compared = all
@@ -124,14 +124,6 @@ func mismatchError(all map[skuKey]comparison) error {
 			len(group), c.id.ActivityID, c.id.Version, c.id.SKUID, c.problem))
 	}
 	return errors.Join(errs...)
-}
-
-// learnRetention fills in a sale's retention, unless the program has set it. The caller holds the lock.
-func (c *Catalog) learnRetention(key saleKey, until time.Time) {
-	if s, listed := c.sales[key]; listed && s.RetentionUntil.Equal(c.retention[key]) {
-		s.RetentionUntil = until
-		c.sales[key], c.retention[key] = s, until
-	}
 }
 
 // mismatches counts the SKUs by kind of mismatch. It is nil until [Catalog.Follow] has compared them.

@@ -245,11 +245,43 @@ func TestFollowReportsWhatDiffersFromRedis(t *testing.T) {
 
 	s.must(catalog.Replace(s.Sale))
 	await("", 0, 0)
-	if got, _ := catalog.Sale(s.ActivityID, s.SKUID); time.Until(got.RetentionUntil) < time.Hour {
-		t.Errorf("the retention ends at %s", got.RetentionUntil)
-	}
 
 	s.makeCurrent(s.Version + 1)
 	await("is on sale but not listed", 1, 0)
 	s.must(catalog.Refresh(ctx, s.rdb))
+}
+
+func TestSkippedSKUStaysKnownAfterARollToADistantVersion(t *testing.T) {
+	t.Parallel()
+	s := on(t, "standalone", 1, 1)
+	s.makeCurrent(s.Version)
+	s.setState(s.Sale, "", "CLOSED")
+	catalog, reads := s.redisCatalog()
+	_, err := catalog.Sale(s.ActivityID, s.SKUID)
+	s.must(err)
+	s.makeCurrent(20261230)
+	stacktest.Await(t, "a second search of the older versions", func() bool {
+		_, err := catalog.Sale(s.ActivityID, s.SKUID)
+		s.must(err)
+		return reads.Load() > 150
+	})
+}
+
+func TestCatalogsRememberTheRetention(t *testing.T) {
+	t.Parallel()
+	s := on(t, "standalone", 1, 1)
+	s.makeCurrent(s.Version)
+	s.must(s.rdb.HSet(t.Context(), s.metaKey(0), "retention_until_ms", time.Now().Add(-time.Second).UnixMilli(), "buckets", 2).Err())
+	fromRedis, _ := s.redisCatalog()
+	_, err := fromRedis.Sale(s.ActivityID, s.SKUID)
+	s.must(err)
+	listed := s.catalog(0, s.Sale)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	listed.Follow(ctx, s.rdb, patient, func(error) { stop() }) // the wrong bucket count ends it after one read
+
+	s.lose(s.Sale, "ann")
+	for _, source := range []client.ScopeSource{fromRedis, listed} {
+		s.wantLookup(s.gatewayOf(s.rdb, source, client.Options{}), "ann", nothing)
+	}
 }

@@ -78,7 +78,7 @@ func (m catalogMeta) sales(a Activity, skuID string) ([]Sale, error) {
 	if m.buckets == 0 {
 		return nil, errNoBucketCount
 	}
-	sales := []Sale{{Version: m.version, Buckets: m.buckets, RetentionUntil: time.UnixMilli(m.retentionUntilMS)}}
+	sales := []Sale{a.sale(skuID, m.version, m.buckets)}
 	for item := range strings.FieldsFuncSeq(m.previousVersions, func(r rune) bool { return r == ',' }) {
 		versionText, bucketsText, _ := strings.Cut(item, ":")
 		version, versionErr := reservation.ParseNumber(versionText)
@@ -86,11 +86,9 @@ func (m catalogMeta) sales(a Activity, skuID string) ([]Sale, error) {
 		if versionErr != nil || bucketsErr != nil || buckets == 0 || version >= sales[len(sales)-1].Version {
 			return nil, fmt.Errorf("previous_versions in its meta is malformed at %.40q", item)
 		}
-		sales = append(sales, Sale{Version: version, Buckets: buckets})
+		sales = append(sales, a.sale(skuID, version, buckets))
 	}
-	for i := range sales {
-		s := &sales[i]
-		s.ActivityID, s.SKUID, s.Secret = a.ID, skuID, a.Secret(s.Version)
+	for _, s := range sales {
 		if err := s.validate(); err != nil {
 			return nil, err
 		}

@@ -40,6 +40,10 @@ func (a Activity) Secret(version int64) []byte {
 	return mac.Sum(nil)
 }
 
+func (a Activity) sale(skuID string, version, buckets int64) Sale {
+	return Sale{ActivityID: a.ID, SKUID: skuID, Version: version, Buckets: buckets, Secret: a.Secret(version)}
+}
+
 func (a Activity) validate() error {
 	errs := []error{reservation.ValidateID(a.ID)}
 	if len(a.Key) == 0 {
@@ -108,6 +112,7 @@ type RedisCatalog struct {
 	probeSlots chan struct{}
 	probes     *readBudget
 	searches   *readBudget
+	retentions retentions
 
 	mu       sync.RWMutex
 	keys     reservation.Keyspace
@@ -166,6 +171,8 @@ func (c *RedisCatalog) keyspace() reservation.Keyspace {
 	defer c.mu.RUnlock()
 	return c.keys
 }
+
+func (c *RedisCatalog) knownRetentions() *retentions { return &c.retentions }
 
 // Sale implements [ScopeSource]. For a SKU that is new or has been idle, it waits up to two seconds for one read that
 // all callers share.
@@ -268,7 +275,9 @@ func (c *RedisCatalog) startRead(key skuKey) skuEntry {
 
 // read returns the SKU's new state. It keeps unproven SKUs within their limits.
 func (c *RedisCatalog) read(key skuKey, known skuState) skuState {
-	r := skuReader{rdb: c.rdb, keys: c.keyspace(), activity: c.activities[key.activityID], skuID: key.skuID, searches: c.searches}
+	r := skuReader{
+		rdb: c.rdb, keys: c.keyspace(), activity: c.activities[key.activityID], skuID: key.skuID, searches: c.searches, retentions: &c.retentions,
+	}
 	if known.proven {
 		return r.read(known)
 	}

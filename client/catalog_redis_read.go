@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -41,11 +42,12 @@ func (s skuState) failing(err error) skuState {
 
 // skuReader reads one SKU's sale from Redis.
 type skuReader struct {
-	rdb      redis.UniversalClient
-	keys     reservation.Keyspace
-	activity Activity
-	skuID    string
-	searches *readBudget
+	rdb        redis.UniversalClient
+	keys       reservation.Keyspace
+	activity   Activity
+	skuID      string
+	searches   *readBudget
+	retentions *retentions
 }
 
 // read returns the SKU's new state. A version that is known stays known when Redis fails or has lost it: reserve.lua
@@ -80,6 +82,7 @@ func (r skuReader) stateFrom(meta catalogMeta, current int64, known skuState) sk
 	if err != nil {
 		return known.failing(fmt.Errorf("version %d: %w", meta.version, err))
 	}
+	r.retentions.remember(versions[0].key(), time.UnixMilli(meta.retentionUntilMS))
 	state := skuState{current: current, versions: versions, proven: true}
 	switch {
 	case meta.succeededBy(current): // its refusal would be final, although the buyer may have won in the next version
@@ -100,6 +103,9 @@ func (r skuReader) search(current, oldest int64, failed error) catalogMeta {
 		var older []reservation.Scope
 		for version := current - 1; version >= max(current-searchedVersions, oldest); version-- {
 			older = append(older, r.scope(version, 0))
+		}
+		if 0 < oldest && oldest < current-searchedVersions {
+			older = append(older, r.scope(oldest, 0))
 		}
 		if last = r.firstWithinBudget(older); last.exists() && !last.succeededBy(current) {
 			return last

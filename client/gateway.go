@@ -102,7 +102,7 @@ type Gateway struct {
 	admission  *admission
 	lookups    chan struct{} // one element for each query to Orders; nil without a limit
 	retryReads retryReads
-	retentions retentions
+	retentions *retentions
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -141,7 +141,10 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	}
 	g := &Gateway{
 		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
-		sales: map[skuKey]*saleState{}, validSales: isCatalog, clock: newProcessClock(o.Budget),
+		sales: map[skuKey]*saleState{}, validSales: isCatalog, clock: newProcessClock(o.Budget), retentions: &retentions{},
+	}
+	if isCatalog {
+		g.retentions = catalog.knownRetentions()
 	}
 	worstCase := worstCaseBudgets * o.Budget
 	if !onlyBudget {

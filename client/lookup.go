@@ -63,7 +63,8 @@ type Found struct {
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if keys are
 // missing before the sale's retention is known to have passed, if the version on sale is undecided, and beyond
-// [Options].MaxLookups queries to PostgreSQL.
+// [Options].MaxLookups queries to PostgreSQL. Expired keys look like lost ones, so a gateway that starts after a
+// sale's retention needs [Options].Orders to answer [ErrNotFound].
 func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	if err := q.validate(); err != nil {
 		return Found{}, &RefusedError{q.RequestID, CodeInvalidRequest, err}
@@ -72,6 +73,17 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	defer cancel()
 	sale, err := g.saleOf(inCatalog, q.ActivityID, q.SKUID)
 	versions := g.versionsOf(q.ActivityID, q.SKUID, sale, err)
+	found, err := g.lookupIn(ctx, q, versions)
+	if busy, ok := errors.AsType[*BusyError](err); ok && (busy.Kind == KindConfigMissing || busy.Kind == KindScopeUnknown) {
+		if versions, learned := g.consultRegistry(ctx, q, versions); learned {
+			return g.lookupIn(ctx, q, versions)
+		}
+	}
+	return found, err
+}
+
+// lookupIn is [Gateway.Lookup] in the given versions.
+func (g *Gateway) lookupIn(ctx context.Context, q Query, versions skuVersions) (Found, error) {
 	switch {
 	case len(versions.all) > 0:
 	case versions.undecided():
@@ -114,7 +126,7 @@ func (g *Gateway) lookup(ctx context.Context, s *search, versions skuVersions) (
 
 // mayHide reports whether an undecided source may hide a better outcome. A listed catalog has no further versions.
 func (g *Gateway) mayHide(versions skuVersions, best *place) bool {
-	return g.mayLagBehind() || best.rank() == rankNothing && slices.ContainsFunc(versions.all, g.retained)
+	return g.mayLagBehind() && !versions.complete || best.rank() == rankNothing && slices.ContainsFunc(versions.all, g.retentions.retained)
 }
 
 // searchFailure names the kind of a [BusyError] for a search without an answer.

@@ -55,7 +55,7 @@ func released(s reservation.Status) bool { return s.Releasing() || s == reservat
 // State is how far the request has come, as [Gateway.Lookup] tells it.
 func (r Result) State() State {
 	if r.Code == lua.ReserveAccepted {
-		return stateOf(r.Reservation.Status)
+		return stateOf(r.Reservation)
 	}
 	if State(r.Status) == StateOrderCancelled {
 		return StateOrderCancelled

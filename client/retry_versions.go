@@ -54,7 +54,7 @@ func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuV
 		return false
 	}
 	t.newest = versions.newest()
-	versions.all = slices.DeleteFunc(slices.Clone(versions.all), func(s Sale) bool { return !versions.sells(s) && !g.retained(s) })
+	versions.all = slices.DeleteFunc(slices.Clone(versions.all), func(s Sale) bool { return !versions.sells(s) && !g.retentions.retained(s) })
 	if !slices.ContainsFunc(versions.all, func(s Sale) bool { return !versions.sells(s) }) {
 		return false
 	}

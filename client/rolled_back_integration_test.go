@@ -16,6 +16,7 @@ func TestARolledBackOrderIsShownAsCancelled(t *testing.T) {
 	released := s.reach(0, "ann", client.StateReleased)
 	s.must(s.rdb.HSet(t.Context(), released.Scope.ReservationKey(released.ReservationID), "release_reason", "order_rolled_back").Err())
 	s.wantLookup(s.selling(0, client.Options{}), "ann", client.StateOrderCancelled, "from Redis")
+	s.wantRetry(withOrders, "ann", client.StateOrderCancelled, "from Redis")
 
 	ordered := s.reach(0, "bob", client.StateOrderCreated)
 	_, err := s.owner.Exec(t.Context(), `DELETE FROM shop.orders WHERE reservation_id = $1`, ordered.ReservationID)

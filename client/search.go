@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -137,10 +138,12 @@ func (s *search) needsOrders() bool {
 	}
 }
 
-func stateOf(s reservation.Status) State {
-	switch {
+func stateOf(r reservation.Reservation) State {
+	switch s := r.Status; {
 	case s == reservation.StatusOrderCreated:
 		return StateOrderCreated
+	case s == reservation.StatusReleased && r.ReleaseReason == claims.ReasonOrderRolledBack:
+		return StateOrderCancelled
 	case s == reservation.StatusReleased:
 		return StateReleased
 	case s.Releasing():

@@ -27,7 +27,11 @@ func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error
 		}
 	}
 	slices.Sort(ids)
-	records, err := g.readClaims(ctx, slices.Compact(ids))
+	if err := g.beginQuery(ctx); err != nil {
+		return err
+	}
+	defer g.endQuery()
+	records, err := claims.Read(ctx, g.o.Orders, slices.Compact(ids))
 	if err != nil {
 		return err
 	}
@@ -37,20 +41,26 @@ func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error
 	return nil
 }
 
-// readClaims keeps a polling crowd from taking PostgreSQL away from the order consumer.
-func (g *Gateway) readClaims(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
-	if g.lookups != nil {
-		select {
-		case g.lookups <- struct{}{}:
-			defer func() { <-g.lookups }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(lookupWait):
-			g.metrics.shed.WithLabelValues(shedLookup).Inc()
-			return nil, errLookupLimit
-		}
+// beginQuery keeps a polling crowd from taking PostgreSQL away from the order consumer. After a success, call endQuery.
+func (g *Gateway) beginQuery(ctx context.Context) error {
+	if g.lookups == nil {
+		return nil
 	}
-	return claims.Read(ctx, g.o.Orders, ids)
+	select {
+	case g.lookups <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(lookupWait):
+		g.metrics.shed.WithLabelValues(shedLookup).Inc()
+		return errLookupLimit
+	}
+}
+
+func (g *Gateway) endQuery() {
+	if g.lookups != nil {
+		<-g.lookups
+	}
 }
 
 func (s *search) apply(records map[string]reservation.Record) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -79,10 +78,10 @@ func (r *bucketReads) judge(ctx context.Context, p *place, commands ...redis.Cmd
 	values := meta.Val()
 	if text, ok := values[0].(string); ok {
 		if ms, err := reservation.ParseNumber(text); err == nil {
-			r.g.retentions.remember(p.sale, time.UnixMilli(ms))
+			r.g.retentions.remember(p.sale.key(), time.UnixMilli(ms))
 		}
 	}
-	p.incomplete = slices.ContainsFunc(values, func(v any) bool { return v == nil || v == "" }) && r.g.retained(p.sale)
+	p.incomplete = slices.ContainsFunc(values, func(v any) bool { return v == nil || v == "" }) && r.g.retentions.retained(p.sale)
 	return true
 }
 
@@ -92,7 +91,8 @@ type recordReads struct {
 	result, user *redis.StringCmd
 }
 
-// searchRedis reads all places of the searches in one round trip.
+// searchRedis reads all places of the searches in one round trip. A request that was accepted under another secret, as
+// before a change of catalogs, takes a second one.
 func (g *Gateway) searchRedis(ctx context.Context, searches ...*search) {
 	reads := g.newBucketReads()
 	var records []recordReads
@@ -102,14 +102,22 @@ func (g *Gateway) searchRedis(ctx context.Context, searches ...*search) {
 		}
 	}
 	reads.run(ctx)
+	var again []*search
 	for _, s := range searches {
 		for i := range s.places {
 			if p, r := &s.places[i], records[i]; reads.judge(ctx, p, r.hash, r.result, r.user) {
 				p.found, p.err = r.outcome(p, s.query)
+				if id := r.acceptedAs(s.query.UserID); id != "" && id != p.id {
+					p.id = id
+					again = append(again, s)
+				}
 			}
 		}
 		records = records[len(s.places):]
 		s.narrow()
+	}
+	if len(again) > 0 {
+		g.searchRedis(ctx, slices.Compact(again)...)
 	}
 }
 
@@ -132,6 +140,14 @@ func (g *Gateway) readRecord(ctx context.Context, pipe redis.Pipeliner, p place,
 	return r
 }
 
+// acceptedAs is the reservation id in the user's request result, or empty if the request was not accepted.
+func (r recordReads) acceptedAs(userID string) string {
+	if result, err := reservation.ParseRequestResult(r.result.Val()); err == nil && result.UserID == userID && result.Accepted() {
+		return result.ReservationID
+	}
+	return ""
+}
+
 // outcome interprets the replies. Another user's reservation or request looks like none.
 func (r recordReads) outcome(p *place, q Query) (Found, error) {
 	stored, exists := parse(p.scope, p.id, r.hash.Val())
@@ -144,11 +160,7 @@ func (r recordReads) outcome(p *place, q Query) (Found, error) {
 	case q.RequestID != "" && stored.Status == reservation.StatusReserved && (malformed != nil || result.Remaining == lua.Missing):
 		return Found{}, errUnproven
 	}
-	found := Found{Source: FromRedis, State: stateOf(stored.Status), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored}
-	if found.State == StateReleased && stored.ReleaseReason == claims.ReasonOrderRolledBack {
-		found.State = StateOrderCancelled
-	}
-	return found, nil
+	return Found{Source: FromRedis, State: stateOf(stored), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored}, nil
 }
 
 func (r recordReads) withoutReservation(p *place, userID string) (Found, error) {

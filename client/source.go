@@ -3,10 +3,7 @@ package client
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -44,6 +41,8 @@ type skuVersions struct {
 	onSale Sale
 	err    error  // why no version is on sale
 	all    []Sale // that it can address, in the order to search them
+
+	complete bool // all includes the registry's versions
 }
 
 // versionsOf adds the SKU's other versions to the outcome of [Gateway.saleOf].
@@ -77,45 +76,4 @@ func (v skuVersions) newest() reservation.Scope {
 		}
 	}
 	return newest.scope(0)
-}
-
-// retained reports whether a version's keys should still exist: its retention is not known to have passed.
-func (g *Gateway) retained(s Sale) bool {
-	until := s.RetentionUntil
-	if until.IsZero() {
-		until = g.retentions.of(s)
-	}
-	return until.IsZero() || time.Now().Before(until)
-}
-
-// keepRetention is how long after a sale's retention the gateway still remembers it.
-const keepRetention = 30 * 24 * time.Hour
-
-// retentions remembers the retention times that the gateway has read, because they expire with the keys.
-type retentions struct {
-	mu      sync.RWMutex
-	until   map[reservation.Scope]time.Time // by first bucket
-	pruneAt int                             // number of entries
-}
-
-func (r *retentions) of(s Sale) time.Time {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	return r.until[s.scope(0)]
-}
-
-func (r *retentions) remember(s Sale, until time.Time) {
-	if r.of(s).Equal(until) {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.until == nil {
-		r.until = map[reservation.Scope]time.Time{}
-	}
-	if len(r.until) >= r.pruneAt {
-		maps.DeleteFunc(r.until, func(_ reservation.Scope, until time.Time) bool { return time.Since(until) > keepRetention })
-		r.pruneAt = 2 * len(r.until)
-	}
-	r.until[s.scope(0)] = until
 }

@@ -1,0 +1,60 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// consultRegistry asks PostgreSQL what Redis has lost or let expire: the retention of the version on sale and, for a
+// [RedisCatalog], the versions themselves. It reports whether another search may end differently.
+func (g *Gateway) consultRegistry(ctx context.Context, q Query, v skuVersions) (_ skuVersions, learned bool) {
+	catalog, readsRedis := g.source.(*RedisCatalog)
+	lacksVersions := readsRedis && v.undecided()
+	undated := slices.DeleteFunc(slices.Clone(v.all), func(s Sale) bool {
+		return v.ageOf(s) != onSale || !g.retentions.until(s.key()).IsZero()
+	})
+	if g.o.Orders == nil || !lacksVersions && len(undated) == 0 {
+		return v, false
+	}
+	registered, err := g.readRegistry(ctx, q)
+	if err != nil || len(registered) == 0 { // the lookup stays busy, also on a schema before release 0.7.0
+		return v, false
+	}
+	for _, r := range registered {
+		if key := (saleKey{r.ActivityID, r.SKUID, r.Version}); g.retentions.until(key).IsZero() {
+			g.retentions.remember(key, r.RetentionUntil)
+		}
+	}
+	if lacksVersions {
+		return v.withRegistered(catalog.activities[q.ActivityID], registered)
+	}
+	return v, slices.ContainsFunc(undated, func(s Sale) bool { return !g.retentions.retained(s) })
+}
+
+func (g *Gateway) readRegistry(ctx context.Context, q Query) ([]reservation.Version, error) {
+	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
+	defer cancel()
+	if err := g.beginQuery(ctx); err != nil {
+		return nil, err
+	}
+	defer g.endQuery()
+	return claims.Versions(ctx, g.o.Orders, q.ActivityID, q.SKUID)
+}
+
+// withRegistered adds the versions that only the registry knows, unless one of them cannot be addressed.
+func (v skuVersions) withRegistered(a Activity, registered []reservation.Version) (_ skuVersions, ok bool) {
+	for _, r := range registered {
+		sale := a.sale(r.SKUID, r.Version, r.Buckets)
+		if sale.validate() != nil {
+			return v, false
+		}
+		if !slices.ContainsFunc(v.all, func(s Sale) bool { return s.Version == r.Version }) {
+			v.all = append(v.all, sale)
+		}
+	}
+	v.complete = true
+	return v, true
+}
