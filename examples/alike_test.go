@@ -88,4 +88,40 @@ func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer 
 	if code := s.post("/result", form("carol")); code != client.CodeSystemBusy {
 		t.Errorf("a request that Redis may have lost is answered %s", code)
 	}
+
+	var id, tag string
+	must(0, s.db.QueryRow(t.Context(), `DELETE FROM shop.orders WHERE user_id = 'alice'
+		RETURNING reservation_id, format('a:%s:s:%s:v:%s:b:%s', activity_id, sku_id, activity_version, bucket_id)`).Scan(&id, &tag))
+	must(s.db.Exec(t.Context(), `SELECT seckill.fence_missing_orders(ARRAY[$1], 'order_rolled_back', $2)`, id, tag))
+	expect("/result", form("alice"), "ORDER_CANCELLED")
+}
+
+// A sale that an earlier release has created has no bucket count in Redis. The examples' defaults describe this one.
+func TestSlowBothExamplesServeAnOlderSale(t *testing.T) {
+	t.Parallel()
+	t.Run("Go", func(t *testing.T) {
+		t.Parallel()
+		sellOlderSale(t, func(s *sale) { s.start(s.build("gateway"), "-activity", s.ActivityID, "-listen", s.gateway) })
+	})
+	t.Run("Java", func(t *testing.T) {
+		t.Parallel()
+		buildJava(t)
+		s := sellOlderSale(t, func(s *sale) { s.startJavaShop("gateway", "--spring.data.redis.timeout=10s") })
+
+		must(s.db.Exec(t.Context(), `UPDATE seckill.scope SET starts_at = '2000-01-01', ends_at = '2000-01-02', retention_until = '2000-01-09'`))
+		must(0, s.redis.Del(t.Context(), s.ScopeOf("").MetaKey()).Err())
+		s.await("NOT_FOUND after the retention", func() bool { return s.ask("/result", "bob", requestOf("bob")) == client.CodeNotFound })
+	})
+}
+
+func sellOlderSale(t *testing.T, startGateway func(*sale)) *sale {
+	t.Helper()
+	stack := stacktest.Shared(t)
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, 100, 1)
+	must(0, s.redis.HDel(t.Context(), s.ScopeOf("").MetaKey(), "buckets").Err())
+	startGateway(s)
+	if code := s.buy("alice"); code != "QUEUED" || s.field("alice", "status") == "" {
+		t.Errorf("alice is told %s, or her reservation's id does not come from the plain secret", code)
+	}
+	return s
 }

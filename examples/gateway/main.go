@@ -23,6 +23,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const defaultSKU = "88001"
@@ -61,10 +62,10 @@ func main() {
 	log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: 10 * time.Second}).ListenAndServe())
 }
 
-// newCatalog reads the activity's SKUs, versions and buckets from Redis, unless -buckets lists a sale.
+// newCatalog reads the activity's SKUs, versions and buckets from Redis, unless a sale must be listed.
 func newCatalog(ctx context.Context, rdb redis.UniversalClient, keyPrefix string) client.ScopeSource {
 	key := []byte(cmp.Or(os.Getenv("SHOP_SALE_SECRET"), "change me"))
-	if *buckets == 0 {
+	if *buckets == 0 && !lacksBucketCount(ctx, rdb, reservation.Keyspace(keyPrefix)) {
 		catalog := must(client.NewRedisCatalog(rdb, client.Activity{ID: *activity, Key: key}))
 		must(0, catalog.SetKeyPrefix(keyPrefix))
 		return catalog
@@ -73,6 +74,20 @@ func newCatalog(ctx context.Context, rdb redis.UniversalClient, keyPrefix string
 	must(0, listed.SetKeyPrefix(keyPrefix))
 	go listed.Follow(ctx, rdb, 10*time.Second, func(err error) { log.Print(err) })
 	return listed
+}
+
+// lacksBucketCount reports whether the default sale is on sale in one bucket without saying so, as an imported one is.
+// After an error it reports false: buyers then hear SYSTEM_BUSY, and the log says why.
+func lacksBucketCount(ctx context.Context, rdb redis.UniversalClient, keys reservation.Keyspace) bool {
+	meta := func(bucket int64) string {
+		return keys.Meta(reservation.Scope{ActivityID: *activity, SKUID: defaultSKU, Version: 1, Bucket: bucket})
+	}
+	first, err := rdb.HMGet(ctx, meta(0), "state", "buckets", "next_version").Result()
+	if err != nil || first[0] == nil || first[1] != nil || first[2] != nil {
+		return false
+	}
+	second, err := rdb.Exists(ctx, meta(1)).Result()
+	return err == nil && second == 0
 }
 
 // buy may die between any two steps: the daemon does the rest. A real shop takes the user from the session.

@@ -40,7 +40,15 @@ func TestGateway(t *testing.T) {
 	for _, target := range stacktest.RedisTargets(t) {
 		t.Run(target.Name, func(t *testing.T) {
 			t.Parallel()
-			buy(t, binary, target)
+			buy(t, binary, target, func(rdb redis.UniversalClient, scope reservation.Scope) error {
+				return rdb.Set(t.Context(), reservation.CurrentVersionKey(scope.ActivityID), scope.Version, time.Hour).Err()
+			})
+		})
+		t.Run(target.Name+", a sale without its bucket count", func(t *testing.T) {
+			t.Parallel()
+			buy(t, binary, target, func(rdb redis.UniversalClient, scope reservation.Scope) error {
+				return rdb.HDel(t.Context(), scope.MetaKey(), "buckets").Err()
+			})
 		})
 	}
 	t.Run("a cluster behind one address while a slot moves", func(t *testing.T) {
@@ -129,7 +137,7 @@ func post(t *testing.T, address, user, request string) map[string]any {
 	return got
 }
 
-func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
+func buy(t *testing.T, binary string, target stacktest.RedisTarget, prepare func(redis.UniversalClient, reservation.Scope) error) {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	scope := stacktest.Scope(t)
@@ -138,6 +146,9 @@ func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
 	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: target.Addrs, DialTimeout: time.Minute, ReadTimeout: time.Minute}))
 	t.Cleanup(func() { _ = rdb.Close() })
 	saletest.Provision(t, saletest.Scripts(t, rdb), scope, 1000)
+	if err := prepare(rdb, scope); err != nil {
+		t.Fatal(err)
+	}
 	address := start(t, binary, []string{"-activity", scope.ActivityID}, "RECONCILER_REDIS_ADDRS="+strings.Join(target.Addrs, ","),
 		"RECONCILER_ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr(), "RECONCILER_ROCKETMQ_TOPIC="+topic)
 

@@ -9,7 +9,8 @@ shop:
     secret: change me
     # To change the key, give all gateways a new one from the next version on, and then roll.
     # new-keys: {2: another key}
-    # Either of these sells only this version of the SKU above, with the secret as it is. An imported sale needs that.
+    # Either of these sells only this version of the SKU above, with the secret as it is.
+    # An imported sale needs that, unless it has these values.
     # version: 1
     # buckets: 1
   # After this time the daemon looks for a reservation's order.

@@ -34,4 +34,9 @@ public interface Catalog {
 
     /** Fails if the activity was rolled since the listing was read, so that a request may have won elsewhere. */
     void requireCurrent(Listing listing) throws Redis.Failure;
+
+    /** Says how a listed sale differs from Redis. Call it every few seconds, and alert on a result. */
+    default Optional<String> refresh(Redis redis) throws Redis.Failure {
+        return Optional.empty();
+    }
 }

@@ -21,11 +21,14 @@ public final class JdbcOrderSource implements OrderSource {
     private static final int TIMEOUT_SECONDS = 2;
     /** One statement, so that a claim and its order are seen together. */
     private static final String QUERY = """
-            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active
-            FROM (SELECT reservation_id, outcome FROM seckill.reservation_claim WHERE reservation_id = ANY (?)) AS c
+            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason
+            FROM (SELECT reservation_id, outcome, reason FROM seckill.reservation_claim
+                  WHERE reservation_id = ANY (?)) AS c
             FULL JOIN (SELECT reservation_id, bool_or(active) AS active FROM seckill.order_evidence
                        WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
                 ON o.reservation_id COLLATE "C" = c.reservation_id""";
+    private static final String EXPIRED_QUERY =
+            "SELECT 1 FROM seckill.sku_versions(?, ?) WHERE version = ? AND retention_until <= now()";
 
     private final DataSource database;
     private final Semaphore queries = new Semaphore(MAX_QUERIES);
@@ -53,6 +56,25 @@ public final class JdbcOrderSource implements OrderSource {
             LOG.log(System.Logger.Level.WARNING, "lookups use only Redis, and miss orders that it has lost: grant "
                     + "SELECT on seckill.reservation_claim and seckill.order_evidence, and restart the gateway");
             return Map.of();
+        } finally {
+            queries.release();
+        }
+    }
+
+    @Override
+    public boolean expired(Sale sale) throws Redis.Failure {
+        acquire();
+        try (Connection connection = database.getConnection();
+                PreparedStatement statement = connection.prepareStatement(EXPIRED_QUERY)) {
+            statement.setString(1, sale.activity());
+            statement.setString(2, sale.sku());
+            statement.setLong(3, sale.version());
+            statement.setQueryTimeout(TIMEOUT_SECONDS);
+            try (ResultSet rows = statement.executeQuery()) {
+                return rows.next();
+            }
+        } catch (SQLException e) {
+            throw new Redis.Failure(sale + " is missing in Redis, and its retention is unknown: " + e.getMessage());
         } finally {
             queries.release();
         }
@@ -92,7 +114,7 @@ public final class JdbcOrderSource implements OrderSource {
             return active ? "ORDER_CREATED" : "ORDER_CANCELLED";
         }
         if (List.of("FENCED", "REJECTED").contains(String.valueOf(row.getString(2)))) {
-            return "RELEASING";
+            return Reservations.ROLLED_BACK.equals(row.getString(4)) ? "ORDER_CANCELLED" : "RELEASING";
         }
         throw new Redis.Failure("the order of reservation " + row.getString(1) + " is missing or has no known status");
     }

@@ -22,8 +22,8 @@ public final class ListedCatalog implements Catalog {
         // It cannot address another version, so a retry would learn nothing new.
     }
 
-    /** Says how the listed sale differs from Redis. Call it every few seconds, and alert on a result. */
-    public Optional<String> mismatch(Redis redis) throws Redis.Failure {
+    @Override
+    public Optional<String> refresh(Redis redis) throws Redis.Failure {
         Sale sale = listing.onSale();
         String current = redis.value(Scope.currentVersionKey(sale.activity()));
         if (current != null && !current.equals(Long.toString(sale.version()))) {

@@ -11,4 +11,9 @@ public interface OrderSource {
 
     /** Maps each decided reservation to ORDER_CREATED, ORDER_CANCELLED or RELEASING, and omits the others. */
     Map<String, String> outcomes(List<String> reservationIds) throws Redis.Failure;
+
+    /** Whether the sale's retention is known to have passed. In Redis, expired keys look like lost ones. */
+    default boolean expired(Sale sale) throws Redis.Failure {
+        return false;
+    }
 }

@@ -105,6 +105,9 @@ public final class Purchases {
             orders.outcomes(ids).forEach((id, code) ->
                     findings.set(ids.indexOf(id), Finding.of(new Answer(code, id), true)));
         }
+        if (best(findings).rank() == Rank.BUCKET_MISSING && orders.expired(listing.onSale())) {
+            findings.set(0, Finding.of(NOT_FOUND, false));
+        }
         Finding best = best(findings);
         if (!best.atLeast(Rank.QUEUED) && best.doubt() == null) {
             catalog.requireCurrent(listing);

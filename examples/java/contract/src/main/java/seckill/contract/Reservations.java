@@ -7,6 +7,9 @@ import java.util.Optional;
 
 /** Takes units of one sale. It never gives one back: only the daemon may. Safe for concurrent use. */
 public final class Reservations {
+    /** The reason of the fence and the release of a reservation whose order the shop has deleted. */
+    static final String ROLLED_BACK = "order_rolled_back";
+
     private static final long SOLD_OUT = 15;
     private static final long CONFIG_MISSING = 17;
     private static final long INVARIANT_VIOLATION = 19;
@@ -118,12 +121,13 @@ public final class Reservations {
     private Answer presentState(RequestResult result, String request, boolean maySend) throws Redis.Failure {
         String id = result.reservationId();
         // A user key that names the request's own reservation is no refusal.
-        boolean own = result.status().equals("USER_ALREADY_RESERVED") && id.equals(sale.reservationId(result.user(), request));
+        boolean own = result.status().equals("USER_ALREADY_RESERVED")
+                && id.equals(sale.reservationId(result.user(), request));
         if (result.code() != RequestResult.ACCEPTED && !own) {
             return new Answer(result.status(), id);
         }
         Scope scope = sale.scopeOf(result.user());
-        List<String> fields = redis.fields(scope.reservationKey(id), "status", "reserved_at_ms");
+        List<String> fields = redis.fields(scope.reservationKey(id), "status", "reserved_at_ms", "release_reason");
         String status = fields.get(0);
         // A script that failed half way leaves a reservation, but no count of the remaining units.
         if (status == null || fields.get(1) == null || (status.equals("RESERVED") && result.remaining() < 0)) {
@@ -136,7 +140,8 @@ public final class Reservations {
         return switch (status) {
             case "RESERVED", "SEND_UNKNOWN", "ENQUEUED" -> new Answer("QUEUED", id);
             case "REJECTED", "RELEASE_PENDING" -> new Answer("RELEASING", id);
-            case "ORDER_CREATED", "RELEASED" -> new Answer(status, id);
+            case "ORDER_CREATED" -> new Answer(status, id);
+            case "RELEASED" -> new Answer(ROLLED_BACK.equals(fields.get(2)) ? "ORDER_CANCELLED" : status, id);
             default -> throw new Redis.Failure("reservation " + id + " has an unknown status");
         };
     }

@@ -71,6 +71,9 @@ final class VersionReader {
             searched++;
             meta = meta(sku, version, 0);
         }
+        if (meta == null && oldest > 0 && oldest < current - VERSIONS_TO_TRY) {
+            meta = meta(sku, oldest, 0);
+        }
         for (int bucket = 1; (meta == null || meta.rolledBy(current)) && bucket < BUCKETS_TO_TRY; bucket++) {
             searches.take();
             searched++;

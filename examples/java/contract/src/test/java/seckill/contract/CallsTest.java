@@ -146,7 +146,7 @@ class CallsTest {
 
         @Override
         public List<String> fields(String key, String... names) {
-            return Arrays.asList(status, String.valueOf(RESERVED_AT));
+            return Arrays.asList(status, String.valueOf(RESERVED_AT), null);
         }
     }
 }

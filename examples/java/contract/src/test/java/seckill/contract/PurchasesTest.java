@@ -28,6 +28,7 @@ class PurchasesTest {
         "ORDER_CREATED, RELEASED, ,              ORDER_CREATED, ORDER_CREATED",
         "ENQUEUED,      refused,  ,              QUEUED,        QUEUED",
         "RELEASED,      nothing,  ,              RELEASED,      RELEASED",
+        "rolled back,   nothing,  ,              ORDER_CANCELLED, ORDER_CANCELLED",
         "refused,       ENQUEUED, ,              QUEUED,        ACTIVITY_NOT_ACTIVE",
         "refused,       nothing,  ,              SOLD_OUT,      ACTIVITY_NOT_ACTIVE",
         "only receipt,  refused,  ,              SYSTEM_BUSY,   SYSTEM_BUSY",
@@ -70,6 +71,10 @@ class PurchasesTest {
             case "refused" -> redis.put(scope.requestKey("q-1"), "q-1", "15||0|SOLD_OUT|alice");
             case "only receipt" -> redis.put(scope.requestKey("q-1"), "q-1", receipt);
             case "only user key" -> redis.set(scope.userKey("alice"), id);
+            case "rolled back" -> {
+                stage(sale, "RELEASED");
+                redis.put(scope.reservationKey(id), "release_reason", "order_rolled_back");
+            }
             default -> {
                 redis.put(scope.requestKey("q-1"), "q-1", receipt);
                 redis.put(scope.reservationKey(id), "status", state, "reserved_at_ms", "1");

@@ -63,7 +63,39 @@ class RedisCatalogTest {
     void aListedSaleReportsHowItDiffers(long version, long buckets, boolean differs) throws Redis.Failure {
         redis.open(scope(1, 0), "buckets", "4");
         var listed = new ListedCatalog(new Sale("10001", "88001", version, buckets, "secret"));
-        assertEquals(differs, listed.mismatch(redis).isPresent());
+        assertEquals(differs, listed.refresh(redis).isPresent());
+    }
+
+    @Test
+    void theDefaultSaleIsListedUntilItIsRolled() throws Redis.Failure {
+        var sale = new Sale("10001", "88001", 1, 1, "key");
+        var fallback = new FallbackCatalog(catalog, sale);
+        redis.open(scope(1, 0));
+        redis.open(scope(1, 1));
+        fallback.refresh(redis);
+        assertThrows(Redis.Failure.class, () -> fallback.listing("88001"), "it has more buckets");
+
+        redis.lose(scope(1, 1));
+        fallback.refresh(redis);
+        assertEquals(sale, fallback.listing("88001").orElseThrow().onSale());
+
+        redis.open(scope(1, 0), "buckets", "1");
+        fallback.refresh(redis);
+        assertEquals(sale, fallback.listing("88001").orElseThrow().onSale(), "it was rebuilt");
+
+        redis.open(scope(1, 0), "next_version", "2");
+        redis.open(scope(2, 0), "buckets", "4");
+        fallback.refresh(redis);
+        assertEquals(2, fallback.listing("88001").orElseThrow().onSale().version());
+    }
+
+    @Test
+    void aSkippedSkuStaysKnownAfterARollToADistantVersion() throws Redis.Failure {
+        var reader = new VersionReader(redis, "10001", "key", Map.of());
+        redis.open(scope(1, 0), "buckets", "1", "state", "CLOSED");
+        Catalog.Listing known = reader.read("88001", null);
+        redis.set(Scope.currentVersionKey("10001"), "20261230");
+        assertEquals(Optional.empty(), reader.read("88001", known).doubt());
     }
 
     private Catalog.Listing listing() throws Redis.Failure {

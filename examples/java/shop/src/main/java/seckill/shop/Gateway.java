@@ -20,7 +20,6 @@ import org.springframework.web.bind.annotation.RestController;
 import seckill.contract.Admission;
 import seckill.contract.Catalog;
 import seckill.contract.JdbcOrderSource;
-import seckill.contract.ListedCatalog;
 import seckill.contract.Marks;
 import seckill.contract.OrderMessage;
 import seckill.contract.Purchases;
@@ -71,15 +70,13 @@ class Gateway {
         return response(purchases.result(sku, user, request));
     }
 
-    @Scheduled(fixedDelay = 10, timeUnit = TimeUnit.SECONDS)
-    void checkListedSale() {
+    @Scheduled(fixedDelay = 5, timeUnit = TimeUnit.SECONDS)
+    void refreshCatalog() {
         try {
-            if (catalog instanceof ListedCatalog listed) {
-                listed.mismatch(redis).ifPresent(mismatch ->
-                        log.warn("{}: correct shop.sale.version and shop.sale.buckets", mismatch));
-            }
+            catalog.refresh(redis).ifPresent(mismatch ->
+                    log.warn("{}: correct shop.sale.version and shop.sale.buckets", mismatch));
         } catch (Redis.Failure e) {
-            log.warn("cannot compare the listed sale with Redis: {}", e.getMessage());
+            log.warn("cannot compare the catalog with Redis: {}", e.getMessage());
         }
     }
 
