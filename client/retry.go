@@ -18,6 +18,9 @@ const checksPerCall = 16
 // shedWave is how long after a sellout the buyers who were shed before it keep coming back.
 const shedWave = 2 * retryDelay
 
+// turnsPerScriptTurn keeps a quarter of the time for scripts. A crowd that fills Redis with checks would never end.
+const turnsPerScriptTurn = 4
+
 // checking reports whether the bucket's retries get the retry check: a batched read that finds those that hold nothing.
 // A script for each buyer who was shed would cause more shedding. But only the script's SOLD_OUT is final, and apps may
 // repeat until they get one. So once the shed buyers have passed, the check takes only what the scripts cannot keep up with.
@@ -26,11 +29,15 @@ func (a *admission) checking(q *queue, now time.Duration) bool {
 		return false
 	}
 	soldOutAt := time.Duration(q.scope.soldOutNS.Load()) // 0 if only a notice has said so
-	if soldOutAt == 0 || now < max(soldOutAt+shedWave, q.node.overloadedUntil) {
+	first, turn := q.retries.front, max(min(crowdWait, a.g.o.QueueWait/4), time.Millisecond)
+	switch {
+	case soldOutAt == 0 || now < soldOutAt+shedWave:
 		return true
+	case now/turn%turnsPerScriptTurn == 0:
+		return false
+	default:
+		return now < q.node.overloadedUntil || first != nil && now-first.arrived >= turn
 	}
-	first := q.retries.front
-	return first != nil && now-first.arrived >= min(crowdWait, a.g.o.QueueWait/4)
 }
 
 func (q *queue) crowded(now time.Duration) bool {

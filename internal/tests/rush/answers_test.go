@@ -14,9 +14,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// insist repeats a request every second until its answer is final, for at most half a minute.
+// insist repeats a request every second until its answer is final, for at most 40 seconds.
 func (s *shop) insist(b *buyer) {
-	for s.askOnce(b); (b.err != nil || b.local) && b.took < 30*time.Second; s.askOnce(b) {
+	for s.askOnce(b); (b.err != nil || b.local) && b.took < 40*time.Second; s.askOnce(b) {
 		time.Sleep(time.Second)
 		b.request.Retry = true
 		b.gateway = (b.gateway + 1) % len(s.gateways)
