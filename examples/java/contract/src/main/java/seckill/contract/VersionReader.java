@@ -71,9 +71,7 @@ final class VersionReader {
             searched++;
             meta = meta(sku, version, 0);
         }
-        if (meta == null && oldest > 0 && oldest < current - VERSIONS_TO_TRY) {
-            meta = meta(sku, oldest, 0);
-        }
+        meta = meta == null ? beyondSearch(sku, current, oldest) : meta;
         for (int bucket = 1; (meta == null || meta.rolledBy(current)) && bucket < BUCKETS_TO_TRY; bucket++) {
             searches.take();
             searched++;
@@ -85,6 +83,11 @@ final class VersionReader {
         }
         searches.refund(searched);
         return new Listing(versions(sku, meta), current, meta.retentionUntilMs(), meta.doubt(sku, current));
+    }
+
+    /** The version that was read last, if it is too far below the current one to be searched. */
+    private Meta beyondSearch(String sku, long current, long known) throws Redis.Failure {
+        return known > 0 && known < current - VERSIONS_TO_TRY ? meta(sku, known, 0) : null;
     }
 
     private List<Sale> versions(String sku, Meta meta) throws Redis.Failure {
