@@ -85,7 +85,10 @@ func (e *BusyError) LogValue() slog.Value {
 
 func (e *BusyError) Error() string {
 	text := fmt.Sprintf("request %s of %s: %s", e.RequestID, e.Scope, e.Kind)
-	if e.OutcomeUnknown {
+	switch {
+	case e.Scope.ActivityID == "":
+		text = fmt.Sprintf("request %s: %s", e.RequestID, e.Kind)
+	case e.OutcomeUnknown:
 		text = fmt.Sprintf("whether request %s of %s made reservation %s is unknown", e.RequestID, e.Scope, e.ReservationID)
 	}
 	if e.Err != nil {
