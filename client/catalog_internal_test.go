@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/seckill/reconciler/lua"
 )
 
 func TestReadBudget(t *testing.T) {
@@ -119,5 +121,29 @@ func TestUndecidedVersionIsTemporary(t *testing.T) {
 	}
 	if _, err := c.Sale("a", "other"); !errors.Is(err, ErrNotOnSale) {
 		t.Errorf("an unlisted SKU: %v", err)
+	}
+}
+
+// The activity is at version 5, and the newest meta of the SKU is that of version 3.
+func TestOlderVersionAnswersOnlyIfARollSkippedItsSKU(t *testing.T) {
+	t.Parallel()
+	r := skuReader{activity: Activity{ID: "a", Key: []byte("k")}, skuID: "s", retentions: &retentions{}}
+	for name, c := range map[string]struct {
+		state      lua.State
+		endsAtMS   int64
+		next       int64
+		wantAnswer bool
+	}{
+		"closed":                          {lua.StateClosed, 0, 0, true},
+		"ended":                           {lua.StateActive, 1, 0, true},
+		"its next version is not current": {lua.StateClosed, 0, 6, true},
+		"still open":                      {lua.StateActive, 0, 0, false},
+		"the current version is lost":     {lua.StateClosed, 0, 5, false},
+		"a version in between is lost":    {lua.StateClosed, 0, 4, false},
+	} {
+		meta := catalogMeta{version: 3, retentionUntilMS: 1, buckets: 1, state: c.state, endsAtMS: c.endsAtMS, nextVersion: c.next}
+		if err := r.stateFrom(meta, 5, skuState{}).err; (err == nil) != c.wantAnswer {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

@@ -507,6 +507,21 @@
   package: client
   test: TestGatewayBehindARollRefusesNoWinner
 
+- name: take a SKU whose new version is lost for one that the roll skipped
+  file: client/catalog_meta.go
+  find: "m.version < m.nextVersion && m.nextVersion <= version"
+  replace: "false"
+  package: client
+  test: TestOlderVersionAnswersOnlyIfARollSkippedItsSKU
+
+- name: take a lost sale for an expired one
+  file: client/search_registry.go
+  find: "g.retentions.remember(key, r.RetentionUntil)"
+  replace: "g.retentions.remember(key, r.RetentionUntil.AddDate(-1, 0, 0))"
+  package: client
+  tier: integration
+  test: TestLookupTellsAnExpiredSaleFromALostOne
+
 - name: keep a crowd of retries from a final answer
   file: client/retry.go
   find: "const shedWave = 2 * retryDelay"
@@ -516,8 +531,8 @@
 
 - name: start a call's budget when a hook reads it
   file: lua/node.go
-  find: "func (k keyCount) String() string { return"
-  replace: "func (k keyCount) String() string { k.command.call.writing(); return"
+  find: "func (a lastArgument) String() string { return"
+  replace: "func (a lastArgument) String() string { a.command.call.writing(); return"
   package: internal/tests/rush
   test: TestTracingChangesNoAnswer
 
