@@ -100,6 +100,9 @@ func TestWhichTasksHoldABuyer(t *testing.T) {
 			t.Errorf("%s: %+v", name, n)
 		}
 	}
+	if n := beside(limit).next(silent, config.Default()); !strings.Contains(n.Why.EN, "created no order") {
+		t.Errorf("the status blames the consumer, but the reason is: %s", n.Why)
+	}
 	if n := beside(limit).next(overdue, config.Default()); !strings.HasPrefix(n.When.EN, "not while task 7 is open") {
 		t.Errorf("a halted release is promised: %s", n.When)
 	}

@@ -126,6 +126,9 @@ func why(e Explanation) texts.Text {
 		name = malformed.Error()
 	}
 	cause := cmp.Or(texts.Cause(name), texts.Say("next.other_cause", "cause", name))
+	if e.Action.Verb == reservation.VerbWait && e.unanswered() && e.Messages.State == reservation.MessageConsumed {
+		cause = texts.Clauses(cause, texts.Say("next.consumed")) // the table asks about that only at the expiry
+	}
 	return texts.Say("next.why", "row", worker.RowName(e.Action.Row), "cause", texts.Clauses(cause, texts.Mismatches(e.Input.Member, e.Record)))
 }
 

@@ -68,8 +68,8 @@ unsent:
   en: its order message has not been confirmed as sent
   zh: 下单消息尚未确认发出
 not_expired:
-  en: its message was sent, and the consumer still has time
-  zh: 消息已发出，预占未到期，等待消费
+  en: its message was sent, and it has not expired yet
+  zh: 消息已发出，预占尚未到期
 not_settled:
   en: the last message may still be in flight
   zh: 上一条消息可能还在途中
