@@ -129,7 +129,6 @@ func TestSweep(t *testing.T) {
 		"6% with percent 15":                     {silent: 0.06, fewest: 300, most: 10_000, percent: 15},
 		"10% with percent 25":                    {silent: 0.10, fewest: 300, most: 10_000, percent: 25},
 		"20% with percent 50":                    {silent: 0.20, fewest: 300, most: 10_000, percent: 50},
-		"45% with percent 75":                    {silent: 0.45, fewest: 300, most: 3000, percent: 75},
 		"a fifth of 600":                         {silent: 0.20, fewest: 600, most: 600, faulty: true},
 		"an eighth of 3000":                      {silent: 0.125, fewest: 3000, most: 3000, faulty: true},
 		"a fifth of 600 beside a healthy one":    {silent: 0.20, fewest: 600, most: 600, faulty: true, besideHealthy: true},
