@@ -86,8 +86,8 @@ func (d draft) editedFiles(dir string) (edited []string, _ error) {
 		return nil, fmt.Errorf("no plan was written: %s already has files with a plan's names, and nothing shows that they are unedited. %s", dir, advice)
 	}
 	if earlier.Database != d.database {
-		return nil, fmt.Errorf("no plan was written: the plan in %s is for another database URL, or was partly applied. "+
-			"To finish it, run `reconciler adopt apply`. %s", dir, advice)
+		return nil, fmt.Errorf("no plan was written: the plan in %s is for another database URL, or was fully or partly applied. "+
+			"To finish an interrupted installation, run `reconciler adopt apply`. %s", dir, advice)
 	}
 	for _, name := range files {
 		text, err := os.ReadFile(filepath.Join(dir, name))
