@@ -100,9 +100,10 @@ func TestSlowSeveralPoolersLeaveTheShopsSessionsAlone(t *testing.T) {
 
 // pinningConn stands in for a proxy that dedicates a session at the first SET: it then moves from a transaction pool to a session pool.
 type pinningConn struct {
-	net.Conn
+	net.Conn // to the session pool
 
-	pinned  net.Conn
+	shared  net.Conn
+	pinned  atomic.Bool
 	startup []byte
 }
 
@@ -110,23 +111,44 @@ func (c *pinningConn) Write(message []byte) (int, error) {
 	if c.startup == nil {
 		c.startup = bytes.Clone(message)
 	}
-	if c.pinned != nil && bytes.Contains(message, []byte("SET ")) {
-		if _, err := c.pinned.Write(c.startup); err != nil {
+	if !c.pinned.Load() {
+		if !bytes.Contains(message, []byte("SET ")) {
+			return c.shared.Write(message)
+		}
+		if err := c.pin(); err != nil {
 			return 0, err
 		}
-		for server := pgproto3.NewFrontend(c.pinned, c.pinned); ; {
-			reply, err := server.Receive()
-			if err != nil {
-				return 0, err
-			}
-			if _, ready := reply.(*pgproto3.ReadyForQuery); ready {
-				break
-			}
-		}
-		_ = c.Close()
-		c.Conn, c.pinned = c.pinned, nil
 	}
 	return c.Conn.Write(message)
+}
+
+func (c *pinningConn) pin() error {
+	if _, err := c.Conn.Write(c.startup); err != nil {
+		return err
+	}
+	for server := pgproto3.NewFrontend(c.Conn, c.Conn); ; {
+		reply, err := server.Receive()
+		if err != nil {
+			return err
+		}
+		if _, ready := reply.(*pgproto3.ReadyForQuery); ready {
+			c.pinned.Store(true)
+			return c.shared.Close()
+		}
+	}
+}
+
+// Read follows the move, because pgx starts reading in the background during a slow write.
+func (c *pinningConn) Read(into []byte) (int, error) {
+	if n, err := c.shared.Read(into); err == nil || !c.pinned.Load() {
+		return n, err
+	}
+	return c.Conn.Read(into)
+}
+
+func (c *pinningConn) Close() error {
+	_ = c.shared.Close() // it is closed already once pinned
+	return c.Conn.Close()
 }
 
 func TestSlowAProxyThatPinsSessionsIsDedicated(t *testing.T) {
@@ -141,7 +163,7 @@ func TestSlowAProxyThatPinsSessionsIsDedicated(t *testing.T) {
 	config.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		shared, sharedErr := dial(ctx, network, addr)
 		pinned, pinnedErr := dial(ctx, network, sessions)
-		return &pinningConn{Conn: shared, pinned: pinned}, errors.Join(sharedErr, pinnedErr)
+		return &pinningConn{Conn: pinned, shared: shared}, errors.Join(sharedErr, pinnedErr)
 	}
 	conn, err := pgsession.ConnectDedicated(t.Context(), config, nil)
 	if err != nil {
