@@ -184,6 +184,7 @@ func (v *versionRow) busy() bool {
 
 func (v *versionRow) upcoming() bool { return v.Status == inspect.SaleUpcoming }
 
+// ended includes the versions that gateways do not use.
 func (v *versionRow) ended() bool {
 	return v.Status == inspect.SaleEnded || v.Status == inspect.SaleStandby
 }

@@ -109,11 +109,11 @@ type trendQuery struct {
 func (c *Console) readTrend(ctx context.Context, q trendQuery, last time.Duration) ([]pgstore.TrendPoint, period, error) {
 	samples, chosen := c.Daemon.Postgres.Samples, last > 0
 	if !chosen {
-		ago, err := samples.SinceLastReservation(ctx, q.of, q.within)
+		span, err := samples.SalesSpan(ctx, q.of, q.within, longestSalesPeriod)
 		if err != nil {
 			return nil, period{}, err
 		}
-		last = ago + longestSalesPeriod
+		last = max(span, periodWithoutSales)
 	}
 	points, err := samples.Trend(ctx, q.of, last, liveSamples(q.rows, time.Now().Add(-last))...)
 	if chosen {

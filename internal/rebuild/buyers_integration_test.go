@@ -58,6 +58,8 @@ func TestReleasedBuyersAreNamedOrCalledUnknown(t *testing.T) {
 		var out strings.Builder
 		s.must(statement.OfReleased(list, texts.English, time.UTC).Write(&out, format))
 		s.wantText(out.String(), "it is unknown who got no order")
-		s.wantText(out.String(), "The buyer of 1 listed reservation is unknown")
+		if format != "json" && format != "csv" { // there, the row itself shows it
+			s.wantText(out.String(), "The buyer of 1 listed reservation is unknown")
+		}
 	}
 }

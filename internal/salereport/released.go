@@ -28,6 +28,16 @@ type ReleasedList struct {
 	Unknown []texts.Text `json:"unknown,omitempty"`
 }
 
+// Unnamed counts the buyers whom no record names.
+func (l *ReleasedList) Unnamed() (n int) {
+	for _, b := range l.Buyers {
+		if b.UserID == "" {
+			n++
+		}
+	}
+	return n
+}
+
 // Export says who takes a list of buyers away, and why.
 type Export struct {
 	Actor, Reason string
@@ -62,7 +72,9 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		return nil
 	})
 	if err == nil {
-		list.Unknown, err = r.unknownBuyers(ctx, scopes, list.Buyers)
+		var rebuilt []string
+		rebuilt, err = r.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
+		list.Unknown = LostRecords(rebuilt)
 	}
 	if err == nil {
 		list.RealIDs, err = r.Postgres.IsOperator(ctx)
@@ -81,22 +93,6 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		}
 	}
 	return list, nil
-}
-
-// unknownBuyers says who may be missing from a list, and how many of its rows lack their user.
-func (r *Reader) unknownBuyers(ctx context.Context, scopes []reservation.Scope, rows []pgstore.ReleasedReservation) ([]texts.Text, error) {
-	rebuilt, err := r.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
-	unknown := LostRecords(rebuilt)
-	unnamed := 0
-	for _, row := range rows {
-		if row.UserID == "" {
-			unnamed++
-		}
-	}
-	if unnamed > 0 {
-		unknown = append(unknown, texts.Say("buyers.unnamed", "n", unnamed))
-	}
-	return unknown, err
 }
 
 // namedActivities is how many activities [LostRecords] names.

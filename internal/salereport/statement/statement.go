@@ -278,6 +278,9 @@ func OfReleased(list *salereport.ReleasedList, lang texts.Language, zone *time.L
 	for _, note := range list.Unknown {
 		s.Mood, s.Lead = "warn", append(s.Lead, s.say(note))
 	}
+	if n := list.Unnamed(); n > 0 {
+		s.Mood, s.Lead = "warn", append(s.Lead, s.say(texts.Say("buyers.unnamed", "n", n)))
+	}
 	section := Section{
 		Heading: s.word("buyers.heading"),
 		Header: slices.Concat([]string{"SKU"}, s.words("account.version", user, "buyers.reservation", "account.outcome", "account.reason"),

@@ -10,9 +10,11 @@ import (
 
 // RebuiltActivities lists the activities in which one of the buckets was rebuilt, or is being rebuilt.
 func (s SaleReports) RebuiltActivities(ctx context.Context, scopes []reservation.Scope) ([]string, error) {
+	parts := splitScopes(scopes)
 	return collect(ctx, s, "list the rebuilt activities", pgx.RowTo[string], `
-		SELECT DISTINCT split_part(scope, ':', 2) FROM seckill.audit_log WHERE action = 'rebuild_started' AND scope = ANY ($1) ORDER BY 1`,
-		splitScopes(scopes).tags)
+		SELECT DISTINCT split_part(scope, ':', 2) FROM seckill.audit_log
+		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2) ORDER BY 1`,
+		parts.activities, parts.tags)
 }
 
 // UnorderedClaimsOfUser lists the claims that exclude an order and name the user, in the versions of the user's buckets.

@@ -153,7 +153,7 @@ var free = []string{
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept",
 
 	// Reads for the charts, and for buyers whom Redis has lost.
-	"SinceLastReservation", "RebuiltActivities", "UnorderedClaimsOfUser",
+	"SalesSpan", "RebuiltActivities", "UnorderedClaimsOfUser",
 
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",

@@ -152,18 +152,25 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 		of.ActivityID, of.SKUID, of.Version, last, encoded)
 }
 
-// SinceLastReservation is the age of the newest sample that shows a new reservation in the selected versions. It looks
-// back no further than within, and is 0 if it finds none. A version's first sample in that time may count as new.
-func (s Samples) SinceLastReservation(ctx context.Context, of reservation.Selection, within time.Duration) (age time.Duration, err error) {
-	const taken = `reserved + released_total + returned_total`
+// maxTrendSamples bounds the work of a page that refreshes itself. It is 100 minutes of 200 SKUs that all keep changing.
+const maxTrendSamples = 20_000
+
+// SalesSpan is how far back a [Samples.Trend] must reach to show the newest reservation of the selected versions, and
+// lead before it. It looks for that reservation within the given time, and stops after [maxTrendSamples] samples.
+func (s Samples) SalesSpan(ctx context.Context, of reservation.Selection, within, lead time.Duration) (time.Duration, error) {
 	var seconds float64
-	err = s.pool.QueryRow(ctx, `
-		SELECT coalesce(extract(epoch FROM now() - max(first_at)), 0)::float8 FROM (
-			SELECT min(at) AS first_at FROM seckill.version_sample
-			WHERE `+chosenSKUs(of.ActivityID, of.SKUID)+` AND `+onlyIf(of.Version != nil, `activity_version = $3`)+`
-			  AND at > now() - $4::interval AND `+taken+` > 0
-			GROUP BY activity_id, sku_id, activity_version, `+taken+`) AS steps`,
-		of.ActivityID, of.SKUID, of.Version, within).Scan(&seconds)
+	err := s.pool.QueryRow(ctx, `
+		WITH recent AS (
+			SELECT at, activity_id, sku_id, activity_version, reserved + released_total + returned_total AS taken FROM seckill.version_sample
+			WHERE `+chosenSKUs(of.ActivityID, of.SKUID)+` AND `+onlyIf(of.Version != nil, `activity_version = $3`)+` AND at > now() - $4::interval
+			ORDER BY at DESC LIMIT $6::bigint
+		), steps AS (
+			SELECT min(at) AS at FROM recent WHERE taken > 0 GROUP BY activity_id, sku_id, activity_version, taken
+		)
+		SELECT extract(epoch FROM now() - greatest(
+			coalesce((SELECT max(at) FROM steps), now()) - $5::interval,
+			(SELECT min(at) FROM recent HAVING count(*) = $6::bigint)))::float8`,
+		of.ActivityID, of.SKUID, of.Version, within, lead, maxTrendSamples).Scan(&seconds)
 	return time.Duration(seconds * float64(time.Second)), failed("read samples", err)
 }
 

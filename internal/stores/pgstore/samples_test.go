@@ -122,6 +122,26 @@ func TestSamples(t *testing.T) {
 	trend(still, still)
 }
 
+func TestTheSpanOfSalesIsBounded(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	conn := connect(t, db.url)
+	const insert = `INSERT INTO seckill.version_sample (at, activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided)
+		SELECT now() - ago * interval '1 minute', 'a', sku::text, 1, 1, 0, reserved, 0, 0, 0 FROM `
+	want := func(span time.Duration) {
+		t.Helper()
+		got, err := db.store.Samples.SalesSpan(t.Context(), reservation.Selection{}, 24*time.Hour, 6*time.Hour)
+		if err != nil || got < span || got > span+10*time.Minute {
+			t.Errorf("%s, want %s: %v", got, span, err)
+		}
+	}
+	want(6 * time.Hour)
+	exec(t, conn, insert+`(VALUES (0, 600, 0), (0, 540, 50), (0, 60, 50), (1, 30, 0)) AS s (sku, ago, reserved)`)
+	want(15 * time.Hour) // neither a later sample without a sale counts, nor a new version
+	exec(t, conn, insert+`generate_series(2, 201) AS sku, generate_series(1, 120) AS ago, LATERAL (SELECT 200 - ago) AS s (reserved)`)
+	want(100 * time.Minute)
+}
+
 // PostgreSQL plans sequential scans of a table that it knows to be empty.
 func TestFirstSamplesOfALargeShopAreStored(t *testing.T) {
 	t.Parallel()

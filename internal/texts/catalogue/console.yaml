@@ -561,8 +561,8 @@ earlier_reservations:
   en: Earlier reservations
   zh: 更早的预占
 ended_sales:
-  en: '{n} sales have ended or were replaced, with no problems'
-  zh: '{n} 场秒杀已结束或已被替换，均无异常'
+  en: '{n} sales have ended or are not current, with no problems'
+  zh: '{n} 场秒杀已结束或非当前版本，均无异常'
 ends_no_repair:
   en: This only closes the tasks. It does not repair anything or change stock.
   zh: 此操作只关闭任务，不做修复，也不改动库存。
@@ -1516,8 +1516,8 @@ show_all:
   en: All
   zh: 全部
 show_ended:
-  en: Ended
-  zh: 已结束
+  en: Ended or not current
+  zh: 已结束或非当前
 show_idle:
   en: Idle
   zh: 空闲

@@ -604,8 +604,8 @@ next.why:
   en: '{cause} (row {row} of the decision table)'
   zh: '{cause}（决策表第 `{row}` 行）'
 next.consumed:
-  en: the consumer took the message but created no order
-  zh: 消费者已取走消息，但没有建单
+  en: the consumer took the message but has created no order yet
+  zh: 消费者已取走消息，但尚未建单
 next.other_cause:
   en: the recorded reason is `{cause}`
   zh: 记录的原因为 `{cause}`
