@@ -184,7 +184,8 @@ func (d *simulation) judgeImpacts(t tally, h summary) {
 	for _, impact := range slices.Sorted(maps.Keys(d.impacts)) {
 		kind, _, _ := strings.Cut(impact, " ")
 		lasted := time.Since(d.impacts[impact])
-		if kind == "order" && t.covered() { // nobody need be notified, and in a healthy shop nobody may
+		// Nobody need be notified, and in a healthy shop nobody may. During a hold, however, no unit comes free.
+		if kind == "order" && t.covered() && !d.stands("hold") {
 			d.impacts[impact] = time.Now().Add(-min(lasted, worthANotification))
 			if d.has("fill", "off") || recent(d.causeAt[decision]) || t.current.difference() != 0 {
 				d.impactAt = time.Now()
