@@ -226,11 +226,7 @@ func (d *Dispatcher) count(s sent, stored string, tally *worker.Tally) {
 	switch s.Outcome {
 	case reservation.SendStored:
 		tally.Did(stored, 1)
-		resend := worker.Recovery{Scope: m.Scope, Cause: worker.RecoveredLost}
-		if s.Action.Verb == reservation.VerbSend {
-			resend.Cause = worker.RecoveredUnconfirmed
-		}
-		tally.Recovered[resend]++
+		tally.Recovered[worker.Recovery{Scope: m.Scope, Cause: s.Action.Cause}]++
 	case reservation.SendRefused:
 		tally.Did(worker.DoneSendRefused, 1)
 		d.refused(m.ID)

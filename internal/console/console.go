@@ -20,6 +20,7 @@ import (
 	"github.com/seckill/reconciler/internal/salereport/statement"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/timeline"
 )
 
 //go:embed templates assets
@@ -44,6 +45,7 @@ type Console struct {
 
 	saleReportTurn chan struct{} // held while a page reads a whole sale
 	rebuilds       rebuilds
+	timelines      timeline.Reader
 }
 
 // New prepares a console; [Console.Register] puts it on a server.

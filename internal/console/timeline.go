@@ -7,10 +7,10 @@ import (
 	"github.com/seckill/reconciler/internal/timeline"
 )
 
-// The bounds of an activity's timeline. The audit page has what the daemon and operators did before.
+// The bounds of an activity's timeline. The audit page has all that the daemon and operators did.
 const (
-	recentEvents  = 15
-	earlierEvents = 200
+	recentEvents = 15
+	mostEvents   = 200
 )
 
 // timelineData is a timeline with its older events folded away.
@@ -23,10 +23,11 @@ type timelineData struct {
 func (c *Console) timelineOf(ctx context.Context, scopes []pgstore.RegisteredScope) timelineData {
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
-	t := timeline.Read(ctx, c.Daemon.SaleReports().Postgres, scopes)
+	t := c.timelines.Read(ctx, c.Daemon.SaleReports().Postgres, scopes)
 	if t.Unread != "" {
 		c.Log.DebugContext(ctx, "the timeline is incomplete", "activity", scopes[0].Scope.ActivityID, "error", t.Unread)
 	}
-	fold := max(len(t.Events)-recentEvents, 0)
-	return timelineData{t.Events[max(fold-earlierEvents, 0):fold], t.Events[fold:], t.Unread != ""}
+	events := t.AtMost(mostEvents)
+	fold := max(len(events)-recentEvents, 0)
+	return timelineData{events[:fold], events[fold:], t.Unread != ""}
 }

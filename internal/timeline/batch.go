@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -58,24 +59,28 @@ type batch struct {
 type batchKey struct {
 	actor, commandID string
 	selfNamed        bool
+	byOwner          bool   // the daemon has only followed the shop's own tool
 	activityID, work string // of the daemon
 }
 
 func (r record) batchKey() batchKey {
 	if r.ByDaemon {
 		work, _, _ := strings.Cut(r.Action, "_") // joins repair_started and repair_ended, for example
-		return batchKey{actor: r.Actor, activityID: r.version.ActivityID, work: work}
+		return batchKey{actor: r.Actor, activityID: r.version.ActivityID, work: work, byOwner: r.Reason == pgstore.ChangedByOwner}
 	}
 	return batchKey{actor: r.Actor, commandID: r.CommandID, selfNamed: r.SelfNamed}
 }
 
-// batchesOf joins the records into batches, the oldest first. A command ends the daemon's stretches, so that what the
-// daemon did afterwards is told after it.
-func batchesOf(records []record) (all []*batch) {
+// batchesOf joins the records into batches, the oldest first. A command or a break ends the daemon's stretches, so that
+// what the daemon did afterwards is told after it. The breaks must be sorted.
+func batchesOf(records []record, breaks ...time.Time) (all []*batch) {
 	commands, stretches := map[batchKey]*batch{}, map[batchKey]*batch{}
 	for _, r := range slices.SortedFunc(slices.Values(records), func(a, b record) int {
 		return cmp.Or(a.First.Compare(b.First), cmp.Compare(a.FirstID, b.FirstID), cmp.Compare(a.Action, b.Action), cmp.Compare(a.Variant, b.Variant))
 	}) {
+		for ; len(breaks) > 0 && !breaks[0].After(r.First); breaks = breaks[1:] {
+			clear(stretches)
+		}
 		open, key := commands, r.batchKey()
 		if r.ByDaemon {
 			open = stretches
@@ -96,13 +101,22 @@ func batchesOf(records []record) (all []*batch) {
 
 func (b *batch) continuesWith(r record) bool {
 	switch pause := r.First.Sub(b.last); {
+	case r.CommandID != "" && !r.ByDaemon:
+		return true
+	case b.setsOtherStateThan(r):
+		return false
 	case r.ByDaemon:
 		return pause <= workPause
-	case r.CommandID != "":
-		return true
 	default:
 		return pause <= commandPause && (r.Reason == b.reason || r.Reason == "" || b.reason == "")
 	}
+}
+
+// setsOtherStateThan keeps pause, resume and pause apart: as one event, they would end with the resume.
+func (b *batch) setsOtherStateThan(r record) bool {
+	first, last := b.records[0], b.records[len(b.records)-1]
+	setsState := first.Action == "scope_state" && last.Action == first.Action && last.Variant == first.Variant
+	return setsState && r.Action == first.Action && r.Variant != first.Variant
 }
 
 // impliedBy lists, for some actions, those that make them not worth telling in the same batch.
@@ -139,6 +153,9 @@ func (b *batch) event() Event {
 	first, told := b.records[0], b.told()
 	e := Event{At: first.First, Kind: Daemon, What: describe(told)}
 	if first.ByDaemon {
+		if first.Reason == pgstore.ChangedByOwner {
+			e.What = texts.Say("timeline.by_owner", "text", e.What)
+		}
 		e.What = capitalized(over(e.What, first.First, b.last))
 		return e
 	}

@@ -90,3 +90,14 @@ func (i *incident) events() []Event {
 	}
 	return []Event{opened, closed}
 }
+
+// haltEnds lists when halts ended, in order.
+func haltEnds(tasks []pgstore.Task) (ends []time.Time) {
+	for _, t := range tasks {
+		if !t.DecidedAt.IsZero() && taskkind.Of(t.Kind).Halts() {
+			ends = append(ends, t.DecidedAt)
+		}
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	return ends
+}

@@ -46,14 +46,12 @@ func (e Event) Plain(lang texts.Language) string {
 // phrases has the phrase of each action, or of action/variant. A phrase may use {n}, the amount of its records, and
 // {skus}, {why}, {title} and {name}.
 var phrases = map[string]string{
-	pgstore.ActionResent:                  "timeline.resent_lost",
-	pgstore.ActionResent + "/unconfirmed": "timeline.resent_unconfirmed",
-	pgstore.ActionReleased:                "timeline.released",
-	pgstore.ActionRejected:                "timeline.rejected",
-	"return":                              "timeline.returned",
-	"return_skipped":                      "timeline.return_skipped",
-	"order_lacks_unit":                    "timeline.order_lacks_unit",
-	"order_got_unit":                      "timeline.order_got_unit",
+	pgstore.ActionReleased: "timeline.released",
+	pgstore.ActionRejected: "timeline.rejected",
+	"return":               "timeline.returned",
+	"return_skipped":       "timeline.return_skipped",
+	"order_lacks_unit":     "timeline.order_lacks_unit",
+	"order_got_unit":       "timeline.order_got_unit",
 
 	"version_registered":     "timeline.created",
 	"version_rolled":         "timeline.rolled",
@@ -100,6 +98,8 @@ type clause struct {
 func (r record) clause() clause {
 	c := clause{phrase: cmp.Or(phrases[r.Action+"/"+r.Variant], phrases[r.Action])}
 	switch {
+	case r.Action == pgstore.ActionResent:
+		c.phrase = texts.ResendPhrase(r.Variant)
 	case c.phrase == "": // a rare action has only its label, and one of a newer release only its name
 		c.phrase, c.title = "timeline.other", cmp.Or(texts.Word("audited_"+r.Action), code(r.Action))
 	case r.Action == pgstore.ActionReleased:

@@ -5,7 +5,6 @@
 package timeline
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"time"
@@ -54,21 +53,6 @@ type Facts struct {
 	Orders []pgstore.OrderTimes
 }
 
-// Read makes the timeline of some buckets of one activity, in a fixed number of queries. It does not fail, so that the
-// page or report around it stays readable. Orders are read last, since only they grow with the sale.
-func Read(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) Timeline {
-	records, err := store.ActivityRecords(ctx, scopes)
-	if err != nil {
-		return Timeline{Events: []Event{}, Unread: err.Error()}
-	}
-	orders, err := store.OrderTimes(ctx, scopes)
-	t := Timeline{Events: Of(Facts{records, scopes, orders})}
-	if err != nil {
-		t.Unread = err.Error()
-	}
-	return t
-}
-
 // Of derives the events from the facts.
 func Of(f Facts) []Event {
 	wanted := map[reservation.VersionID]bool{}
@@ -78,7 +62,7 @@ func Of(f Facts) []Event {
 	tasks := slices.DeleteFunc(slices.Clone(f.Tasks), func(t pgstore.Task) bool { return !concerns(t, wanted) })
 	records := f.records(wanted, tasks)
 	events := append([]Event{}, saleEvents(f, records)...)
-	for _, b := range batchesOf(records) {
+	for _, b := range batchesOf(records, haltEnds(tasks)...) {
 		events = append(events, b.event())
 	}
 	events = append(events, taskEvents(tasks, wanted)...)
@@ -124,6 +108,19 @@ func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Ta
 		}
 	}
 	return shown
+}
+
+// AtMost returns up to n events. It drops the oldest, and the daemon's routine work before any other.
+func (t Timeline) AtMost(n int) []Event {
+	excess := len(t.Events) - n
+	kept := slices.DeleteFunc(slices.Clone(t.Events), func(e Event) bool {
+		drop := excess > 0 && e.Kind == Daemon
+		if drop {
+			excess--
+		}
+		return drop
+	})
+	return kept[max(excess, 0):]
 }
 
 // Decisions lists the commands that decided tasks of the SKU, or of any SKU if it is empty. known is false if the audit

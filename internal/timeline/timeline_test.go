@@ -1,9 +1,9 @@
 package timeline_test
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +26,7 @@ func at(clock string) time.Time {
 }
 
 func scope(sku int) reservation.Scope {
-	return reservation.Scope{ActivityID: "a", SKUID: fmt.Sprint(sku), Version: 1}
+	return reservation.Scope{ActivityID: "a", SKUID: strconv.Itoa(sku), Version: 1}
 }
 
 // facts builds the records of an activity with SKUs 0, 1 and so on, of 2 units each.
@@ -45,7 +45,7 @@ func newFacts(skus int) *facts {
 }
 
 func (f *facts) orders(sku int, version int64, clocks ...string) {
-	o := pgstore.OrderTimes{SKUID: fmt.Sprint(sku), Version: version}
+	o := pgstore.OrderTimes{SKUID: strconv.Itoa(sku), Version: version}
 	for _, clock := range clocks {
 		o.Times = append(o.Times, at(clock))
 	}
@@ -181,7 +181,7 @@ var cases = []struct {
 		record: func(f *facts) {
 			f.daemon("20:01:00", 0, "messages_resent/message_lost", 2)
 			f.daemon("20:01:30", 1, "messages_resent/message_lost", 3)
-			f.daemon("20:01:31", 1, "messages_resent/unconfirmed", 1)
+			f.daemon("20:01:31", 1, "messages_resent/unsent", 1)
 			f.daemon("20:10:00", 0, "messages_resent/message_lost", 1)
 			f.alice("c", "", "20:10:10", 0, "scope_hold", 1)
 			f.daemon("20:10:20", 1, "messages_resent/message_lost", 1)
@@ -190,6 +190,30 @@ var cases = []struct {
 			opened, "20:01:00 Resent 5 lost order messages; sent 1 order message that no broker had confirmed (over 31 s)",
 			"20:10:00 Resent 1 lost order message", "20:10:10 alice put repairs on hold in SKU 0", "20:10:20 Resent 1 lost order message",
 		},
+	},
+	{
+		name: "a halt's end begins new work, and a probe is no lost message",
+		record: func(f *facts) {
+			f.claims("20:01:00", 0, "units_released/dead_letter", 2)
+			f.task("20:01:01", "20:02:00", "reconciler (release limit)", 0, "release_storm/max_release", 3)
+			f.claims("20:02:01", 0, "units_released/dead_letter", 1)
+			f.daemon("20:03:00", 0, "messages_resent/probe_due", 2)
+		},
+		want: []string{
+			opened, "20:01:00 Released 2 units: the shop failed on the order message again and again",
+			"20:01:01 Releases halted in SKU 0: 3 buyers without an answer", "20:02:00 Halt ended, after 59 s",
+			"20:02:01 Released 1 unit: the shop failed on the order message again and again", "20:03:00 Resent 2 order messages to probe the consumer",
+		},
+	},
+	{
+		name: "the shop's tool pauses twice",
+		record: func(f *facts) {
+			f.daemon("20:01:00", 0, "scope_state/PAUSED", 1).Reason = pgstore.ChangedByOwner
+			f.daemon("20:01:00", 1, "scope_state/PAUSED", 1).Reason = pgstore.ChangedByOwner
+			f.daemon("20:01:15", 0, "scope_state/ACTIVE", 1).Reason = pgstore.ChangedByOwner
+			f.daemon("20:01:30", 0, "scope_state/PAUSED", 1).Reason = pgstore.ChangedByOwner
+		},
+		want: []string{opened, "20:01:00 The shop's own tool paused 2 SKUs", "20:01:15 The shop's own tool resumed SKU 0", "20:01:30 The shop's own tool paused SKU 0"},
 	},
 	{
 		name: "audit entries stand in for purged claims",
@@ -292,5 +316,21 @@ func TestTypedTextIsShortenedAndNeverMarkup(t *testing.T) {
 	spans := e.Sentence(texts.English)
 	if reason := spans[len(spans)-1]; spans[0].Text != "a`b" || reason.Code || !strings.HasPrefix(reason.Text, " (\"`x`长") || len([]rune(reason.Text)) > 210 {
 		t.Errorf("%+v", spans)
+	}
+}
+
+func TestALongTimelineLosesTheDaemonsWorkFirst(t *testing.T) {
+	var long timeline.Timeline
+	for i, kind := range []timeline.Kind{timeline.Sale, timeline.Daemon, timeline.Daemon, timeline.TaskOpened, timeline.Daemon, timeline.Decision} {
+		long.Events = append(long.Events, timeline.Event{Kind: kind, Reason: strconv.Itoa(i)})
+	}
+	for most, want := range map[int]string{9: "012345", 6: "012345", 4: "0345", 3: "035", 2: "35"} {
+		var got strings.Builder
+		for _, e := range long.AtMost(most) {
+			got.WriteString(e.Reason)
+		}
+		if got.String() != want {
+			t.Errorf("at most %d: %s, want %s", most, &got, want)
+		}
 	}
 }

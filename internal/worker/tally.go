@@ -48,12 +48,8 @@ type Recovery struct {
 	Cause    string
 }
 
-// Causes of a [Recovery]. Other releases have the cause of their decision.
-const (
-	RecoveredUnconfirmed = "unconfirmed" // no broker had acknowledged the message
-	RecoveredLost        = "message_lost"
-	RecoveredRejected    = "rejected"
-)
+// RecoveredRejected is the cause of a [Recovery] after the shop's rejection. Others have the cause of their decision.
+const RecoveredRejected = "rejected"
 
 // Tally is the counted result of a pass. It is not safe for concurrent use.
 type Tally struct {

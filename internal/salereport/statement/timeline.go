@@ -28,7 +28,11 @@ func countingCommands(a *salereport.Report) *salereport.Report {
 
 func (s *Statement) addTimeline(t timeline.Timeline) {
 	section := Section{Heading: s.word("timeline.heading"), Class: "timeline", Header: s.words("timeline.time", "timeline.event")}
-	for _, e := range t.Events {
+	shown := t.AtMost(mostRows - 1) // one row may say what is missing
+	if more := len(t.Events) - len(shown); more > 0 {
+		section.Notes = []string{s.say(texts.Say("report.more", "n", more))}
+	}
+	for _, e := range shown {
 		section.Rows = append(section.Rows, Row{Class: string(e.Kind), Cells: []string{s.stamp(&e.At), e.Plain(s.Language)}, Spans: e.Sentence(s.Language)})
 	}
 	if t.Unread != "" {

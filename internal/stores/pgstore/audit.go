@@ -109,7 +109,7 @@ func (f AuditFilter) sql() string {
 	if f.Limit == 0 {
 		newest = `LIMIT nullif($6, 0)`
 	}
-	return `SELECT * FROM seckill.audit_log
+	return `SELECT id, at, login, actor, action, scope, subject, reason, detail, command_id FROM seckill.audit_log
 		WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
 		  AND ` + onlyIf(f.SKUID != "", `split_part(`+auditPlace+`, ':', 4) = $7`) + ` AND id > $8 AND ` + onlyIf(!f.Until.IsZero(), `at < $9`) + `
 		  AND ` + onlyIf(f.CommandID != "", `command_id = $10`) + ` AND ` + onlyIf(f.IDs != nil, `id = ANY ($11)`) + ` ` + newest

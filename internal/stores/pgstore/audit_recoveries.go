@@ -27,14 +27,10 @@ func (s *Store) AuditRecoveries(ctx context.Context, actor string, recovered map
 	var entries []AuditEntry
 	for r, n := range counts {
 		e := AuditEntry{Actor: actor, Action: ActionResent, Scope: r.Scope.Tag(), Detail: map[string]any{"count": n, "cause": r.Cause}}
-		switch {
-		case r.Released:
+		e.Reason = texts.Say(texts.ResendPhrase(r.Cause), "n", n).EN
+		if r.Released {
 			e.Action = ActionReleased
 			e.Reason = texts.Say("timeline.released", "n", n, "why", cmp.Or(texts.ReleaseReason(r.Cause), texts.Say("reason.other"))).EN
-		case r.Cause == worker.RecoveredUnconfirmed:
-			e.Reason = texts.Say("timeline.resent_unconfirmed", "n", n).EN
-		default:
-			e.Reason = texts.Say("timeline.resent_lost", "n", n).EN
 		}
 		entries = append(entries, e)
 	}

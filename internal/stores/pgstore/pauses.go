@@ -104,7 +104,7 @@ func (s Registry) Pauses(ctx context.Context, scopes []RegisteredScope) (map[res
 		r := paused[e.Position]
 		switch {
 		case e.Origin != "":
-		case e.Reason == changedByOwner:
+		case e.Reason == ChangedByOwner:
 			e.Origin = PauseOfOwner
 		case r.Successor != 0:
 			e.Origin = PauseOfRoll

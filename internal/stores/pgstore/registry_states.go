@@ -310,13 +310,13 @@ func (s Registry) ImportedVersions(ctx context.Context, activityID, skuID string
 	return versions, err
 }
 
-// changedByOwner identifies stored audit entries, so its wording must stay.
-const changedByOwner = "changed in Redis by the shop's own tool"
+// ChangedByOwner is the reason of what the shop's tool has changed. It identifies stored audit entries, so its wording must stay.
+const ChangedByOwner = "changed in Redis by the shop's own tool"
 
 // FollowOwner takes over what the shop's tool has changed, and audits it. It leaves out what one of our own commands
 // or another process has set since v was read.
 func (s Registry) FollowOwner(ctx context.Context, v reservation.ImportedVersion, c reservation.OwnerChange, actor string) error {
-	const reason = changedByOwner
+	const reason = ChangedByOwner
 	return s.write(ctx, "follow the owner of "+v.String(), func(tx pgx.Tx) error {
 		changed, err := query(ctx, tx, pgx.RowToStructByPos[reservation.Scope], `
 			UPDATE seckill.scope SET state = $5, owner_state = $5, updated_at = clock_timestamp()

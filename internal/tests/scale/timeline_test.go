@@ -3,6 +3,7 @@
 package scale_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +36,7 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 	s.must(err)
 
 	var got timeline.Timeline
-	read := func() { got = timeline.Read(t.Context(), store, scopes) }
+	read := func() { got = new(timeline.Reader).Read(t.Context(), store, scopes) }
 	s.wantEach("a timeline", skus, 0.1, read)
 	var story []string
 	for _, e := range got.Events {
@@ -49,6 +50,12 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 		if rows := s.rowsReadOf(tables, store, func() error { read(); return nil }); rows > most {
 			t.Errorf("%d rows of %s for %d orders", rows, tables, orders)
 		}
+	}
+	var page timeline.Reader
+	refresh := func() error { page.Read(t.Context(), store, scopes); return nil }
+	s.must(refresh())
+	if rows := s.rowsReadOf("orders%", store, func() error { return errors.Join(refresh(), refresh(), refresh()) }); rows >= 3*orders {
+		t.Errorf("three refreshes of a page read %d orders", rows)
 	}
 	began := time.Now()
 	read()

@@ -1880,6 +1880,13 @@ timeline.resent_unconfirmed:
   en: sent {n} order messages that no broker had confirmed
   one: sent {n} order message that no broker had confirmed
   zh: 补发了 {n} 条未获 Broker 确认的下单消息
+timeline.resent_probes:
+  en: resent {n} order messages to probe the consumer
+  one: resent {n} order message to probe the consumer
+  zh: 重发了 {n} 条下单消息以探测消费者
+timeline.by_owner:
+  en: the shop's own tool {text}
+  zh: 商城自己的工具{text}
 timeline.released:
   en: 'released {n} units: {why}'
   one: 'released {n} unit: {why}'

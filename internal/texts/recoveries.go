@@ -1,5 +1,7 @@
 package texts
 
+import "github.com/seckill/reconciler/reservation"
+
 // releaseReasons has words that can be passed on to a buyer.
 var releaseReasons = map[string]string{
 	"message_lost": "reason.lost", "unsent_absent": "reason.unsent", "consumed_without_claim": "reason.no_order", "release_pending": "reason.declined",
@@ -14,4 +16,18 @@ func ReleaseReason(cause string) Text {
 		return Say(phrase)
 	}
 	return Text{}
+}
+
+// ResendPhrase is the id of the phrase for {n} messages that the daemon sent for a cause. Only some are known to be lost.
+func ResendPhrase(cause string) string {
+	switch cause {
+	case "unsent":
+		return "timeline.resent_unconfirmed"
+	case "message_lost":
+		return "timeline.resent_lost"
+	case reservation.CauseProbeDue:
+		return "timeline.resent_probes"
+	default:
+		return "timeline.resent"
+	}
 }
