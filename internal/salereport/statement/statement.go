@@ -61,7 +61,7 @@ type Row struct {
 	Technical string
 	// Spans, if set, are the last cell as a page shows it.
 	Spans []markup.Span
-	Class string // for the page's style sheet, unless it has a style
+	Kind  string // of a timeline's event
 }
 
 // The styles of rows.

@@ -33,7 +33,7 @@ func (s *Statement) addTimeline(t timeline.Timeline) {
 		section.Notes = []string{s.say(texts.Say("report.more", "n", more))}
 	}
 	for _, e := range shown {
-		section.Rows = append(section.Rows, Row{Class: string(e.Kind), Cells: []string{s.stamp(&e.At), e.Plain(s.Language)}, Spans: e.Sentence(s.Language)})
+		section.Rows = append(section.Rows, Row{Kind: string(e.Kind), Cells: []string{s.stamp(&e.At), e.Plain(s.Language)}, Spans: e.Sentence(s.Language)})
 	}
 	if t.Unread != "" {
 		section.Rows = slices.Insert(section.Rows, 0, Row{
