@@ -1559,7 +1559,7 @@ order_renumbered:
     - en: >-
         Update the order number: `reconciler reconcile --deep --repair`. If most numbers differ, none are updated,
         because the view may be wrong. In that case, run doctor for instructions.
-      zh: 同步订单号：`reconciler reconcile --deep --repair`。如果大多数订单号都不一致，则不会改动：视图可能有误，请按 doctor 的提示处理。
+      zh: 同步订单号：`reconciler reconcile --deep --repair`。如果大多数订单号都不一致，则不会改动：视图可能有误，请按 `doctor` 的提示处理。
   wait:
     en: Waiting is safe.
     zh: 可以等。
