@@ -105,21 +105,22 @@ func (d draft) editedFiles(dir string) (edited []string, _ error) {
 // refuseLostEdits allows only an edited orders.sql that was passed as --orders, since the new plan contains it.
 func (d draft) refuseLostEdits(dir string, edited []string) error {
 	var lost []string
-	advice := "Name a new directory, or delete these files to discard the edits"
+	var keepSelect string
 	for _, name := range edited {
 		path := filepath.Join(dir, name)
 		if name == OrdersFile {
 			if text, err := read(path); err == nil && pgstore.WithoutSemicolon(text) == pgstore.WithoutSemicolon(d.ownSelect) {
 				continue
 			}
-			advice += ". To keep your SELECT, pass --orders " + path + ", without --cancelled"
+			keepSelect = ". To keep your SELECT, pass --orders " + path + ", without --cancelled"
 		}
 		lost = append(lost, path)
 	}
 	if len(lost) == 0 {
 		return nil
 	}
-	return fmt.Errorf("no plan was written: it would overwrite your edits in %s. %s", strings.Join(lost, ", "), advice)
+	return fmt.Errorf("no plan was written: it would overwrite your edits in %s. Name a new directory, or delete these files to discard the edits%s",
+		strings.Join(lost, ", "), keepSelect)
 }
 
 // writePrivate creates the file afresh, so that a new password inherits neither wider permissions nor a link.

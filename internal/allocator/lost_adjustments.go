@@ -14,7 +14,7 @@ import (
 // journal. It returns none unless the buckets have a surplus that they explain exactly. Only then does it scan Redis.
 func (rd *Reader) LostAdjustments(ctx context.Context, books transfer.Books) ([]transfer.Transfer, error) {
 	if usable := books.Check() == nil; !usable || books.Difference() <= 0 {
-		return nil, nil //nolint:nilerr // the caller reports unusable books
+		return nil, nil // the caller reports unusable books
 	}
 	markers, err := rd.redis.FindTransferMarkers(ctx, books.Version.Key)
 	if errors.Is(err, redisstore.ErrNoScan) {

@@ -281,14 +281,13 @@ var salesOrders = map[string]func(a, b *versionRow) int{
 // foldAbove is how many quiet sales of one kind still get rows: somebody who has just created or closed one wants to see it.
 const foldAbove = 3
 
-// fold takes the quiet sales off the list if they are many, and returns how many it took.
-func (l *salesList) fold(quiet func(*versionRow) bool) int {
-	n := len(only(l.Rows, quiet))
+// foldRows removes the quiet sales if they are many.
+func foldRows(rows []*versionRow, quiet func(*versionRow) bool) (kept []*versionRow, folded int) {
+	n := len(only(rows, quiet))
 	if n <= foldAbove {
-		return 0
+		return rows, 0
 	}
-	l.Rows = slices.DeleteFunc(l.Rows, quiet)
-	return n
+	return slices.DeleteFunc(rows, quiet), n
 }
 
 func listSales(page string, all []*versionRow, query url.Values) salesList {
@@ -313,8 +312,8 @@ func listSales(page string, all []*versionRow, query url.Values) salesList {
 		}
 	}
 	if l.Text+l.Show+l.Sort == "" {
-		l.Idle = l.fold((*versionRow).idle)
-		l.Ended = l.fold((*versionRow).settled)
+		l.Rows, l.Idle = foldRows(l.Rows, (*versionRow).idle)
+		l.Rows, l.Ended = foldRows(l.Rows, (*versionRow).settled)
 	}
 	column, descending := strings.CutPrefix(l.Sort, "-")
 	if salesOrders[column] == nil {

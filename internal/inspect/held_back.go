@@ -137,6 +137,11 @@ func (e *Explanation) raises(t pgstore.Task) bool {
 	if e.Against != nil && e.Against.Check.ID == t.Kind {
 		return t.MayConcern(e.ID)
 	}
+	return e.fitsKindOf(t)
+}
+
+// fitsKindOf covers the tasks that neither the reservation's decision nor its contradiction would open.
+func (e *Explanation) fitsKindOf(t pgstore.Task) bool {
 	switch t.Kind {
 	case reservation.TaskConfigMissing:
 		return e.ScopeLost

@@ -73,9 +73,11 @@ func (s *Store) IndexPages(ctx context.Context, index reservation.Index, request
 		pages[i] = page{r.Scope, s.keys.Index(r.Scope, index), lua.ScanSortedSet, r.Cursor, r.Limit}
 	}
 	replies := make([]reconcile.PageReply, len(requests))
-	for i, reply := range s.scan(ctx, pages) {
+	scanned := s.scan(ctx, pages)
+	for i, r := range requests {
+		reply := scanned[i]
 		if reply.err != nil {
-			replies[i].Err = fmt.Errorf("read %s of %s: %w", index, requests[i].Scope, reply.err)
+			replies[i].Err = fmt.Errorf("read %s of %s: %w", index, r.Scope, reply.err)
 			continue
 		}
 		replies[i].Cursor = reply.cursor
