@@ -50,7 +50,8 @@ func TestTheSaleReportOutlivesRedis(t *testing.T) {
 	s.forget()
 	s.sql(`SET seckill.purging = on; DELETE FROM seckill.reservation_claim WHERE outcome <> 'ORDER'; RESET seckill.purging`)
 	after := s.report()
-	same(t, "the account", before, after, cmpopts.IgnoreFields(salereport.Report{}, "MadeAt", "AsOf", "Final"),
+	// The timeline is not stored. After a purge it takes releases from the audit trail, which this shop does not write.
+	same(t, "the account", before, after, cmpopts.IgnoreFields(salereport.Report{}, "MadeAt", "AsOf", "Final", "Timeline"),
 		cmpopts.IgnoreFields(salereport.Version{}, "Source", "CountedAt", "Final"))
 	if after.SKUs[0].Versions[0].Source != salereport.Stored || after.Total.Units.Paid != 4 || before.Final || !after.Final || !after.AsOf.Before(before.AsOf) || after.Verdict != reconcile.VerdictConsistent {
 		t.Errorf("%+v", after)
