@@ -252,7 +252,7 @@ func (r *Report) Text(colour bool) string {
 	if r.SaleReport != nil {
 		fmt.Fprintf(&b, "\n%s", r.saleReportAs(render.FormatTable))
 	}
-	fmt.Fprintf(&b, "\n%s\n%s\n", r.story(), r.VerdictLine(colour))
+	fmt.Fprintf(&b, "\n%s\n%s\n", strings.Join(r.story(), "\n"), r.VerdictLine(colour))
 	for _, v := range r.shownViolations() {
 		fmt.Fprintf(&b, "  %s\n", v)
 	}
@@ -262,10 +262,11 @@ func (r *Report) Text(colour bool) string {
 // Markdown is the report as a page.
 func (r *Report) Markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# A flash sale, broken and repaired\n\n%s\n\n%s\n\n", r.VerdictLine(false), r.story())
-	for _, v := range r.shownViolations() {
-		fmt.Fprintf(&b, "- %s\n", v)
+	fmt.Fprintf(&b, "# A flash sale, broken and repaired\n\n%s\n", r.VerdictLine(false))
+	if violations := r.shownViolations(); len(violations) > 0 {
+		fmt.Fprintf(&b, "\n- %s\n", strings.Join(violations, "\n- "))
 	}
+	fmt.Fprintf(&b, "\n## What happened\n\n- %s\n", strings.Join(r.story(), "\n- "))
 	for _, s := range r.sections() {
 		if len(s.rows) == 0 {
 			continue
@@ -302,19 +303,25 @@ func (r *Report) shownViolations() []string {
 	return shown
 }
 
-// story says in one sentence what happened.
-func (r *Report) story() string {
-	failover := ""
-	if b := r.Rollback; b.Scope != "" {
-		failover = fmt.Sprintf("a failover undid %d reservations of one bucket, and the %d of them with an order were restored, "+
-			"while %d buyers who were told \"queued\" got no order; ", b.Reservations, b.Orders, r.erasedBuyers())
+// story says what happened, one fact to a line. It has no totals if the demo failed before it had them.
+func (r *Report) story() (lines []string) {
+	addf := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	addf("%d buyers competed for %d units, with seed %d.", r.Users, r.Units, r.Seed)
+	if r.Verdict == Incomplete {
+		return lines
 	}
-	return fmt.Sprintf("%d buyers, %d units; %d requests accepted, %d with an unknown outcome; %d deliveries created an order; "+
-		"%sthe broker was stopped temporarily, the daemon killed (kills: %d); %d reservations whose hash was deleted were released "+
-		"after operator approval; %d spare units moved to other buckets, and %d of them were sold; "+
-		"%d unpaid orders were cancelled, and in the end %d units are paid for and %d on sale; %d consistency checks during the run. Seed %d.",
-		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold,
-		r.Payments.Cancelled, r.Payments.Paid, r.Payments.OnSale, r.Polls, r.Seed)
+	addf("In the rush, %d requests were accepted and %d had an unknown outcome.", r.Sale.Accepted, r.Sale.Unknown)
+	addf("The broker was stopped once, and the daemon was killed %d times.", r.DaemonKills)
+	if b := r.Rollback; b.Scope != "" {
+		addf("A Redis failover erased %d reservations. The %d that had an order were restored.", b.Reservations, b.Orders)
+		addf(`Buyers who were told "queued" and got no order because of it: %d.`, r.erasedBuyers())
+	}
+	addf("An operator approved the release of %d reservations whose hash was deleted.", r.Approved)
+	addf("%d spare units moved to other buckets, and %d of them were sold.", r.Last.Moved, r.Last.Sold)
+	addf("%d orders were created, and %d unpaid ones were cancelled.", r.Consumers[shop.EventOrdered], r.Payments.Cancelled)
+	addf("In the end, %d units are paid for and %d are on sale.", r.Payments.Paid, r.Payments.OnSale)
+	addf("The guarantees were checked %d times during the run.", r.Polls)
+	return lines
 }
 
 // VerdictLine is the verdict in one line.

@@ -33,6 +33,24 @@ func TestTheSummaryCountsEveryFaultAndNamesErasedBuyers(t *testing.T) {
 	}
 }
 
+func TestThePageOpensWithAShortVerdict(t *testing.T) {
+	kept := demo.Report{Verdict: demo.Kept, Users: 300_000, Units: 100_000, Rollback: demo.RollbackReport{Scope: "a:1:s:2:v:3:b:0", Reservations: 1036}}
+	broken, failed := kept, kept
+	broken.Verdict, broken.Violations = demo.Broken, []demo.Violation{{Guarantee: "S1", Message: "a unit was sold twice"}}
+	failed.Verdict, failed.Error = demo.Incomplete, "Redis did not start"
+	for want, report := range map[string]demo.Report{"KEPT: every promise held": kept, "a unit was sold twice": broken, "Redis did not start": failed} {
+		parts := strings.Split(report.Markdown(), "\n## ")
+		verdict, story := parts[0], parts[1]
+		if !strings.Contains(verdict, want) || len(strings.Fields(verdict)) > 30 {
+			t.Errorf("want a short verdict with %q:\n%s", want, verdict)
+		}
+		checkFitsAScreen(t, verdict+story)
+		if strings.Contains(story, "erased 1036 reservations") == (report.Verdict == demo.Incomplete) {
+			t.Errorf("%s: only a finished run has totals:\n%s", report.Verdict, story)
+		}
+	}
+}
+
 func checkFitsAScreen(t *testing.T, output string) {
 	t.Helper()
 	lines := strings.Split(output, "\n")
