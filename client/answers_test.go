@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -288,7 +289,10 @@ func TestLookupPastRetentionIsNotFound(t *testing.T) {
 	s.wantLookup(sawTheSale, "ann", nothing, "before the keys expire")
 	s.lose(s.Sale, "ann")
 	s.wantLookup(sawTheSale, "ann", nothing, "it has read the retention")
-	s.wantLookup(s.gateway(s.rdb, client.Options{}), "ann", unknown, "it cannot tell")
+	_, err := s.gateway(s.rdb, client.Options{}).Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: "ann", RequestID: "q-ann"})
+	if busy(t, err, client.KindConfigMissing); !strings.Contains(err.Error(), "set Options.Orders") {
+		t.Errorf("a gateway that cannot tell must name the remedy: %v", err)
+	}
 }
 
 func TestLostKeyIsNoRefusal(t *testing.T) {

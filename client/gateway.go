@@ -98,11 +98,12 @@ type Gateway struct {
 	metrics *metrics
 	notices *notices // nil without local hints
 
-	validSales bool // the source has validated its sales
-	admission  *admission
-	lookups    chan struct{} // one element for each query to Orders; nil without a limit
-	retryReads retryReads
-	retentions *retentions
+	validSales    bool // the source has validated its sales
+	admission     *admission
+	lookups       chan struct{} // one element for each query to Orders; nil without a limit
+	retryReads    retryReads
+	registryReads *sharedReads[*registryRead]
+	retentions    *retentions
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -151,7 +152,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 		worstCase += o.QueueWait
 	}
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
-	g.retryReads = g.newRetryReads()
+	g.retryReads, g.registryReads = g.newRetryReads(), newSharedReads(maxQueued, g.queryRegistry)
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)
 	}

@@ -96,6 +96,9 @@ func (g *Gateway) lookupIn(ctx context.Context, q Query, versions skuVersions) (
 	if err == nil || errors.Is(err, ErrNotFound) {
 		return found, err
 	}
+	if errors.Is(err, errBucketMissing) && g.o.Orders == nil {
+		err = fmt.Errorf("%w; set Options.Orders to tell an expired sale from a lost one", err)
+	}
 	return Found{}, &BusyError{RequestID: q.RequestID, Scope: s.places[0].scope, ReservationID: s.places[0].id, Kind: searchFailure(err), Err: err}
 }
 

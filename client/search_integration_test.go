@@ -3,10 +3,18 @@
 package client_test
 
 import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -55,6 +63,65 @@ func TestLookupTellsAnExpiredSaleFromALostOne(t *testing.T) {
 
 	exec(`DROP FUNCTION seckill.sku_versions`)
 	s.wantLookup(s.gateway(s.rdb, client.Options{Orders: s.consumer}), "bob", unknown, "an older schema")
+}
+
+// slowRegistry counts the queries of the registry, and holds them until open is closed.
+type slowRegistry struct {
+	client.Querier
+
+	queries atomic.Int64
+	open    chan struct{}
+}
+
+func (r *slowRegistry) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	if strings.Contains(sql, "sku_versions") {
+		r.queries.Add(1)
+		select {
+		case <-r.open:
+		case <-ctx.Done():
+		}
+	}
+	return r.Querier.Query(ctx, sql, args...)
+}
+
+func TestPollsOfALostSaleShareAFreshReadOfTheRegistry(t *testing.T) {
+	t.Parallel()
+	s := shopOn(t, "standalone", 2, 10)
+	scope := reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}
+	saletest.Register(t, s.owner.Config().ConnString(), scope, 5, 5)
+	s.must(s.rdb.Del(t.Context(), s.metaKey(0), s.metaKey(1)).Err())
+	catalog, _ := s.redisCatalog()
+	registry := &slowRegistry{Querier: s.owner, open: make(chan struct{})}
+	g := s.gatewayOf(s.rdb, catalog, client.Options{Orders: registry, Timeout: stacktest.Patience})
+
+	var first, others sync.WaitGroup
+	first.Go(func() { s.wantLookup(g, "bob", unknown, "lost") })
+	stacktest.Await(t, "the first query", func() bool { return registry.queries.Load() > 0 })
+	impatient, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	for i := range 10 {
+		others.Go(func() {
+			found, err := g.Lookup(impatient, client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: user(i), RequestID: "q"})
+			if got := heard(found.State, err); got != unknown {
+				t.Errorf("without the registry, the lookup says %s", got)
+			}
+		})
+	}
+	others.Wait()
+	if n := registry.queries.Load(); n != 1 {
+		t.Errorf("%d concurrent queries of the registry, want 1", n)
+	}
+	close(registry.open)
+	first.Wait()
+
+	// The next poll must see a version that was registered meanwhile.
+	activity, next := client.Activity{ID: s.ActivityID, Key: []byte("key")}, s.Sale
+	next.Version, next.Secret = s.Version+1, activity.Secret(s.Version+1)
+	scope.Version = next.Version
+	saletest.Register(t, s.owner.Config().ConnString(), scope, 5, 5)
+	s.provision(next, 10)
+	won := s.accept(s.gatewayOf(s.rdb, s.catalog(next.Version, next), client.Options{}), "ann")
+	s.wantLookup(g, won.Request.UserID, client.StateQueued, "after a roll")
 }
 
 // A shop switches to the catalog that reads Redis at a roll, so it derives other ids for the old version.

@@ -34,14 +34,35 @@ func (g *Gateway) consultRegistry(ctx context.Context, q Query, v skuVersions) (
 	return v, slices.ContainsFunc(undated, func(s Sale) bool { return !g.retentions.retained(s) })
 }
 
+// registryRead is one lookup's part in a shared read of a SKU's versions.
+type registryRead struct {
+	sku      skuKey
+	versions []reservation.Version // shared with the other lookups
+	err      error
+}
+
+// readRegistry shares its query with concurrent lookups. A cached answer could lack the version in which a buyer has won.
 func (g *Gateway) readRegistry(ctx context.Context, q Query) ([]reservation.Version, error) {
-	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
-	defer cancel()
-	if err := g.beginQuery(ctx); err != nil {
+	r := &registryRead{sku: skuKey{q.ActivityID, q.SKUID}}
+	if err := g.registryReads.do(ctx, q.ActivityID+":"+q.SKUID, r, 1, g.o.Timeout); err != nil {
 		return nil, err
 	}
-	defer g.endQuery()
-	return claims.Versions(ctx, g.o.Orders, q.ActivityID, q.SKUID)
+	return r.versions, r.err
+}
+
+// queryRegistry answers the reads of one SKU.
+func (g *Gateway) queryRegistry(ctx context.Context, reads ...*registryRead) {
+	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
+	defer cancel()
+	var versions []reservation.Version
+	err := g.beginQuery(ctx)
+	if err == nil {
+		defer g.endQuery()
+		versions, err = claims.Versions(ctx, g.o.Orders, reads[0].sku.activityID, reads[0].sku.skuID)
+	}
+	for _, r := range reads {
+		r.versions, r.err = versions, err
+	}
 }
 
 // withRegistered adds the versions that only the registry knows, unless one of them cannot be addressed.

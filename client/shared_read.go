@@ -10,7 +10,7 @@ import (
 
 var errReadBacklog = errors.New("not read: the retry waited too long for a shared read; repeat the request")
 
-// sharedReads runs one read at a time for each activity. Callers that arrive meanwhile share the next one, so no
+// sharedReads runs one read at a time for each key, such as an activity. Callers that arrive meanwhile share the next one, so no
 // answer is older than its caller.
 type sharedReads[T any] struct {
 	read  func(ctx context.Context, items ...T) // stores its results in the items
@@ -33,14 +33,14 @@ func newSharedReads[T any](limit int, read func(context.Context, ...T)) *sharedR
 }
 
 // do returns when the item has been read. After an error the item may still be in use, and must not be touched.
-func (s *sharedReads[T]) do(ctx context.Context, activityID string, item T, size int, wait time.Duration) error {
+func (s *sharedReads[T]) do(ctx context.Context, key string, item T, size int, wait time.Duration) error {
 	r := &sharedRead[T]{ctx: ctx, item: item, size: size, done: make(chan struct{})}
 	s.mu.Lock()
-	queued, running := s.waiting[activityID]
-	s.waiting[activityID] = append(queued, r)
+	queued, running := s.waiting[key]
+	s.waiting[key] = append(queued, r)
 	s.mu.Unlock()
 	if !running {
-		go s.serve(activityID)
+		go s.serve(key)
 	}
 	defer r.abandoned.Store(true)
 	select {
@@ -53,8 +53,8 @@ func (s *sharedReads[T]) do(ctx context.Context, activityID string, item T, size
 	}
 }
 
-func (s *sharedReads[T]) serve(activityID string) {
-	for batch := s.next(activityID); len(batch) > 0; batch = s.next(activityID) {
+func (s *sharedReads[T]) serve(key string) {
+	for batch := s.next(key); len(batch) > 0; batch = s.next(key) {
 		items := make([]T, len(batch))
 		for i, r := range batch {
 			items[i] = r.item
@@ -66,20 +66,20 @@ func (s *sharedReads[T]) serve(activityID string) {
 	}
 }
 
-// next takes the callers of one read out of the queue. If there are none, it marks the activity as idle.
-func (s *sharedReads[T]) next(activityID string) (batch []*sharedRead[T]) {
+// next takes the callers of one read out of the queue. If there are none, it marks the key as idle.
+func (s *sharedReads[T]) next(key string) (batch []*sharedRead[T]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	queued := s.waiting[activityID]
+	queued := s.waiting[key]
 	for size := 0; len(queued) > 0 && size < s.limit; queued = queued[1:] {
 		if r := queued[0]; !r.abandoned.Load() {
 			batch = append(batch, r)
 			size += r.size
 		}
 	}
-	s.waiting[activityID] = queued
+	s.waiting[key] = queued
 	if len(batch) == 0 {
-		delete(s.waiting, activityID)
+		delete(s.waiting, key)
 	}
 	return batch
 }
