@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/salereport/statement"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile/render"
 )
 
 // saleReport is what `report sale` was asked for.
@@ -118,6 +119,11 @@ func (r *saleReport) read(ctx context.Context, i *inspect.Inspector) (*statement
 	}
 	if !list.RealIDs {
 		slog.Warn(texts.Say("buyers.hashed").EN)
+	}
+	if r.format.value == render.FormatCSV {
+		for _, note := range list.Unknown {
+			r.a.warn(note.In(r.a.language()))
+		}
 	}
 	return statement.OfReleased(list, r.a.language(), r.a.zone()), list.Unread, nil
 }

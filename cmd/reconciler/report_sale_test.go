@@ -38,6 +38,10 @@ func TestReportSale(t *testing.T) {
 	if page, err := os.ReadFile(file); err != nil || !strings.Contains(string(page), "可售 10 件，已售 2 件。") {
 		t.Errorf("%v:\n%s", err, page)
 	}
+	s.sql(`INSERT INTO seckill.audit_log (actor, action, scope) VALUES ('ann', 'rebuild_started', $1)`, s.scope.Tag())
+	if list := s.run(exitDone, "report sale $ACTIVITY --released --output csv", "warning: Redis lost records"); strings.Count(list, "\n") != 2 {
+		t.Errorf("after a rebuild, want only the header and the buyer on stdout:\n%s", list)
+	}
 	s.run(exitFailed, "report sale --activity nobody", "no such sale is registered")
 	s.run(exitFailed, "report sale $ACTIVITY --file a.jsonl", "want table, json, csv")
 }

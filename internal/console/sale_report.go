@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/salereport/statement"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
@@ -44,6 +45,7 @@ type saleReportData struct {
 	ActivityID, SKU string
 	TurnedAway      bool
 	Formats         []string
+	UnknownBuyers   string // what the export of buyers lacks, or empty
 }
 
 func (c *Console) downloadSaleReport(w http.ResponseWriter, r *http.Request) error {
@@ -69,7 +71,14 @@ func (c *Console) saleReport(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	c.render(w, r, http.StatusOK, "account", saleReportData{doc.Title, body, made.ActivityID, asked.Get("sku"), asked.Get("turned_away") == "1", statement.Formats()[1:]})
+	unknown, err := c.Daemon.SaleReports().UnknownBuyers(r.Context(), made.ActivityID, strings.TrimSpace(asked.Get("sku")))
+	if err != nil {
+		return err
+	}
+	c.render(w, r, http.StatusOK, "account", saleReportData{
+		Title: doc.Title, Body: body, ActivityID: made.ActivityID, SKU: asked.Get("sku"), TurnedAway: asked.Get("turned_away") == "1",
+		Formats: statement.Formats()[1:], UnknownBuyers: texts.Sentences(unknown...).In(doc.Language),
+	})
 	return nil
 }
 

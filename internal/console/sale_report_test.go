@@ -54,6 +54,13 @@ func TestSaleReportAndCustomerService(t *testing.T) {
 	if _, body := changer.submit(page, "/account/released", export); !strings.Contains(body, user) {
 		t.Errorf("the export:\n%s", body)
 	}
+	const lost = "it is unknown who got no order"
+	reads(t, changer.page(page), "!"+lost)
+	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope) VALUES ('ann', 'rebuild_started', $1)`, scope.Tag())
+	reads(t, changer.page(page), lost)
+	if _, body := changer.submit(page, "/account/released", export); strings.Count(body, "\n") != 2 {
+		t.Errorf("after a rebuild, want only the header and the buyer:\n%s", body)
+	}
 	if _, body, _ := reader.get("/audit"); !strings.Contains(body, "Buyers without an order exported") {
 		t.Error("the export is not in the audit trail")
 	}

@@ -57,8 +57,14 @@ func TestReleasedBuyersAreNamedOrCalledUnknown(t *testing.T) {
 	for _, format := range statement.Formats() {
 		var out strings.Builder
 		s.must(statement.OfReleased(list, texts.English, time.UTC).Write(&out, format))
+		if format == "csv" {
+			if rows := strings.Count(out.String(), "\n"); rows != 1+len(list.Buyers) {
+				t.Errorf("want a header and one row for each buyer:\n%s", &out)
+			}
+			continue
+		}
 		s.wantText(out.String(), "it is unknown who got no order")
-		if format != "json" && format != "csv" { // there, the row itself shows it
+		if format != "json" { // there, the row itself shows it
 			s.wantText(out.String(), "The buyer of 1 listed reservation is unknown")
 		}
 	}

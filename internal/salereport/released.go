@@ -72,9 +72,7 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		return nil
 	})
 	if err == nil {
-		var rebuilt []string
-		rebuilt, err = r.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
-		list.Unknown = LostRecords(rebuilt)
+		list.Unknown, err = r.unknownIn(ctx, scopes)
 	}
 	if err == nil {
 		list.RealIDs, err = r.Postgres.IsOperator(ctx)
@@ -93,6 +91,20 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		}
 	}
 	return list, nil
+}
+
+// UnknownBuyers is [ReleasedList].Unknown, without an export.
+func (r *Reader) UnknownBuyers(ctx context.Context, activityID, skuID string) ([]texts.Text, error) {
+	registered, err := r.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID, SKUID: skuID}})
+	if err != nil {
+		return nil, err
+	}
+	return r.unknownIn(ctx, pgstore.ScopesOf(registered))
+}
+
+func (r *Reader) unknownIn(ctx context.Context, scopes []reservation.Scope) ([]texts.Text, error) {
+	rebuilt, err := r.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
+	return LostRecords(rebuilt), err
 }
 
 // namedActivities is how many activities [LostRecords] names.

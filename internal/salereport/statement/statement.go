@@ -263,7 +263,8 @@ func (s *Statement) Body() (template.HTML, error) {
 // IsNumber reports whether a column holds numbers.
 func (s Section) IsNumber(column int) bool { return column >= len(s.Header)-s.Numbers }
 
-// OfReleased lays out the list of buyers who got no order. Every format has every buyer.
+// OfReleased lays out the list of buyers who got no order. Every format has every buyer. CSV lacks the
+// list's Unknown, since a program would take such a row for a buyer: its caller must show it.
 func OfReleased(list *salereport.ReleasedList, lang texts.Language, zone *time.Location) *Statement {
 	s := &Statement{Language: lang, zone: zone, data: list, Mood: "good"}
 	s.Title, s.Footer = s.say(texts.Say("buyers.title", "activity", list.ActivityID)), s.say(texts.Say("account.footer", "at", s.stamp(&list.MadeAt), "zone", zone))
@@ -304,16 +305,10 @@ func OfReleased(list *salereport.ReleasedList, lang texts.Language, zone *time.L
 		cells[2] = cmp.Or(b.UserID, s.word("account.unknown")) // in a spreadsheet, that word would pass for an id
 		section.Rows = append(section.Rows, Row{Cells: cells})
 	}
-	addNote := func(what, note string) { // a spreadsheet has no other place to say that buyers may be missing
+	for _, u := range list.Unread { // a spreadsheet has no other place to say that buyers may be missing
 		row := make([]string, len(s.csv[0]))
-		row[0], row[5], row[6] = markup.TextCell(list.ActivityID), s.word(what), markup.TextCell(note)
+		row[0], row[5], row[6] = markup.TextCell(list.ActivityID), s.word("account.unread"), markup.TextCell(u.Of+": "+s.say(texts.Translate(u.Reason)))
 		s.csv = append(s.csv, row)
-	}
-	for _, u := range list.Unread {
-		addNote("account.unread", u.Of+": "+s.say(texts.Translate(u.Reason)))
-	}
-	for _, note := range list.Unknown {
-		addNote("account.unknown", s.say(note))
 	}
 	s.addUnread(list.Unread)
 	if len(section.Rows) > 0 {
