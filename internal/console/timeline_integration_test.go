@@ -3,8 +3,10 @@
 package console_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +57,59 @@ func TestTheTimelineTheReportAndTheAuditPageTellOneStory(t *testing.T) {
 
 	s.exec(`ALTER VIEW seckill.order_evidence RENAME TO gone`)
 	reads(t, v.page(s.activityPath()), "events may be missing", story[0])
+}
+
+func TestDeclinedBuyersDoNotFillTheAuditTrail(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	const buyers, releases = 6, `seckill.audit_log WHERE action = 'units_released'`
+	scope := s.scopeOf("0")
+	for user, declined := 0, 0; declined < buyers; user++ {
+		if s.scopeOf(strconv.Itoa(user)) != scope {
+			continue
+		}
+		id := s.reserve(strconv.Itoa(user))
+		if declined++; declined%2 == 0 {
+			s.exec(`SELECT seckill.reject_reservation($1, 'risk_control')`, id)
+		}
+		batch := s.daemon.Redis.Writer().Batch()
+		batch.Transition(scope, lua.TransitionArgs{ReservationID: id, Target: reservation.StatusReleasePending})
+		if err := batch.Run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		stacktest.Eventually(t, func() error {
+			_, err := s.daemon.Step(t.Context(), daemon.JobCompensator)
+			if n := s.daemon.Redis.Snapshots(t.Context(), []reservation.Scope{scope})[0].ReleasedTotal; n != int64(declined) {
+				return errors.Join(err, fmt.Errorf("%d units are released, want %d", n, declined))
+			}
+			return err
+		})
+	}
+	if n := s.count(releases); n != 1 {
+		t.Errorf("%d entries after %d passes, want only the first", n, buyers)
+	}
+	s.daemon.Close(t.Context())
+	if n := s.count(`(SELECT generate_series(1, (detail ->> 'count')::int) FROM ` + releases + `) AS units`); n != buyers {
+		t.Errorf("after a stop, the entries name %d units, want %d", n, buyers)
+	}
+}
+
+// A return is audited before its script, so a crash, a failover or a skipped script makes an entry repeat it.
+func TestTheTimelineCountsEachReturnOnce(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	for _, entry := range [][2]string{
+		{"return", `["once", "undone", "skipped", "postponed", "paid-late"]`},
+		{"return_skipped", `["skipped", "postponed"]`},
+		{"order_got_unit", `["paid-late"]`},
+		{"return", `["undone", "postponed", "paid-late"]`},
+	} {
+		s.exec(`INSERT INTO seckill.audit_log (actor, action, scope, detail) VALUES ('reconciler', $1, $2, jsonb_build_object('reservations', $3::jsonb))`,
+			entry[0], s.scopeOf("ann").Tag(), entry[1])
+	}
+	v := s.browser(readToken)
+	reads(t, v.page(s.activityPath()), "Put 5 units of cancelled orders back on sale", "!of those returns")
+	reads(t, v.page("/audit"), "Put up to 8 units of cancelled orders back on sale; skipped 2 of those returns")
 }
 
 func TestACommandIsOneRowOfTheAuditPage(t *testing.T) {

@@ -83,6 +83,7 @@ type Daemon struct {
 	compensator   *compensator.Compensator
 	refencer      *fencer.Refencer
 	transfers     transfers
+	auditQueue    auditQueue
 
 	// Reconciliations have their own connections, so that the workers never wait for them.
 	comparing   *stores.Stores
@@ -172,6 +173,7 @@ func (d *Daemon) Close(ctx context.Context) {
 	closed := make(chan struct{})
 	go func() { // a pool waits for the connections of a job that hangs
 		defer close(closed)
+		d.flushAudit(ctx)
 		if d.Monitor != nil {
 			d.Monitor.Close()
 		}

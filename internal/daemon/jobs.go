@@ -161,22 +161,6 @@ func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: worker.QuietCounts(), Run: run}
 }
 
-// auditLimit is how long a pass waits for its audit entries. Sends must go on while PostgreSQL is down.
-const auditLimit = 2 * time.Second
-
-// recordPass counts a pass in the metrics, and audits its resends and releases, even if the pass was cancelled.
-func (d *Daemon) recordPass(ctx context.Context, tally *worker.Tally) {
-	d.Monitor.Decided(tally)
-	if len(tally.Recovered) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLimit)
-	defer cancel()
-	if err := d.Postgres.AuditRecoveries(ctx, actor, tally.Recovered); err != nil {
-		d.log.WarnContext(ctx, "resends or releases succeeded, but are missing from the audit trail", "error", err)
-	}
-}
-
 // hardLimit is when a pass is cancelled. It leaves time for a batch that began just before the limit.
 func hardLimit(limit time.Duration) time.Duration { return 2*limit + 10*time.Second }
 

@@ -73,6 +73,9 @@ func (d *Daemon) Run(ctx context.Context) error {
 		if state.get().State == admin.LeaseWaiting {
 			pause(ctx, leaseRetry) // the standby's turn
 		}
+		if ctx.Err() == nil { // otherwise Close does it, within the stop's time limit
+			d.flushAudit(ctx)
+		}
 	}
 	d.log.Info("stopped")
 	return nil

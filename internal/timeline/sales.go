@@ -156,7 +156,7 @@ func (s *sale) note(r record) {
 	switch {
 	case r.Action == "scope_state" && r.Variant == reservation.ScopeClosed:
 		s.closed = earlier(cmp.Or(s.closed, r.First), r.First)
-	case r.Action == "return_skipped", r.Action == "supply_begun" && r.Variant == pgstore.VariantWithdrawn:
+	case r.Action == "supply_begun" && r.Variant == pgstore.VariantWithdrawn:
 		s.changes = append(s.changes, stockChange{r.Last, -r.Amount})
 	case r.Action == "return", r.Action == "supply_begun":
 		s.changes = append(s.changes, stockChange{r.First, r.Amount})

@@ -48,7 +48,8 @@ func (e Event) Plain(lang texts.Language) string {
 var phrases = map[string]string{
 	pgstore.ActionReleased: "timeline.released",
 	pgstore.ActionRejected: "timeline.rejected",
-	"return":               "timeline.returned",
+	"return":               "timeline.returned_at_most",
+	"return/returned":      "timeline.returned",
 	"return_skipped":       "timeline.return_skipped",
 	"order_lacks_unit":     "timeline.order_lacks_unit",
 	"order_got_unit":       "timeline.order_got_unit",

@@ -139,7 +139,7 @@ var cases = []struct {
 		name: "units that came back or were added must sell too",
 		record: func(f *facts) {
 			f.orders(0, 1, "20:00:01", "20:20:00")
-			f.daemon("20:15:00", 0, "return", 1)
+			f.daemon("20:15:00", 0, "return/returned", 1)
 			f.orders(1, 1, "20:00:01", "20:00:02", "20:30:00")
 			f.alice("c", "", "19:30:00", 1, "supply_begun", 1)
 		},

@@ -163,8 +163,12 @@ func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 
 func releaseOf(c Case) Recovery {
 	release := Recovery{Scope: c.Member().Scope, Released: true, Cause: c.Action.Cause}
-	if c.Input.Orders.State == reservation.OrderRejected { // the cause may be the shop's own text
-		release.Cause = RecoveredRejected
+	switch c.Input.Orders.State {
+	case reservation.OrderRejected: // the cause may be the shop's own text
+		release.Declined, release.Cause = true, RecoveredRejected
+	case reservation.OrderNone: // the daemon fences before it changes a status
+		release.Declined = c.Member().Reservation.Status.Releasing()
+	default:
 	}
 	return release
 }

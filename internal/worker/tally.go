@@ -45,6 +45,7 @@ const (
 type Recovery struct {
 	Scope    reservation.Scope
 	Released bool // or else resent
+	Declined bool // the shop asked for the release
 	Cause    string
 }
 

@@ -15,7 +15,7 @@ const (
 	ActionReleased = "units_released"
 )
 
-// AuditRecoveries adds one entry for each bucket and cause in which a pass resent messages or released units.
+// AuditRecoveries adds one entry for each bucket and cause in which the daemon resent messages or released units.
 func (s *Store) AuditRecoveries(ctx context.Context, actor string, recovered map[worker.Recovery]int) error {
 	counts := map[worker.Recovery]int{}
 	for r, n := range recovered {

@@ -271,14 +271,16 @@ type Restores struct {
 	HandedOver int64 // those that are in no [Decision], because a worker gave them a free unit
 }
 
+// restoredByRepair selects the audit entries whose subject is a reservation that took a unit again.
+const restoredByRepair = `action = 'repair_ended' AND (detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%'
+	OR detail ->> 'action' IN ('restore', 'restore_released') AND detail ->> 'outcome' = 'applied')`
+
 // Restores counts each reservation of the scopes once, however many entries name it. One that was returned first is a
 // late payment, not a loss.
 func (s SaleReports) Restores(ctx context.Context, scopes []reservation.Scope) (r Restores, err error) {
 	err = s.pool.QueryRow(ctx, `
 		WITH entries (reservation, id, action) AS (
-			SELECT subject, id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'repair_ended' AND (
-				detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%'
-				OR detail ->> 'action' IN ('restore', 'restore_released') AND detail ->> 'outcome' = 'applied')
+			SELECT subject, id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND `+restoredByRepair+`
 			UNION ALL
 			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'order_got_unit'
 			UNION ALL

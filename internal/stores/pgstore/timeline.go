@@ -35,6 +35,7 @@ const (
 	VariantRepaired  = "repaired"  // a reconciliation's repair succeeded
 	VariantUnchanged = "unchanged" // a repair or approval had no effect
 	VariantWithdrawn = "withdrawn" // a stock adjustment took units off sale
+	VariantReturned  = "returned"  // the amount of a return is exact, not an upper bound
 )
 
 // tenSeconds numbers the periods that bound a group.
@@ -85,7 +86,7 @@ func (s *Store) AuditGroups(ctx context.Context, f AuditFilter) (groups []AuditG
 // include other SKUs and versions of the activity than were asked for.
 type ActivityRecords struct {
 	Now     time.Time
-	Entries []AuditGroup
+	Entries []AuditGroup // with each return counted once
 	// Claims has the fences as [ActionReleased] and the rejections as [ActionRejected]. It leaves out the fences that an
 	// approval's audit entries account for, and those that only restore a lost one.
 	Claims []AuditGroup
@@ -135,6 +136,9 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 			r.Entries = append(r.Entries, groups...)
 		}
 		var err error
+		if r.Entries, err = withExactReturns(ctx, tx, span, r.Entries); err != nil {
+			return err
+		}
 		if r.Claims, err = claimGroups(ctx, tx, span); err != nil {
 			return err
 		}

@@ -1896,6 +1896,10 @@ timeline.rejected:
   one: the shop refused {n} buyer
   zh: 商城拒绝了 {n} 位用户
 timeline.returned:
+  en: put {n} units of cancelled orders back on sale
+  one: put {n} unit of a cancelled order back on sale
+  zh: 退回了已取消订单的 {n} 件库存
+timeline.returned_at_most:
   en: put up to {n} units of cancelled orders back on sale
   one: put {n} unit of a cancelled order back on sale
   zh: 退回了已取消订单的至多 {n} 件库存
