@@ -3,7 +3,6 @@ package redisstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,13 @@ import (
 
 // Redis has one thread, so a purchase waits for every command ahead of it. No round trip carries more work than this.
 const longestTrip = time.Millisecond
+
+// A slow or congested node takes longer than estimated, so background work is charged its measured time. The
+// measurement includes jitter and this process's own delays. These limits keep it from starving the work.
+const (
+	maxSlowdown = 4 // times the estimate
+	minPercent  = 5 // the smallest redis.busy_percent
+)
 
 // A Limiter keeps a process from getting in the buyers' way. It cuts pipelines into short round trips, and gives
 // them only a share of the time of a node on which buyers are busy. It is safe for concurrent use.
@@ -49,7 +55,9 @@ func (c *Clients) Limit(l *Limiter) {
 // nodeLimit is what all pools of a process share for one node.
 type nodeLimit struct {
 	buyers buyers
-	share  *rate.Limiter // in nanoseconds of the node's time
+	share  *rate.Limiter // in estimated nanoseconds of the node's time
+	// The same share in measured time, charged after each round trip. Sends are exempt, because buyers wait for them.
+	measured *rate.Limiter
 	// All work but sending holds one place in the queue for the share. So a send waits for one other round trip at
 	// most, and the rest never starves.
 	others chan struct{}
@@ -61,7 +69,11 @@ func (l *Limiter) attach(client *redis.Client) {
 	address := client.Options().Addr
 	if l.nodes[address] == nil {
 		perSecond := rate.Limit(time.Second) * rate.Limit(l.percent) / 100
-		l.nodes[address] = &nodeLimit{share: rate.NewLimiter(perSecond, int(2*longestTrip)), others: make(chan struct{}, 1)}
+		l.nodes[address] = &nodeLimit{
+			share:    rate.NewLimiter(perSecond, int(2*longestTrip)),
+			measured: rate.NewLimiter(perSecond, int(maxSlowdown*longestTrip)),
+			others:   make(chan struct{}, 1),
+		}
 	}
 	client.AddHook(limitHook{l.nodes[address], l, client})
 }
@@ -76,6 +88,14 @@ type workKey struct{}
 
 // In returns a context whose commands belong to the work.
 func (w *Work) In(ctx context.Context) context.Context { return context.WithValue(ctx, workKey{}, w) }
+
+// workOf returns the work that a command belongs to. Commands outside a job get a new one.
+func workOf(ctx context.Context) *Work {
+	if work, ok := ctx.Value(workKey{}).(*Work); ok {
+		return work
+	}
+	return &Work{}
+}
 
 // HeldBack is how long the work's round trips have waited, in sum.
 func (w *Work) HeldBack() time.Duration { return time.Duration(w.held.Load()) }
@@ -100,13 +120,15 @@ func (h limitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 
 func (h limitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) (first error) {
+		work := workOf(ctx)
 		for len(cmds) > 0 {
 			n, cost := nextTrip(cmds)
 			trip := cmds[:n:n]
-			h.await(ctx, cost)
-			answered := h.buyers.leaveOut(trip...)
+			h.await(ctx, work, cost)
+			answered, began := h.buyers.leaveOut(trip...), time.Now()
 			err := next(ctx, trip)
 			answered()
+			h.charge(work, cost, time.Since(began))
 			if cmds = cmds[n:]; first == nil {
 				first = err
 			}
@@ -144,7 +166,7 @@ func nextTrip(cmds []redis.Cmder) (n int, cost time.Duration) {
 	return n, cost
 }
 
-// costOf estimates a command's time in the server. It is not measured, since the network would blur that.
+// costOf estimates a command's time on a fast, idle server.
 func costOf(cmd redis.Cmder) time.Duration {
 	switch cmd := cmd.(type) {
 	case lua.Costed:
@@ -158,106 +180,41 @@ func costOf(cmd redis.Cmder) time.Duration {
 
 // await returns when the round trip may go, or when ctx is about to end: the commands then fail by themselves.
 // Within its share the process does not even ask whether buyers are busy.
-func (h limitHook) await(ctx context.Context, cost time.Duration) {
+func (h limitHook) await(ctx context.Context, work *Work, cost time.Duration) {
 	tokens := min(int(cost), h.share.Burst())
-	if h.limiter.percent >= 100 || h.share.AllowN(time.Now(), tokens) || !h.buyers.busy(ctx, h.client) {
+	inDebt := !work.Sends && h.measured.Tokens() < 0
+	if h.limiter.percent >= 100 || !inDebt && h.share.AllowN(time.Now(), tokens) || !h.buyers.busy(ctx, h.client) {
 		return
 	}
-	work, _ := ctx.Value(workKey{}).(*Work)
 	defer h.heldSince(time.Now(), work)
-	if work == nil || !work.Sends {
+	if !work.Sends {
 		select {
 		case h.others <- struct{}{}:
 			defer func() { <-h.others }()
 		case <-ctx.Done():
 			return
 		}
+		_ = h.measured.WaitN(ctx, 0) // until the debt is paid
 	}
 	_ = h.share.WaitN(ctx, tokens)
 }
 
+// charge counts a round trip's time on a busy node: what it took, less the network's latency. That includes its wait
+// in the node's queue, so the process backs off when purchases queue up too.
+func (h limitHook) charge(work *Work, estimate, took time.Duration) {
+	quiet, latency := h.buyers.known()
+	if work.Sends || quiet {
+		return
+	}
+	most := min(maxSlowdown*estimate, estimate*time.Duration(h.limiter.percent)/minPercent)
+	charged := min(max(took-latency, estimate), most)
+	h.measured.ReserveN(time.Now(), min(int(charged), h.measured.Burst()))
+}
+
 func (h limitHook) heldSince(began time.Time, work *Work) {
 	held := time.Since(began)
-	if work != nil {
-		work.held.Add(int64(held))
-	}
+	work.held.Add(int64(held))
 	if h.limiter.HeldBack != nil {
 		h.limiter.HeldBack(held)
 	}
-}
-
-const (
-	busyRate     = 100                   // scripts a second that others run on a node; each purchase is one or more
-	pollInterval = 50 * time.Millisecond // while the process wants more than its share; so soon is the start or end of a rush noticed
-	// An average over a longer time could hide a rush that has just begun.
-	longestWindow = time.Second
-)
-
-// buyers tells whether buyers are busy on one node: it compares the node's count of scripts with this process's.
-type buyers struct {
-	sent, answered atomic.Int64 // this process's scripts
-	quietUntil     atomic.Pointer[time.Time]
-
-	mu   sync.Mutex
-	last scriptCount
-}
-
-// scriptCount is one reading of the node's count.
-type scriptCount struct {
-	at       time.Time
-	scripts  int64 // of everybody; below 0 if the node did not tell
-	answered int64 // this process's, before the reading
-}
-
-// leaveOut counts the scripts among the commands as this process's. Call the result when they are answered.
-func (b *buyers) leaveOut(cmds ...redis.Cmder) (answered func()) {
-	var n int64
-	for _, cmd := range cmds {
-		if name := cmd.Name(); name == "evalsha" || name == "eval" {
-			n++
-		}
-	}
-	b.sent.Add(n)
-	return func() { b.answered.Add(n) }
-}
-
-// busy is true unless two recent readings show that the node is quiet. So a node that does not tell, as behind some
-// proxies, always counts as busy.
-func (b *buyers) busy(ctx context.Context, node *redis.Client) bool {
-	if b.mu.TryLock() { // nobody waits for another's reading
-		if time.Since(b.last.at) >= pollInterval {
-			b.recheck(ctx, node)
-		}
-		b.mu.Unlock()
-	}
-	until := b.quietUntil.Load()
-	return until == nil || time.Now().After(*until)
-}
-
-func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
-	before, now := b.last, scriptCount{answered: b.answered.Load()}
-	now.scripts = scriptsRun(ctx, node)
-	now.at = time.Now()
-	b.last = now
-	window := now.at.Sub(before.at)
-	others := now.scripts - before.scripts - (b.sent.Load() - before.answered) // what was under way counts as ours
-	if before.scripts >= 0 && now.scripts >= before.scripts && window <= longestWindow && float64(others) < busyRate*window.Seconds() {
-		b.quietUntil.Store(new(now.at.Add(longestWindow)))
-	} else {
-		b.quietUntil.Store(nil)
-	}
-}
-
-// scriptsRun is how many scripts that may write the node has run, or -1.
-func scriptsRun(ctx context.Context, node *redis.Client) (total int64) {
-	stats := node.InfoMap(ctx, "commandstats")
-	if len(stats.Val()["Commandstats"]) == 0 {
-		return -1
-	}
-	for _, name := range []string{"cmdstat_evalsha", "cmdstat_eval", "cmdstat_fcall"} {
-		var calls int64
-		_, _ = fmt.Sscanf(stats.Item("Commandstats", name), "calls=%d", &calls) // a command that never ran has no line
-		total += calls
-	}
-	return total
 }

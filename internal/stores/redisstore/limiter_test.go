@@ -19,11 +19,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// fakeNode answers in place of a server, on synctest's clock. It takes as long as the limiter estimates.
+// fakeNode answers in place of a server, on synctest's clock. By default it takes as long as the limiter estimates.
 type fakeNode struct {
 	began    time.Time
-	buyers   int64 // scripts a second
-	silent   bool  // it refuses INFO
+	buyers   int64         // scripts a second
+	silent   bool          // it refuses INFO
+	slowdown time.Duration // how many times longer than estimated a command takes
+	latency  time.Duration // of the network
 	own      atomic.Int64
 	trips    atomic.Int64
 	pipeline func(trip []redis.Cmder) error
@@ -33,6 +35,7 @@ func (n *fakeNode) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 func (n *fakeNode) ProcessHook(redis.ProcessHook) redis.ProcessHook {
 	return func(_ context.Context, cmd redis.Cmder) error {
+		time.Sleep(n.latency)
 		if !n.silent {
 			calls := n.own.Load() + n.buyers*time.Since(n.began).Milliseconds()/1000
 			cmd.(*redis.InfoCmd).SetVal(map[string]map[string]string{"Commandstats": {"cmdstat_evalsha": fmt.Sprintf("calls=%d,usec=1", calls)}})
@@ -48,7 +51,7 @@ func (n *fakeNode) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessP
 			return n.pipeline(trip)
 		}
 		n.own.Add(int64(len(trip)))
-		time.Sleep(time.Duration(len(trip)) * costOf(trip[0]))
+		time.Sleep(n.latency + max(n.slowdown, 1)*time.Duration(len(trip))*costOf(trip[0]))
 		return nil
 	}
 }
@@ -101,6 +104,33 @@ func TestOnlyABusyNodeHoldsTheDaemonToItsShare(t *testing.T) {
 			}
 			if trips := c.node.trips.Load(); trips != int64(work/longestTrip) {
 				t.Errorf("%s: %d round trips for %s of work", name, trips, work)
+			}
+		})
+	}
+}
+
+func TestTheShareIsOfTheTimeThatANodeReallyTakes(t *testing.T) {
+	const work, far = time.Second, 2 * time.Millisecond
+	for name, c := range map[string]struct {
+		node    *fakeNode
+		percent int
+		sends   bool
+		want    time.Duration
+	}{
+		"twice as slow":                   {&fakeNode{buyers: 300, slowdown: 2}, 20, false, 10 * work},
+		"slow, with a larger share":       {&fakeNode{buyers: 300, slowdown: 3}, 50, false, 6 * work},
+		"far away":                        {&fakeNode{buyers: 300, latency: far}, 20, false, 5 * work},
+		"slow and far away":               {&fakeNode{buyers: 300, slowdown: 3, latency: far}, 20, false, 15 * work},
+		"slower than the limit follows":   {&fakeNode{buyers: 300, slowdown: 10}, 20, false, 20 * work},
+		"slow, with the smallest share":   {&fakeNode{buyers: 300, slowdown: 3}, 5, false, 20 * work},
+		"slow, but buyers wait for sends": {&fakeNode{buyers: 300, slowdown: 3}, 20, true, 5 * work},
+		"slow and quiet":                  {&fakeNode{slowdown: 3}, 20, false, 3 * work},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := (&Work{Sends: c.sends}).In(t.Context())
+			took, _ := run(ctx, c.node.client(t, NewLimiter(c.percent), "127.0.0.1:1"), work)
+			if (took - c.want).Abs() > 2*pollInterval {
+				t.Errorf("%s: took %s, want %s", name, took, c.want)
 			}
 		})
 	}

@@ -1257,3 +1257,10 @@
   replace: c.Why = ""
   package: reservation
   test: TestAnAcceptedChangeOfTimesHidesNoLaterOne
+
+- name: charge only the estimate on a slow Redis
+  file: internal/stores/redisstore/limiter.go
+  find: charged := min(max(took-latency, estimate), most)
+  replace: charged := min(max(took-latency, estimate), most, estimate)
+  package: internal/stores/redisstore
+  test: TestTheShareIsOfTheTimeThatANodeReallyTakes
