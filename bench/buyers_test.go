@@ -20,15 +20,15 @@ type crowd struct {
 	unchangedConsumer bool
 
 	mu         sync.Mutex
-	took       []float64 // each purchase, in microseconds
-	ids, users []string  // those that wait for their order
+	purchases  []span
+	ids, users []string // those that wait for their order
 }
 
-// buyDuring lets the crowd buy from a second before work until its end, and returns the P99 of the purchases during work.
-func (c *crowd) buyDuring(work func()) (p99 float64) {
-	done := make(chan struct{})
+// buyDuring lets the crowd buy from a second before work until its end, and returns the purchases during work.
+func (c *crowd) buyDuring(work func()) trial {
+	done, watch := make(chan struct{}), c.stopwatch()
 	var running sync.WaitGroup
-	running.Go(func() { c.buy(done) })
+	running.Go(func() { c.buy(watch, done) })
 	running.Go(func() {
 		for ticks := time.Tick(200 * time.Millisecond); !closed(done); <-ticks {
 			c.consume()
@@ -36,13 +36,13 @@ func (c *crowd) buyDuring(work func()) (p99 float64) {
 	})
 	time.Sleep(time.Second)
 	c.mu.Lock()
-	c.took = nil
+	c.purchases = nil
 	c.mu.Unlock()
-	work()
+	whole := watch.time(work)
 	close(done)
 	running.Wait()
 	c.consume()
-	return quantile(c.took, 0.99)
+	return trial{purchases: c.purchases, whole: whole}
 }
 
 func closed(done <-chan struct{}) bool {
@@ -55,7 +55,7 @@ func closed(done <-chan struct{}) bool {
 }
 
 // buy does what gateways do. A slow call does not delay the next one.
-func (c *crowd) buy(done <-chan struct{}) {
+func (c *crowd) buy(watch stopwatch, done <-chan struct{}) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for n, began := 0, time.Now(); !closed(done); n++ {
@@ -63,9 +63,7 @@ func (c *crowd) buy(done <-chan struct{}) {
 		batch, request := c.scripts.Batch(), c.request(c.scope, c.ttl)
 		reply := batch.Reserve(c.scope, request)
 		calls.Go(func() {
-			asked := time.Now()
-			check(batch.Run(c.ctx))
-			latency := time.Since(asked)
+			took := watch.time(func() { check(batch.Run(c.ctx)) })
 			if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
 				c.t.Errorf("reserve replied %s", code)
 			}
@@ -74,7 +72,7 @@ func (c *crowd) buy(done <-chan struct{}) {
 			check(sent.Run(c.ctx))
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.took = append(c.took, float64(latency.Microseconds()))
+			c.purchases = append(c.purchases, took)
 			c.ids, c.users = append(c.ids, request.ReservationID), append(c.users, request.UserID)
 		})
 	}

@@ -12,11 +12,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The key figures of the page. The loop and the job queues are baselines for the first three.
+// The key figures of the page. The loop and the job queues are baselines for the first two, and for workP99.
 const (
 	workRelease     = "Release throughput under load"
 	workSettle      = "Confirmation throughput under load"
-	workP99         = "Purchase P99 latency during releases"
 	workLostMessage = "Lost message recovery time"
 	workOrderInsert = "Order insert"
 	workIdleCPU     = "Idle CPU usage"
@@ -56,22 +55,15 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	t.Helper()
 	s := newShop(t)
 	far, selling := s.aMillisecondAway(), s.sale(1, largeSale)
-	s.divideCores()
+	place := s.divideCores()
 	beside := func(st stage, n int, work contender) (rate, p99 float64) {
 		st.with(n, func(scope reservation.Scope, ids []string) float64 {
-			p99 = s.rush(selling).buyDuring(func() { rate = work(scope, ids) })
+			p99 = s.rush(selling).buyDuring(func() { rate = work(scope, ids) }).p99()
 			return rate
 		})()
 		return rate, p99
 	}
-	rows := map[string][]reference{}
-	var alone []float64
-	for range turns {
-		alone = append(alone, s.rush(selling).buyDuring(func() { time.Sleep(4 * time.Second) }))
-	}
-	undisturbed := medianOf("baseline without releases", alone)
-	undisturbed.aim = bound{atMost: 3}
-	rows[workP99] = []reference{undisturbed}
+	rows := purchaseControls(func() *crowd { return s.rush(selling) }, place)
 	for _, other := range []struct {
 		name string
 		n    int
@@ -93,8 +85,8 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	rate, p99 := rows[workRelease][len(rows[workRelease])-1], rows[workP99][len(rows[workP99])-1]
 	rate.aim, p99.aim = bound{atLeast: 1}, bound{atMost: 1}
 	rows[workRelease+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
-	// With the default share, the aim is 1.3 times River's rate at a lower P99.
-	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.3}
+	// With the default share, the aim is 1.5 times River's rate at a lower P99.
+	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.5}
 	rows[workP99][len(rows[workP99])-1].aim = bound{atMost: 1}
 	return rows
 }
@@ -120,32 +112,32 @@ func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(se
 }
 
 // releasingUnderLoad has the figures of each turn.
-func (s *realShop) releasingUnderLoad(sales workSales) (rates, p99s, roundTrips []float64) {
-	rates, p99s, roundTrips = make([]float64, turns), make([]float64, turns), make([]float64, turns)
+func (s *realShop) releasingUnderLoad(sales workSales) (rates, roundTrips []float64, trials []trial) {
+	rates, roundTrips, trials = make([]float64, turns), make([]float64, turns), make([]trial, turns)
 	for i := range turns {
-		rates[i], roundTrips[i] = s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { p99s[i] = s.rush(sales.selling).buyDuring(settle) })
+		rates[i], roundTrips[i] = s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { trials[i] = s.rush(sales.selling).buyDuring(settle) })
 	}
-	return rates, p99s, roundTrips
+	return rates, roundTrips, trials
 }
 
 func (s *realShop) measureStuck(sales workSales) {
 	place := s.divideCores()
 	place(s.pid)
-	_, tripsAlone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { settle() })
-	rates, p99s, trips := s.releasingUnderLoad(sales)
+	var alone span
+	_, tripsAlone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { alone = s.stopwatch().time(settle) })
+	rates, trips, trials := s.releasingUnderLoad(sales)
 	settled, _ := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { s.rush(sales.selling).buyDuring(settle) })
 	s.add(result{
 		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time. " +
+		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time, including their waits in its queue. " +
 			"The row with a larger share is the control. On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
 	})
 	s.add(result{
-		work: workP99, unit: "µs", value: quantile(p99s, 0.5), turns: p99s,
-		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
-		limit: "Redis is single-threaded, so purchases queue behind the daemon's commands. " +
-			"The variance comes from the machine: Redis, the proxy and the buyers share a virtual core that is subject to CPU steal.",
+		work: "Redis CPU time per release", unit: "µs", value: alone.redis.Seconds() * 1e6 / stuck,
+		does: "Without buyers, so it is the time that the daemon's commands occupy Redis. Includes its other jobs.",
 	})
+	s.addPurchases(trials)
 	s.add(result{
 		work: "Round trips for all releases under load", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
 		beside: []reference{{name: "without buyers", value: tripsAlone, want: bound{atMost: 3}}},
@@ -158,14 +150,15 @@ func (s *realShop) measureStuck(sales workSales) {
 	s.stop(s.pid)
 	s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
 	place(s.pid)
-	rates, p99s, _ = s.releasingUnderLoad(sales)
+	rates, _, trials = s.releasingUnderLoad(sales)
+	p99s := inEach(trials, trial.p99)
 	s.add(result{
 		work: workRelease + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
 		does: "The target is higher throughput than River without higher purchase latency.",
 		limit: "The core that the daemon shares with PostgreSQL, which writes a claim for each unit. " +
 			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
 	})
-	s.add(result{work: workP99 + withLargerShare, unit: "µs", value: quantile(p99s, 0.5), turns: p99s})
+	s.add(result{work: workP99 + withLargerShare, unit: "ms", value: quantile(p99s, 0.5), turns: p99s})
 }
 
 // measureNeverQuiet has a consumer that leaves every reservation to the fencer.
