@@ -72,6 +72,9 @@ func TestRestore(t *testing.T) {
 		d.set(w, resvKey, flat(with(w.hash(created), "order_id", "o1", "updated_at_ms", itoa(w.base)))...)
 	}
 	keptResult := func(w *world, d dump) { d.set(w, shard(w), request, "0|r1|-1|ORDER_CREATED|u1") }
+	resultOnly := func(value string) func(*world, dump) {
+		return func(w *world, d dump) { d.set(w, shard(w), request, value) }
+	}
 	hashOnly := func(w *world, d dump) {
 		restoredHash(w, d)
 		keptResult(w, d)
@@ -166,6 +169,12 @@ func TestRestore(t *testing.T) {
 			"cancelled, code 10 is no sibling", then(sale, keeps("10|r1|4|USER_ALREADY_RESERVED|u1")), run(lua.RestoreCancelled),
 			answer(4, "", 9, ""), nil,
 		},
+
+		// an order without a unit gets only a missing request result
+		{"waiting", sale, run(lua.RestoreWaiting), answer(8, "", 9, ""), resultOnly("10|r1|-1|USER_ALREADY_RESERVED|u1")},
+		{"returned", then(sale, marks(otherRID)), run(lua.RestoreReturned), answer(8, otherRID, 9, ""), resultOnly("10|r1|-1|ORDER_CANCELLED|u1")},
+		{"returned, with a result", then(sale, keeps("0|r1|4|QUEUED|u1")), run(lua.RestoreReturned), answer(8, "", 9, ""), nil},
+		{"returned, with a hash", in(created), run(lua.RestoreReturned), answer(1, rid, 9, created), nil},
 
 		// the hash exists already
 		{"exists", in(reservation.StatusEnqueued), run(lua.RestoreActive), answer(1, rid, 9, reservation.StatusEnqueued), nil},

@@ -17,12 +17,13 @@ const (
 	RestoreInvariant  RestoreCode = 5
 	RestoreIDConflict RestoreCode = 6
 	RestoreRefused    RestoreCode = 7
+	RestoreResultOnly RestoreCode = 8
 )
 
 var restoreCodes = map[RestoreCode]string{
 	RestoreWithUnit: "RESTORED_WITH_UNIT", RestoreExists: "EXISTS", RestoreHashOnly: "RESTORED_HASH_ONLY",
 	RestoreDeficit: "DEFICIT", RestoreNoSibling: "NO_SIBLING", RestoreInvariant: "INVARIANT",
-	RestoreIDConflict: "ID_CONFLICT", RestoreRefused: "REFUSED",
+	RestoreIDConflict: "ID_CONFLICT", RestoreRefused: "REFUSED", RestoreResultOnly: "RESULT_ONLY",
 }
 
 func (c RestoreCode) String() string { return codeText(restoreCodes, c) }
@@ -37,6 +38,8 @@ const (
 	RestoreCancelled RestoreMode = "cancelled" // hash only, and only with a sibling
 	RestoreOperator  RestoreMode = "operator"  // approved: RELEASED → ORDER_CREATED, taking a unit
 	RestoreReleased  RestoreMode = "released"  // approved: hash only, as RELEASED unless something proves a deducted unit
+	RestoreWaiting   RestoreMode = "waiting"   // the order counts, but no unit is left: only its request result
+	RestoreReturned  RestoreMode = "returned"  // the order is cancelled and holds no unit: only its request result
 )
 
 // RestoreArgs are the arguments of restore.lua.

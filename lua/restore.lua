@@ -21,18 +21,24 @@
 -- Released mode rebuilds that lost hash, and never takes a unit. The hash becomes
 -- RELEASED if its only sibling is a request field that no restore has written.
 --
+-- Waiting and returned mode are for an order that holds no unit. They write only a
+-- missing request field, so that reserve.lua does not take a retry for a new
+-- request. Its code is 10, which is no sibling.
+--
 -- KEYS  1 meta  2 stock  3 request shard  4 user marker  5 reservation
 --       6 send_pending  7 reservation_expiry  8 soldout
 -- ARGV  1 reservation_id  2 request_id  3 user_id  4 activity_id  5 sku_id
 --       6 activity_version  7 bucket_id  8 message_id  9 order_id
 --       10 reserved_at_ms  11 expires_at_ms  12 schema_version
---       13 active, counted, cancelled, operator or released  14 now_ms (0: Redis TIME)
+--       13 active, counted, cancelled, operator, released, waiting or returned
+--       14 now_ms (0: Redis TIME)
 -- reply {code, previous_marker, available, status}; available and status are
 --       those after the call, '' where there are none
 --   0 RESTORED_WITH_UNIT  1 EXISTS  2 RESTORED_HASH_ONLY  3 DEFICIT
 --   4 NO_SIBLING (cancelled, released)  5 INVARIANT
 --   6 ID_CONFLICT: the hash or the scope's meta names something else
 --   7 REFUSED: meta or stock missing, retention passed, operator without hash
+--   8 RESULT_ONLY (waiting, returned): also if the request field was there
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
@@ -69,7 +75,8 @@ for _, i in ipairs({6, 7, 10, 11, 12, 14}) do
   if not num(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
 end
 local rid, request, user, mode, now = ARGV[1], ARGV[2], ARGV[3], ARGV[13], num(ARGV[14])
-if not ({active = 1, counted = 1, cancelled = 1, operator = 1, released = 1})[mode] then return wrong('ARGV[13]') end
+local result = ({waiting = 'USER_ALREADY_RESERVED', returned = 'ORDER_CANCELLED'})[mode]
+if not (result or ({active = 1, counted = 1, cancelled = 1, operator = 1, released = 1})[mode]) then return wrong('ARGV[13]') end
 local bad = mistyped{'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'}
 if bad then return wrong(bad) end
 
@@ -106,6 +113,13 @@ if kept then
   if not owner then return wrong(KEYS[3]) end
   ours = owner == user
   named = num(keptCode) == 0 and keptRid == rid
+end
+if result then
+  if not kept then
+    redis.call('HSET', KEYS[3], request, '10|' .. rid .. '|-1|' .. result .. '|' .. user)
+    redis.call('PEXPIREAT', KEYS[3], text(retention))
+  end
+  return {8, marker, available, status}
 end
 local deducted = marker == rid or redis.call('ZSCORE', KEYS[6], rid) or redis.call('ZSCORE', KEYS[7], rid)
 local counted = mode == 'counted' and not (kept and kept:find('|' .. rid .. '|-1|ORDER_CANCELLED|', 1, true))

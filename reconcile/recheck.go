@@ -17,13 +17,16 @@ type LatePayments interface {
 	RecentLatePayments(ctx context.Context) ([]Ref, error)
 }
 
+// returnedStatus is the result of a request whose unit was returned.
+const returnedStatus = "ORDER_CANCELLED"
+
 // paidLate reports whether the reservation's unit was returned, and its order is active again.
 func (v view) paidLate() bool {
 	if !v.state.Missing || v.evidence.State != reservation.OrderExists || !v.evidence.Active {
 		return false
 	}
 	result, _ := reservation.ParseRequestResult(v.state.Request)
-	return result.ReservationID == v.state.ID && !result.Accepts(v.state.ID)
+	return result.ReservationID == v.state.ID && result.Status == returnedStatus
 }
 
 // recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in

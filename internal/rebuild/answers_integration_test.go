@@ -5,11 +5,13 @@ package rebuild_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/inspect"
@@ -26,6 +28,8 @@ const (
 	queued    = "QUEUED"
 	ordered   = "ORDER_CREATED"
 	notActive = "ACTIVITY_NOT_ACTIVE"
+	cancelled = "ORDER_CANCELLED"
+	reserved  = "USER_ALREADY_RESERVED" // with the request's own reservation id, gateways answer SYSTEM_BUSY
 )
 
 // answer repeats a buyer's request.
@@ -109,6 +113,75 @@ func TestRetryingBuyersHearBusyUntilTheTruth(t *testing.T) {
 		s.wantAnswer(waiting, queued)
 		s.wantCurrent("1")
 	}
+}
+
+// Two orders are cancelled, and the first buyer has bought again.
+func TestARetryOfACancelledOrderIsNoNewRequest(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		reselling, imported bool
+		second, stock       string
+	}{
+		"reselling":             {reselling: true, second: cancelled, stock: "ACTIVE 9/10"},
+		"restocked by the shop": {imported: true, second: cancelled, stock: "ACTIVE 9/10"},
+		"the unit stays held":   {second: ordered, stock: "ACTIVE 8/10"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, func(settings *config.Config) { settings.Returns.Enabled = c.reselling })
+			b := s.create("sku", 1)
+			if c.imported {
+				s.markImported()
+			}
+			buyers := s.sell(b[0], 2)
+			s.cancel(buyers[0])
+			s.cancel(buyers[1])
+			again := saletest.NewPurchase(b[0], buyers[0].UserID, "again")
+			s.must(again.Sell(s.ctx, s.db))
+			s.exec(`UPDATE shop.stock SET sold = 1`)
+			s.lose(b...)
+			s.rebuild(rebuild.Rebuilt)
+			if c.imported {
+				s.must(s.sales.Change(s.ctx, b, lua.StateActive, "alice", "as advised"))
+			}
+			s.wantAnswer(buyers[0], cancelled)
+			s.wantAnswer(buyers[1], c.second)
+			s.wantAnswer(again, ordered)
+			s.wantStock(c.stock, b...)
+
+			s.exec(`SELECT shop.pay_order($1)`, "o-"+buyers[1].ID)
+			s.work(daemon.JobReconcileDeep)
+			s.wantAnswer(buyers[1], ordered)
+			s.wantStock("ACTIVE 8/10", b...)
+		})
+	}
+}
+
+func TestAnOrderThatGetsNoUnitIsNotToldSoldOut(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	b := s.create("sku", 1)
+	s.exec(`UPDATE shop.stock SET total = 11`)
+	buyers := append(s.sell(b[0], 10), s.buyer(b[0]))
+	s.must(buyers[10].Sell(s.ctx, s.db))
+	s.lose(b...)
+	s.rebuild(rebuild.Rebuilt)
+	wantAnswers := func(want map[string]int) {
+		t.Helper()
+		got := map[string]int{}
+		for _, p := range buyers {
+			got[s.answer(p)]++
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("the buyers hear %v, want %v", got, want)
+		}
+	}
+	wantAnswers(map[string]int{ordered: 10, reserved: 1})
+
+	s.adjustment(b[0], 1)
+	s.work(daemon.JobTransfer, daemon.JobReconcileDeep)
+	wantAnswers(map[string]int{ordered: 11})
+	s.wantStock("ACTIVE 0/11", b...)
 }
 
 func TestTheDaemonCompletesWhatOtherToolsHaveChanged(t *testing.T) {

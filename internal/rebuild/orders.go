@@ -159,13 +159,21 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 	if err != nil {
 		return err
 	}
-	orders := s.holding(ids, records)
+	orders := s.ordersOf(ids, records)
 	if err := allocator.NewReader(s.Redis, s.Postgres).Counter().FindVersions(ctx, s.reading, orders); err != nil {
 		return err
 	}
 	var lost []stockcount.MemberQuery
 	for _, o := range orders {
 		owner, placed := s.reading.OwnerOf(o)
+		_, kind, _ := purchaseOf(records[o.ReservationID])
+		if kind == cancelledOrder && owner != nil {
+			v := s.versions[owner.Scope.Version]
+			v.cancelled = append(v.cancelled, reservation.Ref{Scope: owner.Scope, ID: o.ReservationID})
+		}
+		if kind == cancelledOrder && s.Config.Returns.Enabled {
+			continue
+		}
 		if !placed {
 			s.reading.NoteUnplaced(o, s.unplacedIn)
 		}
@@ -181,12 +189,12 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 	return s.refuseSurvivors(ctx, lost)
 }
 
-// holding returns the orders that hold a unit of the SKU. One with an invalid id is left to the verification.
-func (s skuOrders) holding(ids []string, records map[string]reservation.Record) (orders []stockcount.Order) {
+// ordersOf returns the orders of the SKU. One with an invalid id is left to the verification.
+func (s skuOrders) ordersOf(ids []string, records map[string]reservation.Record) (orders []stockcount.Order) {
 	for _, id := range ids {
-		o, kind, ordered := purchaseOf(records[id])
+		o, _, ordered := purchaseOf(records[id])
 		ours := o.ActivityID == s.reading.SKU.ActivityID && o.SKUID == s.reading.SKU.SKUID
-		if !ordered || !ours || kind == cancelledOrder && s.Config.Returns.Enabled || reservation.ValidateID(id) != nil {
+		if !ordered || !ours || reservation.ValidateID(id) != nil {
 			continue
 		}
 		order := stockcount.Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Version: o.Version, Bucket: o.Bucket}

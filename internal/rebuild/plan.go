@@ -48,6 +48,8 @@ type Version struct {
 	buckets []pgstore.RegisteredScope // including those that have survived
 	lost    []reservation.Scope       // those of Scopes that have no keys yet
 	holders [holderKinds][]holder
+	// cancelled lists all cancelled orders, whether or not they hold a unit.
+	cancelled []reservation.Ref
 
 	awaitsShop bool       // it is imported, and only the rebuild keeps it paused
 	restocks   texts.Text // what becomes of the cancelled orders of an imported sale

@@ -20,14 +20,14 @@ const pageLimit = 30 * time.Second
 // restoreOrders works page by page. A deep repair would keep a finding in memory for every order, and wait to confirm
 // that each is lost. It is needed only to fetch units from other buckets.
 func (r *run) restoreOrders(ctx context.Context) error {
-	short, err := r.restoreAll(ctx, activeOrder)
+	waiting, err := r.restoreAll(ctx, activeOrder)
 	if err != nil {
 		return err
 	}
 	if err := r.finishTransfers(ctx); err != nil {
 		return err
 	}
-	if short {
+	if len(waiting) > 0 {
 		if _, err := r.repair(ctx, r.plan.with(Planned)); err != nil {
 			return err
 		}
@@ -35,12 +35,48 @@ func (r *run) restoreOrders(ctx context.Context) error {
 	if _, err := r.restoreAll(ctx, missingOrder); err != nil {
 		return err
 	}
-	_, err = r.restoreAll(ctx, cancelledOrder)
-	return err
+	if _, err := r.restoreAll(ctx, cancelledOrder); err != nil {
+		return err
+	}
+	refs := waiting
+	for _, v := range r.plan.with(Planned) {
+		refs = append(refs, v.cancelled...)
+	}
+	for page := range slices.Chunk(refs, pageSize) {
+		if err := r.restoreResults(ctx, page); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// restoreAll reports whether a bucket has run out of units.
-func (r *run) restoreAll(ctx context.Context, kind holderKind) (short bool, _ error) {
+// restoreResults covers the orders that have got no unit, and so no record. Without a request result, a retry of theirs
+// would be refused permanently, or take a unit as a new request.
+func (r *run) restoreResults(ctx context.Context, refs []reservation.Ref) error {
+	records, err := r.records(ctx, refs)
+	if err != nil {
+		return err
+	}
+	var requests []reservation.RestoreRequest
+	for _, ref := range refs {
+		if o, kind, ordered := purchaseOf(records[ref.ID]); ordered && missingColumn(o) == "" {
+			o.Active = kind == activeOrder
+			requests = append(requests, reservation.RestoreRequest{Ref: ref, Order: o})
+		}
+	}
+	if err := r.mayWrite(ctx); err != nil {
+		return err
+	}
+	for i, reply := range (redisstore.Mender{Mendable: r.Redis}).RestoreResults(ctx, requests) {
+		if reply.Err != nil {
+			return fmt.Errorf("restore the request result of reservation %s: %w", requests[i].ID, reply.Err)
+		}
+	}
+	return nil
+}
+
+// restoreAll returns the reservations whose bucket has run out of units.
+func (r *run) restoreAll(ctx context.Context, kind holderKind) (waiting []reservation.Ref, _ error) {
 	var refs []reservation.Ref
 	total := 0
 	for _, v := range r.plan.with(Planned) {
@@ -54,26 +90,30 @@ func (r *run) restoreAll(ctx context.Context, kind holderKind) (short bool, _ er
 	for page := range slices.Chunk(refs, pageSize) {
 		requests, err := r.requests(ctx, page, kind)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		deficits, err := r.restore(ctx, requests)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
-		short = short || deficits > 0
+		waiting = append(waiting, deficits...)
 		r.restored += len(page)
 		r.report(RestoreOrders, texts.Say("rebuild.count", "done", r.restored, "total", total))
 	}
-	return short, nil
+	return waiting, nil
 }
 
-// requests rereads the orders. Each takes a unit, even if it was cancelled meanwhile: reselling returns that as usual.
-func (r *run) requests(ctx context.Context, refs []reservation.Ref, kind holderKind) ([]reservation.RestoreRequest, error) {
+func (r *run) records(ctx context.Context, refs []reservation.Ref) (map[string]reservation.Record, error) {
 	ids := make([]string, len(refs))
 	for i, ref := range refs {
 		ids[i] = ref.ID
 	}
-	records, err := r.Postgres.Records(ctx, ids)
+	return r.Postgres.Records(ctx, ids)
+}
+
+// requests rereads the orders. Each takes a unit, even if it was cancelled meanwhile: reselling returns that as usual.
+func (r *run) requests(ctx context.Context, refs []reservation.Ref, kind holderKind) ([]reservation.RestoreRequest, error) {
+	records, err := r.records(ctx, refs)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +157,7 @@ func (r *run) withoutRepeatBuyers(ctx context.Context, requests []reservation.Re
 }
 
 // restore leaves a reservation that the script refuses to the verification.
-func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest) (deficits int, err error) {
+func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest) (deficits []reservation.Ref, err error) {
 	var scopes []reservation.Scope
 	for _, request := range requests {
 		if !slices.Contains(scopes, request.Scope) {
@@ -125,7 +165,7 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 		}
 	}
 	if err := cmp.Or(r.mayWrite(ctx), r.guard.MayMoveStock(ctx, scopes)); err != nil {
-		return 0, err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
 	defer cancel()
@@ -135,7 +175,7 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 		case reply.Err != nil:
 			err = fmt.Errorf("restore reservation %s: %w", request.ID, reply.Err)
 		case reply.Code == lua.RestoreDeficit:
-			deficits++
+			deficits = append(deficits, request.Ref)
 		case reply.Code == lua.RestoreWithUnit, reply.Code == lua.RestoreHashOnly:
 			notes = append(notes, reconcile.RepairNote{
 				Stage: reconcile.RepairEnded, Actor: r.actor, RunID: r.id, Check: reconcile.CheckLostReservation, Scope: request.Scope, Subject: request.ID,

@@ -85,6 +85,11 @@ func (m Mender) RestoreReleased(ctx context.Context, requests []reservation.Rest
 	return m.restore(ctx, requests, lua.RestoreReleased, lua.RestoreReleased)
 }
 
+// RestoreResults gives orders that hold no unit a request result, so that their buyers' retries are not new requests.
+func (m Mender) RestoreResults(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
+	return m.restore(ctx, requests, lua.RestoreWaiting, lua.RestoreReturned)
+}
+
 func (m Mender) restore(ctx context.Context, requests []reservation.RestoreRequest, ifActive, ifCancelled lua.RestoreMode) []Restored {
 	replies := make([]Restored, len(requests))
 	results := map[int]*lua.Result[lua.RestoreReply]{}
