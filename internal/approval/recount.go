@@ -26,8 +26,12 @@ type Recounting struct {
 	Held      int64 `json:"held"`        // units that undecided reservations and orders hold
 	ToBeTaken int64 `json:"to_be_taken"` // those of them that no unit was ever taken for, or whose unit was released
 
-	Becomes Stock `json:"becomes"`
+	Incoming int64 `json:"incoming,omitempty"` // units that are first transferred from other buckets
+	Becomes  Stock `json:"becomes"`
 }
+
+// lacking is how many held units remain uncovered after the recount.
+func (r *Recounting) lacking() int64 { return r.Held - r.ToBeTaken - r.Becomes.Reserved }
 
 // moved describes what has changed, or returns an empty text.
 func (r *Recounting) moved(is *Recounting) texts.Text {
@@ -58,7 +62,13 @@ func (s Stock) text() lua.StockText {
 func (r *Recounting) does() texts.Text {
 	text := texts.Say("recount.does", "n", r.Held, "seen", textOf(r.Seen), "becomes", textOf(r.Becomes.text()))
 	if r.ToBeTaken > 0 {
-		return texts.Clauses(text, texts.Say("recount.later", "n", r.ToBeTaken))
+		text = texts.Clauses(text, texts.Say("recount.later", "n", r.ToBeTaken))
+	}
+	if r.Incoming > 0 {
+		text = texts.Clauses(text, texts.Say("recount.incoming", "n", r.Incoming))
+	}
+	if r.lacking() > 0 {
+		text = texts.Clauses(text, texts.Say("recount.lacking", "n", r.lacking()))
 	}
 	return text
 }
@@ -138,8 +148,8 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 	if err := fits(books, scope, initial); err != nil {
 		return r, err
 	}
-	if r.Becomes.Available < 0 {
-		return r, notNow(texts.Say("recount.oversold", "n", r.Becomes.Reserved, "initial", initial))
+	if err := a.coverShortfall(&r, books, scope); err != nil {
+		return r, err
 	}
 	r.Becomes.ReleasedTotal, err = a.releasedTotal(ctx, scope, r.Seen.ReleasedTotal)
 	return r, err

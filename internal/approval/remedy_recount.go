@@ -153,8 +153,12 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 
 func (a *Approver) runRecount(ctx context.Context, r *Result) {
 	e := r.Expected.Recount
+	seen, arrived := a.fetchIncoming(ctx, r)
+	if !arrived {
+		return
+	}
 	reply, err := a.Redis.Recount(ctx, r.Scope, lua.RecountArgs{
-		Seen: e.Seen, Initial: e.Becomes.Initial, Available: e.Becomes.Available, Reserved: e.Becomes.Reserved, ReleasedTotal: e.Becomes.ReleasedTotal,
+		Seen: seen, Initial: e.Becomes.Initial, Available: e.Becomes.Available, Reserved: e.Becomes.Reserved, ReleasedTotal: e.Becomes.ReleasedTotal,
 	})
 	switch {
 	case err != nil:

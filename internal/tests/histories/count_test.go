@@ -195,9 +195,10 @@ func (c *census) countBucket(b bucket, sums *books) {
 	sums.allocated += b.Initial
 	sums.initial += s.Initial
 
-	// Damage stays with an operator where the recount is refused: in a closed bucket, and beside a lost order.
+	// Damage stays with an operator where the recount is refused: in a closed bucket, an oversold version, and beside a lost order.
 	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
-	refused := b.State == "CLOSED" || unnamed || s.Available == 0 && len(c.restoredAfterRelease(b)) > 0 || c.restored && c.asks(b.Scope, "order_created_without_order")
+	oversold := s.Available == 0 && int64(len(c.restoredAfterRelease(b))) > c.availableBeside(b)
+	refused := b.State == "CLOSED" || unnamed || oversold || c.restored && c.asks(b.Scope, "order_created_without_order")
 	beyondRepair := c.excuse(b.Scope, refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
 		// Returns wait for the roll, and that for an operator. But a deficit is what a return would end.
@@ -219,6 +220,17 @@ func (c *census) countBucket(b bucket, sums *books) {
 	}
 	c.expectf(s.Reserved <= held && s.Reserved >= held-c.lostTwice(b), "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
 	c.expectf(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
+}
+
+// availableBeside counts the available units of the version's other buckets.
+func (c *census) availableBeside(b bucket) (units int64) {
+	for _, other := range c.buckets() {
+		if other.Version == b.Version && other.Bucket != b.Bucket {
+			available, _ := c.redis.HGet(c.ctx, other.StockKey(), "available").Int64()
+			units += max(available, 0)
+		}
+	}
+	return units
 }
 
 // restoredAfterRelease lists the released reservations that lost both fence and record, and were then restored for a late

@@ -37,8 +37,9 @@ type write struct {
 	of    *purchase           // the first reservation that it is about, if any
 	taken map[*purchase]int64 // by how much it raised the scope's reserved units, and for whom
 
-	returns bool      // it is a return of the unit of its first reservation
-	donor   *purchase // whose unit its first reservation has got in place of a new one
+	returns bool        // it is a return of the unit of its first reservation
+	donor   *purchase   // whose unit its first reservation has got in place of a new one
+	freed   []*purchase // the fenced reservations without a record whose units it has recounted as free
 }
 
 func (e write) String() string {
@@ -168,6 +169,10 @@ func (m *master) write(cmd redis.Cmder) write {
 		if lost && to == from && !slices.Contains([]string{"", "RELEASED"}, m.status(e.of)) {
 			m.inherit(&e)
 		}
+		if e.name == "recount" && to < from {
+			verdicts := m.w.verdicts()
+			e.freed = slices.DeleteFunc(m.unrecordedHolders(scope), func(r *purchase) bool { return !verdicts[r.id].excluded() })
+		}
 		m.log[slot] = append(m.log[slot], e)
 	}
 	return e
@@ -176,7 +181,9 @@ func (m *master) write(cmd redis.Cmder) write {
 // inherit explains a restore that has taken no unit for a reservation that has none. That is right only in a bucket with
 // a reserved unit that nothing names: the two losses cancel out in its count. See "Out of reach".
 func (m *master) inherit(e *write) {
-	e.donor = first(m.w.purchases, func(r *purchase) bool { return r.scope == e.of.scope && m.status(r) == "" && m.holds(r) > 0 })
+	e.donor = first(m.unrecordedHolders(e.of.scope), func(r *purchase) bool {
+		return !slices.ContainsFunc(m.log[slotOf(r.scope)], func(earlier write) bool { return slices.Contains(earlier.freed, r) })
+	})
 	if e.donor == nil {
 		c := &census{world: m.w, verdicts: m.w.verdicts()}
 		e.donor = first(m.w.purchases, func(r *purchase) bool { return r.scope == e.of.scope && m.holds(r) > 0 && c.namedByNothing(r) })
@@ -185,6 +192,11 @@ func (m *master) inherit(e *write) {
 	if e.donor != nil || m.w.damaged[slotOf(e.of.scope)] {
 		e.taken[e.of] = +1
 	}
+}
+
+// unrecordedHolders lists the reservations that have taken a unit of the scope and lost their record.
+func (m *master) unrecordedHolders(scope reservation.Scope) []*purchase {
+	return slices.DeleteFunc(slices.Clone(m.w.purchases), func(r *purchase) bool { return r.scope != scope || m.status(r) != "" || m.holds(r) <= 0 })
 }
 
 // holds is how many units a reservation has, by the writes in force.

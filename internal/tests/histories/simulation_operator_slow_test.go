@@ -241,6 +241,23 @@ func (d *simulation) closeAll() {
 	}
 }
 
+var advisedTransfer = regexp.MustCompile(`transfer create .* --version (\d+) --from (\d+) --to (\d+) --units (\d+)`)
+
+// approveAndFollow approves a task, and does what a refusal advises.
+func (d *simulation) approveAndFollow(id, action string, all bool) string {
+	outcome := d.approveTask(id, action, all)
+	for i := 0; i < reloads && strings.Contains(outcome, "reload the task"); i++ {
+		outcome = d.approveTask(id, action, all)
+	}
+	if strings.Contains(outcome, "cancel orders first") { // this shop keeps its orders, and takes the other way out: close and accept
+		d.closeAll()
+	}
+	if m := advisedTransfer.FindStringSubmatch(outcome); m != nil {
+		d.byHand(stepf("transfer v%sb%s to=%s units=%s", m[1], m[2], m[3], m[4]))
+	}
+	return outcome
+}
+
 // run carries out a command line. It returns nothing for a command that only shows something.
 func (d *simulation) run(words []string) string {
 	flag := func(name string) string {
@@ -269,14 +286,7 @@ func (d *simulation) run(words []string) string {
 	case command == "task approve" && flag("kind") != "":
 		return d.approveHalts(flag("action"))
 	case command == "task approve":
-		outcome := d.approveTask(words[2], flag("action"), flag("max") != "")
-		for i := 0; i < reloads && strings.Contains(outcome, "reload the task"); i++ {
-			outcome = d.approveTask(words[2], flag("action"), flag("max") != "")
-		}
-		if strings.Contains(outcome, "cancel orders first") { // this shop keeps its orders, and takes the other way out: close and accept
-			d.closeAll()
-		}
-		return outcome
+		return d.approveAndFollow(words[2], flag("action"), flag("max") != "")
 	case command == "task resolve":
 		return d.inConsole("tasks/"+words[2], map[string]string{"action": "resolve", "reason": reason}, &struct{}{})
 	case command == "scope pause":

@@ -866,6 +866,12 @@ recount.does:
 recount.later:
   en: '{n} of them are deducted later, when their findings are repaired'
   zh: 其中 {n} 件待相应差异修复时再扣减
+recount.incoming:
+  en: '{n} of them are first transferred from other buckets'
+  zh: 其中 {n} 件先从其他桶调入
+recount.lacking:
+  en: '{n} of them must come from other buckets afterwards: keep the bucket paused, and approve again'
+  zh: 其中 {n} 件随后需从其他桶调入：请保持该桶暂停，并再次批准
 recount.stock_changed:
   en: the stock was {was}, is {now}
   zh: 库存由［{was}］变为［{now}］
@@ -876,8 +882,13 @@ recount.moving:
   en: 'the numbers changed or could not be compared: check again'
   zh: 数据仍在变动或未能比对：请重新查看
 recount.oversold:
-  en: '{n} units are held, but the bucket has only {initial}: cancel orders first, or close the sale and accept the difference. If a restore has undone a stock addition, repeat that instead'
-  zh: 已占用 {n} 件，而该桶只有 {initial} 件：请先取消超出的订单，或关闭秒杀后接受该差异。如果是数据库恢复撤销了追加的库存，请改为重做该次追加
+  en: '{n} units are held, but the bucket has only {initial}, and other buckets can give {spare}: cancel orders first, or close the sale and accept the difference. If a restore has undone a stock addition, repeat that instead'
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件：请先取消超出的订单，或关闭秒杀后接受该差异。如果是数据库恢复撤销了追加的库存，请改为重做该次追加
+recount.transfer:
+  en: >-
+    {n} units are held, but the bucket has only {initial}. Keep it paused, run `reconciler transfer create {flags} --from
+    {from} --to {to} --units {units} --reason "why"`, and approve again
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件。请保持该桶暂停，执行 `reconciler transfer create {flags} --from {from} --to {to} --units {units} --reason "理由"`，然后再次批准
 recount.closed:
   en: a `CLOSED` bucket cannot be recounted, since its orders may be archived
   zh: 已关闭的桶不能盘点，其订单可能已归档

@@ -1,0 +1,84 @@
+//go:build integration
+
+package approval_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The bucket's reservations hold two units more than it has.
+func TestARecountCoversAShortfallFromOtherBuckets(t *testing.T) {
+	t.Parallel()
+	const (
+		held    = units + 2
+		command = "--from 1 --to 0 --units 2"
+	)
+	sound := []any{"initial", units, "available", 0, "reserved", units}
+	for name, c := range map[string]struct {
+		stock              []any
+		other              int64 // available units
+		fillOff, otherHeld bool
+		approvals          int
+		advice             string // empty: the task is resolved
+	}{
+		"sold out":             {stock: sound, other: 5, approvals: 1},
+		"just enough":          {stock: sound, other: 2, approvals: 1},
+		"still offers units":   {stock: []any{"initial", units, "available", 3, "reserved", units - 3}, other: 5, approvals: 1},
+		"added manually":       {stock: []any{"initial", held}, other: 5, approvals: 2},
+		"broken invariant":     {stock: []any{"initial", units}, other: 5, approvals: 2},
+		"too few in total":     {stock: sound, other: 1, approvals: 1, advice: "other buckets can give 1: cancel orders first"},
+		"filling turned off":   {stock: sound, other: 5, fillOff: true, approvals: 1, advice: command},
+		"broken, filling off":  {stock: []any{"initial", units}, other: 5, fillOff: true, approvals: 2, advice: command},
+		"other bucket is held": {stock: sound, other: 5, otherHeld: true, approvals: 1, advice: command},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, func(settings *config.Config) {
+				if c.fillOff {
+					settings.Transfer.FillDeficit = "off"
+				}
+			})
+			s.setStock("initial", held, "available", held)
+			for range held {
+				s.reserve()
+			}
+			s.setStock(c.stock...)
+			s.pause()
+			s.sibling(units)
+			other := *s
+			other.scope.Bucket = 1
+			for range units - c.other {
+				other.reserve()
+			}
+			if c.otherHeld {
+				if err := s.daemon.Postgres.Registry.HoldScopes(t.Context(), []reservation.Scope{other.scope}, "operator", "audit"); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			task := s.task(reconcile.CheckCountDrift)
+			var report approval.Report
+			for range c.approvals {
+				report = s.mustApprove(task, all)
+			}
+			if report.Resolved != (c.advice == "") || !strings.Contains(report.Results[0].Detail.EN, c.advice) {
+				t.Fatalf("resolved = %t, want the advice %q: %+v", report.Resolved, c.advice, report.Results)
+			}
+			has, left := int64(held), c.other-2
+			if c.advice != "" {
+				has, left = units, c.other
+			}
+			if got, want := s.rawStock(), fmt.Sprintf("[%d 0 %d ", has, has); !strings.HasPrefix(got, want) {
+				t.Errorf("the stock is %s, want %s...", got, want)
+			}
+			other.wantStock(left, units-c.other, 0)
+		})
+	}
+}
