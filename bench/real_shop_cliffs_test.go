@@ -43,7 +43,7 @@ func (s *realShop) measureOverview() {
 	s.add(result{
 		work: "Console overview load time", unit: "s", value: quantile(seconds, 0.5), turns: seconds, aim: bound{atMost: 1}, want: bound{atMost: 4},
 		does:  "The first page load on a warm daemon, with its jobs paused.",
-		limit: "It reads every live bucket from the registry, and all but long-ended sales from Redis.",
+		limit: "It checks every live bucket in the registry for changes, and reads all but long-ended sales from Redis.",
 	})
 	s.add(result{work: "Round trips for the overview", value: quantile(trips, 0.5)})
 	s.add(result{work: "Registry rows read by the overview, per bucket", value: rows / float64(s.live), want: bound{atMost: 8}})

@@ -48,7 +48,7 @@ var statuses = []string{
 }
 
 func sumOf(sales []*versionRow) *versionRow {
-	sum := &versionRow{}
+	sum := &versionRow{Buckets: make([]bucketRow, 0, len(sales))}
 	for _, v := range sales {
 		for _, b := range v.Buckets {
 			sum.add(b)

@@ -55,15 +55,15 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 	h := inspect.ReadStatusSummary(judging, from)
 
 	var rows []*versionRow
-	byID := map[reservation.VersionID]*versionRow{}
+	byID := make(map[reservation.VersionID]*versionRow, len(from.Scopes))
 	for i, s := range from.Scopes {
 		id := s.Scope.VersionID()
-		if byID[id] == nil {
-			byID[id] = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt, registeredAt: s.CreatedAt}
-			rows = append(rows, byID[id])
+		row, live := byID[id], from.Snapshots[i]
+		if row == nil {
+			row = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt, registeredAt: s.CreatedAt}
+			byID[id], rows = row, append(rows, row)
 		}
-		live := from.Snapshots[i]
-		byID[id].add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
+		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
 	}
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped

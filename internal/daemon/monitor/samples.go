@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -56,22 +57,30 @@ func (m *Monitor) record(ctx context.Context, samples []pgstore.VersionSample, a
 }
 
 type knownScopes struct {
-	scopes []pgstore.RegisteredScope
-	at     time.Time
+	scopes   []pgstore.RegisteredScope
+	revision string
+	at       time.Time
 }
 
 // LiveScopes returns the scopes within their retention, and when they were read. If PostgreSQL fails, it
 // returns the last known ones with the error, so that the console still shows the sale. Never decide
 // anything from them.
 func (m *Monitor) LiveScopes(ctx context.Context) ([]pgstore.RegisteredScope, time.Time, error) {
-	at := time.Now()
-	scopes, err := m.stores.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	last := cmp.Or(m.known.Load(), &knownScopes{})
+	now, err := m.readLiveScopes(ctx, last)
 	if err != nil {
-		if last := m.known.Load(); last != nil {
-			return slices.Clone(last.scopes), last.at, err
-		}
-		return nil, time.Time{}, err
+		return slices.Clone(last.scopes), last.at, err
 	}
-	m.known.Store(&knownScopes{scopes, at})
-	return scopes, at, nil
+	m.known.Store(now)
+	return slices.Clone(now.scopes), now.at, nil
+}
+
+// readLiveScopes reads the rows only if one has changed.
+func (m *Monitor) readLiveScopes(ctx context.Context, last *knownScopes) (_ *knownScopes, err error) {
+	now, registry := knownScopes{scopes: last.scopes, at: time.Now()}, m.stores.Postgres.Registry
+	now.revision, err = registry.LiveRevision(ctx) // first, so that it is never newer than the rows
+	if err == nil && now.revision != last.revision {
+		now.scopes, err = registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	}
+	return &now, err
 }

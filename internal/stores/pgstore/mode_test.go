@@ -180,7 +180,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",
 
 	// Jobs, the lease and the mode.
-	"Jobs.Control", "Registry.Revision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
+	"Jobs.Control", "Registry.Revision", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
 	// Which imported sales Redis still holds.

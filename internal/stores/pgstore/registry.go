@@ -349,6 +349,17 @@ func (s Registry) Revision(ctx context.Context, retainedAfter time.Time) (revisi
 	return revision, failed("list the registered scopes", err)
 }
 
+// LiveRevision changes whenever [Registry.Scopes] would list other live scopes, or other values for them or their
+// versions. It sends one row instead of thousands.
+func (s Registry) LiveRevision(ctx context.Context) (revision string, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT concat_ws('/', count(*), sum(hashtextextended(s.xmin::text, 0)), max(updated_at), sum(hashtextextended((
+			SELECT a.xmin::text FROM seckill.scope_allocation AS a
+			WHERE (a.activity_id, a.sku_id, a.activity_version) = (s.activity_id, s.sku_id, s.activity_version)), 0)))
+		FROM seckill.scope AS s WHERE retention_until > least(statement_timestamp(), $1)`, time.Now()).Scan(&revision)
+	return revision, failed("list the registered scopes", err)
+}
+
 // JobControl is what operators have asked of the jobs.
 type JobControl struct {
 	Paused    []string

@@ -103,6 +103,9 @@ type TrendPoint struct {
 //
 // Each sold unit counts once, at the first point that shows it. A version's first sample counts from zero, unless the
 // version ended before the period or its earlier samples have been purged. The live samples, if any, form the last point.
+//
+// A trend of the whole shop omits the versions that ended before the period and have not changed in it, which are most of a
+// large shop's. That affects only [TrendPoint].Available.
 func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.Duration, live ...VersionSample) ([]TrendPoint, error) {
 	byVersion := make(map[string]VersionSample, len(live))
 	for _, v := range live {
@@ -114,6 +117,7 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 	}
 	const numbers = `buckets_read, greatest(reserved - undecided, 0) + returned_total AS sold, available, undecided, oldest_wait_ms`
 	const stored = `SELECT date_trunc('minute', at) AS minute, at, ` + numbers + ` FROM ` + samplesOfVersion
+	everything := of == reservation.Selection{}
 	//nolint:unqueryvet // the outer query names the columns
 	return collect(ctx, s, "read samples", pgx.RowToStructByPos[TrendPoint], `
 		WITH versions AS (
@@ -123,6 +127,7 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 			           (SELECT coalesce(max(at), '-infinity') FROM seckill.sample_round WHERE at <= now() - $4::interval) AS from_zero
 			FROM `+scopesWithVersions+`
 			WHERE `+chosenSKUs(of.ActivityID, of.SKUID)+` AND `+onlyIf(of.Version != nil, `activity_version = $3`)+` AND retention_until > now() - $4::interval
+			  AND `+onlyIf(everything, `(ends_at > now() - $4::interval OR $5::jsonb ? `+versionName+` OR (`+changedVersions+`) ? `+versionName+`)`)+`
 			GROUP BY activity_id, sku_id, activity_version, buckets
 		), samples AS (
 			SELECT version, gone, from_zero, buckets_read = buckets AS whole, v.*
@@ -148,9 +153,20 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 			FROM changes GROUP BY minute WINDOW so_far AS (ORDER BY minute)
 		)
 		SELECT at, gained::float8, available::float8, undecided::float8, oldest_wait_ms / 1000::float8
-		FROM minutes WHERE at > now() - $4::interval AND versions > 0 ORDER BY at`,
-		of.ActivityID, of.SKUID, of.Version, last, encoded)
+		FROM minutes WHERE at > now() - $4::interval AND (versions > 0 OR $6 AND EXISTS (
+			SELECT FROM seckill.scope WHERE retention_until > now() - $4::interval AND ends_at <= now() - $4::interval))
+		ORDER BY at`,
+		of.ActivityID, of.SKUID, of.Version, last, encoded, everything)
 }
+
+const versionName = `concat_ws('/', activity_id, sku_id, activity_version)`
+
+// changedVersions names the versions whose samples show a change or a backlog within the period $4. They are the keys of an
+// object, so that a lookup is fast whatever the planner estimates.
+const changedVersions = `SELECT jsonb_object_agg(` + versionName + `, true) FROM (
+		SELECT activity_id, sku_id, activity_version, count(*) AS n, max(undecided) AS undecided, max(oldest_wait_ms) AS waited
+		FROM seckill.version_sample WHERE at > now() - $4::interval GROUP BY activity_id, sku_id, activity_version) AS k
+	WHERE n > 1 OR undecided > 0 OR waited > 0 OR (SELECT min(at) FROM ` + samplesOfVersion + `) <= now() - $4::interval`
 
 // maxTrendSamples bounds the work of a page that refreshes itself. It is 100 minutes of 200 SKUs that all keep changing.
 const maxTrendSamples = 20_000

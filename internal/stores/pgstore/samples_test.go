@@ -122,6 +122,42 @@ func TestSamples(t *testing.T) {
 	trend(still, still)
 }
 
+// The trend of the whole shop skips idle versions. That of one activity reads all, and so shows what is right.
+func TestTheTrendOfTheShopMissesNoChangeOfAnEndedSale(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	conn, id, ended := connect(t, db.url), db.scope.VersionID(), time.Now().Add(-5*time.Hour)
+	err := db.store.Registry.RegisterVersion(t.Context(), reservation.Version{
+		VersionID: id, Total: 10, Buckets: 1, StartsAt: ended.Add(-time.Hour), EndsAt: ended, RetentionUntil: ended.Add(24 * time.Hour),
+	}, []reservation.Bucket{{Initial: 10, Confirmed: true}}, "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	exec(t, conn, `INSERT INTO seckill.sample_round SELECT now() - ago * interval '1 minute' FROM generate_series(1, 30) AS ago`)
+	waiting := pgstore.VersionSample{ActivityID: id.ActivityID, SKUID: id.SKUID, Version: id.Version, BucketsRead: 1, Reserved: 5, Undecided: 2}
+	for name, c := range map[string]struct {
+		samples string // minutes ago, reserved, undecided
+		live    []pgstore.VersionSample
+	}{
+		"idle":                   {samples: `(200, 5, 0)`},
+		"a late order":           {samples: `(200, 5, 0), (10, 6, 0)`},
+		"decided in the period":  {samples: `(200, 5, 2), (10, 5, 0)`},
+		"two samples":            {samples: `(40, 5, 0), (10, 7, 0)`},
+		"one sample of a wait":   {samples: `(40, 5, 2)`},
+		"waiting since long ago": {samples: `(200, 5, 2)`, live: []pgstore.VersionSample{waiting}},
+	} {
+		exec(t, conn, `DELETE FROM seckill.version_sample;
+			INSERT INTO seckill.version_sample (at, activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided)
+			SELECT now() - ago * interval '1 minute', activity_id, sku_id, activity_version, 1, 0, reserved, 0, 0, undecided
+			FROM seckill.scope_allocation, (VALUES `+c.samples+`) AS s (ago, reserved, undecided)`)
+		want, wantErr := db.store.Samples.Trend(t.Context(), reservation.Selection{ActivityID: id.ActivityID}, time.Hour, c.live...)
+		got, err := db.store.Samples.Trend(t.Context(), reservation.Selection{}, time.Hour, c.live...)
+		if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(pgstore.TrendPoint{}, "At")); diff != "" || len(got) < 30 || err != nil || wantErr != nil {
+			t.Errorf("%s: %d points, %v, %v\n%s", name, len(got), err, wantErr, diff)
+		}
+	}
+}
+
 func TestTheSpanOfSalesIsBounded(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)

@@ -74,6 +74,7 @@ func TestPastSalesAreNotRead(t *testing.T) {
 		"SKUs":             func() error { return errOf(stores.RetainedRegistry{Postgres: store, Redis: s.redis}.SKUs(ctx, "", "")) },
 		"scopes":           func() error { return errOf(store.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})) },
 		"revision":         func() error { return errOf(store.Registry.Revision(ctx, time.Now())) },
+		"live revision":    func() error { return errOf(store.Registry.LiveRevision(ctx)) },
 		"held scopes":      func() error { return errOf(store.Registry.HeldScopes(ctx)) },
 		"current versions": func() error { return errOf(store.Registry.CurrentVersions(ctx, time.Hour)) },
 		"transfers":        func() error { return errOf(store.Versions(ctx, transfer.Filter{Journalled: true})) },
