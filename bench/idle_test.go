@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -42,6 +43,58 @@ func idleShop(t *testing.T, clustered bool) *shop {
 	}
 	s.thousandScopes()
 	return s
+}
+
+// TestClosedSales counts what sales that are over cost Redis. It takes little CPU time.
+func TestClosedSales(t *testing.T) {
+	long(t)
+	t.Parallel()
+	plain, reselling := closedShop(t), closedShop(t)
+	plain.start()
+	reselling.start(resellingOn)
+	time.Sleep(time.Minute) // the first run of a job reads more
+	before := []float64{plain.redisCommands(), reselling.redisCommands()}
+	const minutes = 2
+	time.Sleep(minutes * time.Minute)
+	record(t, result{
+		work: "Redis commands per minute for 20 closed SKUs", value: (plain.redisCommands() - before[0]) / minutes,
+		aim: bound{atMost: 2000}, want: bound{atMost: 2200},
+		does:  "Each has one bucket and 100 orders, of which 10 are cancelled. Nothing is undecided. Includes the commands inside scripts.",
+		limit: "Each bucket's authority record is checked every 5 s, and the workers poll the indexes. A cluster needs several times as many commands, since each can name only one bucket.",
+	})
+	record(t, result{
+		work: "Redis commands per minute for 20 closed SKUs, with `returns.enabled`", value: (reselling.redisCommands() - before[1]) / minutes,
+		aim: bound{atMost: 2000}, want: bound{atMost: 2200},
+	})
+}
+
+func closedShop(t *testing.T) *shop {
+	t.Helper()
+	s := newShop(t)
+	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
+	file, scopes := s.saleFile("closed", 20)
+	s.run(nil, "scope", "create", "--file", file)
+	for _, scope := range scopes {
+		s.sell(scope, 100)
+	}
+	must(s.db.Exec(s.ctx, `
+		UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id LIKE '%0';
+		UPDATE shop.stock SET sold = sold - 10`))
+	s.run(nil, "scope", "close", "--activity", "closed", "--yes")
+	return s
+}
+
+// run runs the program, which must exit with 0.
+func (s *shop) run(settings []string, args ...string) {
+	cmd := exec.CommandContext(s.ctx, stacktest.Program(s.t), args...)
+	cmd.Dir, cmd.Env = s.t.TempDir(), s.environment(settings...)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		s.t.Fatalf("%v: %v\n%s", args, err, output[max(0, len(output)-3000):])
+	}
+}
+
+func (s *shop) redisCommands() float64 {
+	return numberAfter(`total_commands_processed:`, must(s.redis.Info(s.ctx, "stats").Result()))
 }
 
 // shareOfACore is the percentage that each process uses in the next minute. Every job but the nightly ones runs in it.

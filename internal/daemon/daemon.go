@@ -27,6 +27,7 @@ import (
 	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/scanner"
@@ -116,6 +117,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		d.Close(context.WithoutCancel(ctx))
 		return nil, err
 	}
+	redisstore.RememberSnapshots(d.Redis, d.comparing.Redis)
 	d.wireWorkers()
 	d.messages, d.rocketMQErr = d.Evidence, d.probeRocketMQ
 	d.webhook = d.newWebhook()

@@ -143,9 +143,7 @@ func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope,
 	}), err
 }
 
-func (s *sweep) hasEnded(r pgstore.RegisteredScope) bool {
-	return r.State == reservation.ScopeClosed || !r.EndsAt.After(s.began)
-}
+func (s *sweep) hasEnded(r pgstore.RegisteredScope) bool { return r.EndedBy(s.began) }
 
 // stoppedAt is when the scope stops selling, by its end or its close.
 func stoppedAt(r pgstore.RegisteredScope) time.Time {

@@ -298,6 +298,16 @@ func (k KeySizes) Requests() int64 {
 	return sum
 }
 
+// RequestsIn is how many request results some shards hold, or 0 if they were never measured.
+func (k KeySizes) RequestsIn(shards []int) (sum int64) {
+	for _, shard := range shards {
+		if shard < len(k.Fields) {
+			sum += k.Fields[shard]
+		}
+	}
+	return sum
+}
+
 // MaxFields is the size of the biggest shard.
 func (k KeySizes) MaxFields() int64 {
 	if len(k.Fields) == 0 {

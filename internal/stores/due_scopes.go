@@ -27,14 +27,20 @@ func (s *Scopes) snapshots(ctx context.Context, v *survey, positions []int, fail
 		if snapshots[k].Err == nil {
 			snapshots[k], read = read[0], read[1:]
 		}
+		v.known[positions[k]].resting.Store(restingOf(v.registered[positions[k]], snapshots[k]))
 	}
 	return names, snapshots
 }
 
-// check reads some scopes, checks PostgreSQL's identity against their notes, and sorts them by condition.
-// It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
+// check reads some scopes and judges them.
 func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (worker.Workable, error) {
 	names, snapshots := s.snapshots(ctx, v, positions, failed)
+	return s.judge(ctx, v, positions, names, snapshots)
+}
+
+// judge checks PostgreSQL's identity against the scopes' authority records, and sorts them by condition.
+// It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
+func (s *Scopes) judge(ctx context.Context, v *survey, positions []int, names []reservation.Scope, snapshots []redisstore.Snapshot) (worker.Workable, error) {
 	_, err := s.guard.Check(ctx, Answering(names, snapshots))
 	if errors.Is(err, pgauthority.ErrNoWitness) {
 		s.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
@@ -184,7 +190,7 @@ func (s *Scopes) patrol(ctx context.Context) error {
 	}
 	turns := max(1, (len(v.registered)+patrolSize-1)/patrolSize)
 	turn := int(s.patrols.Add(1)) % turns
-	w, err := s.check(ctx, v, v.pick(func(i int) bool { return i%turns == turn || v.needsCheck(i) }), nil)
+	w, err := s.checkSparingly(ctx, v, v.pick(func(i int) bool { return i%turns == turn || v.needsCheck(i) }))
 	if err == nil && len(w.Missing) > 0 && turns > 1 { // a Redis rarely loses just one
 		_, err = s.Workable(ctx)
 	}

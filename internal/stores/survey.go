@@ -25,6 +25,7 @@ type survey struct {
 type known struct {
 	condition atomic.Int32 // a Condition, unseen or troubled
 	settled   settled
+	resting   atomic.Pointer[restingSnapshot] // nil unless its sale is over and nothing is undecided
 }
 
 // The next pass must check these scopes.

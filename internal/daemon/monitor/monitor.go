@@ -48,6 +48,7 @@ type Monitor struct {
 	sizes   map[reservation.Scope]servicehealth.KeySizes
 	rates   map[reservation.Scope]float64   // requests per second
 	after   reservation.Scope               // the last scope measured
+	shard   int                             // the last request shard sampled
 	uneven  map[reservation.Scope]time.Time // by a version's bucket 0: since when only some buckets are sold out
 	slow    map[string]int64                // slow log entries seen, by server
 	down    map[string]bool                 // by server

@@ -135,9 +135,6 @@ func newlySlow(n servicehealth.RedisNode, seen int64) (slowest servicehealth.Slo
 	return slowest, ok
 }
 
-// sizedAtOnce bounds the scopes whose keys one probe measures, at 260 commands each.
-const sizedAtOnce = 8
-
 // sampleScopes exports what the live scopes hold and how big their keys are.
 func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error {
 	registered, err := scopes.Registered(ctx)
@@ -148,12 +145,16 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 	now := time.Now()
 	m.metrics.SetStock(m.stock(registered, snapshots, now))
 	live := make([]reservation.Scope, 0, len(registered))
+	resting := restingScopes{}
 	for i, r := range registered {
 		if !over(r, snapshots[i], now) {
 			live = append(live, r.Scope)
 		}
+		if s := snapshots[i]; r.EndedBy(now) && s.Err == nil && s.Pending+s.Expiry == 0 {
+			resting[r.Scope] = s.TimeMS
+		}
 	}
-	return errors.Join(m.measure(ctx, live), m.tellOfUnsold(ctx, registered, snapshots))
+	return errors.Join(m.measure(ctx, live, resting), m.tellOfUnsold(ctx, registered, snapshots))
 }
 
 // over reports whether a scope's retention has passed. If its node does not tell the time, ours counts.
@@ -212,50 +213,6 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 	}
 	maps.DeleteFunc(m.uneven, func(version reservation.Scope, _ time.Time) bool { return available[version] == nil })
 	return s
-}
-
-// measure sizes the keys of the next few scopes, and exports the largest known sizes.
-func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error {
-	live := make(map[reservation.Scope]bool, len(scopes))
-	for _, scope := range scopes {
-		live[scope] = true
-	}
-	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ servicehealth.KeySizes) bool { return !live[scope] })
-	var errs []error
-	for _, k := range m.redis.KeySizes(ctx, m.turn(scopes)) {
-		if k.Err != nil {
-			if !redisstore.Damaged(k.Err) { // workers and reconciliations report damage
-				errs = append(errs, k.Err)
-			}
-			continue
-		}
-		m.rates[k.Scope] = k.RequestRate(m.sizes[k.Scope])
-		m.sizes[k.Scope] = k
-	}
-	maps.DeleteFunc(m.rates, func(scope reservation.Scope, _ float64) bool { return !live[scope] })
-	keys := telemetry.Keys{Skew: 1}
-	for scope, k := range m.sizes {
-		keys.MaxFields, keys.Skew = max(keys.MaxFields, k.MaxFields()), max(keys.Skew, k.Skew())
-		keys.Pending, keys.Expiry = max(keys.Pending, k.Pending), max(keys.Expiry, k.Expiry)
-		keys.ShardBytes, keys.PendingBytes = max(keys.ShardBytes, k.ShardBytes), max(keys.PendingBytes, k.PendingBytes)
-		keys.ExpiryBytes, keys.HottestRate = max(keys.ExpiryBytes, k.ExpiryBytes), max(keys.HottestRate, m.rates[scope])
-	}
-	m.metrics.SetKeys(keys)
-	return errors.Join(errs...)
-}
-
-// turn returns the next few scopes, round robin.
-func (m *Monitor) turn(scopes []reservation.Scope) []reservation.Scope {
-	if len(scopes) <= sizedAtOnce {
-		return scopes
-	}
-	begin := slices.Index(scopes, m.after) + 1 // from the first, if it has gone
-	next := make([]reservation.Scope, sizedAtOnce)
-	for i := range next {
-		next[i] = scopes[(begin+i)%len(scopes)]
-	}
-	m.after = next[len(next)-1]
-	return next
 }
 
 // sampleWork exports open tasks, open transfers and the last reconciliations.

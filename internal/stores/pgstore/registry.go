@@ -55,6 +55,11 @@ func (r RegisteredScope) Version() reservation.Version {
 	}
 }
 
+// EndedBy reports whether the scope is closed, or its sale has ended by the given time.
+func (r RegisteredScope) EndedBy(t time.Time) bool {
+	return r.State == reservation.ScopeClosed || !r.EndsAt.After(t)
+}
+
 // Same reports whether both are the same row with the same values.
 func (r RegisteredScope) Same(other RegisteredScope) bool {
 	if r.Hold != nil && other.Hold != nil && *r.Hold == *other.Hold {

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// keysAtOnce is how many keys one EXISTS names. A cluster allows only one, since scopes differ in their slots.
+// keysAtOnce is how many keys one EXISTS names.
 const keysAtOnce = 64
 
 func (s *Store) clustered() bool {
@@ -21,13 +21,17 @@ func (s *Store) clustered() bool {
 	return is
 }
 
+// sharingCommands groups the scopes that one command can cover. On a cluster each is alone, since their slots differ.
+func (s *Store) sharingCommands(scopes []reservation.Scope, most int) [][]reservation.Scope {
+	if s.clustered() {
+		most = 1
+	}
+	return slices.Collect(slices.Chunk(scopes, most))
+}
+
 // Occupied returns the scopes whose index may have members. A scope that did not answer maps to its error.
 func (s *Store) Occupied(ctx context.Context, index reservation.Index, scopes []reservation.Scope) map[reservation.Scope]error {
-	size := keysAtOnce
-	if s.clustered() {
-		size = 1
-	}
-	groups := slices.Collect(slices.Chunk(scopes, size))
+	groups := s.sharingCommands(scopes, keysAtOnce)
 	pipe, counts := s.reading.Pipeline(), make([]*redis.IntCmd, len(groups))
 	for i, group := range groups {
 		keys := make([]string, len(group))

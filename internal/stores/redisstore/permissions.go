@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -150,20 +151,29 @@ const writeProbe = "#!lua\nreturn 1"
 // RefusedWrites returns the error code, such as OOM, of each scope whose server answers but accepts no writes.
 func (s *Store) RefusedWrites(ctx context.Context, scopes []reservation.Scope) map[reservation.Scope]string {
 	refused := map[reservation.Scope]string{}
-	for page := range slices.Chunk(scopes, scopesAtOnce) {
+	for page := range slices.Chunk(s.sharingCommands(scopes, math.MaxInt), scopesAtOnce) {
 		pipe := s.reading.Pipeline()
 		replies := make([]*redis.Cmd, len(page))
-		for i, scope := range page {
-			replies[i] = pipe.Eval(ctx, writeProbe, []string{s.keys.Stock(scope)})
+		for i, group := range page {
+			replies[i] = pipe.Eval(ctx, writeProbe, []string{s.keys.Stock(group[0])})
 		}
 		s.exec(ctx, pipe)
 		for i, reply := range replies {
-			for _, r := range refusals[:writeRefusals] {
-				if redis.HasErrorPrefix(reply.Err(), r.code) {
-					refused[page[i]] = r.code
+			if code := writeRefusal(reply.Err()); code != "" {
+				for _, scope := range page[i] {
+					refused[scope] = code
 				}
 			}
 		}
 	}
 	return refused
+}
+
+func writeRefusal(err error) (code string) {
+	for _, r := range refusals[:writeRefusals] {
+		if redis.HasErrorPrefix(err, r.code) {
+			return r.code
+		}
+	}
+	return ""
 }

@@ -185,6 +185,27 @@ func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []serv
 	return sizes
 }
 
+// RequestsIn counts each scope's request results in some of its shards.
+func (s *Store) RequestsIn(ctx context.Context, scopes []reservation.Scope, shards []int) ([]int64, error) {
+	pipe, lengths := s.reading.Pipeline(), make([][]*redis.IntCmd, len(scopes))
+	for i, scope := range scopes {
+		for _, shard := range shards {
+			lengths[i] = append(lengths[i], pipe.HLen(ctx, s.keys.RequestShard(scope, shard)))
+		}
+	}
+	s.exec(ctx, pipe)
+	counts := make([]int64, len(scopes))
+	for i, scope := range scopes {
+		for _, cmd := range lengths[i] {
+			if err := cmd.Err(); err != nil {
+				return nil, fmt.Errorf("measure the request shards of %s: %w", scope, err)
+			}
+			counts[i] += cmd.Val()
+		}
+	}
+	return counts, nil
+}
+
 // memorySamples is how many fields MEMORY USAGE measures to estimate a key's size.
 const memorySamples = 5
 

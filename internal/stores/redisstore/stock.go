@@ -170,16 +170,25 @@ func (s *Store) SnapshotsWithin(ctx context.Context, scopes []reservation.Scope,
 }
 
 func (s *Store) snapshotPage(ctx context.Context, scopes []reservation.Scope) []Snapshot {
-	snapshots := make([]Snapshot, len(scopes))
+	ctx, cancel := s.bound(ctx)
+	defer cancel()
+	snapshots, unchanged := make([]Snapshot, len(scopes)), s.unchangedSnapshots(ctx, scopes)
 	batch := s.reader.Batch()
 	results := make([]*lua.Result[lua.SnapshotReply], len(scopes))
 	for i, scope := range scopes {
-		results[i] = batch.Snapshot(scope)
+		if reply, same := unchanged[i]; same {
+			snapshots[i].SnapshotReply = reply
+		} else {
+			results[i] = batch.Snapshot(scope)
+		}
 	}
 	s.run(ctx, batch)
 	for i, r := range results {
-		snapshots[i].SnapshotReply, snapshots[i].Err = r.Get()
+		if r != nil {
+			snapshots[i].SnapshotReply, snapshots[i].Err = r.Get()
+		}
 	}
+	s.last.remember(scopes, snapshots)
 	return snapshots
 }
 

@@ -25,6 +25,7 @@ type Store struct {
 	writer  *lua.Runner // scripts that change something, on the mutating pool
 	timeout time.Duration
 	permit  func(context.Context) error // nil: everything may be changed
+	last    *lastSnapshots              // see [RememberSnapshots]
 }
 
 // Guarded returns a store that calls permit before every batch of changes. If permit fails, nothing is sent and
