@@ -121,7 +121,8 @@ func TestAClosedSaleCostsRedisFewCommands(t *testing.T) {
 		_, _ = fmt.Sscanf(s.redis.InfoMap(t.Context(), "commandstats").Item("Commandstats", "cmdstat_"+command), "calls=%d", &n)
 		return n
 	}
-	if n := s.snapshotsDuring(func() { s.steps(d, periodicReaders...) }); n > 0 {
+	probe := func() { _, _ = d.Step(t.Context(), daemon.JobProbe) } // it may not find the consumer group
+	if n := s.snapshotsDuring(func() { s.steps(d, periodicReaders...); probe() }); n > 0 {
 		t.Errorf("the jobs ran snapshot.lua %d times", n)
 	}
 	s.snapshotsDuring(func() { s.steps(d, daemon.JobRefence) })
@@ -130,7 +131,7 @@ func TestAClosedSaleCostsRedisFewCommands(t *testing.T) {
 	}
 	shardsRead := func() int {
 		before := calls("hlen")
-		_, _ = d.Step(t.Context(), daemon.JobProbe) // it may not find the consumer group
+		probe()
 		return calls("hlen") - before
 	}
 	if n := shardsRead(); n == 0 || n >= reservation.RequestShards {

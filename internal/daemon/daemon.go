@@ -117,7 +117,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		d.Close(context.WithoutCancel(ctx))
 		return nil, err
 	}
-	redisstore.RememberSnapshots(d.Redis, d.comparing.Redis)
+	redisstore.RememberSnapshots(d.Redis, d.comparing.Redis, d.Monitor.ProbeStore())
 	d.wireWorkers()
 	d.messages, d.rocketMQErr = d.Evidence, d.probeRocketMQ
 	d.webhook = d.newWebhook()

@@ -77,6 +77,9 @@ func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logg
 	}, nil
 }
 
+// ProbeStore is the store on the probe's own connections.
+func (m *Monitor) ProbeStore() *redisstore.Store { return m.redis.Store }
+
 // Close ends the probe's connections.
 func (m *Monitor) Close() {
 	_ = m.prober.Close() // nothing is in flight
