@@ -3,6 +3,7 @@ package bench
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"time"
 
@@ -28,7 +29,7 @@ func (w stopwatch) time(work func()) span {
 func cpuTime(pid int) time.Duration {
 	const schedulerClock = 2
 	var t unix.Timespec
-	check(unix.ClockGettime(int32(^pid<<3|schedulerClock), &t)) //nolint:gosec // a process id has at most 22 bits
+	check(unix.ClockGettime(int32(^pid<<3|schedulerClock), &t))
 	return time.Duration(t.Nano())
 }
 
@@ -73,15 +74,49 @@ func inEach(trials []trial, figure func(trial) float64) []float64 {
 	return values
 }
 
-// The rows about purchases during releases.
 const (
-	workP99       = "Purchase P99 latency during releases"
-	workSlowest   = "Slowest purchase during releases"
-	workRedisTime = "Most Redis CPU time during one purchase"
-	workCoreLoad  = "Load on the core of Redis and the buyers"
+	workP99         = "Purchase P99 latency during releases"
+	gatewayBudgetMS = 40
 )
 
-const gatewayBudgetMS = 40
+// A purchaseRow is a figure of the purchases during releases.
+type purchaseRow struct {
+	result
+	figure func(trial) float64
+	worst  bool // it shows the worst trial instead of the median
+}
+
+var purchaseRows = []purchaseRow{
+	{figure: trial.p99, result: result{
+		work: workP99, unit: "ms",
+		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
+		limit: "The core that Redis shares with the load generator and the proxy. When it saturates, purchases queue up, " +
+			"and the daemon backs off. The busy loop shows how much the machine adds without any command of the daemon.",
+	}},
+	{figure: trial.slowest, worst: true, result: result{
+		work: "Slowest purchase during releases", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
+		does:  "The worst of the three trials. The target is the gateway's budget.",
+		limit: "As for the P99. The next row shows how much of it Redis's work can explain.",
+	}},
+	{figure: trial.mostRedisTime, worst: true, result: result{
+		work: "Most Redis CPU time during one purchase", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
+		does:  "The worst of the three trials. It is an upper bound on the wait for the daemon's commands.",
+		limit: "It also counts the other buyers' commands, and Redis's work while the reply waits for the load generator.",
+	}},
+	{figure: trial.coreLoad, result: result{
+		work: "Load on the core of Redis and the buyers", unit: "%", does: "CPU time of Redis, the load generator and the proxy during releases.",
+	}},
+}
+
+func (p purchaseRow) of(trials []trial) result {
+	r := p.result
+	r.turns = inEach(trials, p.figure)
+	r.value = quantile(r.turns, 0.5)
+	if p.worst {
+		r.value = slices.Max(r.turns)
+	}
+	return r
+}
 
 // purchaseControls measures purchases without a daemon: on an idle machine, and while the other cores are busy.
 // The second shows what the machine does to purchases when anything else runs, even if Redis gets no more commands.
@@ -96,14 +131,14 @@ func purchaseControls(crowd func() *crowd, place func(pid int)) map[string][]ref
 		stop()
 	}
 	rows := map[string][]reference{}
-	for work, figure := range map[string]func(trial) float64{
-		workP99: trial.p99, workSlowest: trial.slowest, workRedisTime: trial.mostRedisTime, workCoreLoad: trial.coreLoad,
-	} {
-		rows[work] = []reference{
-			medianOf("baseline without releases", inEach(alone, figure)),
-			medianOf("control: a busy loop in place of the daemon", inEach(besideLoop, figure)),
+	for _, r := range purchaseRows {
+		baseline, control := r.of(alone), r.of(besideLoop)
+		rows[r.work] = []reference{
+			{name: "baseline without releases", value: baseline.value, turns: baseline.turns},
+			{name: "control: a busy loop in place of the daemon", value: control.value, turns: control.turns},
 		}
 	}
+	rows[workP99][1].does = "Four seconds per trial. It lacks the proxy's work for the daemon, which runs on Redis's core."
 	rows[workP99][0].aim = bound{atMost: 3}
 	return rows
 }
@@ -117,25 +152,4 @@ func (s *shop) startBusyLoop(place func(pid int)) (stop func()) {
 		check(loop.Process.Kill())
 		_ = loop.Wait() // it reports the kill
 	}
-}
-
-// addPurchases reports what buyers experienced during releases.
-func (s *realShop) addPurchases(trials []trial) {
-	add := func(r result, figure func(trial) float64) {
-		r.turns = inEach(trials, figure)
-		r.value = quantile(r.turns, 0.5)
-		s.add(r)
-	}
-	add(result{
-		work: workP99, unit: "ms",
-		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
-		limit: "The core that Redis shares with the load generator and the proxy. When it saturates, purchases queue up, " +
-			"and the daemon backs off. The busy loop shows how much the machine adds without any command of the daemon.",
-	}, trial.p99)
-	add(result{work: workSlowest, unit: "ms", aim: bound{atMost: gatewayBudgetMS}, does: "The target is the gateway's budget."}, trial.slowest)
-	add(result{
-		work: workRedisTime, unit: "ms", aim: bound{atMost: gatewayBudgetMS},
-		does: "For all clients, so it bounds the wait for the daemon's commands. It excludes the load generator's CPU time and waits for the core.",
-	}, trial.mostRedisTime)
-	add(result{work: workCoreLoad, unit: "%", does: "CPU time of Redis, the load generator and the proxy during releases."}, trial.coreLoad)
 }

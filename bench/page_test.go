@@ -91,7 +91,7 @@ This page has every result, bound and missed target. [Performance](../reference/
 - PostgreSQL syncs its commits to disk. Redis persistence is off.
 
 Rows marked ↳ are baselines from the same run. The ratio is the reconciler's result divided by the baseline.
-Counts and ratios are more portable across machines than times. A result with a range is the median of three trials.
+Counts and ratios are more portable across machines than times. A result with a range is the median of three trials, unless its note says otherwise.
 
 A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses.
 A *required* bound catches regressions. It allows a margin of at least a fifth for noise,

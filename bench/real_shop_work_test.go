@@ -130,14 +130,16 @@ func (s *realShop) measureStuck(sales workSales) {
 	s.add(result{
 		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time, including their waits in its queue. " +
+		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time. Releases are also charged their waits in its queue. " +
 			"The row with a larger share is the control. On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
 	})
 	s.add(result{
 		work: "Redis CPU time per release", unit: "µs", value: alone.redis.Seconds() * 1e6 / stuck,
 		does: "Without buyers, so it is the time that the daemon's commands occupy Redis. Includes its other jobs.",
 	})
-	s.addPurchases(trials)
+	for _, row := range purchaseRows {
+		s.add(row.of(trials))
+	}
 	s.add(result{
 		work: "Round trips for all releases under load", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
 		beside: []reference{{name: "without buyers", value: tripsAlone, want: bound{atMost: 3}}},

@@ -34,8 +34,11 @@ type buyers struct {
 // buyerVerdict is what the latest readings show.
 type buyerVerdict struct {
 	quietUntil time.Time // zero if the node is busy
+	silent     bool      // the node did not tell
 	latency    time.Duration
 }
+
+func (v buyerVerdict) quiet() bool { return time.Now().Before(v.quietUntil) }
 
 // scriptCount is one reading of the node's count.
 type scriptCount struct {
@@ -65,17 +68,15 @@ func (b *buyers) busy(ctx context.Context, node *redis.Client) bool {
 		}
 		b.mu.Unlock()
 	}
-	quiet, _ := b.known()
-	return !quiet
+	return !b.known().quiet()
 }
 
 // known returns what earlier readings show, without asking the node.
-func (b *buyers) known() (quiet bool, latency time.Duration) {
-	v := b.verdict.Load()
-	if v == nil {
-		return false, 0
+func (b *buyers) known() buyerVerdict {
+	if v := b.verdict.Load(); v != nil {
+		return *v
 	}
-	return time.Now().Before(v.quietUntil), v.latency
+	return buyerVerdict{}
 }
 
 func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
@@ -84,6 +85,10 @@ func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 	now.scripts = scriptsRun(ctx, node)
 	now.at = time.Now()
 	b.last = now
+	if now.scripts < 0 {
+		b.verdict.Store(&buyerVerdict{silent: true})
+		return
+	}
 	b.took = append(b.took[max(0, len(b.took)-latencySamples+1):], now.at.Sub(asked))
 	window := now.at.Sub(before.at)
 	others := now.scripts - before.scripts - (b.sent.Load() - before.answered) // what was under way counts as ours

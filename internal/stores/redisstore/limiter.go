@@ -17,7 +17,7 @@ import (
 // Redis has one thread, so a purchase waits for every command ahead of it. No round trip carries more work than this.
 const longestTrip = time.Millisecond
 
-// A slow or congested node takes longer than estimated, so background work is charged its measured time. The
+// A slow or congested node takes longer than estimated, so work that yields is charged its measured time. The
 // measurement includes jitter and this process's own delays. These limits keep it from starving the work.
 const (
 	maxSlowdown = 4 // times the estimate
@@ -56,7 +56,7 @@ func (c *Clients) Limit(l *Limiter) {
 type nodeLimit struct {
 	buyers buyers
 	share  *rate.Limiter // in estimated nanoseconds of the node's time
-	// The same share in measured time, charged after each round trip. Sends are exempt, because buyers wait for them.
+	// The same share in measured time, charged after each round trip of work that yields.
 	measured *rate.Limiter
 	// All work but sending holds one place in the queue for the share. So a send waits for one other round trip at
 	// most, and the rest never starves.
@@ -81,7 +81,10 @@ func (l *Limiter) attach(client *redis.Client) {
 // Work is what the limiter knows of a job's run.
 type Work struct {
 	Sends bool // it sends the messages that buyers wait for
-	held  atomic.Int64
+	// Yields makes it slow down on a slow or congested node. That suits a backlog of expired reservations, but not
+	// work that an operator or a paused sale waits for.
+	Yields bool
+	held   atomic.Int64
 }
 
 type workKey struct{}
@@ -182,11 +185,14 @@ func costOf(cmd redis.Cmder) time.Duration {
 // Within its share the process does not even ask whether buyers are busy.
 func (h limitHook) await(ctx context.Context, work *Work, cost time.Duration) {
 	tokens := min(int(cost), h.share.Burst())
-	inDebt := !work.Sends && h.measured.Tokens() < 0
+	inDebt := work.Yields && h.measured.Tokens() < 0
 	if h.limiter.percent >= 100 || !inDebt && h.share.AllowN(time.Now(), tokens) || !h.buyers.busy(ctx, h.client) {
 		return
 	}
 	defer h.heldSince(time.Now(), work)
+	if work.Yields {
+		_ = h.measured.WaitN(ctx, 0) // until the debt is paid, and without holding up other work
+	}
 	if !work.Sends {
 		select {
 		case h.others <- struct{}{}:
@@ -194,7 +200,6 @@ func (h limitHook) await(ctx context.Context, work *Work, cost time.Duration) {
 		case <-ctx.Done():
 			return
 		}
-		_ = h.measured.WaitN(ctx, 0) // until the debt is paid
 	}
 	_ = h.share.WaitN(ctx, tokens)
 }
@@ -202,12 +207,12 @@ func (h limitHook) await(ctx context.Context, work *Work, cost time.Duration) {
 // charge counts a round trip's time on a busy node: what it took, less the network's latency. That includes its wait
 // in the node's queue, so the process backs off when purchases queue up too.
 func (h limitHook) charge(work *Work, estimate, took time.Duration) {
-	quiet, latency := h.buyers.known()
-	if work.Sends || quiet {
+	v := h.buyers.known()
+	if !work.Yields || v.quiet() || v.silent { // on a node that does not tell, jitter would count even while it is idle
 		return
 	}
 	most := min(maxSlowdown*estimate, estimate*time.Duration(h.limiter.percent)/minPercent)
-	charged := min(max(took-latency, estimate), most)
+	charged := min(max(took-v.latency, estimate), most)
 	h.measured.ReserveN(time.Now(), min(int(charged), h.measured.Burst()))
 }
 

@@ -114,26 +114,42 @@ func TestTheShareIsOfTheTimeThatANodeReallyTakes(t *testing.T) {
 	for name, c := range map[string]struct {
 		node    *fakeNode
 		percent int
-		sends   bool
+		yields  bool
 		want    time.Duration
 	}{
-		"twice as slow":                   {&fakeNode{buyers: 300, slowdown: 2}, 20, false, 10 * work},
-		"slow, with a larger share":       {&fakeNode{buyers: 300, slowdown: 3}, 50, false, 6 * work},
-		"far away":                        {&fakeNode{buyers: 300, latency: far}, 20, false, 5 * work},
-		"slow and far away":               {&fakeNode{buyers: 300, slowdown: 3, latency: far}, 20, false, 15 * work},
-		"slower than the limit follows":   {&fakeNode{buyers: 300, slowdown: 10}, 20, false, 20 * work},
-		"slow, with the smallest share":   {&fakeNode{buyers: 300, slowdown: 3}, 5, false, 20 * work},
-		"slow, but buyers wait for sends": {&fakeNode{buyers: 300, slowdown: 3}, 20, true, 5 * work},
-		"slow and quiet":                  {&fakeNode{slowdown: 3}, 20, false, 3 * work},
+		"twice as slow":                  {&fakeNode{buyers: 300, slowdown: 2}, 20, true, 10 * work},
+		"slow, with a larger share":      {&fakeNode{buyers: 300, slowdown: 3}, 50, true, 6 * work},
+		"far away":                       {&fakeNode{buyers: 300, latency: far}, 20, true, 5 * work},
+		"slow and far away":              {&fakeNode{buyers: 300, slowdown: 3, latency: far}, 20, true, 15 * work},
+		"slower than the limit follows":  {&fakeNode{buyers: 300, slowdown: 10}, 20, true, 20 * work},
+		"slow, with the smallest share":  {&fakeNode{buyers: 300, slowdown: 3}, 5, true, 20 * work},
+		"slow, for work that is awaited": {&fakeNode{buyers: 300, slowdown: 3}, 20, false, 5 * work},
+		"slow, and it does not tell":     {&fakeNode{silent: true, slowdown: 3}, 20, true, 5 * work},
+		"slow and quiet":                 {&fakeNode{slowdown: 3}, 20, true, 3 * work},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			ctx := (&Work{Sends: c.sends}).In(t.Context())
+			ctx := (&Work{Yields: c.yields}).In(t.Context())
 			took, _ := run(ctx, c.node.client(t, NewLimiter(c.percent), "127.0.0.1:1"), work)
 			if (took - c.want).Abs() > 2*pollInterval {
 				t.Errorf("%s: took %s, want %s", name, took, c.want)
 			}
 		})
 	}
+}
+
+func TestAwaitedWorkDoesNotQueueBehindTheDebtOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const work, others = 100 * time.Millisecond, 9
+		client := (&fakeNode{buyers: 1000, slowdown: 4}).client(t, NewLimiter(20), "127.0.0.1:1")
+		var rest sync.WaitGroup
+		for range others {
+			rest.Go(func() { run((&Work{Yields: true}).In(t.Context()), client, work) })
+		}
+		if took, _ := run(t.Context(), client, work); took > 10*work {
+			t.Errorf("a command took %s beside %d batches that yield, and takes %s alone", took, others, 5*work)
+		}
+		rest.Wait()
+	})
 }
 
 func TestSendsGoBeforeOtherWork(t *testing.T) {

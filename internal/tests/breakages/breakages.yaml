@@ -1260,7 +1260,7 @@
 
 - name: charge only the estimate on a slow Redis
   file: internal/stores/redisstore/limiter.go
-  find: charged := min(max(took-latency, estimate), most)
-  replace: charged := min(max(took-latency, estimate), most, estimate)
+  find: charged := min(max(took-v.latency, estimate), most)
+  replace: charged := min(max(took-v.latency, estimate), most, estimate)
   package: internal/stores/redisstore
   test: TestTheShareIsOfTheTimeThatANodeReallyTakes
