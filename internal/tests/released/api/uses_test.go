@@ -614,6 +614,7 @@ func _() {
 	var _ lua.Batch
 	var _ func(scope reservation.Scope, a lua.AdoptOrphanArgs) *lua.Result[lua.AdoptOrphanReply] = new(lua.Batch).AdoptOrphan
 	var _ func(scope reservation.Scope, a lua.CompensateArgs) *lua.Result[lua.CompensateReply] = new(lua.Batch).Compensate
+	var _ func(scope reservation.Scope) *lua.Result[bool] = new(lua.Batch).Complete
 	var _ func(scope reservation.Scope, a lua.ConfirmArgs) *lua.Result[lua.ConfirmReply] = new(lua.Batch).Confirm
 	var _ func(scope reservation.Scope, a lua.DeferArgs) *lua.Result[lua.DeferReply] = new(lua.Batch).Defer
 	var _ func(scope reservation.Scope, a lua.FinishArgs) *lua.Result[[]bool] = new(lua.Batch).Finish
@@ -778,6 +779,11 @@ func _() {
 	var _ int64 = new(lua.ProvisionArgs).SchemaVersion
 	var _ int64 = new(lua.ProvisionArgs).Initial
 	var _ int64 = new(lua.ProvisionArgs).NowMS
+	var _ bool = new(lua.ProvisionArgs).Incomplete
+	var _ int64 = new(lua.ProvisionArgs).Buckets
+	var _ string = new(lua.ProvisionArgs).PreviousVersions
+	var _ int64 = new(lua.ProvisionArgs).NextVersion
+	var _ string = new(lua.ProvisionArgs).RolledFrom
 	var _ map[lua.ProvisionArgs]bool
 	var _ map[lua.ProvisionCode]bool
 	var _ func() string = new(lua.ProvisionCode).String
@@ -912,6 +918,9 @@ func _() {
 	var _ int64 = new(lua.RestoreReply).Available
 	var _ reservation.Status = new(lua.RestoreReply).Status
 	var _ map[lua.RestoreReply]bool
+	var _ lua.RestoreCode = lua.RestoreResultOnly
+	var _ lua.RestoreMode = lua.RestoreReturned
+	var _ lua.RestoreMode = lua.RestoreWaiting
 	var _ lua.RestoreCode = lua.RestoreWithUnit
 	var _ map[lua.Result[int64]]bool
 	var _ func() (int64, error) = new(lua.Result[int64]).Get
@@ -953,6 +962,7 @@ func _() {
 	var _ lua.SendKind = lua.SendFirst
 	var _ map[lua.SendKind]bool
 	var _ lua.SendKind = lua.SendStored
+	var _ string = lua.SetNextVersionSource
 	var _ string = lua.SetNoteSource
 	var _ lua.SetStateCode = lua.SetStateAlready
 	var _ lua.State = new(lua.SetStateArgs).Expected
@@ -989,6 +999,7 @@ func _() {
 	var _ int64 = new(lua.SnapshotReply).Expiry
 	var _ int64 = new(lua.SnapshotReply).ExpiryOldestMS
 	var _ int64 = new(lua.SnapshotReply).ReturnedTotal
+	var _ bool = new(lua.SnapshotReply).Incomplete
 	var _ map[lua.SnapshotReply]bool
 	var _ func() map[string]string = lua.Sources
 	var _ map[lua.State]bool
@@ -1101,6 +1112,12 @@ func _() {
 	var _ func(pipelines int) lua.Option = lua.WithInFlight
 	var _ func(keys reservation.Keyspace) lua.Option = lua.WithKeyspace
 	var _ func(calls int) lua.Option = lua.WithPipeline
+	var _ string = new(client.Activity).ID
+	var _ []byte = new(client.Activity).Key
+	var _ map[int64][]byte = new(client.Activity).NewKeys
+	var _ []string = new(client.Activity).SKUs
+	var _ client.Activity
+	var _ func(version int64) []byte = new(client.Activity).Secret
 	var _ client.Result = new(client.Answer).Result
 	var _ error = new(client.Answer).Err
 	var _ map[client.Answer]bool
@@ -1143,6 +1160,7 @@ func _() {
 	var _ func(ctx context.Context, o *redis.UniversalOptions) (redis.UniversalClient, error) = client.Connect
 	var _ map[client.Consumer]bool
 	var _ func(ctx context.Context, tx client.Querier, m client.Message, orderID string) (client.Claim, error) = new(client.Consumer).Claim
+	var _ func() error = new(client.Consumer).Close
 	var _ func(ctx context.Context, m client.Message, orderID string) error = new(client.Consumer).MarkOrderCreated
 	var _ func(ctx context.Context, m client.Message, cause string) error = new(client.Consumer).MarkRejected
 	var _ func(ctx context.Context, tx client.Querier, m client.Message, reason string) (client.Claim, error) = new(client.Consumer).Reject
@@ -1198,6 +1216,8 @@ func _() {
 	var _ func(sales ...client.Sale) (*client.Catalog, error) = client.NewCatalog
 	var _ func(rdb redis.UniversalClient, o client.ConsumerOptions) (*client.Consumer, error) = client.NewConsumer
 	var _ func(rdb redis.UniversalClient, source client.ScopeSource, o client.Options) (*client.Gateway, error) = client.NewGateway
+	var _ func(rdb redis.UniversalClient, activities ...client.Activity) (*client.RedisCatalog, error) = client.NewRedisCatalog
+	var _ func(redisOptions *redis.UniversalOptions, o client.ConsumerOptions) (*client.Consumer, error) = client.OpenConsumer
 	var _ time.Duration = new(client.Options).ReservationTTL
 	var _ time.Duration = new(client.Options).Budget
 	var _ time.Duration = new(client.Options).Timeout
@@ -1226,6 +1246,10 @@ func _() {
 	var _ string = new(client.Query).RequestID
 	var _ string = new(client.Query).ReservationID
 	var _ map[client.Query]bool
+	var _ client.RedisCatalog
+	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
+	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
+	var _ func(activityID string, skuID string) []client.Sale = new(client.RedisCatalog).Versions
 	var _ func(o *redis.UniversalOptions) *redis.UniversalOptions = client.RedisOptions
 	var _ string = new(client.RefusedError).RequestID
 	var _ string = new(client.RefusedError).Code
@@ -1307,6 +1331,247 @@ func _() {
 	}(nil)
 	var _ []byte = docs.AccountSchema
 	var _ []byte = docs.ReportSchema
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(compensator.ClaimStore)
+	var _ compensator.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = new(compensator.Compensator).Worker
+	var _ compensator.Gate = new(compensator.Compensator).Gate
+	var _ compensator.Events = new(compensator.Compensator).Events
+	var _ compensator.Compensator
+	_ = new(compensator.Compensator).Controlled
+	_ = new(compensator.Compensator).Fence
+	_ = new(compensator.Compensator).GiveBack
+	_ = new(compensator.Compensator).Pass
+	_ = new(compensator.Compensator).Settle
+	_ = new(compensator.Compensator).Through
+	var _ interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.Events)
+	var _ compensator.Events = interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
+	var _ compensator.Stock = new(compensator.FenceGate).Stock
+	_ = new(compensator.FenceGate).Tasks
+	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
+	var _ compensator.FenceGate
+	_ = new(compensator.FenceGate).Fence
+	_ = new(compensator.FenceGate).FenceFor
+	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
+	_ = new(compensator.Fenced).Won
+	_ = new(compensator.Fenced).Lost
+	_ = new(compensator.Fenced).Unknown
+	_ = new(compensator.Fenced).Halted
+	var _ compensator.Fenced
+	_ = *new(compensator.Gate)
+	var _ float64 = new(compensator.MaxRelease).Percent
+	var _ int64 = new(compensator.MaxRelease).Min
+	var _ time.Duration = new(compensator.MaxRelease).Window
+	var _ map[compensator.MaxRelease]bool
+	var _ func(reserved int64, released int64) int64 = new(compensator.MaxRelease).Allows
+	var _ string = new(compensator.NotReadyError).Kind
+	var _ error = new(compensator.NotReadyError).Err
+	var _ []reservation.Scope = new(compensator.NotReadyError).Only
+	var _ compensator.NotReadyError
+	var _ func() string = new(compensator.NotReadyError).Error
+	var _ func() error = new(compensator.NotReadyError).Unwrap
+	var _ interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	} = *new(compensator.RejectionStore)
+	var _ compensator.RejectionStore = interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	}(nil)
+	var _ int64 = new(compensator.ReleaseUse).Fenced
+	var _ bool = new(compensator.ReleaseUse).Halted
+	var _ bool = new(compensator.ReleaseUse).ByLimit
+	var _ map[compensator.ReleaseUse]bool
+	var _ int64 = new(compensator.Reserved).Units
+	var _ error = new(compensator.Reserved).Err
+	var _ bool = new(compensator.Reserved).Broken
+	var _ map[compensator.Reserved]bool
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.ScopedClaimStore)
+	var _ compensator.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(compensator.Stock)
+	var _ compensator.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
+	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
+	var _ interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	} = *new(fencer.ChangedPostgres)
+	var _ fencer.ChangedPostgres = interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	}(nil)
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(fencer.ClaimStore)
+	var _ fencer.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = *new(fencer.Consumers)
+	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
+	_ = fencer.DoneRefenced
+	_ = *new(fencer.EarlySender)
+	_ = new(fencer.Fenced).Won
+	_ = new(fencer.Fenced).Lost
+	_ = new(fencer.Fenced).Unknown
+	_ = new(fencer.Fenced).Halted
+	var _ fencer.Fenced
+	_ = new(fencer.Fencer).Worker
+	var _ fencer.Messages = new(fencer.Fencer).Messages
+	var _ fencer.Settler = new(fencer.Fencer).Settler
+	var _ fencer.Resender = new(fencer.Fencer).Resender
+	_ = new(fencer.Fencer).Silence
+	var _ fencer.Fencer
+	_ = new(fencer.Fencer).Controlled
+	_ = new(fencer.Fencer).Inputs
+	_ = new(fencer.Fencer).Pass
+	_ = new(fencer.Fencer).Through
+	_ = new(fencer.FirstLook).Worker
+	_ = new(fencer.FirstLook).Undecided
+	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
+	var _ fencer.Messages = new(fencer.FirstLook).Messages
+	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
+	var _ fencer.Settler = new(fencer.FirstLook).Settler
+	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
+	var _ fencer.FirstLook
+	_ = new(fencer.FirstLook).Controlled
+	_ = new(fencer.FirstLook).Pass
+	_ = new(fencer.FirstLook).Through
+	var _ compensator.ClaimStore = new(fencer.Gate).Claims
+	var _ compensator.Stock = new(fencer.Gate).Stock
+	_ = new(fencer.Gate).Tasks
+	var _ compensator.MaxRelease = new(fencer.Gate).Max
+	var _ fencer.Gate
+	_ = new(fencer.Gate).Fence
+	_ = new(fencer.Gate).FenceFor
+	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
+	var _ float64 = new(fencer.MaxRelease).Percent
+	var _ int64 = new(fencer.MaxRelease).Min
+	var _ time.Duration = new(fencer.MaxRelease).Window
+	var _ map[fencer.MaxRelease]bool
+	var _ func(reserved int64, released int64) int64 = new(fencer.MaxRelease).Allows
+	var _ interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	} = *new(fencer.Messages)
+	var _ fencer.Messages = interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	}(nil)
+	var _ string = new(fencer.NotReadyError).Kind
+	var _ error = new(fencer.NotReadyError).Err
+	var _ []reservation.Scope = new(fencer.NotReadyError).Only
+	var _ fencer.NotReadyError
+	var _ func() string = new(fencer.NotReadyError).Error
+	var _ func() error = new(fencer.NotReadyError).Unwrap
+	_ = fencer.NotRefenced
+	_ = new(fencer.Refencer).Observe
+	var _ fencer.Refencing = new(fencer.Refencer).Claims
+	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
+	var _ fencer.Released = new(fencer.Refencer).Released
+	var _ fencer.Registered = new(fencer.Refencer).Registered
+	_ = new(fencer.Refencer).Scopes
+	_ = new(fencer.Refencer).Tasks
+	var _ int = new(fencer.Refencer).Lanes
+	var _ fencer.Refencer
+	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
+	_ = new(fencer.Refencer).Pass
+	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
+	var _ interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	} = *new(fencer.Refencing)
+	var _ fencer.Refencing = interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	}(nil)
+	var _ interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	} = *new(fencer.Registered)
+	var _ fencer.Registered = interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	}(nil)
+	var _ interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	} = *new(fencer.ReleaseAccounts)
+	var _ fencer.ReleaseAccounts = interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	}(nil)
+	var _ interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	} = *new(fencer.ReleaseCounters)
+	var _ fencer.ReleaseCounters = interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	}(nil)
+	var _ int64 = new(fencer.ReleaseUse).Fenced
+	var _ bool = new(fencer.ReleaseUse).Halted
+	var _ bool = new(fencer.ReleaseUse).ByLimit
+	var _ map[fencer.ReleaseUse]bool
+	var _ interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	} = *new(fencer.Released)
+	var _ fencer.Released = interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	}(nil)
+	_ = *new(fencer.Resender)
+	var _ int64 = new(fencer.Reserved).Units
+	var _ error = new(fencer.Reserved).Err
+	var _ bool = new(fencer.Reserved).Broken
+	var _ map[fencer.Reserved]bool
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(fencer.ScopedClaimStore)
+	var _ fencer.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	_ = new(fencer.Seen).Waits
+	var _ bool = new(fencer.Seen).Complete
+	var _ []time.Duration = new(fencer.Seen).Ended
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
+	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
+	_ = new(fencer.Seen).Unanswered
+	var _ fencer.Seen
+	_ = *new(fencer.Settler)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(fencer.Stock)
+	var _ fencer.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	_ = fencer.TaskFenceNotReady
+	_ = fencer.TaskInvariantBroken
+	_ = fencer.TaskOrderAfterRelease
+	_ = fencer.TaskPostgresChanged
+	_ = fencer.TaskReleaseStorm
 	var _ transfer.Verb = transfer.Begin
 	var _ transfer.Version = new(transfer.Books).Version
 	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
@@ -1611,247 +1876,6 @@ func _() {
 	var _ transfer.Worker
 	_ = new(transfer.Worker).Drive
 	_ = new(transfer.Worker).Pass
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(compensator.ClaimStore)
-	var _ compensator.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = new(compensator.Compensator).Worker
-	var _ compensator.Gate = new(compensator.Compensator).Gate
-	var _ compensator.Events = new(compensator.Compensator).Events
-	var _ compensator.Compensator
-	_ = new(compensator.Compensator).Controlled
-	_ = new(compensator.Compensator).Fence
-	_ = new(compensator.Compensator).GiveBack
-	_ = new(compensator.Compensator).Pass
-	_ = new(compensator.Compensator).Settle
-	_ = new(compensator.Compensator).Through
-	var _ interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.Events)
-	var _ compensator.Events = interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
-	var _ compensator.Stock = new(compensator.FenceGate).Stock
-	_ = new(compensator.FenceGate).Tasks
-	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
-	var _ compensator.FenceGate
-	_ = new(compensator.FenceGate).Fence
-	_ = new(compensator.FenceGate).FenceFor
-	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
-	_ = new(compensator.Fenced).Won
-	_ = new(compensator.Fenced).Lost
-	_ = new(compensator.Fenced).Unknown
-	_ = new(compensator.Fenced).Halted
-	var _ compensator.Fenced
-	_ = *new(compensator.Gate)
-	var _ float64 = new(compensator.MaxRelease).Percent
-	var _ int64 = new(compensator.MaxRelease).Min
-	var _ time.Duration = new(compensator.MaxRelease).Window
-	var _ map[compensator.MaxRelease]bool
-	var _ func(reserved int64, givenBack int64) int64 = new(compensator.MaxRelease).Allows
-	var _ string = new(compensator.NotReadyError).Kind
-	var _ error = new(compensator.NotReadyError).Err
-	var _ []reservation.Scope = new(compensator.NotReadyError).Only
-	var _ compensator.NotReadyError
-	var _ func() string = new(compensator.NotReadyError).Error
-	var _ func() error = new(compensator.NotReadyError).Unwrap
-	var _ interface {
-		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-	} = *new(compensator.RejectionStore)
-	var _ compensator.RejectionStore = interface {
-		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-	}(nil)
-	var _ int64 = new(compensator.ReleaseUse).Fenced
-	var _ bool = new(compensator.ReleaseUse).Halted
-	var _ bool = new(compensator.ReleaseUse).ByLimit
-	var _ map[compensator.ReleaseUse]bool
-	var _ int64 = new(compensator.Reserved).Units
-	var _ error = new(compensator.Reserved).Err
-	var _ bool = new(compensator.Reserved).Broken
-	var _ map[compensator.Reserved]bool
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.ScopedClaimStore)
-	var _ compensator.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(compensator.Stock)
-	var _ compensator.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
-	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
-	var _ interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	} = *new(fencer.ChangedPostgres)
-	var _ fencer.ChangedPostgres = interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	}(nil)
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(fencer.ClaimStore)
-	var _ fencer.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = *new(fencer.Consumers)
-	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
-	_ = fencer.DoneRefenced
-	_ = *new(fencer.EarlySender)
-	_ = new(fencer.Fenced).Won
-	_ = new(fencer.Fenced).Lost
-	_ = new(fencer.Fenced).Unknown
-	_ = new(fencer.Fenced).Halted
-	var _ fencer.Fenced
-	_ = new(fencer.Fencer).Worker
-	var _ fencer.Messages = new(fencer.Fencer).Messages
-	var _ fencer.Settler = new(fencer.Fencer).Settler
-	var _ fencer.Resender = new(fencer.Fencer).Resender
-	_ = new(fencer.Fencer).Silence
-	var _ fencer.Fencer
-	_ = new(fencer.Fencer).Controlled
-	_ = new(fencer.Fencer).Inputs
-	_ = new(fencer.Fencer).Pass
-	_ = new(fencer.Fencer).Through
-	_ = new(fencer.FirstLook).Worker
-	_ = new(fencer.FirstLook).Undecided
-	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
-	var _ fencer.Messages = new(fencer.FirstLook).Messages
-	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
-	var _ fencer.Settler = new(fencer.FirstLook).Settler
-	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
-	var _ fencer.FirstLook
-	_ = new(fencer.FirstLook).Controlled
-	_ = new(fencer.FirstLook).Pass
-	_ = new(fencer.FirstLook).Through
-	var _ compensator.ClaimStore = new(fencer.Gate).Claims
-	var _ compensator.Stock = new(fencer.Gate).Stock
-	_ = new(fencer.Gate).Tasks
-	var _ compensator.MaxRelease = new(fencer.Gate).Max
-	var _ fencer.Gate
-	_ = new(fencer.Gate).Fence
-	_ = new(fencer.Gate).FenceFor
-	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
-	var _ float64 = new(fencer.MaxRelease).Percent
-	var _ int64 = new(fencer.MaxRelease).Min
-	var _ time.Duration = new(fencer.MaxRelease).Window
-	var _ map[fencer.MaxRelease]bool
-	var _ func(reserved int64, givenBack int64) int64 = new(fencer.MaxRelease).Allows
-	var _ interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	} = *new(fencer.Messages)
-	var _ fencer.Messages = interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	}(nil)
-	var _ string = new(fencer.NotReadyError).Kind
-	var _ error = new(fencer.NotReadyError).Err
-	var _ []reservation.Scope = new(fencer.NotReadyError).Only
-	var _ fencer.NotReadyError
-	var _ func() string = new(fencer.NotReadyError).Error
-	var _ func() error = new(fencer.NotReadyError).Unwrap
-	_ = fencer.NotRefenced
-	_ = new(fencer.Refencer).Observe
-	var _ fencer.Refencing = new(fencer.Refencer).Claims
-	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
-	var _ fencer.Released = new(fencer.Refencer).Released
-	var _ fencer.Registered = new(fencer.Refencer).Registered
-	_ = new(fencer.Refencer).Scopes
-	_ = new(fencer.Refencer).Tasks
-	var _ int = new(fencer.Refencer).Lanes
-	var _ fencer.Refencer
-	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
-	_ = new(fencer.Refencer).Pass
-	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
-	var _ interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	} = *new(fencer.Refencing)
-	var _ fencer.Refencing = interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	}(nil)
-	var _ interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	} = *new(fencer.Registered)
-	var _ fencer.Registered = interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	}(nil)
-	var _ interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	} = *new(fencer.ReleaseAccounts)
-	var _ fencer.ReleaseAccounts = interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	}(nil)
-	var _ interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	} = *new(fencer.ReleaseCounters)
-	var _ fencer.ReleaseCounters = interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	}(nil)
-	var _ int64 = new(fencer.ReleaseUse).Fenced
-	var _ bool = new(fencer.ReleaseUse).Halted
-	var _ bool = new(fencer.ReleaseUse).ByLimit
-	var _ map[fencer.ReleaseUse]bool
-	var _ interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	} = *new(fencer.Released)
-	var _ fencer.Released = interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	}(nil)
-	_ = *new(fencer.Resender)
-	var _ int64 = new(fencer.Reserved).Units
-	var _ error = new(fencer.Reserved).Err
-	var _ bool = new(fencer.Reserved).Broken
-	var _ map[fencer.Reserved]bool
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(fencer.ScopedClaimStore)
-	var _ fencer.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	_ = new(fencer.Seen).Waits
-	var _ bool = new(fencer.Seen).Complete
-	var _ []time.Duration = new(fencer.Seen).Ended
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
-	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
-	_ = new(fencer.Seen).Unanswered
-	var _ fencer.Seen
-	_ = *new(fencer.Settler)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(fencer.Stock)
-	var _ fencer.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	_ = fencer.TaskFenceNotReady
-	_ = fencer.TaskInvariantBroken
-	_ = fencer.TaskOrderAfterRelease
-	_ = fencer.TaskPostgresChanged
-	_ = fencer.TaskReleaseStorm
 	var _ string = new(reconcile.Acceptance).Check
 	var _ reservation.Scope = new(reconcile.Acceptance).Scope
 	var _ string = new(reconcile.Acceptance).Subject
@@ -2623,7 +2647,7 @@ func _() {
 	var _ time.Time = new(reconcile.Version).StartsAt
 	var _ time.Time = new(reconcile.Version).EndsAt
 	var _ []reconcile.Bucket = new(reconcile.Version).Buckets
-	var _ reconcile.Booked = new(reconcile.Version).Booked
+	var _ reconcile.Corrections = new(reconcile.Version).Booked
 	var _ int64 = new(reconcile.Version).Successor
 	var _ *int64 = new(reconcile.Version).Kept
 	var _ reconcile.Version
@@ -2659,6 +2683,7 @@ func _() {
 	var _ migrations.Querier = interface {
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}(nil)
+	var _ func(ctx context.Context, url string) error = migrations.RestoreGrants
 	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.ResumeEvidence
 	var _ int64 = new(migrations.SchemaTooNewError).Have
 	var _ int64 = new(migrations.SchemaTooNewError).Want
