@@ -40,7 +40,8 @@ import (
 func _() {
 %s}
 `
-	source, err := format.Source(fmt.Appendf(nil, file, strings.Join(slices.Sorted(maps.Keys(w.imports)), "\"\n\""), w.body.String()))
+	body := renamedAliases.Replace(w.body.String())
+	source, err := format.Source(fmt.Appendf(nil, file, strings.Join(slices.Sorted(maps.Keys(w.imports)), "\"\n\""), body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,6 +50,9 @@ func _() {
 
 // Programs know the types of this package by their aliases in reconcile.
 const aliased = module + "internal/stockcount"
+
+// renamedAliases lists the aliases whose name differs from their type's.
+var renamedAliases = strings.NewReplacer("reconcile.Corrections", "reconcile.Booked")
 
 func (w *apiWriter) qualify(p *types.Package) string {
 	if p.Path() == aliased {

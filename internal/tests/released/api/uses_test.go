@@ -2647,7 +2647,7 @@ func _() {
 	var _ time.Time = new(reconcile.Version).StartsAt
 	var _ time.Time = new(reconcile.Version).EndsAt
 	var _ []reconcile.Bucket = new(reconcile.Version).Buckets
-	var _ reconcile.Corrections = new(reconcile.Version).Booked
+	var _ reconcile.Booked = new(reconcile.Version).Booked
 	var _ int64 = new(reconcile.Version).Successor
 	var _ *int64 = new(reconcile.Version).Kept
 	var _ reconcile.Version
