@@ -24,7 +24,7 @@ type fakeNode struct {
 	began    time.Time
 	buyers   int64         // scripts a second
 	silent   bool          // it refuses INFO
-	slowdown time.Duration // how many times longer than estimated a command takes
+	slowdown int           // how many times longer than estimated a command takes
 	latency  time.Duration // of the network
 	own      atomic.Int64
 	trips    atomic.Int64
@@ -51,7 +51,7 @@ func (n *fakeNode) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessP
 			return n.pipeline(trip)
 		}
 		n.own.Add(int64(len(trip)))
-		time.Sleep(n.latency + max(n.slowdown, 1)*time.Duration(len(trip))*costOf(trip[0]))
+		time.Sleep(n.latency + time.Duration(max(n.slowdown, 1)*len(trip))*costOf(trip[0]))
 		return nil
 	}
 }

@@ -21,8 +21,14 @@ func scopeChanges(scope reservation.Scope) (all [][]any) {
 	}
 	all = append(all, []any{"zadd", pending, 5, "id"}, []any{"zadd", expiry, 5, "id"})
 	for _, field := range [][2]string{
-		{meta, "state"}, {meta, "retention_until_ms"}, {meta, "pending_ends_at_ms"},
-		{stock, "initial"}, {stock, "available"}, {stock, "reserved"}, {stock, "released_total"}, {stock, "returned_total"},
+		{meta, "state"},
+		{meta, "retention_until_ms"},
+		{meta, "pending_ends_at_ms"},
+		{stock, "initial"},
+		{stock, "available"},
+		{stock, "reserved"},
+		{stock, "released_total"},
+		{stock, "returned_total"},
 	} {
 		all = append(all, []any{"hdel", field[0], field[1]})
 		for _, value := range []string{"", "0", "7", "01000", "-1", "CLOSED"} {
