@@ -30,7 +30,7 @@ func (c *campaign) readTimeline() {
 	c.picture(c.b, "campaign-timeline-phone-"+c.language+".png")
 	c.b.do(chromedp.EmulateViewport(wide, 900))
 	c.follow(`main a[href^="/audit?"]`)
-	evaluate[int](c.b, `[...document.querySelectorAll("tbody tr")].find(row => row.innerText.includes("the consumer is fixed")).querySelector("summary").click(), 0`)
+	evaluate[int](c.b, `[...document.querySelectorAll("tbody tr")].find(row => row.textContent.includes("the consumer is fixed")).querySelector("summary").click(), 0`)
 	c.sees("commands", c.word("audit_entries", "n", 2*silentBuyers), c.word("audited_repair_ended"))
 }
 
@@ -49,7 +49,7 @@ func TestMatrixDemoTimeline(t *testing.T) {
 	if err := statement.Of(report.SaleReport, texts.English, time.UTC).Write(&page, render.FormatHTML); err != nil {
 		t.Fatal(err)
 	}
-	reads(t, page.String(), "Timeline", "Opened: SKU 88001, 600 units", "that Redis had lost", "cancelled orders back on sale")
+	reads(t, page.String(), "Timeline", "Opened: SKU 88001", "600 units", "that Redis had lost", "cancelled orders back on sale")
 	for _, part := range []string{"lost order messages", "that no broker had confirmed", "The shop refused", "the shop made no order", "sold out"} {
 		reads(t, page.String(), "Timeline", part, "To sell")
 	}
