@@ -1,11 +1,7 @@
 package bench
 
 import (
-	"fmt"
-	"os"
 	"os/exec"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -101,18 +97,11 @@ func (s *shop) redisCommands() float64 {
 func shareOfACore(pids ...int) []float64 {
 	percent := make([]float64, len(pids))
 	for i, pid := range pids {
-		percent[i] = cpuSeconds(pid)
+		percent[i] = cpuTime(pid).Seconds()
 	}
 	time.Sleep(time.Minute)
 	for i, pid := range pids {
-		percent[i] = 100 * (cpuSeconds(pid) - percent[i]) / 60
+		percent[i] = 100 * (cpuTime(pid).Seconds() - percent[i]) / 60
 	}
 	return percent
-}
-
-// cpuSeconds is the processor time that a process has used.
-func cpuSeconds(pid int) float64 {
-	_, stat, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)))), ") ")
-	fields := strings.Fields(stat)
-	return float64(must(strconv.Atoi(fields[11]))+must(strconv.Atoi(fields[12]))) / 100 // user and system ticks
 }

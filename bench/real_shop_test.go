@@ -3,7 +3,6 @@ package bench
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -84,15 +83,10 @@ func (s *realShop) add(r result) {
 	require(s.t, r)
 }
 
-// command runs the program, which must exit with 0.
+// command measures a run of the program.
 func (s *realShop) command(args ...string) (roundTrips, seconds float64) {
-	cmd := exec.CommandContext(s.ctx, stacktest.Program(s.t), args...)
-	cmd.Dir, cmd.Env = s.t.TempDir(), s.far.environment(resellingOn)
-	return s.far.cost(func() {
-		if output, err := cmd.CombinedOutput(); err != nil {
-			s.t.Fatalf("%v: %v\n%s", args, err, output[max(0, len(output)-3000):])
-		}
-	})
+	stacktest.Program(s.t) // its build must not be timed
+	return s.far.cost(func() { s.far.run([]string{resellingOn}, args...) })
 }
 
 // measureCommands runs before the daemon, whose round trips would be counted too.
@@ -166,7 +160,7 @@ func (s *realShop) measureIdle() {
 		size    = `SELECT sum(pg_total_relation_size(oid))::float8 FROM pg_class WHERE relnamespace = 'seckill'::regnamespace AND relkind = 'r'`
 		scanned = `SELECT sum(seq_tup_read)::float8 FROM pg_stat_user_tables WHERE schemaname = 'seckill' AND relname LIKE 'scope%'`
 	)
-	sizeBefore, rowsBefore, cpuBefore := s.number(size), s.number(scanned), cpuSeconds(s.pid)
+	sizeBefore, rowsBefore, cpuBefore := s.number(size), s.number(scanned), cpuTime(s.pid).Seconds()
 	time.Sleep(minutes * time.Minute)
 	each := float64(s.live * minutes)
 	s.add(result{
@@ -178,7 +172,7 @@ func (s *realShop) measureIdle() {
 		does: "Sequential scans by all jobs. Detects reads of past sales.",
 	})
 	s.add(result{
-		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), aim: bound{atMost: 5}, want: bound{atMost: 15},
+		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuTime(s.pid).Seconds() - cpuBefore) / (minutes * 60), aim: bound{atMost: 5}, want: bound{atMost: 15},
 		does: "Including quick reconciliation.",
 	})
 	s.add(result{
