@@ -42,12 +42,7 @@ func TestLateOrdersDrawOnOtherBuckets(t *testing.T) {
 			for range units - c.own {
 				s.reserve()
 			}
-			s.sibling(units)
-			other := *s
-			other.scope.Bucket = 1
-			for range units - c.other {
-				other.reserve()
-			}
+			other := s.siblingWith(c.other)
 			if c.kept > 0 {
 				s.exec(`UPDATE seckill.scope_allocation SET successor = 2, moved_at = now(), kept = $1`, c.kept)
 			}
@@ -86,4 +81,15 @@ func TestOrderCancelledDuringTheTransferTakesNoUnit(t *testing.T) {
 	}))
 	wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrderAfterRelease), all), map[approval.Outcome]int{approval.Moved: 1})
 	s.wantStock(1, units, 1)
+}
+
+// siblingWith adds bucket 1, sells all but so many of its units, and returns the shop for that bucket.
+func (s *shop) siblingWith(available int64) *shop {
+	s.sibling(units)
+	other := *s
+	other.scope.Bucket = 1
+	for range units - available {
+		other.reserve()
+	}
+	return &other
 }

@@ -51,12 +51,7 @@ func TestARecountCoversAShortfallFromOtherBuckets(t *testing.T) {
 			}
 			s.setStock(c.stock...)
 			s.pause()
-			s.sibling(units)
-			other := *s
-			other.scope.Bucket = 1
-			for range units - c.other {
-				other.reserve()
-			}
+			other := s.siblingWith(c.other)
 			if c.otherHeld {
 				if err := s.daemon.Postgres.Registry.HoldScopes(t.Context(), []reservation.Scope{other.scope}, "operator", "audit"); err != nil {
 					t.Fatal(err)
