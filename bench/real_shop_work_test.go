@@ -130,8 +130,9 @@ func (s *realShop) measureStuck(sales workSales) {
 	s.add(result{
 		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time. Releases are also charged their waits in its queue. " +
-			"The row with a larger share is the control. On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
+		limit: "Three limits. The wait for the next pass takes one to two seconds. The daemon and PostgreSQL share one core, " +
+			"which saturates even without buyers. `redis.busy_percent` gives all jobs a fifth of Redis's time, and charges releases their waits in its queue. " +
+			"The rows with a larger share are the control: it raises the purchase P99 more than the throughput.",
 	})
 	s.add(result{
 		work: "Redis CPU time per release", unit: "µs", value: alone.redis.Seconds() * 1e6 / stuck,
