@@ -14,8 +14,8 @@ import (
 
 // What the trigger adds to a statement, in microseconds. A plan only reads, so these are the benchmark's figures.
 const (
-	insertCost = 160
-	updateCost = 25
+	insertCost = 50
+	updateCost = 10
 )
 
 // acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
