@@ -30,7 +30,10 @@ func (s *realShop) measureCampaign() {
 	must(s.db.Exec(s.ctx, `ALTER TABLE shop.stock RENAME TO quota; ANALYZE`))
 	measure := func(work string, mostTrips float64, args ...string) {
 		trips, seconds := s.command(append(args, "--activity", activity)...)
-		s.add(result{work: work, unit: "s", value: seconds, aim: bound{atMost: 20}, does: setting, limit: "Round trips, each of which the proxy delays."})
+		s.add(result{
+			work: work, unit: "s", value: seconds, aim: bound{atMost: 20}, does: setting,
+			limit: "The number of round trips, each of which the proxy delays, and the queries that they carry.",
+		})
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}
 	measure("Sale report of 200 SKUs", 35, "report", "sale")

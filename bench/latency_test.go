@@ -90,8 +90,8 @@ var purchaseRows = []purchaseRow{
 	{figure: trial.p99, result: result{
 		work: workP99, unit: "ms",
 		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
-		limit: "The core that Redis shares with the load generator and the proxy. It is half busy without releases, and a purchase may wait behind " +
-			"a round trip of the daemon, which has about a millisecond of work. A smaller `redis.busy_percent` does not reliably lower the P99. " +
+		limit: "The core that Redis shares with the load generator and the proxy. It is half busy without releases. A purchase may also wait behind " +
+			"the daemon's round trips, each of which occupies Redis for about a millisecond. A smaller `redis.busy_percent` does not reliably lower the P99. " +
 			"The busy loop shows how much the machine adds without any command of the daemon.",
 	}},
 	{figure: trial.slowest, worst: true, result: result{

@@ -94,8 +94,8 @@ Rows marked ↳ are baselines from the same run. The ratio is the reconciler's r
 Counts and ratios are more portable across machines than times. A result with a range is the median of three trials, unless its note says otherwise.
 
 A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses.
-A *required* bound catches regressions. It allows a margin of at least a fifth for noise,
-and more for times, because a virtual machine's speed can vary by a factor of two.
+A *required* bound catches regressions. It is set with a margin of at least a fifth for noise,
+and more for times, because a virtual machine's speed can vary by a factor of two or three.
 
 ## A large shop under load
 

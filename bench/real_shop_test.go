@@ -173,7 +173,7 @@ func (s *realShop) measureIdle() {
 	})
 	s.add(result{
 		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuTime(s.pid).Seconds() - cpuBefore) / (minutes * 60), aim: bound{atMost: 5}, want: bound{atMost: 15},
-		does: "Including quick reconciliation.", limit: "Quick reconciliation and the probe job read every live bucket.",
+		does: "Including quick reconciliation.", limit: "It grows with the number of live buckets.",
 	})
 	s.add(result{
 		work: workPeakMemory, unit: "MiB", value: peakMiB(s.pid), want: bound{atMost: 300},

@@ -130,9 +130,9 @@ func (s *realShop) measureStuck(sales workSales) {
 	s.add(result{
 		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "Three limits. The wait for the next pass takes one to two seconds. The daemon and PostgreSQL share one core, " +
-			"which saturates even without buyers. `redis.busy_percent` gives all jobs a fifth of Redis's time, and charges releases their waits in its queue. " +
-			"The rows with a larger share are the control: it raises the purchase P99 more than the throughput.",
+		limit: "`redis.busy_percent` gives all jobs a fifth of Redis's time, and charges releases their waits in its queue. " +
+			"With a larger share, the core of the daemon and PostgreSQL saturates instead: see the rows with 60%. " +
+			"The time also includes one to two seconds until the first release.",
 	})
 	s.add(result{
 		work: "Redis CPU time per release", unit: "µs", value: alone.redis.Seconds() * 1e6 / stuck,
@@ -161,7 +161,10 @@ func (s *realShop) measureStuck(sales workSales) {
 		limit: "The core that the daemon shares with PostgreSQL, which writes a claim for each unit. " +
 			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
 	})
-	s.add(result{work: workP99 + withLargerShare, unit: "ms", value: quantile(p99s, 0.5), turns: p99s})
+	s.add(result{
+		work: workP99 + withLargerShare, unit: "ms", value: quantile(p99s, 0.5), turns: p99s,
+		limit: "The larger share lets more of the daemon's commands queue ahead of a purchase.",
+	})
 }
 
 // measureNeverQuiet has a consumer that leaves every reservation to the fencer.

@@ -46,7 +46,7 @@ alertRules:
   enabled: false
   labels: {}
 
-# Enough for 10,000 recent sales: see "Resource requirements" in docs/adopt/installation.md.
+# With about 10,000 recent sales, request 384Mi: see "Sizing" in docs/reference/performance.md.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
 
