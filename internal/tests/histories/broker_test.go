@@ -2,6 +2,7 @@ package histories
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/seckill/reconciler/reservation"
@@ -39,7 +40,12 @@ func (p *process) Send(_ context.Context, reservations []reservation.Reservation
 		for _, r := range reservations[:n] {
 			body, err := reservation.NewOrderMessage(r).Marshal()
 			p.w.must(err)
-			if of := p.w.purchaseWithID(r.ID); fate.state != "" {
+			of := p.w.purchaseWithID(r.ID)
+			if of == nil {
+				p.w.must(fmt.Errorf("%s sent a message for an unknown purchase: %+v", p.name, r))
+				continue
+			}
+			if fate.state != "" {
 				of.messages = append(of.messages, &message{body: body, state: fate.state, fromGateway: p.name == gateway})
 			}
 		}

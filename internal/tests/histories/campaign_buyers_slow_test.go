@@ -64,6 +64,9 @@ func (c *campaign) serveBuyers() {
 	}
 	c.serving = true
 	defer func() { c.serving = false }()
+	if c.disturbance != nil && c.has("catalog", "both") {
+		c.listCurrent() // operators list a version before any gateway sells it, and a Redis catalog does so at once
+	}
 	c.continueApps()
 	if c.disturbance == nil {
 		return
