@@ -421,14 +421,24 @@ func (d *simulation) evening() {
 
 // settle waits until nothing is wrong any more. A simulation that has broken a rule is not waited for.
 func (d *simulation) settle() {
-	const most = 12 * time.Minute
-	calm := func() bool {
-		quiet := d.level == good && !d.phone.rings() && min(time.Since(d.taskAt), time.Since(d.lastCommand)) > pollInterval*time.Second
+	const (
+		most = 12 * time.Minute
+		// allClearDelay is how long the manual lets the all-clear of a recurring problem wait.
+		allClearDelay = 11 * time.Minute
+	)
+	over := func() bool {
+		quiet := d.level == good && min(time.Since(d.taskAt), time.Since(d.lastCommand)) > pollInterval*time.Second
 		return quiet && len(d.impacts)+len(d.drifts)+len(d.errands)+len(d.planned) == 0 && time.Now().After(d.watchUntil)
 	}
+	calm := func() bool { return over() && !d.phone.rings() }
+	var warnedAt time.Time
 	for end := time.Now().Add(most); !calm() && !d.cutShort() && (len(d.breaks) == 0 || d.until != "" || time.Now().Before(d.watchUntil)); d.pass(time.Second) {
-		if time.Now().After(end) {
-			d.expectf(false, "step: following the advice does not end the trouble: headline %s, tasks %v, harms %.200v; %s", d.summary(), d.tasks(), slices.Sorted(maps.Keys(d.impacts)), d.last)
+		if d.level != good {
+			warnedAt = time.Now()
+		}
+		if awaitsAllClear := over() && time.Since(warnedAt) <= allClearDelay; time.Now().After(end) && !awaitsAllClear {
+			d.expectf(false, "step: following the advice does not end the trouble: headline %s, tasks %v, harms %.200v, drifts %v, unresolved notification %t; %s",
+				d.summary(), d.tasks(), slices.Sorted(maps.Keys(d.impacts)), slices.Sorted(maps.Keys(d.drifts)), d.phone.rings(), d.last)
 			return
 		}
 	}
