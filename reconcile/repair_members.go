@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -198,7 +199,8 @@ func (p *repairer) mayRestore(ctx context.Context, items []*item) (chosen []*ite
 func (p *repairer) restore(ctx context.Context, items []*item) {
 	requests := make([]RestoreRequest, len(items))
 	for k, i := range items {
-		requests[k] = RestoreRequest{Ref: i.query.Ref, Order: i.before.record.Orders[0], Counted: p.stillCounted[i.query.Ref]}
+		order := stockcount.WithBuyer(i.before.record.Orders[0], i.before.record.Claim)
+		requests[k] = RestoreRequest{Ref: i.query.Ref, Order: order, Counted: p.stillCounted[i.query.Ref]}
 	}
 	var deficits []*item
 	for k, reply := range p.restoreOrders(ctx, requests) {

@@ -254,7 +254,8 @@ func (p *setPass) orderQueries(ctx context.Context, k *stockcount.SKUReading, id
 			k.NoteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {
-			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
+			buyer := stockcount.WithBuyer(reservation.Order{UserID: o.UserID}, records[o.ReservationID].Claim).UserID
+			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: buyer, RequestID: o.RequestID})
 		}
 	}
 	return queries, nil

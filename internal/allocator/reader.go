@@ -153,7 +153,7 @@ func (rd *Reader) readOrders(
 		case hashes[i].Held:
 			served = append(served, ref)
 		case !hashes[i].There && fits(ref.Scope, record):
-			lacking = append(lacking, reservation.RestoreRequest{Ref: ref, Order: record.Orders[0]})
+			lacking = append(lacking, reservation.RestoreRequest{Ref: ref, Order: stockcount.WithBuyer(record.Orders[0], record.Claim)})
 			lacking[len(lacking)-1].Order.Active = true // its first line may be a cancelled one
 		default:
 			others = append(others, ref)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
@@ -56,7 +57,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	requests := make([]reservation.RestoreRequest, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
-		order := s.record.Orders[0]
+		order := stockcount.WithBuyer(s.record.Orders[0], s.record.Claim)
 		if r.Action == TakeUnit { // the script compares request and user with the hash, which exists
 			restore, order.RequestID, order.UserID = mender.TakeUnits, s.Reservation.RequestID, s.Reservation.UserID
 		}

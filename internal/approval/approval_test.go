@@ -20,6 +20,20 @@ var all = approval.Selection{}
 
 func only(id string) approval.Selection { return approval.Selection{Reservations: []string{id}} }
 
+func TestAnOrphanIsRestoredForItsBuyer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	id := s.reserve()
+	s.mustOrder(id)
+	s.exec(`UPDATE shop.orders SET user_id = 'friend'`)
+	lost := s.orphan(id)
+	s.mustApprove(s.task(reservation.TaskOrphanMember), all)
+	if got := s.hash(id)["user_id"]; got != lost["user_id"] {
+		t.Errorf("restored for %q, want %q", got, lost["user_id"])
+	}
+	s.wantStock(units-1, 1, 0)
+}
+
 // An orphan with an order is restored. One without is fenced, adopted and released.
 // Orphans are found through the indexes, not through the task's sample. A second approval changes nothing.
 func TestOrphansAreRestoredOrReleased(t *testing.T) {

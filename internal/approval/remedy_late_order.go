@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -88,7 +89,8 @@ func (a *Approver) readSiblings(ctx context.Context, scope reservation.Scope, su
 	for i, s := range subjects {
 		queries[i] = reconcile.MemberQuery{Ref: reconcile.Ref{Scope: scope, ID: s.ID}, UserID: s.Reservation.UserID}
 		if s.Missing && len(s.record.Orders) > 0 {
-			queries[i].UserID, queries[i].RequestID = s.record.Orders[0].UserID, s.record.Orders[0].RequestID
+			order := stockcount.WithBuyer(s.record.Orders[0], s.record.Claim)
+			queries[i].UserID, queries[i].RequestID = order.UserID, order.RequestID
 		}
 	}
 	others := map[string]bool{}

@@ -52,7 +52,7 @@ func purchaseOf(record reservation.Record) (_ reservation.Order, _ holderKind, o
 	if claimed {
 		o.ActivityID = cmp.Or(claim.ActivityID, o.ActivityID)
 		o.SKUID = cmp.Or(claim.SKUID, o.SKUID)
-		o.UserID = cmp.Or(claim.UserID, o.UserID)
+		o = stockcount.WithBuyer(o, claim)
 		o.Version = knownOr(claim.Version, o.Version)
 		o.Bucket = knownOr(claim.Bucket, o.Bucket)
 	}

@@ -1,0 +1,45 @@
+//go:build integration
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// A buyer's retries and lookups read the keys under their own name, so a restore must not follow the order to its new owner.
+func TestALostReservationIsRestoredForItsBuyer(t *testing.T) {
+	t.Parallel()
+	for _, lost := range [][]string{{"hash"}, {"hash", "request"}, {"hash", "user"}, {"hash", "request", "user"}} {
+		for _, accepted := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s accepted=%t", strings.Join(lost, ","), accepted), func(t *testing.T) {
+				t.Parallel()
+				s := newTroubledShop(t, 1)
+				s.changeOwner()
+				if accepted {
+					s.follow("order_scope_mismatch", "", typed, typed)
+				}
+				keys := map[string]string{"hash": s.sale.ReservationKey("zoe"), "request": s.sale.RequestKey("zoe"), "user": s.sale.UserKey("zoe")}
+				for _, name := range lost {
+					s.inRedis("DEL", keys[name])
+				}
+				for range 2 { // the second one finds what the restore has left
+					s.compareBy("--deep", "--repair", "--yes")
+				}
+				owner, result := s.redis.HGet(t.Context(), keys["hash"], "user_id").Val(), s.redis.HGet(t.Context(), keys["request"], "zoe").Val()
+				if owner != "zoe" || !strings.HasSuffix(result, "|zoe") {
+					t.Errorf("the reservation names %q, and the request result is %q", owner, result)
+				}
+				s.wantStock(s.sale, "ACTIVE", 9, 1)
+				if !accepted {
+					s.follow("order_scope_mismatch", "", typed, typed)
+				}
+				s.run(exitDone, "reconcile --deep --repair --yes")
+				if tasks := s.openTasks(); len(tasks) > 0 {
+					t.Errorf("tasks are open: %v", tasks)
+				}
+			})
+		}
+	}
+}
