@@ -158,6 +158,12 @@ func (q Query) validate() error {
 	return nil
 }
 
+// owns reports whether the query may see a reservation of that buyer. Another user's must look like none. A request's
+// reservation is always the user's own, whomever the stores name, because its id is derived from user and request.
+func (q Query) owns(buyer string) bool {
+	return q.RequestID != "" || q.UserID == "" || buyer == "" || buyer == q.UserID
+}
+
 // redisTime is how long a lookup may wait for Redis: PostgreSQL needs its time, too.
 func (g *Gateway) redisTime(ctx context.Context) time.Duration {
 	if end, ok := ctx.Deadline(); ok && g.o.Orders != nil {

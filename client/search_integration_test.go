@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -138,4 +139,52 @@ func TestWinnerIsFoundUnderAnotherSecret(t *testing.T) {
 			t.Errorf("%s: reservation %s, want %s", state, r.ReservationID, won.ReservationID)
 		}
 	}
+}
+
+// What staff change in an order does not change the answer to the click that made it, whichever store gives it.
+func TestAnEditedOrderStillAnswersItsBuyer(t *testing.T) {
+	t.Parallel()
+	s := rolledShopOn(t, "standalone")
+	old, g := s.versions[0], s.selling(1, client.Options{Orders: s.owner})
+	edits := []string{"user_id = 'friend-of-' || user_id", "sku_id = 'large'", "activity_id = 'other'", "activity_version = 9", "bucket_id = 1 - bucket_id"}
+	for _, edit := range edits {
+		for status, want := range map[string]client.State{"PAID": client.StateOrderCreated, "CANCELLED": client.StateOrderCancelled} {
+			buyer := s.newBuyer()
+			won := s.reach(0, buyer, client.StateOrderCreated)
+			_, err := s.owner.Exec(t.Context(), `UPDATE shop.orders SET status = $2, `+edit+` WHERE reservation_id = $1`, won.ReservationID, status)
+			s.must(err)
+			meta := s.rdb.Dump(t.Context(), keysOf(old, buyer)["meta"]).Val()
+			s.lose(old, buyer)
+			s.wantLookup(g, buyer, want, edit)
+			s.wantRetry(g, buyer, want, edit)
+			for asker, want := range map[string]client.State{"": want, buyer: want, "friend-of-" + buyer: nothing, "stranger": nothing} {
+				found, err := g.Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: asker, ReservationID: won.ReservationID})
+				if got := heard(found.State, err); got != want || err == nil && found.Scope != won.Scope {
+					t.Errorf("%s: %q asks by id and hears %s in %s (%v), want %s", edit, asker, got, found.Scope, err, want)
+				}
+			}
+			s.must(s.rdb.Restore(t.Context(), keysOf(old, buyer)["meta"], time.Hour, meta).Err()) // for the next buyer
+		}
+	}
+}
+
+// Without a user in the claim, only the derived id shows whose click it was. The daemon restores it for the new owner.
+func TestABuyerIsAnsweredAlthoughNoStoreNamesThem(t *testing.T) {
+	t.Parallel()
+	s := shopOn(t, "standalone", 1, 10)
+	won, m := s.sent("ann")
+	_, err := s.order(m, "o-1")
+	s.must(err)
+	_, err = s.owner.Exec(t.Context(), `UPDATE shop.orders SET user_id = 'friend'; UPDATE seckill.reservation_claim SET user_id = NULL`)
+	s.must(err)
+	s.lose(s.Sale, "ann", "user", "result", "reservation")
+	s.wantLookup(s.g, "ann", client.StateOrderCreated, "from PostgreSQL")
+
+	batch := s.scripts.Batch()
+	batch.Restore(won.Scope, lua.RestoreArgs{
+		ReservationID: won.ReservationID, RequestID: "q-ann", UserID: "friend", MessageID: m.MessageID, OrderID: "o-1",
+		ReservedAtMS: 1, ExpiresAtMS: 2, SchemaVersion: 1, Mode: lua.RestoreCounted,
+	})
+	s.must(batch.Run(t.Context()))
+	s.wantLookup(s.gateway(s.rdb, client.Options{}), "ann", client.StateOrderCreated, "from Redis")
 }

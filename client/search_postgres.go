@@ -69,7 +69,7 @@ func (s *search) apply(records map[string]reservation.Record) {
 	for i := range s.places {
 		p := &s.places[i]
 		if i == 0 || p.id != s.places[i-1].id { // a search by id has one record for all its places
-			found, err = foundRecord(s.places, p.id, records[p.id], s.query.UserID)
+			found, err = foundRecord(s.places, p.id, records[p.id], s.query)
 		}
 		// A claim does not show how far the release has come.
 		known := found.State == StateReleasing && (p.rank() == rankReleasing || p.rank() == rankReleased)
@@ -79,46 +79,55 @@ func (s *search) apply(records map[string]reservation.Record) {
 	}
 }
 
-func foundRecord(places []place, id string, record reservation.Record, userID string) (Found, error) {
-	if !belongs(record, userID) {
+// foundRecord answers from the orders, or else from the claim. Where they disagree, the daemon opens a task, but the
+// buyer still has the order.
+func foundRecord(places []place, id string, record reservation.Record, q Query) (Found, error) {
+	if record.Claim == nil && len(record.Orders) == 0 || !q.owns(buyerOf(record)) {
 		return Found{}, ErrNotFound
 	}
 	found := Found{Source: FromPostgres, Scope: scopeOf(places, id, record), ReservationID: id}
-	switch orders := reservation.ClassifyOrders(found.Scope, userID, record); orders.State {
-	case reservation.OrderExists:
-		found.State, found.OrderID = StateOrderCreated, orders.OrderID
-		if !orders.Active {
-			found.State = StateOrderCancelled
-		}
-		return found, nil
-	case reservation.OrderFenced, reservation.OrderRejected:
-		found.State = StateReleasing
-		if orders.Reason == claims.ReasonOrderRolledBack {
-			found.State = StateOrderCancelled
-		}
-		return found, nil
-	case reservation.OrderNone:
-		return Found{}, ErrNotFound
+	switch active := slices.IndexFunc(record.Orders, func(o reservation.Order) bool { return o.Active }); {
+	case active >= 0:
+		found.State, found.OrderID = StateOrderCreated, record.Orders[active].OrderID
+	case slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return !o.StatusKnown }):
+		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseUnknownOrderStatus)
+	case len(record.Orders) > 0:
+		found.State, found.OrderID = StateOrderCancelled, record.Orders[0].OrderID
+	case record.Claim.Outcome != reservation.OutcomeFenced && record.Claim.Outcome != reservation.OutcomeRejected:
+		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseOrderMissing)
+	case record.Claim.Reason == claims.ReasonOrderRolledBack:
+		found.State = StateOrderCancelled
 	default:
-		return Found{}, fmt.Errorf("reservation %s: %s", id, orders.Cause)
+		found.State = StateReleasing
 	}
+	return found, nil
 }
 
-// belongs reports whether the record names no other user. Another user's record must look like no record.
-func belongs(record reservation.Record, userID string) bool {
-	other := func(named string) bool { return userID != "" && named != "" && named != userID }
-	return (record.Claim == nil || !other(record.Claim.UserID)) &&
-		!slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return other(o.UserID) })
-}
-
-// scopeOf picks the place that fits the record, or else the first. A shop's tables may lack version and bucket.
-func scopeOf(places []place, id string, record reservation.Record) reservation.Scope {
-	version, bucket := int64(-1), int64(-1)
-	if record.Claim != nil {
-		version, bucket = record.Claim.Version, record.Claim.Bucket
+// buyerOf returns the user who reserved, or "". The claim comes first, since staff can give an order to another user.
+func buyerOf(record reservation.Record) string {
+	if record.Claim != nil && record.Claim.UserID != "" {
+		return record.Claim.UserID
 	}
 	for _, o := range record.Orders {
+		if o.UserID != "" {
+			return o.UserID
+		}
+	}
+	return ""
+}
+
+// scopeOf picks the place that fits the record, or else the first. A shop's tables may lack version and bucket, and
+// staff can edit those of an order.
+func scopeOf(places []place, id string, record reservation.Record) reservation.Scope {
+	version, bucket := int64(-1), int64(-1)
+	for _, o := range record.Orders {
 		version, bucket = max(version, o.Version), max(bucket, o.Bucket)
+	}
+	if claim := record.Claim; claim != nil && claim.Version >= 0 {
+		version = claim.Version
+	}
+	if claim := record.Claim; claim != nil && claim.Bucket >= 0 {
+		bucket = claim.Bucket
 	}
 	of := func(p place) bool {
 		return p.id == id && (version < 0 || p.scope.Version == version) && (bucket < 0 || p.scope.Bucket == bucket)

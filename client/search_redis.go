@@ -155,7 +155,7 @@ func (r recordReads) outcome(p *place, q Query) (Found, error) {
 	switch {
 	case !exists:
 		return r.withoutReservation(p, q.UserID)
-	case q.UserID != "" && stored.UserID != q.UserID:
+	case !q.owns(stored.UserID):
 		return Found{}, ErrNotFound
 	case q.RequestID != "" && stored.Status == reservation.StatusReserved && (malformed != nil || result.Remaining == lua.Missing):
 		return Found{}, errUnproven

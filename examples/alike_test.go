@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/migrations"
 )
 
 // Both examples know only the activity. They start before the sale exists, follow a roll, and survive the loss of Redis.
@@ -26,6 +27,11 @@ func TestSlowBothExamplesAnswerAlike(t *testing.T) {
 			func(s *sale) *process { return s.startJavaShop("consumer") })
 	})
 }
+
+// withUnmappedLine is an evidence view that gives each cancelled order a second line, whose status is unknown.
+const withUnmappedLine = `
+SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, active, created_at
+FROM shop.orders, unnest(CASE WHEN status = 'CANCELLED' THEN ARRAY[false, NULL] ELSE ARRAY[true] END) AS active`
 
 func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer func(*sale) *process) {
 	t.Helper()
@@ -87,6 +93,15 @@ func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer 
 	expect("/result", form("alice"), "ORDER_CREATED")
 	if code := s.post("/result", form("carol")); code != client.CodeSystemBusy {
 		t.Errorf("a request that Redis may have lost is answered %s", code)
+	}
+
+	must(s.db.Exec(t.Context(), `UPDATE shop.orders SET user_id = 'friend', sku_id = 'large' WHERE user_id = 'bob'`))
+	expect("/result", form("bob"), "ORDER_CREATED")
+	must(s.db.Exec(t.Context(), `UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id = 'friend'`))
+	expect("/result", form("bob"), "ORDER_CANCELLED")
+	must(migrations.InstallEvidence(t.Context(), s.db.Config().ConnString(), withUnmappedLine))
+	if code := s.post("/result", form("bob")); code != client.CodeSystemBusy {
+		t.Errorf("an order with a cancelled line and an unmapped one is answered %s", code)
 	}
 
 	var id, tag string

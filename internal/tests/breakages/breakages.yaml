@@ -479,6 +479,21 @@
   package: client
   test: TestLostKeyIsNoRefusal
 
+- name: hide an order from its buyer once it has a new owner
+  file: client/lookup.go
+  find: 'q.RequestID != "" || q.UserID == ""'
+  replace: 'q.UserID == ""'
+  package: client
+  test: TestABuyerIsAnsweredAlthoughNoStoreNamesThem
+  tier: integration
+
+- name: restore a lost reservation for the new owner of its order
+  file: internal/stockcount/buyer.go
+  find: "cmp.Or(claim.UserID, order.UserID)"
+  replace: "cmp.Or(order.UserID, claim.UserID)"
+  package: internal/approval
+  test: TestAnOrphanIsRestoredForItsBuyer
+
 - name: let a later release hide an order
   file: client/search.go
   find: "p.rank() > best.rank()"

@@ -21,11 +21,11 @@ public final class JdbcOrderSource implements OrderSource {
     private static final int TIMEOUT_SECONDS = 2;
     /** One statement, so that a claim and its order are seen together. */
     private static final String QUERY = """
-            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason
+            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason, o.status_unknown
             FROM (SELECT reservation_id, outcome, reason FROM seckill.reservation_claim
                   WHERE reservation_id = ANY (?)) AS c
-            FULL JOIN (SELECT reservation_id, bool_or(active) AS active FROM seckill.order_evidence
-                       WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
+            FULL JOIN (SELECT reservation_id, bool_or(active) AS active, bool_or(active IS NULL) AS status_unknown
+                       FROM seckill.order_evidence WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
                 ON o.reservation_id COLLATE "C" = c.reservation_id""";
     private static final String EXPIRED_QUERY =
             "SELECT 1 FROM seckill.sku_versions(?, ?) WHERE version = ? AND retention_until <= now()";
@@ -110,12 +110,18 @@ public final class JdbcOrderSource implements OrderSource {
 
     private static String outcome(ResultSet row) throws SQLException, Redis.Failure {
         Boolean active = row.getObject(3, Boolean.class);
+        if (Boolean.TRUE.equals(active)) {
+            return "ORDER_CREATED";
+        }
+        if (row.getBoolean(5)) {
+            throw new Redis.Failure("the order of reservation " + row.getString(1) + " has no known status");
+        }
         if (active != null) {
-            return active ? "ORDER_CREATED" : "ORDER_CANCELLED";
+            return "ORDER_CANCELLED";
         }
         if (List.of("FENCED", "REJECTED").contains(String.valueOf(row.getString(2)))) {
             return Reservations.ROLLED_BACK.equals(row.getString(4)) ? "ORDER_CANCELLED" : "RELEASING";
         }
-        throw new Redis.Failure("the order of reservation " + row.getString(1) + " is missing or has no known status");
+        throw new Redis.Failure("the order of reservation " + row.getString(1) + " is missing");
     }
 }

@@ -1,0 +1,38 @@
+package client
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// An order outranks a claim that contradicts it: the buyer has it, whatever an operator decides later.
+func TestOrdersDecideTheAnswerWhateverTheClaimSays(t *testing.T) {
+	t.Parallel()
+	active := reservation.Order{OrderID: "active", Active: true, StatusKnown: true}
+	cancelled := reservation.Order{OrderID: "cancelled", StatusKnown: true}
+	unmapped := reservation.Order{OrderID: "unmapped"}
+	claims := []*reservation.Claim{
+		nil, {Outcome: reservation.OutcomeOrder}, {Outcome: reservation.OutcomeFenced}, {Outcome: reservation.OutcomeRejected},
+	}
+	s := newSearch(Query{UserID: "ann", RequestID: "q"}, skuVersions{all: []Sale{{Buckets: 1}}})
+	for _, c := range []struct {
+		orders  []reservation.Order
+		want    rank
+		orderID string
+	}{
+		{[]reservation.Order{active}, rankOrdered, "active"},
+		{[]reservation.Order{cancelled, active}, rankOrdered, "active"},
+		{[]reservation.Order{unmapped, active}, rankOrdered, "active"},
+		{[]reservation.Order{cancelled}, rankCancelled, "cancelled"},
+		{[]reservation.Order{unmapped}, rankUnknown, ""},
+		{[]reservation.Order{cancelled, unmapped}, rankUnknown, ""},
+	} {
+		for _, claim := range claims {
+			s.apply(map[string]reservation.Record{s.places[0].id: {Claim: claim, Orders: c.orders}})
+			if best := s.best(); best.rank() != c.want || best.found.OrderID != c.orderID {
+				t.Errorf("orders %+v, claim %+v: %+v, %v", c.orders, claim, best.found, best.err)
+			}
+		}
+	}
+}
