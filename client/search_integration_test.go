@@ -186,5 +186,27 @@ func TestABuyerIsAnsweredAlthoughNoStoreNamesThem(t *testing.T) {
 		ReservedAtMS: 1, ExpiresAtMS: 2, SchemaVersion: 1, Mode: lua.RestoreCounted,
 	})
 	s.must(batch.Run(t.Context()))
-	s.wantLookup(s.gateway(s.rdb, client.Options{}), "ann", client.StateOrderCreated, "from Redis")
+	query := client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: "ann", RequestID: "q-ann"}
+	found, err := s.gateway(s.rdb, client.Options{}).Lookup(t.Context(), query)
+	if err != nil || found.State != client.StateOrderCreated || found.Reservation.UserID != "ann" {
+		t.Errorf("from Redis: %+v, %v", found, err)
+	}
+}
+
+func TestAnOrderIsNoProofForAnotherSKU(t *testing.T) {
+	t.Parallel()
+	s := shopOn(t, "standalone", 1, 10)
+	won, m := s.sent("ann")
+	_, err := s.order(m, "o-1")
+	s.must(err)
+	otherSKU, otherActivity := s.Sale, s.Sale
+	otherSKU.SKUID += "-other"
+	otherActivity.ActivityID += "-other"
+	for _, other := range []client.Sale{otherSKU, otherActivity} {
+		catalog, err := client.NewCatalog(other)
+		s.must(err)
+		_, err = s.gatewayOf(s.rdb, catalog, client.Options{Orders: s.owner}).
+			Lookup(t.Context(), client.Query{ActivityID: other.ActivityID, SKUID: other.SKUID, UserID: "ann", ReservationID: won.ReservationID})
+		busy(t, err, client.KindNotRead)
+	}
 }

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -79,23 +81,26 @@ func (s *search) apply(records map[string]reservation.Record) {
 	}
 }
 
-// foundRecord answers from the orders, or else from the claim. Where they disagree, the daemon opens a task, but the
+// foundRecord answers from the order, or else from the claim. Where they disagree, the daemon opens a task, but the
 // buyer still has the order.
 func foundRecord(places []place, id string, record reservation.Record, q Query) (Found, error) {
-	if record.Claim == nil && len(record.Orders) == 0 || !q.owns(buyerOf(record)) {
+	bought, claim, ordered := purchase.Of(record), record.Claim, len(record.Orders) > 0
+	if claim == nil && !ordered || !q.owns(bought.UserID) {
 		return Found{}, ErrNotFound
 	}
-	found := Found{Source: FromPostgres, Scope: scopeOf(places, id, record), ReservationID: id}
-	switch active := slices.IndexFunc(record.Orders, func(o reservation.Order) bool { return o.Active }); {
-	case active >= 0:
-		found.State, found.OrderID = StateOrderCreated, record.Orders[active].OrderID
-	case slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return !o.StatusKnown }):
+	found := Found{Source: FromPostgres, Scope: scopeOf(places, id, bought), ReservationID: id, OrderID: bought.OrderID}
+	switch {
+	case ordered && !q.fitsSKU(bought): // a wrong query looks like an edit that the claim does not show
+		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseOrderScopeMismatch)
+	case bought.Active:
+		found.State = StateOrderCreated
+	case ordered && !bought.StatusKnown:
 		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseUnknownOrderStatus)
-	case len(record.Orders) > 0:
-		found.State, found.OrderID = StateOrderCancelled, record.Orders[0].OrderID
-	case record.Claim.Outcome != reservation.OutcomeFenced && record.Claim.Outcome != reservation.OutcomeRejected:
+	case ordered:
+		found.State = StateOrderCancelled
+	case claim.Outcome != reservation.OutcomeFenced && claim.Outcome != reservation.OutcomeRejected:
 		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseOrderMissing)
-	case record.Claim.Reason == claims.ReasonOrderRolledBack:
+	case claim.Reason == claims.ReasonOrderRolledBack:
 		found.State = StateOrderCancelled
 	default:
 		found.State = StateReleasing
@@ -103,34 +108,15 @@ func foundRecord(places []place, id string, record reservation.Record, q Query) 
 	return found, nil
 }
 
-// buyerOf returns the user who reserved, or "". The claim comes first, since staff can give an order to another user.
-func buyerOf(record reservation.Record) string {
-	if record.Claim != nil && record.Claim.UserID != "" {
-		return record.Claim.UserID
-	}
-	for _, o := range record.Orders {
-		if o.UserID != "" {
-			return o.UserID
-		}
-	}
-	return ""
+// fitsSKU reports whether the order was reserved for the query's SKU. An id that was derived from a request proves it.
+func (q Query) fitsSKU(o reservation.Order) bool {
+	return q.RequestID != "" || cmp.Or(o.ActivityID, q.ActivityID) == q.ActivityID && cmp.Or(o.SKUID, q.SKUID) == q.SKUID
 }
 
-// scopeOf picks the place that fits the record, or else the first. A shop's tables may lack version and bucket, and
-// staff can edit those of an order.
-func scopeOf(places []place, id string, record reservation.Record) reservation.Scope {
-	version, bucket := int64(-1), int64(-1)
-	for _, o := range record.Orders {
-		version, bucket = max(version, o.Version), max(bucket, o.Bucket)
-	}
-	if claim := record.Claim; claim != nil && claim.Version >= 0 {
-		version = claim.Version
-	}
-	if claim := record.Claim; claim != nil && claim.Bucket >= 0 {
-		bucket = claim.Bucket
-	}
+// scopeOf picks the place that fits the order, or else the first. A shop's tables may lack version and bucket.
+func scopeOf(places []place, id string, o reservation.Order) reservation.Scope {
 	of := func(p place) bool {
-		return p.id == id && (version < 0 || p.scope.Version == version) && (bucket < 0 || p.scope.Bucket == bucket)
+		return p.id == id && (o.Version < 0 || p.scope.Version == o.Version) && (o.Bucket < 0 || p.scope.Bucket == o.Bucket)
 	}
 	if i := slices.IndexFunc(places, of); i >= 0 {
 		return places[i].scope

@@ -15,7 +15,6 @@ func TestOrdersDecideTheAnswerWhateverTheClaimSays(t *testing.T) {
 	claims := []*reservation.Claim{
 		nil, {Outcome: reservation.OutcomeOrder}, {Outcome: reservation.OutcomeFenced}, {Outcome: reservation.OutcomeRejected},
 	}
-	s := newSearch(Query{UserID: "ann", RequestID: "q"}, skuVersions{all: []Sale{{Buckets: 1}}})
 	for _, c := range []struct {
 		orders  []reservation.Order
 		want    rank
@@ -29,6 +28,7 @@ func TestOrdersDecideTheAnswerWhateverTheClaimSays(t *testing.T) {
 		{[]reservation.Order{cancelled, unmapped}, rankUnknown, ""},
 	} {
 		for _, claim := range claims {
+			s := newSearch(Query{UserID: "ann", RequestID: "q"}, skuVersions{all: []Sale{{Buckets: 1}}})
 			s.apply(map[string]reservation.Record{s.places[0].id: {Claim: claim, Orders: c.orders}})
 			if best := s.best(); best.rank() != c.want || best.found.OrderID != c.orderID {
 				t.Errorf("orders %+v, claim %+v: %+v, %v", c.orders, claim, best.found, best.err)

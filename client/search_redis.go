@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -160,6 +161,7 @@ func (r recordReads) outcome(p *place, q Query) (Found, error) {
 	case q.RequestID != "" && stored.Status == reservation.StatusReserved && (malformed != nil || result.Remaining == lua.Missing):
 		return Found{}, errUnproven
 	}
+	stored.UserID = cmp.Or(q.UserID, stored.UserID) // a restored one may name the order's new owner
 	return Found{Source: FromRedis, State: stateOf(stored), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored}, nil
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -199,8 +199,7 @@ func (p *repairer) mayRestore(ctx context.Context, items []*item) (chosen []*ite
 func (p *repairer) restore(ctx context.Context, items []*item) {
 	requests := make([]RestoreRequest, len(items))
 	for k, i := range items {
-		order := stockcount.WithBuyer(i.before.record.Orders[0], i.before.record.Claim)
-		requests[k] = RestoreRequest{Ref: i.query.Ref, Order: order, Counted: p.stillCounted[i.query.Ref]}
+		requests[k] = RestoreRequest{Ref: i.query.Ref, Order: purchase.Of(i.before.record), Counted: p.stillCounted[i.query.Ref]}
 	}
 	var deficits []*item
 	for k, reply := range p.restoreOrders(ctx, requests) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -254,7 +255,7 @@ func (p *setPass) orderQueries(ctx context.Context, k *stockcount.SKUReading, id
 			k.NoteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {
-			buyer := stockcount.WithBuyer(reservation.Order{UserID: o.UserID}, records[o.ReservationID].Claim).UserID
+			buyer := purchase.Of(records[o.ReservationID]).UserID
 			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: buyer, RequestID: o.RequestID})
 		}
 	}

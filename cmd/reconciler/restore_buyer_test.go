@@ -43,3 +43,14 @@ func TestALostReservationIsRestoredForItsBuyer(t *testing.T) {
 		}
 	}
 }
+
+// The count lacks one unit. Only the buyer's user key shows that it is not the edited order's.
+func TestAnEditedOrderHidesNoLostDeduction(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	s.changeOwner()
+	s.inRedis("DEL", s.sale.ReservationKey("zoe"), s.sale.RequestKey("zoe"))
+	s.order("zora") // a failover has lost her whole reservation
+	s.compareBy("--deep", "--repair", "--yes")
+	s.wantStock(s.sale, "ACTIVE", 8, 2)
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -153,8 +154,7 @@ func (rd *Reader) readOrders(
 		case hashes[i].Held:
 			served = append(served, ref)
 		case !hashes[i].There && fits(ref.Scope, record):
-			lacking = append(lacking, reservation.RestoreRequest{Ref: ref, Order: stockcount.WithBuyer(record.Orders[0], record.Claim)})
-			lacking[len(lacking)-1].Order.Active = true // its first line may be a cancelled one
+			lacking = append(lacking, reservation.RestoreRequest{Ref: ref, Order: purchase.Of(record)})
 		default:
 			others = append(others, ref)
 		}

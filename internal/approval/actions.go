@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
@@ -38,7 +38,7 @@ func (r *Result) judge(applied []reservation.Applied) {
 
 // restorable proposes to rebuild the lost hash of a reservation that has an order.
 func (s subject) restorable() (Action, texts.Text) {
-	if order := s.record.Orders[0]; order.RequestID == "" || order.UserID == "" {
+	if order := purchase.Of(s.record); order.RequestID == "" || order.UserID == "" {
 		return None, texts.Named(texts.Cause("order_names_nobody"), reservation.TaskRestoreImpossible)
 	}
 	if s.wasReleased {
@@ -57,7 +57,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	requests := make([]reservation.RestoreRequest, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
-		order := stockcount.WithBuyer(s.record.Orders[0], s.record.Claim)
+		order := purchase.Of(s.record)
 		if r.Action == TakeUnit { // the script compares request and user with the hash, which exists
 			restore, order.RequestID, order.UserID = mender.TakeUnits, s.Reservation.RequestID, s.Reservation.UserID
 		}

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -89,7 +89,7 @@ func (a *Approver) readSiblings(ctx context.Context, scope reservation.Scope, su
 	for i, s := range subjects {
 		queries[i] = reconcile.MemberQuery{Ref: reconcile.Ref{Scope: scope, ID: s.ID}, UserID: s.Reservation.UserID}
 		if s.Missing && len(s.record.Orders) > 0 {
-			order := stockcount.WithBuyer(s.record.Orders[0], s.record.Claim)
+			order := purchase.Of(s.record)
 			queries[i].UserID, queries[i].RequestID = order.UserID, order.RequestID
 		}
 	}

@@ -1,12 +1,12 @@
 package rebuild
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -34,39 +34,20 @@ type holder struct {
 	bucket     int64
 }
 
-// purchaseOf returns an order as it was reserved: staff may have edited it since, and its unit stays with its reservation.
+// purchaseOf returns an order as it was reserved, and why it holds a unit.
 func purchaseOf(record reservation.Record) (_ reservation.Order, _ holderKind, ordered bool) {
-	claim := record.Claim
-	claimed := claim != nil && claim.Outcome == reservation.OutcomeOrder
-	o, kind := reservation.Order{Version: -1, Bucket: -1}, missingOrder
-	switch i := slices.IndexFunc(record.Orders, func(o reservation.Order) bool { return o.Active || !o.StatusKnown }); {
-	case i >= 0:
-		o, kind = record.Orders[i], activeOrder
+	o, claim := purchase.Of(record), record.Claim
+	switch {
+	case len(record.Orders) > 0 && (o.Active || !o.StatusKnown):
+		return o, activeOrder, true
 	case len(record.Orders) > 0:
-		o, kind = record.Orders[0], cancelledOrder
-	case claimed:
+		return o, cancelledOrder, true
+	case claim != nil && claim.Outcome == reservation.OutcomeOrder:
 		o.OrderID, o.CreatedAt = claim.OrderID, claim.ClaimedAt
+		return o, missingOrder, true
 	default:
-		return o, kind, false
+		return reservation.Order{Version: -1, Bucket: -1}, missingOrder, false
 	}
-	if claimed {
-		o.ActivityID = cmp.Or(claim.ActivityID, o.ActivityID)
-		o.SKUID = cmp.Or(claim.SKUID, o.SKUID)
-		o = stockcount.WithBuyer(o, claim)
-		o.Version = knownOr(claim.Version, o.Version)
-		o.Bucket = knownOr(claim.Bucket, o.Bucket)
-	}
-	if home, edited := record.EditedFrom(); edited {
-		o.ActivityID, o.SKUID, o.Version, o.Bucket = home.ActivityID, home.SKUID, home.Version, home.Bucket
-	}
-	return o, kind, true
-}
-
-func knownOr(number, fallback int64) int64 {
-	if number < 0 {
-		return fallback
-	}
-	return number
 }
 
 // missingColumn names the column of seckill.order_evidence without which the order cannot be restored, or is "".

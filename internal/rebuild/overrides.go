@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -102,7 +103,7 @@ func (r *run) everOrdered(ctx context.Context, v *Version) ([]holder, error) {
 // keyIDs lists what PostgreSQL knows of a bucket's keys.
 func keyIDs(scope reservation.Scope, buyers []holder, books transfer.Books) (ids redisstore.KeyIDs) {
 	for _, h := range buyers {
-		if knownOr(h.bucket, scope.Bucket) == scope.Bucket {
+		if purchase.KnownOr(h.bucket, scope.Bucket) == scope.Bucket {
 			ids.Reservations, ids.Users = append(ids.Reservations, h.id), append(ids.Users, h.userID)
 		}
 	}

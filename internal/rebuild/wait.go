@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -169,8 +170,8 @@ func mayBeLost(versions []*Version, o reservation.Order) bool {
 		if bucket < 0 && o.UserID != "" {
 			bucket = reservation.BucketOf(v.ActivityID, v.SKUID, o.UserID, v.buckets[0].Buckets)
 		}
-		return knownOr(o.Version, v.Version) == v.Version &&
-			slices.ContainsFunc(v.lost, func(s reservation.Scope) bool { return knownOr(bucket, s.Bucket) == s.Bucket })
+		return purchase.KnownOr(o.Version, v.Version) == v.Version &&
+			slices.ContainsFunc(v.lost, func(s reservation.Scope) bool { return purchase.KnownOr(bucket, s.Bucket) == s.Bucket })
 	})
 }
 

@@ -488,11 +488,19 @@
   tier: integration
 
 - name: restore a lost reservation for the new owner of its order
-  file: internal/stockcount/buyer.go
-  find: "cmp.Or(claim.UserID, order.UserID)"
-  replace: "cmp.Or(order.UserID, claim.UserID)"
+  file: internal/purchase/purchase.go
+  find: "cmp.Or(claim.UserID, o.UserID)"
+  replace: "cmp.Or(o.UserID, claim.UserID)"
   package: internal/approval
   test: TestAnOrphanIsRestoredForItsBuyer
+
+- name: look for the user key of an edited order under its new owner
+  file: reconcile/set_walk.go
+  find: "purchase.Of(records[o.ReservationID]).UserID"
+  replace: "purchase.Of(reservation.Record{Orders: records[o.ReservationID].Orders}).UserID"
+  package: cmd/reconciler
+  test: TestAnEditedOrderHidesNoLostDeduction
+  tier: integration
 
 - name: let a later release hide an order
   file: client/search.go

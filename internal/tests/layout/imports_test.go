@@ -32,9 +32,9 @@ type rule struct {
 
 var rules = []rule{
 	{why: "the decisions are pure", from: `\./(reservation|internal/ledger)`, to: `.*\..*|net(/.*)?|os`},
-	{why: "scripts, texts and kinds know only the model", from: `\./(lua|internal/(texts|taskkind))`, to: ours, exceptTo: `\./reservation`},
-	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
-	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|taskkind|ledger))`},
+	{why: "scripts, texts, kinds and purchases know only the model", from: `\./(lua|internal/(texts|taskkind|purchase))`, to: ours, exceptTo: `\./reservation`},
+	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/purchase|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|taskkind|ledger|purchase))`},
 	{why: "what workers and stores share lies below both", from: `\./internal/(worker|pgauthority)`, to: ours, exceptTo: `\./(reservation|internal/worker)`},
 	{why: "what a reconciliation calls does not call it back", from: `\./(transfer|compensator|internal/(stockcount|reselling))`, to: `\./(reconcile|internal/reconcilerun)`},
 	{why: "the mode lies below the stores that ask it", from: `\./internal/stores/mode`, to: ours, exceptTo: `\./internal/config`},
