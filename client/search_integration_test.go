@@ -193,20 +193,27 @@ func TestABuyerIsAnsweredAlthoughNoStoreNamesThem(t *testing.T) {
 	}
 }
 
-func TestAnOrderIsNoProofForAnotherSKU(t *testing.T) {
+func TestALookupByIDConfirmsOnlyWhatTheOrderShows(t *testing.T) {
 	t.Parallel()
 	s := shopOn(t, "standalone", 1, 10)
 	won, m := s.sent("ann")
 	_, err := s.order(m, "o-1")
 	s.must(err)
-	otherSKU, otherActivity := s.Sale, s.Sale
+	otherSKU, otherActivity, otherVersion := s.Sale, s.Sale, s.Sale
 	otherSKU.SKUID += "-other"
 	otherActivity.ActivityID += "-other"
-	for _, other := range []client.Sale{otherSKU, otherActivity} {
+	otherVersion.Version++
+	for _, other := range []client.Sale{otherSKU, otherActivity, otherVersion} {
 		catalog, err := client.NewCatalog(other)
 		s.must(err)
 		_, err = s.gatewayOf(s.rdb, catalog, client.Options{Orders: s.owner}).
 			Lookup(t.Context(), client.Query{ActivityID: other.ActivityID, SKUID: other.SKUID, UserID: "ann", ReservationID: won.ReservationID})
 		busy(t, err, client.KindNotRead)
 	}
+
+	_, err = s.owner.Exec(t.Context(), `UPDATE shop.orders SET user_id = ''; UPDATE seckill.reservation_claim SET user_id = NULL`)
+	s.must(err)
+	s.lose(s.Sale, "ann", "user", "result", "reservation")
+	_, err = s.g.Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: "stranger", ReservationID: won.ReservationID})
+	busy(t, err, client.KindNotRead)
 }

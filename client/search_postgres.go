@@ -90,7 +90,7 @@ func foundRecord(places []place, id string, record reservation.Record, q Query) 
 	}
 	found := Found{Source: FromPostgres, Scope: scopeOf(places, id, bought), ReservationID: id, OrderID: bought.OrderID}
 	switch {
-	case ordered && !q.fitsSKU(bought): // a wrong query looks like an edit that the claim does not show
+	case ordered && !q.describes(bought, found.Scope): // a wrong query looks like an edit that the claim does not show
 		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseOrderScopeMismatch)
 	case bought.Active:
 		found.State = StateOrderCreated
@@ -108,9 +108,13 @@ func foundRecord(places []place, id string, record reservation.Record, q Query) 
 	return found, nil
 }
 
-// fitsSKU reports whether the order was reserved for the query's SKU. An id that was derived from a request proves it.
-func (q Query) fitsSKU(o reservation.Order) bool {
-	return q.RequestID != "" || cmp.Or(o.ActivityID, q.ActivityID) == q.ActivityID && cmp.Or(o.SKUID, q.SKUID) == q.SKUID
+// describes reports whether the order was reserved by the query's user in that scope. A derived id proves both.
+func (q Query) describes(o reservation.Order, scope reservation.Scope) bool {
+	reserved := reservation.Scope{
+		ActivityID: cmp.Or(o.ActivityID, scope.ActivityID), SKUID: cmp.Or(o.SKUID, scope.SKUID),
+		Version: purchase.KnownOr(o.Version, scope.Version), Bucket: purchase.KnownOr(o.Bucket, scope.Bucket),
+	}
+	return q.RequestID != "" || reserved == scope && (q.UserID == "" || q.UserID == o.UserID)
 }
 
 // scopeOf picks the place that fits the order, or else the first. A shop's tables may lack version and bucket.

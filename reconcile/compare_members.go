@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -144,7 +143,7 @@ func judgeLeaked(v view) []contradiction {
 // lost reports a lost reservation. It can be restored automatically only if its order names user and request.
 func (v view) lost(cause, message string) contradiction {
 	c := v.found(CheckLostReservation, cause, message)
-	o := purchase.Of(v.record)
+	o := v.record.Orders[0]
 	if reservation.ValidateBuyerID(o.UserID) != nil || reservation.ValidateBuyerID(o.RequestID) != nil {
 		c.manual, c.message = true, message+"; restore_impossible: the order names no user or no request"
 	}

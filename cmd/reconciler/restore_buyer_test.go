@@ -50,7 +50,7 @@ func TestAnEditedOrderHidesNoLostDeduction(t *testing.T) {
 	s := newTroubledShop(t, 1)
 	s.changeOwner()
 	s.inRedis("DEL", s.sale.ReservationKey("zoe"), s.sale.RequestKey("zoe"))
-	s.order("zora") // a failover has lost her whole reservation
+	s.order("zora") // a failover has lost her whole reservation; units go to the lowest ids, so hers comes after zoe's
 	s.compareBy("--deep", "--repair", "--yes")
 	s.wantStock(s.sale, "ACTIVE", 8, 2)
 }

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -194,7 +193,7 @@ func restorable(scope reservation.Scope, record reservation.Record) bool {
 	if len(record.Orders) == 0 {
 		return false
 	}
-	o := purchase.Of(record)
+	o := record.Orders[0]
 	evidence := reservation.ClassifyOrders(scope, o.UserID, record)
 	return evidence.State == reservation.OrderExists && evidence.Active &&
 		reservation.ValidateBuyerID(o.UserID) == nil && reservation.ValidateBuyerID(o.RequestID) == nil

@@ -38,7 +38,7 @@ func (r *Result) judge(applied []reservation.Applied) {
 
 // restorable proposes to rebuild the lost hash of a reservation that has an order.
 func (s subject) restorable() (Action, texts.Text) {
-	if order := purchase.Of(s.record); order.RequestID == "" || order.UserID == "" {
+	if order := s.record.Orders[0]; order.RequestID == "" || order.UserID == "" {
 		return None, texts.Named(texts.Cause("order_names_nobody"), reservation.TaskRestoreImpossible)
 	}
 	if s.wasReleased {
