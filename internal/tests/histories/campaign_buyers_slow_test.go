@@ -86,22 +86,27 @@ func (c *campaign) serveBuyers() {
 	c.reloadApps(answercheck.Poll, answercheck.Repeat)
 }
 
-// selling reports whether all buckets of the newest version that the gateways list are open.
+// selling reports whether all buckets of the current version are open. A roll may have changed their number.
 func (c *campaign) selling(a *article) bool {
-	var newest client.Sale
-	for _, sale := range c.front.fleet.Listed() {
-		if sale.SKUID == a.sku {
-			newest = sale
-		}
-	}
 	v := c.current(a)
-	for bucket := range newest.Buckets {
+	buckets, err := c.redis.HGet(c.ctx, v.Scope(0).MetaKey(), "buckets").Int64()
+	for bucket := range buckets {
 		meta := c.redis.HGetAll(c.ctx, v.Scope(bucket).MetaKey()).Val()
 		if meta["state"] != "ACTIVE" || meta["ends_at_ms"] == "" {
 			return false
 		}
 	}
-	return true
+	return err == nil
+}
+
+// retrying counts the article's buyers who were told to try again, and may still take a unit.
+func (c *campaign) retrying(a *article) (buyers int64) {
+	for _, click := range c.front.apps.Waiting() {
+		if click.SKUID == a.sku && !slices.ContainsFunc(click.Answers, answercheck.Answer.Accepted) {
+			buyers++
+		}
+	}
+	return buyers
 }
 
 // refusalsDue follows from the operator's commands alone.

@@ -100,10 +100,11 @@ func (c *campaign) payLateInOldVersion(a *article) {
 		WHERE other IS NOT NULL AND late IS NOT NULL`, a.sku, c.current(a).Version-1)
 }
 
-// payLateWithMovedUnit pays a cancelled order of the rolled version with a unit that the new one still offers.
+// payLateWithMovedUnit pays a cancelled order of the rolled version with a unit that the new one still offers, and that
+// no retrying buyer is about to take.
 func (c *campaign) payLateWithMovedUnit(a *article) {
 	old := c.current(a)
-	if available, _ := c.available(old); available == 0 {
+	if available, _ := c.available(old); available <= c.retrying(a) {
 		return
 	}
 	old.Version--
