@@ -103,6 +103,8 @@ func TestWhenANotificationIsSent(t *testing.T) {
 		"a doubt that lasts":         {[]phase{{"d", 26}, {"", 20}}, "worse seen:d, over seen:"},
 		"a quick flap":               {slices.Repeat([]phase{{"b", 1}, {"", 3}}, 100), "worse seen:b"},
 		"a slow flap":                {append(slices.Repeat([]phase{{"b", 5}, {"", 30}}, 20), phase{"", 30}), "worse seen:b, over seen:, worse seen:b, over seen:"},
+		"brief problems add up":      {[]phase{{"b", 2}, {"", 11}, {"m", 1}, {"", 20}}, "worse seen:m, over seen:"},
+		"a calm minute in between":   {[]phase{{"b", 2}, {"", 12}, {"m", 1}, {"", 20}}, ""},
 		"an outage is one call":      {[]phase{{"r", 9}, {"rw", 9}, {"rwv", 9}, {"wv", 6}, {"", 20}}, "worse seen:r, over seen:"},
 		"what outlasts an outage":    {[]phase{{"r", 9}, {"rw", 9}, {"w", 20}}, "worse seen:r, worse seen:w"},
 		"money during an outage":     {[]phase{{"r", 9}, {"rm", 9}}, "worse seen:r, worse seen:rm"},

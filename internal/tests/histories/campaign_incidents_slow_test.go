@@ -91,7 +91,7 @@ func (c *campaign) awaitRecovery(kinds ...string) {
 		c.expectf(slices.Contains(kinds, strings.Fields(t)[0]), "calls: an incident opens an unrelated task: %s", t)
 		c.opened = append(c.opened, t)
 	}
-	c.warningsJudged = c.warnings.Load()
+	c.warningsJudged, c.recoveredAt = c.warnings.Load(), time.Now()
 }
 
 // stopConsumer leaves buyers waiting in one activity, and then in the other. Each needs a notification.

@@ -74,6 +74,19 @@ func (c *campaign) rollActivity(s step) {
 	if s.option("paid") == "moved" {
 		c.pass(15 * time.Second) // until the daemon has noticed, the shop would reject the buyer of that unit
 	}
+	if s.number("killed") > 0 || c.has("table", "own") {
+		c.judgeBriefStop(s)
+	}
+}
+
+// judgeBriefStop follows a roll that left the sale stopped between two commands. That may notify only soon after another
+// incident, since brief problems add up.
+func (c *campaign) judgeBriefStop(s step) {
+	const addsUpFor = 11 * time.Minute // from docs/operate/calls.md
+	if len(c.newNotifications()) > 0 && time.Since(c.recoveredAt) <= addsUpFor {
+		c.awaitNotification(0, critical, "scope roll --activity "+s.option("activity"))
+		c.awaitRecovery()
+	}
 }
 
 // rollBesideShopsPause pauses a SKU only in Redis, and for too short a time to be an incident.

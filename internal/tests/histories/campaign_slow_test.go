@@ -32,6 +32,7 @@ type campaign struct {
 	forgotten      map[*purchase]bool // lost by Redis, and not restored by a rebuild
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
+	recoveredAt    time.Time // the end of the last incident
 	limitUsedUntil time.Time // when the releases after a faulty consumer leave the window
 
 	dueReminders      []bool // for each notification so far
