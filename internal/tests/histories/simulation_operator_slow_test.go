@@ -75,7 +75,9 @@ func (d *simulation) errand(s step, do func() string) string {
 		outcome := do()
 		d.notef("person: %s: %s", s, outcome)
 		refusedWithdrawal := s.verb() == "supply" && s.number("units") < 0 // buyers may have been faster
-		d.expectf(!failed(outcome) || !healthy || refusedWithdrawal, "step: a command fails in a healthy shop: %s: %s", s, outcome)
+		// With an own stock table, a roll cannot end before silent declines expire (docs/operate/scopes.md).
+		heldBySilence := d.has("table", "own") && strings.Contains(outcome, "still undecided") && d.count().silent > 0
+		d.expectf(!failed(outcome) || !healthy || refusedWithdrawal || heldBySilence, "step: a command fails in a healthy shop: %s: %s", s, outcome)
 	})
 	return "asked for"
 }
