@@ -47,7 +47,6 @@ type saleStock struct {
 	undecided int64 // reservations
 	overdue   int64 // those of them that should have been decided
 	holders   int64 // decided reservations that hold a unit
-	cancelled int64 // those of them whose order may be cancelled, with returns off. The shop may have their stock again
 	cameBack  int64 // units that were ever released or returned
 	returned  int64 // those of them that cancelled orders had held
 
@@ -71,7 +70,9 @@ func (s *saleStock) stranded(sold int64) int64 {
 		free = s.granted - sold
 	}
 	if s.visible {
-		free = min(free, s.shop.Total-max(sold-s.cancelled, s.shop.Sold))
+		// The sold ones may include cancelled orders that the shop has restocked. They must not hide overdue reservations.
+		backed := min(s.shop.Total-s.shop.Sold, s.available+s.undecided)
+		free = min(free, max(s.shop.Total-counted, backed))
 	}
 	return free - s.available - max(s.undecided-s.overdue, 0)
 }
@@ -81,7 +82,6 @@ type strandedUnits struct {
 	since     time.Time
 	samples   []strandedAt // those within the patience, and one before it
 	orders    int64        // that hold a unit, as last counted
-	cancelled int64        // those of them that keep it only because returns are off
 	countedAt time.Time
 	inherited bool // the previous leader has waited out the patience
 }
@@ -283,7 +283,6 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 		return nil, err
 	}
 	for _, id := range lasting {
-		sales[id].cancelled = followed[id].cancelled
 		if units := sales[id].stranded(max(sales[id].holders, followed[id].orders)); units > 0 {
 			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: units, Lasted: now.Sub(followed[id].since), Expired: sales[id].overdue})
 		} else {
@@ -306,9 +305,6 @@ func (m *Monitor) followStranded(ctx context.Context, sales map[reservation.Vers
 		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
 		if returns.Enabled && (s.visible || unswept) {
 			s.holders = 0
-		}
-		if !returns.Enabled {
-			s.cancelled = s.holders // until the orders are counted
 		}
 		if s.stranded(s.holders) <= 0 {
 			continue
@@ -338,7 +334,7 @@ func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID, 
 	}
 	for i, id := range ids {
 		u, closed := m.impacts.stranded[id], sales[id].closed
-		u.orders, u.cancelled, u.countedAt = 0, 0, time.Now()
+		u.orders, u.countedAt = 0, time.Now()
 		for _, holders := range closed {
 			u.orders += holders
 		}
@@ -348,7 +344,6 @@ func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID, 
 			}
 			if u.orders += n.Active + n.Unknown; !m.cfg.Returns.Enabled {
 				u.orders += n.Cancelled
-				u.cancelled += n.Cancelled
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -28,6 +29,23 @@ func TestUnitsAreStrandedOnlyIfMoreStayThanComeBack(t *testing.T) {
 		}
 		if lasting != c.lasting {
 			t.Errorf("%s: lasting is %t", name, lasting)
+		}
+	}
+}
+
+// Of 20 units, 16 are held by orders, and the shop has lowered its total to 10.
+func TestALoweredTotalHidesNoOverdueUnitThatTheShopHas(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ shopSold, overdue, undecided, want int64 }{
+		"all orders are restocked":    {0, 4, 4, 4},
+		"the shop has stock for some": {7, 4, 4, 3},
+		"the shop is sold out":        {10, 4, 4, 0},
+		"nothing is overdue":          {0, 0, 4, 0},
+		"the daemon has withheld all": {0, 0, 0, 0},
+	} {
+		s := saleStock{granted: 20, undecided: c.undecided, overdue: c.overdue, visible: true, shop: pgstore.ShopCounter{Total: 10, Sold: c.shopSold}}
+		if got := s.stranded(16); got != c.want {
+			t.Errorf("%s: %d units are stranded, want %d", name, got, c.want)
 		}
 	}
 }
