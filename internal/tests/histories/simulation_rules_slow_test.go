@@ -152,13 +152,20 @@ func (d *simulation) impactsIn(t tally) (all []string) {
 	case t.paused && d.pausedOnPurpose(): // see judgePause
 	case t.paused:
 		all = append(all, "sale is paused")
-	case !t.selling:
+	case !t.selling, d.awaitsFirstBuyer():
 	case t.unsold() > 0:
 		all = append(all, "unit is kept from buyers")
 	case t.excess() > 0 && t.offered > 0 || time.Since(d.refusalAt) < 4*pollInterval*time.Second && !d.has("view", "none"):
 		all = append(all, "offer is more than there is")
 	}
 	return all
+}
+
+// awaitsFirstBuyer reports whether the shop's tool has opened a version that nobody has bought from. The daemon imports
+// it only with its first order (docs/operate/scopes.md).
+func (d *simulation) awaitsFirstBuyer() bool {
+	bought := slices.ContainsFunc(d.purchases, d.inVersionOnSale)
+	return d.has("maker", "tool") && !bought && len(d.scopes(fmt.Sprint("v", d.version))) == 0
 }
 
 // pausedOnPurpose reports whether an operator has paused every bucket on sale that does not sell.
@@ -277,7 +284,7 @@ func (d *simulation) judgeNotifications() {
 // judgeDrift checks that a lasting difference gets a task, whether the count or the daemon sees it, and that a healthy shop has none.
 func (d *simulation) judgeDrift(t tally) {
 	var seen []string
-	if difference := t.current.difference(); t.selling && !d.has("view", "none") && !d.stands("hang") {
+	if difference := t.current.difference(); t.selling && !d.has("view", "none") && !d.stands("hang") && !d.awaitsFirstBuyer() {
 		accepted := d.acceptedDifference[d.version]
 		if difference < min(accepted, 0) || difference > t.current.Cancelled+max(accepted, 0) && !d.settings.Returns.Enabled { // such a shop need not restock
 			seen = append(seen, "the counter differs from the orders")
