@@ -204,9 +204,7 @@ func TestALookupByIDConfirmsOnlyWhatTheOrderShows(t *testing.T) {
 	otherActivity.ActivityID += "-other"
 	otherVersion.Version++
 	for _, other := range []client.Sale{otherSKU, otherActivity, otherVersion} {
-		catalog, err := client.NewCatalog(other)
-		s.must(err)
-		_, err = s.gatewayOf(s.rdb, catalog, client.Options{Orders: s.owner}).
+		_, err = s.gatewayOf(s.rdb, s.catalog(0, other), client.Options{Orders: s.owner}).
 			Lookup(t.Context(), client.Query{ActivityID: other.ActivityID, SKUID: other.SKUID, UserID: "ann", ReservationID: won.ReservationID})
 		busy(t, err, client.KindNotRead)
 	}

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,11 +109,7 @@ func foundRecord(places []place, id string, record reservation.Record, q Query) 
 
 // describes reports whether the order was reserved by the query's user in that scope. A derived id proves both.
 func (q Query) describes(o reservation.Order, scope reservation.Scope) bool {
-	reserved := reservation.Scope{
-		ActivityID: cmp.Or(o.ActivityID, scope.ActivityID), SKUID: cmp.Or(o.SKUID, scope.SKUID),
-		Version: purchase.KnownOr(o.Version, scope.Version), Bucket: purchase.KnownOr(o.Bucket, scope.Bucket),
-	}
-	return q.RequestID != "" || reserved == scope && (q.UserID == "" || q.UserID == o.UserID)
+	return q.RequestID != "" || len(reservation.Record{Orders: []reservation.Order{o}}.Mismatches(scope, q.UserID)) == 0
 }
 
 // scopeOf picks the place that fits the order, or else the first. A shop's tables may lack version and bucket.

@@ -146,21 +146,12 @@ func (w *wait) claimedLately(ctx context.Context) (bool, error) {
 			return false, err
 		}
 		for _, record := range records {
-			if o := claimedFor(record); o.ActivityID == w.plan.ActivityID && mayBeLost(bySKU[o.SKUID], o) {
+			if o := purchase.Of(record); o.ActivityID == w.plan.ActivityID && mayBeLost(bySKU[o.SKUID], o) {
 				return true, nil
 			}
 		}
 	}
 	return false, nil
-}
-
-// claimedFor is [purchaseOf] for rejections too.
-func claimedFor(record reservation.Record) reservation.Order {
-	o, _, ordered := purchaseOf(record)
-	if c := record.Claim; !ordered && c != nil {
-		return reservation.Order{ActivityID: c.ActivityID, SKUID: c.SKUID, Version: c.Version, Bucket: c.Bucket}
-	}
-	return o
 }
 
 // mayBeLost reports whether an order may belong to a lost bucket of its SKU's versions.
