@@ -77,6 +77,6 @@ func checkAt(ctx context.Context, url string) error {
 	if err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
-	defer conn.Close(context.WithoutCancel(ctx))
+	defer pgsession.Close(conn)
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: local + "BEGIN"}, func(tx pgx.Tx) error { return Check(ctx, tx) })
 }

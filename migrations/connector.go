@@ -31,23 +31,29 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, ok := opened.(*stdlib.Conn)
+	plain, ok := opened.(*stdlib.Conn)
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("pgx returned a connection of type %T", opened), opened.Close())
 	}
-	switch local, err := c.configure(ctx, conn.Conn(), c.settings); {
+	conn := waitingConn{plain}
+	switch local, err := c.configure(ctx, plain.Conn(), c.settings); {
 	case err != nil:
 		return nil, errors.Join(err, conn.Close())
 	case local != "":
-		return &sharedConn{Conn: conn, local: local, application: c.settings["application_name"]}, nil
+		return &sharedConn{waitingConn: conn, local: local, application: c.settings["application_name"]}, nil
 	default:
 		return conn, nil
 	}
 }
 
+// waitingConn closes with [pgsession.Close].
+type waitingConn struct{ *stdlib.Conn }
+
+func (c waitingConn) Close() error { return pgsession.Close(c.Conn.Conn()) }
+
 // sharedConn emulates session settings behind a transaction pooler, by repeating them locally in every transaction.
 type sharedConn struct {
-	*stdlib.Conn
+	waitingConn
 
 	local       string
 	application string // see [pgsession.WatchWaits]

@@ -74,7 +74,7 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
-	defer conn.Close(context.WithoutCancel(ctx))
+	defer pgsession.Close(conn)
 	var result EvidenceResult
 	err = untilUnlocked(ctx, func() error {
 		// The statements read only the catalog, but hold locks on the tables of the view meanwhile.

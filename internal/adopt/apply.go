@@ -57,7 +57,7 @@ func Apply(ctx context.Context, dir, url string, begins func(step string)) error
 	if a.conn, err = pgsession.ConnectDedicated(ctx, settings, nil); err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
-	defer a.conn.Close(context.WithoutCancel(ctx))
+	defer pgsession.Close(a.conn)
 	if err := a.lock(ctx, begins); err != nil {
 		return err
 	}

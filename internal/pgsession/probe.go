@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 const (
@@ -41,12 +43,13 @@ func IsDedicated(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	}
 	config := conn.Config()
 	pool := fmt.Sprint(config.Host, " ", config.Port, " ", config.Database, " ", config.User)
-	p := probe{conn: conn, pid: s.PID, clients: clientsPerRound, patience: queuedAfter, replies: make(chan reply, clientsPerRound)}
+	others, giveUp := context.WithCancel(ctx)
+	config.DialFunc = dialUntil(others, config.DialFunc)
+	p := probe{conn: conn, config: config, pid: s.PID, clients: clientsPerRound, patience: queuedAfter, replies: make(chan reply, clientsPerRound)}
 	if _, passed := probed.Load(pool); passed {
 		p.clients = 1
 	}
 	defer p.asking.Wait()
-	others, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	for range probeRounds {
 		if shared, err := p.round(ctx, others); shared || err != nil {
@@ -58,8 +61,20 @@ func IsDedicated(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	return true, nil
 }
 
+// dialUntil refuses to connect once the probe has ended, so that pgx sends no cancel requests for the abandoned queries.
+// They are too short to need one, and a command may exit at once; see [Close].
+func dialUntil(probing context.Context, dial pgconn.DialFunc) pgconn.DialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if err := probing.Err(); err != nil {
+			return nil, err
+		}
+		return dial(ctx, network, addr)
+	}
+}
+
 type probe struct {
 	conn     *pgx.Conn
+	config   *pgx.ConnConfig // of the other clients
 	pid      uint32
 	clients  int
 	patience time.Duration
@@ -126,7 +141,7 @@ func (p *probe) connect(ctx context.Context, n int) ([]*pgx.Conn, error) {
 	others, errs := make([]*pgx.Conn, n), make([]error, n)
 	var connecting sync.WaitGroup
 	for i := range others {
-		connecting.Go(func() { others[i], errs[i] = pgx.ConnectConfig(ctx, p.conn.Config()) })
+		connecting.Go(func() { others[i], errs[i] = pgx.ConnectConfig(ctx, p.config) })
 	}
 	connecting.Wait()
 	if others = slices.DeleteFunc(others, func(other *pgx.Conn) bool { return other == nil }); len(others) == 0 {

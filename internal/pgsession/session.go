@@ -50,7 +50,7 @@ func Connect(ctx context.Context, config *pgx.ConnConfig, settings Settings) (co
 func ConnectDedicated(ctx context.Context, config *pgx.ConnConfig, settings Settings) (*pgx.Conn, error) {
 	conn, local, err := connect(ctx, config, settings, ConfigureProbed)
 	if local != "" {
-		return nil, errors.Join(ErrTransactionPooler, conn.Close(context.WithoutCancel(ctx)))
+		return nil, errors.Join(ErrTransactionPooler, Close(conn))
 	}
 	return conn, err
 }
@@ -64,7 +64,7 @@ func connect(ctx context.Context, config *pgx.ConnConfig, settings Settings, con
 		return nil, "", err
 	}
 	if local, err = configure(ctx, conn, settings); err != nil {
-		return nil, "", errors.Join(err, conn.Close(context.WithoutCancel(ctx)))
+		return nil, "", errors.Join(err, Close(conn))
 	}
 	return conn, local, nil
 }

@@ -132,9 +132,7 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	}
 	l := &Lease{options: o, conn: conn, started: time.Now(), lost: make(chan struct{}), done: make(chan struct{})}
 	if err := tellStandby(ctx, conn, l.acquire(ctx)); err != nil {
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		return nil, errors.Join(failed(action, err), conn.Close(closing))
+		return nil, errors.Join(failed(action, err), pgsession.Close(conn))
 	}
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	l.stop = stop
@@ -340,6 +338,7 @@ func (l *Lease) Release(ctx context.Context) error {
 		l.stop()
 		<-l.done
 		if l.conn.IsClosed() {
+			l.err = pgsession.Close(l.conn)
 			return
 		}
 		// First the note, then the lock: a successor that has the lock sees that
@@ -347,7 +346,7 @@ func (l *Lease) Release(ctx context.Context) error {
 		_, noted := l.conn.Exec(ctx, `UPDATE seckill.lease SET released_at = clock_timestamp() WHERE name = $1 AND backend_pid = pg_backend_pid()`,
 			l.options.Name)
 		_, unlocked := l.conn.Exec(ctx, `SELECT pg_advisory_unlock($1, $2)`, leaseClass, lockKey(l.options.Name))
-		l.err = failed("release lease "+l.options.Name, errors.Join(noted, unlocked, l.conn.Close(ctx)))
+		l.err = failed("release lease "+l.options.Name, errors.Join(noted, unlocked, pgsession.Close(l.conn)))
 	})
 	return l.err
 }

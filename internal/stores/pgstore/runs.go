@@ -407,10 +407,10 @@ const releaseLimit = 5 * time.Second
 // refuse the next run until then.
 func (l *RunLocks) Release() error {
 	if l.conn.IsClosed() {
-		return nil
+		return pgsession.Close(l.conn)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), releaseLimit)
 	defer cancel()
 	_, unlocked := l.conn.Exec(ctx, `SELECT pg_advisory_unlock_all()`)
-	return failed("release the locks of the run", errors.Join(unlocked, l.conn.Close(ctx)))
+	return failed("release the locks of the run", errors.Join(unlocked, pgsession.Close(l.conn)))
 }
