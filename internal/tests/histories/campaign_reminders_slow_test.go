@@ -12,7 +12,8 @@ import (
 const remindAfter = 15 * time.Minute
 
 // noteReminders returns all notifications, and marks the new ones that are due reminders. A reminder is due at any
-// point of a campaign once a pause has lasted long enough. It must not make the status critical.
+// point of a campaign once a pause has lasted long enough. It must not make the status critical. The all-clear of
+// another problem counts as one too if it still warns of such a pause.
 func (c *campaign) noteReminders() []notification {
 	if slices.ContainsFunc(c.articles, func(a *article) bool { return c.heldBack(a) && time.Since(a.pausedAt) >= remindAfter }) {
 		c.longPauseSeenAt = time.Now()
@@ -21,7 +22,9 @@ func (c *campaign) noteReminders() []notification {
 	for i := len(c.dueReminders); i < len(heard); i++ {
 		isReminder := strings.HasPrefix(heard[i].Lines[0], "Reminder:")
 		levelFits := heard[i].Level == warning || i > 0 && heard[i-1].Level == critical
-		c.dueReminders = append(c.dueReminders, isReminder && levelFits && time.Since(c.longPauseSeenAt) <= settled)
+		isAllClear := strings.HasPrefix(heard[i].Lines[0], "The incident is resolved.") && i > 0 && heard[i-1].Level != good
+		reminds := isReminder && levelFits || isAllClear && heard[i].Level == warning
+		c.dueReminders = append(c.dueReminders, reminds && time.Since(c.longPauseSeenAt) <= settled)
 	}
 	return heard
 }

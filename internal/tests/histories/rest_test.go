@@ -20,6 +20,8 @@ func (w *world) comeToRest() {
 	var breaks []string
 	for round := range maxRounds {
 		w.play(step{"clock", "1h"})
+		// That step moves only Redis's clock, and PostgreSQL's times a late payment's wait for a unit.
+		w.exec(`UPDATE seckill.order_without_unit SET noted_at = noted_at - interval '1 hour'`)
 		for _, job := range workers {
 			w.play(step{"pass", job, "by=A"})
 			w.play(w.deliveries()...)
