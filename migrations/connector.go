@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -19,11 +21,12 @@ type connector struct {
 
 	settings  pgsession.Settings
 	configure pgsession.Configurer
+	open      *sync.WaitGroup // of connections
 }
 
 func newConnector(config *pgx.ConnConfig, configure pgsession.Configurer) connector {
 	config, settings := pgsession.Portable(config, sessionLimits)
-	return connector{stdlib.GetConnector(*config), settings, configure}
+	return connector{stdlib.GetConnector(*config), settings, configure, &sync.WaitGroup{}}
 }
 
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -35,7 +38,8 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("pgx returned a connection of type %T", opened), opened.Close())
 	}
-	conn := waitingConn{plain}
+	c.open.Add(1)
+	conn := waitingConn{plain, c.open}
 	switch local, err := c.configure(ctx, plain.Conn(), c.settings); {
 	case err != nil:
 		return nil, errors.Join(err, conn.Close())
@@ -46,10 +50,31 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 }
 
-// waitingConn closes with [pgsession.Close].
-type waitingConn struct{ *stdlib.Conn }
+// Close is called by [sql.DB.Close]. It waits for the connections of interrupted transactions, which are closed in the background.
+func (c connector) Close() error {
+	closed := make(chan struct{})
+	go func() {
+		c.open.Wait()
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(pgsession.CancelLimit):
+	}
+	return nil
+}
 
-func (c waitingConn) Close() error { return pgsession.Close(c.Conn.Conn()) }
+// waitingConn closes with [pgsession.Close].
+type waitingConn struct {
+	*stdlib.Conn
+
+	open *sync.WaitGroup
+}
+
+func (c waitingConn) Close() error {
+	defer c.open.Done()
+	return pgsession.Close(c.Conn.Conn())
+}
 
 // sharedConn emulates session settings behind a transaction pooler, by repeating them locally in every transaction.
 type sharedConn struct {

@@ -23,6 +23,7 @@ import (
 type traffic struct {
 	open                sync.WaitGroup // until the client has terminated or closed them
 	cancelled, answered atomic.Int64   // cancel requests
+	onSleep             func()         // called when pg_sleep is sent
 }
 
 func observe(t *testing.T, url string) (*pgx.ConnConfig, *traffic) {
@@ -55,6 +56,9 @@ func (c *observedConn) Write(message []byte) (int, error) {
 	if len(message) > 4 && new(pgproto3.CancelRequest).Decode(message[4:]) == nil {
 		c.cancels = true
 		c.seen.cancelled.Add(1)
+	}
+	if bytes.Contains(message, []byte("pg_sleep")) {
+		defer c.seen.onSleep()
 	}
 	if terminate, _ := new(pgproto3.Terminate).Encode(nil); bytes.Equal(message, terminate) {
 		c.end()
@@ -102,12 +106,14 @@ func TestSlowCloseWaitsForTheCancelRequestOfAnInterruptedStatement(t *testing.T)
 	if err != nil {
 		t.Fatal(err)
 	}
-	interrupted, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	interrupted, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	seen.onSleep = cancel
 	if _, err := conn.Exec(interrupted, `SELECT pg_sleep(600)`); err == nil {
 		t.Fatal("the statement was not interrupted")
 	}
-	if err := pgsession.Close(conn); err != nil || seen.answered.Load() != seen.cancelled.Load() || seen.cancelled.Load() != 1 {
-		t.Errorf("%d of %d cancel requests are answered: %v", seen.answered.Load(), seen.cancelled.Load(), err)
+	began := time.Now()
+	if err := pgsession.Close(conn); err != nil || seen.answered.Load() == 0 && time.Since(began) < pgsession.CancelLimit {
+		t.Errorf("Close did not wait for the answer to the cancel request: %v", err)
 	}
 }

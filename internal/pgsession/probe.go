@@ -62,7 +62,7 @@ func IsDedicated(ctx context.Context, conn *pgx.Conn) (bool, error) {
 }
 
 // dialUntil refuses to connect once the probe has ended, so that pgx sends no cancel requests for the abandoned queries.
-// They are too short to need one, and a command may exit at once; see [Close].
+// They are too short to need one, and a command may exit at once; see [CancelLimit].
 func dialUntil(probing context.Context, dial pgconn.DialFunc) pgconn.DialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if err := probing.Err(); err != nil {

@@ -69,7 +69,7 @@ var errPooled = errors.New("the connection leads to a pooler")
 func (p *Pool) prepareDirect(ctx context.Context, conn *pgx.Conn) error {
 	session, err := pgsession.Describe(ctx, conn)
 	if err != nil {
-		return err
+		return errors.Join(err, pgsession.Close(conn)) // the pool would not wait for this one's cancel request
 	}
 	settings := maps.Clone(p.settings)
 	if session.SynchronousCommit == "remote_apply" { // which is stronger

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 // ErrGaveWay means that a reading of the orders was ended for the sake of the shop.
@@ -82,7 +84,7 @@ func (y *yieldingTx) cancelIfInTheWay(ctx context.Context, patience time.Duratio
 	var blocking bool
 	if y.others.QueryRow(ctx, blocksSQL, int64(y.pid.Load())).Scan(&blocking) == nil && blocking {
 		y.cancelled.Store(true)
-		_ = y.conn.CancelRequest(ctx)
+		_ = pgsession.Cancel(y.conn)
 	}
 }
 

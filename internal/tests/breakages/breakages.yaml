@@ -1287,3 +1287,10 @@
   replace: charged := min(max(took-v.latency, estimate), most, estimate)
   package: internal/stores/redisstore
   test: TestTheShareIsOfTheTimeThatANodeReallyTakes
+
+- name: cancel the queries that the pooler probe abandons
+  file: internal/pgsession/probe.go
+  find: dialUntil(others,
+  replace: dialUntil(context.Background(),
+  package: internal/pgsession
+  test: TestSlowTheProbeSendsNoCancelRequest
