@@ -10,10 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/migrations"
@@ -77,6 +79,38 @@ func TestSlowAnIndexBuildBehindAPoolerReportsItsWait(t *testing.T) {
 	})
 	if _, err := migrations.Up(ctx, pooled, migrations.Options{}); err != nil || !backup.IsClosed() {
 		t.Errorf("the backup was not reported: %v", err)
+	}
+}
+
+// The command exits next, and PgBouncer 1.18 crashes if that happens during a cancel request.
+func TestSlowAnInterruptedMigrationWaitsForItsCancelRequest(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string]migrations.Options{"seckill": {}, "shop": {WithReference: true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			direct := stacktest.Database(t, stacktest.Shared(t))
+			db := connect(t, direct)
+			exec(t, db, `CREATE FUNCTION public.hang() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600); END $$;
+				CREATE EVENT TRIGGER hang ON ddl_command_start EXECUTE FUNCTION public.hang()`)
+			addr := db.PgConn().Conn().RemoteAddr().String()
+			proxy, err := faultproxy.Start(addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer proxy.Close()
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			var migrating sync.WaitGroup
+			migrating.Go(func() { _, err = migrations.Down(ctx, strings.Replace(direct, addr, proxy.Addr(), 1), options) })
+			waitFor(t, db, `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'`)
+
+			proxy.Set(faultproxy.Faults{Stall: true}) // the request gets no answer
+			began := time.Now()
+			interrupt()
+			if migrating.Wait(); err == nil || time.Since(began) < pgsession.CancelLimit {
+				t.Errorf("it returned after %s: %v", time.Since(began), err)
+			}
+		})
 	}
 }
 

@@ -94,7 +94,7 @@ func (w *watcher) watch(ctx context.Context, config *pgx.ConnConfig) {
 	if err != nil {
 		return
 	}
-	defer Close(conn)
+	defer func() { _ = Close(conn) }()
 	for !conn.IsClosed() && sleep(ctx, watchEvery) {
 		_ = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL lock_timeout = '100ms'`},
 			func(tx pgx.Tx) error { return w.poll(ctx, tx) })

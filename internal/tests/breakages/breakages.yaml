@@ -1294,3 +1294,4 @@
   replace: dialUntil(context.Background(),
   package: internal/pgsession
   test: TestSlowTheProbeSendsNoCancelRequest
+  tier: slow

@@ -13,7 +13,7 @@ const remindAfter = 15 * time.Minute
 
 // noteReminders returns all notifications, and marks the new ones that are due reminders. A reminder is due at any
 // point of a campaign once a pause has lasted long enough. It must not make the status critical. The all-clear of
-// another problem counts as one too if it still warns of such a pause.
+// another problem counts as one too if such a pause keeps its level at a warning.
 func (c *campaign) noteReminders() []notification {
 	if slices.ContainsFunc(c.articles, func(a *article) bool { return c.heldBack(a) && time.Since(a.pausedAt) >= remindAfter }) {
 		c.longPauseSeenAt = time.Now()
@@ -22,11 +22,21 @@ func (c *campaign) noteReminders() []notification {
 	for i := len(c.dueReminders); i < len(heard); i++ {
 		isReminder := strings.HasPrefix(heard[i].Lines[0], "Reminder:")
 		levelFits := heard[i].Level == warning || i > 0 && heard[i-1].Level == critical
-		isAllClear := strings.HasPrefix(heard[i].Lines[0], "The incident is resolved.") && i > 0 && heard[i-1].Level != good
-		reminds := isReminder && levelFits || isAllClear && heard[i].Level == warning
+		reminds := isReminder && levelFits || heard[i].Level == warning && endsAnIncident(heard[:i+1])
 		c.dueReminders = append(c.dueReminders, reminds && time.Since(c.longPauseSeenAt) <= settled)
 	}
 	return heard
+}
+
+// endsAnIncident reports whether the last notification is the first all-clear after that of a problem.
+func endsAnIncident(heard []notification) bool {
+	isAllClear := func(one notification) bool { return strings.HasPrefix(one.Lines[0], "The incident is resolved.") }
+	for _, earlier := range slices.Backward(heard[:len(heard)-1]) {
+		if !strings.HasPrefix(earlier.Lines[0], "Reminder:") {
+			return earlier.Level != good && !isAllClear(earlier) && isAllClear(heard[len(heard)-1])
+		}
+	}
+	return false
 }
 
 // followReminder resumes the sales if there is a new reminder.
