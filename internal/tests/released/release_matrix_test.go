@@ -13,7 +13,7 @@ type release struct{ version, commit string }
 
 var (
 	firstRelease = release{"0.1.0", "6d543bf"}
-	releases     = []release{firstRelease, {"0.2.0", "945ee5e"}, {"0.3.0", "efd8f1d"}, {"0.4.0", "a0ee33d9"}, {"0.5.0", "12452091"}, {"0.6.0", "e6f62242"}}
+	releases     = []release{firstRelease, {"0.2.0", "945ee5e"}, {"0.3.0", "efd8f1d"}, {"0.4.0", "a0ee33d9"}, {"0.5.0", "12452091"}, {"0.6.0", "e6f62242"}, {"0.7.0", "bd46d160"}}
 )
 
 // checkOut unpacks a commit and builds its program. It returns the directory, and the program in it.
