@@ -116,6 +116,28 @@ func TestRedisCatalogChangesItsKeyAtARoll(t *testing.T) {
 	s.wantUnits(9, 1)
 }
 
+func TestCatalogOfAllSellsActivitiesThatNobodyNamed(t *testing.T) {
+	t.Parallel()
+	unnamed, named := on(t, "standalone", 2, 10), on(t, "standalone", 1, 10)
+	key, newKey := []byte("key"), []byte("new")
+	catalog, err := client.NewRedisCatalogOfAll(named.rdb, key, client.Activity{ID: named.ActivityID, NewKeys: map[int64][]byte{named.Version: newKey}})
+	named.must(err)
+	g := named.gatewayOf(named.connect(), catalog, client.Options{})
+	for s, key := range map[*sale][]byte{unnamed: key, named: newKey} {
+		s.makeCurrent(s.Version)
+		s.Secret = client.Activity{ID: s.ActivityID, Key: key}.Secret(s.Version)
+		if r := s.accept(g, "alice"); r.ReservationID != s.ReservationID("alice", "q-alice") {
+			t.Errorf("reservation %s in %s does not come from the key %q", r.ReservationID, r.Scope, key)
+		}
+	}
+	if _, err := catalog.Sale("a}:b", named.SKUID); !errors.Is(err, client.ErrNotOnSale) {
+		t.Errorf("a malformed activity: %v", err)
+	}
+	if _, err := client.NewRedisCatalogOfAll(named.rdb, nil); err == nil {
+		t.Error("a catalog without a key was made")
+	}
+}
+
 func TestBatchReadsItsSKUsAtOnce(t *testing.T) {
 	t.Parallel()
 	const skus = 5

@@ -44,10 +44,12 @@ func (a Activity) sale(skuID string, version, buckets int64) Sale {
 	return Sale{ActivityID: a.ID, SKUID: skuID, Version: version, Buckets: buckets, Secret: a.Secret(version)}
 }
 
+var errNoKey = errors.New("the key is empty: reservation ids could be guessed")
+
 func (a Activity) validate() error {
 	errs := []error{reservation.ValidateID(a.ID)}
 	if len(a.Key) == 0 {
-		errs = append(errs, errors.New("the key is empty: reservation ids could be guessed"))
+		errs = append(errs, errNoKey)
 	}
 	for from, key := range a.NewKeys {
 		if from < 0 || len(key) == 0 {
@@ -109,6 +111,7 @@ var (
 type RedisCatalog struct {
 	rdb        redis.UniversalClient
 	activities map[string]Activity
+	keyOfAll   []byte // of the activities that are not named; nil: those are not on sale
 	probeSlots chan struct{}
 	probes     *readBudget
 	searches   *readBudget
@@ -135,11 +138,27 @@ func NewRedisCatalog(rdb redis.UniversalClient, activities ...Activity) (*RedisC
 	if len(activities) == 0 {
 		return nil, errors.New("catalog: name at least one activity")
 	}
+	return newRedisCatalog(rdb, nil, activities)
+}
+
+// NewRedisCatalogOfAll makes a catalog of every activity in Redis, including those that are created later. One key
+// serves them all. Name an activity only to change its key or limit its SKUs; its Key may then be empty.
+func NewRedisCatalogOfAll(rdb redis.UniversalClient, key []byte, activities ...Activity) (*RedisCatalog, error) {
+	if len(key) == 0 {
+		return nil, fmt.Errorf("catalog: %w", errNoKey)
+	}
+	return newRedisCatalog(rdb, slices.Clone(key), activities)
+}
+
+func newRedisCatalog(rdb redis.UniversalClient, keyOfAll []byte, activities []Activity) (*RedisCatalog, error) {
 	c := &RedisCatalog{
-		rdb: rdb, activities: map[string]Activity{}, skus: map[skuKey]*skuEntry{}, probeSlots: make(chan struct{}, maxProbes),
+		rdb: rdb, activities: map[string]Activity{}, keyOfAll: keyOfAll, skus: map[skuKey]*skuEntry{}, probeSlots: make(chan struct{}, maxProbes),
 		probes: newReadBudget(probeBurst, probesPerSecond), searches: newReadBudget(searchBurst, searchesPerSecond),
 	}
 	for _, a := range activities {
+		if len(a.Key) == 0 {
+			a.Key = keyOfAll
+		}
 		if err := a.validate(); err != nil {
 			return nil, fmt.Errorf("catalog: activity %.140q: %w", a.ID, err)
 		}
@@ -173,6 +192,14 @@ func (c *RedisCatalog) keyspace() reservation.Keyspace {
 }
 
 func (c *RedisCatalog) knownRetentions() *retentions { return &c.retentions }
+
+// activity reports whether the catalog sells an activity.
+func (c *RedisCatalog) activity(id string) (_ Activity, sold bool) {
+	if a, named := c.activities[id]; named {
+		return a, true
+	}
+	return Activity{ID: id, Key: c.keyOfAll}, c.keyOfAll != nil && reservation.ValidateID(id) == nil
+}
 
 // Sale implements [ScopeSource]. For a SKU that is new or has been idle, it waits up to two seconds for one read that
 // all callers share.
@@ -221,8 +248,8 @@ func (c *RedisCatalog) cached(key skuKey) skuEntry {
 
 // refusal says why a SKU without an entry is not read, or is [errNotReadYet]. The caller holds the lock.
 func (c *RedisCatalog) refusal(key skuKey) error {
-	switch a, named := c.activities[key.activityID]; {
-	case !named, len(a.SKUs) > 0, reservation.ValidateID(key.skuID) != nil:
+	switch a, sold := c.activity(key.activityID); {
+	case !sold, len(a.SKUs) > 0, reservation.ValidateID(key.skuID) != nil:
 		return ErrNotOnSale
 	case c.unproven >= maxUnproven, c.probes.spent():
 		return errTooManyUnknown
@@ -275,9 +302,8 @@ func (c *RedisCatalog) startRead(key skuKey) skuEntry {
 
 // read returns the SKU's new state. It keeps unproven SKUs within their limits.
 func (c *RedisCatalog) read(key skuKey, known skuState) skuState {
-	r := skuReader{
-		rdb: c.rdb, keys: c.keyspace(), activity: c.activities[key.activityID], skuID: key.skuID, searches: c.searches, retentions: &c.retentions,
-	}
+	activity, _ := c.activity(key.activityID)
+	r := skuReader{rdb: c.rdb, keys: c.keyspace(), activity: activity, skuID: key.skuID, searches: c.searches, retentions: &c.retentions}
 	if known.proven {
 		return r.read(known)
 	}

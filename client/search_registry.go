@@ -29,7 +29,8 @@ func (g *Gateway) consultRegistry(ctx context.Context, q Query, v skuVersions) (
 		}
 	}
 	if lacksVersions {
-		return v.withRegistered(catalog.activities[q.ActivityID], registered)
+		activity, _ := catalog.activity(q.ActivityID)
+		return v.withRegistered(activity, registered)
 	}
 	return v, slices.ContainsFunc(undated, func(s Sale) bool { return !g.retentions.retained(s) })
 }
