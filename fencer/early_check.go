@@ -200,9 +200,7 @@ func (r *round) act(ctx context.Context, inputs []reservation.Input, tally *work
 	if r.Paused(ctx, worker.JobCompensator) {
 		_, cases = worker.Split(cases, (*worker.Case).Releases)
 	}
-	if r.SanityChecks != nil {
-		cases, _ = r.SanityChecks.Hold(ctx, cases, tally)
-	}
+	cases, _ = worker.ApplySanityChecks(ctx, &r.Worker, cases, tally)
 	held, err := r.Scopes.Held(ctx) // a hold may have begun while the evidence was gathered
 	if err != nil {
 		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))

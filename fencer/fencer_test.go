@@ -84,3 +84,46 @@ func TestAHoldStopsARoundThatHasItsEvidence(t *testing.T) {
 		t.Errorf("released in %v, want only the scope that is not held", h.settled)
 	}
 }
+
+// holdAll is a sanity check that fails for every case.
+type holdAll struct{}
+
+func (holdAll) Hold(_ context.Context, cases []worker.Case, _ *worker.Tally) (free, held []worker.Case) {
+	return nil, cases
+}
+
+type holdNone struct{}
+
+func (holdNone) Hold(_ context.Context, cases []worker.Case, _ *worker.Tally) (free, held []worker.Case) {
+	return cases, nil
+}
+
+func TestSanityChecksHoldReleasesUnderBothNames(t *testing.T) {
+	for name, c := range map[string]struct {
+		sanityChecks, controls worker.SanityChecks
+		released               int
+	}{
+		"none":                {nil, nil, 1},
+		"both pass":           {holdNone{}, holdNone{}, 1},
+		"SanityChecks":        {holdAll{}, nil, 0},
+		"Controls":            {nil, holdAll{}, 0},
+		"only the new passes": {holdNone{}, holdAll{}, 0},
+		"only the old passes": {holdAll{}, holdNone{}, 0},
+	} {
+		h := &holdOnA{}
+		f := &Fencer{Settler: h, Resender: &sources{}}
+		f.Actor, f.Scopes = &worker.Actor{Effects: noEffects{}}, h
+		f.SanityChecks, f.Controls = c.sanityChecks, c.controls //nolint:staticcheck // the deprecated name must keep working
+		var in reservation.Input
+		in.Member = reservation.Member{Scope: scopeB, Reservation: reservation.Reservation{Status: reservation.StatusReleasePending}}
+		in.Orders.State = reservation.OrderNone
+		if f.settle(t.Context(), []reservation.Input{in}, worker.NewTally()); len(h.settled) != c.released {
+			t.Errorf("%s: %d released, want %d", name, len(h.settled), c.released)
+		}
+	}
+}
+
+// noEffects is a Redis that accepts the deferral of held cases.
+type noEffects struct{}
+
+func (noEffects) Apply(context.Context, [][]reservation.Effect) [][]reservation.Applied { return nil }

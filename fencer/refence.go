@@ -198,7 +198,7 @@ func sortScopes(workable worker.Workable, tally *worker.Tally) (present, lost []
 	for _, scope := range workable.Missing {
 		tally.Task(scope, reservation.TaskConfigMissing, reservation.CauseRedisLostIt, "")
 	}
-	lost = slices.Concat(workable.Missing, workable.Abandoned, workable.HeldMissing)
+	lost = slices.Concat(workable.Missing, workable.Abandoned, workable.GivenUp, workable.HeldMissing) //nolint:staticcheck // the deprecated name must keep working
 	for _, scope := range lost {
 		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, "")
 	}

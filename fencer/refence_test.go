@@ -104,6 +104,11 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 			true,
 			[]reservation.TaskReport{halts(scopeB)},
 		},
+		"given up, under the deprecated name": {
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, GivenUp: []reservation.Scope{scopeB}}}, //nolint:staticcheck // it must keep working
+			true,
+			[]reservation.TaskReport{halts(scopeB)},
+		},
 		"held, and lost by Redis": {
 			changed{
 				workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, HeldMissing: []reservation.Scope{scopeB}},

@@ -11,17 +11,21 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/tools/go/types/typeutil"
 )
 
-// apiWriter writes a program that uses every exported name, with its type.
+// apiWriter writes a program that uses every exported name, with its type. That includes promoted names, and the members of
+// internal types that a program gets from a field or a result.
 type apiWriter struct {
 	imports map[string]bool
+	reached map[*types.TypeName]bool // the internal types whose members are used
 	body    strings.Builder
 }
 
 func (s surface) apiProgram(t *testing.T) string {
 	t.Helper()
-	w := &apiWriter{imports: map[string]bool{}}
+	w := &apiWriter{imports: map[string]bool{}, reached: map[*types.TypeName]bool{}}
 	for _, p := range s.packages {
 		for _, name := range p.Types.Scope().Names() {
 			if object := p.Types.Scope().Lookup(name); importable(p) && object.Exported() {
@@ -73,38 +77,100 @@ func (w *apiWriter) object(name string, object types.Object) {
 		name += "[int64]"
 	}
 	value := "new(" + name + ")"
-	switch shape := of.Underlying().(type) {
-	case *types.Interface:
+	if shape, isInterface := of.Underlying().(*types.Interface); isInterface {
 		methods := types.NewInterfaceType(slices.Collect(shape.Methods()), nil)
 		w.use("*"+value, methods)
 		if spellable(methods) { // whoever implemented it then, implements it now
 			fmt.Fprintf(&w.body, "var _ %s = %s(nil)\n", name, types.TypeString(methods, w.qualify))
+		} else {
+			w.members("(*"+value+")", of)
 		}
 		return
-	case *types.Struct:
-		for field := range shape.Fields() {
-			if field.Exported() {
-				w.use(value+"."+field.Name(), field.Type())
-			}
-		}
 	}
 	if types.Comparable(of) { // programs may compare such values, or use them as keys: a new slice or map in it would break them
 		fmt.Fprintf(&w.body, "var _ map[%s]bool\n", name)
 	} else {
 		fmt.Fprintf(&w.body, "var _ %s\n", name)
 	}
-	for method := range types.NewMethodSet(types.NewPointer(of)).Methods() {
+	w.members(value, of)
+}
+
+// members uses the exported fields and methods of an addressable value, promoted ones included.
+func (w *apiWriter) members(value string, of types.Type) {
+	for _, name := range fieldNames(of, map[types.Type]bool{}) {
+		found, _, _ := types.LookupFieldOrMethod(of, true, nil, name) // nil if the name is ambiguous
+		if field, ok := found.(*types.Var); ok {
+			w.use(value+"."+name, field.Type())
+		}
+	}
+	for _, method := range typeutil.IntuitiveMethodSet(of, nil) {
 		if method.Obj().Exported() {
 			w.use(value+"."+method.Obj().Name(), method.Type())
 		}
 	}
 }
 
+// fieldNames lists the exported fields of a struct, and of those that it embeds.
+func fieldNames(of types.Type, met map[types.Type]bool) (names []string) {
+	shape, isStruct := pointee(of).Underlying().(*types.Struct)
+	if !isStruct || met[shape] {
+		return nil
+	}
+	met[shape] = true
+	for field := range shape.Fields() {
+		if field.Exported() {
+			names = append(names, field.Name())
+		}
+		if field.Embedded() {
+			names = append(names, fieldNames(field.Type(), met)...)
+		}
+	}
+	return names
+}
+
+func pointee(of types.Type) types.Type {
+	if pointer, ok := types.Unalias(of).(*types.Pointer); ok {
+		of = pointer.Elem()
+	}
+	return types.Unalias(of)
+}
+
 func (w *apiWriter) use(expression string, of types.Type) {
 	if spellable(of) {
 		fmt.Fprintf(&w.body, "var _ %s = %s\n", types.TypeString(of, w.qualify), expression)
-	} else {
-		fmt.Fprintf(&w.body, "_ = %s\n", expression)
+		return
+	}
+	fmt.Fprintf(&w.body, "_ = %s\n", expression)
+	switch shape := pointee(of).(type) {
+	case *types.Named:
+		if !w.reached[shape.Obj()] {
+			w.reached[shape.Obj()] = true
+			fmt.Fprintf(&w.body, "{\nv := %s\n_ = v\n", expression)
+			w.members("v", shape)
+			w.body.WriteString("}\n")
+		}
+	case *types.Slice:
+		w.use(expression+"[0]", shape.Elem())
+	case *types.Signature:
+		w.results(expression, shape)
+	}
+}
+
+// results uses what a function returns, if a program can write its arguments down.
+func (w *apiWriter) results(function string, of *types.Signature) {
+	if of.Variadic() || !spellable(of.Params()) {
+		return
+	}
+	var arguments []string
+	for parameter := range of.Params().Variables() {
+		arguments = append(arguments, "*new("+types.TypeString(parameter.Type(), w.qualify)+")")
+	}
+	for i := range of.Results().Len() {
+		names := slices.Repeat([]string{"_"}, of.Results().Len())
+		names[i] = "result"
+		fmt.Fprintf(&w.body, "{\n%s := %s(%s)\n", strings.Join(names, ", "), function, strings.Join(arguments, ", "))
+		w.use("result", of.Results().At(i).Type())
+		w.body.WriteString("}\n")
 	}
 }
 

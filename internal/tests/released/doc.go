@@ -2,8 +2,8 @@
 //
 // The files in testdata list what was released: commands and flags, settings, routes, JSON fields,
 // metrics, constants, the checksums of migrations, and the names that are stored or sent. A list may
-// grow, but never shrink. Package api uses every exported Go name, each comparable type as the key of a map,
-// and must compile.
+// grow, but never shrink. Package api must compile. It uses every exported Go name, including promoted fields and
+// methods and the members of the internal types that they expose, and each comparable type as the key of a map.
 // At a release, add what is new:
 //
 //	go test -tags slow ./internal/tests/released -run NothingIsLost -record ../../..

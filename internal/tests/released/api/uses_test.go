@@ -28,588 +28,800 @@ import (
 
 func _() {
 	var _ func() string = reconciler.Version
-	var _ reservation.Scope = new(reservation.AcceptedEdit).Home
-	var _ string = new(reservation.AcceptedEdit).Digest
-	var _ map[reservation.AcceptedEdit]bool
-	var _ int = new(reservation.Action).Row
-	var _ reservation.Verb = new(reservation.Action).Verb
-	var _ []reservation.Status = new(reservation.Action).Path
-	var _ string = new(reservation.Action).Cause
-	var _ int64 = new(reservation.Action).DeferMS
-	var _ *reservation.Task = new(reservation.Action).Task
-	var _ reservation.Action
-	var _ func(m reservation.Member, index reservation.Index, orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Action).Effects
-	var _ func(total int64, buckets int64) []int64 = reservation.Allocation
-	var _ reservation.Result = reservation.Already
-	var _ reservation.Effect = new(reservation.Applied).Effect
-	var _ reservation.Result = new(reservation.Applied).Result
-	var _ string = new(reservation.Applied).Code
-	var _ reservation.Status = new(reservation.Applied).Status
-	var _ error = new(reservation.Applied).Err
-	var _ reservation.HandedOver = new(reservation.Applied).Handed
-	var _ map[reservation.Applied]bool
-	var _ func() bool = new(reservation.Applied).Done
-	var _ func(cause string) bool = reservation.AsksAtOnce
-	var _ int64 = new(reservation.Bucket).ID
-	var _ int64 = new(reservation.Bucket).Initial
-	var _ bool = new(reservation.Bucket).Confirmed
-	var _ bool = new(reservation.Bucket).Expired
-	var _ int64 = new(reservation.Bucket).RetentionMS
-	var _ string = new(reservation.Bucket).State
-	var _ bool = new(reservation.Bucket).Held
-	var _ int64 = new(reservation.Bucket).Supplied
-	var _ map[reservation.Bucket]bool
-	var _ func(activityID string, skuID string, userID string, buckets int64) int64 = reservation.BucketOf
-	var _ func(from reservation.Status, to reservation.Status) bool = reservation.CanTransition
-	_ = reservation.CauseBodyNone
-	_ = reservation.CauseBucketsDisagree
-	_ = reservation.CauseControlNotMade
-	_ = reservation.CauseDiscovered
-	_ = reservation.CauseDuplicateOrder
-	_ = reservation.CauseEndOutOfRange
-	_ = reservation.CauseFieldUnusable
-	_ = reservation.CauseMessageDiffers
-	_ = reservation.CauseNoLaterOrder
-	_ = reservation.CauseNoMessagesHere
-	_ = reservation.CauseNoOrderYet
-	_ = reservation.CauseNoOrdersHere
-	_ = reservation.CauseNotProbed
-	_ = reservation.CauseOnSale
-	_ = reservation.CauseOrderAfterFence
-	_ = reservation.CauseOrderMissing
-	_ = reservation.CauseOrderScopeMismatch
-	_ = reservation.CauseOrderWithoutClaim
-	_ = reservation.CauseOrdersUnclaimed
-	_ = reservation.CauseProbeDue
-	_ = reservation.CauseProbeSent
-	_ = reservation.CauseRedisLostIt
-	_ = reservation.CauseRegistrationLost
-	_ = reservation.CauseRejectedInRedis
-	_ = reservation.CauseRescheduleUndone
-	_ = reservation.CauseRetentionChanged
-	_ = reservation.CauseRetentionPassed
-	_ = reservation.CauseSoldOut
-	_ = reservation.CauseUnknownOrderStatus
-	var _ reservation.Result = reservation.Changed
-	var _ reservation.Outcome = new(reservation.Claim).Outcome
-	var _ string = new(reservation.Claim).ActivityID
-	var _ string = new(reservation.Claim).SKUID
-	var _ int64 = new(reservation.Claim).Version
-	var _ int64 = new(reservation.Claim).Bucket
-	var _ string = new(reservation.Claim).UserID
-	var _ string = new(reservation.Claim).OrderID
-	var _ string = new(reservation.Claim).Reason
-	var _ string = new(reservation.Claim).ClaimedBy
-	var _ time.Time = new(reservation.Claim).ClaimedAt
-	var _ map[reservation.Claim]bool
-	var _ func(s reservation.Scope, userID string, record reservation.Record) reservation.OrderEvidence = reservation.ClassifyOrders
-	_ = reservation.ConfirmAuto
-	_ = reservation.ConfirmManual
-	var _ func(activityID string) string = reservation.CurrentVersionKey
-	_ = reservation.DeadLetterHold
-	_ = reservation.DeadLetterRelease
-	var _ func(in reservation.Input) reservation.Action = reservation.Decide
-	var _ func(in reservation.Input) (a reservation.Action, ok bool) = reservation.DecideEarly
-	_ = reservation.DefaultBody
-	_ = reservation.DefaultKey
-	var _ reservation.Keyspace = reservation.DefaultKeyspace
-	var _ func() reservation.Policy = reservation.DefaultPolicy
-	var _ reservation.Op = new(reservation.Effect).Op
-	var _ reservation.Scope = new(reservation.Effect).Scope
-	var _ string = new(reservation.Effect).ID
-	var _ reservation.Status = new(reservation.Effect).To
-	var _ string = new(reservation.Effect).MessageID
-	var _ string = new(reservation.Effect).OrderID
-	var _ string = new(reservation.Effect).ErrorCode
-	var _ string = new(reservation.Effect).Position
-	var _ string = new(reservation.Effect).UserID
-	var _ string = new(reservation.Effect).Reason
-	var _ reservation.Index = new(reservation.Effect).Index
-	var _ string = new(reservation.Effect).Expected
-	var _ int64 = new(reservation.Effect).AtMS
-	var _ reservation.SendRecord = new(reservation.Effect).Record
-	var _ string = new(reservation.Effect).RequestID
-	var _ *reservation.Takers = new(reservation.Effect).Takers
-	var _ map[reservation.Effect]bool
-	var _ error = reservation.ErrInvalidID
-	_ = reservation.ExpectAny
-	_ = reservation.ExpectMissing
-	var _ reservation.Result = reservation.Failed
-	var _ string = new(reservation.FenceRequest).ID
-	var _ reservation.Scope = new(reservation.FenceRequest).Scope
-	var _ map[reservation.FenceRequest]bool
-	var _ string = new(reservation.FenceResult).ID
-	var _ bool = new(reservation.FenceResult).Known
-	var _ bool = new(reservation.FenceResult).Won
-	var _ reservation.Outcome = new(reservation.FenceResult).Outcome
-	var _ string = new(reservation.FenceResult).OrderID
-	var _ map[reservation.FenceResult]bool
-	var _ []string = reservation.Fields
-	var _ bool = new(reservation.HandedOver).Needless
-	var _ int = new(reservation.HandedOver).Orders
-	var _ map[reservation.HandedOver]bool
-	_ = reservation.IDLength
-	var _ int64 = new(reservation.ImportedBucket).ID
-	var _ string = new(reservation.ImportedBucket).State
-	var _ bool = new(reservation.ImportedBucket).ByOwner
-	var _ map[reservation.ImportedBucket]bool
-	var _ reservation.VersionID = new(reservation.ImportedVersion).VersionID
-	var _ int64 = new(reservation.ImportedVersion).StartsMS
-	var _ int64 = new(reservation.ImportedVersion).EndsMS
-	var _ int64 = new(reservation.ImportedVersion).RetentionMS
-	var _ []reservation.ImportedBucket = new(reservation.ImportedVersion).Buckets
-	var _ bool = new(reservation.ImportedVersion).Rescheduled
-	var _ bool = new(reservation.ImportedVersion).NoOwner
-	var _ bool = new(reservation.ImportedVersion).LongerAccepted
-	var _ reservation.ImportedVersion
-	var _ func(metas []reservation.Meta, now time.Time) reservation.OwnerChange = new(reservation.ImportedVersion).Follow
-	var _ func(now time.Time) bool = new(reservation.ImportedVersion).NearsItsRetention
-	var _ func(bucket int64) reservation.Scope = new(reservation.ImportedVersion).Scope
-	var _ func() []reservation.Scope = new(reservation.ImportedVersion).Scopes
-	var _ func() reservation.Selection = new(reservation.ImportedVersion).Selection
-	var _ func() string = new(reservation.ImportedVersion).String
-	var _ map[reservation.Index]bool
-	var _ reservation.Member = new(reservation.Input).Member
-	var _ reservation.OrderEvidence = new(reservation.Input).Orders
-	var _ reservation.MessageEvidence = new(reservation.Input).Messages
-	var _ int64 = new(reservation.Input).NowMS
-	var _ int64 = new(reservation.Input).Refusals
-	var _ reservation.Policy = new(reservation.Input).Policy
-	var _ bool = new(reservation.Input).EarlySendBlocked
-	var _ map[reservation.Input]bool
-	var _ func() bool = new(reservation.Input).Stuck
-	var _ map[reservation.Keyspace]bool
-	var _ func(activityID string) string = new(reservation.Keyspace).CurrentVersion
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Events
-	var _ func(s reservation.Scope, index reservation.Index) string = new(reservation.Keyspace).Index
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Meta
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Postgres
-	var _ func(s reservation.Scope, requestID string) string = new(reservation.Keyspace).Request
-	var _ func(s reservation.Scope, shard int) string = new(reservation.Keyspace).RequestShard
-	var _ func(s reservation.Scope, reservationID string) string = new(reservation.Keyspace).Reservation
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).SoldOut
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Stock
-	var _ func() string = new(reservation.Keyspace).String
-	var _ func(s reservation.Scope, transferID string) string = new(reservation.Keyspace).Transfer
-	var _ func(s reservation.Scope, userID string) string = new(reservation.Keyspace).User
-	var _ func() error = new(reservation.Keyspace).Validate
-	_ = reservation.LostMessageRelease
-	_ = reservation.LostMessageResend
-	var _ string = new(reservation.MalformedError).Cause
-	var _ string = new(reservation.MalformedError).Field
-	var _ map[reservation.MalformedError]bool
-	var _ func() string = new(reservation.MalformedError).Error
-	var _ bool = new(reservation.MarkReply).Done
-	var _ string = new(reservation.MarkReply).Code
-	var _ error = new(reservation.MarkReply).Err
-	var _ map[reservation.MarkReply]bool
-	var _ reservation.Ref = new(reservation.MarkRequest).Ref
-	var _ string = new(reservation.MarkRequest).UserID
-	var _ string = new(reservation.MarkRequest).Seen
-	var _ map[reservation.MarkRequest]bool
-	var _ int64 = reservation.MaxNumber
-	var _ reservation.Scope = new(reservation.Member).Scope
-	var _ string = new(reservation.Member).ID
-	var _ bool = new(reservation.Member).Missing
-	var _ reservation.Reservation = new(reservation.Member).Reservation
-	var _ *reservation.MalformedError = new(reservation.Member).Malformed
-	var _ bool = new(reservation.Member).InPending
-	var _ int64 = new(reservation.Member).PendingScoreMS
-	var _ bool = new(reservation.Member).InExpiry
-	var _ int64 = new(reservation.Member).ExpiryScoreMS
-	var _ map[reservation.Member]bool
-	var _ func(index reservation.Index, atMS int64) reservation.Effect = new(reservation.Member).Defer
-	var _ func() reservation.Reservation = new(reservation.Member).InScope
-	var _ func(orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Member).Renumber
-	var _ reservation.MessageState = reservation.MessageAbsent
-	var _ reservation.MessageState = reservation.MessageConsumed
-	var _ reservation.MessageState = reservation.MessageDead
-	var _ reservation.MessageState = new(reservation.MessageEvidence).State
-	var _ int64 = new(reservation.MessageEvidence).SinceMS
-	var _ string = new(reservation.MessageEvidence).Cause
-	var _ string = new(reservation.MessageEvidence).Detail
-	var _ reservation.Senders = new(reservation.MessageEvidence).Senders
-	var _ reservation.Probing = new(reservation.MessageEvidence).Probing
-	var _ int64 = new(reservation.MessageEvidence).AgainMS
-	var _ bool = new(reservation.MessageEvidence).OlderDeleted
-	var _ map[reservation.MessageEvidence]bool
-	var _ func() bool = new(reservation.MessageEvidence).Deleted
-	var _ func(other reservation.MessageEvidence) reservation.MessageEvidence = new(reservation.MessageEvidence).Stronger
-	var _ func() bool = new(reservation.MessageEvidence).Unread
-	var _ func(reservationID string) string = reservation.MessageID
-	var _ reservation.MessageState = reservation.MessagePending
-	var _ string = new(reservation.MessageQuery).MessageID
-	var _ int64 = new(reservation.MessageQuery).ReservedAtMS
-	var _ int64 = new(reservation.MessageQuery).Sends
-	var _ string = new(reservation.MessageQuery).Position
-	var _ reservation.Reservation = new(reservation.MessageQuery).Of
-	var _ string = new(reservation.MessageQuery).Key
-	var _ string = new(reservation.MessageQuery).Form
-	var _ bool = new(reservation.MessageQuery).WhoSent
-	var _ map[reservation.MessageQuery]bool
-	var _ reservation.MessageState = reservation.MessageRetrying
-	var _ map[reservation.MessageState]bool
-	var _ reservation.MessageState = reservation.MessageUnknown
-	var _ string = new(reservation.Meta).State
-	var _ int64 = new(reservation.Meta).StartsMS
-	var _ int64 = new(reservation.Meta).EndsMS
-	var _ int64 = new(reservation.Meta).RetentionMS
-	var _ error = new(reservation.Meta).Err
-	var _ map[reservation.Meta]bool
-	var _ string = new(reservation.Mismatch).Row
-	var _ string = new(reservation.Mismatch).Field
-	var _ string = new(reservation.Mismatch).Reserved
-	var _ string = new(reservation.Mismatch).Found
-	var _ map[reservation.Mismatch]bool
-	var _ func(in reservation.Input) bool = reservation.NeedsMessages
-	var _ func(secret []byte, activityID string, skuID string, userID string, requestID string) string = reservation.NewID
-	var _ func(s reservation.Scope, id string, fields map[string]string) reservation.Member = reservation.NewMember
-	var _ func(r reservation.Reservation) reservation.OrderMessage = reservation.NewOrderMessage
-	_ = reservation.NoBody
-	var _ reservation.Probing = reservation.NoProbe
-	_ = reservation.NoticeAvailable
-	_ = reservation.NoticeSoldOut
-	var _ map[reservation.Op]bool
-	var _ func() bool = new(reservation.Op).FreesUnit
-	var _ reservation.Op = reservation.OpCompensate
-	var _ reservation.Op = reservation.OpConfirm
-	var _ reservation.Op = reservation.OpDefer
-	var _ reservation.Op = reservation.OpRecordSend
-	var _ reservation.Op = reservation.OpReindex
-	var _ reservation.Op = reservation.OpRenumber
-	var _ reservation.Op = reservation.OpReturn
-	var _ reservation.Op = reservation.OpTransition
-	var _ reservation.Op = reservation.OpUnindex
-	var _ string = new(reservation.Order).OrderID
-	var _ string = new(reservation.Order).RequestID
-	var _ string = new(reservation.Order).ActivityID
-	var _ string = new(reservation.Order).SKUID
-	var _ int64 = new(reservation.Order).Version
-	var _ int64 = new(reservation.Order).Bucket
-	var _ string = new(reservation.Order).UserID
-	var _ bool = new(reservation.Order).Active
-	var _ bool = new(reservation.Order).StatusKnown
-	var _ time.Time = new(reservation.Order).CreatedAt
-	var _ map[reservation.Order]bool
-	var _ reservation.OrderState = reservation.OrderContradictory
-	var _ reservation.OrderState = new(reservation.OrderEvidence).State
-	var _ string = new(reservation.OrderEvidence).OrderID
-	var _ bool = new(reservation.OrderEvidence).Active
-	var _ string = new(reservation.OrderEvidence).Cause
-	var _ string = new(reservation.OrderEvidence).Reason
-	var _ map[reservation.OrderEvidence]bool
-	var _ func(noted string) bool = new(reservation.OrderEvidence).Supersedes
-	var _ reservation.OrderState = reservation.OrderExists
-	var _ reservation.OrderState = reservation.OrderFenced
-	var _ int = new(reservation.OrderMessage).SchemaVersion
-	var _ string = new(reservation.OrderMessage).MessageID
-	var _ string = new(reservation.OrderMessage).ReservationID
-	var _ string = new(reservation.OrderMessage).RequestID
-	var _ string = new(reservation.OrderMessage).ActivityID
-	var _ string = new(reservation.OrderMessage).SKUID
-	var _ string = new(reservation.OrderMessage).UserID
-	var _ int64 = new(reservation.OrderMessage).ActivityVersion
-	var _ int64 = new(reservation.OrderMessage).BucketID
-	var _ int64 = new(reservation.OrderMessage).ReservedAtMS
-	var _ map[reservation.OrderMessage]bool
-	var _ func() ([]byte, error) = new(reservation.OrderMessage).Marshal
-	var _ func() reservation.Scope = new(reservation.OrderMessage).Scope
-	var _ reservation.OrderState = reservation.OrderNone
-	var _ reservation.OrderState = reservation.OrderRejected
-	var _ map[reservation.OrderState]bool
-	var _ reservation.OrderState = reservation.OrderUnknown
-	var _ map[reservation.Outcome]bool
-	var _ reservation.Outcome = reservation.OutcomeFenced
-	var _ reservation.Outcome = reservation.OutcomeOrder
-	var _ reservation.Outcome = reservation.OutcomeRejected
-	var _ map[reservation.OwnFields]bool
-	var _ func() iter.Seq2[string, string] = new(reservation.OwnFields).All
-	var _ string = new(reservation.OwnerChange).State
-	var _ []int64 = new(reservation.OwnerChange).Buckets
-	var _ int64 = new(reservation.OwnerChange).StartsMS
-	var _ int64 = new(reservation.OwnerChange).EndsMS
-	var _ int64 = new(reservation.OwnerChange).RetentionMS
-	var _ bool = new(reservation.OwnerChange).Dropped
-	var _ string = new(reservation.OwnerChange).Fault
-	var _ string = new(reservation.OwnerChange).Why
-	var _ reservation.OwnerChange
-	var _ reservation.Scope = new(reservation.Page).Scope
-	var _ reservation.Index = new(reservation.Page).Index
-	var _ int64 = new(reservation.Page).NowMS
-	var _ []reservation.Member = new(reservation.Page).Members
-	var _ reservation.Page
-	var _ func() []string = new(reservation.Page).NeedOrders
-	var _ func(s reservation.Scope, id string, fields map[string]string) (reservation.Reservation, error) = reservation.Parse
-	var _ func(text string) (*reservation.Template, error) = reservation.ParseBody
-	var _ func(text string) (*reservation.Template, error) = reservation.ParseKey
-	var _ func(text string) (int64, error) = reservation.ParseNumber
-	var _ func(body []byte) (reservation.OrderMessage, error) = reservation.ParseOrderMessage
-	var _ func(text string) (*reservation.Template, error) = reservation.ParseProperty
-	var _ func(value string) (reservation.RequestResult, error) = reservation.ParseRequestResult
-	var _ func(tag string) (reservation.Scope, error) = reservation.ParseTag
-	var _ func(from reservation.Status, to reservation.Status) []reservation.Status = reservation.Path
-	var _ time.Duration = new(reservation.Policy).SendGrace
-	var _ time.Duration = new(reservation.Policy).Settle
-	var _ time.Duration = new(reservation.Policy).Recheck
-	var _ time.Duration = new(reservation.Policy).FirstLook
-	var _ string = new(reservation.Policy).LostMessage
-	var _ int64 = new(reservation.Policy).MaxResends
-	var _ string = new(reservation.Policy).DeadLetter
-	var _ time.Duration = new(reservation.Policy).DeadLetterAfter
-	var _ string = new(reservation.Policy).Confirm
-	var _ time.Duration = new(reservation.Policy).EscalateAfter
-	var _ string = new(reservation.Policy).Unsent
-	var _ int64 = new(reservation.Policy).MaxRefusals
-	var _ time.Duration = new(reservation.Policy).BackoffMin
-	var _ time.Duration = new(reservation.Policy).BackoffMax
-	var _ *reservation.Template = new(reservation.Policy).Key
-	var _ *reservation.Template = new(reservation.Policy).Body
-	var _ map[reservation.Policy]bool
-	var _ func(id string, attempt int64) time.Duration = new(reservation.Policy).Backoff
-	var _ func() reservation.Policy = new(reservation.Policy).DuringOutage
-	var _ func() error = new(reservation.Policy).Validate
-	var _ reservation.Probing = reservation.ProbeAllowed
-	var _ reservation.Probing = reservation.ProbeNeeded
-	var _ map[reservation.Probing]bool
-	var _ *reservation.Claim = new(reservation.Record).Claim
-	var _ []reservation.Order = new(reservation.Record).Orders
-	var _ *reservation.AcceptedEdit = new(reservation.Record).Edit
-	var _ reservation.Record
-	var _ func() string = new(reservation.Record).Digest
-	var _ func() (home reservation.Scope, accepted bool) = new(reservation.Record).EditedFrom
-	var _ func(s reservation.Scope, userID string) (all []reservation.Mismatch) = new(reservation.Record).Mismatches
-	var _ func() string = new(reservation.Record).OwnerDigest
-	var _ reservation.SendRecord = reservation.RecordResend
-	var _ reservation.SendRecord = reservation.RecordSend
-	var _ reservation.SendRecord = reservation.RecordStored
-	var _ func() []string = reservation.RecountedKinds
-	var _ reservation.Scope = new(reservation.Ref).Scope
-	var _ string = new(reservation.Ref).ID
-	var _ map[reservation.Ref]bool
-	var _ reservation.Result = reservation.Refused
-	var _ int64 = new(reservation.ReleaseAccount).Total
-	var _ int64 = new(reservation.ReleaseAccount).Found
-	var _ int64 = new(reservation.ReleaseAccount).Restored
-	var _ []reservation.Vanished = new(reservation.ReleaseAccount).Vanished
-	var _ reservation.ReleaseAccount
-	var _ func() int64 = new(reservation.ReleaseAccount).Missing
-	var _ int64 = new(reservation.RequestResult).Code
-	var _ string = new(reservation.RequestResult).ReservationID
-	var _ int64 = new(reservation.RequestResult).Remaining
-	var _ string = new(reservation.RequestResult).Status
-	var _ string = new(reservation.RequestResult).UserID
-	var _ map[reservation.RequestResult]bool
-	var _ func() bool = new(reservation.RequestResult).Accepted
-	var _ func(reservationID string) bool = new(reservation.RequestResult).Accepts
-	var _ func(value string) string = reservation.RequestResultWithoutUser
-	var _ func(requestID string) int = reservation.RequestShard
-	_ = reservation.RequestShards
-	var _ string = new(reservation.Reservation).ID
-	var _ string = new(reservation.Reservation).RequestID
-	var _ string = new(reservation.Reservation).MessageID
-	var _ string = new(reservation.Reservation).ActivityID
-	var _ string = new(reservation.Reservation).SKUID
-	var _ string = new(reservation.Reservation).UserID
-	var _ int64 = new(reservation.Reservation).Version
-	var _ int64 = new(reservation.Reservation).Bucket
-	var _ reservation.Status = new(reservation.Reservation).Status
-	var _ int64 = new(reservation.Reservation).ReservedAtMS
-	var _ int64 = new(reservation.Reservation).ExpiresAtMS
-	var _ int64 = new(reservation.Reservation).UpdatedAtMS
-	var _ string = new(reservation.Reservation).OrderID
-	var _ string = new(reservation.Reservation).ErrorCode
-	var _ string = new(reservation.Reservation).ReleaseReason
-	var _ int64 = new(reservation.Reservation).ReleasedAtMS
-	var _ int64 = new(reservation.Reservation).SchemaVersion
-	var _ int64 = new(reservation.Reservation).RetryCount
-	var _ int64 = new(reservation.Reservation).SendCount
-	var _ int64 = new(reservation.Reservation).ResendCount
-	var _ int64 = new(reservation.Reservation).LastSentAtMS
-	var _ string = new(reservation.Reservation).Position
-	var _ reservation.OwnFields = new(reservation.Reservation).Own
-	var _ map[reservation.Reservation]bool
-	var _ func(name string) (string, bool) = new(reservation.Reservation).Field
-	var _ func() int64 = new(reservation.Reservation).LastAttemptMS
-	var _ func() reservation.MessageQuery = new(reservation.Reservation).MessageQuery
-	var _ func() reservation.Scope = new(reservation.Reservation).Scope
-	var _ reservation.Index = reservation.ReservationExpiry
-	var _ bool = new(reservation.RestoreReply).Done
-	var _ bool = new(reservation.RestoreReply).Deficit
-	var _ string = new(reservation.RestoreReply).Code
-	var _ int64 = new(reservation.RestoreReply).Available
-	var _ error = new(reservation.RestoreReply).Err
-	var _ map[reservation.RestoreReply]bool
-	var _ reservation.Ref = new(reservation.RestoreRequest).Ref
-	var _ reservation.Order = new(reservation.RestoreRequest).Order
-	var _ bool = new(reservation.RestoreRequest).Counted
-	var _ map[reservation.RestoreRequest]bool
-	var _ map[reservation.Result]bool
-	var _ func(nowMS int64, registeredMS int64, inRedisMS int64) bool = reservation.RetentionOver
-	_ = reservation.RowOrphan
-	var _ string = new(reservation.Scope).ActivityID
-	var _ string = new(reservation.Scope).SKUID
-	var _ int64 = new(reservation.Scope).Version
-	var _ int64 = new(reservation.Scope).Bucket
-	var _ map[reservation.Scope]bool
-	var _ func() string = new(reservation.Scope).EventsChannel
-	var _ func(index reservation.Index) string = new(reservation.Scope).IndexKey
-	var _ func() string = new(reservation.Scope).MetaKey
-	var _ func() string = new(reservation.Scope).PostgresKey
-	var _ func(requestID string) string = new(reservation.Scope).RequestKey
-	var _ func(shard int) string = new(reservation.Scope).RequestShardKey
-	var _ func(reservationID string) string = new(reservation.Scope).ReservationKey
-	var _ func() reservation.Selection = new(reservation.Scope).Selection
-	var _ func() string = new(reservation.Scope).SoldOutKey
-	var _ func() string = new(reservation.Scope).StockKey
-	var _ func() string = new(reservation.Scope).String
-	var _ func() string = new(reservation.Scope).Tag
-	var _ func(transferID string) string = new(reservation.Scope).TransferKey
-	var _ func(userID string) string = new(reservation.Scope).UserKey
-	var _ func() error = new(reservation.Scope).Validate
-	var _ func() reservation.VersionID = new(reservation.Scope).VersionID
-	_ = reservation.ScopeActive
-	_ = reservation.ScopeClosed
-	_ = reservation.ScopePaused
-	_ = reservation.ScopePrepared
-	var _ string = new(reservation.Selection).ActivityID
-	var _ string = new(reservation.Selection).SKUID
-	var _ *int64 = new(reservation.Selection).Version
-	var _ *int64 = new(reservation.Selection).Bucket
-	var _ map[reservation.Selection]bool
-	var _ func() bool = new(reservation.Selection).All
-	var _ func(s reservation.Scope) bool = new(reservation.Selection).Matches
-	var _ map[reservation.SendOutcome]bool
-	var _ reservation.Index = reservation.SendPending
-	var _ map[reservation.SendRecord]bool
-	var _ reservation.SendOutcome = reservation.SendRefused
-	var _ reservation.SendOutcome = new(reservation.SendResult).Outcome
-	var _ string = new(reservation.SendResult).Position
-	var _ string = new(reservation.SendResult).Cause
-	var _ error = new(reservation.SendResult).Err
-	var _ map[reservation.SendResult]bool
-	var _ reservation.SendOutcome = reservation.SendStored
-	var _ reservation.SendOutcome = reservation.SendUnavailable
-	var _ reservation.SendOutcome = reservation.SendUnknown
-	var _ reservation.SendOutcome = reservation.SendWithheld
-	var _ map[reservation.Senders]bool
-	var _ func() bool = new(reservation.Senders).OnlyDaemon
-	var _ reservation.Senders = reservation.SentByDaemon
-	var _ reservation.Senders = reservation.SentByGateway
-	var _ reservation.Senders = reservation.SentInOtherForm
-	var _ map[reservation.Status]bool
-	var _ func() bool = new(reservation.Status).Known
-	var _ func() bool = new(reservation.Status).Releasing
-	var _ func() bool = new(reservation.Status).Terminal
-	var _ func() bool = new(reservation.Status).Unsent
-	var _ reservation.Status = reservation.StatusEnqueued
-	var _ reservation.Status = reservation.StatusOrderCreated
-	var _ reservation.Status = reservation.StatusRejected
-	var _ reservation.Status = reservation.StatusReleasePending
-	var _ reservation.Status = reservation.StatusReleased
-	var _ reservation.Status = reservation.StatusReserved
-	var _ reservation.Status = reservation.StatusSendUnknown
-	var _ []reservation.Status = reservation.Statuses
-	var _ string = new(reservation.TakerLeg).TransferID
-	var _ int64 = new(reservation.TakerLeg).Target
-	var _ map[reservation.TakerLeg]bool
-	var _ []reservation.RestoreRequest = new(reservation.Takers).Orders
-	var _ []reservation.TakerLeg = new(reservation.Takers).Legs
-	var _ reservation.Takers
-	var _ string = new(reservation.Task).Kind
-	var _ string = new(reservation.Task).Cause
-	var _ map[reservation.Task]bool
-	var _ func() bool = new(reservation.Task).OfVersion
-	_ = reservation.TaskAllocationMismatch
-	_ = reservation.TaskConfigMissing
-	_ = reservation.TaskConfirmPending
-	_ = reservation.TaskControlFailed
-	_ = reservation.TaskCountDrift
-	_ = reservation.TaskDeadLetter
-	_ = reservation.TaskEvidenceStuck
-	_ = reservation.TaskFenceNotReady
-	_ = reservation.TaskInvariantBroken
-	_ = reservation.TaskMalformed
-	_ = reservation.TaskOrderAfterRelease
-	_ = reservation.TaskOrderWithoutVersion
-	_ = reservation.TaskOrphanMember
-	_ = reservation.TaskPostgresChanged
-	_ = reservation.TaskRejectionStorm
-	_ = reservation.TaskReleaseStorm
-	var _ string = new(reservation.TaskReport).Kind
-	var _ string = new(reservation.TaskReport).Scope
-	var _ string = new(reservation.TaskReport).Cause
-	var _ int = new(reservation.TaskReport).Count
-	var _ []string = new(reservation.TaskReport).Sample
-	var _ string = new(reservation.TaskReport).Detail
-	var _ reservation.TaskReport
-	_ = reservation.TaskRestoreImpossible
-	_ = reservation.TaskReturnStorm
-	_ = reservation.TaskReturnsWaiting
-	_ = reservation.TaskSendBlocked
-	_ = reservation.TaskSendRefused
-	_ = reservation.TaskTransferConflict
-	_ = reservation.TaskTransferStranded
-	_ = reservation.TaskUnregisteredScope
-	var _ reservation.Template
-	var _ func(r reservation.Reservation) (string, error) = new(reservation.Template).Render
-	var _ func(cause string) bool = reservation.Unbuildable
-	var _ string = new(reservation.UnbuildableError).Cause
-	var _ string = new(reservation.UnbuildableError).Field
-	var _ map[reservation.UnbuildableError]bool
-	var _ func() string = new(reservation.UnbuildableError).Error
-	var _ func(cause string) reservation.MessageEvidence = reservation.UnknownMessages
-	var _ func(cause string) reservation.OrderEvidence = reservation.UnknownOrders
-	_ = reservation.UnsentRelease
-	_ = reservation.UnsentResend
-	var _ func(id string) error = reservation.ValidateBuyerID
-	var _ func(id string) error = reservation.ValidateID
-	var _ func(id string) error = reservation.ValidateMessageID
-	var _ func(id string) error = reservation.ValidateSaleID
-	var _ string = new(reservation.Vanished).ID
-	var _ bool = new(reservation.Vanished).Marked
-	var _ map[reservation.Vanished]bool
-	var _ map[reservation.Verb]bool
-	var _ reservation.Verb = reservation.VerbAdvance
-	var _ reservation.Verb = reservation.VerbCompensate
-	var _ reservation.Verb = reservation.VerbConfirm
-	var _ reservation.Verb = reservation.VerbRelease
-	var _ reservation.Verb = reservation.VerbResend
-	var _ reservation.Verb = reservation.VerbSend
-	var _ reservation.Verb = reservation.VerbUnindex
-	var _ reservation.Verb = reservation.VerbWait
-	var _ reservation.VersionID = new(reservation.Version).VersionID
-	var _ int64 = new(reservation.Version).Total
-	var _ int64 = new(reservation.Version).Buckets
-	var _ time.Time = new(reservation.Version).StartsAt
-	var _ time.Time = new(reservation.Version).EndsAt
-	var _ time.Time = new(reservation.Version).RetentionUntil
-	var _ map[reservation.Version]bool
-	var _ func(bucket int64) reservation.Scope = new(reservation.Version).Scope
-	var _ func() reservation.Selection = new(reservation.Version).Selection
-	var _ func() string = new(reservation.Version).String
-	var _ string = new(reservation.VersionID).ActivityID
-	var _ string = new(reservation.VersionID).SKUID
-	var _ int64 = new(reservation.VersionID).Version
-	var _ map[reservation.VersionID]bool
-	var _ func(bucket int64) reservation.Scope = new(reservation.VersionID).Scope
-	var _ func() reservation.Selection = new(reservation.VersionID).Selection
-	var _ func() string = new(reservation.VersionID).String
+	var _ client.Activity
+	var _ string = new(client.Activity).ID
+	var _ []byte = new(client.Activity).Key
+	var _ map[int64][]byte = new(client.Activity).NewKeys
+	var _ []string = new(client.Activity).SKUs
+	var _ func(version int64) []byte = new(client.Activity).Secret
+	var _ map[client.Answer]bool
+	var _ client.Result = new(client.Answer).Result
+	var _ lua.ReserveReply = new(client.Answer).ReserveReply
+	var _ lua.ReserveCode = new(client.Answer).Code
+	var _ string = new(client.Answer).ReservationID
+	var _ int64 = new(client.Answer).Remaining
+	var _ string = new(client.Answer).Status
+	var _ bool = new(client.Answer).Replay
+	var _ client.Request = new(client.Answer).Request
+	var _ reservation.Scope = new(client.Answer).Scope
+	var _ bool = new(client.Answer).Local
+	var _ reservation.Reservation = new(client.Answer).Reservation
+	var _ error = new(client.Answer).Err
+	var _ func() bool = new(client.Answer).Accepted
+	var _ func() (key string, body []byte, err error) = new(client.Answer).Message
+	var _ func() client.State = new(client.Answer).State
+	var _ func() bool = new(client.Answer).Unsent
+	var _ map[client.BusyError]bool
+	var _ string = new(client.BusyError).RequestID
+	var _ reservation.Scope = new(client.BusyError).Scope
+	var _ string = new(client.BusyError).ReservationID
+	var _ bool = new(client.BusyError).OutcomeUnknown
+	var _ string = new(client.BusyError).Kind
+	var _ int = new(client.BusyError).Attempts
+	var _ time.Duration = new(client.BusyError).Took
+	var _ error = new(client.BusyError).Err
+	var _ func() string = new(client.BusyError).Error
+	var _ func() slog.Value = new(client.BusyError).LogValue
+	var _ func() client.Response = new(client.BusyError).Response
+	var _ func() error = new(client.BusyError).Unwrap
+	var _ client.Catalog
+	var _ func(ctx context.Context, rdb redis.UniversalClient, every time.Duration, failed func(error)) = new(client.Catalog).Follow
+	var _ func(ctx context.Context, rdb redis.UniversalClient) error = new(client.Catalog).Refresh
+	var _ func(sales ...client.Sale) error = new(client.Catalog).Replace
+	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.Catalog).Sale
+	var _ func(prefix string) error = new(client.Catalog).SetKeyPrefix
+	var _ func(activityID string, version int64) = new(client.Catalog).Use
+	var _ func(activityID string, skuID string) []client.Sale = new(client.Catalog).Versions
+	var _ map[client.Claim]bool
+	var _ reservation.Outcome = new(client.Claim).Outcome
+	var _ string = new(client.Claim).OrderID
+	var _ bool = new(client.Claim).Won
+	var _ func() bool = new(client.Claim).Excluded
+	var _ func() bool = new(client.Claim).Ordered
+	var _ func(err error) error = client.ClaimError
+	_ = client.CodeInvalidRequest
+	_ = client.CodeNotFound
+	_ = client.CodeNotOnSale
+	_ = client.CodeSystemBusy
+	var _ func(ctx context.Context, o *redis.UniversalOptions) (redis.UniversalClient, error) = client.Connect
+	var _ map[client.Consumer]bool
+	var _ func(ctx context.Context, tx client.Querier, m client.Message, orderID string) (client.Claim, error) = new(client.Consumer).Claim
+	var _ func() error = new(client.Consumer).Close
+	var _ func(ctx context.Context, m client.Message, orderID string) error = new(client.Consumer).MarkOrderCreated
+	var _ func(ctx context.Context, m client.Message, cause string) error = new(client.Consumer).MarkRejected
+	var _ func(ctx context.Context, tx client.Querier, m client.Message, reason string) (client.Claim, error) = new(client.Consumer).Reject
+	var _ map[client.ConsumerOptions]bool
+	var _ time.Duration = new(client.ConsumerOptions).Timeout
+	var _ string = new(client.ConsumerOptions).KeyPrefix
+	var _ error = client.ErrExcluded
+	var _ error = client.ErrNotFound
+	var _ error = client.ErrNotOnSale
+	var _ error = client.ErrOtherOrder
+	var _ error = client.ErrReservationFixed
+	var _ map[client.Found]bool
+	var _ client.Source = new(client.Found).Source
+	var _ client.State = new(client.Found).State
+	var _ reservation.Scope = new(client.Found).Scope
+	var _ string = new(client.Found).ReservationID
+	var _ string = new(client.Found).OrderID
+	var _ reservation.Reservation = new(client.Found).Reservation
+	var _ client.Source = client.FromPostgres
+	var _ client.Source = client.FromRedis
+	var _ client.Gateway
+	var _ func() = new(client.Gateway).Close
+	var _ func(out chan<- prometheus.Metric) = new(client.Gateway).Collect
+	var _ func(out chan<- *prometheus.Desc) = new(client.Gateway).Describe
+	var _ func(n int) []client.ScopeStats = new(client.Gateway).HotScopes
+	var _ func(ctx context.Context, q client.Query) (client.Found, error) = new(client.Gateway).Lookup
+	var _ func(ctx context.Context, sent []client.Sent) error = new(client.Gateway).Mark
+	var _ func(ctx context.Context, r reservation.Reservation, position string) error = new(client.Gateway).MarkEnqueued
+	var _ func(ctx context.Context, r reservation.Reservation, cause string) error = new(client.Gateway).MarkSendUnknown
+	var _ func(ctx context.Context, r client.Request) (client.Result, error) = new(client.Gateway).Reserve
+	var _ func(ctx context.Context, requests []client.Request) []client.Answer = new(client.Gateway).ReserveAll
+	var _ func() []client.Stop = new(client.Gateway).Stopped
+	_ = client.KindCanceled
+	_ = client.KindConfigMissing
+	_ = client.KindInvariant
+	_ = client.KindNotRead
+	_ = client.KindOverloaded
+	_ = client.KindSKUStopped
+	_ = client.KindScopeUnknown
+	var _ map[client.Message]bool
+	var _ int = new(client.Message).SchemaVersion
+	var _ string = new(client.Message).MessageID
+	var _ string = new(client.Message).ReservationID
+	var _ string = new(client.Message).RequestID
+	var _ string = new(client.Message).ActivityID
+	var _ string = new(client.Message).SKUID
+	var _ string = new(client.Message).UserID
+	var _ int64 = new(client.Message).ActivityVersion
+	var _ int64 = new(client.Message).BucketID
+	var _ int64 = new(client.Message).ReservedAtMS
+	var _ func() ([]byte, error) = new(client.Message).Marshal
+	var _ func() reservation.Scope = new(client.Message).Scope
+	var _ func(sales ...client.Sale) (*client.Catalog, error) = client.NewCatalog
+	var _ func(rdb redis.UniversalClient, o client.ConsumerOptions) (*client.Consumer, error) = client.NewConsumer
+	var _ func(rdb redis.UniversalClient, source client.ScopeSource, o client.Options) (*client.Gateway, error) = client.NewGateway
+	var _ func(rdb redis.UniversalClient, activities ...client.Activity) (*client.RedisCatalog, error) = client.NewRedisCatalog
+	var _ func(redisOptions *redis.UniversalOptions, o client.ConsumerOptions) (*client.Consumer, error) = client.OpenConsumer
+	var _ map[client.Options]bool
+	var _ time.Duration = new(client.Options).ReservationTTL
+	var _ time.Duration = new(client.Options).Budget
+	var _ time.Duration = new(client.Options).Timeout
+	var _ time.Duration = new(client.Options).RetryAfter
+	var _ time.Duration = new(client.Options).SoldOutTTL
+	var _ time.Duration = new(client.Options).Cooldown
+	var _ client.Querier = new(client.Options).Orders
+	var _ *slog.Logger = new(client.Options).Logger
+	var _ string = new(client.Options).KeyPrefix
+	var _ time.Duration = new(client.Options).QueueWait
+	var _ int = new(client.Options).MaxLookups
+	var _ func(body []byte) (client.Message, error) = client.ParseMessage
+	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
+	var _ interface {
+		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	} = *new(client.Querier)
+	var _ client.Querier = interface {
+		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	}(nil)
+	var _ map[client.Query]bool
+	var _ string = new(client.Query).ActivityID
+	var _ string = new(client.Query).SKUID
+	var _ string = new(client.Query).UserID
+	var _ string = new(client.Query).RequestID
+	var _ string = new(client.Query).ReservationID
+	var _ client.RedisCatalog
+	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
+	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
+	var _ func(activityID string, skuID string) []client.Sale = new(client.RedisCatalog).Versions
+	var _ func(o *redis.UniversalOptions) *redis.UniversalOptions = client.RedisOptions
+	var _ map[client.RefusedError]bool
+	var _ string = new(client.RefusedError).RequestID
+	var _ string = new(client.RefusedError).Code
+	var _ error = new(client.RefusedError).Err
+	var _ func() string = new(client.RefusedError).Error
+	var _ func() client.Response = new(client.RefusedError).Response
+	var _ func() error = new(client.RefusedError).Unwrap
+	var _ map[client.Request]bool
+	var _ string = new(client.Request).ActivityID
+	var _ string = new(client.Request).SKUID
+	var _ string = new(client.Request).UserID
+	var _ string = new(client.Request).RequestID
+	var _ bool = new(client.Request).Retry
+	var _ map[client.Response]bool
+	var _ string = new(client.Response).Code
+	var _ bool = new(client.Response).Retryable
+	var _ string = new(client.Response).RequestID
+	var _ func(err error, requestID string) client.Response = client.ResponseTo
+	var _ map[client.Result]bool
+	var _ lua.ReserveReply = new(client.Result).ReserveReply
+	var _ lua.ReserveCode = new(client.Result).Code
+	var _ string = new(client.Result).ReservationID
+	var _ int64 = new(client.Result).Remaining
+	var _ string = new(client.Result).Status
+	var _ bool = new(client.Result).Replay
+	var _ client.Request = new(client.Result).Request
+	var _ reservation.Scope = new(client.Result).Scope
+	var _ bool = new(client.Result).Local
+	var _ reservation.Reservation = new(client.Result).Reservation
+	var _ func() bool = new(client.Result).Accepted
+	var _ func() (key string, body []byte, err error) = new(client.Result).Message
+	var _ func() client.State = new(client.Result).State
+	var _ func() bool = new(client.Result).Unsent
+	var _ client.Sale
+	var _ string = new(client.Sale).ActivityID
+	var _ string = new(client.Sale).SKUID
+	var _ int64 = new(client.Sale).Version
+	var _ int64 = new(client.Sale).Buckets
+	var _ []byte = new(client.Sale).Secret
+	var _ func(userID string, requestID string) string = new(client.Sale).ReservationID
+	var _ func(userID string) reservation.Scope = new(client.Sale).ScopeOf
+	var _ interface {
+		Sale(activityID string, skuID string) (client.Sale, error)
+	} = *new(client.ScopeSource)
+	var _ client.ScopeSource = interface {
+		Sale(activityID string, skuID string) (client.Sale, error)
+	}(nil)
+	var _ map[client.ScopeStats]bool
+	var _ reservation.Scope = new(client.ScopeStats).Scope
+	var _ int64 = new(client.ScopeStats).Requests
+	var _ int64 = new(client.ScopeStats).Accepted
+	var _ int64 = new(client.ScopeStats).SoldOut
+	var _ int64 = new(client.ScopeStats).LocalSoldOut
+	var _ int64 = new(client.ScopeStats).Failures
+	var _ float64 = new(client.ScopeStats).PerSecond
+	var _ time.Duration = new(client.ScopeStats).LuaP99
+	var _ int64 = new(client.ScopeStats).Available
+	var _ time.Duration = new(client.ScopeStats).SoldOutAfter
+	var _ bool = new(client.ScopeStats).MarkerStanding
+	var _ map[client.Sent]bool
+	var _ reservation.Reservation = new(client.Sent).Reservation
+	var _ reservation.SendOutcome = new(client.Sent).Outcome
+	var _ string = new(client.Sent).Position
+	var _ string = new(client.Sent).Cause
+	var _ map[client.Source]bool
+	var _ map[client.State]bool
+	var _ client.State = client.StateOrderCancelled
+	var _ client.State = client.StateOrderCreated
+	var _ client.State = client.StateQueued
+	var _ client.State = client.StateReleased
+	var _ client.State = client.StateReleasing
+	var _ map[client.Stop]bool
+	var _ string = new(client.Stop).ActivityID
+	var _ string = new(client.Stop).SKUID
+	var _ int64 = new(client.Stop).Version
+	var _ string = new(client.Stop).Kind
+	var _ time.Time = new(client.Stop).Since
+	var _ interface {
+		Versions(activityID string, skuID string) []client.Sale
+	} = *new(client.VersionSource)
+	var _ client.VersionSource = interface {
+		Versions(activityID string, skuID string) []client.Sale
+	}(nil)
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(compensator.ClaimStore)
+	var _ compensator.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	var _ compensator.Compensator
+	_ = new(compensator.Compensator).Worker
+	{
+		v := new(compensator.Compensator).Worker
+		_ = v
+		_ = v.Actor
+		{
+			v := v.Actor
+			_ = v
+			_ = v.Effects
+			{
+				v := v.Effects
+				_ = v
+				var _ func(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied = v.Apply
+			}
+			_ = v.Observe
+			{
+				v := v.Observe
+				_ = v
+				var _ func(ctx context.Context) bool = v.Now
+			}
+			_ = v.Apply
+			_ = v.Carry
+			_ = v.Defer
+			_ = v.Record
+			_ = v.Reindex
+			_ = v.Writable
+		}
+		_ = v.Claims
+		{
+			v := v.Claims
+			_ = v
+			var _ func(ctx context.Context, ids []string) (map[string]reservation.Record, error) = v.Records
+		}
+		_ = v.Pager
+		{
+			v := v.Pager
+			_ = v
+			_ = v.Pages
+		}
+		_ = v.Scopes
+		{
+			v := v.Scopes
+			_ = v
+			_ = v.Due
+			{
+				result, _ := v.Due(*new(context.Context), *new(reservation.Index))
+				_ = result
+				{
+					v := result
+					_ = v
+					var _ []reservation.Scope = v.Scopes
+					var _ []reservation.Scope = v.Held
+					var _ []reservation.Scope = v.Missing
+					var _ []reservation.Scope = v.Abandoned
+					var _ []reservation.Scope = v.HeldMissing
+					var _ []reservation.Scope = v.GivenUp
+					var _ map[reservation.Scope]error = v.Unanswered
+				}
+			}
+			{
+				_, result := v.Due(*new(context.Context), *new(reservation.Index))
+				var _ error = result
+			}
+			var _ func(ctx context.Context) (map[reservation.Scope]bool, error) = v.Held
+			_ = v.Workable
+			{
+				result, _ := v.Workable(*new(context.Context))
+				_ = result
+			}
+			{
+				_, result := v.Workable(*new(context.Context))
+				var _ error = result
+			}
+		}
+		_ = v.Tasks
+		{
+			v := v.Tasks
+			_ = v
+			var _ func(ctx context.Context, reports []reservation.TaskReport) error = v.ReportTasks
+		}
+		_ = v.SanityChecks
+		{
+			v := v.SanityChecks
+			_ = v
+			_ = v.Hold
+		}
+		var _ func() reservation.Policy = v.Policy
+		_ = v.Limits
+		{
+			v := v.Limits
+			_ = v
+			var _ int = v.Batch
+			var _ int = v.Items
+			var _ time.Duration = v.Time
+		}
+		_ = v.Start
+		{
+			v := v.Start
+			_ = v
+		}
+		var _ func(ctx context.Context) bool = v.Rush
+		_ = v.Controls
+		_ = v.Controlled
+		_ = v.Through
+	}
+	_ = new(compensator.Compensator).Actor
+	_ = new(compensator.Compensator).Claims
+	_ = new(compensator.Compensator).Pager
+	_ = new(compensator.Compensator).Scopes
+	_ = new(compensator.Compensator).Tasks
+	_ = new(compensator.Compensator).SanityChecks
+	var _ func() reservation.Policy = new(compensator.Compensator).Policy
+	_ = new(compensator.Compensator).Limits
+	_ = new(compensator.Compensator).Start
+	var _ func(ctx context.Context) bool = new(compensator.Compensator).Rush
+	_ = new(compensator.Compensator).Controls
+	var _ compensator.Gate = new(compensator.Compensator).Gate
+	var _ compensator.Events = new(compensator.Compensator).Events
+	_ = new(compensator.Compensator).Controlled
+	_ = new(compensator.Compensator).Fence
+	_ = new(compensator.Compensator).GiveBack
+	_ = new(compensator.Compensator).Pass
+	{
+		result, _ := new(compensator.Compensator).Pass(*new(context.Context))
+		_ = result
+		{
+			v := result
+			_ = v
+			var _ int = v.Seen
+			_ = v.Decisions
+			var _ map[string]int = v.Done
+			var _ int = v.Unknown
+			_ = v.Recovered
+			var _ bool = v.Complete
+			var _ func() time.Duration = v.BatchAge
+			var _ func() map[string]int = v.ByRow
+			var _ func() map[string]int = v.Counts
+			var _ func(m reservation.Member, a reservation.Action, unknown bool) = v.Decided
+			var _ func(name string, n int) = v.Did
+			var _ func() error = v.Err
+			var _ func(s reservation.Scope, kind string, cause string, words string) = v.Explain
+			var _ func(err error) = v.Failed
+			var _ func() bool = v.HasFailed
+			var _ func() time.Duration = v.RoundAge
+			var _ func(s reservation.Scope, reason error) = v.Skipped
+			_ = v.Sorted
+			{
+				result := v.Sorted()
+				_ = result
+				_ = result[0]
+				{
+					v := result[0]
+					_ = v
+					_ = v.Decision
+					{
+						v := v.Decision
+						_ = v
+						var _ int = v.Row
+						var _ reservation.Verb = v.Verb
+						var _ string = v.Cause
+					}
+					var _ int = v.Row
+					var _ reservation.Verb = v.Verb
+					var _ string = v.Cause
+					var _ int = v.Count
+				}
+			}
+			var _ func(s reservation.Scope, kind string, cause string, subject string) = v.Task
+			var _ func() []reservation.TaskReport = v.Tasks
+			var _ func(s reservation.Scope, err error, damaged bool) = v.Unread
+		}
+	}
+	{
+		_, result := new(compensator.Compensator).Pass(*new(context.Context))
+		var _ error = result
+	}
+	_ = new(compensator.Compensator).Settle
+	_ = new(compensator.Compensator).Through
+	var _ interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.Events)
+	var _ compensator.Events = interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ compensator.FenceGate
+	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
+	var _ compensator.Stock = new(compensator.FenceGate).Stock
+	_ = new(compensator.FenceGate).Tasks
+	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
+	_ = new(compensator.FenceGate).Fence
+	_ = new(compensator.FenceGate).FenceFor
+	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
+	var _ compensator.Fenced
+	_ = new(compensator.Fenced).Won
+	_ = new(compensator.Fenced).Won[0]
+	{
+		v := new(compensator.Fenced).Won[0]
+		_ = v
+		var _ reservation.Input = v.Input
+		var _ reservation.Action = v.Action
+		var _ reservation.Index = v.Index
+		var _ bool = v.Uncounted
+		var _ bool = v.BeyondLimit
+		var _ func() []reservation.Effect = v.Effects
+		var _ func() reservation.Member = v.Member
+		var _ func() bool = v.Releases
+	}
+	_ = new(compensator.Fenced).Lost
+	_ = new(compensator.Fenced).Lost[0]
+	_ = new(compensator.Fenced).Unknown
+	_ = new(compensator.Fenced).Unknown[0]
+	_ = new(compensator.Fenced).Halted
+	_ = new(compensator.Fenced).Halted[0]
+	_ = *new(compensator.Gate)
+	_ = (*new(compensator.Gate)).Fence
+	var _ func(ctx context.Context) error = (*new(compensator.Gate)).Ready
+	var _ map[compensator.MaxRelease]bool
+	var _ float64 = new(compensator.MaxRelease).Percent
+	var _ int64 = new(compensator.MaxRelease).Min
+	var _ time.Duration = new(compensator.MaxRelease).Window
+	var _ func(reserved int64, released int64) int64 = new(compensator.MaxRelease).Allows
+	var _ compensator.NotReadyError
+	var _ string = new(compensator.NotReadyError).Kind
+	var _ error = new(compensator.NotReadyError).Err
+	var _ []reservation.Scope = new(compensator.NotReadyError).Only
+	var _ func() string = new(compensator.NotReadyError).Error
+	var _ func() error = new(compensator.NotReadyError).Unwrap
+	var _ interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	} = *new(compensator.RejectionStore)
+	var _ compensator.RejectionStore = interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	}(nil)
+	var _ map[compensator.ReleaseUse]bool
+	var _ int64 = new(compensator.ReleaseUse).Fenced
+	var _ bool = new(compensator.ReleaseUse).Halted
+	var _ bool = new(compensator.ReleaseUse).ByLimit
+	var _ map[compensator.Reserved]bool
+	var _ int64 = new(compensator.Reserved).Units
+	var _ error = new(compensator.Reserved).Err
+	var _ bool = new(compensator.Reserved).Broken
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.ScopedClaimStore)
+	var _ compensator.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(compensator.Stock)
+	var _ compensator.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	var _ []byte = docs.AccountSchema
+	var _ []byte = docs.ReportSchema
+	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
+	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
+	var _ interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	} = *new(fencer.ChangedPostgres)
+	var _ fencer.ChangedPostgres = interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	}(nil)
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(fencer.ClaimStore)
+	var _ fencer.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = *new(fencer.Consumers)
+	var _ func(activityID string) int = (*new(fencer.Consumers)).GroupOf
+	_ = (*new(fencer.Consumers)).Groups
+	{
+		result := (*new(fencer.Consumers)).Groups(*new(context.Context))
+		_ = result
+		_ = result[0]
+		{
+			v := result[0]
+			_ = v
+			var _ string = v.Name
+			var _ string = v.Topic
+			var _ string = v.Unread
+			var _ bool = v.Absent
+			var _ int = v.Online
+			var _ int64 = v.Lag
+			var _ int64 = v.Passed
+			var _ int64 = v.OldestMS
+			var _ bool = v.Opaque
+			var _ func(position string) (awaits bool, known bool) = v.Awaits
+			var _ float64 = v.PerSecond
+			var _ time.Duration = v.Stuck
+			var _ func(within time.Duration) bool = v.Drains
+			var _ func() time.Duration = v.Takes
+		}
+	}
+	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
+	_ = fencer.DoneRefenced
+	_ = *new(fencer.EarlySender)
+	var _ func(id string) int64 = (*new(fencer.EarlySender)).Refusals
+	_ = (*new(fencer.EarlySender)).SendEarly
+	var _ fencer.Fenced
+	_ = new(fencer.Fenced).Won
+	_ = new(fencer.Fenced).Won[0]
+	_ = new(fencer.Fenced).Lost
+	_ = new(fencer.Fenced).Lost[0]
+	_ = new(fencer.Fenced).Unknown
+	_ = new(fencer.Fenced).Unknown[0]
+	_ = new(fencer.Fenced).Halted
+	_ = new(fencer.Fenced).Halted[0]
+	var _ fencer.Fencer
+	_ = new(fencer.Fencer).Worker
+	_ = new(fencer.Fencer).Actor
+	_ = new(fencer.Fencer).Claims
+	_ = new(fencer.Fencer).Pager
+	_ = new(fencer.Fencer).Scopes
+	_ = new(fencer.Fencer).Tasks
+	_ = new(fencer.Fencer).SanityChecks
+	var _ func() reservation.Policy = new(fencer.Fencer).Policy
+	_ = new(fencer.Fencer).Limits
+	_ = new(fencer.Fencer).Start
+	var _ func(ctx context.Context) bool = new(fencer.Fencer).Rush
+	_ = new(fencer.Fencer).Controls
+	var _ fencer.Messages = new(fencer.Fencer).Messages
+	var _ fencer.Settler = new(fencer.Fencer).Settler
+	var _ fencer.Resender = new(fencer.Fencer).Resender
+	_ = new(fencer.Fencer).Silence
+	_ = new(fencer.Fencer).Controlled
+	_ = new(fencer.Fencer).Inputs
+	_ = new(fencer.Fencer).Pass
+	{
+		result, _ := new(fencer.Fencer).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(fencer.Fencer).Pass(*new(context.Context))
+		var _ error = result
+	}
+	_ = new(fencer.Fencer).Through
+	var _ fencer.FirstLook
+	_ = new(fencer.FirstLook).Worker
+	_ = new(fencer.FirstLook).Actor
+	_ = new(fencer.FirstLook).Claims
+	_ = new(fencer.FirstLook).Pager
+	_ = new(fencer.FirstLook).Scopes
+	_ = new(fencer.FirstLook).Tasks
+	_ = new(fencer.FirstLook).SanityChecks
+	var _ func() reservation.Policy = new(fencer.FirstLook).Policy
+	_ = new(fencer.FirstLook).Limits
+	_ = new(fencer.FirstLook).Start
+	var _ func(ctx context.Context) bool = new(fencer.FirstLook).Rush
+	_ = new(fencer.FirstLook).Controls
+	_ = new(fencer.FirstLook).Undecided
+	{
+		result, _ := new(fencer.FirstLook).Undecided(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(fencer.FirstLook).Undecided(*new(context.Context))
+		var _ error = result
+	}
+	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
+	var _ fencer.Messages = new(fencer.FirstLook).Messages
+	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
+	var _ fencer.Settler = new(fencer.FirstLook).Settler
+	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
+	_ = new(fencer.FirstLook).Controlled
+	_ = new(fencer.FirstLook).Pass
+	{
+		result, _ := new(fencer.FirstLook).Pass(*new(context.Context))
+		var _ fencer.Seen = result
+	}
+	{
+		_, result := new(fencer.FirstLook).Pass(*new(context.Context))
+		_ = result
+	}
+	_ = new(fencer.FirstLook).Through
+	var _ fencer.Gate
+	var _ compensator.ClaimStore = new(fencer.Gate).Claims
+	var _ compensator.Stock = new(fencer.Gate).Stock
+	_ = new(fencer.Gate).Tasks
+	var _ compensator.MaxRelease = new(fencer.Gate).Max
+	_ = new(fencer.Gate).Fence
+	_ = new(fencer.Gate).FenceFor
+	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
+	var _ map[fencer.MaxRelease]bool
+	var _ float64 = new(fencer.MaxRelease).Percent
+	var _ int64 = new(fencer.MaxRelease).Min
+	var _ time.Duration = new(fencer.MaxRelease).Window
+	var _ func(reserved int64, released int64) int64 = new(fencer.MaxRelease).Allows
+	var _ interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	} = *new(fencer.Messages)
+	var _ fencer.Messages = interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	}(nil)
+	var _ fencer.NotReadyError
+	var _ string = new(fencer.NotReadyError).Kind
+	var _ error = new(fencer.NotReadyError).Err
+	var _ []reservation.Scope = new(fencer.NotReadyError).Only
+	var _ func() string = new(fencer.NotReadyError).Error
+	var _ func() error = new(fencer.NotReadyError).Unwrap
+	_ = fencer.NotRefenced
+	var _ fencer.Refencer
+	_ = new(fencer.Refencer).Observe
+	var _ fencer.Refencing = new(fencer.Refencer).Claims
+	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
+	var _ fencer.Released = new(fencer.Refencer).Released
+	var _ fencer.Registered = new(fencer.Refencer).Registered
+	_ = new(fencer.Refencer).Scopes
+	_ = new(fencer.Refencer).Tasks
+	var _ int = new(fencer.Refencer).Lanes
+	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
+	_ = new(fencer.Refencer).Pass
+	{
+		result, _ := new(fencer.Refencer).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(fencer.Refencer).Pass(*new(context.Context))
+		var _ error = result
+	}
+	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
+	var _ interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	} = *new(fencer.Refencing)
+	var _ fencer.Refencing = interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	}(nil)
+	var _ interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	} = *new(fencer.Registered)
+	var _ fencer.Registered = interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	}(nil)
+	var _ interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	} = *new(fencer.ReleaseAccounts)
+	var _ fencer.ReleaseAccounts = interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	}(nil)
+	var _ interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	} = *new(fencer.ReleaseCounters)
+	var _ fencer.ReleaseCounters = interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	}(nil)
+	var _ map[fencer.ReleaseUse]bool
+	var _ int64 = new(fencer.ReleaseUse).Fenced
+	var _ bool = new(fencer.ReleaseUse).Halted
+	var _ bool = new(fencer.ReleaseUse).ByLimit
+	var _ interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	} = *new(fencer.Released)
+	var _ fencer.Released = interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	}(nil)
+	_ = *new(fencer.Resender)
+	var _ func(id string) int64 = (*new(fencer.Resender)).Refusals
+	_ = (*new(fencer.Resender)).Resend
+	var _ map[fencer.Reserved]bool
+	var _ int64 = new(fencer.Reserved).Units
+	var _ error = new(fencer.Reserved).Err
+	var _ bool = new(fencer.Reserved).Broken
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(fencer.ScopedClaimStore)
+	var _ fencer.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ fencer.Seen
+	_ = new(fencer.Seen).Waits
+	{
+		v := new(fencer.Seen).Waits
+		_ = v
+		_ = v.Waits
+		_ = v.Waits[0]
+		{
+			v := v.Waits[0]
+			_ = v
+			var _ string = v.Cause
+			var _ string = v.Why
+			var _ int = v.Group
+			var _ int = v.Buyers
+			var _ time.Duration = v.Longest
+			var _ reservation.VersionID = v.Sale
+			var _ time.Duration = v.Left
+		}
+		_ = v.Groups
+		_ = v.Groups[0]
+		var _ int = v.Declined
+		var _ int = v.Delivered
+		var _ map[string]time.Duration = v.Scopes
+	}
+	_ = new(fencer.Seen).Waits
+	_ = new(fencer.Seen).Groups
+	_ = new(fencer.Seen).Groups[0]
+	var _ int = new(fencer.Seen).Declined
+	var _ int = new(fencer.Seen).Delivered
+	var _ map[string]time.Duration = new(fencer.Seen).Scopes
+	var _ bool = new(fencer.Seen).Complete
+	var _ []time.Duration = new(fencer.Seen).Ended
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
+	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
+	_ = new(fencer.Seen).Unanswered
+	_ = *new(fencer.Settler)
+	_ = (*new(fencer.Settler)).Settle
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(fencer.Stock)
+	var _ fencer.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	_ = fencer.TaskFenceNotReady
+	_ = fencer.TaskInvariantBroken
+	_ = fencer.TaskOrderAfterRelease
+	_ = fencer.TaskPostgresChanged
+	_ = fencer.TaskReleaseStorm
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanAdopted
+	var _ map[lua.AdoptOrphanArgs]bool
 	var _ string = new(lua.AdoptOrphanArgs).ReservationID
 	var _ string = new(lua.AdoptOrphanArgs).RequestID
 	var _ string = new(lua.AdoptOrphanArgs).UserID
 	var _ string = new(lua.AdoptOrphanArgs).MessageID
 	var _ int64 = new(lua.AdoptOrphanArgs).SchemaVersion
 	var _ int64 = new(lua.AdoptOrphanArgs).NowMS
-	var _ map[lua.AdoptOrphanArgs]bool
 	var _ map[lua.AdoptOrphanCode]bool
 	var _ func() string = new(lua.AdoptOrphanCode).String
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanHashExists
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanNoMember
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanRefused
+	var _ map[lua.AdoptOrphanReply]bool
 	var _ lua.AdoptOrphanCode = new(lua.AdoptOrphanReply).Code
 	var _ reservation.Status = new(lua.AdoptOrphanReply).Status
-	var _ map[lua.AdoptOrphanReply]bool
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanRequestMismatch
 	var _ lua.Batch
 	var _ func(scope reservation.Scope, a lua.AdoptOrphanArgs) *lua.Result[lua.AdoptOrphanReply] = new(lua.Batch).AdoptOrphan
@@ -643,12 +855,12 @@ func _() {
 	var _ func(scope reservation.Scope, a lua.TransitionArgs) *lua.Result[lua.TransitionReply] = new(lua.Batch).Transition
 	var _ func(scope reservation.Scope, a lua.UnconfirmArgs) *lua.Result[lua.UnconfirmReply] = new(lua.Batch).Unconfirm
 	var _ func(scope reservation.Scope, a lua.UnindexArgs) *lua.Result[lua.UnindexReply] = new(lua.Batch).Unindex
+	var _ map[lua.CallError]bool
 	var _ string = new(lua.CallError).Script
 	var _ reservation.Scope = new(lua.CallError).Scope
 	var _ string = new(lua.CallError).Key
 	var _ error = new(lua.CallError).Kind
 	var _ error = new(lua.CallError).Cause
-	var _ map[lua.CallError]bool
 	var _ func() string = new(lua.CallError).Error
 	var _ func() []error = new(lua.CallError).Unwrap
 	var _ map[lua.Class]bool
@@ -661,11 +873,11 @@ func _() {
 	var _ func(err error) lua.Class = lua.Classify
 	var _ func(o *redis.UniversalOptions) *redis.UniversalOptions = lua.ClientOptions
 	var _ lua.CompensateCode = lua.CompensateAlreadyReleased
+	var _ map[lua.CompensateArgs]bool
 	var _ string = new(lua.CompensateArgs).ReservationID
 	var _ string = new(lua.CompensateArgs).UserID
 	var _ string = new(lua.CompensateArgs).Reason
 	var _ int64 = new(lua.CompensateArgs).NowMS
-	var _ map[lua.CompensateArgs]bool
 	var _ map[lua.CompensateCode]bool
 	var _ func() string = new(lua.CompensateCode).String
 	var _ lua.CompensateCode = lua.CompensateIDConflict
@@ -673,45 +885,51 @@ func _() {
 	var _ lua.CompensateCode = lua.CompensateNotCompensatable
 	var _ lua.CompensateCode = lua.CompensateNotFound
 	var _ lua.CompensateCode = lua.CompensateReleased
+	var _ map[lua.CompensateReply]bool
 	var _ lua.CompensateCode = new(lua.CompensateReply).Code
 	var _ int64 = new(lua.CompensateReply).Available
 	var _ bool = new(lua.CompensateReply).MarkerDeleted
 	var _ reservation.Status = new(lua.CompensateReply).Status
-	var _ map[lua.CompensateReply]bool
 	var _ lua.ConfirmCode = lua.ConfirmAlreadyConfirmed
+	var _ map[lua.ConfirmArgs]bool
 	var _ string = new(lua.ConfirmArgs).ReservationID
 	var _ string = new(lua.ConfirmArgs).OrderID
 	var _ int64 = new(lua.ConfirmArgs).NowMS
-	var _ map[lua.ConfirmArgs]bool
 	var _ map[lua.ConfirmCode]bool
 	var _ func() string = new(lua.ConfirmCode).String
 	var _ lua.ConfirmCode = lua.ConfirmConfirmed
 	var _ lua.ConfirmCode = lua.ConfirmIDConflict
 	var _ lua.ConfirmCode = lua.ConfirmNotConfirmable
 	var _ lua.ConfirmCode = lua.ConfirmNotFound
+	var _ map[lua.ConfirmReply]bool
 	var _ lua.ConfirmCode = new(lua.ConfirmReply).Code
 	var _ reservation.Status = new(lua.ConfirmReply).Status
-	var _ map[lua.ConfirmReply]bool
 	var _ interface{ Cost() time.Duration } = *new(lua.Costed)
 	var _ lua.Costed = interface{ Cost() time.Duration }(nil)
+	var _ map[lua.DeferArgs]bool
 	var _ string = new(lua.DeferArgs).ReservationID
 	var _ reservation.Index = new(lua.DeferArgs).Index
 	var _ reservation.Status = new(lua.DeferArgs).Expected
 	var _ int64 = new(lua.DeferArgs).NextMS
-	var _ map[lua.DeferArgs]bool
 	var _ map[lua.DeferCode]bool
 	var _ func() string = new(lua.DeferCode).String
 	var _ reservation.Status = lua.DeferHashMissing
 	var _ reservation.Status = lua.DeferHashUnread
 	var _ lua.DeferCode = lua.DeferMoved
 	var _ lua.DeferCode = lua.DeferNoMemberOrNotLater
+	var _ map[lua.DeferReply]bool
 	var _ lua.DeferCode = new(lua.DeferReply).Code
 	var _ int64 = new(lua.DeferReply).RetryCount
 	var _ reservation.Status = new(lua.DeferReply).Status
-	var _ map[lua.DeferReply]bool
 	var _ lua.DeferCode = lua.DeferStatusChanged
 	var _ string = lua.DeniedCallsSource
 	_ = lua.ErrBadReply
+	{
+		v := lua.ErrBadReply
+		_ = v
+		var _ func() string = v.Error
+		var _ func(target error) bool = v.Is
+	}
 	_ = lua.ErrBusy
 	_ = lua.ErrClusterDown
 	_ = lua.ErrCrossSlot
@@ -737,24 +955,24 @@ func _() {
 	_ = lua.ErrUnreachable
 	var _ error = lua.ErrUnsafeClient
 	_ = lua.ErrWrongData
+	var _ lua.FinishArgs
 	var _ []reservation.Status = new(lua.FinishArgs).Path
 	var _ []lua.FinishMember = new(lua.FinishArgs).Members
 	var _ int64 = new(lua.FinishArgs).NowMS
-	var _ lua.FinishArgs
+	var _ map[lua.FinishMember]bool
 	var _ string = new(lua.FinishMember).ReservationID
 	var _ string = new(lua.FinishMember).OrderID
 	var _ string = new(lua.FinishMember).UserID
 	var _ string = new(lua.FinishMember).Reason
-	var _ map[lua.FinishMember]bool
 	var _ lua.InMode = lua.InLower
 	var _ map[lua.InMode]bool
 	var _ lua.InMode = lua.InRaise
 	var _ func(err error) string = lua.KindName
 	var _ lua.MarkUserCode = lua.MarkUserAlreadyMarked
+	var _ map[lua.MarkUserArgs]bool
 	var _ string = new(lua.MarkUserArgs).ReservationID
 	var _ string = new(lua.MarkUserArgs).UserID
 	var _ string = new(lua.MarkUserArgs).Seen
-	var _ map[lua.MarkUserArgs]bool
 	var _ map[lua.MarkUserCode]bool
 	var _ func() string = new(lua.MarkUserCode).String
 	var _ lua.MarkUserCode = lua.MarkUserIDConflict
@@ -762,9 +980,9 @@ func _() {
 	var _ lua.MarkUserCode = lua.MarkUserMarkerChanged
 	var _ lua.MarkUserCode = lua.MarkUserNotFound
 	var _ lua.MarkUserCode = lua.MarkUserNotLive
+	var _ map[lua.MarkUserReply]bool
 	var _ lua.MarkUserCode = new(lua.MarkUserReply).Code
 	var _ string = new(lua.MarkUserReply).Marker
-	var _ map[lua.MarkUserReply]bool
 	_ = lua.MaxFinish
 	var _ int64 = lua.Missing
 	var _ func(client redis.UniversalClient, options ...lua.Option) (*lua.Runner, error) = lua.NewRunner
@@ -772,6 +990,7 @@ func _() {
 	var _ map[lua.OutMode]bool
 	var _ lua.OutMode = lua.OutPartial
 	var _ lua.OutMode = lua.OutWhole
+	var _ map[lua.ProvisionArgs]bool
 	var _ lua.State = new(lua.ProvisionArgs).State
 	var _ int64 = new(lua.ProvisionArgs).StartsAtMS
 	var _ int64 = new(lua.ProvisionArgs).EndsAtMS
@@ -784,41 +1003,40 @@ func _() {
 	var _ string = new(lua.ProvisionArgs).PreviousVersions
 	var _ int64 = new(lua.ProvisionArgs).NextVersion
 	var _ string = new(lua.ProvisionArgs).RolledFrom
-	var _ map[lua.ProvisionArgs]bool
 	var _ map[lua.ProvisionCode]bool
 	var _ func() string = new(lua.ProvisionCode).String
 	var _ lua.ProvisionCode = lua.ProvisionCreated
 	var _ lua.ProvisionCode = lua.ProvisionDifferent
 	var _ lua.ProvisionCode = lua.ProvisionPartial
 	var _ lua.ProvisionCode = lua.ProvisionRefused
-	var _ lua.ProvisionCode = new(lua.ProvisionReply).Code
 	var _ map[lua.ProvisionReply]bool
+	var _ lua.ProvisionCode = new(lua.ProvisionReply).Code
 	var _ lua.ProvisionCode = lua.ProvisionSame
 	var _ string = lua.RaiseVersionSource
+	var _ map[lua.RecordSendArgs]bool
 	var _ string = new(lua.RecordSendArgs).ReservationID
 	var _ reservation.Status = new(lua.RecordSendArgs).Expected
 	var _ lua.SendKind = new(lua.RecordSendArgs).Kind
 	var _ string = new(lua.RecordSendArgs).Position
 	var _ int64 = new(lua.RecordSendArgs).NowMS
-	var _ map[lua.RecordSendArgs]bool
 	var _ map[lua.RecordSendCode]bool
 	var _ func() string = new(lua.RecordSendCode).String
 	var _ lua.RecordSendCode = lua.RecordSendIDConflict
 	var _ lua.RecordSendCode = lua.RecordSendNotFound
 	var _ lua.RecordSendCode = lua.RecordSendRecorded
+	var _ map[lua.RecordSendReply]bool
 	var _ lua.RecordSendCode = new(lua.RecordSendReply).Code
 	var _ int64 = new(lua.RecordSendReply).SendCount
 	var _ int64 = new(lua.RecordSendReply).ResendCount
-	var _ map[lua.RecordSendReply]bool
 	var _ lua.RecordSendCode = lua.RecordSendStatusChanged
 	var _ lua.RecountCode = lua.RecountAlready
+	var _ map[lua.RecountArgs]bool
 	var _ lua.StockText = new(lua.RecountArgs).Seen
 	var _ int64 = new(lua.RecountArgs).Initial
 	var _ int64 = new(lua.RecountArgs).Available
 	var _ int64 = new(lua.RecountArgs).Reserved
 	var _ int64 = new(lua.RecountArgs).ReleasedTotal
 	var _ int64 = new(lua.RecountArgs).NowMS
-	var _ map[lua.RecountArgs]bool
 	var _ lua.RecountCode = lua.RecountBadSum
 	var _ lua.RecountCode = lua.RecountChanged
 	var _ map[lua.RecountCode]bool
@@ -826,43 +1044,44 @@ func _() {
 	var _ lua.RecountCode = lua.RecountDone
 	var _ lua.RecountCode = lua.RecountNotStopped
 	var _ lua.RecountCode = lua.RecountRefused
+	var _ map[lua.RecountReply]bool
 	var _ lua.RecountCode = new(lua.RecountReply).Code
 	var _ int64 = new(lua.RecountReply).Initial
 	var _ int64 = new(lua.RecountReply).Available
 	var _ int64 = new(lua.RecountReply).Reserved
-	var _ map[lua.RecountReply]bool
 	var _ lua.ReindexCode = lua.ReindexAlreadyIndexed
+	var _ map[lua.ReindexArgs]bool
 	var _ string = new(lua.ReindexArgs).ReservationID
 	var _ int64 = new(lua.ReindexArgs).NowMS
-	var _ map[lua.ReindexArgs]bool
 	var _ map[lua.ReindexCode]bool
 	var _ func() string = new(lua.ReindexCode).String
 	var _ lua.ReindexCode = lua.ReindexIDConflict
 	var _ lua.ReindexCode = lua.ReindexNotFound
 	var _ lua.ReindexCode = lua.ReindexReindexed
+	var _ map[lua.ReindexReply]bool
 	var _ lua.ReindexCode = new(lua.ReindexReply).Code
 	var _ reservation.Status = new(lua.ReindexReply).Status
 	var _ int64 = new(lua.ReindexReply).Added
-	var _ map[lua.ReindexReply]bool
 	var _ lua.ReindexCode = lua.ReindexTerminal
 	var _ lua.RenumberCode = lua.RenumberAlreadyRenumbered
+	var _ map[lua.RenumberArgs]bool
 	var _ string = new(lua.RenumberArgs).ReservationID
 	var _ string = new(lua.RenumberArgs).Seen
 	var _ string = new(lua.RenumberArgs).OrderID
-	var _ map[lua.RenumberArgs]bool
 	var _ map[lua.RenumberCode]bool
 	var _ func() string = new(lua.RenumberCode).String
 	var _ lua.RenumberCode = lua.RenumberIDConflict
 	var _ lua.RenumberCode = lua.RenumberNotFound
 	var _ lua.RenumberCode = lua.RenumberOrderChanged
 	var _ lua.RenumberCode = lua.RenumberRenumbered
+	var _ map[lua.RenumberReply]bool
 	var _ lua.RenumberCode = new(lua.RenumberReply).Code
 	var _ reservation.Status = new(lua.RenumberReply).Status
-	var _ map[lua.RenumberReply]bool
 	var _ lua.ReserveCode = lua.ReserveAccepted
 	var _ lua.ReserveCode = lua.ReserveActivityEnded
 	var _ lua.ReserveCode = lua.ReserveActivityNotActive
 	var _ lua.ReserveCode = lua.ReserveActivityNotStarted
+	var _ map[lua.ReserveArgs]bool
 	var _ string = new(lua.ReserveArgs).RequestID
 	var _ string = new(lua.ReserveArgs).ReservationID
 	var _ string = new(lua.ReserveArgs).UserID
@@ -870,24 +1089,24 @@ func _() {
 	var _ int64 = new(lua.ReserveArgs).TTLMS
 	var _ int64 = new(lua.ReserveArgs).SchemaVersion
 	var _ int64 = new(lua.ReserveArgs).NowMS
-	var _ map[lua.ReserveArgs]bool
 	var _ lua.ReserveCode = lua.ReserveBadArgument
 	var _ map[lua.ReserveCode]bool
 	var _ func() string = new(lua.ReserveCode).String
 	var _ lua.ReserveCode = lua.ReserveConfigMissing
 	var _ lua.ReserveCode = lua.ReserveInvariantViolation
+	var _ map[lua.ReserveReply]bool
 	var _ lua.ReserveCode = new(lua.ReserveReply).Code
 	var _ string = new(lua.ReserveReply).ReservationID
 	var _ int64 = new(lua.ReserveReply).Remaining
 	var _ string = new(lua.ReserveReply).Status
 	var _ bool = new(lua.ReserveReply).Replay
-	var _ map[lua.ReserveReply]bool
 	var _ lua.ReserveCode = lua.ReserveRequestIDConflict
 	var _ lua.ReserveCode = lua.ReserveReservationIDConflict
 	var _ lua.ReserveCode = lua.ReserveSoldOut
 	var _ lua.ReserveCode = lua.ReserveUserAlreadyReserved
 	var _ lua.ReserveCode = lua.ReserveVersionMismatch
 	var _ lua.RestoreMode = lua.RestoreActive
+	var _ map[lua.RestoreArgs]bool
 	var _ string = new(lua.RestoreArgs).ReservationID
 	var _ string = new(lua.RestoreArgs).RequestID
 	var _ string = new(lua.RestoreArgs).UserID
@@ -898,7 +1117,6 @@ func _() {
 	var _ int64 = new(lua.RestoreArgs).SchemaVersion
 	var _ lua.RestoreMode = new(lua.RestoreArgs).Mode
 	var _ int64 = new(lua.RestoreArgs).NowMS
-	var _ map[lua.RestoreArgs]bool
 	var _ lua.RestoreMode = lua.RestoreCancelled
 	var _ map[lua.RestoreCode]bool
 	var _ func() string = new(lua.RestoreCode).String
@@ -913,22 +1131,22 @@ func _() {
 	var _ lua.RestoreMode = lua.RestoreOperator
 	var _ lua.RestoreCode = lua.RestoreRefused
 	var _ lua.RestoreMode = lua.RestoreReleased
+	var _ map[lua.RestoreReply]bool
 	var _ lua.RestoreCode = new(lua.RestoreReply).Code
 	var _ string = new(lua.RestoreReply).PreviousMarker
 	var _ int64 = new(lua.RestoreReply).Available
 	var _ reservation.Status = new(lua.RestoreReply).Status
-	var _ map[lua.RestoreReply]bool
 	var _ lua.RestoreCode = lua.RestoreResultOnly
 	var _ lua.RestoreMode = lua.RestoreReturned
 	var _ lua.RestoreMode = lua.RestoreWaiting
 	var _ lua.RestoreCode = lua.RestoreWithUnit
 	var _ map[lua.Result[int64]]bool
 	var _ func() (int64, error) = new(lua.Result[int64]).Get
+	var _ map[lua.ReturnArgs]bool
 	var _ string = new(lua.ReturnArgs).ReservationID
 	var _ string = new(lua.ReturnArgs).RequestID
 	var _ string = new(lua.ReturnArgs).UserID
 	var _ int64 = new(lua.ReturnArgs).UpdatedAtMS
-	var _ map[lua.ReturnArgs]bool
 	var _ lua.ReturnCode = lua.ReturnChanged
 	var _ map[lua.ReturnCode]bool
 	var _ func() string = new(lua.ReturnCode).String
@@ -936,11 +1154,11 @@ func _() {
 	var _ lua.ReturnCode = lua.ReturnInvariant
 	var _ lua.ReturnCode = lua.ReturnNotFound
 	var _ lua.ReturnCode = lua.ReturnNotReturnable
+	var _ map[lua.ReturnReply]bool
 	var _ lua.ReturnCode = new(lua.ReturnReply).Code
 	var _ int64 = new(lua.ReturnReply).Available
 	var _ bool = new(lua.ReturnReply).MarkerDeleted
 	var _ reservation.Status = new(lua.ReturnReply).Status
-	var _ map[lua.ReturnReply]bool
 	var _ lua.ReturnCode = lua.ReturnReturned
 	var _ lua.Runner
 	var _ func() *lua.Batch = new(lua.Runner).Batch
@@ -948,15 +1166,15 @@ func _() {
 	var _ lua.ScanKind = lua.ScanHash
 	var _ lua.ScanKind = lua.ScanKeys
 	var _ map[lua.ScanKind]bool
+	var _ map[lua.ScanPageArgs]bool
 	var _ string = new(lua.ScanPageArgs).Key
 	var _ lua.ScanKind = new(lua.ScanPageArgs).Kind
 	var _ uint64 = new(lua.ScanPageArgs).Cursor
 	var _ int = new(lua.ScanPageArgs).Count
-	var _ map[lua.ScanPageArgs]bool
+	var _ lua.ScanPageReply
 	var _ string = new(lua.ScanPageReply).Server
 	var _ uint64 = new(lua.ScanPageReply).Cursor
 	var _ []string = new(lua.ScanPageReply).Items
-	var _ lua.ScanPageReply
 	var _ lua.ScanKind = lua.ScanSortedSet
 	var _ lua.SendKind = lua.SendAgain
 	var _ lua.SendKind = lua.SendFirst
@@ -965,28 +1183,29 @@ func _() {
 	var _ string = lua.SetNextVersionSource
 	var _ string = lua.SetNoteSource
 	var _ lua.SetStateCode = lua.SetStateAlready
+	var _ map[lua.SetStateArgs]bool
 	var _ lua.State = new(lua.SetStateArgs).Expected
 	var _ lua.State = new(lua.SetStateArgs).Target
-	var _ map[lua.SetStateArgs]bool
 	var _ lua.SetStateCode = lua.SetStateChanged
 	var _ map[lua.SetStateCode]bool
 	var _ func() string = new(lua.SetStateCode).String
 	var _ lua.SetStateCode = lua.SetStateConfigMissing
 	var _ lua.SetStateCode = lua.SetStateDone
 	var _ lua.SetStateCode = lua.SetStateIllegal
+	var _ map[lua.SetStateReply]bool
 	var _ lua.SetStateCode = new(lua.SetStateReply).Code
 	var _ lua.State = new(lua.SetStateReply).State
-	var _ map[lua.SetStateReply]bool
+	var _ map[lua.SetTimesArgs]bool
 	var _ int64 = new(lua.SetTimesArgs).StartsAtMS
 	var _ int64 = new(lua.SetTimesArgs).EndsAtMS
-	var _ map[lua.SetTimesArgs]bool
 	var _ map[lua.SetTimesCode]bool
 	var _ func() string = new(lua.SetTimesCode).String
 	var _ lua.SetTimesCode = lua.SetTimesConfigMissing
 	var _ lua.SetTimesCode = lua.SetTimesDone
 	var _ lua.SetTimesCode = lua.SetTimesIllegal
-	var _ lua.SetTimesCode = new(lua.SetTimesReply).Code
 	var _ map[lua.SetTimesReply]bool
+	var _ lua.SetTimesCode = new(lua.SetTimesReply).Code
+	var _ map[lua.SnapshotReply]bool
 	var _ int64 = new(lua.SnapshotReply).TimeMS
 	var _ lua.State = new(lua.SnapshotReply).State
 	var _ int64 = new(lua.SnapshotReply).RetentionUntilMS
@@ -1000,28 +1219,32 @@ func _() {
 	var _ int64 = new(lua.SnapshotReply).ExpiryOldestMS
 	var _ int64 = new(lua.SnapshotReply).ReturnedTotal
 	var _ bool = new(lua.SnapshotReply).Incomplete
-	var _ map[lua.SnapshotReply]bool
 	var _ func() map[string]string = lua.Sources
 	var _ map[lua.State]bool
 	var _ lua.State = lua.StateActive
 	var _ lua.State = lua.StateClosed
 	var _ lua.State = lua.StatePaused
 	var _ lua.State = lua.StatePrepared
+	var _ map[lua.StockText]bool
 	var _ string = new(lua.StockText).Initial
 	var _ string = new(lua.StockText).Available
 	var _ string = new(lua.StockText).Reserved
 	var _ string = new(lua.StockText).ReleasedTotal
-	var _ map[lua.StockText]bool
+	var _ map[lua.TimedReserveReply]bool
 	var _ lua.ReserveReply = new(lua.TimedReserveReply).ReserveReply
+	var _ lua.ReserveCode = new(lua.TimedReserveReply).Code
+	var _ string = new(lua.TimedReserveReply).ReservationID
+	var _ int64 = new(lua.TimedReserveReply).Remaining
+	var _ string = new(lua.TimedReserveReply).Status
+	var _ bool = new(lua.TimedReserveReply).Replay
 	var _ int64 = new(lua.TimedReserveReply).ReservedAtMS
 	var _ int64 = new(lua.TimedReserveReply).ExpiresAtMS
-	var _ map[lua.TimedReserveReply]bool
 	var _ lua.TransferInCode = lua.TransferInAlready
+	var _ map[lua.TransferInArgs]bool
 	var _ string = new(lua.TransferInArgs).TransferID
 	var _ int64 = new(lua.TransferInArgs).Target
 	var _ lua.InMode = new(lua.TransferInArgs).Mode
 	var _ int64 = new(lua.TransferInArgs).NowMS
-	var _ map[lua.TransferInArgs]bool
 	var _ map[lua.TransferInCode]bool
 	var _ func() string = new(lua.TransferInCode).String
 	var _ lua.TransferInCode = lua.TransferInInvariant
@@ -1032,16 +1255,16 @@ func _() {
 	var _ map[lua.TransferLeg]bool
 	var _ lua.TransferLeg = lua.TransferLegIn
 	var _ lua.TransferLeg = lua.TransferLegOut
+	var _ map[lua.TransferMarker]bool
 	var _ lua.TransferLeg = new(lua.TransferMarker).Leg
 	var _ int64 = new(lua.TransferMarker).Amount
 	var _ int64 = new(lua.TransferMarker).UpdatedAtMS
-	var _ map[lua.TransferMarker]bool
 	var _ lua.TransferOutCode = lua.TransferOutAlready
+	var _ map[lua.TransferOutArgs]bool
 	var _ string = new(lua.TransferOutArgs).TransferID
 	var _ int64 = new(lua.TransferOutArgs).Target
 	var _ lua.OutMode = new(lua.TransferOutArgs).Mode
 	var _ int64 = new(lua.TransferOutArgs).NowMS
-	var _ map[lua.TransferOutArgs]bool
 	var _ map[lua.TransferOutCode]bool
 	var _ func() string = new(lua.TransferOutCode).String
 	var _ lua.TransferOutCode = lua.TransferOutInsufficient
@@ -1050,6 +1273,7 @@ func _() {
 	var _ lua.TransferOutCode = lua.TransferOutRefused
 	var _ lua.TransferOutCode = lua.TransferOutTaken
 	var _ lua.TransferOutCode = lua.TransferOutWrongLeg
+	var _ lua.TransferReadReply
 	var _ int64 = new(lua.TransferReadReply).TimeMS
 	var _ lua.State = new(lua.TransferReadReply).State
 	var _ int64 = new(lua.TransferReadReply).RetentionUntilMS
@@ -1057,12 +1281,12 @@ func _() {
 	var _ int64 = new(lua.TransferReadReply).Available
 	var _ int64 = new(lua.TransferReadReply).Reserved
 	var _ []lua.TransferMarker = new(lua.TransferReadReply).Markers
-	var _ lua.TransferReadReply
+	var _ map[lua.TransferReply[int64]]bool
 	var _ int64 = new(lua.TransferReply[int64]).Code
 	var _ int64 = new(lua.TransferReply[int64]).InForce
 	var _ int64 = new(lua.TransferReply[int64]).Available
 	var _ int64 = new(lua.TransferReply[int64]).Initial
-	var _ map[lua.TransferReply[int64]]bool
+	var _ map[lua.TransitionArgs]bool
 	var _ string = new(lua.TransitionArgs).ReservationID
 	var _ reservation.Status = new(lua.TransitionArgs).Target
 	var _ int64 = new(lua.TransitionArgs).NextRetryMS
@@ -1071,33 +1295,32 @@ func _() {
 	var _ string = new(lua.TransitionArgs).ErrorCode
 	var _ string = new(lua.TransitionArgs).Position
 	var _ int64 = new(lua.TransitionArgs).NowMS
-	var _ map[lua.TransitionArgs]bool
 	var _ map[lua.TransitionCode]bool
 	var _ func() string = new(lua.TransitionCode).String
 	var _ lua.TransitionCode = lua.TransitionIDConflict
 	var _ lua.TransitionCode = lua.TransitionIdempotent
 	var _ lua.TransitionCode = lua.TransitionIllegal
 	var _ lua.TransitionCode = lua.TransitionNotFound
+	var _ map[lua.TransitionReply]bool
 	var _ lua.TransitionCode = new(lua.TransitionReply).Code
 	var _ reservation.Status = new(lua.TransitionReply).Current
 	var _ reservation.Status = new(lua.TransitionReply).Target
-	var _ map[lua.TransitionReply]bool
 	var _ lua.TransitionCode = lua.TransitionUpdated
+	var _ map[lua.UnconfirmArgs]bool
 	var _ string = new(lua.UnconfirmArgs).ReservationID
 	var _ int64 = new(lua.UnconfirmArgs).NowMS
-	var _ map[lua.UnconfirmArgs]bool
 	var _ map[lua.UnconfirmCode]bool
 	var _ func() string = new(lua.UnconfirmCode).String
 	var _ lua.UnconfirmCode = lua.UnconfirmDone
 	var _ lua.UnconfirmCode = lua.UnconfirmIDConflict
 	var _ lua.UnconfirmCode = lua.UnconfirmNotConfirmed
 	var _ lua.UnconfirmCode = lua.UnconfirmNotFound
+	var _ map[lua.UnconfirmReply]bool
 	var _ lua.UnconfirmCode = new(lua.UnconfirmReply).Code
 	var _ reservation.Status = new(lua.UnconfirmReply).Status
-	var _ map[lua.UnconfirmReply]bool
+	var _ map[lua.UnindexArgs]bool
 	var _ string = new(lua.UnindexArgs).ReservationID
 	var _ bool = new(lua.UnindexArgs).Orphan
-	var _ map[lua.UnindexArgs]bool
 	var _ map[lua.UnindexCode]bool
 	var _ func() string = new(lua.UnindexCode).String
 	var _ lua.UnindexCode = lua.UnindexIDConflict
@@ -1105,777 +1328,51 @@ func _() {
 	var _ lua.UnindexCode = lua.UnindexNotIndexed
 	var _ lua.UnindexCode = lua.UnindexNotTerminal
 	var _ lua.UnindexCode = lua.UnindexRemoved
+	var _ map[lua.UnindexReply]bool
 	var _ lua.UnindexCode = new(lua.UnindexReply).Code
 	var _ reservation.Status = new(lua.UnindexReply).Status
 	var _ int64 = new(lua.UnindexReply).Removed
-	var _ map[lua.UnindexReply]bool
 	var _ func(pipelines int) lua.Option = lua.WithInFlight
 	var _ func(keys reservation.Keyspace) lua.Option = lua.WithKeyspace
 	var _ func(calls int) lua.Option = lua.WithPipeline
-	var _ string = new(client.Activity).ID
-	var _ []byte = new(client.Activity).Key
-	var _ map[int64][]byte = new(client.Activity).NewKeys
-	var _ []string = new(client.Activity).SKUs
-	var _ client.Activity
-	var _ func(version int64) []byte = new(client.Activity).Secret
-	var _ client.Result = new(client.Answer).Result
-	var _ error = new(client.Answer).Err
-	var _ map[client.Answer]bool
-	var _ func() bool = new(client.Answer).Accepted
-	var _ func() (key string, body []byte, err error) = new(client.Answer).Message
-	var _ func() client.State = new(client.Answer).State
-	var _ func() bool = new(client.Answer).Unsent
-	var _ string = new(client.BusyError).RequestID
-	var _ reservation.Scope = new(client.BusyError).Scope
-	var _ string = new(client.BusyError).ReservationID
-	var _ bool = new(client.BusyError).OutcomeUnknown
-	var _ string = new(client.BusyError).Kind
-	var _ int = new(client.BusyError).Attempts
-	var _ time.Duration = new(client.BusyError).Took
-	var _ error = new(client.BusyError).Err
-	var _ map[client.BusyError]bool
-	var _ func() string = new(client.BusyError).Error
-	var _ func() slog.Value = new(client.BusyError).LogValue
-	var _ func() client.Response = new(client.BusyError).Response
-	var _ func() error = new(client.BusyError).Unwrap
-	var _ client.Catalog
-	var _ func(ctx context.Context, rdb redis.UniversalClient, every time.Duration, failed func(error)) = new(client.Catalog).Follow
-	var _ func(ctx context.Context, rdb redis.UniversalClient) error = new(client.Catalog).Refresh
-	var _ func(sales ...client.Sale) error = new(client.Catalog).Replace
-	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.Catalog).Sale
-	var _ func(prefix string) error = new(client.Catalog).SetKeyPrefix
-	var _ func(activityID string, version int64) = new(client.Catalog).Use
-	var _ func(activityID string, skuID string) []client.Sale = new(client.Catalog).Versions
-	var _ reservation.Outcome = new(client.Claim).Outcome
-	var _ string = new(client.Claim).OrderID
-	var _ bool = new(client.Claim).Won
-	var _ map[client.Claim]bool
-	var _ func() bool = new(client.Claim).Excluded
-	var _ func() bool = new(client.Claim).Ordered
-	var _ func(err error) error = client.ClaimError
-	_ = client.CodeInvalidRequest
-	_ = client.CodeNotFound
-	_ = client.CodeNotOnSale
-	_ = client.CodeSystemBusy
-	var _ func(ctx context.Context, o *redis.UniversalOptions) (redis.UniversalClient, error) = client.Connect
-	var _ map[client.Consumer]bool
-	var _ func(ctx context.Context, tx client.Querier, m client.Message, orderID string) (client.Claim, error) = new(client.Consumer).Claim
-	var _ func() error = new(client.Consumer).Close
-	var _ func(ctx context.Context, m client.Message, orderID string) error = new(client.Consumer).MarkOrderCreated
-	var _ func(ctx context.Context, m client.Message, cause string) error = new(client.Consumer).MarkRejected
-	var _ func(ctx context.Context, tx client.Querier, m client.Message, reason string) (client.Claim, error) = new(client.Consumer).Reject
-	var _ time.Duration = new(client.ConsumerOptions).Timeout
-	var _ string = new(client.ConsumerOptions).KeyPrefix
-	var _ map[client.ConsumerOptions]bool
-	var _ error = client.ErrExcluded
-	var _ error = client.ErrNotFound
-	var _ error = client.ErrNotOnSale
-	var _ error = client.ErrOtherOrder
-	var _ error = client.ErrReservationFixed
-	var _ client.Source = new(client.Found).Source
-	var _ client.State = new(client.Found).State
-	var _ reservation.Scope = new(client.Found).Scope
-	var _ string = new(client.Found).ReservationID
-	var _ string = new(client.Found).OrderID
-	var _ reservation.Reservation = new(client.Found).Reservation
-	var _ map[client.Found]bool
-	var _ client.Source = client.FromPostgres
-	var _ client.Source = client.FromRedis
-	var _ client.Gateway
-	var _ func() = new(client.Gateway).Close
-	var _ func(out chan<- prometheus.Metric) = new(client.Gateway).Collect
-	var _ func(out chan<- *prometheus.Desc) = new(client.Gateway).Describe
-	var _ func(n int) []client.ScopeStats = new(client.Gateway).HotScopes
-	var _ func(ctx context.Context, q client.Query) (client.Found, error) = new(client.Gateway).Lookup
-	var _ func(ctx context.Context, sent []client.Sent) error = new(client.Gateway).Mark
-	var _ func(ctx context.Context, r reservation.Reservation, position string) error = new(client.Gateway).MarkEnqueued
-	var _ func(ctx context.Context, r reservation.Reservation, cause string) error = new(client.Gateway).MarkSendUnknown
-	var _ func(ctx context.Context, r client.Request) (client.Result, error) = new(client.Gateway).Reserve
-	var _ func(ctx context.Context, requests []client.Request) []client.Answer = new(client.Gateway).ReserveAll
-	var _ func() []client.Stop = new(client.Gateway).Stopped
-	_ = client.KindCanceled
-	_ = client.KindConfigMissing
-	_ = client.KindInvariant
-	_ = client.KindNotRead
-	_ = client.KindOverloaded
-	_ = client.KindSKUStopped
-	_ = client.KindScopeUnknown
-	var _ int = new(client.Message).SchemaVersion
-	var _ string = new(client.Message).MessageID
-	var _ string = new(client.Message).ReservationID
-	var _ string = new(client.Message).RequestID
-	var _ string = new(client.Message).ActivityID
-	var _ string = new(client.Message).SKUID
-	var _ string = new(client.Message).UserID
-	var _ int64 = new(client.Message).ActivityVersion
-	var _ int64 = new(client.Message).BucketID
-	var _ int64 = new(client.Message).ReservedAtMS
-	var _ map[client.Message]bool
-	var _ func() ([]byte, error) = new(client.Message).Marshal
-	var _ func() reservation.Scope = new(client.Message).Scope
-	var _ func(sales ...client.Sale) (*client.Catalog, error) = client.NewCatalog
-	var _ func(rdb redis.UniversalClient, o client.ConsumerOptions) (*client.Consumer, error) = client.NewConsumer
-	var _ func(rdb redis.UniversalClient, source client.ScopeSource, o client.Options) (*client.Gateway, error) = client.NewGateway
-	var _ func(rdb redis.UniversalClient, activities ...client.Activity) (*client.RedisCatalog, error) = client.NewRedisCatalog
-	var _ func(redisOptions *redis.UniversalOptions, o client.ConsumerOptions) (*client.Consumer, error) = client.OpenConsumer
-	var _ time.Duration = new(client.Options).ReservationTTL
-	var _ time.Duration = new(client.Options).Budget
-	var _ time.Duration = new(client.Options).Timeout
-	var _ time.Duration = new(client.Options).RetryAfter
-	var _ time.Duration = new(client.Options).SoldOutTTL
-	var _ time.Duration = new(client.Options).Cooldown
-	var _ client.Querier = new(client.Options).Orders
-	var _ *slog.Logger = new(client.Options).Logger
-	var _ string = new(client.Options).KeyPrefix
-	var _ time.Duration = new(client.Options).QueueWait
-	var _ int = new(client.Options).MaxLookups
-	var _ map[client.Options]bool
-	var _ func(body []byte) (client.Message, error) = client.ParseMessage
-	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
+	var _ func(ctx context.Context, url string) (warnings []string, err error) = migrations.BackupWarnings
+	var _ func(ctx context.Context, db migrations.Querier) error = migrations.Check
+	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Down
+	var _ map[migrations.EvidenceError]bool
+	var _ string = new(migrations.EvidenceError).Reason
+	var _ func() string = new(migrations.EvidenceError).Error
+	var _ migrations.EvidenceResult
+	var _ []string = new(migrations.EvidenceResult).Problems
+	var _ func(ctx context.Context, url string, query string) (migrations.EvidenceResult, error) = migrations.InstallEvidence
+	var _ func() int64 = migrations.Latest
+	var _ map[migrations.Migration]bool
+	var _ string = new(migrations.Migration).Set
+	var _ int64 = new(migrations.Migration).Version
+	var _ string = new(migrations.Migration).Name
+	var _ bool = new(migrations.Migration).Applied
+	var _ time.Time = new(migrations.Migration).AppliedAt
+	var _ map[migrations.Options]bool
+	var _ bool = new(migrations.Options).WithReference
 	var _ interface {
-		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	} = *new(client.Querier)
-	var _ client.Querier = interface {
-		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	} = *new(migrations.Querier)
+	var _ migrations.Querier = interface {
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}(nil)
-	var _ string = new(client.Query).ActivityID
-	var _ string = new(client.Query).SKUID
-	var _ string = new(client.Query).UserID
-	var _ string = new(client.Query).RequestID
-	var _ string = new(client.Query).ReservationID
-	var _ map[client.Query]bool
-	var _ client.RedisCatalog
-	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
-	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
-	var _ func(activityID string, skuID string) []client.Sale = new(client.RedisCatalog).Versions
-	var _ func(o *redis.UniversalOptions) *redis.UniversalOptions = client.RedisOptions
-	var _ string = new(client.RefusedError).RequestID
-	var _ string = new(client.RefusedError).Code
-	var _ error = new(client.RefusedError).Err
-	var _ map[client.RefusedError]bool
-	var _ func() string = new(client.RefusedError).Error
-	var _ func() client.Response = new(client.RefusedError).Response
-	var _ func() error = new(client.RefusedError).Unwrap
-	var _ string = new(client.Request).ActivityID
-	var _ string = new(client.Request).SKUID
-	var _ string = new(client.Request).UserID
-	var _ string = new(client.Request).RequestID
-	var _ bool = new(client.Request).Retry
-	var _ map[client.Request]bool
-	var _ string = new(client.Response).Code
-	var _ bool = new(client.Response).Retryable
-	var _ string = new(client.Response).RequestID
-	var _ map[client.Response]bool
-	var _ func(err error, requestID string) client.Response = client.ResponseTo
-	var _ lua.ReserveReply = new(client.Result).ReserveReply
-	var _ client.Request = new(client.Result).Request
-	var _ reservation.Scope = new(client.Result).Scope
-	var _ bool = new(client.Result).Local
-	var _ reservation.Reservation = new(client.Result).Reservation
-	var _ map[client.Result]bool
-	var _ func() bool = new(client.Result).Accepted
-	var _ func() (key string, body []byte, err error) = new(client.Result).Message
-	var _ func() client.State = new(client.Result).State
-	var _ func() bool = new(client.Result).Unsent
-	var _ string = new(client.Sale).ActivityID
-	var _ string = new(client.Sale).SKUID
-	var _ int64 = new(client.Sale).Version
-	var _ int64 = new(client.Sale).Buckets
-	var _ []byte = new(client.Sale).Secret
-	var _ client.Sale
-	var _ func(userID string, requestID string) string = new(client.Sale).ReservationID
-	var _ func(userID string) reservation.Scope = new(client.Sale).ScopeOf
-	var _ interface {
-		Sale(activityID string, skuID string) (client.Sale, error)
-	} = *new(client.ScopeSource)
-	var _ client.ScopeSource = interface {
-		Sale(activityID string, skuID string) (client.Sale, error)
-	}(nil)
-	var _ reservation.Scope = new(client.ScopeStats).Scope
-	var _ int64 = new(client.ScopeStats).Requests
-	var _ int64 = new(client.ScopeStats).Accepted
-	var _ int64 = new(client.ScopeStats).SoldOut
-	var _ int64 = new(client.ScopeStats).LocalSoldOut
-	var _ int64 = new(client.ScopeStats).Failures
-	var _ float64 = new(client.ScopeStats).PerSecond
-	var _ time.Duration = new(client.ScopeStats).LuaP99
-	var _ int64 = new(client.ScopeStats).Available
-	var _ time.Duration = new(client.ScopeStats).SoldOutAfter
-	var _ bool = new(client.ScopeStats).MarkerStanding
-	var _ map[client.ScopeStats]bool
-	var _ reservation.Reservation = new(client.Sent).Reservation
-	var _ reservation.SendOutcome = new(client.Sent).Outcome
-	var _ string = new(client.Sent).Position
-	var _ string = new(client.Sent).Cause
-	var _ map[client.Sent]bool
-	var _ map[client.Source]bool
-	var _ map[client.State]bool
-	var _ client.State = client.StateOrderCancelled
-	var _ client.State = client.StateOrderCreated
-	var _ client.State = client.StateQueued
-	var _ client.State = client.StateReleased
-	var _ client.State = client.StateReleasing
-	var _ string = new(client.Stop).ActivityID
-	var _ string = new(client.Stop).SKUID
-	var _ int64 = new(client.Stop).Version
-	var _ string = new(client.Stop).Kind
-	var _ time.Time = new(client.Stop).Since
-	var _ map[client.Stop]bool
-	var _ interface {
-		Versions(activityID string, skuID string) []client.Sale
-	} = *new(client.VersionSource)
-	var _ client.VersionSource = interface {
-		Versions(activityID string, skuID string) []client.Sale
-	}(nil)
-	var _ []byte = docs.AccountSchema
-	var _ []byte = docs.ReportSchema
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(compensator.ClaimStore)
-	var _ compensator.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = new(compensator.Compensator).Worker
-	var _ compensator.Gate = new(compensator.Compensator).Gate
-	var _ compensator.Events = new(compensator.Compensator).Events
-	var _ compensator.Compensator
-	_ = new(compensator.Compensator).Controlled
-	_ = new(compensator.Compensator).Fence
-	_ = new(compensator.Compensator).GiveBack
-	_ = new(compensator.Compensator).Pass
-	_ = new(compensator.Compensator).Settle
-	_ = new(compensator.Compensator).Through
-	var _ interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.Events)
-	var _ compensator.Events = interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
-	var _ compensator.Stock = new(compensator.FenceGate).Stock
-	_ = new(compensator.FenceGate).Tasks
-	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
-	var _ compensator.FenceGate
-	_ = new(compensator.FenceGate).Fence
-	_ = new(compensator.FenceGate).FenceFor
-	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
-	_ = new(compensator.Fenced).Won
-	_ = new(compensator.Fenced).Lost
-	_ = new(compensator.Fenced).Unknown
-	_ = new(compensator.Fenced).Halted
-	var _ compensator.Fenced
-	_ = *new(compensator.Gate)
-	var _ float64 = new(compensator.MaxRelease).Percent
-	var _ int64 = new(compensator.MaxRelease).Min
-	var _ time.Duration = new(compensator.MaxRelease).Window
-	var _ map[compensator.MaxRelease]bool
-	var _ func(reserved int64, released int64) int64 = new(compensator.MaxRelease).Allows
-	var _ string = new(compensator.NotReadyError).Kind
-	var _ error = new(compensator.NotReadyError).Err
-	var _ []reservation.Scope = new(compensator.NotReadyError).Only
-	var _ compensator.NotReadyError
-	var _ func() string = new(compensator.NotReadyError).Error
-	var _ func() error = new(compensator.NotReadyError).Unwrap
-	var _ interface {
-		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-	} = *new(compensator.RejectionStore)
-	var _ compensator.RejectionStore = interface {
-		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-	}(nil)
-	var _ int64 = new(compensator.ReleaseUse).Fenced
-	var _ bool = new(compensator.ReleaseUse).Halted
-	var _ bool = new(compensator.ReleaseUse).ByLimit
-	var _ map[compensator.ReleaseUse]bool
-	var _ int64 = new(compensator.Reserved).Units
-	var _ error = new(compensator.Reserved).Err
-	var _ bool = new(compensator.Reserved).Broken
-	var _ map[compensator.Reserved]bool
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.ScopedClaimStore)
-	var _ compensator.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(compensator.Stock)
-	var _ compensator.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
-	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
-	var _ interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	} = *new(fencer.ChangedPostgres)
-	var _ fencer.ChangedPostgres = interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	}(nil)
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(fencer.ClaimStore)
-	var _ fencer.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = *new(fencer.Consumers)
-	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
-	_ = fencer.DoneRefenced
-	_ = *new(fencer.EarlySender)
-	_ = new(fencer.Fenced).Won
-	_ = new(fencer.Fenced).Lost
-	_ = new(fencer.Fenced).Unknown
-	_ = new(fencer.Fenced).Halted
-	var _ fencer.Fenced
-	_ = new(fencer.Fencer).Worker
-	var _ fencer.Messages = new(fencer.Fencer).Messages
-	var _ fencer.Settler = new(fencer.Fencer).Settler
-	var _ fencer.Resender = new(fencer.Fencer).Resender
-	_ = new(fencer.Fencer).Silence
-	var _ fencer.Fencer
-	_ = new(fencer.Fencer).Controlled
-	_ = new(fencer.Fencer).Inputs
-	_ = new(fencer.Fencer).Pass
-	_ = new(fencer.Fencer).Through
-	_ = new(fencer.FirstLook).Worker
-	_ = new(fencer.FirstLook).Undecided
-	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
-	var _ fencer.Messages = new(fencer.FirstLook).Messages
-	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
-	var _ fencer.Settler = new(fencer.FirstLook).Settler
-	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
-	var _ fencer.FirstLook
-	_ = new(fencer.FirstLook).Controlled
-	_ = new(fencer.FirstLook).Pass
-	_ = new(fencer.FirstLook).Through
-	var _ compensator.ClaimStore = new(fencer.Gate).Claims
-	var _ compensator.Stock = new(fencer.Gate).Stock
-	_ = new(fencer.Gate).Tasks
-	var _ compensator.MaxRelease = new(fencer.Gate).Max
-	var _ fencer.Gate
-	_ = new(fencer.Gate).Fence
-	_ = new(fencer.Gate).FenceFor
-	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
-	var _ float64 = new(fencer.MaxRelease).Percent
-	var _ int64 = new(fencer.MaxRelease).Min
-	var _ time.Duration = new(fencer.MaxRelease).Window
-	var _ map[fencer.MaxRelease]bool
-	var _ func(reserved int64, released int64) int64 = new(fencer.MaxRelease).Allows
-	var _ interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	} = *new(fencer.Messages)
-	var _ fencer.Messages = interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	}(nil)
-	var _ string = new(fencer.NotReadyError).Kind
-	var _ error = new(fencer.NotReadyError).Err
-	var _ []reservation.Scope = new(fencer.NotReadyError).Only
-	var _ fencer.NotReadyError
-	var _ func() string = new(fencer.NotReadyError).Error
-	var _ func() error = new(fencer.NotReadyError).Unwrap
-	_ = fencer.NotRefenced
-	_ = new(fencer.Refencer).Observe
-	var _ fencer.Refencing = new(fencer.Refencer).Claims
-	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
-	var _ fencer.Released = new(fencer.Refencer).Released
-	var _ fencer.Registered = new(fencer.Refencer).Registered
-	_ = new(fencer.Refencer).Scopes
-	_ = new(fencer.Refencer).Tasks
-	var _ int = new(fencer.Refencer).Lanes
-	var _ fencer.Refencer
-	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
-	_ = new(fencer.Refencer).Pass
-	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
-	var _ interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	} = *new(fencer.Refencing)
-	var _ fencer.Refencing = interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	}(nil)
-	var _ interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	} = *new(fencer.Registered)
-	var _ fencer.Registered = interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	}(nil)
-	var _ interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	} = *new(fencer.ReleaseAccounts)
-	var _ fencer.ReleaseAccounts = interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	}(nil)
-	var _ interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	} = *new(fencer.ReleaseCounters)
-	var _ fencer.ReleaseCounters = interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	}(nil)
-	var _ int64 = new(fencer.ReleaseUse).Fenced
-	var _ bool = new(fencer.ReleaseUse).Halted
-	var _ bool = new(fencer.ReleaseUse).ByLimit
-	var _ map[fencer.ReleaseUse]bool
-	var _ interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	} = *new(fencer.Released)
-	var _ fencer.Released = interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	}(nil)
-	_ = *new(fencer.Resender)
-	var _ int64 = new(fencer.Reserved).Units
-	var _ error = new(fencer.Reserved).Err
-	var _ bool = new(fencer.Reserved).Broken
-	var _ map[fencer.Reserved]bool
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(fencer.ScopedClaimStore)
-	var _ fencer.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	_ = new(fencer.Seen).Waits
-	var _ bool = new(fencer.Seen).Complete
-	var _ []time.Duration = new(fencer.Seen).Ended
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
-	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
-	_ = new(fencer.Seen).Unanswered
-	var _ fencer.Seen
-	_ = *new(fencer.Settler)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(fencer.Stock)
-	var _ fencer.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	_ = fencer.TaskFenceNotReady
-	_ = fencer.TaskInvariantBroken
-	_ = fencer.TaskOrderAfterRelease
-	_ = fencer.TaskPostgresChanged
-	_ = fencer.TaskReleaseStorm
-	var _ transfer.Verb = transfer.Begin
-	var _ transfer.Version = new(transfer.Books).Version
-	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
-	var _ transfer.Books
-	var _ func() error = new(transfer.Books).Check
-	var _ func() bool = new(transfer.Books).Closed
-	var _ func() int64 = new(transfer.Books).Difference
-	var _ func(bucket int64) int64 = new(transfer.Books).Expected
-	var _ func(p transfer.Pair) time.Duration = new(transfer.Books).Idle
-	var _ func() int64 = new(transfer.Books).InTransit
-	var _ func() int64 = new(transfer.Books).Initial
-	var _ func() bool = new(transfer.Books).Over
-	var _ func() []transfer.Pair = new(transfer.Books).Pairs
-	var _ func() []transfer.Pair = new(transfer.Books).Unequal
-	var _ int64 = new(transfer.Bucket).ID
-	var _ int64 = new(transfer.Bucket).Initial
-	var _ bool = new(transfer.Bucket).Confirmed
-	var _ bool = new(transfer.Bucket).Expired
-	var _ int64 = new(transfer.Bucket).RetentionMS
-	var _ string = new(transfer.Bucket).State
-	var _ bool = new(transfer.Bucket).Held
-	var _ int64 = new(transfer.Bucket).Supplied
-	var _ map[transfer.Bucket]bool
-	var _ transfer.Verb = transfer.Cancel
-	var _ func(p transfer.Pair) error = transfer.Cancellable
-	var _ transfer.State = transfer.Cancelled
-	var _ transfer.SupplyKind = transfer.Carried
-	_ = transfer.CauseMarker
-	_ = transfer.CauseSum
-	var _ string = new(transfer.Change).ID
-	var _ transfer.State = new(transfer.Change).From
-	var _ transfer.State = new(transfer.Change).To
-	var _ string = new(transfer.Change).Note
-	var _ map[transfer.Change]bool
-	var _ interface {
-		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
-	} = *new(transfer.Demand)
-	var _ transfer.Demand = interface {
-		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
-	}(nil)
-	var _ int64 = new(transfer.Deviation).Units
-	var _ error = new(transfer.Deviation).Err
-	var _ int64 = new(transfer.Deviation).KeepBack
-	var _ map[transfer.Deviation]bool
-	var _ transfer.State = transfer.Done
-	_ = transfer.DoneBegun
-	_ = transfer.DoneBooked
-	_ = transfer.DoneCancelled
-	_ = transfer.DoneConflict
-	_ = transfer.DoneFinished
-	_ = transfer.DoneInsufficient
-	_ = transfer.DoneKept
-	_ = transfer.DoneLowered
-	_ = transfer.DonePlanned
-	_ = transfer.DoneRaised
-	_ = transfer.DoneStranded
-	_ = transfer.DoneToppedUp
-	_ = transfer.DoneWaiting
-	var _ interface {
-		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
-	} = *new(transfer.Drift)
-	var _ transfer.Drift = interface {
-		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
-	}(nil)
-	var _ error = transfer.ErrContradictory
-	var _ error = transfer.ErrMoved
-	var _ error = transfer.ErrMoving
-	var _ error = transfer.ErrSupplyRefused
-	var _ error = transfer.ErrUnreadable
-	var _ *transfer.Planner = new(transfer.Filler).Planner
-	var _ *transfer.Worker = new(transfer.Filler).Worker
-	var _ string = new(transfer.Filler).Actor
-	var _ map[transfer.Filler]bool
-	var _ func(ctx context.Context, scope reservation.Scope, units int64) (int64, error) = new(transfer.Filler).FillDeficit
-	var _ func(ctx context.Context, scopes []reservation.Scope, fill bool) error = new(transfer.Filler).FinishTransfers
-	var _ string = new(transfer.Filter).ActivityID
-	var _ string = new(transfer.Filter).SKUID
-	var _ *int64 = new(transfer.Filter).Version
-	var _ bool = new(transfer.Filter).Journalled
-	var _ bool = new(transfer.Filter).Several
-	var _ map[transfer.Filter]bool
-	var _ func(k transfer.Key) transfer.Filter = transfer.FilterOf
-	var _ transfer.SupplyKind = transfer.Followed
-	var _ interface {
-		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
-		NoteTransfers(ctx context.Context, changes []transfer.Change) error
-		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
-	} = *new(transfer.Journal)
-	var _ transfer.Journal = interface {
-		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
-		NoteTransfers(ctx context.Context, changes []transfer.Change) error
-		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
-	}(nil)
-	var _ string = new(transfer.Key).ActivityID
-	var _ string = new(transfer.Key).SKUID
-	var _ int64 = new(transfer.Key).Version
-	var _ map[transfer.Key]bool
-	var _ func(bucket int64) reservation.Scope = new(transfer.Key).Scope
-	var _ func() reservation.Selection = new(transfer.Key).Selection
-	var _ func() string = new(transfer.Key).String
-	var _ func(s reservation.Scope) transfer.Key = transfer.KeyOf
-	var _ map[transfer.Leg]bool
-	var _ transfer.Leg = transfer.LegIn
-	var _ transfer.Leg = transfer.LegOut
-	var _ int64 = new(transfer.Limits).Keep
-	var _ int64 = new(transfer.Limits).Share
-	var _ int64 = new(transfer.Limits).MinUnits
-	var _ int64 = new(transfer.Limits).MaxUnits
-	var _ time.Duration = new(transfer.Limits).CoolDown
-	var _ map[transfer.Limits]bool
-	var _ transfer.Books = new(transfer.Look).Books
-	var _ map[int64]int64 = new(transfer.Look).Requests
-	var _ error = new(transfer.Look).Err
-	var _ transfer.Look
-	var _ transfer.Verb = transfer.Lower
-	var _ transfer.Leg = new(transfer.Marker).Leg
-	var _ int64 = new(transfer.Marker).Amount
-	var _ int64 = new(transfer.Marker).UpdatedAtMS
-	var _ map[transfer.Marker]bool
-	var _ int64 = transfer.Missing
-	_ = transfer.MostPerBucket
-	var _ reservation.Scope = new(transfer.Move).Scope
-	var _ string = new(transfer.Move).TransferID
-	var _ transfer.Leg = new(transfer.Move).Leg
-	var _ int64 = new(transfer.Move).Target
-	var _ bool = new(transfer.Move).Second
-	var _ *reservation.Takers = new(transfer.Move).Takers
-	var _ map[transfer.Move]bool
-	var _ func() string = transfer.NewID
-	var _ func(p transfer.Pair) transfer.Step = transfer.Next
-	var _ transfer.State = transfer.Out
-	var _ string = new(transfer.Outcome).Code
-	var _ bool = new(transfer.Outcome).Changed
-	var _ bool = new(transfer.Outcome).Insufficient
-	var _ bool = new(transfer.Outcome).Contradicts
-	var _ error = new(transfer.Outcome).Err
-	var _ reservation.HandedOver = new(transfer.Outcome).Handed
-	var _ map[transfer.Outcome]bool
-	var _ transfer.Transfer = new(transfer.Pair).Transfer
-	var _ transfer.Reading = new(transfer.Pair).Donor
-	var _ transfer.Reading = new(transfer.Pair).Receiver
-	var _ bool = new(transfer.Pair).Held
-	var _ transfer.Pair
-	var _ func() bool = new(transfer.Pair).Frozen
-	var _ func() transfer.Marker = new(transfer.Pair).In
-	var _ func() int64 = new(transfer.Pair).InTransit
-	var _ func() transfer.Marker = new(transfer.Pair).Out
-	var _ func() bool = new(transfer.Pair).Starved
-	var _ func() transfer.Step = new(transfer.Pair).Step
-	var _ func() bool = new(transfer.Pair).Unfinished
-	var _ transfer.Key = new(transfer.Plan).Key
-	var _ []transfer.Role = new(transfer.Plan).Roles
-	var _ []transfer.Request = new(transfer.Plan).Moves
-	var _ transfer.Plan
-	var _ transfer.State = transfer.Planned
-	var _ transfer.Journal = new(transfer.Planner).Journal
-	var _ transfer.Stocks = new(transfer.Planner).Stocks
-	var _ transfer.Drift = new(transfer.Planner).Drift
-	var _ map[transfer.Planner]bool
-	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Plan
-	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Propose
-	var _ func(ctx context.Context, b transfer.Books, r transfer.SupplyRequest) ([]transfer.Transfer, error) = new(transfer.Planner).ProposeSupply
-	var _ func(b transfer.Books, r transfer.SupplyRequest, kind transfer.SupplyKind, coming map[int64]int64) ([]transfer.Transfer, error) = transfer.ProposeInRedis
-	var _ reservation.Scope = new(transfer.Query).Scope
-	var _ []string = new(transfer.Query).Transfers
-	var _ transfer.Query
-	var _ transfer.Verb = transfer.Raise
-	var _ transfer.Journal = new(transfer.Reader).Journal
-	var _ transfer.Stocks = new(transfer.Reader).Stocks
-	var _ map[transfer.Reader]bool
-	var _ func(ctx context.Context, versions []transfer.Version) []transfer.Books = new(transfer.Reader).Books
-	var _ int64 = new(transfer.Reading).TimeMS
-	var _ string = new(transfer.Reading).State
-	var _ int64 = new(transfer.Reading).RetentionUntilMS
-	var _ int64 = new(transfer.Reading).Initial
-	var _ int64 = new(transfer.Reading).Available
-	var _ int64 = new(transfer.Reading).Reserved
-	var _ map[string]transfer.Marker = new(transfer.Reading).Markers
-	var _ string = new(transfer.Reading).WrongData
-	var _ error = new(transfer.Reading).Err
-	var _ transfer.Reading
-	_ = transfer.ReasonDeficit
-	_ = transfer.ReasonRebalance
-	var _ func(before transfer.Look, now transfer.Look, limits transfer.Limits, at time.Time) transfer.Plan = transfer.Rebalance
-	var _ *transfer.Planner = new(transfer.Rebalancer).Planner
-	var _ transfer.Demand = new(transfer.Rebalancer).Demand
-	var _ transfer.Limits = new(transfer.Rebalancer).Limits
-	var _ string = new(transfer.Rebalancer).Actor
-	_ = new(transfer.Rebalancer).Observe
-	var _ transfer.Rebalancer
-	_ = new(transfer.Rebalancer).Apply
-	var _ func(ctx context.Context, f transfer.Filter) ([]transfer.Look, error) = new(transfer.Rebalancer).Looks
-	_ = new(transfer.Rebalancer).Pass
-	var _ transfer.Request = new(transfer.RefusedError).Request
-	var _ string = new(transfer.RefusedError).Why
-	var _ map[transfer.RefusedError]bool
-	var _ func() string = new(transfer.RefusedError).Error
-	var _ transfer.Key = new(transfer.Request).Key
-	var _ int64 = new(transfer.Request).Donor
-	var _ int64 = new(transfer.Request).Receiver
-	var _ int64 = new(transfer.Request).Amount
-	var _ string = new(transfer.Request).Reason
-	var _ string = new(transfer.Request).Actor
-	var _ map[transfer.Request]bool
-	var _ transfer.Verb = transfer.Rest
-	var _ int64 = new(transfer.Role).Bucket
-	var _ int64 = new(transfer.Role).Available
-	var _ int64 = new(transfer.Role).Asked
-	var _ int64 = new(transfer.Role).Gives
-	var _ int64 = new(transfer.Role).Gets
-	var _ string = new(transfer.Role).Why
-	var _ map[transfer.Role]bool
-	var _ int64 = transfer.Shop
-	var _ map[transfer.State]bool
-	_ = transfer.StateGivenUp
-	var _ transfer.Verb = new(transfer.Step).Verb
-	var _ int64 = new(transfer.Step).Target
-	var _ transfer.State = new(transfer.Step).State
-	var _ string = new(transfer.Step).Why
-	var _ map[transfer.Step]bool
-	var _ func(t transfer.Transfer) (transfer.Move, bool) = new(transfer.Step).Move
-	var _ interface {
-		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
-	} = *new(transfer.Stocks)
-	var _ transfer.Stocks = interface {
-		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
-	}(nil)
-	var _ transfer.Verb = transfer.Strand
-	var _ func(rows []transfer.Transfer) (units int64) = transfer.Supplied
-	var _ interface {
-		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
-	} = *new(transfer.SupplyJournal)
-	var _ transfer.SupplyJournal = interface {
-		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
-	}(nil)
-	var _ map[transfer.SupplyKind]bool
-	var _ transfer.Key = new(transfer.SupplyRequest).Key
-	var _ int64 = new(transfer.SupplyRequest).Units
-	var _ *int64 = new(transfer.SupplyRequest).Bucket
-	var _ string = new(transfer.SupplyRequest).ID
-	var _ string = new(transfer.SupplyRequest).Actor
-	var _ string = new(transfer.SupplyRequest).Reason
-	var _ *int64 = new(transfer.SupplyRequest).From
-	var _ map[transfer.SupplyRequest]bool
-	_ = transfer.TaskConflict
-	_ = transfer.TaskStranded
-	var _ interface {
-		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
-	} = *new(transfer.Tasks)
-	var _ transfer.Tasks = interface {
-		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
-	}(nil)
-	var _ transfer.Verb = transfer.TopUp
-	var _ string = new(transfer.Transfer).ID
-	var _ transfer.Key = new(transfer.Transfer).Key
-	var _ int64 = new(transfer.Transfer).Donor
-	var _ int64 = new(transfer.Transfer).Receiver
-	var _ int64 = new(transfer.Transfer).Amount
-	var _ transfer.State = new(transfer.Transfer).State
-	var _ string = new(transfer.Transfer).Reason
-	var _ string = new(transfer.Transfer).CreatedBy
-	var _ time.Time = new(transfer.Transfer).CreatedAt
-	var _ time.Time = new(transfer.Transfer).UpdatedAt
-	var _ int64 = new(transfer.Transfer).Booked
-	var _ string = new(transfer.Transfer).RequestID
-	var _ string = new(transfer.Transfer).RefundOf
-	var _ transfer.SupplyKind = new(transfer.Transfer).Kind
-	var _ map[transfer.Transfer]bool
-	var _ func() reservation.Scope = new(transfer.Transfer).DonorScope
-	var _ func() bool = new(transfer.Transfer).IsSupply
-	var _ func() bool = new(transfer.Transfer).Open
-	var _ func() reservation.Scope = new(transfer.Transfer).ReceiverScope
-	var _ func() reservation.Scope = new(transfer.Transfer).Scope
-	var _ func() int64 = new(transfer.Transfer).Units
-	var _ map[transfer.Verb]bool
-	var _ transfer.Key = new(transfer.Version).Key
-	var _ int64 = new(transfer.Version).Allocated
-	var _ int64 = new(transfer.Version).Count
-	var _ time.Time = new(transfer.Version).StartsAt
-	var _ time.Time = new(transfer.Version).EndsAt
-	var _ time.Time = new(transfer.Version).RetentionUntil
-	var _ time.Time = new(transfer.Version).ReadAt
-	var _ []transfer.Bucket = new(transfer.Version).Buckets
-	var _ []transfer.Transfer = new(transfer.Version).Transfers
-	var _ transfer.Version
-	var _ func(readings []transfer.Reading) transfer.Books = new(transfer.Version).Keep
-	var _ func(donor int64, receiver int64) bool = new(transfer.Version).MayTransfer
-	var _ func() []transfer.Query = new(transfer.Version).Queries
-	var _ func() int64 = new(transfer.Version).Total
-	var _ transfer.Verb = transfer.Wait
-	var _ transfer.SupplyKind = transfer.Withheld
-	var _ transfer.Journal = new(transfer.Worker).Journal
-	var _ transfer.Stocks = new(transfer.Worker).Stocks
-	var _ transfer.Drift = new(transfer.Worker).Drift
-	var _ transfer.Tasks = new(transfer.Worker).Tasks
-	_ = new(transfer.Worker).Observe
-	var _ func(transfer.Pair) bool = new(transfer.Worker).Only
-	var _ transfer.Worker
-	_ = new(transfer.Worker).Drive
-	_ = new(transfer.Worker).Pass
+	var _ func(ctx context.Context, url string) error = migrations.RestoreGrants
+	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.ResumeEvidence
+	var _ map[migrations.SchemaTooNewError]bool
+	var _ int64 = new(migrations.SchemaTooNewError).Have
+	var _ int64 = new(migrations.SchemaTooNewError).Want
+	var _ func() string = new(migrations.SchemaTooNewError).Error
+	var _ map[migrations.SchemaTooOldError]bool
+	var _ int64 = new(migrations.SchemaTooOldError).Have
+	var _ int64 = new(migrations.SchemaTooOldError).Want
+	var _ func() string = new(migrations.SchemaTooOldError).Error
+	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
+	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
+	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
+	var _ map[reconcile.Acceptance]bool
 	var _ string = new(reconcile.Acceptance).Check
 	var _ reservation.Scope = new(reconcile.Acceptance).Scope
 	var _ string = new(reconcile.Acceptance).Subject
@@ -1887,9 +1384,9 @@ func _() {
 	var _ string = new(reconcile.Acceptance).By
 	var _ string = new(reconcile.Acceptance).Reason
 	var _ time.Time = new(reconcile.Acceptance).At
-	var _ map[reconcile.Acceptance]bool
 	var _ func(record reservation.Record) bool = new(reconcile.Acceptance).Covers
 	var _ func() bool = new(reconcile.Acceptance).IsEdit
+	var _ map[reconcile.Accepted]bool
 	var _ string = new(reconcile.Accepted).Check
 	var _ reconcile.Scope = new(reconcile.Accepted).Scope
 	var _ string = new(reconcile.Accepted).Subject
@@ -1897,23 +1394,23 @@ func _() {
 	var _ string = new(reconcile.Accepted).By
 	var _ string = new(reconcile.Accepted).Reason
 	var _ time.Time = new(reconcile.Accepted).At
-	var _ map[reconcile.Accepted]bool
 	var _ interface {
 		Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error)
 	} = *new(reconcile.Authority)
 	var _ reconcile.Authority = interface {
 		Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error)
 	}(nil)
+	var _ map[reconcile.Beyond]bool
 	var _ string = new(reconcile.Beyond).Check
 	var _ reconcile.Scope = new(reconcile.Beyond).Scope
 	var _ int = new(reconcile.Beyond).Count
-	var _ map[reconcile.Beyond]bool
+	var _ map[reconcile.Booked]bool
 	var _ int64 = new(reconcile.Booked).Difference
 	var _ int64 = new(reconcile.Booked).Withheld
 	var _ int64 = new(reconcile.Booked).Offset
 	var _ int64 = new(reconcile.Booked).Revision
 	var _ int64 = new(reconcile.Booked).Followed
-	var _ map[reconcile.Booked]bool
+	var _ map[reconcile.Bucket]bool
 	var _ int64 = new(reconcile.Bucket).ID
 	var _ int64 = new(reconcile.Bucket).Initial
 	var _ bool = new(reconcile.Bucket).Confirmed
@@ -1922,13 +1419,13 @@ func _() {
 	var _ string = new(reconcile.Bucket).State
 	var _ bool = new(reconcile.Bucket).Held
 	var _ int64 = new(reconcile.Bucket).Supplied
-	var _ map[reconcile.Bucket]bool
 	_ = reconcile.CauseBesideDeficit
 	_ = reconcile.CauseFreeAgain
 	_ = reconcile.CauseNoStockRow
 	_ = reconcile.CauseOrdersNameIt
 	_ = reconcile.CauseShopHasFewer
 	_ = reconcile.CauseShopHasMore
+	var _ reconcile.Check
 	var _ string = new(reconcile.Check).ID
 	var _ reconcile.Severity = new(reconcile.Check).Severity
 	var _ string = new(reconcile.Check).Source
@@ -1937,7 +1434,6 @@ func _() {
 	var _ string = new(reconcile.Check).Cost
 	var _ reconcile.RepairKind = new(reconcile.Check).Repair
 	var _ string = new(reconcile.Check).Advice
-	var _ reconcile.Check
 	_ = reconcile.CheckAllocationMismatch
 	_ = reconcile.CheckCancelledHoldsStock
 	_ = reconcile.CheckConfigMissing
@@ -1991,22 +1487,22 @@ func _() {
 		OrderPage(ctx context.Context, activityID string, skuID string, after string, limit int) ([]string, error)
 		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
 	}(nil)
+	var _ reconcile.Contradiction
 	var _ reconcile.Check = new(reconcile.Contradiction).Check
 	var _ string = new(reconcile.Contradiction).Message
-	var _ reconcile.Contradiction
 	var _ func(m reservation.Member, record reservation.Record, closed bool) *reconcile.Contradiction = reconcile.ContradictsDecided
+	var _ map[reconcile.Counter]bool
 	var _ reconcile.Registry = new(reconcile.Counter).Registry
 	var _ reconcile.Stocks = new(reconcile.Counter).Stocks
 	var _ reconcile.Orders = new(reconcile.Counter).Orders
 	var _ reconcile.Members = new(reconcile.Counter).Members
 	var _ reconcile.Authority = new(reconcile.Counter).Authority
-	var _ map[reconcile.Counter]bool
 	var _ func(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation = new(reconcile.Counter).Deviations
+	var _ map[reconcile.Cursor]bool
 	var _ string = new(reconcile.Cursor).Server
 	var _ uint64 = new(reconcile.Cursor).Position
 	var _ int = new(reconcile.Cursor).Anew
 	var _ bool = new(reconcile.Cursor).End
-	var _ map[reconcile.Cursor]bool
 	var _ func(server string, position uint64) (next reconcile.Cursor, usable bool, err error) = new(reconcile.Cursor).Next
 	var _ interface {
 		NoteOrdersWithoutUnit(ctx context.Context, refs []reconcile.Ref, actor string) error
@@ -2015,35 +1511,36 @@ func _() {
 		NoteOrdersWithoutUnit(ctx context.Context, refs []reconcile.Ref, actor string) error
 	}(nil)
 	var _ func(ctx context.Context, nodes reconcile.Nodes, server reconcile.Server) []reconcile.EnvironmentIssue = reconcile.Environment
+	var _ map[reconcile.EnvironmentIssue]bool
 	var _ string = new(reconcile.EnvironmentIssue).Subject
 	var _ string = new(reconcile.EnvironmentIssue).Message
 	var _ string = new(reconcile.EnvironmentIssue).Remedy
 	var _ bool = new(reconcile.EnvironmentIssue).Unread
 	var _ string = new(reconcile.EnvironmentIssue).Source
 	var _ any = new(reconcile.EnvironmentIssue).Value
-	var _ map[reconcile.EnvironmentIssue]bool
 	var _ error = reconcile.ErrNoScope
 	var _ error = reconcile.ErrOtherSelection
 	var _ error = reconcile.ErrUnknownCheck
+	var _ reconcile.Evidence
 	var _ map[string]any = new(reconcile.Evidence).Redis
 	var _ map[string]any = new(reconcile.Evidence).Postgres
 	var _ map[string]any = new(reconcile.Evidence).MQ
-	var _ reconcile.Evidence
 	var _ func() bool = new(reconcile.Evidence).Claimed
 	var _ func() (listed bool, known bool) = new(reconcile.Evidence).InExpiryIndex
 	var _ func() ([]byte, error) = new(reconcile.Evidence).MarshalJSON
 	var _ func() (deducted bool, known bool) = new(reconcile.Evidence).UnitDeducted
+	var _ reconcile.FieldsReply
 	var _ []string = new(reconcile.FieldsReply).Missing
 	var _ error = new(reconcile.FieldsReply).Err
-	var _ reconcile.FieldsReply
+	var _ map[reconcile.Filter]bool
 	var _ string = new(reconcile.Filter).ActivityID
 	var _ string = new(reconcile.Filter).SKUID
 	var _ *int64 = new(reconcile.Filter).Version
 	var _ *int64 = new(reconcile.Filter).Bucket
-	var _ map[reconcile.Filter]bool
 	var _ func() bool = new(reconcile.Filter).All
 	var _ func(s reservation.Scope) bool = new(reconcile.Filter).Matches
 	var _ func(id string) (reconcile.Check, bool) = reconcile.FindCheck
+	var _ reconcile.Finding
 	var _ string = new(reconcile.Finding).Check
 	var _ reconcile.Severity = new(reconcile.Finding).Severity
 	var _ reconcile.Scope = new(reconcile.Finding).Scope
@@ -2052,7 +1549,6 @@ func _() {
 	var _ reconcile.Evidence = new(reconcile.Finding).Evidence
 	var _ int = new(reconcile.Finding).Rounds
 	var _ reconcile.Repair = new(reconcile.Finding).Repair
-	var _ reconcile.Finding
 	var _ func() string = new(reconcile.Finding).Cause
 	var _ func() bool = new(reconcile.Finding).DetailIsAdvice
 	var _ func() reconcile.Acceptance = new(reconcile.Finding).Difference
@@ -2094,20 +1590,20 @@ func _() {
 		MayMoveStock(ctx context.Context) error
 		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
 	}(nil)
+	var _ map[reconcile.HeldReply]bool
 	var _ bool = new(reconcile.HeldReply).There
 	var _ bool = new(reconcile.HeldReply).Held
 	var _ error = new(reconcile.HeldReply).Err
-	var _ map[reconcile.HeldReply]bool
 	var _ interface {
 		ImportedVersions(ctx context.Context, activityID string, skuID string) ([]reservation.ImportedVersion, error)
 	} = *new(reconcile.ImportRegistry)
 	var _ reconcile.ImportRegistry = interface {
 		ImportedVersions(ctx context.Context, activityID string, skuID string) ([]reservation.ImportedVersion, error)
 	}(nil)
+	var _ map[reconcile.Incomplete]bool
 	var _ string = new(reconcile.Incomplete).Source
 	var _ *reconcile.Scope = new(reconcile.Incomplete).Scope
 	var _ string = new(reconcile.Incomplete).Reason
-	var _ map[reconcile.Incomplete]bool
 	var _ func(p reconcile.PostgresServer) []reconcile.EnvironmentIssue = reconcile.JudgePostgres
 	var _ func(n reconcile.RedisNode) []reconcile.EnvironmentIssue = reconcile.JudgeRedis
 	var _ func(id string) (reconcile.Check, bool) = reconcile.Kind
@@ -2123,26 +1619,39 @@ func _() {
 	_ = reconcile.LevelDeep
 	_ = reconcile.LevelQuick
 	_ = reconcile.LevelSet
+	var _ map[reconcile.MarkReply]bool
 	var _ bool = new(reconcile.MarkReply).Done
 	var _ string = new(reconcile.MarkReply).Code
 	var _ error = new(reconcile.MarkReply).Err
-	var _ map[reconcile.MarkReply]bool
+	var _ map[reconcile.MarkRequest]bool
 	var _ reservation.Ref = new(reconcile.MarkRequest).Ref
+	var _ reservation.Scope = new(reconcile.MarkRequest).Scope
+	var _ string = new(reconcile.MarkRequest).ID
 	var _ string = new(reconcile.MarkRequest).UserID
 	var _ string = new(reconcile.MarkRequest).Seen
-	var _ map[reconcile.MarkRequest]bool
+	var _ map[reconcile.MemberQuery]bool
 	var _ reconcile.Ref = new(reconcile.MemberQuery).Ref
+	var _ reservation.Scope = new(reconcile.MemberQuery).Scope
+	var _ string = new(reconcile.MemberQuery).ID
 	var _ string = new(reconcile.MemberQuery).UserID
 	var _ string = new(reconcile.MemberQuery).RequestID
-	var _ map[reconcile.MemberQuery]bool
+	var _ map[reconcile.MemberState]bool
 	var _ reservation.Member = new(reconcile.MemberState).Member
+	var _ reservation.Scope = new(reconcile.MemberState).Scope
+	var _ string = new(reconcile.MemberState).ID
+	var _ bool = new(reconcile.MemberState).Missing
+	var _ reservation.Reservation = new(reconcile.MemberState).Reservation
+	var _ *reservation.MalformedError = new(reconcile.MemberState).Malformed
+	var _ bool = new(reconcile.MemberState).InPending
+	var _ int64 = new(reconcile.MemberState).PendingScoreMS
+	var _ bool = new(reconcile.MemberState).InExpiry
+	var _ int64 = new(reconcile.MemberState).ExpiryScoreMS
 	var _ reservation.Keyspace = new(reconcile.MemberState).Keys
 	var _ bool = new(reconcile.MemberState).NoExpiry
 	var _ string = new(reconcile.MemberState).Marker
 	var _ bool = new(reconcile.MemberState).MarkerNoExpiry
 	var _ string = new(reconcile.MemberState).Request
 	var _ error = new(reconcile.MemberState).Err
-	var _ map[reconcile.MemberState]bool
 	var _ func(index reservation.Index, atMS int64) reservation.Effect = new(reconcile.MemberState).Defer
 	var _ func() reservation.Reservation = new(reconcile.MemberState).InScope
 	var _ func(orders reservation.OrderEvidence) []reservation.Effect = new(reconcile.MemberState).Renumber
@@ -2185,9 +1694,9 @@ func _() {
 		FillDeficit(ctx context.Context, scope reservation.Scope, units int64) (int64, error)
 		FinishTransfers(ctx context.Context, scopes []reservation.Scope, fill bool) error
 	}(nil)
+	var _ map[reconcile.NamedNumber]bool
 	var _ string = new(reconcile.NamedNumber).Name
 	var _ *int64 = new(reconcile.NamedNumber).Value
-	var _ map[reconcile.NamedNumber]bool
 	var _ func(kind string, cause string) bool = reconcile.NeedsMembers
 	var _ func() string = reconcile.NewRunID
 	_ = reconcile.NoOrderHere
@@ -2197,8 +1706,8 @@ func _() {
 	var _ reconcile.Nodes = interface {
 		Nodes(ctx context.Context) []reconcile.RedisNode
 	}(nil)
-	var _ reconcile.Check = new(reconcile.NotACheckError).Kind
 	var _ reconcile.NotACheckError
+	var _ reconcile.Check = new(reconcile.NotACheckError).Kind
 	var _ func() string = new(reconcile.NotACheckError).Error
 	var _ interface {
 		NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error)
@@ -2206,6 +1715,7 @@ func _() {
 	var _ reconcile.NumberGuard = interface {
 		NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error)
 	}(nil)
+	var _ reconcile.Options
 	var _ string = new(reconcile.Options).RunID
 	var _ reconcile.Filter = new(reconcile.Options).Filter
 	var _ []string = new(reconcile.Options).Checks
@@ -2229,8 +1739,8 @@ func _() {
 	var _ func(context.Context, reconcile.Progress) = new(reconcile.Options).Checkpoint
 	var _ time.Duration = new(reconcile.Options).CheckpointEvery
 	var _ *reconcile.Resume = new(reconcile.Options).Resume
-	var _ reconcile.Options
 	var _ func() error = new(reconcile.Options).Validate
+	var _ map[reconcile.Order]bool
 	var _ string = new(reconcile.Order).ReservationID
 	var _ string = new(reconcile.Order).RequestID
 	var _ string = new(reconcile.Order).ActivityID
@@ -2240,15 +1750,14 @@ func _() {
 	var _ string = new(reconcile.Order).UserID
 	var _ reconcile.OrderStatus = new(reconcile.Order).Status
 	var _ time.Time = new(reconcile.Order).ClaimedAt
-	var _ map[reconcile.Order]bool
 	var _ reconcile.OrderStatus = reconcile.OrderActive
 	var _ reconcile.OrderStatus = reconcile.OrderCancelled
+	var _ map[reconcile.OrderCount]bool
 	var _ int64 = new(reconcile.OrderCount).Version
 	var _ int64 = new(reconcile.OrderCount).Bucket
 	var _ int64 = new(reconcile.OrderCount).Active
 	var _ int64 = new(reconcile.OrderCount).Cancelled
 	var _ int64 = new(reconcile.OrderCount).Unknown
-	var _ map[reconcile.OrderCount]bool
 	var _ interface {
 		OrderRows(ctx context.Context, activityID string, skuID string, after string, limit int) ([]reconcile.Order, error)
 	} = *new(reconcile.OrderRows)
@@ -2257,6 +1766,7 @@ func _() {
 	}(nil)
 	var _ map[reconcile.OrderStatus]bool
 	var _ reconcile.OrderStatus = reconcile.OrderUnknown
+	var _ reconcile.OrderWalk
 	var _ string = new(reconcile.OrderWalk).ActivityID
 	var _ string = new(reconcile.OrderWalk).SKUID
 	var _ []int64 = new(reconcile.OrderWalk).Versions
@@ -2265,16 +1775,15 @@ func _() {
 	var _ bool = new(reconcile.OrderWalk).Versionless
 	var _ int = new(reconcile.OrderWalk).Limit
 	var _ time.Time = new(reconcile.OrderWalk).CreatedSince
-	var _ reconcile.OrderWalk
 	var _ interface {
 		Freeze(ctx context.Context) (reconcile.Frozen, error)
 	} = *new(reconcile.Orders)
 	var _ reconcile.Orders = interface {
 		Freeze(ctx context.Context) (reconcile.Frozen, error)
 	}(nil)
+	var _ map[reconcile.OrdersCount]bool
 	var _ int64 = new(reconcile.OrdersCount).Active
 	var _ int64 = new(reconcile.OrdersCount).Cancelled
-	var _ map[reconcile.OrdersCount]bool
 	_ = reconcile.OtherPostgres
 	var _ interface {
 		OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
@@ -2282,14 +1791,14 @@ func _() {
 	var _ reconcile.OwnerReader = interface {
 		OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
 	}(nil)
+	var _ reconcile.PageReply
 	var _ []string = new(reconcile.PageReply).IDs
 	var _ reconcile.Cursor = new(reconcile.PageReply).Cursor
 	var _ error = new(reconcile.PageReply).Err
-	var _ reconcile.PageReply
+	var _ map[reconcile.PageRequest]bool
 	var _ reservation.Scope = new(reconcile.PageRequest).Scope
 	var _ reconcile.Cursor = new(reconcile.PageRequest).Cursor
 	var _ int = new(reconcile.PageRequest).Limit
-	var _ map[reconcile.PageRequest]bool
 	var _ interface {
 		HasVersionlessClaims(ctx context.Context, activityID string, skuID string) (bool, error)
 		PlaceClaims(ctx context.Context, reservationIDs []string, activityID string, skuID string, version int64) error
@@ -2298,11 +1807,12 @@ func _() {
 		HasVersionlessClaims(ctx context.Context, activityID string, skuID string) (bool, error)
 		PlaceClaims(ctx context.Context, reservationIDs []string, activityID string, skuID string, version int64) error
 	}(nil)
+	var _ map[reconcile.PostgresServer]bool
 	var _ bool = new(reconcile.PostgresServer).InRecovery
 	var _ string = new(reconcile.PostgresServer).SynchronousCommit
 	var _ string = new(reconcile.PostgresServer).Fsync
 	var _ string = new(reconcile.PostgresServer).FullPageWrites
-	var _ map[reconcile.PostgresServer]bool
+	var _ reconcile.Progress
 	var _ int = new(reconcile.Progress).Schema
 	var _ reconcile.Selection = new(reconcile.Progress).Selection
 	var _ int64 = new(reconcile.Progress).Looked
@@ -2310,9 +1820,9 @@ func _() {
 	var _ []reconcile.ScopeProgress = new(reconcile.Progress).Scopes
 	var _ []reconcile.Suspect = new(reconcile.Progress).Suspects
 	var _ []reconcile.Beyond = new(reconcile.Progress).Beyond
-	var _ reconcile.Progress
 	_ = reconcile.RaisedByReconcile
 	_ = reconcile.RaisedByWorkers
+	var _ reconcile.Reconciler
 	var _ reconcile.Registry = new(reconcile.Reconciler).Registry
 	var _ reconcile.Stocks = new(reconcile.Reconciler).Stocks
 	var _ reconcile.Orders = new(reconcile.Reconciler).Orders
@@ -2326,11 +1836,11 @@ func _() {
 	var _ reconcile.Server = new(reconcile.Reconciler).Server
 	var _ *transfer.Reader = new(reconcile.Reconciler).Transfers
 	var _ reconcile.Mover = new(reconcile.Reconciler).Mover
-	var _ reconcile.Reconciler
 	var _ func(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation = new(reconcile.Reconciler).Deviations
 	var _ func(ctx context.Context, placer reconcile.Placer, activityID string, skuID string) error = new(reconcile.Reconciler).PlaceOrders
 	var _ func(ctx context.Context, placer reconcile.Placer, report *reconcile.Report) error = new(reconcile.Reconciler).PlaceOrdersOf
 	var _ func(ctx context.Context, o reconcile.Options) (*reconcile.Report, error) = new(reconcile.Reconciler).Run
+	var _ map[reconcile.RedisCount]bool
 	var _ *int64 = new(reconcile.RedisCount).Initial
 	var _ *int64 = new(reconcile.RedisCount).Available
 	var _ *int64 = new(reconcile.RedisCount).Reserved
@@ -2338,7 +1848,7 @@ func _() {
 	var _ *int64 = new(reconcile.RedisCount).SendPending
 	var _ *int64 = new(reconcile.RedisCount).ReservationExpiry
 	var _ int64 = new(reconcile.RedisCount).ReturnedTotal
-	var _ map[reconcile.RedisCount]bool
+	var _ reconcile.RedisNode
 	var _ string = new(reconcile.RedisNode).Addr
 	var _ map[string]string = new(reconcile.RedisNode).Unread
 	var _ string = new(reconcile.RedisNode).Role
@@ -2351,10 +1861,9 @@ func _() {
 	var _ string = new(reconcile.RedisNode).User
 	var _ bool = new(reconcile.RedisNode).AllRights
 	var _ bool = new(reconcile.RedisNode).NoACL
-	var _ reconcile.RedisNode
+	var _ map[reconcile.Ref]bool
 	var _ reservation.Scope = new(reconcile.Ref).Scope
 	var _ string = new(reconcile.Ref).ID
-	var _ map[reconcile.Ref]bool
 	var _ interface {
 		SKUs(ctx context.Context, activityID string, skuID string) ([]reconcile.SKU, error)
 	} = *new(reconcile.Registry)
@@ -2367,17 +1876,18 @@ func _() {
 	var _ reconcile.ReleaseGuard = interface {
 		MayRelease(ctx context.Context) error
 	}(nil)
+	var _ reconcile.Repair
 	var _ reconcile.RepairKind = new(reconcile.Repair).Kind
 	var _ reconcile.RepairState = new(reconcile.Repair).State
 	var _ string = new(reconcile.Repair).Detail
 	var _ map[string]any = new(reconcile.Repair).Before
 	var _ map[string]any = new(reconcile.Repair).After
-	var _ reconcile.Repair
 	var _ reconcile.RepairKind = reconcile.RepairAutomatic
 	var _ reconcile.RepairStage = reconcile.RepairEnded
 	var _ map[reconcile.RepairKind]bool
 	var _ reconcile.RepairKind = reconcile.RepairManual
 	var _ reconcile.RepairKind = reconcile.RepairNone
+	var _ reconcile.RepairNote
 	var _ reconcile.RepairStage = new(reconcile.RepairNote).Stage
 	var _ string = new(reconcile.RepairNote).Actor
 	var _ string = new(reconcile.RepairNote).RunID
@@ -2388,7 +1898,7 @@ func _() {
 	var _ string = new(reconcile.RepairNote).Outcome
 	var _ map[string]any = new(reconcile.RepairNote).Before
 	var _ map[string]any = new(reconcile.RepairNote).After
-	var _ reconcile.RepairNote
+	var _ reconcile.RepairOptions
 	var _ string = new(reconcile.RepairOptions).Actor
 	var _ func(ctx context.Context, activityID string) (unlock func(), err error) = new(reconcile.RepairOptions).Lock
 	var _ func(planned int) bool = new(reconcile.RepairOptions).Approve
@@ -2399,7 +1909,6 @@ func _() {
 	var _ reconcile.Follower = new(reconcile.RepairOptions).Follower
 	var _ bool = new(reconcile.RepairOptions).OnlyEditsFollowed
 	var _ bool = new(reconcile.RepairOptions).UnlimitedRestores
-	var _ reconcile.RepairOptions
 	var _ map[reconcile.RepairStage]bool
 	var _ reconcile.RepairStage = reconcile.RepairStarted
 	var _ map[reconcile.RepairState]bool
@@ -2408,6 +1917,7 @@ func _() {
 	var _ reconcile.RepairState = reconcile.RepairStateNone
 	var _ reconcile.RepairState = reconcile.RepairStatePendingApproval
 	var _ reconcile.RepairState = reconcile.RepairStatePlanned
+	var _ reconcile.Report
 	var _ int = new(reconcile.Report).Schema
 	var _ string = new(reconcile.Report).RunID
 	var _ string = new(reconcile.Report).Mode
@@ -2429,7 +1939,6 @@ func _() {
 	var _ int = new(reconcile.Report).AcceptedOmitted
 	var _ []reconcile.Waiting = new(reconcile.Report).Waiting
 	var _ string = new(reconcile.Report).WaitingUnread
-	var _ reconcile.Report
 	var _ func(check string, scope reconcile.Scope) bool = new(reconcile.Report).Accepts
 	var _ func() = new(reconcile.Report).AwaitApproval
 	var _ func(limit int) *reconcile.Report = new(reconcile.Report).Bounded
@@ -2452,29 +1961,35 @@ func _() {
 	var _ func(overdue func(id string) bool) []reservation.TaskReport = new(reconcile.Report).Tasks
 	var _ func(doubtful func(reconcile.Finding) bool, source string, reason string) = new(reconcile.Report).Withdraw
 	var _ func() []string = reconcile.ReportKinds
+	var _ map[reconcile.RequestResult]bool
 	var _ reservation.Scope = new(reconcile.RequestResult).Scope
 	var _ int = new(reconcile.RequestResult).Shard
 	var _ string = new(reconcile.RequestResult).RequestID
 	var _ string = new(reconcile.RequestResult).Value
-	var _ map[reconcile.RequestResult]bool
 	var _ time.Duration = reconcile.RestFor
+	var _ map[reconcile.RestoreReply]bool
 	var _ bool = new(reconcile.RestoreReply).Done
 	var _ bool = new(reconcile.RestoreReply).Deficit
 	var _ string = new(reconcile.RestoreReply).Code
 	var _ int64 = new(reconcile.RestoreReply).Available
 	var _ error = new(reconcile.RestoreReply).Err
-	var _ map[reconcile.RestoreReply]bool
+	var _ map[reconcile.RestoreRequest]bool
 	var _ reservation.Ref = new(reconcile.RestoreRequest).Ref
+	var _ reservation.Scope = new(reconcile.RestoreRequest).Scope
+	var _ string = new(reconcile.RestoreRequest).ID
 	var _ reservation.Order = new(reconcile.RestoreRequest).Order
 	var _ bool = new(reconcile.RestoreRequest).Counted
-	var _ map[reconcile.RestoreRequest]bool
-	var _ reconcile.RequestResult = new(reconcile.ResultReply).RequestResult
-	var _ error = new(reconcile.ResultReply).Err
 	var _ map[reconcile.ResultReply]bool
+	var _ reconcile.RequestResult = new(reconcile.ResultReply).RequestResult
+	var _ reservation.Scope = new(reconcile.ResultReply).Scope
+	var _ int = new(reconcile.ResultReply).Shard
+	var _ string = new(reconcile.ResultReply).RequestID
+	var _ string = new(reconcile.ResultReply).Value
+	var _ error = new(reconcile.ResultReply).Err
+	var _ reconcile.Resume
 	var _ string = new(reconcile.Resume).RunID
 	var _ time.Time = new(reconcile.Resume).StartedAt
 	var _ reconcile.Progress = new(reconcile.Resume).Progress
-	var _ reconcile.Resume
 	var _ time.Duration = reconcile.RetentionMargin
 	var _ interface {
 		ReturnUnits(ctx context.Context, refs []reconcile.Ref) (kept map[reconcile.Ref]string)
@@ -2482,20 +1997,20 @@ func _() {
 	var _ reconcile.Returner = interface {
 		ReturnUnits(ctx context.Context, refs []reconcile.Ref) (kept map[reconcile.Ref]string)
 	}(nil)
+	var _ reconcile.SKU
 	var _ string = new(reconcile.SKU).ActivityID
 	var _ string = new(reconcile.SKU).SKUID
 	var _ []reconcile.Version = new(reconcile.SKU).Versions
 	var _ int64 = new(reconcile.SKU).Newest
 	var _ int64 = new(reconcile.SKU).Since
 	var _ []reconcile.Acceptance = new(reconcile.SKU).Accepted
-	var _ reconcile.SKU
 	var _ func(v reconcile.Version, b reconcile.Bucket) reservation.Scope = new(reconcile.SKU).Scope
+	var _ reconcile.SKUProgress
 	var _ string = new(reconcile.SKUProgress).ActivityID
 	var _ string = new(reconcile.SKUProgress).SKUID
 	var _ []reconcile.Scope = new(reconcile.SKUProgress).Scopes
 	var _ string = new(reconcile.SKUProgress).After
 	var _ bool = new(reconcile.SKUProgress).Done
-	var _ reconcile.SKUProgress
 	var _ interface {
 		ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, results []string) []reconcile.MemberState
 	} = *new(reconcile.ScannedMembers)
@@ -2503,18 +2018,23 @@ func _() {
 		ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, results []string) []reconcile.MemberState
 	}(nil)
 	_ = reconcile.SchemaVersion
+	var _ map[reconcile.Scope]bool
 	var _ string = new(reconcile.Scope).ActivityID
 	var _ string = new(reconcile.Scope).SKUID
 	var _ int64 = new(reconcile.Scope).Version
 	var _ int64 = new(reconcile.Scope).Bucket
-	var _ map[reconcile.Scope]bool
 	var _ func() reservation.Scope = new(reconcile.Scope).Reservation
+	var _ reconcile.ScopeProgress
 	var _ reconcile.Scope = new(reconcile.ScopeProgress).Scope
 	var _ string = new(reconcile.ScopeProgress).Server
 	var _ int = new(reconcile.ScopeProgress).Shard
 	var _ []reservation.Index = new(reconcile.ScopeProgress).Indexes
-	var _ reconcile.ScopeProgress
+	var _ map[reconcile.ScopeReport]bool
 	var _ reconcile.Scope = new(reconcile.ScopeReport).Scope
+	var _ string = new(reconcile.ScopeReport).ActivityID
+	var _ string = new(reconcile.ScopeReport).SKUID
+	var _ int64 = new(reconcile.ScopeReport).Version
+	var _ int64 = new(reconcile.ScopeReport).Bucket
 	var _ reconcile.Verdict = new(reconcile.ScopeReport).Verdict
 	var _ bool = new(reconcile.ScopeReport).InMotion
 	var _ *reconcile.RedisCount = new(reconcile.ScopeReport).Redis
@@ -2522,7 +2042,6 @@ func _() {
 	var _ *int64 = new(reconcile.ScopeReport).Deviation
 	var _ int64 = new(reconcile.ScopeReport).Supplied
 	var _ int64 = new(reconcile.ScopeReport).PresumedArchived
-	var _ map[reconcile.ScopeReport]bool
 	var _ func() []reconcile.NamedNumber = new(reconcile.ScopeReport).Numbers
 	var _ func() reservation.Scope = new(reconcile.ScopeReport).Reservation
 	var _ interface {
@@ -2531,22 +2050,22 @@ func _() {
 	var _ reconcile.ScopedGuard = interface {
 		MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error
 	}(nil)
+	var _ reconcile.Selection
 	var _ string = new(reconcile.Selection).ActivityID
 	var _ string = new(reconcile.Selection).SKUID
 	var _ *int64 = new(reconcile.Selection).Version
 	var _ *int64 = new(reconcile.Selection).Bucket
 	var _ []string = new(reconcile.Selection).Checks
 	var _ bool = new(reconcile.Selection).Deep
-	var _ reconcile.Selection
 	var _ interface {
 		Server(ctx context.Context) (reconcile.PostgresServer, error)
 	} = *new(reconcile.Server)
 	var _ reconcile.Server = interface {
 		Server(ctx context.Context) (reconcile.PostgresServer, error)
 	}(nil)
+	var _ map[reconcile.ServersChangeError]bool
 	var _ string = new(reconcile.ServersChangeError).Last
 	var _ string = new(reconcile.ServersChangeError).Now
-	var _ map[reconcile.ServersChangeError]bool
 	var _ func() string = new(reconcile.ServersChangeError).Error
 	var _ map[reconcile.Severity]bool
 	var _ func() bool = new(reconcile.Severity).Drift
@@ -2555,29 +2074,30 @@ func _() {
 	var _ reconcile.Severity = reconcile.SeverityError
 	var _ reconcile.Severity = reconcile.SeverityInfo
 	var _ reconcile.Severity = reconcile.SeverityWarning
+	var _ reconcile.ShardReply
 	var _ []reconcile.RequestResult = new(reconcile.ShardReply).Results
 	var _ reconcile.Cursor = new(reconcile.ShardReply).Cursor
 	var _ error = new(reconcile.ShardReply).Err
-	var _ reconcile.ShardReply
+	var _ map[reconcile.ShardRequest]bool
 	var _ reservation.Scope = new(reconcile.ShardRequest).Scope
 	var _ int = new(reconcile.ShardRequest).Shard
 	var _ reconcile.Cursor = new(reconcile.ShardRequest).Cursor
 	var _ int = new(reconcile.ShardRequest).Limit
-	var _ map[reconcile.ShardRequest]bool
 	var _ interface {
 		ShardSizes(ctx context.Context, scope reservation.Scope) []int
 	} = *new(reconcile.ShardSizes)
 	var _ reconcile.ShardSizes = interface {
 		ShardSizes(ctx context.Context, scope reservation.Scope) []int
 	}(nil)
+	var _ map[reconcile.SoldCounter]bool
 	var _ int64 = new(reconcile.SoldCounter).Version
 	var _ int64 = new(reconcile.SoldCounter).Total
 	var _ int64 = new(reconcile.SoldCounter).Sold
-	var _ map[reconcile.SoldCounter]bool
 	_ = reconcile.SourcePostgres
 	_ = reconcile.SourceRedis
 	_ = reconcile.SourceRounds
 	_ = reconcile.SourceTime
+	var _ map[reconcile.Stock]bool
 	var _ int64 = new(reconcile.Stock).Initial
 	var _ int64 = new(reconcile.Stock).Available
 	var _ int64 = new(reconcile.Stock).Reserved
@@ -2585,14 +2105,20 @@ func _() {
 	var _ int64 = new(reconcile.Stock).SendPending
 	var _ int64 = new(reconcile.Stock).Expiry
 	var _ int64 = new(reconcile.Stock).ReturnedTotal
-	var _ map[reconcile.Stock]bool
+	var _ map[reconcile.StockReply]bool
 	var _ reconcile.Stock = new(reconcile.StockReply).Stock
+	var _ int64 = new(reconcile.StockReply).Initial
+	var _ int64 = new(reconcile.StockReply).Available
+	var _ int64 = new(reconcile.StockReply).Reserved
+	var _ int64 = new(reconcile.StockReply).ReleasedTotal
+	var _ int64 = new(reconcile.StockReply).SendPending
+	var _ int64 = new(reconcile.StockReply).Expiry
+	var _ int64 = new(reconcile.StockReply).ReturnedTotal
 	var _ string = new(reconcile.StockReply).Malformed
 	var _ error = new(reconcile.StockReply).Err
 	var _ string = new(reconcile.StockReply).State
 	var _ int64 = new(reconcile.StockReply).RetentionMS
 	var _ int64 = new(reconcile.StockReply).NowMS
-	var _ map[reconcile.StockReply]bool
 	var _ interface {
 		ExpiryPages(ctx context.Context, requests []reconcile.PageRequest) []reconcile.PageReply
 		Held(ctx context.Context, refs []reconcile.Ref) []reconcile.HeldReply
@@ -2607,17 +2133,17 @@ func _() {
 		Stocks(ctx context.Context, scopes []reservation.Scope) []reconcile.StockReply
 		Unregistered(ctx context.Context, skus []reconcile.SKU) []reconcile.UnregisteredReply
 	}(nil)
+	var _ reconcile.Suspect
 	var _ reconcile.Scope = new(reconcile.Suspect).Scope
 	var _ string = new(reconcile.Suspect).ReservationID
 	var _ string = new(reconcile.Suspect).UserID
 	var _ string = new(reconcile.Suspect).RequestID
 	var _ int = new(reconcile.Suspect).Shard
 	var _ []reconcile.Suspicion = new(reconcile.Suspect).Open
-	var _ reconcile.Suspect
+	var _ map[reconcile.Suspicion]bool
 	var _ string = new(reconcile.Suspicion).Check
 	var _ string = new(reconcile.Suspicion).Subject
 	var _ string = new(reconcile.Suspicion).Cause
-	var _ map[reconcile.Suspicion]bool
 	_ = reconcile.TaskOrderWithoutVersion
 	var _ interface {
 		NoteRepairs(ctx context.Context, notes []reconcile.RepairNote) error
@@ -2626,21 +2152,22 @@ func _() {
 		NoteRepairs(ctx context.Context, notes []reconcile.RepairNote) error
 	}(nil)
 	var _ func(source string, err error) *reconcile.Report = reconcile.Unreachable
+	var _ reconcile.UnregisteredReply
 	var _ []reservation.Scope = new(reconcile.UnregisteredReply).Scopes
 	var _ error = new(reconcile.UnregisteredReply).Err
-	var _ reconcile.UnregisteredReply
+	var _ map[reconcile.UnregisteredSale]bool
 	var _ string = new(reconcile.UnregisteredSale).ActivityID
 	var _ string = new(reconcile.UnregisteredSale).SKUID
 	var _ int64 = new(reconcile.UnregisteredSale).Version
 	var _ int64 = new(reconcile.UnregisteredSale).Buckets
 	var _ bool = new(reconcile.UnregisteredSale).Ours
 	var _ string = new(reconcile.UnregisteredSale).NotOurs
-	var _ map[reconcile.UnregisteredSale]bool
 	var _ func() reservation.VersionID = new(reconcile.UnregisteredSale).VersionID
 	var _ map[reconcile.Verdict]bool
 	var _ reconcile.Verdict = reconcile.VerdictConsistent
 	var _ reconcile.Verdict = reconcile.VerdictDrift
 	var _ reconcile.Verdict = reconcile.VerdictIncomplete
+	var _ reconcile.Version
 	var _ int64 = new(reconcile.Version).Number
 	var _ int64 = new(reconcile.Version).Allocated
 	var _ int64 = new(reconcile.Version).Count
@@ -2650,7 +2177,7 @@ func _() {
 	var _ reconcile.Booked = new(reconcile.Version).Booked
 	var _ int64 = new(reconcile.Version).Successor
 	var _ *int64 = new(reconcile.Version).Kept
-	var _ reconcile.Version
+	var _ reconcile.Waiting
 	var _ string = new(reconcile.Waiting).Next
 	var _ string = new(reconcile.Waiting).Cause
 	var _ bool = new(reconcile.Waiting).Overdue
@@ -2658,114 +2185,11 @@ func _() {
 	var _ int = new(reconcile.Waiting).Count
 	var _ int64 = new(reconcile.Waiting).LongestMS
 	var _ []string = new(reconcile.Waiting).Sample
-	var _ reconcile.Waiting
-	var _ func(ctx context.Context, url string) (warnings []string, err error) = migrations.BackupWarnings
-	var _ func(ctx context.Context, db migrations.Querier) error = migrations.Check
-	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Down
-	var _ string = new(migrations.EvidenceError).Reason
-	var _ map[migrations.EvidenceError]bool
-	var _ func() string = new(migrations.EvidenceError).Error
-	var _ []string = new(migrations.EvidenceResult).Problems
-	var _ migrations.EvidenceResult
-	var _ func(ctx context.Context, url string, query string) (migrations.EvidenceResult, error) = migrations.InstallEvidence
-	var _ func() int64 = migrations.Latest
-	var _ string = new(migrations.Migration).Set
-	var _ int64 = new(migrations.Migration).Version
-	var _ string = new(migrations.Migration).Name
-	var _ bool = new(migrations.Migration).Applied
-	var _ time.Time = new(migrations.Migration).AppliedAt
-	var _ map[migrations.Migration]bool
-	var _ bool = new(migrations.Options).WithReference
-	var _ map[migrations.Options]bool
-	var _ interface {
-		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	} = *new(migrations.Querier)
-	var _ migrations.Querier = interface {
-		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	}(nil)
-	var _ func(ctx context.Context, url string) error = migrations.RestoreGrants
-	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.ResumeEvidence
-	var _ int64 = new(migrations.SchemaTooNewError).Have
-	var _ int64 = new(migrations.SchemaTooNewError).Want
-	var _ map[migrations.SchemaTooNewError]bool
-	var _ func() string = new(migrations.SchemaTooNewError).Error
-	var _ int64 = new(migrations.SchemaTooOldError).Have
-	var _ int64 = new(migrations.SchemaTooOldError).Want
-	var _ map[migrations.SchemaTooOldError]bool
-	var _ func() string = new(migrations.SchemaTooOldError).Error
-	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
-	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
-	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
-	_ = render.AcceptedTexts
-	_ = render.AcceptedTextsIn
-	_ = render.FirstSteps
-	_ = render.FormatCSV
-	_ = render.FormatHTML
-	_ = render.FormatJSON
-	_ = render.FormatJSONL
-	_ = render.FormatMarkdown
-	_ = render.FormatTable
-	var _ func() []string = render.Formats
-	var _ reconcile.Check = new(render.Group).Check
-	var _ int = new(render.Group).Open
-	var _ int = new(render.Group).Repaired
-	var _ []reconcile.Finding = new(render.Group).Findings
-	var _ render.Group
-	_ = new(render.Group).Entry
-	var _ func() string = new(render.Group).Scope
-	var _ func(r *reconcile.Report) (sales []render.Group, settings []render.Group) = render.Groups
-	var _ func(r *reconcile.Report, version reservation.VersionID) []render.Group = render.GroupsOf
-	_ = render.PresumedTexts
-	var _ reservation.VersionID = new(render.Sale).VersionID
-	var _ reconcile.Verdict = new(render.Sale).Verdict
-	var _ string = new(render.Sale).Result
-	var _ []string = new(render.Sale).Numbers
-	var _ render.Sale
-	var _ func(bucket int64) reservation.Scope = new(render.Sale).Scope
-	var _ func() reservation.Selection = new(render.Sale).Selection
-	var _ func() string = new(render.Sale).String
-	_ = render.SaleText
-	var _ func(r *reconcile.Report, language string) []render.Sale = render.Sales
-	var _ func(language string) []string = render.SalesHeader
-	var _ func(s *reconcile.Scope) string = render.ScopeText
-	var _ func(r *reconcile.Report) []string = render.Steps
-	_ = render.UnregisteredTexts
-	var _ func(r *reconcile.Report) error = render.Verify
-	_ = render.WaitingText
-	var _ func(scopes []reconcile.ScopeReport) []reconcile.ScopeReport = render.WorstFirst
-	var _ func(w io.Writer, format string, r *reconcile.Report) error = render.Write
-	var _ func(w io.Writer, language string, width int, r *reconcile.Report) error = render.WriteBrief
-	var _ func(w io.Writer, format string, language string, r *reconcile.Report) error = render.WriteIn
-	var _ func(w io.Writer, format string, language string, zone *time.Location, r *reconcile.Report) error = render.WriteInZone
-	_ = new(scanner.Dispatcher).Effects
-	var _ scanner.Sender = new(scanner.Dispatcher).Sender
-	_ = new(scanner.Dispatcher).Actor
-	var _ time.Duration = new(scanner.Dispatcher).RefusalsKept
-	var _ bool = new(scanner.Dispatcher).TellFirstRefusal
-	var _ scanner.Dispatcher
-	var _ func(id string) bool = new(scanner.Dispatcher).EarlySendBlocked
-	var _ func(id string) int64 = new(scanner.Dispatcher).Refusals
-	_ = new(scanner.Dispatcher).Resend
-	_ = new(scanner.Dispatcher).Send
-	_ = new(scanner.Dispatcher).SendAgain
-	_ = new(scanner.Dispatcher).SendEarly
-	_ = new(scanner.Scanner).Worker
-	var _ *scanner.Dispatcher = new(scanner.Scanner).Dispatch
-	var _ scanner.Scanner
-	_ = new(scanner.Scanner).Controlled
-	_ = new(scanner.Scanner).Pass
-	_ = new(scanner.Scanner).Through
-	var _ interface {
-		Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
-	} = *new(scanner.Sender)
-	var _ scanner.Sender = interface {
-		Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
-	}(nil)
-	_ = scanner.TaskSendBlocked
 	var _ func(before *reconcile.Report, after *reconcile.Report) changes.Diff = changes.Between
+	var _ map[changes.Changed]bool
 	var _ reconcile.Verdict = new(changes.Changed).Old
 	var _ reconcile.Verdict = new(changes.Changed).New
-	var _ map[changes.Changed]bool
+	var _ changes.Diff
 	var _ int = new(changes.Diff).Schema
 	var _ changes.Run = new(changes.Diff).Old
 	var _ changes.Run = new(changes.Diff).New
@@ -2775,25 +2199,1099 @@ func _() {
 	var _ []reconcile.Finding = new(changes.Diff).Unclear
 	var _ []string = new(changes.Diff).Truncated
 	var _ []changes.ScopeDiff = new(changes.Diff).Scopes
-	var _ changes.Diff
+	var _ map[changes.NumberDiff]bool
 	var _ string = new(changes.NumberDiff).Name
 	var _ *int64 = new(changes.NumberDiff).Old
 	var _ *int64 = new(changes.NumberDiff).New
-	var _ map[changes.NumberDiff]bool
+	var _ map[changes.Run]bool
 	var _ string = new(changes.Run).RunID
 	var _ string = new(changes.Run).Mode
 	var _ time.Time = new(changes.Run).FinishedAt
 	var _ reconcile.Verdict = new(changes.Run).Verdict
 	var _ int = new(changes.Run).Findings
-	var _ map[changes.Run]bool
 	_ = changes.SchemaVersion
 	_ = changes.ScopeAdded
 	_ = changes.ScopeChanged
+	var _ changes.ScopeDiff
 	var _ reconcile.Scope = new(changes.ScopeDiff).Scope
+	var _ string = new(changes.ScopeDiff).ActivityID
+	var _ string = new(changes.ScopeDiff).SKUID
+	var _ int64 = new(changes.ScopeDiff).Version
+	var _ int64 = new(changes.ScopeDiff).Bucket
 	var _ string = new(changes.ScopeDiff).Change
 	var _ changes.Changed = new(changes.ScopeDiff).Verdict
 	var _ []changes.NumberDiff = new(changes.ScopeDiff).Numbers
-	var _ changes.ScopeDiff
 	var _ func() reservation.Scope = new(changes.ScopeDiff).Reservation
 	_ = changes.ScopeRemoved
+	_ = render.AcceptedTexts
+	{
+		result := render.AcceptedTexts(*new(*reconcile.Report))
+		_ = result
+		_ = result[0]
+		{
+			v := result[0]
+			_ = v
+			var _ string = v.EN
+			var _ string = v.ZH
+			_ = v.In
+			var _ func() bool = v.IsZero
+			var _ func() ([]byte, error) = v.MarshalText
+			var _ func() string = v.String
+			var _ func(text []byte) error = v.UnmarshalText
+		}
+	}
+	_ = render.AcceptedTextsIn
+	{
+		result := render.AcceptedTextsIn(*new(*reconcile.Report), *new(*time.Location))
+		_ = result
+		_ = result[0]
+	}
+	_ = render.FirstSteps
+	{
+		result := render.FirstSteps(*new(*reconcile.Report))
+		_ = result
+		_ = result[0]
+	}
+	_ = render.FormatCSV
+	_ = render.FormatHTML
+	_ = render.FormatJSON
+	_ = render.FormatJSONL
+	_ = render.FormatMarkdown
+	_ = render.FormatTable
+	var _ func() []string = render.Formats
+	var _ render.Group
+	var _ reconcile.Check = new(render.Group).Check
+	var _ string = new(render.Group).ID
+	var _ reconcile.Severity = new(render.Group).Severity
+	var _ string = new(render.Group).Source
+	var _ string = new(render.Group).Level
+	var _ string = new(render.Group).Compares
+	var _ string = new(render.Group).Cost
+	var _ reconcile.RepairKind = new(render.Group).Repair
+	var _ string = new(render.Group).Advice
+	var _ int = new(render.Group).Open
+	var _ int = new(render.Group).Repaired
+	var _ []reconcile.Finding = new(render.Group).Findings
+	_ = new(render.Group).Entry
+	{
+		result := new(render.Group).Entry()
+		_ = result
+		{
+			v := result
+			_ = v
+			var _ string = v.Name
+			_ = v.Risk
+			{
+				v := v.Risk
+				_ = v
+				var _ func() bool = v.Money
+				var _ func() int = v.Rank
+			}
+			_ = v.Title
+			_ = v.Means
+			_ = v.Steps
+			_ = v.Steps[0]
+			_ = v.Wait
+			_ = v.Ask
+			var _ bool = v.ByCause
+			var _ string = v.SameAs
+			var _ int = v.PauseStep
+			var _ bool = v.NamesTask
+			_ = v.In
+		}
+	}
+	var _ func() string = new(render.Group).Scope
+	var _ func(r *reconcile.Report) (sales []render.Group, settings []render.Group) = render.Groups
+	var _ func(r *reconcile.Report, version reservation.VersionID) []render.Group = render.GroupsOf
+	_ = render.PresumedTexts
+	{
+		result := render.PresumedTexts(*new(*reconcile.Report))
+		_ = result
+		_ = result[0]
+	}
+	var _ render.Sale
+	var _ reservation.VersionID = new(render.Sale).VersionID
+	var _ string = new(render.Sale).ActivityID
+	var _ string = new(render.Sale).SKUID
+	var _ int64 = new(render.Sale).Version
+	var _ reconcile.Verdict = new(render.Sale).Verdict
+	var _ string = new(render.Sale).Result
+	var _ []string = new(render.Sale).Numbers
+	var _ func(bucket int64) reservation.Scope = new(render.Sale).Scope
+	var _ func() reservation.Selection = new(render.Sale).Selection
+	var _ func() string = new(render.Sale).String
+	_ = render.SaleText
+	{
+		result := render.SaleText(*new(reconcile.UnregisteredSale))
+		_ = result
+	}
+	var _ func(r *reconcile.Report, language string) []render.Sale = render.Sales
+	var _ func(language string) []string = render.SalesHeader
+	var _ func(s *reconcile.Scope) string = render.ScopeText
+	var _ func(r *reconcile.Report) []string = render.Steps
+	_ = render.UnregisteredTexts
+	{
+		result := render.UnregisteredTexts(*new(*reconcile.Report))
+		_ = result
+		_ = result[0]
+	}
+	var _ func(r *reconcile.Report) error = render.Verify
+	_ = render.WaitingText
+	{
+		result := render.WaitingText(*new(reconcile.Waiting))
+		_ = result
+	}
+	var _ func(scopes []reconcile.ScopeReport) []reconcile.ScopeReport = render.WorstFirst
+	var _ func(w io.Writer, format string, r *reconcile.Report) error = render.Write
+	var _ func(w io.Writer, language string, width int, r *reconcile.Report) error = render.WriteBrief
+	var _ func(w io.Writer, format string, language string, r *reconcile.Report) error = render.WriteIn
+	var _ func(w io.Writer, format string, language string, zone *time.Location, r *reconcile.Report) error = render.WriteInZone
+	var _ map[reservation.AcceptedEdit]bool
+	var _ reservation.Scope = new(reservation.AcceptedEdit).Home
+	var _ string = new(reservation.AcceptedEdit).Digest
+	var _ reservation.Action
+	var _ int = new(reservation.Action).Row
+	var _ reservation.Verb = new(reservation.Action).Verb
+	var _ []reservation.Status = new(reservation.Action).Path
+	var _ string = new(reservation.Action).Cause
+	var _ int64 = new(reservation.Action).DeferMS
+	var _ *reservation.Task = new(reservation.Action).Task
+	var _ func(m reservation.Member, index reservation.Index, orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Action).Effects
+	var _ func(total int64, buckets int64) []int64 = reservation.Allocation
+	var _ reservation.Result = reservation.Already
+	var _ map[reservation.Applied]bool
+	var _ reservation.Effect = new(reservation.Applied).Effect
+	var _ reservation.Result = new(reservation.Applied).Result
+	var _ string = new(reservation.Applied).Code
+	var _ reservation.Status = new(reservation.Applied).Status
+	var _ error = new(reservation.Applied).Err
+	var _ reservation.HandedOver = new(reservation.Applied).Handed
+	var _ func() bool = new(reservation.Applied).Done
+	var _ func(cause string) bool = reservation.AsksAtOnce
+	var _ map[reservation.Bucket]bool
+	var _ int64 = new(reservation.Bucket).ID
+	var _ int64 = new(reservation.Bucket).Initial
+	var _ bool = new(reservation.Bucket).Confirmed
+	var _ bool = new(reservation.Bucket).Expired
+	var _ int64 = new(reservation.Bucket).RetentionMS
+	var _ string = new(reservation.Bucket).State
+	var _ bool = new(reservation.Bucket).Held
+	var _ int64 = new(reservation.Bucket).Supplied
+	var _ func(activityID string, skuID string, userID string, buckets int64) int64 = reservation.BucketOf
+	var _ func(from reservation.Status, to reservation.Status) bool = reservation.CanTransition
+	_ = reservation.CauseBodyNone
+	_ = reservation.CauseBucketsDisagree
+	_ = reservation.CauseControlNotMade
+	_ = reservation.CauseDiscovered
+	_ = reservation.CauseDuplicateOrder
+	_ = reservation.CauseEndOutOfRange
+	_ = reservation.CauseFieldUnusable
+	_ = reservation.CauseMessageDiffers
+	_ = reservation.CauseNoLaterOrder
+	_ = reservation.CauseNoMessagesHere
+	_ = reservation.CauseNoOrderYet
+	_ = reservation.CauseNoOrdersHere
+	_ = reservation.CauseNotProbed
+	_ = reservation.CauseOnSale
+	_ = reservation.CauseOrderAfterFence
+	_ = reservation.CauseOrderMissing
+	_ = reservation.CauseOrderScopeMismatch
+	_ = reservation.CauseOrderWithoutClaim
+	_ = reservation.CauseOrdersUnclaimed
+	_ = reservation.CauseProbeDue
+	_ = reservation.CauseProbeSent
+	_ = reservation.CauseRedisLostIt
+	_ = reservation.CauseRegistrationLost
+	_ = reservation.CauseRejectedInRedis
+	_ = reservation.CauseRescheduleUndone
+	_ = reservation.CauseRetentionChanged
+	_ = reservation.CauseRetentionPassed
+	_ = reservation.CauseSoldOut
+	_ = reservation.CauseUnknownOrderStatus
+	var _ reservation.Result = reservation.Changed
+	var _ map[reservation.Claim]bool
+	var _ reservation.Outcome = new(reservation.Claim).Outcome
+	var _ string = new(reservation.Claim).ActivityID
+	var _ string = new(reservation.Claim).SKUID
+	var _ int64 = new(reservation.Claim).Version
+	var _ int64 = new(reservation.Claim).Bucket
+	var _ string = new(reservation.Claim).UserID
+	var _ string = new(reservation.Claim).OrderID
+	var _ string = new(reservation.Claim).Reason
+	var _ string = new(reservation.Claim).ClaimedBy
+	var _ time.Time = new(reservation.Claim).ClaimedAt
+	var _ func(s reservation.Scope, userID string, record reservation.Record) reservation.OrderEvidence = reservation.ClassifyOrders
+	_ = reservation.ConfirmAuto
+	_ = reservation.ConfirmManual
+	var _ func(activityID string) string = reservation.CurrentVersionKey
+	_ = reservation.DeadLetterHold
+	_ = reservation.DeadLetterRelease
+	var _ func(in reservation.Input) reservation.Action = reservation.Decide
+	var _ func(in reservation.Input) (a reservation.Action, ok bool) = reservation.DecideEarly
+	_ = reservation.DefaultBody
+	_ = reservation.DefaultKey
+	var _ reservation.Keyspace = reservation.DefaultKeyspace
+	var _ func() reservation.Policy = reservation.DefaultPolicy
+	var _ map[reservation.Effect]bool
+	var _ reservation.Op = new(reservation.Effect).Op
+	var _ reservation.Scope = new(reservation.Effect).Scope
+	var _ string = new(reservation.Effect).ID
+	var _ reservation.Status = new(reservation.Effect).To
+	var _ string = new(reservation.Effect).MessageID
+	var _ string = new(reservation.Effect).OrderID
+	var _ string = new(reservation.Effect).ErrorCode
+	var _ string = new(reservation.Effect).Position
+	var _ string = new(reservation.Effect).UserID
+	var _ string = new(reservation.Effect).Reason
+	var _ reservation.Index = new(reservation.Effect).Index
+	var _ string = new(reservation.Effect).Expected
+	var _ int64 = new(reservation.Effect).AtMS
+	var _ reservation.SendRecord = new(reservation.Effect).Record
+	var _ string = new(reservation.Effect).RequestID
+	var _ *reservation.Takers = new(reservation.Effect).Takers
+	var _ error = reservation.ErrInvalidID
+	_ = reservation.ExpectAny
+	_ = reservation.ExpectMissing
+	var _ reservation.Result = reservation.Failed
+	var _ map[reservation.FenceRequest]bool
+	var _ string = new(reservation.FenceRequest).ID
+	var _ reservation.Scope = new(reservation.FenceRequest).Scope
+	var _ map[reservation.FenceResult]bool
+	var _ string = new(reservation.FenceResult).ID
+	var _ bool = new(reservation.FenceResult).Known
+	var _ bool = new(reservation.FenceResult).Won
+	var _ reservation.Outcome = new(reservation.FenceResult).Outcome
+	var _ string = new(reservation.FenceResult).OrderID
+	var _ []string = reservation.Fields
+	var _ map[reservation.HandedOver]bool
+	var _ bool = new(reservation.HandedOver).Needless
+	var _ int = new(reservation.HandedOver).Orders
+	_ = reservation.IDLength
+	var _ map[reservation.ImportedBucket]bool
+	var _ int64 = new(reservation.ImportedBucket).ID
+	var _ string = new(reservation.ImportedBucket).State
+	var _ bool = new(reservation.ImportedBucket).ByOwner
+	var _ reservation.ImportedVersion
+	var _ reservation.VersionID = new(reservation.ImportedVersion).VersionID
+	var _ string = new(reservation.ImportedVersion).ActivityID
+	var _ string = new(reservation.ImportedVersion).SKUID
+	var _ int64 = new(reservation.ImportedVersion).Version
+	var _ int64 = new(reservation.ImportedVersion).StartsMS
+	var _ int64 = new(reservation.ImportedVersion).EndsMS
+	var _ int64 = new(reservation.ImportedVersion).RetentionMS
+	var _ []reservation.ImportedBucket = new(reservation.ImportedVersion).Buckets
+	var _ bool = new(reservation.ImportedVersion).Rescheduled
+	var _ bool = new(reservation.ImportedVersion).NoOwner
+	var _ bool = new(reservation.ImportedVersion).LongerAccepted
+	var _ func(metas []reservation.Meta, now time.Time) reservation.OwnerChange = new(reservation.ImportedVersion).Follow
+	var _ func(now time.Time) bool = new(reservation.ImportedVersion).NearsItsRetention
+	var _ func(bucket int64) reservation.Scope = new(reservation.ImportedVersion).Scope
+	var _ func() []reservation.Scope = new(reservation.ImportedVersion).Scopes
+	var _ func() reservation.Selection = new(reservation.ImportedVersion).Selection
+	var _ func() string = new(reservation.ImportedVersion).String
+	var _ map[reservation.Index]bool
+	var _ map[reservation.Input]bool
+	var _ reservation.Member = new(reservation.Input).Member
+	var _ reservation.OrderEvidence = new(reservation.Input).Orders
+	var _ reservation.MessageEvidence = new(reservation.Input).Messages
+	var _ int64 = new(reservation.Input).NowMS
+	var _ int64 = new(reservation.Input).Refusals
+	var _ reservation.Policy = new(reservation.Input).Policy
+	var _ bool = new(reservation.Input).EarlySendBlocked
+	var _ func() bool = new(reservation.Input).Stuck
+	var _ map[reservation.Keyspace]bool
+	var _ func(activityID string) string = new(reservation.Keyspace).CurrentVersion
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Events
+	var _ func(s reservation.Scope, index reservation.Index) string = new(reservation.Keyspace).Index
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Meta
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Postgres
+	var _ func(s reservation.Scope, requestID string) string = new(reservation.Keyspace).Request
+	var _ func(s reservation.Scope, shard int) string = new(reservation.Keyspace).RequestShard
+	var _ func(s reservation.Scope, reservationID string) string = new(reservation.Keyspace).Reservation
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).SoldOut
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Stock
+	var _ func() string = new(reservation.Keyspace).String
+	var _ func(s reservation.Scope, transferID string) string = new(reservation.Keyspace).Transfer
+	var _ func(s reservation.Scope, userID string) string = new(reservation.Keyspace).User
+	var _ func() error = new(reservation.Keyspace).Validate
+	_ = reservation.LostMessageRelease
+	_ = reservation.LostMessageResend
+	var _ map[reservation.MalformedError]bool
+	var _ string = new(reservation.MalformedError).Cause
+	var _ string = new(reservation.MalformedError).Field
+	var _ func() string = new(reservation.MalformedError).Error
+	var _ map[reservation.MarkReply]bool
+	var _ bool = new(reservation.MarkReply).Done
+	var _ string = new(reservation.MarkReply).Code
+	var _ error = new(reservation.MarkReply).Err
+	var _ map[reservation.MarkRequest]bool
+	var _ reservation.Ref = new(reservation.MarkRequest).Ref
+	var _ reservation.Scope = new(reservation.MarkRequest).Scope
+	var _ string = new(reservation.MarkRequest).ID
+	var _ string = new(reservation.MarkRequest).UserID
+	var _ string = new(reservation.MarkRequest).Seen
+	var _ int64 = reservation.MaxNumber
+	var _ map[reservation.Member]bool
+	var _ reservation.Scope = new(reservation.Member).Scope
+	var _ string = new(reservation.Member).ID
+	var _ bool = new(reservation.Member).Missing
+	var _ reservation.Reservation = new(reservation.Member).Reservation
+	var _ *reservation.MalformedError = new(reservation.Member).Malformed
+	var _ bool = new(reservation.Member).InPending
+	var _ int64 = new(reservation.Member).PendingScoreMS
+	var _ bool = new(reservation.Member).InExpiry
+	var _ int64 = new(reservation.Member).ExpiryScoreMS
+	var _ func(index reservation.Index, atMS int64) reservation.Effect = new(reservation.Member).Defer
+	var _ func() reservation.Reservation = new(reservation.Member).InScope
+	var _ func(orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Member).Renumber
+	var _ reservation.MessageState = reservation.MessageAbsent
+	var _ reservation.MessageState = reservation.MessageConsumed
+	var _ reservation.MessageState = reservation.MessageDead
+	var _ map[reservation.MessageEvidence]bool
+	var _ reservation.MessageState = new(reservation.MessageEvidence).State
+	var _ int64 = new(reservation.MessageEvidence).SinceMS
+	var _ string = new(reservation.MessageEvidence).Cause
+	var _ string = new(reservation.MessageEvidence).Detail
+	var _ reservation.Senders = new(reservation.MessageEvidence).Senders
+	var _ reservation.Probing = new(reservation.MessageEvidence).Probing
+	var _ int64 = new(reservation.MessageEvidence).AgainMS
+	var _ bool = new(reservation.MessageEvidence).OlderDeleted
+	var _ func() bool = new(reservation.MessageEvidence).Deleted
+	var _ func(other reservation.MessageEvidence) reservation.MessageEvidence = new(reservation.MessageEvidence).Stronger
+	var _ func() bool = new(reservation.MessageEvidence).Unread
+	var _ func(reservationID string) string = reservation.MessageID
+	var _ reservation.MessageState = reservation.MessagePending
+	var _ map[reservation.MessageQuery]bool
+	var _ string = new(reservation.MessageQuery).MessageID
+	var _ int64 = new(reservation.MessageQuery).ReservedAtMS
+	var _ int64 = new(reservation.MessageQuery).Sends
+	var _ string = new(reservation.MessageQuery).Position
+	var _ reservation.Reservation = new(reservation.MessageQuery).Of
+	var _ string = new(reservation.MessageQuery).Key
+	var _ string = new(reservation.MessageQuery).Form
+	var _ bool = new(reservation.MessageQuery).WhoSent
+	var _ reservation.MessageState = reservation.MessageRetrying
+	var _ map[reservation.MessageState]bool
+	var _ reservation.MessageState = reservation.MessageUnknown
+	var _ map[reservation.Meta]bool
+	var _ string = new(reservation.Meta).State
+	var _ int64 = new(reservation.Meta).StartsMS
+	var _ int64 = new(reservation.Meta).EndsMS
+	var _ int64 = new(reservation.Meta).RetentionMS
+	var _ error = new(reservation.Meta).Err
+	var _ map[reservation.Mismatch]bool
+	var _ string = new(reservation.Mismatch).Row
+	var _ string = new(reservation.Mismatch).Field
+	var _ string = new(reservation.Mismatch).Reserved
+	var _ string = new(reservation.Mismatch).Found
+	var _ func(in reservation.Input) bool = reservation.NeedsMessages
+	var _ func(secret []byte, activityID string, skuID string, userID string, requestID string) string = reservation.NewID
+	var _ func(s reservation.Scope, id string, fields map[string]string) reservation.Member = reservation.NewMember
+	var _ func(r reservation.Reservation) reservation.OrderMessage = reservation.NewOrderMessage
+	_ = reservation.NoBody
+	var _ reservation.Probing = reservation.NoProbe
+	_ = reservation.NoticeAvailable
+	_ = reservation.NoticeSoldOut
+	var _ map[reservation.Op]bool
+	var _ func() bool = new(reservation.Op).FreesUnit
+	var _ reservation.Op = reservation.OpCompensate
+	var _ reservation.Op = reservation.OpConfirm
+	var _ reservation.Op = reservation.OpDefer
+	var _ reservation.Op = reservation.OpRecordSend
+	var _ reservation.Op = reservation.OpReindex
+	var _ reservation.Op = reservation.OpRenumber
+	var _ reservation.Op = reservation.OpReturn
+	var _ reservation.Op = reservation.OpTransition
+	var _ reservation.Op = reservation.OpUnindex
+	var _ map[reservation.Order]bool
+	var _ string = new(reservation.Order).OrderID
+	var _ string = new(reservation.Order).RequestID
+	var _ string = new(reservation.Order).ActivityID
+	var _ string = new(reservation.Order).SKUID
+	var _ int64 = new(reservation.Order).Version
+	var _ int64 = new(reservation.Order).Bucket
+	var _ string = new(reservation.Order).UserID
+	var _ bool = new(reservation.Order).Active
+	var _ bool = new(reservation.Order).StatusKnown
+	var _ time.Time = new(reservation.Order).CreatedAt
+	var _ reservation.OrderState = reservation.OrderContradictory
+	var _ map[reservation.OrderEvidence]bool
+	var _ reservation.OrderState = new(reservation.OrderEvidence).State
+	var _ string = new(reservation.OrderEvidence).OrderID
+	var _ bool = new(reservation.OrderEvidence).Active
+	var _ string = new(reservation.OrderEvidence).Cause
+	var _ string = new(reservation.OrderEvidence).Reason
+	var _ func(noted string) bool = new(reservation.OrderEvidence).Supersedes
+	var _ reservation.OrderState = reservation.OrderExists
+	var _ reservation.OrderState = reservation.OrderFenced
+	var _ map[reservation.OrderMessage]bool
+	var _ int = new(reservation.OrderMessage).SchemaVersion
+	var _ string = new(reservation.OrderMessage).MessageID
+	var _ string = new(reservation.OrderMessage).ReservationID
+	var _ string = new(reservation.OrderMessage).RequestID
+	var _ string = new(reservation.OrderMessage).ActivityID
+	var _ string = new(reservation.OrderMessage).SKUID
+	var _ string = new(reservation.OrderMessage).UserID
+	var _ int64 = new(reservation.OrderMessage).ActivityVersion
+	var _ int64 = new(reservation.OrderMessage).BucketID
+	var _ int64 = new(reservation.OrderMessage).ReservedAtMS
+	var _ func() ([]byte, error) = new(reservation.OrderMessage).Marshal
+	var _ func() reservation.Scope = new(reservation.OrderMessage).Scope
+	var _ reservation.OrderState = reservation.OrderNone
+	var _ reservation.OrderState = reservation.OrderRejected
+	var _ map[reservation.OrderState]bool
+	var _ reservation.OrderState = reservation.OrderUnknown
+	var _ map[reservation.Outcome]bool
+	var _ reservation.Outcome = reservation.OutcomeFenced
+	var _ reservation.Outcome = reservation.OutcomeOrder
+	var _ reservation.Outcome = reservation.OutcomeRejected
+	var _ map[reservation.OwnFields]bool
+	var _ func() iter.Seq2[string, string] = new(reservation.OwnFields).All
+	var _ reservation.OwnerChange
+	var _ string = new(reservation.OwnerChange).State
+	var _ []int64 = new(reservation.OwnerChange).Buckets
+	var _ int64 = new(reservation.OwnerChange).StartsMS
+	var _ int64 = new(reservation.OwnerChange).EndsMS
+	var _ int64 = new(reservation.OwnerChange).RetentionMS
+	var _ bool = new(reservation.OwnerChange).Dropped
+	var _ string = new(reservation.OwnerChange).Fault
+	var _ string = new(reservation.OwnerChange).Why
+	var _ reservation.Page
+	var _ reservation.Scope = new(reservation.Page).Scope
+	var _ reservation.Index = new(reservation.Page).Index
+	var _ int64 = new(reservation.Page).NowMS
+	var _ []reservation.Member = new(reservation.Page).Members
+	var _ func() []string = new(reservation.Page).NeedOrders
+	var _ func(s reservation.Scope, id string, fields map[string]string) (reservation.Reservation, error) = reservation.Parse
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseBody
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseKey
+	var _ func(text string) (int64, error) = reservation.ParseNumber
+	var _ func(body []byte) (reservation.OrderMessage, error) = reservation.ParseOrderMessage
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseProperty
+	var _ func(value string) (reservation.RequestResult, error) = reservation.ParseRequestResult
+	var _ func(tag string) (reservation.Scope, error) = reservation.ParseTag
+	var _ func(from reservation.Status, to reservation.Status) []reservation.Status = reservation.Path
+	var _ map[reservation.Policy]bool
+	var _ time.Duration = new(reservation.Policy).SendGrace
+	var _ time.Duration = new(reservation.Policy).Settle
+	var _ time.Duration = new(reservation.Policy).Recheck
+	var _ time.Duration = new(reservation.Policy).FirstLook
+	var _ string = new(reservation.Policy).LostMessage
+	var _ int64 = new(reservation.Policy).MaxResends
+	var _ string = new(reservation.Policy).DeadLetter
+	var _ time.Duration = new(reservation.Policy).DeadLetterAfter
+	var _ string = new(reservation.Policy).Confirm
+	var _ time.Duration = new(reservation.Policy).EscalateAfter
+	var _ string = new(reservation.Policy).Unsent
+	var _ int64 = new(reservation.Policy).MaxRefusals
+	var _ time.Duration = new(reservation.Policy).BackoffMin
+	var _ time.Duration = new(reservation.Policy).BackoffMax
+	var _ *reservation.Template = new(reservation.Policy).Key
+	var _ *reservation.Template = new(reservation.Policy).Body
+	var _ func(id string, attempt int64) time.Duration = new(reservation.Policy).Backoff
+	var _ func() reservation.Policy = new(reservation.Policy).DuringOutage
+	var _ func() error = new(reservation.Policy).Validate
+	var _ reservation.Probing = reservation.ProbeAllowed
+	var _ reservation.Probing = reservation.ProbeNeeded
+	var _ map[reservation.Probing]bool
+	var _ reservation.Record
+	var _ *reservation.Claim = new(reservation.Record).Claim
+	var _ []reservation.Order = new(reservation.Record).Orders
+	var _ *reservation.AcceptedEdit = new(reservation.Record).Edit
+	var _ func() string = new(reservation.Record).Digest
+	var _ func() (home reservation.Scope, accepted bool) = new(reservation.Record).EditedFrom
+	var _ func(s reservation.Scope, userID string) (all []reservation.Mismatch) = new(reservation.Record).Mismatches
+	var _ func() string = new(reservation.Record).OwnerDigest
+	var _ reservation.SendRecord = reservation.RecordResend
+	var _ reservation.SendRecord = reservation.RecordSend
+	var _ reservation.SendRecord = reservation.RecordStored
+	var _ func() []string = reservation.RecountedKinds
+	var _ map[reservation.Ref]bool
+	var _ reservation.Scope = new(reservation.Ref).Scope
+	var _ string = new(reservation.Ref).ID
+	var _ reservation.Result = reservation.Refused
+	var _ reservation.ReleaseAccount
+	var _ int64 = new(reservation.ReleaseAccount).Total
+	var _ int64 = new(reservation.ReleaseAccount).Found
+	var _ int64 = new(reservation.ReleaseAccount).Restored
+	var _ []reservation.Vanished = new(reservation.ReleaseAccount).Vanished
+	var _ func() int64 = new(reservation.ReleaseAccount).Missing
+	var _ map[reservation.RequestResult]bool
+	var _ int64 = new(reservation.RequestResult).Code
+	var _ string = new(reservation.RequestResult).ReservationID
+	var _ int64 = new(reservation.RequestResult).Remaining
+	var _ string = new(reservation.RequestResult).Status
+	var _ string = new(reservation.RequestResult).UserID
+	var _ func() bool = new(reservation.RequestResult).Accepted
+	var _ func(reservationID string) bool = new(reservation.RequestResult).Accepts
+	var _ func(value string) string = reservation.RequestResultWithoutUser
+	var _ func(requestID string) int = reservation.RequestShard
+	_ = reservation.RequestShards
+	var _ map[reservation.Reservation]bool
+	var _ string = new(reservation.Reservation).ID
+	var _ string = new(reservation.Reservation).RequestID
+	var _ string = new(reservation.Reservation).MessageID
+	var _ string = new(reservation.Reservation).ActivityID
+	var _ string = new(reservation.Reservation).SKUID
+	var _ string = new(reservation.Reservation).UserID
+	var _ int64 = new(reservation.Reservation).Version
+	var _ int64 = new(reservation.Reservation).Bucket
+	var _ reservation.Status = new(reservation.Reservation).Status
+	var _ int64 = new(reservation.Reservation).ReservedAtMS
+	var _ int64 = new(reservation.Reservation).ExpiresAtMS
+	var _ int64 = new(reservation.Reservation).UpdatedAtMS
+	var _ string = new(reservation.Reservation).OrderID
+	var _ string = new(reservation.Reservation).ErrorCode
+	var _ string = new(reservation.Reservation).ReleaseReason
+	var _ int64 = new(reservation.Reservation).ReleasedAtMS
+	var _ int64 = new(reservation.Reservation).SchemaVersion
+	var _ int64 = new(reservation.Reservation).RetryCount
+	var _ int64 = new(reservation.Reservation).SendCount
+	var _ int64 = new(reservation.Reservation).ResendCount
+	var _ int64 = new(reservation.Reservation).LastSentAtMS
+	var _ string = new(reservation.Reservation).Position
+	var _ reservation.OwnFields = new(reservation.Reservation).Own
+	var _ func(name string) (string, bool) = new(reservation.Reservation).Field
+	var _ func() int64 = new(reservation.Reservation).LastAttemptMS
+	var _ func() reservation.MessageQuery = new(reservation.Reservation).MessageQuery
+	var _ func() reservation.Scope = new(reservation.Reservation).Scope
+	var _ reservation.Index = reservation.ReservationExpiry
+	var _ map[reservation.RestoreReply]bool
+	var _ bool = new(reservation.RestoreReply).Done
+	var _ bool = new(reservation.RestoreReply).Deficit
+	var _ string = new(reservation.RestoreReply).Code
+	var _ int64 = new(reservation.RestoreReply).Available
+	var _ error = new(reservation.RestoreReply).Err
+	var _ map[reservation.RestoreRequest]bool
+	var _ reservation.Ref = new(reservation.RestoreRequest).Ref
+	var _ reservation.Scope = new(reservation.RestoreRequest).Scope
+	var _ string = new(reservation.RestoreRequest).ID
+	var _ reservation.Order = new(reservation.RestoreRequest).Order
+	var _ bool = new(reservation.RestoreRequest).Counted
+	var _ map[reservation.Result]bool
+	var _ func(nowMS int64, registeredMS int64, inRedisMS int64) bool = reservation.RetentionOver
+	_ = reservation.RowOrphan
+	var _ map[reservation.Scope]bool
+	var _ string = new(reservation.Scope).ActivityID
+	var _ string = new(reservation.Scope).SKUID
+	var _ int64 = new(reservation.Scope).Version
+	var _ int64 = new(reservation.Scope).Bucket
+	var _ func() string = new(reservation.Scope).EventsChannel
+	var _ func(index reservation.Index) string = new(reservation.Scope).IndexKey
+	var _ func() string = new(reservation.Scope).MetaKey
+	var _ func() string = new(reservation.Scope).PostgresKey
+	var _ func(requestID string) string = new(reservation.Scope).RequestKey
+	var _ func(shard int) string = new(reservation.Scope).RequestShardKey
+	var _ func(reservationID string) string = new(reservation.Scope).ReservationKey
+	var _ func() reservation.Selection = new(reservation.Scope).Selection
+	var _ func() string = new(reservation.Scope).SoldOutKey
+	var _ func() string = new(reservation.Scope).StockKey
+	var _ func() string = new(reservation.Scope).String
+	var _ func() string = new(reservation.Scope).Tag
+	var _ func(transferID string) string = new(reservation.Scope).TransferKey
+	var _ func(userID string) string = new(reservation.Scope).UserKey
+	var _ func() error = new(reservation.Scope).Validate
+	var _ func() reservation.VersionID = new(reservation.Scope).VersionID
+	_ = reservation.ScopeActive
+	_ = reservation.ScopeClosed
+	_ = reservation.ScopePaused
+	_ = reservation.ScopePrepared
+	var _ map[reservation.Selection]bool
+	var _ string = new(reservation.Selection).ActivityID
+	var _ string = new(reservation.Selection).SKUID
+	var _ *int64 = new(reservation.Selection).Version
+	var _ *int64 = new(reservation.Selection).Bucket
+	var _ func() bool = new(reservation.Selection).All
+	var _ func(s reservation.Scope) bool = new(reservation.Selection).Matches
+	var _ map[reservation.SendOutcome]bool
+	var _ reservation.Index = reservation.SendPending
+	var _ map[reservation.SendRecord]bool
+	var _ reservation.SendOutcome = reservation.SendRefused
+	var _ map[reservation.SendResult]bool
+	var _ reservation.SendOutcome = new(reservation.SendResult).Outcome
+	var _ string = new(reservation.SendResult).Position
+	var _ string = new(reservation.SendResult).Cause
+	var _ error = new(reservation.SendResult).Err
+	var _ reservation.SendOutcome = reservation.SendStored
+	var _ reservation.SendOutcome = reservation.SendUnavailable
+	var _ reservation.SendOutcome = reservation.SendUnknown
+	var _ reservation.SendOutcome = reservation.SendWithheld
+	var _ map[reservation.Senders]bool
+	var _ func() bool = new(reservation.Senders).OnlyDaemon
+	var _ reservation.Senders = reservation.SentByDaemon
+	var _ reservation.Senders = reservation.SentByGateway
+	var _ reservation.Senders = reservation.SentInOtherForm
+	var _ map[reservation.Status]bool
+	var _ func() bool = new(reservation.Status).Known
+	var _ func() bool = new(reservation.Status).Releasing
+	var _ func() bool = new(reservation.Status).Terminal
+	var _ func() bool = new(reservation.Status).Unsent
+	var _ reservation.Status = reservation.StatusEnqueued
+	var _ reservation.Status = reservation.StatusOrderCreated
+	var _ reservation.Status = reservation.StatusRejected
+	var _ reservation.Status = reservation.StatusReleasePending
+	var _ reservation.Status = reservation.StatusReleased
+	var _ reservation.Status = reservation.StatusReserved
+	var _ reservation.Status = reservation.StatusSendUnknown
+	var _ []reservation.Status = reservation.Statuses
+	var _ map[reservation.TakerLeg]bool
+	var _ string = new(reservation.TakerLeg).TransferID
+	var _ int64 = new(reservation.TakerLeg).Target
+	var _ reservation.Takers
+	var _ []reservation.RestoreRequest = new(reservation.Takers).Orders
+	var _ []reservation.TakerLeg = new(reservation.Takers).Legs
+	var _ map[reservation.Task]bool
+	var _ string = new(reservation.Task).Kind
+	var _ string = new(reservation.Task).Cause
+	var _ func() bool = new(reservation.Task).OfVersion
+	_ = reservation.TaskAllocationMismatch
+	_ = reservation.TaskConfigMissing
+	_ = reservation.TaskConfirmPending
+	_ = reservation.TaskControlFailed
+	_ = reservation.TaskCountDrift
+	_ = reservation.TaskDeadLetter
+	_ = reservation.TaskEvidenceStuck
+	_ = reservation.TaskFenceNotReady
+	_ = reservation.TaskInvariantBroken
+	_ = reservation.TaskMalformed
+	_ = reservation.TaskOrderAfterRelease
+	_ = reservation.TaskOrderWithoutVersion
+	_ = reservation.TaskOrphanMember
+	_ = reservation.TaskPostgresChanged
+	_ = reservation.TaskRejectionStorm
+	_ = reservation.TaskReleaseStorm
+	var _ reservation.TaskReport
+	var _ string = new(reservation.TaskReport).Kind
+	var _ string = new(reservation.TaskReport).Scope
+	var _ string = new(reservation.TaskReport).Cause
+	var _ int = new(reservation.TaskReport).Count
+	var _ []string = new(reservation.TaskReport).Sample
+	var _ string = new(reservation.TaskReport).Detail
+	_ = reservation.TaskRestoreImpossible
+	_ = reservation.TaskReturnStorm
+	_ = reservation.TaskReturnsWaiting
+	_ = reservation.TaskSendBlocked
+	_ = reservation.TaskSendRefused
+	_ = reservation.TaskTransferConflict
+	_ = reservation.TaskTransferStranded
+	_ = reservation.TaskUnregisteredScope
+	var _ reservation.Template
+	var _ func(r reservation.Reservation) (string, error) = new(reservation.Template).Render
+	var _ func(cause string) bool = reservation.Unbuildable
+	var _ map[reservation.UnbuildableError]bool
+	var _ string = new(reservation.UnbuildableError).Cause
+	var _ string = new(reservation.UnbuildableError).Field
+	var _ func() string = new(reservation.UnbuildableError).Error
+	var _ func(cause string) reservation.MessageEvidence = reservation.UnknownMessages
+	var _ func(cause string) reservation.OrderEvidence = reservation.UnknownOrders
+	_ = reservation.UnsentRelease
+	_ = reservation.UnsentResend
+	var _ func(id string) error = reservation.ValidateBuyerID
+	var _ func(id string) error = reservation.ValidateID
+	var _ func(id string) error = reservation.ValidateMessageID
+	var _ func(id string) error = reservation.ValidateSaleID
+	var _ map[reservation.Vanished]bool
+	var _ string = new(reservation.Vanished).ID
+	var _ bool = new(reservation.Vanished).Marked
+	var _ map[reservation.Verb]bool
+	var _ reservation.Verb = reservation.VerbAdvance
+	var _ reservation.Verb = reservation.VerbCompensate
+	var _ reservation.Verb = reservation.VerbConfirm
+	var _ reservation.Verb = reservation.VerbRelease
+	var _ reservation.Verb = reservation.VerbResend
+	var _ reservation.Verb = reservation.VerbSend
+	var _ reservation.Verb = reservation.VerbUnindex
+	var _ reservation.Verb = reservation.VerbWait
+	var _ map[reservation.Version]bool
+	var _ reservation.VersionID = new(reservation.Version).VersionID
+	var _ string = new(reservation.Version).ActivityID
+	var _ string = new(reservation.Version).SKUID
+	var _ int64 = new(reservation.Version).Version
+	var _ int64 = new(reservation.Version).Total
+	var _ int64 = new(reservation.Version).Buckets
+	var _ time.Time = new(reservation.Version).StartsAt
+	var _ time.Time = new(reservation.Version).EndsAt
+	var _ time.Time = new(reservation.Version).RetentionUntil
+	var _ func(bucket int64) reservation.Scope = new(reservation.Version).Scope
+	var _ func() reservation.Selection = new(reservation.Version).Selection
+	var _ func() string = new(reservation.Version).String
+	var _ map[reservation.VersionID]bool
+	var _ string = new(reservation.VersionID).ActivityID
+	var _ string = new(reservation.VersionID).SKUID
+	var _ int64 = new(reservation.VersionID).Version
+	var _ func(bucket int64) reservation.Scope = new(reservation.VersionID).Scope
+	var _ func() reservation.Selection = new(reservation.VersionID).Selection
+	var _ func() string = new(reservation.VersionID).String
+	var _ scanner.Dispatcher
+	_ = new(scanner.Dispatcher).Effects
+	var _ scanner.Sender = new(scanner.Dispatcher).Sender
+	_ = new(scanner.Dispatcher).Actor
+	var _ time.Duration = new(scanner.Dispatcher).RefusalsKept
+	var _ bool = new(scanner.Dispatcher).TellFirstRefusal
+	var _ func(id string) bool = new(scanner.Dispatcher).EarlySendBlocked
+	var _ func(id string) int64 = new(scanner.Dispatcher).Refusals
+	_ = new(scanner.Dispatcher).Resend
+	_ = new(scanner.Dispatcher).Send
+	_ = new(scanner.Dispatcher).SendAgain
+	_ = new(scanner.Dispatcher).SendEarly
+	var _ scanner.Scanner
+	_ = new(scanner.Scanner).Worker
+	_ = new(scanner.Scanner).Actor
+	_ = new(scanner.Scanner).Claims
+	_ = new(scanner.Scanner).Pager
+	_ = new(scanner.Scanner).Scopes
+	_ = new(scanner.Scanner).Tasks
+	_ = new(scanner.Scanner).SanityChecks
+	var _ func() reservation.Policy = new(scanner.Scanner).Policy
+	_ = new(scanner.Scanner).Limits
+	_ = new(scanner.Scanner).Start
+	var _ func(ctx context.Context) bool = new(scanner.Scanner).Rush
+	_ = new(scanner.Scanner).Controls
+	var _ *scanner.Dispatcher = new(scanner.Scanner).Dispatch
+	_ = new(scanner.Scanner).Controlled
+	_ = new(scanner.Scanner).Pass
+	{
+		result, _ := new(scanner.Scanner).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(scanner.Scanner).Pass(*new(context.Context))
+		var _ error = result
+	}
+	_ = new(scanner.Scanner).Through
+	var _ interface {
+		Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
+	} = *new(scanner.Sender)
+	var _ scanner.Sender = interface {
+		Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
+	}(nil)
+	_ = scanner.TaskSendBlocked
+	var _ transfer.Verb = transfer.Begin
+	var _ transfer.Books
+	var _ transfer.Version = new(transfer.Books).Version
+	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
+	var _ func() error = new(transfer.Books).Check
+	var _ func() bool = new(transfer.Books).Closed
+	var _ func() int64 = new(transfer.Books).Difference
+	var _ func(bucket int64) int64 = new(transfer.Books).Expected
+	var _ func(p transfer.Pair) time.Duration = new(transfer.Books).Idle
+	var _ func() int64 = new(transfer.Books).InTransit
+	var _ func() int64 = new(transfer.Books).Initial
+	var _ func() bool = new(transfer.Books).Over
+	var _ func() []transfer.Pair = new(transfer.Books).Pairs
+	var _ func() []transfer.Pair = new(transfer.Books).Unequal
+	var _ map[transfer.Bucket]bool
+	var _ int64 = new(transfer.Bucket).ID
+	var _ int64 = new(transfer.Bucket).Initial
+	var _ bool = new(transfer.Bucket).Confirmed
+	var _ bool = new(transfer.Bucket).Expired
+	var _ int64 = new(transfer.Bucket).RetentionMS
+	var _ string = new(transfer.Bucket).State
+	var _ bool = new(transfer.Bucket).Held
+	var _ int64 = new(transfer.Bucket).Supplied
+	var _ transfer.Verb = transfer.Cancel
+	var _ func(p transfer.Pair) error = transfer.Cancellable
+	var _ transfer.State = transfer.Cancelled
+	var _ transfer.SupplyKind = transfer.Carried
+	_ = transfer.CauseMarker
+	_ = transfer.CauseSum
+	var _ map[transfer.Change]bool
+	var _ string = new(transfer.Change).ID
+	var _ transfer.State = new(transfer.Change).From
+	var _ transfer.State = new(transfer.Change).To
+	var _ string = new(transfer.Change).Note
+	var _ interface {
+		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
+	} = *new(transfer.Demand)
+	var _ transfer.Demand = interface {
+		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
+	}(nil)
+	var _ map[transfer.Deviation]bool
+	var _ int64 = new(transfer.Deviation).Units
+	var _ error = new(transfer.Deviation).Err
+	var _ int64 = new(transfer.Deviation).KeepBack
+	var _ transfer.State = transfer.Done
+	_ = transfer.DoneBegun
+	_ = transfer.DoneBooked
+	_ = transfer.DoneCancelled
+	_ = transfer.DoneConflict
+	_ = transfer.DoneFinished
+	_ = transfer.DoneInsufficient
+	_ = transfer.DoneKept
+	_ = transfer.DoneLowered
+	_ = transfer.DonePlanned
+	_ = transfer.DoneRaised
+	_ = transfer.DoneStranded
+	_ = transfer.DoneToppedUp
+	_ = transfer.DoneWaiting
+	var _ interface {
+		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
+	} = *new(transfer.Drift)
+	var _ transfer.Drift = interface {
+		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
+	}(nil)
+	var _ error = transfer.ErrContradictory
+	var _ error = transfer.ErrMoved
+	var _ error = transfer.ErrMoving
+	var _ error = transfer.ErrSupplyRefused
+	var _ error = transfer.ErrUnreadable
+	var _ map[transfer.Filler]bool
+	var _ *transfer.Planner = new(transfer.Filler).Planner
+	var _ *transfer.Worker = new(transfer.Filler).Worker
+	var _ string = new(transfer.Filler).Actor
+	var _ func(ctx context.Context, scope reservation.Scope, units int64) (int64, error) = new(transfer.Filler).FillDeficit
+	var _ func(ctx context.Context, scopes []reservation.Scope, fill bool) error = new(transfer.Filler).FinishTransfers
+	var _ map[transfer.Filter]bool
+	var _ string = new(transfer.Filter).ActivityID
+	var _ string = new(transfer.Filter).SKUID
+	var _ *int64 = new(transfer.Filter).Version
+	var _ bool = new(transfer.Filter).Journalled
+	var _ bool = new(transfer.Filter).Several
+	var _ func(k transfer.Key) transfer.Filter = transfer.FilterOf
+	var _ transfer.SupplyKind = transfer.Followed
+	var _ interface {
+		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
+		NoteTransfers(ctx context.Context, changes []transfer.Change) error
+		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
+	} = *new(transfer.Journal)
+	var _ transfer.Journal = interface {
+		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
+		NoteTransfers(ctx context.Context, changes []transfer.Change) error
+		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
+	}(nil)
+	var _ map[transfer.Key]bool
+	var _ string = new(transfer.Key).ActivityID
+	var _ string = new(transfer.Key).SKUID
+	var _ int64 = new(transfer.Key).Version
+	var _ func(bucket int64) reservation.Scope = new(transfer.Key).Scope
+	var _ func() reservation.Selection = new(transfer.Key).Selection
+	var _ func() string = new(transfer.Key).String
+	var _ func(s reservation.Scope) transfer.Key = transfer.KeyOf
+	var _ map[transfer.Leg]bool
+	var _ transfer.Leg = transfer.LegIn
+	var _ transfer.Leg = transfer.LegOut
+	var _ map[transfer.Limits]bool
+	var _ int64 = new(transfer.Limits).Keep
+	var _ int64 = new(transfer.Limits).Share
+	var _ int64 = new(transfer.Limits).MinUnits
+	var _ int64 = new(transfer.Limits).MaxUnits
+	var _ time.Duration = new(transfer.Limits).CoolDown
+	var _ transfer.Look
+	var _ transfer.Books = new(transfer.Look).Books
+	var _ map[int64]int64 = new(transfer.Look).Requests
+	var _ error = new(transfer.Look).Err
+	var _ transfer.Verb = transfer.Lower
+	var _ map[transfer.Marker]bool
+	var _ transfer.Leg = new(transfer.Marker).Leg
+	var _ int64 = new(transfer.Marker).Amount
+	var _ int64 = new(transfer.Marker).UpdatedAtMS
+	var _ int64 = transfer.Missing
+	_ = transfer.MostPerBucket
+	var _ map[transfer.Move]bool
+	var _ reservation.Scope = new(transfer.Move).Scope
+	var _ string = new(transfer.Move).TransferID
+	var _ transfer.Leg = new(transfer.Move).Leg
+	var _ int64 = new(transfer.Move).Target
+	var _ bool = new(transfer.Move).Second
+	var _ *reservation.Takers = new(transfer.Move).Takers
+	var _ func() string = transfer.NewID
+	var _ func(p transfer.Pair) transfer.Step = transfer.Next
+	var _ transfer.State = transfer.Out
+	var _ map[transfer.Outcome]bool
+	var _ string = new(transfer.Outcome).Code
+	var _ bool = new(transfer.Outcome).Changed
+	var _ bool = new(transfer.Outcome).Insufficient
+	var _ bool = new(transfer.Outcome).Contradicts
+	var _ error = new(transfer.Outcome).Err
+	var _ reservation.HandedOver = new(transfer.Outcome).Handed
+	var _ transfer.Pair
+	var _ transfer.Transfer = new(transfer.Pair).Transfer
+	var _ transfer.Reading = new(transfer.Pair).Donor
+	var _ transfer.Reading = new(transfer.Pair).Receiver
+	var _ bool = new(transfer.Pair).Held
+	var _ func() bool = new(transfer.Pair).Frozen
+	var _ func() transfer.Marker = new(transfer.Pair).In
+	var _ func() int64 = new(transfer.Pair).InTransit
+	var _ func() transfer.Marker = new(transfer.Pair).Out
+	var _ func() bool = new(transfer.Pair).Starved
+	var _ func() transfer.Step = new(transfer.Pair).Step
+	var _ func() bool = new(transfer.Pair).Unfinished
+	var _ transfer.Plan
+	var _ transfer.Key = new(transfer.Plan).Key
+	var _ []transfer.Role = new(transfer.Plan).Roles
+	var _ []transfer.Request = new(transfer.Plan).Moves
+	var _ transfer.State = transfer.Planned
+	var _ map[transfer.Planner]bool
+	var _ transfer.Journal = new(transfer.Planner).Journal
+	var _ transfer.Stocks = new(transfer.Planner).Stocks
+	var _ transfer.Drift = new(transfer.Planner).Drift
+	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Plan
+	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Propose
+	var _ func(ctx context.Context, b transfer.Books, r transfer.SupplyRequest) ([]transfer.Transfer, error) = new(transfer.Planner).ProposeSupply
+	var _ func(b transfer.Books, r transfer.SupplyRequest, kind transfer.SupplyKind, coming map[int64]int64) ([]transfer.Transfer, error) = transfer.ProposeInRedis
+	var _ transfer.Query
+	var _ reservation.Scope = new(transfer.Query).Scope
+	var _ []string = new(transfer.Query).Transfers
+	var _ transfer.Verb = transfer.Raise
+	var _ map[transfer.Reader]bool
+	var _ transfer.Journal = new(transfer.Reader).Journal
+	var _ transfer.Stocks = new(transfer.Reader).Stocks
+	var _ func(ctx context.Context, versions []transfer.Version) []transfer.Books = new(transfer.Reader).Books
+	var _ transfer.Reading
+	var _ int64 = new(transfer.Reading).TimeMS
+	var _ string = new(transfer.Reading).State
+	var _ int64 = new(transfer.Reading).RetentionUntilMS
+	var _ int64 = new(transfer.Reading).Initial
+	var _ int64 = new(transfer.Reading).Available
+	var _ int64 = new(transfer.Reading).Reserved
+	var _ map[string]transfer.Marker = new(transfer.Reading).Markers
+	var _ string = new(transfer.Reading).WrongData
+	var _ error = new(transfer.Reading).Err
+	_ = transfer.ReasonDeficit
+	_ = transfer.ReasonRebalance
+	var _ func(before transfer.Look, now transfer.Look, limits transfer.Limits, at time.Time) transfer.Plan = transfer.Rebalance
+	var _ transfer.Rebalancer
+	var _ *transfer.Planner = new(transfer.Rebalancer).Planner
+	var _ transfer.Demand = new(transfer.Rebalancer).Demand
+	var _ transfer.Limits = new(transfer.Rebalancer).Limits
+	var _ string = new(transfer.Rebalancer).Actor
+	_ = new(transfer.Rebalancer).Observe
+	_ = new(transfer.Rebalancer).Apply
+	var _ func(ctx context.Context, f transfer.Filter) ([]transfer.Look, error) = new(transfer.Rebalancer).Looks
+	_ = new(transfer.Rebalancer).Pass
+	{
+		result, _ := new(transfer.Rebalancer).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(transfer.Rebalancer).Pass(*new(context.Context))
+		var _ error = result
+	}
+	var _ map[transfer.RefusedError]bool
+	var _ transfer.Request = new(transfer.RefusedError).Request
+	var _ string = new(transfer.RefusedError).Why
+	var _ func() string = new(transfer.RefusedError).Error
+	var _ map[transfer.Request]bool
+	var _ transfer.Key = new(transfer.Request).Key
+	var _ int64 = new(transfer.Request).Donor
+	var _ int64 = new(transfer.Request).Receiver
+	var _ int64 = new(transfer.Request).Amount
+	var _ string = new(transfer.Request).Reason
+	var _ string = new(transfer.Request).Actor
+	var _ transfer.Verb = transfer.Rest
+	var _ map[transfer.Role]bool
+	var _ int64 = new(transfer.Role).Bucket
+	var _ int64 = new(transfer.Role).Available
+	var _ int64 = new(transfer.Role).Asked
+	var _ int64 = new(transfer.Role).Gives
+	var _ int64 = new(transfer.Role).Gets
+	var _ string = new(transfer.Role).Why
+	var _ int64 = transfer.Shop
+	var _ map[transfer.State]bool
+	_ = transfer.StateGivenUp
+	var _ map[transfer.Step]bool
+	var _ transfer.Verb = new(transfer.Step).Verb
+	var _ int64 = new(transfer.Step).Target
+	var _ transfer.State = new(transfer.Step).State
+	var _ string = new(transfer.Step).Why
+	var _ func(t transfer.Transfer) (transfer.Move, bool) = new(transfer.Step).Move
+	var _ interface {
+		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
+	} = *new(transfer.Stocks)
+	var _ transfer.Stocks = interface {
+		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
+	}(nil)
+	var _ transfer.Verb = transfer.Strand
+	var _ func(rows []transfer.Transfer) (units int64) = transfer.Supplied
+	var _ interface {
+		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
+	} = *new(transfer.SupplyJournal)
+	var _ transfer.SupplyJournal = interface {
+		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
+	}(nil)
+	var _ map[transfer.SupplyKind]bool
+	var _ map[transfer.SupplyRequest]bool
+	var _ transfer.Key = new(transfer.SupplyRequest).Key
+	var _ int64 = new(transfer.SupplyRequest).Units
+	var _ *int64 = new(transfer.SupplyRequest).Bucket
+	var _ string = new(transfer.SupplyRequest).ID
+	var _ string = new(transfer.SupplyRequest).Actor
+	var _ string = new(transfer.SupplyRequest).Reason
+	var _ *int64 = new(transfer.SupplyRequest).From
+	_ = transfer.TaskConflict
+	_ = transfer.TaskStranded
+	var _ interface {
+		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
+	} = *new(transfer.Tasks)
+	var _ transfer.Tasks = interface {
+		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
+	}(nil)
+	var _ transfer.Verb = transfer.TopUp
+	var _ map[transfer.Transfer]bool
+	var _ string = new(transfer.Transfer).ID
+	var _ transfer.Key = new(transfer.Transfer).Key
+	var _ int64 = new(transfer.Transfer).Donor
+	var _ int64 = new(transfer.Transfer).Receiver
+	var _ int64 = new(transfer.Transfer).Amount
+	var _ transfer.State = new(transfer.Transfer).State
+	var _ string = new(transfer.Transfer).Reason
+	var _ string = new(transfer.Transfer).CreatedBy
+	var _ time.Time = new(transfer.Transfer).CreatedAt
+	var _ time.Time = new(transfer.Transfer).UpdatedAt
+	var _ int64 = new(transfer.Transfer).Booked
+	var _ string = new(transfer.Transfer).RequestID
+	var _ string = new(transfer.Transfer).RefundOf
+	var _ transfer.SupplyKind = new(transfer.Transfer).Kind
+	var _ func() reservation.Scope = new(transfer.Transfer).DonorScope
+	var _ func() bool = new(transfer.Transfer).IsSupply
+	var _ func() bool = new(transfer.Transfer).Open
+	var _ func() reservation.Scope = new(transfer.Transfer).ReceiverScope
+	var _ func() reservation.Scope = new(transfer.Transfer).Scope
+	var _ func() int64 = new(transfer.Transfer).Units
+	var _ map[transfer.Verb]bool
+	var _ transfer.Version
+	var _ transfer.Key = new(transfer.Version).Key
+	var _ int64 = new(transfer.Version).Allocated
+	var _ int64 = new(transfer.Version).Count
+	var _ time.Time = new(transfer.Version).StartsAt
+	var _ time.Time = new(transfer.Version).EndsAt
+	var _ time.Time = new(transfer.Version).RetentionUntil
+	var _ time.Time = new(transfer.Version).ReadAt
+	var _ []transfer.Bucket = new(transfer.Version).Buckets
+	var _ []transfer.Transfer = new(transfer.Version).Transfers
+	var _ func(readings []transfer.Reading) transfer.Books = new(transfer.Version).Keep
+	var _ func(donor int64, receiver int64) bool = new(transfer.Version).MayTransfer
+	var _ func() []transfer.Query = new(transfer.Version).Queries
+	var _ func() int64 = new(transfer.Version).Total
+	var _ transfer.Verb = transfer.Wait
+	var _ transfer.SupplyKind = transfer.Withheld
+	var _ transfer.Worker
+	var _ transfer.Journal = new(transfer.Worker).Journal
+	var _ transfer.Stocks = new(transfer.Worker).Stocks
+	var _ transfer.Drift = new(transfer.Worker).Drift
+	var _ transfer.Tasks = new(transfer.Worker).Tasks
+	_ = new(transfer.Worker).Observe
+	var _ func(transfer.Pair) bool = new(transfer.Worker).Only
+	_ = new(transfer.Worker).Drive
+	{
+		result, _ := new(transfer.Worker).Drive(*new(context.Context), *new(transfer.Filter))
+		_ = result
+	}
+	{
+		_, result := new(transfer.Worker).Drive(*new(context.Context), *new(transfer.Filter))
+		var _ error = result
+	}
+	_ = new(transfer.Worker).Pass
+	{
+		result, _ := new(transfer.Worker).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(transfer.Worker).Pass(*new(context.Context))
+		var _ error = result
+	}
 }
