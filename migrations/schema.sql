@@ -433,6 +433,8 @@ CREATE TABLE seckill.scope (
     rescheduled boolean NOT NULL DEFAULT false,
     dropped boolean NOT NULL DEFAULT false,
     rebuild_transfers text[],
+    quiet_since timestamp with time zone,
+    drained_at timestamp with time zone,
     CONSTRAINT scope_pkey PRIMARY KEY (activity_id, sku_id, activity_version, bucket_id),
     CONSTRAINT scope_activity_id_sku_id_activity_version_fkey FOREIGN KEY (activity_id, sku_id, activity_version) REFERENCES seckill.scope_allocation(activity_id, sku_id, activity_version),
     CONSTRAINT scope_added_check CHECK (added >= 0),
@@ -2339,4 +2341,30 @@ BEGIN
     FROM scope_allocation AS a JOIN scope AS s USING (activity_id, sku_id, activity_version)
     WHERE a.activity_id = activity AND a.sku_id = sku AND s.bucket_id = 0
     ORDER BY a.activity_version DESC LIMIT 100;
+END $$;
+
+-- The newest versions of each pair of activity and SKU. An unregistered pair has one row without a version.
+-- A standby returns no rows, because it may lack a new sale or the last orders.
+-- In force since 00520_sale_versions.sql.
+CREATE FUNCTION seckill.sale_versions(activities text[], skus text[])
+RETURNS TABLE (activity_id text, sku_id text, version bigint, buckets bigint, retention_until timestamptz, expired boolean, drained_buckets bigint[])
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET jit = off AS $$
+BEGIN
+    IF pg_is_in_recovery() THEN
+        RETURN;
+    END IF;
+    RETURN QUERY SELECT w.activity, w.sku, v.activity_version, v.buckets, v.retention_until, v.expired, v.drained
+    FROM unnest(activities, skus) AS w (activity, sku) LEFT JOIN LATERAL (
+        SELECT a.activity_version, a.buckets, s.retention_until, s.retention_until <= statement_timestamp() AS expired,
+               CASE WHEN s.retention_until <= statement_timestamp() THEN '{}' ELSE ARRAY(
+                   SELECT b.bucket_id FROM scope AS b
+                   WHERE (b.activity_id, b.sku_id, b.activity_version) = (a.activity_id, a.sku_id, a.activity_version)
+                     AND b.state = 'CLOSED' AND b.drained_at IS NOT NULL ORDER BY b.bucket_id) END AS drained
+        FROM scope_allocation AS a CROSS JOIN LATERAL (
+            SELECT f.retention_until FROM scope AS f
+            WHERE (f.activity_id, f.sku_id, f.activity_version) = (a.activity_id, a.sku_id, a.activity_version)
+            ORDER BY f.bucket_id LIMIT 1) AS s
+        WHERE a.activity_id = w.activity AND a.sku_id = w.sku
+        ORDER BY a.activity_version DESC LIMIT 100) AS v ON true
+    ORDER BY w.activity, w.sku, v.activity_version DESC;
 END $$;

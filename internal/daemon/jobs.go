@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/purge"
+	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/schedule"
@@ -41,7 +42,7 @@ const (
 	JobReselling      = "returns"            // puts the units of cancelled orders on sale again
 	JobReconcileQuick = "reconcile-quick"    // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"     // compares all members
-	JobSales          = "sales"              // finds the sales of the shop's own tool, and follows their changes
+	JobSales          = "sales"              // follows the sales of the shop's own tool, and notes which closed buckets are drained
 	JobSaleReports    = "accounts"           // stores the sale reports that have ended
 	JobBacklog        = "backlog"            // measures how much waits
 	JobImpact         = worker.JobImpact     // measures the units that stay unsold or that the shop lacks, and exports the conditions
@@ -319,7 +320,16 @@ func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
 	for _, v := range imported {
 		d.log.Info("imported a sale that the shop's own tool has made", "activity", v.ActivityID, "sku", v.SKUID, "version", v.Version)
 	}
-	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err)
+	drainErr := d.noteDrained(ctx)
+	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err, drainErr)
+}
+
+// noteDrained writes only the daemon's own records, so it also runs in mode observe.
+func (d *Daemon) noteDrained(ctx context.Context) error {
+	if _, readsBacklogs := d.messages.(rebuild.Consumers); !readsBacklogs { // see [Daemon.Intercept]
+		return nil
+	}
+	return d.Approver().Rebuilder.NoteDrained(ctx, "")
 }
 
 // completeRebuilt lets rebuilt buckets answer buyers once somebody has resumed, paused or closed them.

@@ -111,6 +111,9 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	if err := r.awaitConsumer(ctx); err != nil {
 		return nil, err
 	}
+	if err := b.NoteDrained(ctx, activityID); err != nil {
+		return nil, err
+	}
 	if err := r.write(ctx); err != nil {
 		if _, refused := errors.AsType[*RefusedError](err); !refused {
 			err = fmt.Errorf("%w. The rebuild is unfinished: continue it with `%s`", cmp.Or(context.Cause(ctx), err), b.command(activityID))

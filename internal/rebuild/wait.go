@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -43,6 +44,9 @@ func (b *Rebuilder) newWait(ctx context.Context, plan *Plan) (*wait, error) {
 	w := &wait{Rebuilder: b, plan: plan, until: time.Now().Add(patience)}
 	var err error
 	if w.lostBy, err = w.lossTime(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := b.quietBuckets(ctx, plan.ActivityID); err != nil { // so that closed buckets settle during this wait
 		return nil, err
 	}
 	return w, nil
@@ -108,9 +112,9 @@ func (w *wait) drained(ctx context.Context) (bool, error) {
 	switch g := w.Consumers.Backlog(ctx, w.plan.ActivityID); {
 	case ctx.Err() != nil:
 		return false, context.Cause(ctx)
-	case g.Unread != "" && !g.Absent: // the lag of a group that has never connected is the whole topic
+	case unreadable(g):
 		return false, &RefusedError{texts.Say("rebuild.queue_unreadable", "cause", texts.Named(texts.Cause(g.Unread), g.Unread))}
-	case g.Lag == 0 || g.OldestMS > w.lostBy.UnixMilli():
+	case hasPassed(g, w.lostBy):
 		return true, nil
 	case w.IgnoreBacklog:
 		w.ignoredLag = g.Lag
@@ -123,6 +127,12 @@ func (w *wait) drained(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 }
+
+// unreadable excludes a group that has never connected: its lag is the whole topic.
+func unreadable(g worker.Group) bool { return g.Unread != "" && !g.Absent }
+
+// hasPassed reports whether the group has passed all messages that were stored by the given time.
+func hasPassed(g worker.Group, t time.Time) bool { return g.Lag == 0 || g.OldestMS > t.UnixMilli() }
 
 // claimedLately reports whether the consumer has decided a reservation of a lost bucket within fencer.settle.
 func (w *wait) claimedLately(ctx context.Context) (bool, error) {

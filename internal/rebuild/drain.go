@@ -1,0 +1,105 @@
+package rebuild
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// NoteDrained records which closed buckets can get no further order. Nothing rebuilds those, so without this record
+// their buyers would hear SYSTEM_BUSY after a loss until the retention ends. An empty id matches all activities.
+//
+// A bucket is drained once it has been quiet for fencer.settle, and the consumer has passed the messages up to then.
+// That takes at least two calls. A bucket or a backlog that cannot be read is left to a later one.
+func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
+	quiet, err := b.quietBuckets(ctx, activityID)
+	if err != nil || len(quiet) == 0 {
+		return err
+	}
+	now, err := b.Postgres.ServerTime(ctx)
+	if err != nil {
+		return err
+	}
+	settled := map[string][]pgstore.UndrainedBucket{} // by activity
+	for _, bucket := range quiet {
+		if id := bucket.Scope.ActivityID; !now.Before(b.lastSend(bucket)) {
+			settled[id] = append(settled[id], bucket)
+		}
+	}
+	var drained []reservation.Scope
+	groups := map[int]worker.Group{} // by route, so that a broker that hangs costs one timeout
+	for _, id := range slices.Sorted(maps.Keys(settled)) {
+		route := b.Config.RocketMQ.RouteOf(id)
+		if _, read := groups[route]; !read {
+			groups[route] = b.Consumers.Backlog(ctx, id)
+		}
+		passed, err := b.passedBy(ctx, groups[route], settled[id])
+		if err != nil {
+			return err
+		}
+		drained = append(drained, passed...)
+	}
+	return b.Postgres.Registry.NoteDrained(ctx, drained)
+}
+
+// quietBuckets records which undrained buckets are quiet now, and returns those that were so before too.
+func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still []pgstore.UndrainedBucket, _ error) {
+	buckets, err := b.Postgres.Registry.Undrained(ctx, activityID)
+	if err != nil {
+		return nil, err
+	}
+	scopes := make([]reservation.Scope, len(buckets))
+	for i, bucket := range buckets {
+		scopes[i] = bucket.Scope
+	}
+	var began, ended []reservation.Scope
+	for i, snapshot := range b.Redis.Snapshots(ctx, scopes) {
+		switch was, is := !buckets[i].QuietSince.IsZero(), isQuiet(snapshot); {
+		case was && is:
+			still = append(still, buckets[i])
+		case is:
+			began = append(began, scopes[i])
+		case was:
+			ended = append(ended, scopes[i])
+		}
+	}
+	if err := b.Postgres.Registry.NoteQuiet(ctx, ended, false); err != nil {
+		return nil, err
+	}
+	return still, b.Postgres.Registry.NoteQuiet(ctx, began, true)
+}
+
+// isQuiet reports whether a bucket takes no new reservation, and has none that the daemon could send again.
+func isQuiet(s redisstore.Snapshot) bool {
+	return s.Err == nil && (!s.Configured() || s.State == lua.StateClosed && s.Pending+s.Expiry == 0)
+}
+
+// lastSend is when a send that was under way as the bucket became quiet has certainly ended.
+func (b *Rebuilder) lastSend(bucket pgstore.UndrainedBucket) time.Time {
+	return bucket.QuietSince.Add(b.Config.Fencer.Settle)
+}
+
+// passedBy returns those of an activity's buckets that have neither a queued message nor a recent claim.
+func (b *Rebuilder) passedBy(ctx context.Context, group worker.Group, buckets []pgstore.UndrainedBucket) (passed []reservation.Scope, _ error) {
+	if unreadable(group) {
+		return nil, nil
+	}
+	claims, err := b.Postgres.RecentAnswers(ctx, buckets[0].Scope.ActivityID, b.Config.Fencer.Settle, recentClaims)
+	if err != nil {
+		return nil, err
+	}
+	for _, bucket := range buckets {
+		claimed := func(c pgstore.RecentClaim) bool { return c.MayBeIn(bucket.Scope) }
+		if hasPassed(group, b.lastSend(bucket)) && !slices.ContainsFunc(claims, claimed) {
+			passed = append(passed, bucket.Scope)
+		}
+	}
+	return passed, nil
+}
