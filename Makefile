@@ -219,7 +219,7 @@ lint: $(GOLANGCI_LINT) lint-java ## run the linters (make lint FIX=1 corrects wh
 .PHONY: lint-java
 lint-java: $(DEVSTACK)
 	@$(DEVSTACK) install-maven
-	mvn -q -B -f examples/java -pl contract checkstyle:check
+	mvn -q -B -f examples/java checkstyle:check
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## scan for known vulnerabilities in code that the daemon calls

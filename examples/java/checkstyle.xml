@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE module PUBLIC "-//Checkstyle//DTD Checkstyle Configuration 1.3//EN" "https://checkstyle.org/dtds/configuration_1_3.dtd">
-<!-- `make lint` applies these rules to the files that pom.xml lists. -->
+<!-- `make lint` applies these rules to every Java file that pom.xml does not exclude. -->
 <module name="Checker">
   <module name="FileTabCharacter"/>
   <module name="NewlineAtEndOfFile"/>

@@ -10,7 +10,7 @@
 
   <groupId>seckill</groupId>
   <artifactId>seckill-example</artifactId>
-  <version>1.0.0</version>
+  <version>1.1.0</version>
   <packaging>pom</packaging>
 
   <modules>
@@ -25,11 +25,17 @@
         <version>3.6.0</version>
         <configuration>
           <configLocation>checkstyle.xml</configLocation>
-          <!-- Add each new file. -->
-          <includes>
-            **/Admission*.java,**/RedisConnections.java,**/*Catalog*.java,**/VersionReader.java,**/Purchases*.java,
-            **/Finding.java,**/*OrderSource.java,**/PrefixedRedis.java,**/SaleSettings.java,**/FakeRedis.java
-          </includes>
+          <!-- These files predate the check. Add none. -->
+          <excludes>
+            seckill/contract/CallsTest.java,seckill/contract/Claim.java,seckill/contract/FormulasTest.java,
+            seckill/contract/Ids.java,seckill/contract/Marks.java,seckill/contract/OrderMessage.java,
+            seckill/contract/Redis.java,seckill/contract/RequestResult.java,seckill/contract/Reservations.java,
+            seckill/contract/Sale.java,seckill/contract/Scope.java,seckill/contract/Script.java,
+            seckill/contract/Vectors.java,seckill/shop/Gateway.java,seckill/shop/GrpcClients.java,
+            seckill/shop/NoHiddenRetries.java,seckill/shop/OrderConsumer.java,seckill/shop/Orders.java,
+            seckill/shop/RemotingClients.java,seckill/shop/Sender.java,seckill/shop/Shop.java,
+            seckill/shop/SpringRedis.java
+          </excludes>
           <includeTestSourceDirectory>true</includeTestSourceDirectory>
           <includeResources>false</includeResources>
           <includeTestResources>false</includeTestResources>

@@ -4,6 +4,7 @@
 // metrics, constants, the checksums of migrations, and the names that are stored or sent. A list may
 // grow, but never shrink. Package api must compile. It uses every exported Go name, including promoted fields and
 // methods and the members of the internal types that they expose, and each comparable type as the key of a map.
+// java.txt has each version of the Java library with its checksum, so that a changed library needs a new version.
 // At a release, add what is new:
 //
 //	go test -tags slow ./internal/tests/released -run NothingIsLost -record ../../..

@@ -55,6 +55,8 @@ func recordRelease(t *testing.T, root string) {
 	release := readSurface(t, root, program)
 	lists := release.lists(t)
 	lists["migrations"] = migrationChecksums(t, root)
+	version, checksum := javaLibrary(t, root)
+	lists["java"] = []string{version + " " + checksum}
 	for name, items := range lists {
 		items = append(items, readList(t, name)...)
 		slices.Sort(items)
