@@ -10,6 +10,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
@@ -21,9 +22,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
 )
 
-const uniqueViolation = "23505"
+const (
+	uniqueViolation  = "23505"
+	oneOrderPerBuyer = "orders_one_active" // the unique index on activity, SKU and user
+	messageTimeout   = 30 * time.Second    // frees a handler whose connection fell silent in a failover
+)
 
 var errOutOfStock = errors.New("out of stock")
 
@@ -63,13 +69,15 @@ func (s shop) consume(ctx context.Context, deliveries ...*primitive.MessageExt) 
 
 // handle lets PostgreSQL decide, and then tells Redis. It is safe to repeat.
 func (s shop) handle(ctx context.Context, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, messageTimeout)
+	defer cancel()
 	m, err := client.ParseMessage(body)
 	if err != nil {
 		return err
 	}
 	claim, err := s.order(ctx, m)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == uniqueViolation {
-		claim, err = s.contract.Reject(ctx, s.db, m, "user_has_order")
+	if violation, ok := errors.AsType[*pgconn.PgError](err); ok && violation.Code == uniqueViolation {
+		claim, err = s.resolveConflict(ctx, m, violation)
 	} else if errors.Is(err, errOutOfStock) {
 		claim, err = s.contract.Reject(ctx, s.db, m, "out_of_stock")
 	}
@@ -110,6 +118,21 @@ func (s shop) order(ctx context.Context, m client.Message) (claim client.Claim, 
 		return err
 	})
 	return claim, err
+}
+
+// resolveConflict decides what a unique violation means. It looks for the reservation's own order first, because a
+// duplicate violates several indexes and PostgreSQL names only one.
+func (s shop) resolveConflict(ctx context.Context, m client.Message, violation *pgconn.PgError) (client.Claim, error) {
+	existing := client.Claim{Outcome: reservation.OutcomeOrder}
+	err := s.db.QueryRow(ctx, `SELECT order_id FROM shop.orders WHERE reservation_id = $1`, m.ReservationID).Scan(&existing.OrderID)
+	switch {
+	case !errors.Is(err, pgx.ErrNoRows):
+		return existing, err
+	case violation.ConstraintName == oneOrderPerBuyer:
+		return s.contract.Reject(ctx, s.db, m, "user_has_order")
+	default: // not the buyer's fault: a stale id sequence, for example
+		return client.Claim{}, violation
+	}
 }
 
 func must[T any](value T, err error) T {

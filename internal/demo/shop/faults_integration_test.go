@@ -277,6 +277,31 @@ func TestSecondOrderOfAUser(t *testing.T) {
 	}
 }
 
+// A violation of any index but the one per buyer is the shop's fault, so the order is created once that is repaired.
+func TestACollidingIDRejectsNobody(t *testing.T) {
+	t.Parallel()
+	for _, kind := range kinds {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			s := open(t, "standalone", 1, 10)
+			s.exec(`ALTER TABLE shop.orders ADD id bigint UNIQUE DEFAULT 1`)
+			made := s.reserve("alice", "bob")
+			consumer := s.order(kind, shop.Faults{})
+			consume := func(r reservation.Reservation, want shop.Event) {
+				t.Helper()
+				event, acknowledged, err := consumer.Consume(t.Context(), shop.Delivery{Body: body(t, r)})
+				if event != want || acknowledged == (want == shop.EventFailed) {
+					t.Errorf("%s: %s, acknowledged %t, %v; want %s", r.UserID, event, acknowledged, err, want)
+				}
+			}
+			consume(made[0], shop.EventOrdered)
+			consume(made[1], shop.EventFailed)
+			s.exec(`ALTER TABLE shop.orders ALTER id SET DEFAULT 2`)
+			consume(made[1], shop.EventOrdered)
+		})
+	}
+}
+
 func TestConsumerSurvivesAPanic(t *testing.T) {
 	t.Parallel()
 	s := open(t, "standalone", 1, 1)

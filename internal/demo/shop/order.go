@@ -60,20 +60,20 @@ func (t tables) createClaiming(ctx context.Context, m client.Message, abort bool
 		}
 		return insertAndDeduct(ctx, tx, orderID, m)
 	})
-	reason := refusal(err)
 	switch {
+	case err == nil || errors.Is(err, errRollback):
+		return result, orderID, nil
 	case errors.Is(err, errAborted):
 		return orderAborted, "", nil
-	case reason != "":
-		return t.reject(ctx, m, reason)
-	case err != nil && !errors.Is(err, errRollback):
-		return 0, "", fmt.Errorf("create the order of reservation %s: %w", m.ReservationID, err)
 	}
-	return result, orderID, nil
+	existing, reason, err := t.classify(ctx, m, err)
+	if reason != "" {
+		return t.reject(ctx, m, reason)
+	}
+	return orderExists, existing, err
 }
 
-// createUnmodified creates an order like a consumer that knows nothing of claims. It recognises its own unique
-// constraints and a lack of stock, and retries after any other error.
+// createUnmodified creates an order like a consumer that knows nothing of claims.
 func (t tables) createUnmodified(ctx context.Context, m client.Message, abort bool) (orderResult, string, error) {
 	orderID := newOrderID()
 	err := t.transaction(ctx, abort, func(tx pgx.Tx) error { return insertAndDeduct(ctx, tx, orderID, m) })
@@ -82,21 +82,12 @@ func (t tables) createUnmodified(ctx context.Context, m client.Message, abort bo
 		return orderCreated, orderID, nil
 	case errors.Is(err, errAborted):
 		return orderAborted, "", nil
-	case errors.Is(err, errNoStock):
-		return orderRejected, "", nil
-	case sqlState(err) == uniqueViolation:
-		existing, found, findErr := t.find(ctx, m.ReservationID)
-		switch {
-		case findErr != nil:
-			return 0, "", findErr
-		case found:
-			return orderExists, existing, nil
-		default:
-			return orderRejected, "", nil
-		}
-	default:
-		return 0, "", fmt.Errorf("create the order of reservation %s: %w", m.ReservationID, err)
 	}
+	existing, reason, err := t.classify(ctx, m, err)
+	if reason != "" {
+		return orderRejected, "", nil
+	}
+	return orderExists, existing, err
 }
 
 var (
@@ -168,26 +159,27 @@ func (t tables) find(ctx context.Context, reservationID string) (orderID string,
 	return orderID, true, nil
 }
 
-const uniqueViolation = "23505" // SQLSTATE
+const (
+	uniqueViolation  = "23505"             // SQLSTATE
+	oneOrderPerBuyer = "orders_one_active" // the unique index on activity, SKU and user
+)
 
-// refusal is the reason for which a claiming consumer refuses permanently; "" when
-// there is none.
-func refusal(err error) string {
-	switch {
-	case errors.Is(err, errNoStock):
-		return reasonNoStock
-	case sqlState(err) == uniqueViolation:
-		return reasonHasOrder
-	default:
-		return ""
+// classify tells what a failed order means: the reservation has its order, the shop refuses it for a reason, or, with
+// an error, the message must be delivered again.
+func (t tables) classify(ctx context.Context, m client.Message, failure error) (existingOrderID, reason string, err error) {
+	if errors.Is(failure, errNoStock) {
+		return "", reasonNoStock, nil
 	}
-}
-
-func sqlState(err error) string {
-	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return pg.Code
+	if violation, ok := errors.AsType[*pgconn.PgError](failure); ok && violation.Code == uniqueViolation {
+		// A duplicate violates several indexes, and PostgreSQL names only one.
+		if existing, found, err := t.find(ctx, m.ReservationID); found || err != nil {
+			return existing, "", err
+		}
+		if violation.ConstraintName == oneOrderPerBuyer {
+			return "", reasonHasOrder, nil
+		}
 	}
-	return ""
+	return "", "", fmt.Errorf("create the order of reservation %s: %w", m.ReservationID, failure)
 }
 
 func newOrderID() string { return "o-" + strings.ToLower(rand.Text()) }

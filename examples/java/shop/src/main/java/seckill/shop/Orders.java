@@ -2,7 +2,9 @@ package seckill.shop;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.UUID;
+import org.postgresql.util.PSQLException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.annotation.Profile;
@@ -19,6 +21,8 @@ import seckill.contract.OrderMessage;
 class Orders {
     private static final Logger log = LoggerFactory.getLogger(Orders.class);
     private static final String UNIQUE_VIOLATION = "23505";
+    /** The unique index on activity, SKU and user. */
+    private static final String ONE_ORDER_PER_BUYER = "orders_one_active";
 
     private static class OutOfStock extends RuntimeException {}
 
@@ -41,7 +45,7 @@ class Orders {
         } catch (DataAccessException e) {
             String state = e.getCause() instanceof SQLException cause ? String.valueOf(cause.getSQLState()) : "";
             return switch (state) {
-                case UNIQUE_VIOLATION -> reject(message, "user_has_order");
+                case UNIQUE_VIOLATION -> resolveConflict(message, e);
                 // The trigger found an earlier claim. Rejecting changes nothing then, and returns that claim.
                 case Claim.EXCLUDED, Claim.OTHER_ORDER -> reject(message, state);
                 case Claim.RESERVATION_FIXED -> throw new IllegalStateException("never change a reservation_id", e);
@@ -73,6 +77,20 @@ class Orders {
             throw new OutOfStock();
         }
         return new Claim("ORDER", orderId, true);
+    }
+
+    /** Looks for the reservation's own order first: a duplicate violates several indexes, and PostgreSQL names one. */
+    private Claim resolveConflict(OrderMessage message, DataAccessException violation) {
+        List<String> existing = jdbc.queryForList(
+                "SELECT order_id FROM shop.orders WHERE reservation_id = ?", String.class, message.reservationId());
+        if (!existing.isEmpty()) {
+            return new Claim("ORDER", existing.get(0), false);
+        }
+        if (violation.getCause() instanceof PSQLException cause
+                && ONE_ORDER_PER_BUYER.equals(cause.getServerErrorMessage().getConstraint())) {
+            return reject(message, "user_has_order");
+        }
+        throw violation; // Not the buyer's fault: a stale id sequence, for example.
     }
 
     private Claim reject(OrderMessage message, String reason) {
