@@ -40,8 +40,16 @@ spring:
   main.banner-mode: "off"
   datasource:
     url: ${SHOP_JDBC_URL}
-    # The details of an error would put user ids into the log.
-    hikari.data-source-properties.logServerErrorDetail: false
+    hikari:
+      # After a failover the pool tests its dead connections one by one.
+      validation-timeout: 1000
+      data-source-properties:
+        # The details of an error would put user ids into the log.
+        logServerErrorDetail: false
+        # Seconds. The driver would wait forever for a host that has died.
+        socketTimeout: 30
+  # Cancels a blocked statement before its connection is given up, which would leave it running.
+  jdbc.template.query-timeout: 20s
   data.redis:
     # Lettuce would wait for a minute.
     timeout: 500ms

@@ -1,24 +1,17 @@
 package seckill.contract;
 
-import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 
 /** Reads claims and orders. The login needs SELECT on seckill.reservation_claim and seckill.order_evidence. */
 public final class JdbcOrderSource implements OrderSource {
     private static final System.Logger LOG = System.getLogger(JdbcOrderSource.class.getName());
     private static final String INSUFFICIENT_PRIVILEGE = "42501";
-    /** Fewer than a default pool has, so that a polling crowd leaves connections to the consumer. */
-    private static final int MAX_QUERIES = 4;
-    private static final long MAX_WAIT_MILLIS = 100;
-    private static final int TIMEOUT_SECONDS = 2;
     /** One statement, so that a claim and its order are seen together. */
     private static final String QUERY = """
             SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason, o.status_unknown
@@ -30,13 +23,12 @@ public final class JdbcOrderSource implements OrderSource {
     private static final String EXPIRED_QUERY =
             "SELECT 1 FROM seckill.sku_versions(?, ?) WHERE version = ? AND retention_until <= now()";
 
-    private final DataSource database;
-    private final Semaphore queries = new Semaphore(MAX_QUERIES);
+    private final BoundedQueries queries;
     private volatile boolean denied;
 
-    /** Connects at the first lookup. */
+    /** Connects at the first lookup. Queries run on threads of their own, so the source must lead to the primary. */
     public JdbcOrderSource(DataSource database) {
-        this.database = database;
+        this.queries = new BoundedQueries(database);
     }
 
     @Override
@@ -44,9 +36,8 @@ public final class JdbcOrderSource implements OrderSource {
         if (denied) {
             return Map.of();
         }
-        acquire();
         try {
-            return query(reservationIds);
+            return queries.run(QUERY, statement -> readOutcomes(statement, reservationIds));
         } catch (SQLException e) {
             if (!INSUFFICIENT_PRIVILEGE.equals(e.getSQLState())) {
                 throw new Redis.Failure("cannot read orders in PostgreSQL: " + e.getMessage());
@@ -56,55 +47,36 @@ public final class JdbcOrderSource implements OrderSource {
             LOG.log(System.Logger.Level.WARNING, "lookups use only Redis, and miss orders that it has lost: grant "
                     + "SELECT on seckill.reservation_claim and seckill.order_evidence, and restart the gateway");
             return Map.of();
-        } finally {
-            queries.release();
         }
     }
 
     @Override
     public boolean expired(Sale sale) throws Redis.Failure {
-        acquire();
-        try (Connection connection = database.getConnection();
-                PreparedStatement statement = connection.prepareStatement(EXPIRED_QUERY)) {
-            statement.setString(1, sale.activity());
-            statement.setString(2, sale.sku());
-            statement.setLong(3, sale.version());
-            statement.setQueryTimeout(TIMEOUT_SECONDS);
-            try (ResultSet rows = statement.executeQuery()) {
-                return rows.next();
-            }
+        try {
+            return queries.run(EXPIRED_QUERY, statement -> {
+                statement.setString(1, sale.activity());
+                statement.setString(2, sale.sku());
+                statement.setLong(3, sale.version());
+                try (ResultSet rows = statement.executeQuery()) {
+                    return rows.next();
+                }
+            });
         } catch (SQLException e) {
             throw new Redis.Failure(sale + " is missing in Redis, and its retention is unknown: " + e.getMessage());
-        } finally {
-            queries.release();
         }
     }
 
-    private void acquire() throws Redis.Failure {
-        try {
-            if (!queries.tryAcquire(MAX_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
-                throw new Redis.Failure("too many lookups are waiting for PostgreSQL");
+    private static Map<String, String> readOutcomes(PreparedStatement statement, List<String> reservationIds)
+            throws SQLException, Redis.Failure {
+        var ids = statement.getConnection().createArrayOf("text", reservationIds.toArray());
+        statement.setArray(1, ids);
+        statement.setArray(2, ids);
+        try (ResultSet rows = statement.executeQuery()) {
+            Map<String, String> outcomes = new HashMap<>();
+            while (rows.next()) {
+                outcomes.put(rows.getString(1), outcome(rows));
             }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new Redis.Failure("interrupted while waiting for PostgreSQL");
-        }
-    }
-
-    private Map<String, String> query(List<String> reservationIds) throws SQLException, Redis.Failure {
-        try (Connection connection = database.getConnection();
-                PreparedStatement statement = connection.prepareStatement(QUERY)) {
-            var ids = connection.createArrayOf("text", reservationIds.toArray());
-            statement.setArray(1, ids);
-            statement.setArray(2, ids);
-            statement.setQueryTimeout(TIMEOUT_SECONDS);
-            try (ResultSet rows = statement.executeQuery()) {
-                Map<String, String> outcomes = new HashMap<>();
-                while (rows.next()) {
-                    outcomes.put(rows.getString(1), outcome(rows));
-                }
-                return outcomes;
-            }
+            return outcomes;
         }
     }
 
