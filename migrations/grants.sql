@@ -42,6 +42,7 @@ GRANT EXECUTE ON ROUTINE seckill.restart_backfill(regclass) TO seckill_installer
 GRANT EXECUTE ON ROUTINE seckill.resume_evidence() TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.sale_versions(text[],text[]) TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.sku_versions(text,text) TO PUBLIC;
+GRANT EXECUTE ON ROUTINE seckill.stored_orders(text[]) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.suspend_evidence() TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.trigger_has_condition(oid,text[]) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.unnamed_placeholder(regclass,name,text) TO seckill_installer;

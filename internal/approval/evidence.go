@@ -24,7 +24,8 @@ type subject struct {
 	wasReleased     bool       // its lost hash was RELEASED
 	releaseUnknown  texts.Text // why it is not known whether its lost hash was RELEASED
 	traceless       bool       // Redis has nothing of it: it was returned, or lost as a whole
-	notRestocked    texts.Text // why the restock of its deleted order is not proven
+	notRestocked    texts.Text // why its deleted order may not be restocked
+	hidden          texts.Text // why its order may exist although the view lacks it
 	approved        bool       // an operator has approved its release at the expiry
 }
 
@@ -84,6 +85,22 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 		return subjects, a.remedy.readMore(a, ctx, t, page.Scope, subjects)
 	}
 	return subjects, nil
+}
+
+// hiddenOrders searches the order tables for the subjects that match, and returns the results by reservation.
+func (a *Approver) hiddenOrders(ctx context.Context, subjects []subject, match func(subject) bool) (map[string]pgstore.HiddenOrder, error) {
+	var ids []string
+	for _, s := range subjects {
+		if match(s) {
+			ids = append(ids, s.ID)
+		}
+	}
+	found, err := a.Postgres.HiddenOrders(ctx, ids)
+	hidden := make(map[string]pgstore.HiddenOrder, len(found))
+	for _, h := range found {
+		hidden[h.ReservationID] = h
+	}
+	return hidden, err
 }
 
 // subjects reads reservations by name, with their evidence.

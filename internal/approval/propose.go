@@ -25,8 +25,15 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		plan.Proposals = nil
 		return plan, err
 	}
-	plan.Warning = texts.Sentences(cmp.Or(plan.Warning, a.resendWarning(ctx, plan)), stockWarning)
+	plan.Warning = texts.Sentences(cmp.Or(plan.Warning, a.resendWarning(ctx, plan)), stockWarning, plan.caveat())
 	return plan, nil
+}
+
+func (p Plan) caveat() texts.Text {
+	if caveat := remedyOf(p.Task).caveat; caveat != nil && slices.ContainsFunc(p.Proposals, func(p Proposal) bool { return p.Action == Release }) {
+		return caveat()
+	}
+	return texts.Text{}
 }
 
 func (a *Approver) findProposals(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {

@@ -17,13 +17,14 @@ import (
 // request result is lost too, no reconciliation finds them, and a recount would put their units on sale.
 type unindexed struct {
 	undecided map[string]bool
-	refusal   texts.Text // why no recount may run until an operator has acted
+	hashes    map[string]bool // all that the search has met
+	refusal   texts.Text      // why no recount may run until an operator has acted
 }
 
 // findUnindexed lists the scope's hashes. That walks all keys of its node, so it is done for an approval and not for
 // each proposal.
 func (a *Approver) findUnindexed(ctx context.Context, p Proposal) (unindexed, error) {
-	found := unindexed{undecided: map[string]bool{}}
+	found := unindexed{undecided: map[string]bool{}, hashes: map[string]bool{}}
 	err := a.Redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteUnindexed(ctx, p.Scope, ids, &found) })
 	switch {
 	case errors.Is(err, redisstore.ErrNoScan):
@@ -32,8 +33,42 @@ func (a *Approver) findUnindexed(ctx context.Context, p Proposal) (unindexed, er
 		}
 	case err != nil:
 		return found, fmt.Errorf("nothing was changed, approve again: %w", err)
+	case found.refusal.IsZero() && p.Expected.Recount.freesUnits():
+		found.refusal, err = a.uncountedHiddenOrder(ctx, p.Scope, found.hashes)
+		return found, err
 	}
 	return found, nil
+}
+
+// uncountedHiddenOrder refuses the recount for an order that the view hides and whose hash is lost. Nothing counts its
+// unit, even if an operator has accepted the loss.
+func (a *Approver) uncountedHiddenOrder(ctx context.Context, scope reservation.Scope, hashes map[string]bool) (texts.Text, error) {
+	registered, err := a.Postgres.Registry.Scope(ctx, scope)
+	if err != nil {
+		return texts.Text{}, err
+	}
+	ids, err := a.Postgres.ClaimsOutsideView(ctx, scope.Selection(), registered.ClaimsSince())
+	if err != nil {
+		return texts.Text{}, err
+	}
+	hidden, err := a.Postgres.HiddenOrders(ctx, ids)
+	if err != nil || len(hidden) == 0 {
+		return texts.Text{}, err
+	}
+	accepted, err := a.Postgres.Registry.Acceptances(ctx, "")
+	if err != nil {
+		return texts.Text{}, err
+	}
+	elsewhere := map[string]bool{} // a claim need not name its bucket
+	for _, d := range accepted {
+		elsewhere[d.Subject] = d.Scope != scope
+	}
+	for _, h := range hidden {
+		if !hashes[h.ReservationID] && !elsewhere[h.ReservationID] {
+			return h.Refusal(), nil
+		}
+	}
+	return texts.Text{}, nil
 }
 
 // freesUnits reports whether the recount may put a reserved unit on sale. Either number may be the damaged one, so
@@ -51,6 +86,7 @@ func (a *Approver) noteUnindexed(ctx context.Context, scope reservation.Scope, i
 	}
 	var confirmed []string
 	for _, m := range page.Members {
+		found.hashes[m.ID] = !m.Missing
 		switch status := m.Reservation.Status; {
 		case m.Missing: // it has expired, or was returned, since it was listed
 		case m.Malformed != nil:

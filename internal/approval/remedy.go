@@ -41,6 +41,8 @@ type remedy struct {
 	steps   []step // one for each action that it proposes, in the order in which they run
 	// describe replaces the general description of its actions.
 	describe func(Action) texts.Text
+	// caveat says what an operator vouches for by approving a [Release], because no check can show it.
+	caveat func() texts.Text
 
 	// apply carries out a plan that needs more than its single reservations. nil: [Approver.applyPages].
 	apply func(*Approver, context.Context, *Report, Act) error

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
@@ -15,11 +16,12 @@ import (
 // operator must choose between making the order again and releasing.
 func init() {
 	remedies[taskkind.LostOrder] = remedy{
-		choices: []Action{Resend, Release},
-		find:    (*Approver).proposeLostOrders,
-		propose: (*Approver).lostOrder,
-		steps:   []step{{Resend, (*Approver).resend}, {Release, (*Approver).releaseLostOrders}},
-		apply:   (*Approver).applyLostOrders,
+		choices:  []Action{Resend, Release},
+		find:     (*Approver).proposeLostOrders,
+		readMore: (*Approver).readUnclaimedOrders,
+		propose:  (*Approver).lostOrder,
+		steps:    []step{{Resend, (*Approver).resend}, {Release, (*Approver).releaseLostOrders}},
+		apply:    (*Approver).applyLostOrders,
 	}
 }
 
@@ -44,6 +46,20 @@ func (a *Approver) proposeLostOrders(ctx context.Context, plan *Plan) error {
 	return err
 }
 
+// readUnclaimedOrders finds orders that bypassed the order trigger and that the view hides. No claim suggests that one
+// exists, so an unreadable table does not hold up the recovery from a restore.
+func (a *Approver) readUnclaimedOrders(ctx context.Context, _ pgstore.Task, _ reservation.Scope, subjects []subject) error {
+	hidden, err := a.hiddenOrders(ctx, subjects, func(s subject) bool {
+		return a.chosen == Release && s.Reservation.Status == reservation.StatusOrderCreated
+	})
+	for i, s := range subjects {
+		if h := hidden[s.ID]; h.Found() {
+			subjects[i].hidden = h.Refusal()
+		}
+	}
+	return err
+}
+
 // lostOrder handles a reservation that Redis has as ordered. It needs PostgreSQL to show neither the order nor a claim
 // for one.
 func (a *Approver) lostOrder(s subject) (Action, texts.Text) {
@@ -51,6 +67,8 @@ func (a *Approver) lostOrder(s subject) (Action, texts.Text) {
 	switch {
 	case a.chosen == "", !readable(s.Member), s.Reservation.Status != reservation.StatusOrderCreated, !decided && s.orders.State != reservation.OrderNone:
 		return None, s.bothSides()
+	case !s.hidden.IsZero():
+		return None, s.hidden
 	case a.chosen == Release:
 		return Release, texts.Text{}
 	case decided:

@@ -21,7 +21,7 @@ func init() {
 	remedies[taskkind.RolledBack] = remedy{
 		choices:  []Action{Release},
 		find:     (*Approver).proposeLostOrders,
-		readMore: (*Approver).readRestock,
+		readMore: (*Approver).readRollback,
 		propose:  (*Approver).rolledBack,
 		steps:    []step{{Release, (*Approver).releaseRolledBack}, {Fence, (*Approver).refenceRolledBack}},
 		describe: func(action Action) texts.Text {
@@ -30,11 +30,12 @@ func init() {
 			}
 			return texts.Effect(string(action))
 		},
+		caveat: func() texts.Text { return texts.Say("approval.restock_vouched") },
 	}
 }
 
 // whyNotRestocked is zero if the shop's sold counter equals its active orders. A surplus cannot be excused, not even a
-// recorded one: it may be this very order, archived or deleted without a restock.
+// recorded one: it may be this very order, archived or deleted without a restock. Equal sums are no proof, as the caveat says.
 func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, stockcount.Permission{})
 	if err == nil && !count.Seen.HasRow {
@@ -55,18 +56,25 @@ func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID)
 
 func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }
 
-// releasedAsRolledBack means that PostgreSQL has lost an earlier approval. Fencing again frees no unit, so it needs no proof.
+// releasedAsRolledBack means that PostgreSQL has lost an earlier approval. Fencing again frees no unit, so it needs no restock.
 func (s subject) releasedAsRolledBack() bool {
 	return s.Reservation.Status == reservation.StatusReleased && s.Reservation.ReleaseReason == claims.ReasonOrderRolledBack
 }
 
-func (a *Approver) readRestock(ctx context.Context, _ pgstore.Task, scope reservation.Scope, subjects []subject) error {
+func (a *Approver) readRollback(ctx context.Context, _ pgstore.Task, scope reservation.Scope, subjects []subject) error {
 	if a.chosen != Release || !slices.ContainsFunc(subjects, subject.orderMissing) {
 		return nil
 	}
+	hidden, err := a.hiddenOrders(ctx, subjects, subject.orderMissing)
+	if err != nil {
+		return err
+	}
 	why, err := a.whyNotRestocked(ctx, scope.VersionID())
-	for i := range subjects {
+	for i, s := range subjects {
 		subjects[i].notRestocked = why
+		if h, may := hidden[s.ID]; may {
+			subjects[i].hidden = h.Refusal()
+		}
 	}
 	return err
 }
@@ -75,6 +83,8 @@ func (a *Approver) rolledBack(s subject) (Action, texts.Text) {
 	switch {
 	case a.chosen != Release, !readable(s.Member), !s.orderMissing():
 		return None, s.bothSides()
+	case !s.hidden.IsZero():
+		return None, s.hidden
 	case !s.notRestocked.IsZero() && !s.releasedAsRolledBack():
 		return None, s.notRestocked
 	case s.Reservation.Status == reservation.StatusReleased:
@@ -106,7 +116,7 @@ func (a *Approver) refenceRolledBack(ctx context.Context, w *work, results []*Re
 	}
 }
 
-var errNotRestocked = errors.New("the restock is not proven")
+var errNotRestocked = errors.New("the sold counter differs from the active orders")
 
 // fenceRolledBack returns the results whose claim it has fenced, and gives the others their outcome. The shop's counter
 // vouches for these releases, so they do not count toward max_release.
@@ -117,13 +127,13 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 	if len(results) == 0 {
 		return nil
 	}
-	ids, needsProof := make([]string, len(results)), false
+	ids, needsRestock := make([]string, len(results)), false
 	for i, r := range results {
-		ids[i], needsProof = r.ID, needsProof || !w.subjects[r.ID].releasedAsRolledBack()
+		ids[i], needsRestock = r.ID, needsRestock || !w.subjects[r.ID].releasedAsRolledBack()
 	}
 	var notRestocked texts.Text
 	ids, err := a.Postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, func() (err error) {
-		if !needsProof {
+		if !needsRestock {
 			return nil
 		}
 		if notRestocked, err = a.whyNotRestocked(ctx, w.plan.Scope.VersionID()); !notRestocked.IsZero() {

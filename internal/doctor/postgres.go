@@ -26,6 +26,7 @@ func Postgres(p servicehealth.Postgres) []Row {
 	if r.schema(p) {
 		r.fence(p)
 		r.unreserved(p)
+		r.hiddenOrders(p)
 		r.plans(p)
 		r.adjustments(p)
 		r.backups(p)

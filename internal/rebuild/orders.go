@@ -12,11 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-const (
-	pageSize = 500
-	// clockMargin is how much older than its sale a claim may seem, because Redis and PostgreSQL have different clocks.
-	clockMargin = 10 * time.Minute
-)
+const pageSize = 500
 
 // holderKind says why a reservation holds a unit. If units run out, the earlier kinds get them.
 type holderKind int
@@ -78,13 +74,13 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 			planned[v.SKUID] = map[int64]*Version{}
 		}
 		planned[v.SKUID][v.Version] = v
-		since = slices.MinFunc([]time.Time{since, v.buckets[0].StartsAt, v.buckets[0].CreatedAt}, time.Time.Compare)
+		since = slices.MinFunc([]time.Time{since, v.buckets[0].ClaimsSince()}, time.Time.Compare)
 	}
 	skus, err := b.Postgres.Registry.SKUs(ctx, p.ActivityID, "")
 	if err != nil {
 		return err
 	}
-	withoutOrder, err := b.Postgres.ClaimsWithoutOrder(ctx, p.ActivityID, since.Add(-clockMargin))
+	withoutOrder, err := b.Postgres.ClaimsWithoutOrder(ctx, p.ActivityID, since)
 	if err != nil {
 		return err
 	}
@@ -97,7 +93,29 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
-	return nil
+	return b.refuseHiddenOrders(ctx, p, since, withoutOrder)
+}
+
+// refuseHiddenOrders stops the rebuild for an order that the view hides, unless its claim names its activity and SKU.
+// Any of the units that would go on sale may be its own.
+func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.Time, placed map[string][]string) error {
+	ids, err := b.Postgres.ClaimsOutsideView(ctx, reservation.Selection{ActivityID: p.ActivityID}, since)
+	if err != nil {
+		return err
+	}
+	known := map[string]bool{}
+	for _, ofSKU := range placed {
+		for _, id := range ofSKU {
+			known[id] = true
+		}
+	}
+	hidden, err := b.Postgres.HiddenOrders(ctx, slices.DeleteFunc(ids, func(id string) bool { return known[id] }))
+	if len(hidden) > 0 {
+		for _, v := range p.with(Planned) {
+			v.stop(Refused, hidden[0].Refusal())
+		}
+	}
+	return err
 }
 
 // read takes the SKU's orders, and further reservations that its orders do not name.

@@ -41,6 +41,9 @@ type Postgres struct {
 	UnreservedErr  error
 	Adjustments    []ShopTotal
 	AdjustmentsErr error
+	// HiddenOrders has an entry for each order table that has or may have some.
+	HiddenOrders    []ReleasedHiddenOrders
+	HiddenOrdersErr error
 	// BackupWarnings name the logins that can dump the shop's tables and not ours.
 	BackupWarnings []string
 	BackupErr      error
@@ -75,6 +78,14 @@ type UnreservedOrders struct {
 	Count   int64
 	More    bool   // there may be more than Count
 	Problem string // why they cannot be told from others, or empty
+}
+
+// ReleasedHiddenOrders are a table's orders that the view hides, and whose units were released.
+type ReleasedHiddenOrders struct {
+	Table        string
+	Reservations []string
+	// Statements are set if the table is unreadable, so that the orders may also be gone. Grantor must run them.
+	Grantor, Statements string
 }
 
 // TableScan is a sequential scan in a query's plan.

@@ -59,6 +59,7 @@ const (
 	stateInRecovery    = "SK011"
 	stateNoEvidence    = "SK013"
 	stateLockTimeout   = "55P03"
+	stateCancelled     = "57014" // as by statement_timeout
 	stateReadOnly      = "25006"
 )
 
@@ -86,7 +87,7 @@ func Cause(err error) string {
 var stateCauses = map[string]string{
 	"28000": servicehealth.CauseLoginRefused, "28P01": servicehealth.CauseLoginRefused, "3D000": servicehealth.CauseLoginRefused, "42501": servicehealth.CauseLoginRefused,
 	"53100": servicehealth.CauseDiskFull, "53200": servicehealth.CauseMemoryFull, "53300": servicehealth.CauseNoConnection,
-	"57014": servicehealth.CauseSlow, stateLockTimeout: servicehealth.CauseSlow, "57P03": servicehealth.CauseStarting,
+	stateCancelled: servicehealth.CauseSlow, stateLockTimeout: servicehealth.CauseSlow, "57P03": servicehealth.CauseStarting,
 	stateReadOnly: servicehealth.CauseReadOnly,
 }
 

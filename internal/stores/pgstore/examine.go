@@ -51,6 +51,7 @@ func (s *Store) Examine(ctx context.Context) servicehealth.Postgres {
 	p.Scans, p.ScansErr = s.tableScans(ctx)
 	p.Adjustments, p.AdjustmentsErr = s.shopTotals(ctx)
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
+	p.HiddenOrders, p.HiddenOrdersErr = s.releasedHiddenOrders(ctx)
 	p.Brokers, p.BrokersErr = s.knownBrokers(ctx)
 	return p
 }

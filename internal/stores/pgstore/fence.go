@@ -65,6 +65,7 @@ func (s *Store) Refence(ctx context.Context, requests []reservation.FenceRequest
 
 // FenceMissingOrders turns the ORDER claims of reservations without an order into FENCED, and returns their ids. It
 // commits only if verify succeeds. That runs while the claims are locked, so none of them can get its order back.
+// It fences nothing if one of them has a [HiddenOrder].
 func (s *Store) FenceMissingOrders(ctx context.Context, scope reservation.Scope, ids []string, verify func() error) (fenced []string, _ error) {
 	err := s.change(ctx, "fence the reservations of deleted orders", func(tx pgx.Tx) (err error) {
 		fenced, err = query(ctx, tx, pgx.RowTo[string], `SELECT seckill.fence_missing_orders($1, $2, $3)`, ids, claims.ReasonOrderRolledBack, scope.Tag())

@@ -230,7 +230,7 @@ func (s *Store) OrdersWithoutReservation(ctx context.Context) ([]servicehealth.U
 		})
 		return err
 	})
-	if sqlState(err) == "57014" { // query_canceled
+	if sqlState(err) == stateCancelled {
 		return nil, fmt.Errorf("%s: timed out after %s", action, unreservedLimit)
 	}
 	return found, failed(action, err)

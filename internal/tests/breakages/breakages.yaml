@@ -128,6 +128,13 @@
   package: internal/approval
   test: TestARolledBackOrderThatComesBackKeepsItsUnit
 
+- name: fence an order that the view only hides
+  file: migrations/sql/00510_hidden_orders.sql
+  find: "FROM stored_orders(missing) LIMIT 1"
+  replace: "FROM stored_orders(missing) LIMIT 0"
+  package: internal/approval
+  test: TestAHiddenOrderKeepsItsUnit
+
 - name: record lost stock adjustments that do not explain the surplus
   file: internal/allocator/lost_adjustments.go
   find: "transfer.Supplied(rows) == surplus"

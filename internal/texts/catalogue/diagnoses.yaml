@@ -253,6 +253,13 @@ at least {n}: 至少 {n}
 have the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
 'not counted: {why}': 未统计：{why}
 every order of a live activity has a reservation id: 保留期内活动的订单都有预占 ID
+no order that was released as deleted is hidden in an order table: 按已删除释放的订单都没有隐藏在订单表中
+'{table} is unreadable, so it may still have orders that were released as deleted ({n})': 无法读取 {table}，其中可能仍有按已删除释放的订单（{n} 笔）
+to enable this check, connect as {role} and run `{sql}`: 要启用此检查，请以 {role} 的身份连接并执行 `{sql}`
+? '{table} still has orders that the view hides and whose units were released ({n}, such as those of reservations {ids}): restoring one can oversell'
+: '{table} 中仍有被视图隐藏、库存却已释放的订单（{n} 笔，例如预占 {ids} 的订单）：恢复这些订单可能导致超卖'
+? do not restore them. Delete these rows, or make seckill.order_evidence show them with active = false and accept the resulting order_after_fence tasks
+: 请勿恢复这些订单。请删除这些行；或让 seckill.order_evidence 以 active = false 返回它们，再接受随之产生的 order_after_fence 任务
 the query for {query} scans all of {table}: 查询 {query} 会全表扫描 {table}
 every evidence query has its index: 所有订单查询都有索引
 create an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引

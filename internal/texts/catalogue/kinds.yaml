@@ -1312,14 +1312,14 @@ order_missing:
     en: The order was created, but its row is missing or not visible. The buyer may have paid.
     zh: 订单确实创建过，现在却查不到，用户可能已经付款。
   steps:
-    - en: If it was archived, make `seckill.order_evidence` include the archive.
-      zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。
+    - en: If it was archived, make `seckill.order_evidence` include the archive. If it was soft-deleted, make the view show it with `active` false.
+      zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。如果是软删除，让视图返回该行，并令 `active` 为 false。
     - en: If it was deleted by mistake, restore the row.
       zh: 如果是误删，请恢复该行。
     - en: >-
-        If the shop rolled the purchase back and restocked, release the unit: `reconciler task approve {task} --action
+        If you are sure that the shop deleted the row and restocked, release the unit: `reconciler task approve {task} --action
         release --reason "why"`. To avoid this task, cancel orders by changing their status.
-      zh: 如果商城已回滚该笔购买并回补了库存，请释放：`reconciler task approve {task} --action release --reason "理由"`。取消订单时改状态而不删行，即可避免此任务。
+      zh: 如果你确认商城已删除该行并回补了库存，请释放：`reconciler task approve {task} --action release --reason "理由"`。取消订单时改状态而不删行，即可避免此任务。
     - en: >-
         If the sale has ended and its orders are permanently archived, run `reconciler scope close {version} --reason
         "why"` and `reconciler task resolve {task}`.

@@ -740,11 +740,30 @@ approval.resend_differs:
     order. Apply the message settings that `reconciler doctor` suggests, restart the daemon, and then resend.
   zh: 守护进程的消息与网关的不一致：{differences}。如果消费者依赖这些内容，这些用户仍然无法成单。请按 `reconciler doctor` 的建议修改消息配置，重启守护进程后再重发。
 approval.restock_unknown:
-  en: 'only `seckill.stock_evidence` can prove that the shop has restocked: {error}'
-  zh: 只有 `seckill.stock_evidence` 能证明商城已回补库存：{error}
+  en: 'the restock cannot be checked without the sold counter in `seckill.stock_evidence`: {error}'
+  zh: 没有 `seckill.stock_evidence` 中的已售计数，无法核对库存是否已回补：{error}
 approval.not_restocked:
-  en: the restock is not proven, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
-  zh: 无法证明库存已回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
+  en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
+  zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
+approval.restock_vouched:
+  en: >-
+    No order table has these orders, and the shop's sold counter equals its number of active orders. That compares only two sums.
+    They are also equal if orders were archived and the counter missed as many late payments, or if `seckill.stock_evidence` computes
+    `sold` by counting orders. By approving, you confirm that the shop has undone and restocked each of these orders. If it has not, the release oversells.
+  zh: 订单表中已没有这些订单，且商城已售计数等于有效订单数。这只比较了两个总数。如果订单只是被归档，而计数又恰好漏记了同样多的延迟支付，或者 `seckill.stock_evidence` 的 `sold` 本就是按订单数算出的，两者也会相等。批准即表示你确认商城已撤销其中每一笔订单并回补了库存；否则释放会导致超卖。
+hidden.row:
+  en: >-
+    `{table}` still has the order of reservation `{id}`, but the view hides it, so it could be restored after its unit is sold again.
+    Make `seckill.order_evidence` show the row, with `active` false if the order is deleted, and run `reconciler migrate evidence FILE`
+  zh: '`{table}` 中仍有预占 `{id}` 的订单，只是被视图隐藏，库存再次售出后它仍可能被恢复。请让 `seckill.order_evidence` 返回该行（已删除的订单 `active` 为 false），再执行 `reconciler migrate evidence FILE`'
+hidden.unreadable:
+  en: '`{table}` is unreadable, so it may still have an order that the view hides. To enable this check, connect as {role} and run `{sql}`'
+  zh: 无法读取 `{table}`，其中可能仍有被视图隐藏的订单。要启用此检查，请以 {role} 的身份连接并执行 `{sql}`
+hidden.unsearchable:
+  en: >-
+    the order of reservation `{id}` predates the columns that `adopt` added to `{table}`, so it is unknown whether the view only hides it.
+    Restore the order, or accept its loss
+  zh: 预占 `{id}` 的订单早于 `adopt` 为 `{table}` 添加的列，无法判断它是否只是被视图隐藏。请恢复该订单，或接受其丢失
 approval.order_back:
   en: its order exists again, or is being inserted
   zh: 其订单已重新出现，或正在写入

@@ -16,7 +16,7 @@ var subjects = []struct {
 }{
 	{"Purging old claims", regexp.MustCompile(`purge|^plan_claims`)},
 	{"The order trigger", regexp.MustCompile(`^order_fence|^fence_triggers|order_columns|^claim_order|^column_texts|^number_or_null|renumber|order_numbers|replicat`)},
-	{"The fence", regexp.MustCompile(`^fence_reservations|^fence_missing`)},
+	{"The fence", regexp.MustCompile(`^fence_reservations|^fence_missing|^stored_order`)},
 	{"Installing the order trigger", regexp.MustCompile(`install_order|backfill|_fence_|_order_fence|_order_table$|^claim_existing|earlier_triggers|partition_makers|unnamed_placeholder`)},
 	{"Checking the order trigger", regexp.MustCompile(`^fence|problems|trigger|^relation_(tree|ancestors)|^replaced|^install_command|^orders_without`)},
 	{"The view of the orders", regexp.MustCompile(`evidence|^placeholders|^relation_named`)},
