@@ -272,8 +272,8 @@ fencer:
   # silent reservations would exceed it on expiry, the bucket's releases halt and a
   # release_storm task opens. Their share is also limited per activity and consumer group.
   max_release:
-    # Percentage of the bucket's reserved and resold units. Twice this share of recent
-    # buyers, plus min, may be silent, but no majority unless it is above 50.
+    # Percentage of the bucket's reserved and resold units. Of recent buyers, min plus this share
+    # plus as much again (at most 5 points) may be silent, but no majority unless it is above 50.
     # Reloadable.
     percent: 5
     # Number of releases always allowed, however few units are reserved.

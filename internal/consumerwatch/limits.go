@@ -81,10 +81,17 @@ func (l limit) shortfall(s share) int {
 }
 
 // leastTotal is the smallest total among which so many silent reservations are no majority, and at most max_release.min plus
-// twice max_release.percent. The margin keeps a shop that declines just that percentage from halting by chance.
+// [limit.toleratedPercent].
 func (l limit) leastTotal(silent int) int {
 	beyondMin := float64(int64(silent) - l.Min)
-	return max(l.leastWithoutMajority(silent), int(math.Ceil(min(beyondMin*100/(2*l.Percent), math.MaxInt32))))
+	return max(l.leastWithoutMajority(silent), int(math.Ceil(min(beyondMin*100/l.toleratedPercent(), math.MaxInt32))))
+}
+
+// toleratedPercent adds a margin to max_release.percent, so that a shop which declines just that percentage does not halt by
+// chance. The margin is capped because a raised percentage already includes one, and a second would hide a faulty consumer.
+func (l limit) toleratedPercent() float64 {
+	const widestMargin = 5
+	return l.Percent + min(l.Percent, widestMargin)
 }
 
 // majority is the limit whose percentage is half, or a higher max_release.percent.
@@ -124,7 +131,7 @@ func (l limit) exceededBy(b load) bool {
 // suggestedPercent is a higher max_release.percent that suits a shop which silently declines that percentage of its
 // buyers. The margin is wide because the rules judge samples as small as max_release.min.
 func (l limit) suggestedPercent(declined float64) int {
-	const widestMargin, step = 30, 5
+	const widestMargin, step = 35, 5
 	base := max(declined, l.Percent)
 	return min(step*int(math.Ceil((base+min(1.5*base, widestMargin))/step)), 100)
 }

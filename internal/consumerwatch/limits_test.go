@@ -65,6 +65,10 @@ func TestWhichActivitiesAreFaulty(t *testing.T) {
 	}{
 		"at twice the percentage":           {usual, []buyers{{"a", 80, 600}}, ""},
 		"above it":                          {usual, []buyers{{"a", 81, 600}}, "a"},
+		"at twice a lower percentage":       {limitOf(2, 20), []buyers{{"a", 44, 600}}, ""},
+		"above that":                        {limitOf(2, 20), []buyers{{"a", 45, 600}}, "a"},
+		"five points above a raised one":    {limitOf(25, 20), []buyers{{"a", 200, 600}}, ""},
+		"more than five points above it":    {limitOf(25, 20), []buyers{{"a", 201, 600}}, "a"},
 		"at the minimum":                    {usual, []buyers{{"a", 20, 20}}, ""},
 		"half":                              {usual, []buyers{{"a", 21, 42}}, ""},
 		"over half":                         {usual, []buyers{{"a", 21, 41}}, "a"},
@@ -101,7 +105,7 @@ func (t timeline) with(atMS int64, silent bool) timeline {
 }
 
 func TestTheSuggestedPercentEndsTheHalts(t *testing.T) {
-	for declined, want := range map[float64]int{1: 15, 6: 15, 10: 25, 20: 50, 30: 60, 45: 75, 60: 90, 90: 100} {
+	for declined, want := range map[float64]int{1: 15, 6: 15, 10: 25, 20: 50, 30: 65, 45: 80, 60: 95, 90: 100} {
 		percent := limitOf(5, 20).suggestedPercent(declined)
 		if percent != want {
 			t.Errorf("%v%% declined: %d is suggested, want %d", declined, percent, want)

@@ -1,6 +1,8 @@
 package consumerwatch
 
 import (
+	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -111,18 +113,41 @@ func (s *sweptSale) haltsAfter(l limit) (_ time.Duration, halts bool) {
 	return 0, false
 }
 
-// TestSweep plays random sales against the share rules, with the default settings unless a row raises the percentage.
+// sweepRow is a kind of sale. Without a percentage, it has the default settings.
+type sweepRow struct {
+	silent        float64
+	fewest, most  int // buyers
+	percent       float64
+	besideHealthy bool
+	faulty        bool
+}
+
+// suggestionRows has two rows for each percentage that a halt can suggest: the most declines for which it is suggested, and
+// a consumer that drops 15 points more than that percentage.
+func suggestionRows(defaults limit) map[string]sweepRow {
+	mostDeclined := map[int]int{}
+	for declined := 1; declined <= 100; declined++ {
+		mostDeclined[defaults.suggestedPercent(float64(declined))] = declined
+	}
+	delete(mostDeclined, 100) // it disables the rules
+	rows := map[string]sweepRow{}
+	for percent, declined := range mostDeclined {
+		dropped := min(percent+15, 100)
+		rows[fmt.Sprintf("%d%% with suggested percent %d", declined, percent)] = sweepRow{
+			silent: float64(declined) / 100, fewest: 300, most: 3000, percent: float64(percent),
+		}
+		rows[fmt.Sprintf("%d%% of 600 despite percent %d", dropped, percent)] = sweepRow{
+			silent: float64(dropped) / 100, fewest: 600, most: 600, percent: float64(percent), faulty: true,
+		}
+	}
+	return rows
+}
+
+// TestSweep plays random sales against the share rules.
 func TestSweep(t *testing.T) {
 	defaults := limit{compensator.MaxRelease(config.Default().Fencer.MaxRelease)}
 	const notified = time.Minute // a generous time from a halt to its notification
-	type row struct {
-		silent        float64
-		fewest, most  int // buyers
-		percent       float64
-		besideHealthy bool
-		faulty        bool
-	}
-	for name, r := range map[string]row{
+	rows := map[string]sweepRow{
 		"2% of 300 to 10000":                     {silent: 0.02, fewest: 300, most: 10_000},
 		"5% of 300 to 1000":                      {silent: 0.05, fewest: 300, most: 1000},
 		"5% of 300 to 10000":                     {silent: 0.05, fewest: 300, most: 10_000},
@@ -133,7 +158,9 @@ func TestSweep(t *testing.T) {
 		"an eighth of 3000":                      {silent: 0.125, fewest: 3000, most: 3000, faulty: true},
 		"a fifth of 600 beside a healthy one":    {silent: 0.20, fewest: 600, most: 600, faulty: true, besideHealthy: true},
 		"an eighth of 3000 beside a healthy one": {silent: 0.125, fewest: 3000, most: 3000, faulty: true, besideHealthy: true},
-	} {
+	}
+	maps.Copy(rows, suggestionRows(defaults))
+	for name, r := range rows {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			seeded.Property(t)

@@ -103,10 +103,10 @@ func TestARecurringHaltAdvisesALimitThatEndsIt(t *testing.T) {
 	declineAQuarter(6 * time.Minute)
 	s.orderAll(s.sentAgo(4, -time.Hour)) // too young to be compared with silent ones, however slow the test
 	s.wantAfterPass(3, 6)
-	if got := advice(); !strings.Contains(got, " 25% ") || !strings.Contains(got, "`fencer.max_release.percent` to 55 ") {
+	if got := advice(); !strings.Contains(got, " 25% ") || !strings.Contains(got, "`fencer.max_release.percent` to 60 ") {
 		t.Fatalf("the second halt advises: %s", got)
 	}
-	s.config.Fencer.MaxRelease.Percent = 55
+	s.config.Fencer.MaxRelease.Percent = 60
 	s.restart()
 	s.decideTogether(approval.Release)
 	declineAQuarter(3 * time.Minute)

@@ -1150,7 +1150,14 @@
 
 - name: halt a shop that declines as many buyers as it allows
   file: internal/consumerwatch/limits.go
-  find: "(2*l.Percent)"
+  find: "l.Percent + min(l.Percent, widestMargin)"
+  replace: "l.Percent"
+  package: internal/consumerwatch
+  test: TestSweep
+
+- name: let a raised percentage hide a faulty consumer
+  file: internal/consumerwatch/limits.go
+  find: "min(l.Percent, widestMargin)"
   replace: "l.Percent"
   package: internal/consumerwatch
   test: TestSweep
