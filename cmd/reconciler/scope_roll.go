@@ -40,9 +40,9 @@ With your own stock table:
      reconciles the old version. Then it pauses the sale, waits for the other
      reservations, reconciles again, closes the old version and prepares the new one.
      The pause lasts while the consumer's backlog shrinks, for up to three minutes or
-     --wait; then the roll resumes the sale and fails. If another reservation outlasts a
-     minute's pause, it resumes the sale, waits and starts over. After other failures the
-     sale stays paused: roll again, or resume it with --abort.
+     --wait; then the roll resumes the sale and fails. If the backlog stalls, or another
+     reservation outlasts a minute's pause, it resumes the sale, waits and starts over.
+     After other failures the sale stays paused: roll again, or resume it with --abort.
   2. In one transaction, set the old version's total to the units sold, and add the new
      version's row.
   3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
@@ -70,7 +70,7 @@ the plan and prompts for confirmation.`,
 	f.BoolVar(&r.LeaveLost, "leave-lost", false, "abandon buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
 	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "confirm that your stock table caps the old version's total at the units sold")
-	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise 3m for the pause)")
+	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise 3m for the pause or a stalled consumer)")
 	abort := f.Bool("abort", false, "abort an interrupted roll and resume the sales that it paused")
 	agreed := consentFlags(cmd, forceUsage)
 	require(cmd, "activity")

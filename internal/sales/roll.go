@@ -1,6 +1,7 @@
 package sales
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type Roll struct {
 	OldCapped bool
 
 	// Wait bounds all waits for reservations. 0 means 30 s with shop.stock. With an adopter's stock table it means
-	// three minutes for a pause, and no bound while the sale goes on.
+	// three minutes for a pause or a stalled consumer, and no bound for other waits while the sale goes on.
 	Wait time.Duration
 	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
 	Reconcile config.Reconcile
@@ -52,11 +53,12 @@ type Roll struct {
 	// Note receives warnings; it may be nil.
 	Note func(text string)
 
-	actor       string          // set by [Manager.Roll]
-	noted       map[string]bool // the warnings so far, which later attempts do not repeat
-	waited      bool            // an earlier attempt has waited for stragglers
-	answersLate bool            // the last stragglers were answered after all, so a pause will drain the next ones
-	usualPause  time.Duration   // 0: [usualPause]
+	actor       string            // set by [Manager.Roll]
+	noted       map[string]bool   // the warnings so far, which later attempts do not repeat
+	waited      bool              // an earlier attempt has waited for stragglers
+	answersLate bool              // the last stragglers were answered after all, so a pause will drain the next ones
+	stalledAt   *consumerPosition // where the consumer stood when it last made the roll resume the sale
+	usualPause  time.Duration     // 0: [usualPause]
 }
 
 // RolledSKU is what became of one SKU.
@@ -94,7 +96,11 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			r.notef("%s", texts.Say("roll.waits_again"))
 		}
 		// The wait holds no lock: it can take minutes, in which stock and times must stay adjustable.
-		expired, err := m.awaitStragglers(ctx, r.until(deadline), stragglers.refs)
+		wait := r.until(deadline)
+		if stragglers.stalledAt != nil {
+			r.stalledAt, wait.Wait = stragglers.stalledAt, cmp.Or(wait.Wait, r.pauseLimits().longest)
+		}
+		expired, err := m.awaitStragglers(ctx, wait, stragglers)
 		if err != nil {
 			return nil, err
 		}

@@ -22,6 +22,7 @@ type backlog struct {
 	allMessages
 
 	pace, passed int64
+	oldestMS     int64 // of a queue that is stuck
 }
 
 func newBacklog(pace int64) *backlog {
@@ -32,7 +33,7 @@ func (*backlog) GroupOf(string) int { return 0 }
 
 func (b *backlog) Groups(context.Context) []worker.Group {
 	b.passed += b.pace
-	return []worker.Group{{Passed: b.passed}}
+	return []worker.Group{{Passed: b.passed, OldestMS: b.oldestMS}}
 }
 
 func newBackloggedBench(t *testing.T) bench {
@@ -72,7 +73,7 @@ func TestARollResumesTheSaleAndSaysWhyIfABacklogOutlastsIt(t *testing.T) {
 		wait, usualPause time.Duration
 		says             string
 	}{
-		"the consumer has stopped": {0, stacktest.Patience, time.Nanosecond, "does not shrink"},
+		"the consumer has stopped": {0, 0, time.Nanosecond, "did not shrink"},
 		"the longest pause":        {1, 0, time.Nanosecond, "--wait 10m`"},
 		"a short wait":             {1, time.Nanosecond, time.Hour, "--wait 10m`"},
 	} {
@@ -84,6 +85,53 @@ func TestARollResumesTheSaleAndSaysWhyIfABacklogOutlastsIt(t *testing.T) {
 				t.Errorf("got %v, want it to say %q", err, c.says)
 			}
 			b.wantStates("ACTIVE")
+		})
+	}
+}
+
+// rollPauses counts how often a roll has paused the sale.
+func (b bench) rollPauses() (n int) {
+	b.t.Helper()
+	b.succeeds(b.owner.QueryRow(b.t.Context(), `SELECT count(*) FROM seckill.audit_log WHERE action = 'scope_state' AND detail ? 'announced'`).Scan(&n))
+	return n
+}
+
+func TestARollOutwaitsAStalledConsumerWhileTheSaleGoesOn(t *testing.T) {
+	t.Parallel()
+	for name, stalled := range map[string]backlog{
+		"the consumer is down": {},
+		"one queue is stuck":   {pace: 1, oldestMS: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBackloggedBench(t)
+			stalled.allMessages = allMessages(reservation.MessagePending)
+			polls := 0
+			r := sales.Roll{ActivityID: b.spec.ActivityID, Messages: &stalled, Wait: stacktest.Patience}.WithLongestPause(time.Nanosecond)
+			r.Waiting = func(texts.Text) {
+				switch polls++; polls {
+				case 1: // the next buyer is queued by the time that the first is decided
+					b.wantStates("ACTIVE")
+					b.reserve(b.spec, "bob")
+					b.consume(purchase(b.spec, "ann"))
+				case 2: // the consumer recovers, but is behind
+					b.wantStates("ACTIVE")
+					stalled.pace, stalled.oldestMS = 1, 0
+					b.reserve(b.spec, "cy")
+					b.consume(purchase(b.spec, "bob"))
+				default:
+					b.wantStates("PAUSED")
+					b.consume(purchase(b.spec, "cy"))
+				}
+			}
+			notes := 0
+			r.Note = func(text string) { notes += strings.Count(text, "does not shrink") }
+			if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Sold != 3 || notes != 1 {
+				t.Errorf("%+v, %v, with %d notes of the stall", rolled, err, notes)
+			}
+			if n := b.rollPauses(); n != 2 {
+				t.Errorf("the roll paused the sale %d times, want once before the stall and once after it", n)
+			}
 		})
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -18,7 +17,7 @@ const usualPause = time.Minute
 // pauseLimits are the durations that follow from [usualPause].
 type pauseLimits struct {
 	usual   time.Duration
-	longest time.Duration // for a shrinking backlog; 0: until [Roll].Wait runs out
+	longest time.Duration // for a shrinking backlog, and for the wait for a stalled one; 0: until [Roll].Wait runs out
 	stall   time.Duration // without progress, after which a backlog does not count as shrinking
 	report  time.Duration // between two notes of progress, which keep the status summary from raising an alarm
 }
@@ -54,8 +53,8 @@ type lockout struct {
 	undecided  int64     // at the last poll
 	progressAt time.Time // when that number last fell, or the consumer advanced towards a queued message
 
-	offsets   int64 // the sum of the consumer group's
-	offsetsAt time.Time
+	consumer           consumerPosition
+	readAt, advancedAt time.Time // when that was last read, and when it last changed
 }
 
 func (c closing) newLockout(ctx context.Context, versions []ending) (*lockout, error) {
@@ -90,8 +89,8 @@ func (l *lockout) review(ctx context.Context, undecided int64) error {
 	}
 	l.undecided = undecided
 	paused, stalled := time.Since(l.pausedAt), time.Since(l.progressAt)
-	if l.offsetsAt.IsZero() && paused >= l.limits.report { // most pauses end sooner, and need not wait for RocketMQ
-		l.offsets, l.offsetsAt = l.roll.consumerOffsets(ctx), time.Now()
+	if min(paused, time.Since(l.readAt)) >= l.limits.report { // most pauses end sooner, and need not wait for RocketMQ
+		l.readConsumer(ctx)
 	}
 	if l.limits.allow(paused, stalled) {
 		return l.noteProgress(ctx, l.versions, &l.notedAt)
@@ -101,15 +100,14 @@ func (l *lockout) review(ctx context.Context, undecided int64) error {
 	case err != nil || len(left) == 0:
 		return err
 	case !queued && stalled >= l.limits.stall:
-		return l.resumeForStragglers(ctx, left)
+		return l.resumeAndWait(ctx, texts.Say("roll.resumed", "n", len(left)), &stragglersError{refs: refsOf(left)})
+	case !l.consumerAdvances(ctx):
+		return l.resumeAndWait(ctx, texts.Say("roll.resumed_stalled", "n", len(left)), &stragglersError{refs: refsOf(left), stalledAt: &l.consumer})
 	case l.limits.exhausted(paused):
-		return l.resumeForBacklog(ctx, len(left), "which needs more time", l.longerWait())
-	case l.consumerAdvances(ctx):
-		l.progressAt = time.Now()
-		return l.noteProgress(ctx, l.versions, &l.notedAt)
+		return l.resumeForBacklog(ctx, len(left))
 	default:
-		return l.resumeForBacklog(ctx, len(left), "whose backlog does not shrink",
-			fmt.Sprintf("Check the consumer with `reconciler status`, then run `%s`", l.roll.command()))
+		l.progressAt = l.advancedAt
+		return l.noteProgress(ctx, l.versions, &l.notedAt)
 	}
 }
 
@@ -117,7 +115,7 @@ func (l *lockout) review(ctx context.Context, undecided int64) error {
 func (l *lockout) timedOut(ctx context.Context) error {
 	left, queued, err := l.leftInOwnPause(ctx)
 	if err == nil && len(left) > 0 && (queued || time.Since(l.pausedAt) >= l.limits.usual) {
-		return l.resumeForBacklog(ctx, len(left), "which needs more time", l.longerWait())
+		return l.resumeForBacklog(ctx, len(left))
 	}
 	return cmp.Or(err, fmt.Errorf("%w: the indexes hold %d; let the daemon settle them", ErrUndecided, l.undecided))
 }
@@ -144,45 +142,36 @@ func (l *lockout) leftInOwnPause(ctx context.Context) (left []undecided, queued 
 // consumerAdvances reports whether the consumer works, or has not been watched for long enough to tell. Other activities'
 // messages may be ahead of those that the roll waits for.
 func (l *lockout) consumerAdvances(ctx context.Context) bool {
-	offsets := l.roll.consumerOffsets(ctx)
-	if offsets > l.offsets {
-		l.offsets, l.offsetsAt = offsets, time.Now()
-		return true
-	}
-	return time.Since(l.offsetsAt) < l.limits.stall
+	return l.readConsumer(ctx) || time.Since(l.advancedAt) < l.limits.stall
 }
 
-// consumerOffsets is 0 if RocketMQ does not tell in time.
-func (r Roll) consumerOffsets(ctx context.Context) int64 {
-	consumers, ok := r.Messages.(fencer.Consumers)
-	if !ok {
-		return 0
+func (l *lockout) readConsumer(ctx context.Context) (advanced bool) {
+	now := l.roll.consumerPosition(ctx)
+	advanced = l.readAt.IsZero() || now.beyond(l.consumer)
+	if l.readAt = time.Now(); advanced {
+		l.consumer, l.advancedAt = now, l.readAt
 	}
-	ctx, cancel := context.WithTimeout(ctx, searchLimit)
-	defer cancel()
-	return consumers.Groups(ctx)[consumers.GroupOf(r.ActivityID)].Passed
+	return advanced
 }
 
-func (l *lockout) resumeForStragglers(ctx context.Context, left []undecided) error {
+// resumeAndWait ends the pause, but not the roll.
+func (l *lockout) resumeAndWait(ctx context.Context, note texts.Text, stragglers *stragglersError) error {
 	if err := l.resume(ctx, "the roll waits for undecided reservations"); err != nil {
 		return err
 	}
-	l.roll.notef("%s", texts.Say("roll.resumed", "n", len(left)))
-	return &stragglersError{refsOf(left)}
+	l.roll.notef("%s", note)
+	return stragglers
 }
 
 // resumeForBacklog ends the roll: while the sale goes on, a backlog would only be replaced by another.
-func (l *lockout) resumeForBacklog(ctx context.Context, left int, why, advice string) error {
+func (l *lockout) resumeForBacklog(ctx context.Context, left int) error {
 	if err := l.resume(ctx, "the consumer is too far behind for the roll"); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: after a pause of %s, %d of them wait for the consumer, %s. The roll is aborted, and the sale is open again. %s",
-		ErrUndecided, time.Since(l.pausedAt).Round(time.Second), left, why, advice)
-}
-
-func (l *lockout) longerWait() string {
-	minutes := max(10, int(3*time.Since(l.pausedAt).Minutes()))
-	return fmt.Sprintf("Roll again once the consumer has caught up, or allow a longer pause: `%s --wait %dm`", l.roll.command(), minutes)
+	paused := time.Since(l.pausedAt)
+	return fmt.Errorf("%w: after a pause of %s, %d of them wait for the consumer, which needs more time. The roll is aborted, and the sale is open again. "+
+		"Roll again once the consumer has caught up, or allow a longer pause: `%s --wait %dm`",
+		ErrUndecided, paused.Round(time.Second), left, l.roll.command(), max(10, int(3*paused.Minutes())))
 }
 
 // noteProgress tells the status summary that the pause goes as planned, unless it has just done so.

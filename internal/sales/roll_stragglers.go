@@ -17,7 +17,10 @@ import (
 const stragglerAge = 30 * time.Second
 
 // stragglersError ends an attempt to roll. The sale is open, and the next attempt follows once these are decided.
-type stragglersError struct{ refs []reservation.Ref }
+type stragglersError struct {
+	refs      []reservation.Ref
+	stalledAt *consumerPosition // set if they wait for a consumer that does not advance
+}
 
 func (e *stragglersError) Error() string { return fmt.Sprint(len(e.refs), " ", ErrUndecided) }
 
@@ -53,17 +56,24 @@ func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]
 
 // yieldToStragglers returns a [stragglersError] if there are any.
 func (m *Manager) yieldToStragglers(ctx context.Context, r Roll, versions []ending) error {
+	queued, err := m.stillStalled(ctx, r, versions)
+	if err != nil {
+		return err
+	}
+	if len(queued) > 0 {
+		return &stragglersError{refs: queued, stalledAt: r.stalledAt}
+	}
 	refs, err := m.stragglers(ctx, r, versions)
 	if err != nil || len(refs) == 0 {
 		return err
 	}
-	return &stragglersError{refs}
+	return &stragglersError{refs: refs}
 }
 
 // awaitStragglers waits until the reservations are decided, while the sale goes on. It reports whether one of them
 // stayed undecided until its expiry.
-func (m *Manager) awaitStragglers(ctx context.Context, r Roll, left []reservation.Ref) (someExpired bool, _ error) {
-	timeUp := r.timeUp()
+func (m *Manager) awaitStragglers(ctx context.Context, r Roll, stragglers *stragglersError) (someExpired bool, _ error) {
+	left, timeUp := stragglers.refs, r.timeUp()
 	for len(left) > 0 {
 		if err := m.refuseHeld(ctx, r, left); err != nil {
 			return false, err
@@ -79,11 +89,19 @@ func (m *Manager) awaitStragglers(ctx context.Context, r Roll, left []reservatio
 		}
 		someExpired = someExpired || expired
 		if !inTime && len(left) > 0 {
-			return false, fmt.Errorf("%w: %d of them are older than %s, and `reconciler status` says what they wait for. The sale stays open. Try again later: `%s`",
-				ErrUndecided, len(left), stragglerAge, r.command())
+			return false, stragglers.timedOut(r, len(left))
 		}
 	}
 	return someExpired, nil
+}
+
+func (e *stragglersError) timedOut(r Roll, left int) error {
+	if e.stalledAt != nil {
+		return fmt.Errorf("%w: %d of them wait for the consumer, whose backlog did not shrink during the pause. The sale stays open. "+
+			"Check the consumer with `reconciler status`, then run `%s`", ErrUndecided, left, r.command())
+	}
+	return fmt.Errorf("%w: %d of them are older than %s, and `reconciler status` says what they wait for. The sale stays open. Try again later: `%s`",
+		ErrUndecided, left, stragglerAge, r.command())
 }
 
 func (m *Manager) stillUndecided(ctx context.Context, refs []reservation.Ref) (left []reservation.Ref, someExpired bool, _ error) {

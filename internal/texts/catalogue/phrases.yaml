@@ -1412,6 +1412,14 @@ roll.resumed:
   en: '{n} reservations are still undecided after the pause. The sale is open again, and the roll continues once they are decided.'
   one: 1 reservation is still undecided after the pause. The sale is open again, and the roll continues once it is decided.
   zh: 暂停后仍有 {n} 条预占待判定。秒杀已恢复售卖，判定完成后将继续切换版本。
+roll.resumed_stalled:
+  en: >-
+    The consumer's backlog does not shrink, and {n} reservations are still undecided. The sale is open again, and the roll continues once they
+    are decided. Check the consumer with `reconciler status`.
+  one: >-
+    The consumer's backlog does not shrink, and 1 reservation is still undecided. The sale is open again, and the roll continues once it
+    is decided. Check the consumer with `reconciler status`.
+  zh: 消费者的消息积压没有减少，仍有 {n} 条预占待判定。秒杀已恢复售卖，判定完成后将继续切换版本。请用 `reconciler status` 检查消费者。
 roll.catalogs:
   en: >-
     Gateways with a listed catalog need version {version} before it opens, with a new secret and a bucket count of {buckets}, or they refuse
