@@ -62,9 +62,9 @@ order messages. --action release releases the units; the buyers lose their purch
 no units move. For evidence_stuck and release_storm tasks, approve one --reservation or
 give a count with --max.
 
---kind release_storm --activity ACTIVITY decides an activity's halts together. Releases wait
-for each reservation's expiry. --action resend needs no --activity and covers all buyers unless
-you set --max. The tasks then close automatically when the orders arrive.
+--kind release_storm decides the halts of all activities together, or those of one --activity.
+Releases need --max, and wait for each reservation's expiry. --action resend covers all buyers
+unless you set --max. The tasks then close automatically when the orders arrive.
 
 Approving config_missing rebuilds all lost buckets of the task's activity from PostgreSQL,
 regardless of --max, and refuses --scope. It first waits up to two minutes for the consumer to
@@ -80,6 +80,7 @@ was skipped; 3 a dependency is unreachable.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
   reconciler task approve 13 --action resend --max 5000 --reason "the consumer is fixed"
   reconciler task approve --kind release_storm --activity 10001 --action resend --reason "wrong tag"
+  reconciler task approve --kind release_storm --max 5000 --reason "risk control declined them"
   reconciler task approve --kind config_missing --activity 10001 --reason "Redis restarted empty"
   reconciler task approve 14 --action accept --reason "support changed the size"
   reconciler task approve 15 --reservation uekb4ncu7j4dst4xyjqugyamc3 --reason "consumer is gone" --yes
@@ -216,6 +217,8 @@ func taskError(t pgstore.Task, err error) error {
 	return fmt.Errorf("task %d: %w", t.ID, err)
 }
 
+var errHaltsNeedMax = errors.New("say how many buyers may lose their purchase with --max N. That covers all activities, unless you add --activity")
+
 // plansFor plans the named tasks, with the proposals that were shown before. It returns
 // the plans that succeeded together with the errors of the others.
 func (a *app) plansFor(ctx context.Context, approver *approval.Approver, tasks []pgstore.Task, f approveFlags) ([]approval.Plan, error) {
@@ -226,12 +229,16 @@ func (a *app) plansFor(ctx context.Context, approver *approval.Approver, tasks [
 	if !sel.Many && slices.ContainsFunc(tasks, sel.ResendsSilent) {
 		sel.Max = math.MaxInt32
 	}
+	group := approval.Group{Decision: approval.Decision(sel.Action), ActivityID: f.filter.ActivityID, MaxStated: sel.Many}
 	for i, t := range tasks {
 		if sel.Max <= 0 {
 			a.warn(texts.Say("task.beyond_max", "n", len(tasks)-i, "max", f.sel.Max).In(a.language()))
 			break
 		}
-		if why := (approval.Group{Decision: approval.Decision(sel.Action), ActivityID: f.filter.ActivityID}).Excludes(t); why != nil && f.kind != "" {
+		if why := group.Excludes(t); why != nil && f.kind != "" {
+			if errors.Is(why, approval.ErrHaltNeedsActivity) {
+				why = errHaltsNeedMax
+			}
 			errs = append(errs, taskError(t, why))
 			continue
 		}

@@ -54,6 +54,8 @@ type Group struct {
 	Decision   Decision
 	ActivityID string // if set, tasks that reach beyond this activity are left out
 	Max        int    // reservations of all tasks together; 0: [DefaultMax] for each task
+	// MaxStated means that the operator has said how many buyers may lose their purchase.
+	MaxStated bool
 	// Patience, if set, is the time after which a preview begins no further task. The wait that all tasks share does not count.
 	Patience time.Duration
 }
@@ -61,7 +63,7 @@ type Group struct {
 // Excludes returns why the task is not decided with the group, or nil.
 func (g Group) Excludes(t pgstore.Task) error {
 	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.ResolvedPerActivity() && g.Decision == Resolve; {
-	case together && g.ActivityID == "" && g.Decision.Action() != Resend: // which cancels no purchase, and one consumer fails many activities
+	case together && g.ActivityID == "" && !g.spansActivities():
 		return ErrHaltNeedsActivity
 	case taskkind.Of(t.Kind).Halts() && !together:
 		return ErrHaltInGroup
@@ -71,6 +73,10 @@ func (g Group) Excludes(t pgstore.Task) error {
 		return nil
 	}
 }
+
+// spansActivities reports whether the decision may cover the halts of several activities, which share one consumer.
+// A resend cancels no purchase, and a stated maximum bounds how many a release does.
+func (g Group) spansActivities() bool { return g.Decision.Action() == Resend || g.MaxStated }
 
 // GroupItem is one task in the preview of a group.
 type GroupItem struct {

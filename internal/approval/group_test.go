@@ -103,7 +103,7 @@ func TestOnlyMissingOrdersAreOverruledForAWholeActivity(t *testing.T) {
 	}
 }
 
-func TestOnlyAResendDecidesTheHaltsOfSeveralActivities(t *testing.T) {
+func TestOnlyAResendOrAStatedMaximumDecidesTheHaltsOfSeveralActivities(t *testing.T) {
 	t.Parallel()
 	halt := pgstore.Task{Kind: reservation.TaskReleaseStorm, Cause: pgstore.CauseMaxRelease, Scope: "a:mine:s:a:v:1:b:0"}
 	for decision, want := range map[approval.Decision]error{
@@ -111,6 +111,9 @@ func TestOnlyAResendDecidesTheHaltsOfSeveralActivities(t *testing.T) {
 	} {
 		if got := (approval.Group{Decision: decision}).Excludes(halt); !errors.Is(got, want) {
 			t.Errorf("%s: got %v", decision, got)
+		}
+		if got := (approval.Group{Decision: decision, MaxStated: true}).Excludes(halt); (got == nil) == decision.Ends() {
+			t.Errorf("%s with a maximum: got %v", decision, got)
 		}
 	}
 }

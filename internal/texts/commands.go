@@ -22,8 +22,11 @@ var (
 	// A cause may quote a user's data. Only these forms are safe in a shell, bare and in double quotes.
 	bareCause     = regexp.MustCompile(`^\w[\w/.-]*$`)
 	quotableCause = regexp.MustCompile(`^\w[\w/.<>: ]*$`)
-	// resendEverywhere widens the one decision on halts that may cover several activities.
-	resendEverywhere = strings.NewReplacer(" --activity {activity} --action resend", " --action resend")
+	// inAllActivities widens the decisions on halts that may cover several activities.
+	inAllActivities = strings.NewReplacer(
+		" --activity {activity} --action resend", " --action resend",
+		"release_storm --activity {activity} --max", "release_storm --max",
+	)
 )
 
 // exampleCommands fills in the commands that only show one of the affected items.
@@ -60,7 +63,7 @@ func (c *coverage) steps(steps []Text) (rewritten []Text) {
 	examples := exampleCommands(c.Example)
 	for _, step := range steps {
 		if len(c.scopes) > 1 && c.activityFlag() == "" {
-			step = Text{EN: resendEverywhere.Replace(step.EN), ZH: resendEverywhere.Replace(step.ZH)}
+			step = Text{EN: inAllActivities.Replace(step.EN), ZH: inAllActivities.Replace(step.ZH)}
 			c.partial = c.partial || strings.Contains(step.EN, "{activity}")
 		}
 		rewritten = append(rewritten, c.Fill(Text{

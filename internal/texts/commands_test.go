@@ -48,6 +48,8 @@ func TestBulkCommands(t *testing.T) {
 		{"dead_letter", texts.About{Task: "12", Cause: "x: $(date)", Alike: two}, "approve 12 ", "date"},
 		{"release_storm", texts.About{Task: "12", Alike: two}, "--kind release_storm --activity 7 --action resend", "release_storm --action"},
 		{"release_storm", texts.About{Task: "12", Alike: []string{"a:8:s:x:v:1:b:0"}}, "--kind release_storm --action resend", "7 --action resend"},
+		{"release_storm", texts.About{Task: "12", Alike: two}, "--kind release_storm --activity 7 --max N", "release_storm --max"},
+		{"release_storm", texts.About{Task: "12", Alike: []string{"a:8:s:x:v:1:b:0"}}, "--kind release_storm --max N", "7 --max"},
 		{"orphan_member", texts.About{}, "approve --kind orphan_member --scope " + two[0], "TASK"},
 		{"order_missing", texts.About{Task: "12", Alike: two}, `resolve --kind order_missing --activity 7 --reason "why"`, repeat},
 		{"count_drift", texts.About{Alike: two}, "scope pause --activity 7 --sku s0,s1 --version 2 --bucket 0`", repeat},
