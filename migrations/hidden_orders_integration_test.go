@@ -13,7 +13,7 @@ import (
 const (
 	binnableOrders = `CREATE TABLE adopter.orders (id int, rid varchar(64), buyer text, deleted boolean NOT NULL DEFAULT false)`
 	// The evidence view reads this one, so that it needs no privilege on the table itself.
-	liveOrders   = `CREATE VIEW adopter.live AS SELECT * FROM adopter.orders WHERE NOT deleted`
+	liveOrders   = `CREATE VIEW adopter.live AS SELECT id, rid, buyer FROM adopter.orders WHERE NOT deleted`
 	fenceMissing = `SELECT seckill.fence_missing_orders(ARRAY[$1], 'test', 'a:1:s:2:v:3:b:4')`
 	storedOrder  = `SELECT finding FROM seckill.stored_orders(ARRAY[$1])`
 )
