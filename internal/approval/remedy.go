@@ -16,8 +16,6 @@ import (
 // A remedy is what `task approve` does about some kinds of task: it finds what stands behind one, reads the evidence,
 // proposes an action and carries that out. Reading again, comparing with what was shown, and auditing are common code.
 type remedy struct {
-	// helps picks the causes that it helps with. It is asked only for kinds with [taskkind.Traits].SomeCauses.
-	helps   func(cause string) bool
 	choices []Action // what an operator can ask for by name, apart from [Accept]
 	plain   Action   // the one of them that a plain approval does anyway, if any
 	// blind: it acts without evidence, so an operator must name one reservation, or state how many may lose their purchase.
@@ -58,14 +56,7 @@ type step struct {
 var remedies = map[taskkind.Remedy]remedy{}
 
 // remedyOf returns the task's remedy, or the zero value if there is none.
-func remedyOf(t pgstore.Task) remedy {
-	row := taskkind.Of(t.Kind)
-	r := remedies[row.Remedy]
-	if row.SomeCauses && !r.helps(t.Cause) {
-		return remedy{}
-	}
-	return r
-}
+func remedyOf(t pgstore.Task) remedy { return remedies[t.Traits().Remedy] }
 
 // forTask returns an approver that works with the task's remedy, and proposes the selection's action.
 func (a *Approver) forTask(t pgstore.Task, sel Selection) *Approver {

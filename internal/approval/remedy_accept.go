@@ -20,9 +20,8 @@ import (
 // [taskkind.Traits].Accept allows it, so [Approver.Propose] and [Approver.Apply] call it directly.
 
 func mayAccept(t pgstore.Task, closed bool) bool {
-	when := taskkind.Of(t.Kind).Accept
-	return when == taskkind.Always || closed && when == taskkind.OnceClosed ||
-		t.Kind == reconcile.CheckUnregisteredScope && t.Cause == reconcile.CauseOrdersNameIt
+	when := t.Traits().Accept
+	return when == taskkind.Always || closed && when == taskkind.OnceClosed
 }
 
 // checkOfTask is the check whose findings stand behind a task.

@@ -17,7 +17,6 @@ import (
 // or resends their messages. Lost and dead messages are left to the limit: nothing shows that the consumer declined those.
 func init() {
 	remedies[taskkind.Declined] = remedy{
-		helps:   func(cause string) bool { return cause == pgstore.CauseMaxRelease },
 		choices: []Action{Resend, Release}, plain: Release,
 		beyondLimit:   true,
 		find:          (*Approver).findDeclined,

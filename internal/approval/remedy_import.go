@@ -14,7 +14,6 @@ import (
 // Buyers wait in a version that has no order yet. The operator says that it is this shop's.
 func init() {
 	remedies[taskkind.Import] = remedy{
-		helps: func(cause string) bool { return cause == reservation.CauseNoOrderYet },
 		find:  (*Approver).findUnregistered,
 		apply: (*Approver).importVersion,
 	}

@@ -16,8 +16,7 @@ import (
 // them, and recount_unindexed.go looks for units that a count would miss.
 func init() {
 	remedies[taskkind.Recount] = remedy{
-		helps: func(cause string) bool { return cause == transfer.CauseSum },
-		find:  (*Approver).proposeRecountFor,
+		find: (*Approver).proposeRecountFor,
 		// A recount is about the whole bucket, so a reservation that an operator names is left to the daemon.
 		propose: func(a *Approver, s subject) (Action, texts.Text) { return s.notNeeded(reservation.Decide(a.input(s))) },
 		apply:   (*Approver).applyRecounts,

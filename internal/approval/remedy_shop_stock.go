@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/seckill/reconciler/internal/allocator"
-	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -18,9 +17,6 @@ import (
 // approval makes Redis follow the shop.
 func init() {
 	remedies[taskkind.ShopStock] = remedy{
-		helps: func(cause string) bool {
-			return cause == string(reselling.ReasonSoldAbove) || cause == string(reselling.ReasonSoldBelow)
-		},
 		find:  (*Approver).proposeOfferFor,
 		apply: (*Approver).changeOffer,
 	}

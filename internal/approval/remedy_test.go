@@ -8,15 +8,13 @@ import (
 
 func TestEveryRowFindsItsRemedy(t *testing.T) {
 	t.Parallel()
-	for _, id := range taskkind.Where(func(row taskkind.Traits) bool { return row.Remedy != taskkind.NoRemedy || row.SomeCauses }) {
-		row := taskkind.Of(id)
-		switch r := remedies[row.Remedy]; {
+	for _, id := range taskkind.Where(func(row taskkind.Traits) bool { return row.Remedy != taskkind.NoRemedy }) {
+		name := taskkind.RemedyOf(id)
+		switch r := remedies[name]; {
 		case r.find == nil:
-			t.Errorf("%s: no file registers the remedy %q", id, row.Remedy)
+			t.Errorf("%s: no file registers the remedy %q", id, name)
 		case r.propose == nil && r.apply == nil:
-			t.Errorf("%s: the remedy %q needs propose or apply", id, row.Remedy)
-		case row.SomeCauses && r.helps == nil:
-			t.Errorf("%s: the remedy %q does not say with which causes it helps", id, row.Remedy)
+			t.Errorf("%s: the remedy %q needs propose or apply", id, name)
 		}
 	}
 }

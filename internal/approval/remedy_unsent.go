@@ -12,7 +12,6 @@ import (
 // sending.
 func init() {
 	remedies[taskkind.Unsent] = remedy{
-		helps:   reservation.Unbuildable,
 		choices: []Action{Release}, plain: Release,
 		find:          (*Approver).findUnsent,
 		readsMessages: true,

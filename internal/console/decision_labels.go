@@ -11,12 +11,12 @@ import (
 
 // decisionLabel names a link to the preview of a decision. The number of reservations is 0 if unknown.
 func (s translator) decisionLabel(d approval.Decision, taskKind string, reservations int64) string {
-	traits := taskkind.Of(taskKind)
 	switch action := d.Action(); {
-	case d == approval.Resolve && traits.LiftedByHand:
+	case d == approval.Resolve && taskkind.Of(taskKind).LiftedByHand():
 		return s.must("lift_halt") + "…"
 	case d == approval.Approve:
-		if name := s.wordOr("remedy_"+string(traits.Remedy), s.actionName(string(traits.Remedy))); name != "" {
+		remedy := string(taskkind.RemedyOf(taskKind))
+		if name := s.wordOr("remedy_"+remedy, s.actionName(remedy)); name != "" {
 			return name + "…"
 		}
 		return s.must("do_task")

@@ -100,10 +100,10 @@ func (e *Explanation) haltedBy(t pgstore.Task) bool {
 		return true
 	}
 	switch {
-	case !e.awaitsRelease(), t.Kind == reservation.TaskReturnStorm:
+	case !e.awaitsRelease(), t.Traits().Halt == taskkind.HaltsReselling:
 		return false
 	case e.Action.Verb == reservation.VerbCompensate: // its claim is final, so only a doubt about all claims stops it
-		return t.Kind == reservation.TaskPostgresChanged || t.Kind == reservation.TaskFenceNotReady || t.Cause == reservation.CauseOrdersUnclaimed
+		return t.Traits().DoubtsClaims
 	case t.HaltsByLimit():
 		return !e.gate.approved && e.Input.Member.Reservation.Status != reservation.StatusRejected
 	default:
@@ -119,10 +119,10 @@ func (e *Explanation) waitsFor(t pgstore.Task) bool {
 	case traits.HoldsReleases(), traits.Halt == taskkind.ReportsHalt, t.Kind == reservation.TaskRejectionStorm:
 		return false
 	case !t.Covers(e.Scope):
-		return named && !traits.EndsWhenQuiet
+		return named && !traits.AboutWaits
 	case e.raises(t):
 		return true
-	case traits.EndsWhenQuiet: // it still names those that have had their answer since
+	case traits.AboutWaits: // it still names those that have had their answer since
 		return named && e.unanswered()
 	default:
 		return named

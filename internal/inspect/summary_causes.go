@@ -10,8 +10,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/reconcilerun"
-	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -311,14 +309,12 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 	e := texts.Kind(id, about)
 	p := Problem{Title: e.Title, Step: e.Steps[0], rank: rankOf(e.Risk), notifies: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
 	p.advice = catalogued{id, about, paused && e.PauseStep == 1}
-	if taskkind.Of(id).Halts() {
+	switch traits := taskkind.OfTask(id, about.Cause); {
+	case traits.Halts():
 		p.rank = min(p.rank, rankHalt)
-	}
-	// With too low a total or too high a counter the shop refuses its buyers, and their releases may be what has caused a halt.
-	if id == reconcile.CheckOffersTooMany || id == reservation.TaskReturnsWaiting && about.Cause == string(reselling.ReasonSoldAbove) {
+	case traits.Precedence == taskkind.BeforeHalts:
 		p.rank = rankBuyers
-	}
-	if about.Cause == reconcilerun.CauseOtherRedis { // no repair helps in the wrong Redis
+	case traits.Precedence == taskkind.BeforeRepairs:
 		p.rank = rankDaemon
 	}
 	if paused && e.PauseStep == 1 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,7 +39,7 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 		named := slices.ContainsFunc(reports, func(n reservation.TaskReport) bool {
 			return n.Kind == t.Kind && n.Scope == t.Scope && n.Cause == t.Cause
 		})
-		if err == nil && !named && !workersOnly(t) && out.Report.DisprovesCause(t.Kind, t.Cause, s) {
+		if err == nil && !named && t.Traits().Closer == taskkind.Reconciliation && out.Report.DisprovesCause(t.Kind, t.Cause, s) {
 			over = append(over, t.ID)
 		}
 	}
@@ -101,18 +102,11 @@ func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation
 	}
 	open, _ := r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: reconcile.ReportKinds()})
 	for _, t := range open {
-		if s, err := reservation.ParseTag(t.Scope); err == nil && !workersOnly(t) && reconcile.NeedsMembers(t.Kind, t.Cause) {
+		if s, err := reservation.ParseTag(t.Scope); err == nil && t.Traits().Closer == taskkind.Reconciliation && reconcile.NeedsMembers(t.Kind, t.Cause) {
 			scopes = append(scopes, s)
 		}
 	}
 	return scopes
-}
-
-// workersOnly reports whether only another job can see the task's cause: a script refused a hash that looks
-// right, a sale was found by its orders, its note or its waiting buyers, or one is sold out or lacks its stock row.
-func workersOnly(t pgstore.Task) bool {
-	return t.Cause == reservation.CauseDiscovered || t.Cause == reservation.CauseNoOrderYet || t.Cause == reservation.CauseRegistrationLost || t.Cause == reservation.CauseSoldOut ||
-		t.Cause == reconcile.CauseNoStockRow || t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 
 // escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter, or at once

@@ -1,29 +1,37 @@
-// Package taskkind defines the properties of each kind of task or finding, such as whether it halts releases or can be
-// approved. [table] has one row for each kind.
+// Package taskkind defines the properties of each task or finding, such as who closes it, whether it halts releases
+// and what an approval does. [table] has a row for each kind, and for each cause that differs from its kind.
 //
-// The words for a kind are in internal/texts/catalogue/kinds.yaml, and its check is in package reconcile. A rule that
-// depends on a task's cause is code, where it applies.
+// The words for a kind are in internal/texts/catalogue/kinds.yaml, and its check is in package reconcile.
 package taskkind
 
 import "slices"
 
-// Traits is the row of a kind. The zero value is the cautious one, and is what a kind from a newer release gets: it
-// asks an operator, offers nothing to approve or accept, and blocks a recount.
+// Traits is the row of a kind or cause. The zero value is the cautious one, and is what a kind from a newer release gets:
+// no detector closes it, it notifies, offers nothing to approve or accept, and blocks a recount.
 type Traits struct {
+	// The life cycle of its task.
+
+	Closer    Closer
+	Notifies  Notification
+	Dismissal Dismissal
+
 	// What its task does.
 
-	Halt         Halt
-	LiftedByHand bool // an operator ends the halt by resolving the task
+	Halt Halt // the same for all causes of a kind
+	// DoubtsClaims: a claim may not stop a late order, so the halt also holds back reservations that are already fenced.
+	DoubtsClaims bool
+	Precedence   Precedence
 	// Gathered: the cause is in a service, which fails all scopes at once. So there is one task for each cause.
 	Gathered bool
-	// EndsWhenQuiet: workers report the task for as long as a reservation waits, so it is over when they stop.
-	EndsWhenQuiet bool
+	// AboutWaits: workers report the task for as long as a reservation waits. Its sample keeps those that no longer do.
+	AboutWaits bool
 
 	// What an operator can do about its task.
 
-	Remedy     Remedy
-	SomeCauses bool // the remedy helps only with some causes, and says with which
-	Accept     Acceptance
+	Remedy Remedy
+	Accept Acceptance
+	// ResolvedPerActivity: a restore or failover causes this halt in every SKU, so one answer holds for all of them.
+	ResolvedPerActivity bool
 
 	// What its finding means to a reconciliation.
 
@@ -54,6 +62,16 @@ const (
 	ReportsHalt         // releases stand still because of what the task reports, whatever becomes of the task
 )
 
+// Precedence moves a task up in the status summary, which otherwise sorts by risk.
+type Precedence int
+
+// The precedences.
+const (
+	ByRisk        Precedence = iota
+	BeforeHalts              // the shop refuses its buyers, and their releases may be what has caused a halt
+	BeforeRepairs            // no repair helps while it lasts
+)
+
 // Remedy names what `task approve` does. Package approval has a file remedy_NAME.go for each.
 type Remedy string
 
@@ -75,6 +93,8 @@ const (
 	ShopStock  Remedy = "shop_stock"
 	Stuck      Remedy = "stuck"
 	Unsent     Remedy = "unsent"
+
+	notInherited Remedy = "-" // in the row of a cause: its kind's remedy does not fit
 )
 
 // Acceptance says when an operator may accept a difference, which is then no finding while it stays the same.
@@ -122,27 +142,18 @@ const (
 	NeedsRepair // only an attempt to repair finds it
 )
 
-// Of returns the row of a kind.
-func Of(id string) Traits { return table[id] }
-
-// Where lists the kinds whose rows match, sorted.
-func Where(matches func(Traits) bool) (ids []string) {
-	for id, row := range table {
-		if matches(row) {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	return ids
-}
-
 // Halts reports whether releases or returns stand still while its task is open.
 func (t Traits) Halts() bool { return t.Halt != NoHalt }
 
 // HoldsReleases reports whether its open task is what holds releases back.
 func (t Traits) HoldsReleases() bool { return t.Halt == HoldsReleases }
 
-// Approvable reports whether a plain approval acts on its task, whatever the cause.
+// LiftedByHand reports whether its task is a halt that an operator lifts by resolving it.
+func (t Traits) LiftedByHand() bool {
+	return (t.Halt == HoldsReleases || t.Halt == HaltsReselling) && t.Dismissal != Refused
+}
+
+// Approvable reports whether a plain approval acts on its task.
 func (t Traits) Approvable() bool {
-	return !slices.Contains([]Remedy{NoRemedy, BothSides, LostOrder, RolledBack}, t.Remedy) && !t.SomeCauses
+	return !slices.Contains([]Remedy{NoRemedy, BothSides, LostOrder, RolledBack}, t.Remedy)
 }

@@ -36,8 +36,8 @@ func TestRowsFitTheirChecks(t *testing.T) {
 		if by, _ := reconcile.FindCheck(row.FoundBy); partOfACheck != (by.Level != "") {
 			t.Errorf("%s is found by %q", c.ID, row.FoundBy)
 		}
-		if row.LiftedByHand && !row.Halts() {
-			t.Errorf("%s is lifted by hand, but halts nothing", c.ID)
+		if reported := slices.Contains(reconcile.ReportKinds(), c.ID); row.Closer == taskkind.Reconciliation && !reported {
+			t.Errorf("%s is closed by a reconciliation, which does not look for it", c.ID)
 		}
 	}
 }
@@ -52,20 +52,21 @@ func TestReleasedKindsKeepTheirTraits(t *testing.T) {
 	}
 	for line := range strings.Lines(string(recorded)) {
 		id, want, _ := strings.Cut(line, ":")
-		if got := words(taskkind.Of(id)); !slices.Equal(got, strings.Fields(want)) {
+		if got := words(id); !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("%s: %v, but recorded is %v", id, got, strings.Fields(want))
 		}
 	}
 }
 
-func words(row taskkind.Traits) (all []string) {
+func words(kind string) (all []string) {
+	row := taskkind.Of(kind)
 	for word, holds := range map[string]bool{
 		"halts":                          row.Halts(),
 		"holds_releases":                 row.HoldsReleases(),
-		"lifted_by_hand":                 row.LiftedByHand,
+		"lifted_by_hand":                 row.LiftedByHand(),
 		"gathered":                       row.Gathered,
-		"ends_when_quiet":                row.EndsWhenQuiet,
-		"recounted":                      row.Remedy == taskkind.Recount,
+		"ends_when_quiet":                row.AboutWaits,
+		"recounted":                      taskkind.RemedyOf(kind) == taskkind.Recount,
 		"shows_both_sides":               row.Remedy == taskkind.BothSides || row.Remedy == taskkind.LostOrder || row.Remedy == taskkind.RolledBack,
 		"accepted":                       row.Accept == taskkind.Always,
 		"accepted_once_closed":           row.Accept == taskkind.OnceClosed,

@@ -105,7 +105,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	quietFrom := m.Progress.reportedUntil().Add(-quiet) // read first, so that the tasks include those reports
 	tasks, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: []pgstore.TaskState{pgstore.TaskOpen},
-		Kinds:  taskkind.Where(func(t taskkind.Traits) bool { return t.EndsWhenQuiet }),
+		Kinds:  taskkind.Where(func(t taskkind.Traits) bool { return t.Closer == taskkind.BuyerWaits }),
 	})
 	if err != nil {
 		return err
@@ -113,8 +113,8 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
 	var over []int64
 	for _, t := range tasks {
-		if t.Kind == reservation.TaskSendRefused && !reservation.Unbuildable(t.Cause) {
-			continue // the broker's refusals are forgotten from time to time, so silence proves nothing
+		if t.Traits().Closer != taskkind.BuyerWaits {
+			continue
 		}
 		if scope, err := reservation.ParseTag(t.Scope); err != nil && !t.Gathered() || t.LastSeenAt.After(quietFrom) || !m.Progress.keptUp(scope, quietFrom) {
 			continue

@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -16,13 +15,6 @@ const controlActor = "reconciler (control)"
 // ErrNotOverruled refuses to resolve the task of unclaimed orders.
 var ErrNotOverruled = errors.New("this sanity check cannot be overruled: an order could be accepted for a released unit. " +
 	"The task is resolved automatically once the orders have their claims; `reconciler task show` has the steps")
-
-// ResolvedPerActivity reports whether the task is a halt that a restore or failover causes in every SKU, so that one
-// answer holds for all of them: this database has no order of a sale, or its releases could not be fenced again.
-func (t Task) ResolvedPerActivity() bool {
-	return t.Kind == reservation.TaskControlFailed && t.Cause == reservation.CauseNoOrdersHere ||
-		t.Kind == reservation.TaskReleaseStorm && t.Cause == pgauthority.NotRefenced
-}
 
 // SanityCheckOverruled reports whether an operator has resolved the task of a sanity check.
 func (s *Store) SanityCheckOverruled(ctx context.Context, scope reservation.Scope, cause string) (overruled bool, _ error) {

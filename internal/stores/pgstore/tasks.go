@@ -73,15 +73,17 @@ func (t Task) About() texts.About {
 	return about
 }
 
+// Traits is the task's row in the table of kinds and causes.
+func (t Task) Traits() taskkind.Traits { return taskkind.OfTask(t.Kind, t.Cause) }
+
 // LiftedByHand reports whether the task is a halt that an operator lifts by resolving it.
-func (t Task) LiftedByHand() bool {
-	return taskkind.Of(t.Kind).LiftedByHand && !t.EndsOnlyItself()
-}
+func (t Task) LiftedByHand() bool { return t.Traits().LiftedByHand() }
 
 // EndsOnlyItself reports whether the task is a halt that no operator can lift.
-func (t Task) EndsOnlyItself() bool {
-	return t.Kind == reservation.TaskPostgresChanged || t.Cause == reservation.CauseOrdersUnclaimed
-}
+func (t Task) EndsOnlyItself() bool { return t.Traits().Dismissal == taskkind.Refused }
+
+// ResolvedPerActivity reports whether the task is a halt whose answer holds for all SKUs of its activity.
+func (t Task) ResolvedPerActivity() bool { return t.Traits().ResolvedPerActivity }
 
 // Covers reports whether the task concerns the scope.
 func (t Task) Covers(s reservation.Scope) bool {
@@ -410,10 +412,10 @@ func (s Tasks) decide(ctx context.Context, id int64, as TaskState, actor, reason
 			return whyNotDecided(ctx, tx, id)
 		case err != nil:
 			return err
-		case t.Kind == reservation.TaskPostgresChanged:
-			return ErrNotLiftedByHand // and the transaction takes the change back
-		case t.Cause == reservation.CauseOrdersUnclaimed:
-			return ErrNotOverruled
+		case t.EndsOnlyItself() && t.Traits().Closer == taskkind.SanityChecks:
+			return ErrNotOverruled // and the transaction takes the change back
+		case t.EndsOnlyItself():
+			return ErrNotLiftedByHand
 		case t.LiftedByHand() && as == TaskRejected:
 			return ErrHaltNotRejected
 		}

@@ -1,0 +1,57 @@
+package taskkind
+
+import "time"
+
+// Closer names the one detector that may resolve a task automatically. Others may open the same task.
+type Closer string
+
+// The closers. An operator's decision, repair or import also ends a task, unless its dismissal is [Refused].
+const (
+	Operator       Closer = "operator" // no detector can tell that it is over
+	Reconciliation Closer = "reconciliation"
+	RedisWatch     Closer = "redis_watch"    // reconcilerun: whether the gateways use this Redis
+	ConsumerWatch  Closer = "consumer_watch" // the release limit, and rejections that are only in Redis
+	SanityChecks   Closer = "sanity_checks"
+	Refence        Closer = "refence"
+	Discovery      Closer = "discovery" // sales: the search for unregistered sales
+	Reselling      Closer = "reselling"
+	BuyerWaits     Closer = "buyer_waits" // monitor: no reservation waits for the cause any more
+	SoldOutWatch   Closer = "sold_out_watch"
+	StockRowWatch  Closer = "stock_row_watch"
+)
+
+// Notification says when a task notifies somebody. One that does not is only listed.
+type Notification int
+
+// When a task notifies.
+const (
+	AtOnce Notification = iota
+	Silent
+	// WithSample: only once it has a sample, which says what has failed.
+	WithSample
+	// AfterMaintenance: after [MaintenanceLasts], or as soon as it has a detail, which says what was lost.
+	AfterMaintenance
+)
+
+// MaintenanceLasts is ample for a switchover, an upgrade or a rewrite of the claims table, which halt releases for seconds.
+const MaintenanceLasts = 2 * time.Minute
+
+// Dismissal says how long an operator's decision suppresses a task whose cause remains.
+type Dismissal int
+
+// How a dismissal lasts.
+const (
+	// UntilFoundAgain: the next evaluation that finds the cause opens a new task.
+	UntilFoundAgain Dismissal = iota
+	// Temporary: the detector disregards what came before the decision, or waits out its window.
+	Temporary
+	// PermanentIfRejected: for its scope. Resolving it claims a repair, and so suppresses nothing.
+	PermanentIfRejected
+	// PermanentIfResolved: for its scope. This overrules a halt, which cannot be rejected.
+	PermanentIfResolved
+	// Refused: no operator can resolve or reject it.
+	Refused
+)
+
+// Permanent reports whether a dismissed task stays suppressed until its row is purged.
+func (d Dismissal) Permanent() bool { return d == PermanentIfRejected || d == PermanentIfResolved }

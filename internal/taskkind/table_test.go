@@ -1,0 +1,52 @@
+package taskkind
+
+import "testing"
+
+// A row has room for only one closer. TestTaskLifeCycles in package daemon shows that no other job closes its task.
+func TestEveryKindAndCauseHasExactlyOneCloser(t *testing.T) {
+	t.Parallel()
+	for k, row := range rows {
+		if row.Closer == "" {
+			t.Errorf("%v names no closer", k)
+		}
+	}
+	if closer := OfTask("of_a_newer_release", "lasting").Closer; closer != "" {
+		t.Errorf("%s may close an unknown kind", closer)
+	}
+}
+
+func TestCausesFitTheirKind(t *testing.T) {
+	t.Parallel()
+	for k, row := range rows {
+		kind, known := table[k.kind]
+		switch {
+		case !known:
+			t.Errorf("%v: its kind has no row", k)
+		case k.cause != "" && row == kind:
+			t.Errorf("%v does not differ from its kind", k)
+		case row.Halt != kind.Halt:
+			t.Errorf("%v: halts are looked up by kind", k)
+		case row.Remedy != NoRemedy && row.Remedy != RemedyOf(k.kind):
+			t.Errorf("%v: its kind has two remedies", k)
+		case row.Dismissal == PermanentIfRejected && row.Halts(), row.Dismissal == PermanentIfResolved && !row.Halts():
+			t.Errorf("%v: a halt is dismissed by resolving it, and any other task by rejecting it", k)
+		}
+	}
+}
+
+func TestACauseInheritsWhatItDoesNotSet(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		kind, cause string
+		want        Traits
+	}{
+		{"send_refused", "message_illegal", Traits{Closer: Operator, AboutWaits: true}},
+		{"send_refused", "field_unusable: sku", Traits{Closer: BuyerWaits, AboutWaits: true, Remedy: Unsent}},
+		{"offers_too_few", "no_stock_row", Traits{Closer: StockRowWatch, Dismissal: PermanentIfRejected, Needs: NeedsStockView}},
+		{"returns_waiting", "no_stock_row", Traits{Closer: Reselling}},
+	} {
+		if got := OfTask(c.kind, c.cause); got != c.want {
+			t.Errorf("%s/%s: %+v, want %+v", c.kind, c.cause, got, c.want)
+		}
+	}
+}
