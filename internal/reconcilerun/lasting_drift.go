@@ -60,7 +60,7 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, t := range tasks {
-		open = append(open, pgstore.Task{Scope: t.Scope, Cause: t.Cause})
+		open = append(open, pgstore.Task{Kind: t.Kind, Scope: t.Scope, Cause: t.Cause})
 	}
 	asked, seen := salesThatAsk(open), map[findingName]int{}
 	askedBefore := maps.Clone(asked)

@@ -112,7 +112,7 @@ const taskColumns = `id, kind, scope, scopes, cause, count, occurrences, sample,
 	coalesce((SELECT s.retention_until <= statement_timestamp() AND NOT (` + followed + `) FROM seckill.scope s
 		WHERE (s.activity_id, s.sku_id, s.activity_version::text, s.bucket_id::text)
 			= (split_part(manual_task.scope, ':', 2), split_part(manual_task.scope, ':', 4), split_part(manual_task.scope, ':', 6), split_part(manual_task.scope, ':', 8))), false),
-	` + routine
+	statement_timestamp()`
 
 // List lists tasks, the one seen last first.
 func (s Tasks) List(ctx context.Context, f TaskFilter) ([]Task, error) {
@@ -148,15 +148,17 @@ func (s Tasks) Get(ctx context.Context, id int64) (Task, error) {
 
 func scanTask(row pgx.CollectableRow) (Task, error) {
 	var t Task
+	var now time.Time
 	var decidedAt *time.Time
 	var decidedBy, decision *string
 	err := row.Scan(&t.ID, &t.Kind, &t.Scope, &t.Scopes, &t.Cause, &t.Count, &t.Occurrences, &t.Sample, &t.State,
-		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail, &t.Past, &t.Routine)
+		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail, &t.Past, &now)
 	t.FirstSeenAt, t.LastSeenAt, t.DecidedAt = t.FirstSeenAt.UTC(), t.LastSeenAt.UTC(), moment(decidedAt)
 	t.DecidedBy, t.Decision = text(decidedBy), text(decision)
 	if len(t.Scopes) == 0 {
 		t.Scopes = nil
 	}
+	t.Routine = t.mayBeMaintenance(now)
 	parseRecurrence(&t)
 	return t, err
 }
@@ -164,44 +166,6 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 // Halts lists the open tasks that hold releases back.
 func (s Tasks) Halts(ctx context.Context) ([]Task, error) {
 	return s.List(ctx, TaskFilter{States: Unresolved, Kinds: taskkind.Where(taskkind.Traits.HoldsReleases)})
-}
-
-// TaskAge is how many tasks of a kind are open, and how long the oldest has been.
-type TaskAge struct {
-	Kind   string
-	Count  int
-	Oldest time.Duration
-}
-
-// Notifies is false for a task that is only listed. It agrees with the condition notifies.
-func (t Task) Notifies() bool {
-	return !t.Routine && t.Cause != reservation.CauseSoldOut && (t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0)
-}
-
-// notifies leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
-// its sales. If an import was tried, the sample says why it failed. A shop may also leave its cancelled orders unsold.
-const notifies = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0 OR cause = '` + reservation.CauseSoldOut + `' OR ` + routine + `)`
-
-// routine is [Task].Routine. A switchover, an upgrade or a rewrite of the claims table halts releases for seconds.
-const routine = `(kind = '` + reservation.TaskPostgresChanged + `' AND detail = '' AND first_seen_at > statement_timestamp() - interval '2 minutes'
-	AND cause IN ('timeline_changed', 'claims_lost', 'designated', 'database_changed', 'system_identifier_changed'))`
-
-// Ages counts the unresolved tasks by kind, with the age of the oldest that notifies somebody, by the server's clock.
-func (s Tasks) Ages(ctx context.Context) ([]TaskAge, error) {
-	return collect(ctx, s, "count open tasks", func(row pgx.CollectableRow) (TaskAge, error) {
-		var t TaskAge
-		var seconds float64
-		err := row.Scan(&t.Kind, &t.Count, &seconds)
-		t.Oldest = time.Duration(seconds * float64(time.Second))
-		return t, err
-	}, `SELECT kind, count(*), coalesce(extract(epoch FROM clock_timestamp() - min(first_seen_at) FILTER (WHERE `+notifies+`)), 0)::float8
-		FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind ORDER BY kind`)
-}
-
-// UnresolvedIDs lists the unresolved tasks that notify somebody: those of the given kinds first, and then the oldest.
-func (s Tasks) UnresolvedIDs(ctx context.Context, limit int, first ...string) ([]int64, error) {
-	return collect(ctx, s, "list unresolved tasks", pgx.RowTo[int64],
-		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') AND `+notifies+` ORDER BY kind = ANY ($2) DESC, id LIMIT $1`, limit, first)
 }
 
 // TasksOf returns those of the tasks that are unresolved, by id.
