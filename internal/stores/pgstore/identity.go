@@ -104,7 +104,7 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, server pgauthority.Server, se
 		if pgauthority.LostCommits(stored, seen) {
 			report.Detail = pgauthority.DetailLoss
 		}
-		if err := reportTasks(ctx, tx, []reservation.TaskReport{report}); err != nil {
+		if err := openTasks(ctx, tx, []reservation.TaskReport{report}); err != nil {
 			return pgauthority.IdentityCheck{}, err
 		}
 	}
@@ -147,11 +147,13 @@ func reportDoubts(ctx context.Context, tx pgx.Tx, doubts []reservation.TaskRepor
 	if err != nil || marked.RowsAffected() > 0 {
 		return err
 	}
-	return reportTasks(ctx, tx, doubts)
+	return openTasks(ctx, tx, doubts)
 }
 
 // ServerTime is the server's clock, which windows and retention are measured by.
-func (s *Store) ServerTime(ctx context.Context) (time.Time, error) {
+func (s *Store) ServerTime(ctx context.Context) (time.Time, error) { return s.serverTime(ctx) }
+
+func (s database) serverTime(ctx context.Context) (time.Time, error) {
 	var now time.Time
 	err := s.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
 	return now.UTC(), failed("read PostgreSQL's clock", err)
@@ -222,7 +224,7 @@ func (s *Store) ReportOtherServer(ctx context.Context, n pgauthority.ServerAndRe
 		if err := stillServer(ctx, tx, n.Server); err != nil {
 			return err
 		}
-		return reportTasks(ctx, tx, []reservation.TaskReport{{
+		return openTasks(ctx, tx, []reservation.TaskReport{{
 			Kind: reservation.TaskPostgresChanged, Cause: pgauthority.CauseOtherServer, Count: 1, Sample: []string{n.Objection()},
 		}})
 	})
@@ -336,13 +338,11 @@ func recordDesignation(ctx context.Context, tx pgx.Tx, server pgauthority.Server
 	if _, err := tx.Exec(ctx, `SET LOCAL seckill.designating = on`); err != nil { // for the trigger guard_other_server
 		return err
 	}
-	if _, err := tx.Exec(ctx, `
-		UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = 'this server was designated'
-		WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved')`,
-		reservation.TaskPostgresChanged, pgauthority.CauseOtherServer, storable(entry.Actor)); err != nil {
+	designated := ending{TaskResolved, storable(entry.Actor), "this server was designated"}
+	if _, err := designated.apply(ctx, tx, `kind = $4 AND cause = $5`, reservation.TaskPostgresChanged, pgauthority.CauseOtherServer); err != nil {
 		return err
 	}
-	if err := reportTasks(ctx, tx, []reservation.TaskReport{{
+	if err := openTasks(ctx, tx, []reservation.TaskReport{{
 		Kind: reservation.TaskPostgresChanged, Cause: pgauthority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()}, Detail: loss,
 	}}); err != nil {
 		return err

@@ -250,11 +250,13 @@ func (s Registry) ImportVersion(ctx context.Context, v reservation.Version, buck
 		if err := registerVersions(ctx, tx, []Registration{{v, buckets}}, actor); err != nil || known {
 			return err
 		}
-		_, err = tx.Exec(ctx, `
-			WITH marked AS (UPDATE seckill.scope SET imported = true, owner_state = state WHERE `+ofVersion+`)
-			UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $4, decision = 'the sale was imported'
-			WHERE (kind, scope) = ($5, $6) AND cause IN ($7, $8) AND state = 'open'`,
-			v.ActivityID, v.SKUID, v.Version, storable(actor), reservation.TaskUnregisteredScope, v.Scope(0).Tag(), reservation.CauseDiscovered, reservation.CauseRegistrationLost)
+		_, err = tx.Exec(ctx, `UPDATE seckill.scope SET imported = true, owner_state = state WHERE `+ofVersion, v.ActivityID, v.SKUID, v.Version)
+		if err != nil {
+			return err
+		}
+		imported := ending{TaskResolved, storable(actor), "the sale was imported"}
+		_, err = imported.apply(ctx, tx, `(kind, scope) = ($4, $5) AND cause IN ($6, $7) AND state = 'open'`,
+			reservation.TaskUnregisteredScope, v.Scope(0).Tag(), reservation.CauseDiscovered, reservation.CauseRegistrationLost)
 		return err
 	})
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// limitActor closes the tasks of the release limit automatically. Unlike an operator's decision, that renews no budget.
-const limitActor = "reconciler (release limit)"
-
 // HaltsByLimit reports whether the task is a halt of the release limit. An activity's are approved together.
 func (t Task) HaltsByLimit() bool {
 	return t.Kind == reservation.TaskReleaseStorm && t.Cause == CauseMaxRelease
@@ -50,25 +47,6 @@ func (s Tasks) RaiseCounts(ctx context.Context, reports []reservation.TaskReport
 			WHERE (t.kind, t.scope, t.cause) = (r.kind, r.scope, r.cause) AND t.state IN ('open', 'approved') AND t.count < r.count`, rows)
 		return err
 	})
-}
-
-// DismissedAgo returns, by scope tag, how long ago an operator last closed such a task without approving any release.
-func (s Tasks) DismissedAgo(ctx context.Context, of reservation.Task, scopes []reservation.Scope) (map[string]time.Duration, error) {
-	ago := map[string]time.Duration{}
-	rows, err := s.pool.Query(ctx, `
-		SELECT scope, (extract(epoch FROM clock_timestamp() - max(decided_at)) * 1000)::bigint FROM seckill.manual_task AS t
-		WHERE scope = ANY ($1) AND kind = $2 AND cause = $3 AND state IN ('rejected', 'resolved') AND decided_at <= clock_timestamp()
-		  AND decided_by IS DISTINCT FROM $4 AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.task_id = t.id)
-		GROUP BY scope`, splitScopes(scopes).tags, of.Kind, of.Cause, limitActor)
-	if err == nil {
-		var tag string
-		var ms int64
-		_, err = pgx.ForEachRow(rows, []any{&tag, &ms}, func() error {
-			ago[tag] = time.Duration(ms) * time.Millisecond
-			return nil
-		})
-	}
-	return ago, failed("read when tasks were dismissed", err)
 }
 
 // Approvals holds the cut-off times of approved releases by reservation id, on the clock of the bucket's Redis node.

@@ -2,19 +2,11 @@ package pgstore
 
 import (
 	"context"
-	"errors"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/reservation"
 )
-
-// controlActor ends the task of a sanity check that passes. Anybody else who resolves it overrules the sanity check.
-const controlActor = "reconciler (control)"
-
-// ErrNotOverruled refuses to resolve the task of unclaimed orders.
-var ErrNotOverruled = errors.New("this sanity check cannot be overruled: an order could be accepted for a released unit. " +
-	"The task is resolved automatically once the orders have their claims; `reconciler task show` has the steps")
 
 // SanityCheckOverruled reports whether an operator has resolved the task of a sanity check.
 func (s *Store) SanityCheckOverruled(ctx context.Context, scope reservation.Scope, cause string) (overruled bool, _ error) {

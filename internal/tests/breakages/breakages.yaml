@@ -72,6 +72,27 @@
   package: internal/inspect
   test: TestStockImpact
 
+- name: resolve the task of another detector
+  file: internal/stores/pgstore/task_evaluation.go
+  find: t.Traits().Closer != detector
+  replace: t.ID == 0
+  package: internal/stores/pgstore
+  test: TestAnEvaluationResolvesOnlyWhatItHasDisproved
+
+- name: resolve a task that the evaluation has not covered
+  file: internal/stores/pgstore/task_evaluation.go
+  find: " || !covers(t)"
+  replace: ""
+  package: internal/stores/pgstore
+  test: TestAnEvaluationResolvesOnlyWhatItHasDisproved
+
+- name: resolve a task that was reported during the evaluation
+  file: internal/stores/pgstore/task_evaluation.go
+  find: AND (id, last_seen_at) IN
+  replace: OR (id, last_seen_at) IN
+  package: internal/stores/pgstore
+  test: TestAnEvaluationResolvesOnlyWhatItHasDisproved
+
 - name: resolve a task while the pass that reports it still runs
   file: internal/daemon/monitor/end_outage_tasks.go
   find: m.Progress.reportedUntil()
