@@ -62,11 +62,11 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 	for _, t := range tasks {
 		open = append(open, pgstore.Task{Kind: t.Kind, Scope: t.Scope, Cause: t.Cause})
 	}
-	asked, seen := salesThatAsk(open), map[findingName]int{}
-	askedBefore := maps.Clone(asked)
+	hasTask, seen := salesWithTasks(open), map[findingName]int{}
+	hadTask := maps.Clone(hasTask)
 	for _, f := range harmfulDrift(report) {
 		scope, name := f.Scope.Reservation(), findingName{f.Scope, f.Check, f.Subject}
-		if !askedBefore[scope.VersionID()] { // after a decision, the job whose task it was gets its time to ask again
+		if !hadTask[scope.VersionID()] { // after a decision, the job whose task it was gets its time to open it again
 			seen[name] = m.seen[name] + 1
 		}
 		own := reservation.TaskReport{Kind: f.Check, Scope: scope.Tag(), Cause: lastingCause(report, f), Count: 1}
@@ -77,8 +77,8 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 		case slices.ContainsFunc(open, func(t pgstore.Task) bool {
 			return t.Kind == own.Kind && t.Scope == own.Scope && (t.Cause == CauseLasting || t.Cause == causeLastingSurplus)
 		}):
-		case q.Routine && seen[name] >= lastingAfter && !asked[scope.VersionID()]:
-			asked[scope.VersionID()], open = true, append(open, pgstore.Task{Kind: own.Kind, Scope: own.Scope, Cause: own.Cause})
+		case q.Routine && seen[name] >= lastingAfter && !hasTask[scope.VersionID()]:
+			hasTask[scope.VersionID()], open = true, append(open, pgstore.Task{Kind: own.Kind, Scope: own.Scope, Cause: own.Cause})
 		default:
 			continue
 		}
@@ -100,14 +100,15 @@ func lastingCause(report *reconcile.Report, f reconcile.Finding) string {
 	return CauseLasting
 }
 
-func salesThatAsk(open []pgstore.Task) map[reservation.VersionID]bool {
-	asked := map[reservation.VersionID]bool{}
+// salesWithTasks returns the sales that have a task which notifies.
+func salesWithTasks(open []pgstore.Task) map[reservation.VersionID]bool {
+	hasTask := map[reservation.VersionID]bool{}
 	for _, t := range open {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.Notifies() {
-			asked[scope.VersionID()] = true
+			hasTask[scope.VersionID()] = true
 		}
 	}
-	return asked
+	return hasTask
 }
 
 // harmfulDrift lists the findings that may become such a task. A count that differs comes last, since another finding

@@ -133,11 +133,11 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		repair.Lock = r.lockRepairs
 		o.Repair = &repair
 	}
-	began, err := r.Store.ServerTime(ctx)
+	evaluation, err := r.evaluate(ctx, q)
 	if err != nil {
 		return Outcome{}, err
 	}
-	o.RestEnded, o.Recheck = r.mayRest(ctx, o), append(r.toRecheck(ctx, q), r.drift.deepScopes(ctx, r.Store, q)...)
+	o.RestEnded, o.Recheck = r.mayRest(ctx, o), append(r.toRecheck(ctx, q, evaluation), r.drift.deepScopes(ctx, r.Store, q)...)
 	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {
@@ -163,14 +163,14 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	case !stored:
 		out.NotStored = errors.Join(out.NotStored, r.archive(report))
 	default:
-		r.save(ctx, q, began, &out)
+		r.save(ctx, q, evaluation, &out)
 	}
 	return out, nil
 }
 
 // save stores the report, updates the tasks and writes the files. Files come last, so that a full disk hides
 // no task. A stopped deep pass keeps its checkpoint instead of a report.
-func (r *Runner) save(ctx context.Context, q Request, began time.Time, out *Outcome) {
+func (r *Runner) save(ctx context.Context, q Request, evaluation *pgstore.Evaluation, out *Outcome) {
 	if out.Report.Resumable() {
 		out.NotStored = r.Store.Runs.Fail(ctx, out.Report.RunID, "it was told to stop; continue it with --resume")
 	} else {
@@ -180,7 +180,7 @@ func (r *Runner) save(ctx context.Context, q Request, began time.Time, out *Outc
 		out.NotStored = r.Store.Runs.Finish(ctx, out.Report)
 	}
 	if out.NotStored == nil && q.Tasks {
-		out.NotStored = r.tasks(ctx, q, began, out)
+		out.NotStored = r.updateTasks(ctx, q, evaluation, out)
 	}
 	if !out.Report.Resumable() {
 		out.NotStored = errors.Join(out.NotStored, r.archive(out.Report))

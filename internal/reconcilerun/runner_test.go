@@ -84,7 +84,7 @@ func TestARunDoesNotReopenWhatWasDecidedMeanwhile(t *testing.T) {
 	}
 	task := run(1)[0]
 	runner.Overdue = func(ctx context.Context, _ *reconcile.Report) { // it is called once the run has read everything
-		if n, err := runner.Store.Tasks.ResolveOver(ctx, []int64{task.ID}, time.Now().Add(time.Hour), "alice", "repaired"); n != 1 {
+		if err := runner.Store.Tasks.Resolve(ctx, task.ID, "alice", "repaired"); err != nil {
 			t.Errorf("the task is not resolved: %v", err)
 		}
 	}

@@ -3,7 +3,6 @@ package reconcilerun
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -12,43 +11,38 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// tasks opens the report's tasks, and resolves those that it disproves. began is PostgreSQL's time before the
-// run.
-func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Outcome) error {
-	reports, err := r.toOpen(ctx, q, began, out.Report)
-	if err != nil {
-		return err
+// evaluate starts the evaluation of a run that updates tasks. Any run needs PostgreSQL to start.
+func (r *Runner) evaluate(ctx context.Context, q Request) (*pgstore.Evaluation, error) {
+	if !q.Tasks {
+		return nil, r.Store.Ping(ctx)
 	}
-	if err := r.Store.ReportTasks(ctx, reports); err != nil {
-		return err
-	}
-	out.Opened = len(reports)
-	if !out.Report.Complete() {
-		return nil
-	}
-	if err := r.Store.DropAcceptances(ctx, out.Report.Outdated()); err != nil {
-		return err
-	}
-	open, err := r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: reconcile.ReportKinds()})
-	if err != nil {
-		return err
-	}
-	var over []int64
-	for _, t := range open {
-		s, err := reservation.ParseTag(t.Scope)
-		named := slices.ContainsFunc(reports, func(n reservation.TaskReport) bool {
-			return n.Kind == t.Kind && n.Scope == t.Scope && n.Cause == t.Cause
-		})
-		if err == nil && !named && t.Traits().Closer == taskkind.Reconciliation && out.Report.DisprovesCause(t.Kind, t.Cause, s) {
-			over = append(over, t.ID)
-		}
-	}
-	out.Resolved, err = r.Store.Tasks.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID))
-	return err
+	return r.Store.Tasks.Evaluate(ctx, taskkind.Reconciliation)
 }
 
-// toOpen returns the tasks that the report calls for, with those for drift that has lasted.
-func (r *Runner) toOpen(ctx context.Context, q Request, began time.Time, report *reconcile.Report) ([]reservation.TaskReport, error) {
+// updateTasks opens the report's tasks, and resolves those that it disproves.
+func (r *Runner) updateTasks(ctx context.Context, q Request, evaluation *pgstore.Evaluation, out *Outcome) error {
+	firing, err := r.firing(ctx, q, out.Report)
+	if err != nil {
+		return err
+	}
+	reported, err := evaluation.Report(ctx, pgstore.Findings{
+		Firing: firing,
+		Covers: func(t pgstore.Task) bool {
+			scope, err := reservation.ParseTag(t.Scope)
+			return err == nil && out.Report.DisprovesCause(t.Kind, t.Cause, scope)
+		},
+		Reason: fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID),
+		Actor:  q.Actor,
+	})
+	out.Opened, out.Resolved = len(reported.Firing), len(reported.Resolved)
+	if err != nil || !out.Report.Complete() {
+		return err
+	}
+	return r.Store.DropAcceptances(ctx, out.Report.Outdated())
+}
+
+// firing returns the tasks that the report calls for, with those for drift that has lasted.
+func (r *Runner) firing(ctx context.Context, q Request, report *reconcile.Report) ([]reservation.TaskReport, error) {
 	reports, err := r.escalated(ctx, q, report)
 	if err != nil {
 		return nil, err
@@ -65,25 +59,7 @@ func (r *Runner) toOpen(ctx context.Context, q Request, began time.Time, report 
 			return nil, err
 		}
 	}
-	return r.undecided(ctx, r.drift.lasting(q, report, reports, unresolved), began)
-}
-
-// undecided leaves out the tasks that somebody has ended during the run. The run may have read what was there before
-// their repair or acceptance. If the difference still stands, the next run opens the task again.
-func (r *Runner) undecided(ctx context.Context, reports []reservation.TaskReport, began time.Time) ([]reservation.TaskReport, error) {
-	if len(reports) == 0 {
-		return nil, nil
-	}
-	scopes := make([]string, len(reports))
-	for i, t := range reports {
-		scopes[i] = t.Scope
-	}
-	ended, err := r.Store.Tasks.DecidedSince(ctx, scopes, began)
-	decided := map[[3]string]bool{}
-	for _, t := range ended {
-		decided[[3]string{t.Kind, t.Scope, t.Cause}] = true
-	}
-	return slices.DeleteFunc(reports, func(t reservation.TaskReport) bool { return decided[[3]string{t.Kind, t.Scope, t.Cause}] }), err
+	return r.drift.lasting(q, report, reports, unresolved), nil
 }
 
 // renumberWithin is how long after an approved resend quick runs look for the new order numbers, which no count shows.
@@ -92,7 +68,7 @@ const renumberWithin = time.Hour
 
 // toRecheck lists the scopes whose open tasks the count cannot disprove. Otherwise such a task would stay until the
 // next deep run, long after an operator has removed its cause. It adds those with recreated orders.
-func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation.Scope) {
+func (r *Runner) toRecheck(ctx context.Context, q Request, evaluation *pgstore.Evaluation) (scopes []reservation.Scope) {
 	if !q.Tasks || q.Options.Deep {
 		return nil
 	}
@@ -100,9 +76,8 @@ func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation
 	if q.Options.Repair != nil {
 		scopes, _ = r.Store.ScopesWithRecreatedOrders(ctx, renumberWithin)
 	}
-	open, _ := r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: reconcile.ReportKinds()})
-	for _, t := range open {
-		if s, err := reservation.ParseTag(t.Scope); err == nil && t.Traits().Closer == taskkind.Reconciliation && reconcile.NeedsMembers(t.Kind, t.Cause) {
+	for _, t := range evaluation.Open() {
+		if s, err := reservation.ParseTag(t.Scope); err == nil && reconcile.NeedsMembers(t.Kind, t.Cause) {
 			scopes = append(scopes, s)
 		}
 	}
