@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -18,9 +19,9 @@ import (
 const CauseOtherRedis = "other_redis"
 
 const (
-	// recurrencesToAsk is how many later reconciliations must find new orders without a reservation. One loss can explain
+	// recurrencesToFire is how many later reconciliations must find new orders without a reservation. One loss can explain
 	// the first of them, because its queued messages still become orders.
-	recurrencesToAsk = 2
+	recurrencesToFire = 2
 	// ordersChecked bounds the lost orders whose claims one reconciliation reads.
 	ordersChecked = 1000
 )
@@ -33,14 +34,14 @@ type RedisWatch struct {
 	Postgres *pgstore.Store
 	Groups   func(context.Context) []worker.Group
 
-	firstLossAt time.Time // zero while this Redis is not in doubt
+	firstLossAt time.Time // zero unless the condition is pending or firing
 	newAfter    time.Time // the orders before it are accounted for
 	recurrences int
 }
 
 // Review opens or closes the task after a routine reconciliation.
 func (w *RedisWatch) Review(ctx context.Context, report *reconcile.Report) error {
-	open, err := w.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reconcile.CheckLostReservation}, Cause: CauseOtherRedis})
+	evaluation, err := w.Postgres.Tasks.Evaluate(ctx, taskkind.RedisWatch)
 	if err != nil {
 		return err
 	}
@@ -48,10 +49,7 @@ func (w *RedisWatch) Review(ctx context.Context, report *reconcile.Report) error
 	if err != nil {
 		return err
 	}
-	now, err := w.Postgres.ServerTime(ctx)
-	if err != nil {
-		return err
-	}
+	now, firing := evaluation.StartedAt, len(evaluation.Open()) > 0
 	if len(lost) > 0 && w.firstLossAt.IsZero() {
 		w.firstLossAt, w.newAfter = now, now
 		return nil
@@ -62,9 +60,9 @@ func (w *RedisWatch) Review(ctx context.Context, report *reconcile.Report) error
 		return err
 	case len(fresh) > 0:
 		w.newAfter = now
-		return w.noteRecurrence(ctx, fresh, len(open) > 0)
-	case report.Complete() && (len(open) > 0 || !w.firstLossAt.IsZero()):
-		return w.clearIfInUse(ctx, open, now, len(lost) > 0)
+		return w.noteRecurrence(ctx, evaluation, fresh)
+	case report.Complete() && (firing || !w.firstLossAt.IsZero()):
+		return w.resolveIfInUse(ctx, evaluation, len(lost) > 0)
 	default:
 		return nil
 	}
@@ -102,30 +100,29 @@ func (w *RedisWatch) newOrders(ctx context.Context, ids []string) ([]string, err
 	}), err
 }
 
-func (w *RedisWatch) noteRecurrence(ctx context.Context, fresh []string, asked bool) error {
-	if !asked && w.backlogPredatesLoss(ctx) {
+func (w *RedisWatch) noteRecurrence(ctx context.Context, evaluation *pgstore.Evaluation, fresh []string) error {
+	pending := len(evaluation.Open()) == 0
+	if pending && w.backlogPredatesLoss(ctx) {
 		return nil
 	}
-	if w.recurrences++; w.recurrences < recurrencesToAsk && !asked {
+	if w.recurrences++; w.recurrences < recurrencesToFire && pending {
 		return nil
 	}
-	return w.Postgres.ReportTasks(ctx, []reservation.TaskReport{{Kind: reconcile.CheckLostReservation, Cause: CauseOtherRedis, Count: len(fresh), Sample: fresh}})
+	task := reservation.TaskReport{Kind: reconcile.CheckLostReservation, Cause: CauseOtherRedis, Count: len(fresh), Sample: fresh}
+	_, err := evaluation.Report(ctx, pgstore.Findings{Firing: []reservation.TaskReport{task}})
+	return err
 }
 
-// clearIfInUse ends the doubt on evidence. That no more orders arrive is none: the sale may have sold out in the other Redis.
-func (w *RedisWatch) clearIfInUse(ctx context.Context, open []pgstore.Task, now time.Time, stillLost bool) error {
+// resolveIfInUse ends the condition on evidence. That no more orders arrive is none: the sale may have sold out in the other Redis.
+func (w *RedisWatch) resolveIfInUse(ctx context.Context, evaluation *pgstore.Evaluation, stillLost bool) error {
 	if inUse, err := w.inUse(ctx); err != nil || !inUse {
 		return err
 	}
-	w.firstLossAt, w.newAfter, w.recurrences = time.Time{}, now, 0
+	w.firstLossAt, w.newAfter, w.recurrences = time.Time{}, evaluation.StartedAt, 0
 	if stillLost { // a deficit, for example, is found again and again
-		w.firstLossAt = now
+		w.firstLossAt = evaluation.StartedAt
 	}
-	ids := make([]int64, len(open))
-	for i, t := range open {
-		ids[i] = t.ID
-	}
-	_, err := w.Postgres.Tasks.ResolveOver(ctx, ids, now, "reconciler", "the newest order was reserved in this Redis")
+	_, err := evaluation.Report(ctx, pgstore.Findings{Covers: pgstore.Everything, Reason: "the newest order was reserved in this Redis"})
 	return err
 }
 
