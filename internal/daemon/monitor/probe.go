@@ -154,7 +154,7 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 			resting[r.Scope] = s.TimeMS
 		}
 	}
-	return errors.Join(m.measure(ctx, live, resting), m.tellOfUnsold(ctx, registered, snapshots))
+	return errors.Join(m.measure(ctx, live, resting), m.watchSoldOut(ctx, registered, snapshots))
 }
 
 // over reports whether a scope's retention has passed. If its node does not tell the time, ours counts.

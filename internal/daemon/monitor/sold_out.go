@@ -9,50 +9,35 @@ import (
 	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// tellOfUnsold keeps a task open for each open sale that is sold out although cancelled orders hold some of its units.
+// watchSoldOut keeps a task open for each open sale that is sold out although cancelled orders hold some of its units.
 // With returns on there is none, since those units come back.
-func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) error {
-	const kind = reconcile.CheckCancelledHoldsStock
-	var reports []reservation.TaskReport
+func (m *Monitor) watchSoldOut(ctx context.Context, registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) error {
+	var candidates map[reservation.VersionID]int64
 	if !m.cfg.Returns.Enabled {
 		began := time.Now()
 		if began.Before(m.unsoldRest) || slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
 			return nil // nothing new is known, so the tasks stay as they are
 		}
 		defer func() { m.unsoldRest = began.Add(min(30*time.Since(began), 5*time.Minute)) }() // a warning that notifies nobody must cost little
-		var err error
-		if reports, err = m.unsold(ctx, soldOut(registered, snapshots)); err != nil {
-			return err
-		}
+		candidates = soldOut(registered, snapshots)
 	}
-	return m.replaceTasks(ctx, pgstore.TaskFilter{Kinds: []string{kind}}, reports, "over: no cancelled order keeps a buyer from this sale any more")
-}
-
-// replaceTasks stores the reports, and resolves the other open tasks that match the filter.
-func (m *Monitor) replaceTasks(ctx context.Context, filter pgstore.TaskFilter, reports []reservation.TaskReport, reason string) error {
-	store := m.stores.Postgres
-	if err := store.ReportTasks(ctx, reports); err != nil {
-		return err
-	}
-	filter.States = pgstore.Unresolved
-	open, err := store.Tasks.List(ctx, filter)
+	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.SoldOutWatch)
 	if err != nil {
 		return err
 	}
-	var over []int64
-	var latest time.Time
-	for _, t := range open {
-		if !slices.ContainsFunc(reports, func(r reservation.TaskReport) bool { return r.Scope == t.Scope }) {
-			over = append(over, t.ID)
-			latest = slices.MaxFunc([]time.Time{latest, t.LastSeenAt}, time.Time.Compare)
-		}
+	firing, err := m.unsold(ctx, candidates)
+	if err != nil {
+		return err
 	}
-	_, err = store.Tasks.ResolveOver(ctx, over, latest.Add(time.Millisecond), "reconciler", reason)
+	_, err = evaluation.Report(ctx, pgstore.Findings{
+		Firing: firing, Covers: pgstore.Everything, Reason: "over: no cancelled order keeps a buyer from this sale any more",
+	})
 	return err
 }
 

@@ -3,35 +3,41 @@ package monitor
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // watchStockRows keeps a task open for each selling SKU that lacks its row in the shop's stock. Such a sale counts as
-// one of which the shop has no units.
+// one of which the shop has no units, unless an operator has dismissed its task because its stock is kept elsewhere.
 func (m *Monitor) watchStockRows(ctx context.Context, on inspect.Sources, sales map[reservation.VersionID]*saleStock) error {
-	lacking, err := m.stores.Postgres.LackingStockRows(ctx, m.sellingWithoutCounter(ctx, sales))
-	if err == nil {
-		lacking, err = m.withoutDismissed(ctx, lacking)
-	}
+	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.StockRowWatch)
 	if err != nil {
 		return err
 	}
-	reports := make([]reservation.TaskReport, len(lacking))
-	for i, id := range lacking {
-		sales[id].visible = true
-		reports[i] = reservation.TaskReport{Kind: reconcile.CheckOffersTooFew, Scope: id.Scope(0).Tag(), Cause: reconcile.CauseNoStockRow, Count: 1}
+	lacking, err := m.stores.Postgres.LackingStockRows(ctx, m.sellingWithoutCounter(ctx, sales))
+	if err != nil {
+		return err
 	}
-	if slices.ContainsFunc(on.Snapshots, redisstore.Snapshot.Unreachable) { // an unread sale may still be selling
-		return m.stores.Postgres.ReportTasks(ctx, reports)
+	findings := pgstore.Findings{Reason: "over: the stock row exists, or the SKU is no longer selling"}
+	if !slices.ContainsFunc(on.Snapshots, redisstore.Snapshot.Unreachable) { // an unread sale may still be selling
+		findings.Covers = pgstore.Everything
 	}
-	filter := pgstore.TaskFilter{Kinds: []string{reconcile.CheckOffersTooFew}, Cause: reconcile.CauseNoStockRow}
-	return m.replaceTasks(ctx, filter, reports, "over: the stock row exists, or the SKU is no longer selling")
+	byTag := map[string]*saleStock{}
+	for _, id := range lacking {
+		tag := id.Scope(0).Tag()
+		byTag[tag] = sales[id]
+		findings.Firing = append(findings.Firing, reservation.TaskReport{Kind: reconcile.CheckOffersTooFew, Scope: tag, Cause: reconcile.CauseNoStockRow, Count: 1})
+	}
+	reported, err := evaluation.Report(ctx, findings)
+	for _, task := range reported.Firing {
+		byTag[task.Scope].visible = true
+	}
+	return err
 }
 
 // sellingWithoutCounter lists the versions that buyers can reserve or are queued in, and that the stock view does not show.
@@ -50,23 +56,4 @@ func (m *Monitor) sellingWithoutCounter(ctx context.Context, sales map[reservati
 		version, known := current[id.ActivityID]
 		return known && version != id.Version
 	})
-}
-
-// withoutDismissed drops the versions whose task an operator has rejected: their stock is kept elsewhere.
-func (m *Monitor) withoutDismissed(ctx context.Context, ids []reservation.VersionID) ([]reservation.VersionID, error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	tags := make([]string, len(ids))
-	for i, id := range ids {
-		tags[i] = id.Scope(0).Tag()
-	}
-	decided, err := m.stores.Postgres.Tasks.DecidedSince(ctx, tags, time.Unix(0, 0))
-	dismissed := map[string]bool{}
-	for _, t := range decided {
-		if t.Kind == reconcile.CheckOffersTooFew && t.Cause == reconcile.CauseNoStockRow && t.State == pgstore.TaskRejected {
-			dismissed[t.Scope] = true
-		}
-	}
-	return slices.DeleteFunc(ids, func(id reservation.VersionID) bool { return dismissed[id.Scope(0).Tag()] }), err
 }
