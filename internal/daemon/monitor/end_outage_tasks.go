@@ -103,25 +103,17 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
 	m.Progress.track(worked)
 	quietFrom := m.Progress.reportedUntil().Add(-quiet) // read first, so that the tasks include those reports
-	tasks, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
-		States: []pgstore.TaskState{pgstore.TaskOpen},
-		Kinds:  taskkind.Where(func(t taskkind.Traits) bool { return t.Closer == taskkind.BuyerWaits }),
-	})
+	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.BuyerWaits)
 	if err != nil {
 		return err
 	}
-	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
-	var over []int64
-	for _, t := range tasks {
-		if t.Traits().Closer != taskkind.BuyerWaits {
-			continue
-		}
-		if scope, err := reservation.ParseTag(t.Scope); err != nil && !t.Gathered() || t.LastSeenAt.After(quietFrom) || !m.Progress.keptUp(scope, quietFrom) {
-			continue
-		}
-		over = append(over, t.ID)
-	}
-	_, err = m.stores.Postgres.Tasks.ResolveOver(ctx, over, quietFrom, "reconciler", reason)
+	_, err = evaluation.Report(ctx, pgstore.Findings{
+		Covers: func(t pgstore.Task) bool {
+			scope, err := reservation.ParseTag(t.Scope)
+			return (err == nil || t.Gathered()) && evaluation.QuietSince(t, quietFrom) && m.Progress.keptUp(scope, quietFrom)
+		},
+		Reason: fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet),
+	})
 	return err
 }
 

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -43,8 +44,11 @@ func TestATaskOutlastsASlowPass(t *testing.T) {
 		if openAfterPass(quick) != 1 {
 			t.Errorf("the task was resolved before the %s finished its pass", slow)
 		}
-		if openAfterPass(slow) != 0 {
-			t.Errorf("the task is still open after the %s passed without reporting it", slow)
-		}
+		stacktest.Eventually(t, func() error { // the two clocks are compared only to within a round trip
+			if openAfterPass(slow) != 0 {
+				return fmt.Errorf("the task is still open after the %s passed without reporting it", slow)
+			}
+			return nil
+		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -105,28 +106,38 @@ func (w *lastWaits) byScope() map[string]time.Duration {
 	return w.scopes
 }
 
-// resolveAnswered ends the tasks of outages for which no buyer waits any more. The check has covered the reservations
-// that were made until covered, and so all that a task reported by then can be about.
-func (m *Monitor) resolveAnswered(ctx context.Context, covered time.Time, seen fencer.Seen) error {
-	waiting := map[string]map[reservation.Scope]bool{reservation.TaskSendBlocked: seen.Unsent, reservation.TaskEvidenceStuck: seen.Stuck}
-	tasks, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: slices.Collect(maps.Keys(waiting))})
-	if err != nil || len(tasks) == 0 {
+// resolveAnswered resolves the tasks of outages for which no buyer waits any more. The check has covered the reservations
+// that were made until coveredUntil, and so all that a task reported by then can be about.
+func (m *Monitor) resolveAnswered(ctx context.Context, coveredUntil time.Time, seen fencer.Seen) error {
+	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.BuyerWaits)
+	if err != nil || len(evaluation.Open()) == 0 {
 		return err
 	}
 	held, err := m.stores.Postgres.Registry.HeldScopes(ctx) // whoever holds a scope wants to find it as it was
 	if err != nil {
 		return err
 	}
-	var over []int64
-	for _, t := range tasks {
-		scopes := waiting[t.Kind]
-		if reservation.AsksAtOnce(t.Cause) {
-			scopes = seen.Expired
-		}
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(scopes)), t.Covers) && (t.Scope == "" || !slices.ContainsFunc(held, t.Covers)) {
-			over = append(over, t.ID)
-		}
-	}
-	_, err = m.stores.Postgres.Tasks.ResolveOver(ctx, over, covered, "reconciler", "over: no buyer waits for this any more")
+	_, err = evaluation.Report(ctx, pgstore.Findings{
+		Covers: func(t pgstore.Task) bool {
+			return evaluation.QuietSince(t, coveredUntil) && nobodyWaitsFor(t, seen) && (t.Scope == "" || !slices.ContainsFunc(held, t.Covers))
+		},
+		Reason: "over: no buyer waits for this any more",
+	})
 	return err
+}
+
+// nobodyWaitsFor is false for a kind whose buyers the early check does not count.
+func nobodyWaitsFor(t pgstore.Task, seen fencer.Seen) bool {
+	var waiting map[reservation.Scope]bool
+	switch {
+	case t.Kind == reservation.TaskSendBlocked:
+		waiting = seen.Unsent
+	case t.Kind == reservation.TaskEvidenceStuck && reservation.AsksAtOnce(t.Cause):
+		waiting = seen.Expired
+	case t.Kind == reservation.TaskEvidenceStuck:
+		waiting = seen.Stuck
+	default:
+		return false
+	}
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(waiting)), t.Covers)
 }
