@@ -57,7 +57,7 @@ func (v *version) scopeOf(o pgstore.OrderRef) reservation.Scope {
 
 // watchedVersions asks only PostgreSQL, so versions without cancelled orders cost Redis nothing.
 func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err error) {
-	if s.began, err = s.Postgres.ServerTime(ctx); err != nil {
+	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
 	registered, err := s.watchedScopes(ctx)

@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -161,7 +162,7 @@ func (r *Reseller) sweep(ctx context.Context, only map[reservation.Ref]bool) *sw
 	s.run(ctx)
 	// An order that this sweep did not see cancelled, for whatever reason, starts its grace again.
 	r.cancelledSince, r.settled, r.standing = s.stillCancelled, s.stillSettled, s.stillStanding
-	if s.whole {
+	if s.evaluation != nil {
 		s.fail(s.updateTasks(ctx))
 	}
 	return s
@@ -178,7 +179,8 @@ type sweep struct {
 	reader *allocator.Reader
 	keeper *allocator.Keeper // nil in a [Look]
 
-	began          time.Time // by PostgreSQL's clock
+	began          time.Time           // by PostgreSQL's clock
+	evaluation     *pgstore.Evaluation // nil unless the sweep is whole and has begun
 	writing        time.Duration
 	stillCancelled map[hashVersion]time.Time
 	stillSettled   map[reservation.Scope]settledOrders
@@ -187,6 +189,18 @@ type sweep struct {
 	closed         map[reservation.Scope]bool
 	unbooked       []unbooked
 	out            Outcome
+}
+
+// begin reads the server's time. A whole sweep also starts the evaluation of its tasks.
+func (s *sweep) begin(ctx context.Context) (err error) {
+	if !s.whole {
+		s.began, err = s.Postgres.ServerTime(ctx)
+		return err
+	}
+	if s.evaluation, err = s.Postgres.Tasks.Evaluate(ctx, taskkind.Reselling); err == nil {
+		s.began = s.evaluation.StartedAt
+	}
+	return err
 }
 
 func (s *sweep) run(ctx context.Context) {

@@ -18,33 +18,30 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 	if s.out.Err != nil { // what could not be read may still wait
 		maps.Copy(since, s.mismatchSince)
 	}
-	reports := s.refusals()
+	firing := s.refusals()
 	for _, u := range s.mismatches() {
 		tag := u.version.Scope(0).Tag()
 		since[u.version], causes[tag] = cmp.Or(s.mismatchSince[u.version], time.Now()), u.reason
 		if u.needsOperator && !s.mayCatchUp(u, since[u.version]) || time.Since(since[u.version]) >= s.Settings().Fencer.EscalateAfter {
-			reports = append(reports, reservation.TaskReport{
+			firing = append(firing, reservation.TaskReport{
 				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
 			})
 		}
 	}
 	s.mismatchSince = since
 	maps.DeleteFunc(s.caughtUpAt, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= catchUpRemembered })
-	if err := s.Postgres.ReportTasks(ctx, reports); err != nil || s.out.Err != nil {
-		return err
+	reported, err := s.evaluation.Report(ctx, pgstore.Findings{
+		Firing: firing,
+		Covers: func(t pgstore.Task) bool {
+			pending := string(causes[t.Scope]) == t.Cause || s.stillRefused(t)
+			return s.out.Err == nil && !pending
+		},
+		Reason: "returns no longer wait for this",
+		Actor:  s.Actor,
+	})
+	for _, t := range reported.Resolved {
+		s.noteCatchUp(t)
 	}
-	open, err := s.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskReturnsWaiting}})
-	if err != nil {
-		return err
-	}
-	var over []int64
-	for _, t := range open {
-		if string(causes[t.Scope]) != t.Cause && !s.stillRefused(t) {
-			over = append(over, t.ID)
-			s.noteCatchUp(t)
-		}
-	}
-	_, err = s.Postgres.Tasks.ResolveOver(ctx, over, s.began, s.Actor, "returns no longer wait for this")
 	return err
 }
 
