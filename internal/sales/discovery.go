@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -40,7 +42,7 @@ const (
 // Pass imports the sales that may be imported, and keeps one task open for each other sale of ours. It also asks about
 // the next version of an imported sale, if buyers wait there for its first order. Calls must not overlap.
 func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID, err error) {
-	began, err := d.Postgres.ServerTime(ctx)
+	evaluation, err := d.Postgres.Tasks.Evaluate(ctx, taskkind.Discovery)
 	if err != nil {
 		return nil, err
 	}
@@ -52,17 +54,11 @@ func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID,
 			return nil, err
 		}
 	}
-	if err := d.Postgres.ReportTasks(ctx, tasks); err != nil {
+	_, err = evaluation.Report(ctx, pgstore.Findings{
+		Firing: tasks, Covers: pgstore.Everything, Reason: "the sale is registered, is gone, or is no longer looked for", Actor: d.Actor,
+	})
+	if err != nil {
 		return imported, err
-	}
-	for _, cause := range []string{reservation.CauseDiscovered, reservation.CauseNoOrderYet, reservation.CauseRegistrationLost} {
-		open, err := d.tasksOfSales(ctx, cause)
-		if err == nil {
-			_, err = d.Postgres.Tasks.ResolveOver(ctx, slices.Collect(maps.Values(open)), began, d.Actor, "the sale is registered, is gone, or is no longer looked for")
-		}
-		if err != nil {
-			return imported, err
-		}
 	}
 	return imported, notScanned
 }

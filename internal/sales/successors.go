@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -36,9 +35,6 @@ func (m *Manager) overdueSuccessors(ctx context.Context, also []reservation.Vers
 			continue
 		}
 		n, err := m.overdueIn(ctx, v)
-		if err == nil && n > 0 {
-			n, err = m.unlessDisowned(ctx, v, n)
-		}
 		if err != nil && !redisstore.Damaged(err) { // one sale with broken keys must not hide the others
 			return nil, err
 		}
@@ -98,15 +94,4 @@ func (m *Manager) overdueIn(ctx context.Context, v reservation.VersionID) (overd
 		overdue += int(max(b.PendingDue, b.ExpiryDue)) // an unsent reservation is in both
 	}
 	return overdue, nil
-}
-
-// unlessDisowned returns 0 if an operator has rejected the version's task, and so said that it is another environment's.
-func (m *Manager) unlessDisowned(ctx context.Context, v reservation.VersionID, overdue int) (int, error) {
-	rejected, err := m.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
-		States: []pgstore.TaskState{pgstore.TaskRejected}, Kinds: []string{reservation.TaskUnregisteredScope}, Scope: new(v.Scope(0).Tag()),
-	})
-	if slices.ContainsFunc(rejected, func(t pgstore.Task) bool { return t.Cause == reservation.CauseNoOrderYet }) {
-		return 0, err
-	}
-	return overdue, err
 }
