@@ -62,11 +62,5 @@ func (r *run) resolveTasks(ctx context.Context, scopes []reservation.Scope) erro
 			ids = append(ids, t.ID)
 		}
 	}
-	now, err := r.Postgres.ServerTime(ctx)
-	if err != nil {
-		return err
-	}
-	r.Postgres.Jobs.RequestFollowUp(ctx, r.actor) // first, because the open tasks are its reason
-	_, err = r.Postgres.Tasks.ResolveOver(ctx, ids, now, r.actor, r.reason)
-	return err
+	return r.Postgres.Tasks.ResolveRepaired(ctx, ids, r.actor, r.reason)
 }

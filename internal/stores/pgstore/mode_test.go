@@ -190,7 +190,7 @@ var free = []string{
 	"SanityCheckOverruled", "EndSanityCheckTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
 
 	// Tasks.
-	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "Evaluate", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
+	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "Evaluate", "ResolveRepaired", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
 	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
 	// The release limit. An approved release still goes through Fence.

@@ -79,6 +79,15 @@ func (s Tasks) Reject(ctx context.Context, id int64, actor, reason string) error
 	return s.decide(ctx, id, ending{TaskRejected, actor, reason})
 }
 
+// ResolveRepaired is [Tasks.Resolve] for the tasks that an operator's repair has settled. It skips those that have ended.
+func (s Tasks) ResolveRepaired(ctx context.Context, ids []int64, actor, reason string) error {
+	Jobs(s).RequestFollowUp(ctx, actor) // first, because the open tasks are its reason
+	return s.write(ctx, "resolve the repaired tasks", func(tx pgx.Tx) error {
+		_, err := ending{TaskResolved, actor, reason}.byOperator(ctx, tx, ids)
+		return err
+	})
+}
+
 func (s Tasks) decide(ctx context.Context, id int64, decision ending) error {
 	err := s.write(ctx, "end a task", func(tx pgx.Tx) error {
 		ended, err := decision.byOperator(ctx, tx, []int64{id})
