@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -55,7 +55,7 @@ type check struct {
 	run     func(*Checker, context.Context, reservation.VersionID) (Finding, error)
 	// passLasts is how long a pass is kept, in units of Recheck.
 	passLasts int
-	// everywhere: a failure concerns every sale, and nobody can overrule it.
+	// everywhere: a failure concerns every sale.
 	everywhere bool
 }
 
@@ -192,19 +192,20 @@ func (c *Checker) objection(ctx context.Context, k check, v reservation.VersionI
 }
 
 func (c *Checker) overruled(ctx context.Context, k check, v reservation.VersionID) (bool, error) {
-	if k.everywhere {
-		return false, nil
-	}
-	return c.Postgres.SanityCheckOverruled(ctx, k.taskScope(v), k.cause)
+	task := reservation.Task{Kind: reservation.TaskControlFailed, Cause: k.cause}
+	dismissed, err := c.Postgres.Tasks.DismissedAgo(ctx, task, []reservation.Scope{k.taskScope(v)})
+	return len(dismissed) > 0, err
 }
 
-// Review ends the tasks of the sanity checks that no longer have that objection.
+// Review resolves the tasks of the sanity checks that no longer have that objection.
 func (c *Checker) Review(ctx context.Context) error {
-	tasks, err := c.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskControlFailed}})
-	errs := []error{err}
-	for _, t := range tasks {
-		name, _, _ := strings.Cut(t.Cause, ": ")
-		i := slices.IndexFunc(all, func(k check) bool { return k.cause == name })
+	evaluation, err := c.Postgres.Tasks.Evaluate(ctx, taskkind.SanityChecks)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, t := range evaluation.Open() {
+		i := slices.IndexFunc(all, func(k check) bool { return k.cause == taskkind.CauseName(t.Cause) })
 		if i < 0 { // a newer release may have more sanity checks
 			continue
 		}
@@ -213,8 +214,8 @@ func (c *Checker) Review(ctx context.Context) error {
 		if _, notReady := errors.AsType[*pgauthority.FenceNotReadyError](err); notReady {
 			continue // the task stays until the backfill has ended
 		}
-		if err == nil && (o == nil || o.taskCause != t.Cause) {
-			err = c.Postgres.EndSanityCheckTask(ctx, t)
+		if err == nil && (o == nil || o.taskCause != t.Cause) { // at once, since the next check may use up the job's time
+			_, err = evaluation.Report(ctx, pgstore.Findings{Covers: pgstore.Only(t), Reason: "over: the control no longer finds this"})
 		}
 		errs = append(errs, err)
 	}

@@ -187,7 +187,7 @@ var free = []string{
 	"LatelyImported", "NoteDropped", "NoteVersionsOnSale",
 
 	// What the sanity checks read and remember.
-	"SanityCheckOverruled", "EndSanityCheckTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
+	"MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
 
 	// Tasks.
 	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "Evaluate", "ResolveRepaired", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",

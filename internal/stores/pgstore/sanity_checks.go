@@ -8,23 +8,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// SanityCheckOverruled reports whether an operator has resolved the task of a sanity check.
-func (s *Store) SanityCheckOverruled(ctx context.Context, scope reservation.Scope, cause string) (overruled bool, _ error) {
-	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.manual_task
-		WHERE kind = 'control_failed' AND scope = $1 AND split_part(cause, ': ', 1) = $2 AND state = 'resolved' AND decided_by <> $3)`,
-		scope.Tag(), cause, controlActor).Scan(&overruled)
-	return overruled, failed("ask whether a control was overruled", err)
-}
-
-// EndSanityCheckTask ends a task whose sanity check no longer objects.
-func (s *Store) EndSanityCheckTask(ctx context.Context, t Task) error {
-	now, err := s.ServerTime(ctx)
-	if err == nil {
-		_, err = s.Tasks.ResolveOver(ctx, []int64{t.ID}, now, controlActor, "over: the control no longer finds this")
-	}
-	return err
-}
-
 // MaxOrdersChecked bounds the work of [Store.UnclaimedOrders].
 const MaxOrdersChecked = 50_000
 

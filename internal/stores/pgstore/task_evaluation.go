@@ -84,7 +84,7 @@ type Findings struct {
 func Everything(Task) bool { return true }
 
 // Only is the [Findings].Covers of an evaluation that has checked these tasks.
-func Only(tasks []Task) func(Task) bool {
+func Only(tasks ...Task) func(Task) bool {
 	ids := make(map[int64]bool, len(tasks))
 	for _, t := range tasks {
 		ids[t.ID] = true

@@ -108,7 +108,7 @@ func TestHowLongADismissalSuppressesATask(t *testing.T) {
 		case reject:
 			err = db.store.Tasks.Reject(ctx, open[0].ID, c.actor, "test")
 		case recovery:
-			_, err = earlier.Report(ctx, pgstore.Findings{Covers: pgstore.Only(open), Reason: "test"})
+			_, err = earlier.Report(ctx, pgstore.Findings{Covers: pgstore.Only(open...), Reason: "test"})
 		}
 		check(err)
 
