@@ -60,11 +60,11 @@ func (d *Detector) check(ctx context.Context, id string, cases []worker.Case) er
 	if len(cases) == 0 || d.Limit().Percent >= 100 {
 		return nil
 	}
-	tasks, err := d.openTasks(ctx)
+	evaluation, err := d.evaluate(ctx)
 	if err != nil {
 		return err
 	}
-	g := d.newGroup(d.GroupOf(id), tasks)
+	g := d.newGroup(d.GroupOf(id), evaluation.Open())
 	running := slices.DeleteFunc(worker.ScopesOf(cases), g.halted)
 	if len(running) == 0 {
 		return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -98,28 +99,28 @@ func (b buckets) count() (n int) {
 func (d *Detector) Review(ctx context.Context, seen fencer.Seen) error {
 	d.forgetStale()
 	d.times.rotate()
-	tasks, err := d.openTasks(ctx)
+	evaluation, err := d.evaluate(ctx)
 	if err != nil {
 		return err
 	}
 	var errs []error
-	groups := d.groups(seen.Unanswered, tasks)
+	groups := d.groups(seen.Unanswered, evaluation.Open())
 	for _, index := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[index]
 		unclear, err := g.haltIfSilent(ctx)
 		if err == nil && seen.Complete {
 			g.remember(unclear)
-			err = g.closeAllRecovered(ctx, unclear)
+			err = g.closeAllRecovered(ctx, evaluation, unclear)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("check for silent reservations: %w", err))
 		}
 	}
-	return errors.Join(append(errs, d.reviewRejections(ctx, tasks))...)
+	return errors.Join(append(errs, d.reviewRejections(ctx, evaluation))...)
 }
 
-// openTasks returns the unresolved tasks of this package's kinds. Read them before the operators' decisions: a halt that
-// is lifted in between would otherwise be reopened.
-func (d *Detector) openTasks(ctx context.Context) ([]pgstore.Task, error) {
-	return d.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{haltTask.Kind, rejectionTask.Kind}})
+// evaluate reads the detector's unresolved tasks. Call it before reading the operators' decisions: a halt that is lifted
+// in between would otherwise be reopened.
+func (d *Detector) evaluate(ctx context.Context) (*pgstore.Evaluation, error) {
+	return d.Postgres.Tasks.Evaluate(ctx, taskkind.ConsumerWatch)
 }

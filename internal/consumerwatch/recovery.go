@@ -58,20 +58,20 @@ func recovered(incident []progress, withinLimits bool) []pgstore.Task {
 }
 
 // closeAllRecovered closes the halts that protect nobody any more. It needs the result of a complete check.
-func (g *group) closeAllRecovered(ctx context.Context, unclear map[string]bool) error {
+func (g *group) closeAllRecovered(ctx context.Context, evaluation *pgstore.Evaluation, unclear map[string]bool) error {
 	var errs []error
 	for _, id := range activitiesOf(g.halts) {
 		if unclear[id] {
 			continue
 		}
-		if err := (activity{g, id}).closeRecovered(ctx); err != nil {
+		if err := (activity{g, id}).closeRecovered(ctx, evaluation); err != nil {
 			errs = append(errs, fmt.Errorf("activity %s: %w", id, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (a activity) closeRecovered(ctx context.Context) error {
+func (a activity) closeRecovered(ctx context.Context, evaluation *pgstore.Evaluation) error {
 	if err := a.readStock(ctx, a.id); err != nil || slices.Contains(activitiesOf(a.unreachable), a.id) {
 		return err
 	}
@@ -101,8 +101,11 @@ func (a activity) closeRecovered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	closed := slices.DeleteFunc(recovered(incident, within), func(t pgstore.Task) bool { return !a.readable(scopeOf(t)) })
-	return a.Postgres.Tasks.CloseRecovered(ctx, closed, "the reservations have been answered or released; any that remain are within the release limit")
+	over := slices.DeleteFunc(recovered(incident, within), func(t pgstore.Task) bool { return !a.readable(scopeOf(t)) })
+	_, err = evaluation.Report(ctx, pgstore.Findings{
+		Covers: pgstore.Only(over...), Reason: "the reservations have been answered or released; any that remain are within the release limit",
+	})
+	return err
 }
 
 // withinLimits reports whether no bucket of the activity would halt if the reservations that it has left were silent.

@@ -14,7 +14,7 @@ import (
 var rejectionTask = reservation.Task{Kind: reservation.TaskRejectionStorm, Cause: reservation.CauseRejectedInRedis}
 
 // reviewRejections keeps one task open for each activity whose consumer rejects most buyers, and only in Redis.
-func (d *Detector) reviewRejections(ctx context.Context, tasks []pgstore.Task) error {
+func (d *Detector) reviewRejections(ctx context.Context, evaluation *pgstore.Evaluation) error {
 	active, err := d.Scopes.UnsettledActivities(ctx)
 	if err != nil {
 		return err
@@ -25,23 +25,29 @@ func (d *Detector) reviewRejections(ctx context.Context, tasks []pgstore.Task) e
 		return err
 	}
 	open := map[string]pgstore.Task{}
-	for _, t := range tasks {
+	for _, t := range evaluation.Open() {
 		if t.Kind == rejectionTask.Kind {
 			open[scopeOf(t).ActivityID] = t
 		}
 	}
+	var firing []reservation.TaskReport
 	var errs []error
 	for _, r := range many {
 		switch t, reported := open[r.ActivityID]; {
 		case !reported:
 			a := activity{d.newGroup(d.GroupOf(r.ActivityID), nil), r.ActivityID}
-			errs = append(errs, a.reportRejections(ctx, r.Count))
+			storm, err := a.findRejectionStorm(ctx, r.Count)
+			firing, errs = append(firing, storm...), append(errs, err)
 		case int64(r.Count) > t.Count:
 			errs = append(errs, d.Postgres.Tasks.RaiseCounts(ctx, rejectionReport(t.Scope, r.Count, t.Sample)))
 		}
 		delete(open, r.ActivityID)
 	}
-	err = d.Postgres.Tasks.CloseRecovered(ctx, slices.Collect(maps.Values(open)), "few buyers were rejected in the last fencer.max_release.window")
+	_, err = evaluation.Report(ctx, pgstore.Findings{
+		Firing: firing,
+		Covers: pgstore.Only(slices.Collect(maps.Values(open))...),
+		Reason: "few buyers were rejected in the last fencer.max_release.window",
+	})
 	return errors.Join(append(errs, err)...)
 }
 
@@ -49,32 +55,32 @@ func rejectionReport(tag string, count int, sample []string) []reservation.TaskR
 	return []reservation.TaskReport{{Kind: rejectionTask.Kind, Cause: rejectionTask.Cause, Scope: tag, Count: count, Sample: sample}}
 }
 
-// reportRejections opens the task if most of the last buyers were rejected, unless an operator has closed one in this window.
-func (a activity) reportRejections(ctx context.Context, count int) error {
+// findRejectionStorm returns a report if most of the last buyers were rejected, unless an operator has dismissed one in this window.
+func (a activity) findRejectionStorm(ctx context.Context, count int) ([]reservation.TaskReport, error) {
 	if a.limit.alwaysAllows(count) {
-		return nil
+		return nil, nil
 	}
 	if err := a.readStock(ctx, a.id); err != nil {
-		return err
+		return nil, err
 	}
 	dismissed, err := a.Postgres.Tasks.DismissedAgo(ctx, rejectionTask, a.scopes[a.id])
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, ago := range dismissed {
 		if ago < a.limit.Window {
-			return nil
+			return nil, nil
 		}
 	}
 	rejected, err := a.rejectedInStorm(ctx)
 	if err != nil || len(rejected) == 0 {
-		return err
+		return nil, err
 	}
 	ids := make([]string, len(rejected))
 	for i, r := range rejected {
 		ids[i] = r.ID
 	}
-	return a.Postgres.ReportTasks(ctx, rejectionReport(rejected[0].Scope.Tag(), count, ids))
+	return rejectionReport(rejected[0].Scope.Tag(), count, ids), nil
 }
 
 // rejectedInStorm measures [limit.rejectionStorm], and returns its rejections.

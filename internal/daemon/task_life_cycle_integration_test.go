@@ -38,6 +38,11 @@ func TestTaskLifeCycles(t *testing.T) {
 		task := reservation.Task{Kind: kind, Cause: cause}
 		want[task], tasks = strings.TrimSpace(words), append(tasks, task)
 	}
+	for _, kind := range taskkind.Where(func(taskkind.Traits) bool { return true }) {
+		if task := (reservation.Task{Kind: kind, Cause: "other"}); !slices.Contains(tasks, task) {
+			want[task], tasks = "(a line for the new kind)", append(tasks, task)
+		}
+	}
 
 	s := newSale(t, stacktest.Shared(t), comparing, func(c *config.Config) { c.Returns.Enabled = true })
 	l := lifeCycles{sale: s, daemon: s.open(), subject: s.ordered(), words: map[reservation.Task][]string{}}
@@ -50,6 +55,20 @@ func TestTaskLifeCycles(t *testing.T) {
 			t.Errorf("\n got %s/%s | %s\nwant %[1]s/%[2]s | %[4]s", task.Kind, task.Cause, got, want[task])
 		}
 	}
+}
+
+// jobsOf lists the jobs in which each detector runs.
+var jobsOf = map[taskkind.Closer][]string{
+	taskkind.Reconciliation: {daemon.JobReconcileQuick, daemon.JobReconcileDeep},
+	taskkind.RedisWatch:     {daemon.JobReconcileQuick},
+	taskkind.ConsumerWatch:  {daemon.JobEarlyCheck},
+	taskkind.SanityChecks:   {daemon.JobProbe},
+	taskkind.Refence:        {daemon.JobRefence},
+	taskkind.Discovery:      {daemon.JobSales},
+	taskkind.Reselling:      {daemon.JobReselling},
+	taskkind.BuyerWaits:     {daemon.JobEarlyCheck, daemon.JobBacklog},
+	taskkind.SoldOutWatch:   {daemon.JobProbe},
+	taskkind.StockRowWatch:  {daemon.JobImpact},
 }
 
 // lifeCycles opens tasks in a healthy sale, and describes in words what happens to them.
@@ -122,6 +141,9 @@ func (l lifeCycles) recordClosers(tasks []reservation.Task) {
 					timing = "at_once"
 				}
 				l.note(t, fmt.Sprintf("%s:%s", job, timing), true)
+				if closer := t.Traits().Closer; !slices.Contains(jobsOf[closer], job) {
+					l.t.Errorf("the job %s has closed %s/%s, whose closer is %s", job, t.Kind, t.Cause, closer)
+				}
 				l.note(t, fmt.Sprintf("as:%q", t.DecidedBy), t.DecidedBy != "reconciler")
 			}
 		}

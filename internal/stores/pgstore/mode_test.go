@@ -190,11 +190,11 @@ var free = []string{
 	"MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
 
 	// Tasks.
-	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "Evaluate", "ResolveRepaired", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
+	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "Evaluate", "ResolveRepaired", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
 	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
 	// The release limit. An approved release still goes through Fence.
-	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims", "RecentClaimsOfAll",
+	"ApproveReleases", "ApprovedReleases", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims", "RecentClaimsOfAll",
 	"RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
 
 	// Runs of reconciliations, reports and proposals.

@@ -2,7 +2,6 @@ package pgstore
 
 import (
 	"context"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -14,22 +13,8 @@ func (t Task) HaltsByLimit() bool {
 	return t.Kind == reservation.TaskReleaseStorm && t.Cause == CauseMaxRelease
 }
 
-// Recovered reports whether [Tasks.CloseRecovered] has closed the task.
+// Recovered reports whether the task was resolved automatically, because its consumer works again.
 func (t Task) Recovered() bool { return t.DecidedBy == limitActor }
-
-// CloseRecovered resolves open tasks whose consumer works again.
-func (s Tasks) CloseRecovered(ctx context.Context, tasks []Task, reason string) error {
-	var ids []int64
-	var lastSeen time.Time
-	for _, t := range tasks {
-		ids = append(ids, t.ID)
-		if t.LastSeenAt.After(lastSeen) {
-			lastSeen = t.LastSeenAt
-		}
-	}
-	_, err := s.ResolveOver(ctx, ids, lastSeen.Add(time.Microsecond), limitActor, reason)
-	return err
-}
 
 // RaiseCounts updates the unresolved tasks of the reports. It opens none, since an operator may just have decided one.
 func (s Tasks) RaiseCounts(ctx context.Context, reports []reservation.TaskReport) error {

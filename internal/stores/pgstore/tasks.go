@@ -180,22 +180,3 @@ func (t Task) Gathered() bool {
 }
 
 func (t Task) ofVersion() bool { return reservation.Task{Kind: t.Kind, Cause: t.Cause}.OfVersion() }
-
-// ResolveOver resolves those of the open tasks that were last seen before notSince, by the
-// server's clock. It returns how many.
-func (s Tasks) ResolveOver(ctx context.Context, ids []int64, notSince time.Time, actor, reason string) (resolved int, err error) {
-	if len(ids) == 0 {
-		return 0, nil
-	}
-	err = s.write(ctx, "resolve tasks that are over", func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, `
-			WITH over AS (
-				UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
-				WHERE id = ANY ($1) AND state = 'open' AND last_seen_at < $2 RETURNING id, kind, scope, cause),
-			noted AS (
-				INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail, command_id)
-				SELECT $3, 'task_resolved', scope, id::text, $4, jsonb_build_object('kind', kind, 'cause', cause), $5 FROM over RETURNING id)
-			SELECT count(*) FROM noted`, ids, notSince, actor, reason, commandID(ctx)).Scan(&resolved)
-	})
-	return resolved, err
-}
