@@ -66,3 +66,43 @@ func TestCreatingASKUWithoutItsStockRowWarns(t *testing.T) {
 		t.Error("with the shop's own table, only the SKU without a row needs a warning")
 	}
 }
+
+func TestAStockRowThatIsResetAfterItsSaleCountsAsDeleted(t *testing.T) {
+	t.Parallel()
+	const ended = `UPDATE seckill.scope SET starts_at = now() - interval '2 minutes', ends_at = now() - interval '1 minute'`
+	for name, c := range map[string]struct {
+		stage func(*sale)
+		task  string
+	}{
+		"ended": {func(s *sale) { s.exec(ended) }, ""},
+		"closed": {func(s *sale) {
+			s.exec(`UPDATE seckill.scope SET state = 'CLOSED'`)
+			s.redis.HSet(s.t.Context(), s.scope.MetaKey(), "state", "CLOSED")
+		}, ""},
+		"on sale": {func(*sale) {}, reconcile.CheckSoldMismatch},
+		"a buyer still waits": {func(s *sale) {
+			s.reserve(time.Hour)
+			s.exec(ended)
+		}, reconcile.CheckSoldMismatch},
+		"more orders than units": {func(s *sale) {
+			s.exec(ended)
+			s.exec(`UPDATE seckill.scope_allocation SET allocated = 1`)
+		}, reconcile.CheckOversold},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSale(t, stacktest.Shared(t), comparing)
+			s.ordered()
+			s.ordered()
+			c.stage(s)
+			s.exec(`UPDATE shop.stock SET total = 0, sold = 0`)
+			s.steps(s.open(), daemon.JobReconcileQuick)
+			tasks := s.tasks()
+			for _, kind := range []string{reconcile.CheckSoldMismatch, reconcile.CheckOversold} {
+				if (tasks[kind] > 0) != (kind == c.task) {
+					t.Errorf("tasks %v, want %q", tasks, c.task)
+				}
+			}
+		})
+	}
+}

@@ -51,7 +51,9 @@ func (k *SKUReading) Chain(version int64) ledger.Chain { return slices.Clone(k.c
 func (k *skuCount) takeChains(counters []SoldCounter) {
 	rows := map[int64]*ledger.Row{}
 	for _, counter := range counters {
-		if k.covers(counter.Version) {
+		if k.wasReset(counter) {
+			delete(k.SKU.Sold, counter.Version) // an earlier count may have found the sale undecided
+		} else if k.covers(counter.Version) {
 			rows[counter.Version] = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
 			k.SKU.Sold[counter.Version] = SoldReading{counter, k.byVersion[counter.Version]}
 		}
@@ -74,4 +76,30 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 		chain := k.SKU.chains[s.Scope.Version]
 		s.Covered = len(chain) > 0 && chain.Last().Number != s.Scope.Version && chain.Room() >= 0
 	}
+}
+
+// wasReset reports whether the shop has cleared a row to 0 of 0 after its sale. Such a row counts as deleted, so the
+// orders are compared only with the units that were put on sale. Without orders, the row is simply right.
+func (k *skuCount) wasReset(row SoldCounter) bool {
+	return row.Total == 0 && row.Sold == 0 && k.byVersion[row.Version].Active > 0 && k.SKU.isFinal(row.Version)
+}
+
+// isFinal reports whether a version is known to have ended or closed, with nothing undecided.
+func (k *SKUReading) isFinal(version int64) bool {
+	at := slices.IndexFunc(k.SKU.Versions, func(v Version) bool { return v.Number == version })
+	if at < 0 {
+		return false
+	}
+	v := k.SKU.Versions[at]
+	return int64(len(v.Buckets)) == v.Count && !slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
+		switch s := k.ByName[k.SKU.Scope(v, b)]; {
+		case s != nil && s.Abandoned:
+			return false
+		case s == nil || s.Stock == nil:
+			return v.Kept == nil // a roll moves the stock only once nothing is undecided
+		default:
+			ended := s.Closed() || !v.EndsAt.IsZero() && s.NowMS >= v.EndsAt.UnixMilli()
+			return !ended || s.Stock.Expiry > 0
+		}
+	})
 }
