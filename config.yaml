@@ -327,7 +327,7 @@ rebalance:
   # How long a bucket is excluded from rebalancing after a transfer.
   cool_down: 20s
 
-# Resells the units of cancelled orders. See docs/operate/returns.md.
+# Resells the units of cancelled orders. See docs/operate/stock.md.
 returns:
   # Enable only if your shop restocks in the same transaction that cancels an order.
   # Requires reconcile.quick and reconcile.repair: auto.
@@ -352,7 +352,7 @@ returns:
     # Reloadable.
     window: 10m
 
-# How to handle external changes to the shop's stock. See docs/operate/supplies.md.
+# How to handle external changes to the shop's stock. See docs/operate/stock.md.
 stock:
   # What to do when Redis offers more units than the shop has available. off: open an
   # offers_too_many task. down: withdraw the excess from Redis; requires reconcile.repair:

@@ -40,7 +40,7 @@ type ReturnReply struct {
 	Status        reservation.Status // after the call; "" when there is none
 }
 
-// Return gives back the unit of a cancelled order and deletes its reservation (docs/operate/returns.md).
+// Return gives back the unit of a cancelled order and deletes its reservation (docs/operate/stock.md).
 func (b *Batch) Return(scope reservation.Scope, a ReturnArgs) *Result[ReturnReply] {
 	keys := []string{
 		b.keys.Stock(scope), b.keys.Request(scope, a.RequestID), b.keys.User(scope, a.UserID), b.keys.Reservation(scope, a.ReservationID),

@@ -1,4 +1,4 @@
-// Package transfer moves units between the buckets of one version. See docs/operate/transfers.md.
+// Package transfer moves units between the buckets of one version. See docs/operate/stock.md#transfers-between-buckets.
 //
 // # Markers
 //
@@ -26,7 +26,7 @@
 //
 // A stock adjustment adds stock to a version or withdraws some. It is a transfer whose other side is the
 // [Shop], and its journal row serves as that side's marker. Units always leave one side before
-// they reach the other, so Redis never offers more than the shop has. See docs/operate/supplies.md.
+// they reach the other, so Redis never offers more than the shop has. See docs/operate/stock.md.
 //
 // # The sum
 //

@@ -1,5 +1,5 @@
 // Package allocator decides who gets a freed unit, and keeps the stock that Redis offers equal to the shop's free stock
-// (docs/operate/returns.md, docs/operate/supplies.md).
+// (docs/operate/stock.md).
 //
 // It changes a version's units only through the journal of stock adjustments, which package transfer applies, and replays
 // after a failover. A freed unit that an order or a withdrawal is waiting for is handed over in the script that frees it,

@@ -103,10 +103,10 @@ type Config struct {
 	// Moves spare stock to sold-out buckets.
 	Rebalance Rebalance `yaml:"rebalance"`
 
-	// Resells the units of cancelled orders. See docs/operate/returns.md.
+	// Resells the units of cancelled orders. See docs/operate/stock.md.
 	Returns Returns `yaml:"returns"`
 
-	// How to handle external changes to the shop's stock. See docs/operate/supplies.md.
+	// How to handle external changes to the shop's stock. See docs/operate/stock.md.
 	Stock Stock `yaml:"stock"`
 
 	// Compares the stock in Redis with the orders in PostgreSQL.

@@ -1,4 +1,4 @@
-// Package reselling puts the units of cancelled orders on sale again (docs/operate/returns.md).
+// Package reselling puts the units of cancelled orders on sale again (docs/operate/stock.md).
 //
 //	late payments → the shop's counters → what rolls have left
 //	cancelled orders → their hashes → their orders → grace → a count → the gate → halts → max_return → audit entry → return.lua

@@ -259,7 +259,7 @@ func (d *simulation) judgeTasks() {
 		name := fmt.Sprintf("%s(%s)", t.Kind, t.Cause)
 		d.notef("task %d: %s", t.ID, name)
 		d.tasksJudged, d.opened = t.ID, append(d.opened, name)
-		// docs/operate/returns.md names these two as the price of returns that are off, and of returns without the view.
+		// docs/operate/stock.md names these two as the price of returns that are off, and of returns without the view.
 		chosen := t.Cause == reservation.CauseSoldOut && !d.settings.Returns.Enabled || t.Kind == reservation.TaskReturnStorm && d.has("view", "none")
 		// The daemon always has the right database, topic and message. A false halt would explain itself by the harm it does.
 		d.expectf(t.Kind != reservation.TaskControlFailed, "calls: a sanity check fails in a correct installation: %s", name)

@@ -4,7 +4,7 @@ package model
 
 import "testing"
 
-// The rules of docs/operate/returns.md for one bucket and three reservations. A cancelled order may be paid after
+// The reselling rules of docs/operate/stock.md for one bucket and three reservations. A cancelled order may be paid after
 // all, and the shop may put its unit back into its own stock late or never.
 func TestReturns(t *testing.T) {
 	t.Parallel()

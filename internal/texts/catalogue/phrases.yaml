@@ -931,8 +931,8 @@ recount.sibling_lost:
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
-    lost, see `docs/operate/transfers.md`
-  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/operate/transfers.md`
+    lost, see `docs/operate/stock.md`
+  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/operate/stock.md`
 recount.blocked:
   en: '`{check}` of `{id}` must be repaired first. {step}'
   zh: 须先处理 `{id}` 的 `{check}`。{step}
@@ -2556,9 +2556,9 @@ check.item:
   en: '  {text}'
   zh: '  {text}'
 check.cancelled_hold:
-  en: '{n} cancelled orders still hold their units. The daemon can sell those again (docs/operate/returns.md).'
-  one: 1 cancelled order still holds its unit. The daemon can sell that again (docs/operate/returns.md).
-  zh: '{n} 个已取消的订单仍占用库存。守护进程可以把这些库存重新上架（docs/operate/returns.md）。'
+  en: '{n} cancelled orders still hold their units. The daemon can sell those again (docs/operate/stock.md).'
+  one: 1 cancelled order still holds its unit. The daemon can sell that again (docs/operate/stock.md).
+  zh: '{n} 个已取消的订单仍占用库存。守护进程可以把这些库存重新上架（docs/operate/stock.md）。'
 check.cancelled_on_sale:
   en: >-
     Redis's counter is short by the units of {n} cancelled orders, as if your shop had put them on sale again itself. That
