@@ -134,7 +134,7 @@ func TestCheckSaysWhatItSeesInTheCounters(t *testing.T) {
 		s.redis.HIncrBy(t.Context(), s.keys.Stock(r.Scope()), "reserved", -1)
 	}
 	out, _ := s.run(2, append([]string{"check"}, s.addresses("--cancelled", "status=40")...)...)
-	if s.wantSaid(out, "Every order has its unit", "short by the units of 3 cancelled orders"); strings.Contains(out, "can be oversold") || strings.Contains(out, "The daemon can sell") {
+	if s.wantSaid(out, "Every order has its unit", "short by the units of 3 cancelled orders"); strings.Contains(out, "can be oversold") || strings.Contains(out, "stock.md") {
 		t.Errorf("a false alarm, or harmful advice:\n%s", out)
 	}
 	for _, loaded := range [][]any{{"available", 50}, {"available", 50, "reserved", 0}} { // the shop loads its stock again
