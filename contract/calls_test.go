@@ -33,7 +33,8 @@ var scripts = []any{
 		"keys":  strings.Fields("meta stock req:<shard> user:<user_id> resv:<reservation_id> send_pending reservation_expiry soldout"),
 		"argv":  strings.Fields("request_id reservation_id activity_id sku_id user_id activity_version reservation_ttl_ms schema_version bucket_id message_id now_ms times"),
 		"reply": strings.Fields("code reservation_id remaining status replay reserved_at_ms expires_at_ms"),
-		"note":  "The last argument is optional: the word times. The last two values come only with it, for code 0 with replay 0.",
+		"note": "The last argument is optional: the word times. The last two values come only with it, for code 0 with replay 0. " +
+			"Names and values of up to 8 extra fields may follow it.",
 	},
 	object{
 		"script": "lua/transition.lua", "callers": []string{"gateway", "consumer"},
@@ -123,6 +124,11 @@ func recordSale(t *testing.T) []any {
 	})
 	r.reserve("repeated after its order was cancelled", "alice", "q-1", during)
 
+	r.reserveWith("an extra field with a name of the contract", "grace", "q-10", map[string]string{"status": "ORDER_CREATED"})
+	r.reserveWith("with extra fields", "grace", "q-10", map[string]string{"address_id": "17", "note": "北门"})
+	r.reserveWith("repeated with other values", "grace", "q-10", map[string]string{"address_id": "18"})
+	r.command("the first attempt's values stay", "HMGET", s.ReservationKey(idOf("grace", "q-10")), "address_id", "note")
+
 	r.command("occupy a reservation id", "HSET", s.ReservationKey(idOf("erin", "q-6")), "user_id", "frank")
 	r.reserve("another user's reservation id", "erin", "q-6", during)
 	r.command("damage the stock", "HSET", s.StockKey(), "available", 9)
@@ -159,6 +165,12 @@ func arguments(user, request string, now int64) lua.ReserveArgs {
 
 func (r *recorder) reserve(about, user, request string, now int64) {
 	r.script(about, "reserve", func(b *lua.Batch) { b.ReserveTimed(r.scope, arguments(user, request, now)) })
+}
+
+func (r *recorder) reserveWith(about, user, request string, extra map[string]string) {
+	args := arguments(user, request, during)
+	args.Extra = reservation.NewOwnFields(extra)
+	r.script(about, "reserve", func(b *lua.Batch) { b.ReserveTimed(r.scope, args) })
 }
 
 func (r *recorder) mark(about, id string, args lua.TransitionArgs) {

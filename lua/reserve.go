@@ -46,6 +46,7 @@ type ReserveArgs struct {
 	TTLMS         int64 // milliseconds until the reservation is due for a check
 	SchemaVersion int64
 	NowMS         int64
+	Extra         reservation.OwnFields // stored with a new reservation
 }
 
 // ReserveReply is the reply of reserve.lua.
@@ -60,7 +61,10 @@ type ReserveReply struct {
 // Reserve takes one unit of the scope's stock for a user.
 func (b *Batch) Reserve(scope reservation.Scope, a ReserveArgs) *Result[ReserveReply] {
 	keys, argv := b.reserveCall(scope, a)
-	return enqueue(b, reserve, scope, keys, argv, 5, reserveReply)
+	if a.Extra == "" {
+		return enqueue(b, reserve, scope, keys, argv, 5, reserveReply)
+	}
+	return enqueue(b, reserve, scope, keys, a.withOptional(argv), anyLength, func(v *values) ReserveReply { return timedReserveReply(v).ReserveReply })
 }
 
 // TimedReserveReply is the reply of [Batch.ReserveTimed]. The times are 0 unless the call made the reservation.
@@ -73,13 +77,24 @@ type TimedReserveReply struct {
 // ReserveTimed is [Batch.Reserve], and also returns the times of a new reservation, which its message needs.
 func (b *Batch) ReserveTimed(scope reservation.Scope, a ReserveArgs) *Result[TimedReserveReply] {
 	keys, argv := b.reserveCall(scope, a)
-	return enqueue(b, reserve, scope, keys, append(argv, "times"), anyLength, func(v *values) TimedReserveReply {
-		if len(v.all) == 7 {
-			return TimedReserveReply{reserveReply(v), v.number(5), v.number(6)}
-		}
-		*v = *newValues(v.all, 5)
-		return TimedReserveReply{ReserveReply: reserveReply(v)}
-	})
+	return enqueue(b, reserve, scope, keys, a.withOptional(argv), anyLength, timedReserveReply)
+}
+
+// withOptional appends the optional arguments.
+func (a ReserveArgs) withOptional(argv []any) []any {
+	argv = append(argv, "times")
+	for name, value := range a.Extra.All() {
+		argv = append(argv, name, value)
+	}
+	return argv
+}
+
+func timedReserveReply(v *values) TimedReserveReply {
+	if len(v.all) == 7 {
+		return TimedReserveReply{reserveReply(v), v.number(5), v.number(6)}
+	}
+	*v = *newValues(v.all, 5)
+	return TimedReserveReply{ReserveReply: reserveReply(v)}
 }
 
 func (b *Batch) reserveCall(scope reservation.Scope, a ReserveArgs) (keys []string, argv []any) {

@@ -7,6 +7,7 @@
 --       6 activity_version  7 reservation_ttl_ms  8 schema_version
 --       9 bucket_id  10 message_id  11 now_ms (0: Redis TIME)
 --       12 the word 'times' (optional)
+--       13 and on: name and value of up to 8 extra fields (optional, after 'times')
 -- reply {code, reservation_id, remaining, status, replay}
 --    0 ACCEPTED (status QUEUED)
 --   10 USER_ALREADY_RESERVED, with the existing reservation_id
@@ -20,7 +21,9 @@
 -- Codes 0 and 10 to 15 are final for their request_id: they are kept in the
 -- request shard and replayed with replay = 1. Codes 16 to 20 are never kept.
 -- With 'times', the call that makes the reservation (code 0, replay 0) also
--- replies reserved_at_ms and expires_at_ms.
+-- replies reserved_at_ms and expires_at_ms. Only that call stores extra fields.
+-- Their names are placeholders of a message template, and not fields of the
+-- contract. A value has at most 256 bytes.
 --
 -- Everything is checked before the first write, since Redis does not roll back.
 -- A write that would change nothing is left out, which also spares replicas and AOF.
@@ -45,7 +48,18 @@ local call = redis.call
 -- 1. Arguments. A message_id is an id that may contain colons; the usual one needs no scan.
 local _, stockKey, _, markerKey, hash, pending, expiry, soldoutKey = unpack(KEYS)
 local request, rid, activity, sku, user, version, ttl, schema, bucket, message, now, times = unpack(ARGV)
-if #KEYS ~= 8 or #ARGV ~= (times == 'times' and 12 or 11) then return {20, '', -1, 'BAD_ARGUMENT', 0} end
+if #KEYS ~= 8 or #ARGV ~= (times == 'times' and 12 or 11) then
+  local valid = #KEYS == 8 and times == 'times' and #ARGV % 2 == 0 and #ARGV <= 28
+  local contract = ' reservation_id request_id message_id activity_id sku_id user_id activity_version bucket_id'
+    .. ' status reserved_at_ms expires_at_ms updated_at_ms order_id error_code release_reason released_at_ms'
+    .. ' schema_version retry_count send_count resend_count last_sent_at_ms mq_position '
+  for i = 13, valid and #ARGV or 0, 2 do
+    local name = ARGV[i]
+    valid = valid and #name <= 128 and name:find('^[a-z0-9A-Z_.:-]+$') and #ARGV[i + 1] <= 256
+      and not contract:find(' ' .. name .. ' ', 1, true)
+  end
+  if not valid then return {20, '', -1, 'BAD_ARGUMENT', 0} end
+end
 ttl, now = num(ttl), num(now)
 if not (id(request) and id(rid) and id(activity) and id(sku) and id(user)
     and (message == 'reserve-order:' .. rid .. ':v1' and #message <= 128 or id(message:gsub(':', '-')))
@@ -153,6 +167,7 @@ call('HSET', hash, 'reservation_id', rid, 'request_id', request, 'message_id', m
   'activity_id', activity, 'sku_id', sku, 'user_id', user, 'activity_version', version,
   'bucket_id', bucket, 'status', 'RESERVED', 'reserved_at_ms', reservedAt,
   'expires_at_ms', expiresAt, 'updated_at_ms', reservedAt, 'schema_version', schema)
+if ARGV[13] then call('HSET', hash, unpack(ARGV, 13)) end
 call('PEXPIREAT', hash, keepUntil)
 call('ZADD', pending, reservedAt, rid)
 if call('PEXPIRETIME', pending) ~= retention then call('PEXPIREAT', pending, keepUntil) end

@@ -2,6 +2,7 @@ package reservation
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 )
@@ -53,6 +54,12 @@ func (r Reservation) Field(name string) (string, bool) {
 // stays comparable: each name and value is quoted as in Go.
 type OwnFields string
 
+// NewOwnFields packs the extra fields of a purchase. It checks nothing.
+func NewOwnFields(fields map[string]string) OwnFields {
+	return pack(slices.Collect(maps.Keys(fields)), fields)
+}
+
+// packOwn packs those fields of a hash that are not the contract's.
 func packOwn(fields map[string]string) OwnFields {
 	var names []string
 	for name := range fields {
@@ -60,6 +67,10 @@ func packOwn(fields map[string]string) OwnFields {
 			names = append(names, name)
 		}
 	}
+	return pack(names, fields)
+}
+
+func pack(names []string, fields map[string]string) OwnFields {
 	slices.Sort(names)
 	var packed []byte
 	for _, name := range names {

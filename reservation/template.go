@@ -204,6 +204,17 @@ func (c *jsonCursor) pass(text string) {
 	}
 }
 
+// OwnFields lists the placeholders that are not fields of the contract.
+func (t *Template) OwnFields() []string {
+	var names []string
+	for _, p := range t.parts {
+		if contractFields[p.field] == nil {
+			names = append(names, p.field)
+		}
+	}
+	return names
+}
+
 // Render fills in the reservation's fields. Its error is an [*UnbuildableError].
 func (t *Template) Render(r Reservation) (string, error) {
 	if t.none {
