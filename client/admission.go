@@ -17,6 +17,7 @@ import (
 const (
 	shedQueueFull    = "queue_full"
 	shedQueueTimeout = "queue_timeout"
+	shedSendBacklog  = "send_backlog"
 	shedUnreachable  = "unreachable"
 	shedLookup       = "lookup_limit"
 )
@@ -30,6 +31,7 @@ type shedding struct {
 var (
 	queueFull    = shedding{shedQueueFull, KindOverloaded, errors.New("not sent: the bucket's queue is full; repeat the request")}
 	queueTimeout = shedding{shedQueueTimeout, KindOverloaded, errors.New("not sent: Redis had no capacity within Options.QueueWait; repeat the request")}
+	sendBacklog  = shedding{shedSendBacklog, KindOverloaded, errors.New("not sent: too many order messages were waiting for the broker; repeat the request")}
 	unreachable  = shedding{shedUnreachable, lua.KindName(lua.ErrUnreachable), lua.ErrUnreachable}
 )
 
@@ -103,7 +105,7 @@ func (a *admission) enter(w *waiter, address string) *flight {
 		list, needsScript = &q.retries, !a.checking(q, now)
 	}
 	switch {
-	case w.probe, needsScript && (ordinary || q.len() == 0 && q.room() > 0):
+	case w.probe, needsScript && a.sendRoom(q) > 0 && (ordinary || q.len() == 0 && q.room() > 0):
 		p := &flight{queue: q, tries: []*try{w.try}}
 		p.depart(now)
 		return p
@@ -189,18 +191,41 @@ func (a *admission) serve(q *queue, now time.Duration) {
 	for w := q.fresh.front; w != nil && a.answerLocally(w, now); w = q.fresh.front {
 		a.dismiss(w)
 	}
-	for q.len() > 0 && q.room() > 0 {
-		if !a.launch(q, q.room(), now) {
-			break
-		}
+	why := &queueTimeout
+	if heldBack := a.launchAll(q, now); heldBack {
+		why = &sendBacklog
+		a.due(q, now+sendRoomPoll, now)
+	} else {
+		a.flushBurst(q, now)
 	}
-	a.flushBurst(q, now)
 	for w := q.oldest(); w != nil && a.due(q, w.arrived+a.g.o.QueueWait, now); w = q.oldest() {
-		a.shed(w, &queueTimeout, now)
+		a.shed(w, why, now)
 	}
 	if q.len() == 0 && q.calls == 0 {
 		q.moveTo(nil)
 	}
+}
+
+// launchAll sends as many requests as the limits allow. It reports whether [Options].SendRoom holds the rest back.
+func (a *admission) launchAll(q *queue, now time.Duration) (heldBack bool) {
+	for q.len() > 0 {
+		sendRoom := a.sendRoom(q)
+		if room := min(q.room(), sendRoom); room <= 0 || !a.launch(q, room, now) {
+			return sendRoom <= 0
+		}
+	}
+	return false
+}
+
+// sendRoomPoll is how often a queue that [Options].SendRoom holds back asks again.
+const sendRoomPoll = 2 * time.Millisecond
+
+// sendRoom is how many more calls [Options].SendRoom allows. Each call in flight may yet bring a message.
+func (a *admission) sendRoom(q *queue) int {
+	if a.g.o.SendRoom == nil {
+		return maxPipeline
+	}
+	return a.g.o.SendRoom() - q.node.calls
 }
 
 // flushBurst serves a gateway whose wait is too short for the limit to grow. After half of the wait it sends the
@@ -213,7 +238,7 @@ func (a *admission) flushBurst(q *queue, now time.Duration) {
 	if !a.due(q, max(w.arrived+wait/2, n.arrivingUntil(wait/2)), now) {
 		return
 	}
-	for a.launch(q, maxPipeline, now) {
+	for a.launch(q, min(maxPipeline, a.sendRoom(q)), now) {
 		n.limit.calls = max(n.limit.calls, float64(n.calls))
 	}
 }

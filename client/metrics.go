@@ -44,7 +44,7 @@ func newMetrics() *metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, labels)
 	}
 	shed := vec("requests_shed_total", "Requests that the gateway answered with SYSTEM_BUSY without sending them.", "reason")
-	for _, reason := range []string{shedQueueFull, shedQueueTimeout, shedUnreachable, shedLookup} {
+	for _, reason := range []string{shedQueueFull, shedQueueTimeout, shedSendBacklog, shedUnreachable, shedLookup} {
 		shed.WithLabelValues(reason) // increase() misses a series that first appears during a short sale
 	}
 	return &metrics{

@@ -25,6 +25,9 @@ type Request struct {
 	// Retry: this RequestID may have been sent before. It may have a reservation, so the SKU's other versions are
 	// searched, and Redis is asked even while the local sold-out hint is set or a crowd shares a refusal.
 	Retry bool
+	// Extra is stored with the reservation, for the shop's message: see [reservation.NewOwnFields]. It has at most 8
+	// of [Options].ExtraFields, each with up to 256 bytes of UTF-8. The attempt that reserves decides the values.
+	Extra reservation.OwnFields
 }
 
 // noCode marks a missing result. The zero value would mean ACCEPTED.
@@ -41,7 +44,8 @@ type Result struct {
 	// Reservation is set when the request was accepted.
 	Reservation reservation.Reservation
 
-	made bool // this call made the reservation
+	made  bool      // this call made the reservation
+	asked time.Time // when it first ran the script
 }
 
 // Accepted reports whether the request holds a reservation. That means "queued", never "ordered". It is false once
@@ -67,6 +71,16 @@ func (r Result) State() State {
 // it, or a crowd that clicks again would flood the broker. The daemon sends what that call failed to.
 func (r Result) Unsent() bool {
 	return r.made && r.Accepted() && r.Reservation.Status == reservation.StatusReserved
+}
+
+// ReservedAt is the earliest time, on this process's clock, at which an [Result.Unsent] reservation can have been made.
+// The daemon leaves the message to its gateway for scanner.send_grace from then.
+func (r Result) ReservedAt() time.Time {
+	// After a lost reply, an earlier attempt may have made it. Only Redis's clock can tell.
+	if inRedis := time.UnixMilli(r.Reservation.ReservedAtMS); r.Replay && inRedis.Before(r.asked) {
+		return inRedis
+	}
+	return r.asked
 }
 
 // Message returns the key (for KEYS) and the body of an accepted request's order message. Topic and tag are yours
@@ -225,6 +239,7 @@ func (t *try) take(reply lua.TimedReserveReply, err error) {
 	}
 	r := t.reservation(t.id, reservation.StatusReserved)
 	r.ReservedAtMS, r.ExpiresAtMS, r.UpdatedAtMS = reply.ReservedAtMS, reply.ExpiresAtMS, reply.ReservedAtMS
+	r.Own = t.answer.Request.Extra
 	t.answer.Reservation = r
 }
 
@@ -253,6 +268,10 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 			t.answer.Err = &RefusedError{r.RequestID, CodeInvalidRequest, fmt.Errorf("%s: %w", id.name, reservation.ErrInvalidID)}
 			return false
 		}
+	}
+	if err := g.checkMessage(r); err != nil {
+		g.refuseUnlessReserved(ctx, t, err)
+		return false
 	}
 	sale, err := g.saleOf(ctx, r.ActivityID, r.SKUID)
 	if err == nil {
@@ -320,6 +339,7 @@ func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try
 		results[i] = batch.ReserveTimed(t.answer.Scope, lua.ReserveArgs{
 			RequestID: t.answer.Request.RequestID, ReservationID: id, UserID: t.answer.Request.UserID,
 			MessageID: reservation.MessageID(id), TTLMS: g.o.ReservationTTL.Milliseconds(), SchemaVersion: schemaVersion,
+			Extra: t.answer.Request.Extra,
 		})
 	}
 	began := time.Now()
@@ -330,7 +350,9 @@ func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try
 	var again []*try
 	for i, t := range tries {
 		t.take(results[i].Get())
-		t.attempts++
+		if t.attempts++; t.attempts == 1 {
+			t.answer.asked = began
+		}
 		t.took += took
 		t.scope.took(took)
 		g.metrics.duration.Observe(took.Seconds())
@@ -462,8 +484,9 @@ func (g *Gateway) readOnce(ctx context.Context, timeout time.Duration, tries []*
 	defer cancel()
 	pipe := g.redis.Pipeline()
 	reads := make([]*redis.SliceCmd, len(tries))
+	fields := slices.Concat(reservation.Fields, g.o.ExtraFields)
 	for i, t := range tries {
-		reads[i] = pipe.HMGet(ctx, g.keys.Reservation(t.answer.Scope, t.answer.ReservationID), reservation.Fields...)
+		reads[i] = pipe.HMGet(ctx, g.keys.Reservation(t.answer.Scope, t.answer.ReservationID), fields...)
 	}
 	pipeline.Run(ctx, pipe)
 	for i, t := range tries {
@@ -473,7 +496,7 @@ func (g *Gateway) readOnce(ctx context.Context, timeout time.Duration, tries []*
 			failed = append(failed, t)
 			continue
 		}
-		r, there := parse(t.answer.Scope, t.answer.ReservationID, values)
+		r, there := parseFields(t.answer.Scope, t.answer.ReservationID, fields, values)
 		t.answer.Reservation = r
 		if !there || t.answer.Remaining == lua.Missing && r.Status == reservation.StatusReserved {
 			t.withdraw(lua.KindName(lua.ErrScriptFailed), errUnproven)
@@ -484,10 +507,14 @@ func (g *Gateway) readOnce(ctx context.Context, timeout time.Duration, tries []*
 
 // parse reads a reservation from the reply of HMGET. A malformed one counts as missing and is left to the daemon.
 func parse(scope reservation.Scope, id string, values []any) (reservation.Reservation, bool) {
+	return parseFields(scope, id, reservation.Fields, values)
+}
+
+func parseFields(scope reservation.Scope, id string, names []string, values []any) (reservation.Reservation, bool) {
 	fields := make(map[string]string, len(values))
 	for i, v := range values {
 		if text, ok := v.(string); ok {
-			fields[reservation.Fields[i]] = text
+			fields[names[i]] = text
 		}
 	}
 	m := reservation.NewMember(scope, id, fields)

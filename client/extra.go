@@ -1,0 +1,72 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The limits that reserve.lua sets for extra fields.
+const (
+	maxExtraFields = 8
+	maxExtraBytes  = 256
+)
+
+var extraName = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,128}$`)
+
+func validateExtraNames(names []string) error {
+	for _, name := range names {
+		if !extraName.MatchString(name) || slices.Contains(reservation.Fields, name) {
+			return fmt.Errorf("ExtraFields has %.140q: want 1 to 128 of A-Z a-z 0-9 _ . : - and no field of the contract", name)
+		}
+	}
+	return nil
+}
+
+// checkMessage returns why the request's order message could not be built. Its error shows no value.
+func (g *Gateway) checkMessage(r Request) error {
+	count := 0
+	for name, value := range r.Extra.All() {
+		switch count++; {
+		case slices.Contains(reservation.Fields, name):
+			return fmt.Errorf("extra field %q is a field of the contract: remove it", name)
+		case !slices.Contains(g.o.ExtraFields, name):
+			return fmt.Errorf("extra field %.64q is not used by the order message: remove it", name)
+		case len(value) > maxExtraBytes || !utf8.ValidString(value):
+			return fmt.Errorf("extra field %q: want at most %d bytes of UTF-8", name, maxExtraBytes)
+		case count > maxExtraFields:
+			return fmt.Errorf("there are more than %d extra fields", maxExtraFields)
+		}
+	}
+	if g.o.CheckMessage == nil {
+		return nil
+	}
+	const id = "reservationidisnotknownyet"
+	return g.o.CheckMessage(reservation.Reservation{
+		ID: id, MessageID: "reserve-order:" + id + ":v1", RequestID: r.RequestID, ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID,
+		Status: reservation.StatusReserved, SchemaVersion: schemaVersion, Own: r.Extra,
+	})
+}
+
+// refuseUnlessReserved answers a request that may not reserve. An earlier attempt may have had other extra fields, or
+// met other templates, so a retry is refused only once a lookup has shown that it has no reservation.
+func (g *Gateway) refuseUnlessReserved(ctx context.Context, t *try, why error) {
+	r := t.answer.Request
+	if r.Retry {
+		found, err := g.Lookup(ctx, Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID})
+		if busy, ok := errors.AsType[*BusyError](err); ok {
+			t.answer.Err = busy
+			return
+		}
+		if outcome := (place{found: found, err: err}); err == nil && outcome.rank() > rankRefused {
+			t.replay(found)
+			return
+		}
+	}
+	t.answer.Err = &RefusedError{r.RequestID, CodeInvalidRequest, why}
+}

@@ -1,0 +1,77 @@
+package client
+
+import (
+	"hash/crc32"
+	"time"
+)
+
+// Next is what the buyer's app does after a [Reply].
+type Next string
+
+// The next steps.
+const (
+	NextStop   Next = "stop"
+	NextRepeat Next = "repeat" // the purchase, with the same ids and [Request].Retry
+	NextPoll   Next = "poll"   // with [Gateway.Lookup]
+)
+
+// Reply is what the buyer's app is told. An app that follows Next needs no table of codes.
+type Reply struct {
+	Code         string `json:"code"`
+	Next         Next   `json:"next"`
+	RetryAfterMS int64  `json:"retry_after_ms"` // the pause before the next step
+	// Final means that Code is the request's outcome. After a refusal that is not final, the app may stop. If it
+	// repeats the purchase instead, it ends up with an answer that Redis has stored.
+	Final         bool   `json:"final"`
+	RequestID     string `json:"request_id,omitempty"`
+	ReservationID string `json:"reservation_id,omitempty"`
+	OrderID       string `json:"order_id,omitempty"`
+}
+
+// ReplyToReserve turns the outcome of [Gateway.Reserve] into a reply.
+func ReplyToReserve(r Result, err error) Reply {
+	if err != nil {
+		return replyToError(err, r.Request.RequestID, NextRepeat)
+	}
+	reply := replyToState(r.Request.RequestID, Found{
+		State: r.State(), ReservationID: r.ReservationID, OrderID: r.Reservation.OrderID, Reservation: r.Reservation,
+	})
+	reply.Final = reply.Final && !r.Local
+	return reply
+}
+
+// ReplyToLookup turns the outcome of [Gateway.Lookup] into a reply.
+func ReplyToLookup(q Query, found Found, err error) Reply {
+	if err != nil {
+		return replyToError(err, q.RequestID, NextPoll)
+	}
+	return replyToState(q.RequestID, found)
+}
+
+// A queued buyer pauses for an eighth of the reservation's age, so that a consumer's backlog does not multiply the polls.
+const (
+	minQueuedPause = 500 * time.Millisecond
+	maxQueuedPause = 5 * time.Second
+)
+
+func replyToState(requestID string, f Found) Reply {
+	reply := Reply{Code: string(f.State), Next: NextStop, Final: true, RequestID: requestID, ReservationID: f.ReservationID, OrderID: f.OrderID}
+	if f.State == StateQueued {
+		age := time.Since(time.UnixMilli(f.Reservation.ReservedAtMS))
+		reply.Next, reply.Final = NextPoll, false
+		reply.RetryAfterMS = min(max(age/8, minQueuedPause), maxQueuedPause).Milliseconds()
+	}
+	return reply
+}
+
+func replyToError(err error, requestID string, again Next) Reply {
+	response := ResponseTo(err, requestID)
+	if !response.Retryable {
+		// An invalid request was not decided: a corrected one may still reserve.
+		return Reply{Code: response.Code, Next: NextStop, Final: response.Code != CodeInvalidRequest, RequestID: requestID}
+	}
+	// Buyers who were shed together must not all come back together.
+	delay := retryDelay.Milliseconds()
+	jitter := int64(crc32.ChecksumIEEE([]byte(requestID))) % (delay / 2)
+	return Reply{Code: response.Code, Next: again, RetryAfterMS: delay*3/4 + jitter, RequestID: requestID}
+}
