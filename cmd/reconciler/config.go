@@ -78,10 +78,10 @@ func newConfigShow(a *app) *cobra.Command {
 func newConfigToken(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Generate a token for the console and the API",
-		Long: `Prints a new token and its hash. Put the hash in admin.read_token_sha256 or
-admin.change_token_sha256, and give the token to the user or program. The token is not
-stored.`,
+		Short: "Generate a token for the console, its API or the gateway service",
+		Long: `Prints a new token and its hash. Put the hash in admin.read_token_sha256,
+admin.change_token_sha256 or gateway.token_sha256, and give the token to the user or
+program. The token is not stored.`,
 		Example: "  reconciler config token",
 		Args:    args(),
 	}

@@ -25,6 +25,7 @@ type app struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	configFile     string
+	configSearch   []string       // where to look without configFile; nil: where the daemon's is
 	level          slog.LevelVar  // of the log
 	loadedZone     *time.Location // see [app.zone]
 	current        config.Loaded  // of the command that runs, once it has read its settings
@@ -60,7 +61,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		commands []*cobra.Command
 	}{
 		{"Available Commands:\n\nStart here:", []*cobra.Command{
-			newDemo(a), newCheck(a), newAdopt(a), newDoctor(a), newRun(a), newStatus(a), newScope(a), newTask(a), newReconcile(a), newReport(a),
+			newDemo(a), newCheck(a), newAdopt(a), newDoctor(a), newRun(a), newGateway(a), newStatus(a), newScope(a), newTask(a), newReconcile(a), newReport(a),
 		}},
 		{"Inspect and intervene:", []*cobra.Command{newShow(a), newAudit(a), newMode(a), newJob(a), newTransfer(a), newRebalance(a)}},
 		{"Maintenance:", []*cobra.Command{newConfig(a), newMigrate(a), newNotify(a), newBroker(a), newPostgres(a), newPurge(a)}},

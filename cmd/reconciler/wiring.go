@@ -50,7 +50,7 @@ func (a *app) load(cmd *cobra.Command) (config.Loaded, error) {
 			given = append(given, config.Flag{Name: f.Name, Path: path[0], Value: f.Value.String()})
 		}
 	})
-	loaded, err := config.Load(config.Options{File: a.configFile, Flags: given})
+	loaded, err := config.Load(config.Options{File: a.configFile, Search: a.configSearch, Flags: given})
 	if err != nil {
 		return config.Loaded{}, &verdict{exitFailed, fmt.Errorf("configuration:\n%w", err)}
 	}

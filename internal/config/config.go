@@ -10,7 +10,7 @@
 // the value came from. No error and no listing shows a secret.
 //
 // The comments on the fields below are the documentation of config.yaml at the
-// root of the repository. It and docs/config.schema.json are generated from them:
+// root of the repository. It, gateway.yaml and docs/config.schema.json are generated from them:
 //
 //	go test ./internal/config -run TestConfigFile -update
 package config
@@ -137,6 +137,9 @@ type Config struct {
 
 	// OpenTelemetry traces of job runs and their requests.
 	Tracing Tracing `yaml:"tracing"`
+
+	// The gateway service, `reconciler gateway`. See docs/reference/gateway.md.
+	Gateway Gateway `yaml:"gateway"`
 }
 
 // Redis is how the reservations' servers are reached.

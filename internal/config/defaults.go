@@ -101,5 +101,9 @@ func Default() Config { //nolint:funlen // one table
 		},
 		Log:     Log{Level: "info", Format: "text"},
 		Tracing: Tracing{Sample: 1, Timeout: 5 * time.Second},
+		Gateway: Gateway{
+			Listen: "127.0.0.1:8644", MetricsListen: "127.0.0.1:8645", ReservationTTL: 15 * time.Minute, QueueWait: 5 * time.Second,
+			MaxConnections: 10_000, SendConcurrency: 64, SendQueue: 512, ShutdownDelay: 2 * time.Second,
+		},
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -19,14 +18,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var update = flag.Bool("update", false, "write config.yaml and docs/config.schema.json from the comments and defaults in config.go")
+var update = flag.Bool("update", false, "write config.yaml, gateway.yaml and docs/config.schema.json from the comments and defaults in config.go")
 
 const rootFile = "../../config.yaml"
 
 // TestConfigFile proves that config.yaml and its JSON Schema name every setting with its default
 // and its documentation.
 func TestConfigFile(t *testing.T) {
-	for file, want := range map[string][]byte{rootFile: generate(t), schemaFile: generateSchema(t)} {
+	for file, want := range map[string][]byte{rootFile: generate(t), gatewayFile: generateGateway(t), schemaFile: generateSchema(t)} {
 		if *update {
 			if err := os.WriteFile(file, want, 0o644); err != nil {
 				t.Fatal(err)
@@ -61,8 +60,8 @@ func TestConfigFileIsDefault(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range fields {
-		if _, ok := l.origins[f.path]; !ok {
-			t.Errorf("config.yaml does not name %s", f.path)
+		if _, named := l.origins[f.path]; named == f.ofGateway() { // older daemons would reject the gateway's
+			t.Errorf("config.yaml names %s: %t", f.path, named)
 		}
 	}
 }
@@ -80,21 +79,22 @@ func generate(t *testing.T) []byte {
 # ` + "`reconciler config check`" + ` validates the settings; ` + "`reconciler config show`" + ` prints the effective values.
 # For editors, docs/config.schema.json describes this file as a JSON Schema.
 `)
-	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", 0)
+	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return path != "gateway" })
 	return b.Bytes()
 }
 
-func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflect.Value, prefix string, depth int) {
+func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflect.Value, prefix string, wanted func(path string) bool) {
 	t.Helper()
+	depth := strings.Count(prefix, ".")
 	indent := strings.Repeat("  ", depth)
 	for i := range v.NumField() {
 		sf := v.Type().Field(i)
 		name, inline := strings.CutSuffix(sf.Tag.Get("yaml"), ",inline")
-		if name == "-" {
+		if name == "-" || !wanted(prefix+name) {
 			continue
 		}
 		if inline {
-			writeStruct(t, b, docs, v.Field(i), prefix, depth)
+			writeStruct(t, b, docs, v.Field(i), prefix, wanted)
 			continue
 		}
 		doc := docs[v.Type().Name()+"."+sf.Name]
@@ -121,7 +121,7 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 		}
 		if sf.Type.Kind() == reflect.Struct {
 			fmt.Fprintf(b, "%s%s:\n", indent, name)
-			writeStruct(t, b, docs, v.Field(i), prefix+name+".", depth+1)
+			writeStruct(t, b, docs, v.Field(i), prefix+name+".", wanted)
 			continue
 		}
 		fmt.Fprintf(b, "%s%s: %s\n", indent, name, yamlValue(t, v.Field(i).Interface()))
@@ -146,11 +146,18 @@ func yamlValue(t *testing.T, value any) string {
 // comments maps Type.Field to the field's comment in this package's source.
 func comments(t *testing.T) map[string]string {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(".", "config.go"), nil, parser.ParseComments)
+	docs := map[string]string{}
+	addComments(t, docs, "config.go")
+	addComments(t, docs, "gateway.go")
+	return docs
+}
+
+func addComments(t *testing.T, docs map[string]string, name string) {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
-	docs := map[string]string{}
 	ast.Inspect(file, func(n ast.Node) bool {
 		spec, ok := n.(*ast.TypeSpec)
 		if !ok {
@@ -165,5 +172,4 @@ func comments(t *testing.T) map[string]string {
 		}
 		return true
 	})
-	return docs
 }

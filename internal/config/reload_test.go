@@ -51,7 +51,7 @@ func TestReloadable(t *testing.T) {
 		"fencer.dead_letter_after", "fencer.confirm", "fencer.escalate_after", "fencer.backoff_min", "fencer.backoff_max",
 		"fencer.max_release.percent", "fencer.max_release.min", "fencer.max_release.window",
 		"returns.max_return.percent", "returns.max_return.min", "returns.max_return.window",
-		"log.level",
+		"log.level", "gateway.token_sha256",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("marked reload (-want +got):\n%s", diff)

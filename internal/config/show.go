@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,11 +24,16 @@ type Setting struct {
 	Origin string `json:"origin,omitempty"`
 }
 
-// Settings lists every setting in the order of config.yaml, secrets masked.
+// Settings lists every setting in the order of config.yaml, secrets masked. The gateway service's are listed only if
+// one of them is given.
 func (l Loaded) Settings() []Setting {
 	v := reflect.ValueOf(l.Config)
 	out := make([]Setting, 0, len(fields))
+	forGateway := slices.ContainsFunc(fields, func(f field) bool { return f.ofGateway() && l.origins[f.path] != "" })
 	for _, f := range fields {
+		if f.ofGateway() && !forGateway {
+			continue
+		}
 		value := format(v.FieldByIndex(f.index).Interface())
 		out = append(out, Setting{Key: f.path, Value: f.secret.mask(value), Origin: l.origins[f.path]})
 	}

@@ -50,6 +50,7 @@ func (c Config) Validate() error {
 	k.reconcile(c.Reconcile)
 	k.notify(c.Notify)
 	k.admin(c.Admin)
+	k.gateway(c)
 	if c.Lease.TTL < minLeaseTTL {
 		k.failf("lease.ttl", "%s is below %s", FormatDuration(c.Lease.TTL), minLeaseTTL)
 	}

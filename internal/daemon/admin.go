@@ -2,18 +2,15 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/config"
 )
 
 // adminServer serves health, readiness, metrics and the added pages.
 func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
 	c := d.cfg.Admin
-	encryption, err := serverTLS(c)
+	encryption, err := admin.ServerTLS("admin", c.TLSCertFile, c.TLSKeyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -37,24 +34,4 @@ func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
 		}
 	}
 	return server, nil
-}
-
-// serverTLS is the admin server's certificate; nil without one. Its files are read for each connection, so
-// that a renewal needs no restart. While they do not fit together, the last good pair serves.
-func serverTLS(c config.Admin) (*tls.Config, error) {
-	if c.TLSCertFile == "" {
-		return nil, nil
-	}
-	pair, err := tls.LoadX509KeyPair(c.TLSCertFile, c.TLSKeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("admin.tls_cert_file and admin.tls_key_file: %w", err)
-	}
-	var last atomic.Pointer[tls.Certificate]
-	last.Store(&pair)
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		if renewed, err := tls.LoadX509KeyPair(c.TLSCertFile, c.TLSKeyFile); err == nil {
-			last.Store(&renewed)
-		}
-		return last.Load(), nil
-	}}, nil
 }

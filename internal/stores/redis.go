@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
@@ -39,6 +41,12 @@ func OpenRedisUnder(ctx context.Context, c config.Redis, limiter *redisstore.Lim
 		return nil, errors.Join(err, clients.Close())
 	}
 	return &Redis{Store: store, clients: clients}, nil
+}
+
+// OpenGatewayRedis opens Redis for package client. A server has to answer only if redis.mode is auto.
+func OpenGatewayRedis(ctx context.Context, c config.Redis) (redis.UniversalClient, error) {
+	routeRedisLog()
+	return redisstore.OpenForGateway(ctx, c)
 }
 
 // Ping checks that every master answers.

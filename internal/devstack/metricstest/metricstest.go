@@ -29,18 +29,30 @@ type Page map[string]Documented
 // Daemon reads what the page says of the daemon.
 func Daemon(tb testing.TB) Page {
 	tb.Helper()
-	daemon, _ := parts(tb)
+	daemon, _, _ := strings.Cut(read(tb), "\n## The client library\n")
 	return rows(tb, daemon)
 }
 
 // Client reads what the page says of package client.
 func Client(tb testing.TB) Page {
 	tb.Helper()
-	_, client := parts(tb)
-	return rows(tb, client)
+	return section(tb, "The client library")
 }
 
-func parts(tb testing.TB) (daemon, client string) {
+// Gateway reads what the page says of the gateway service, which also exports the metrics of package client.
+func Gateway(tb testing.TB) Page {
+	tb.Helper()
+	return section(tb, "The gateway service")
+}
+
+func section(tb testing.TB, title string) Page {
+	tb.Helper()
+	_, part, _ := strings.Cut(read(tb), "\n## "+title+"\n")
+	part, _, _ = strings.Cut(part, "\n## ")
+	return rows(tb, part)
+}
+
+func read(tb testing.TB) string {
 	tb.Helper()
 	root, err := devstack.ModuleRoot()
 	if err != nil {
@@ -50,12 +62,7 @@ func parts(tb testing.TB) (daemon, client string) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	daemon, client, found := strings.Cut(string(text), "\n## The client library\n")
-	if !found {
-		tb.Fatal("docs/reference/metrics.md has no part on the client library")
-	}
-	client, _, _ = strings.Cut(client, "\n## ")
-	return daemon, client
+	return string(text)
 }
 
 var row = regexp.MustCompile("^\\| `(seckill_[a-z0-9_]+)(?:\\{([a-z_,]+)\\})?`( ¹)? \\| (counter|gauge|histogram) \\| [^|]+ \\|$")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"slices"
 	"sync/atomic"
 
@@ -35,21 +36,38 @@ type Clients struct {
 
 // Open creates the pools. Only mode auto needs a server to answer now, to learn the kind of deployment.
 func Open(ctx context.Context, c config.Redis) (*Clients, error) {
-	options, err := universalOptions(c)
+	mode, options, err := resolve(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	mode := c.Mode
-	if mode == config.RedisAuto {
+	return &Clients{Mutating: newClient(mode, options), Reading: newClient(mode, options), Keys: reservation.Keyspace(c.KeyPrefix)}, nil
+}
+
+// OpenForGateway is [Open] for package client, which needs one client with pools as large as go-redis makes them.
+func OpenForGateway(ctx context.Context, c config.Redis) (redis.UniversalClient, error) {
+	mode, options, err := resolve(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	options.PoolSize, options.PipelinePoolSize = max(c.PoolSize, 10*runtime.GOMAXPROCS(0)), 0
+	return deployment.NewClient(mode, options), nil
+}
+
+// resolve returns the kind of deployment, and the options to connect to it.
+func resolve(ctx context.Context, c config.Redis) (mode string, options *redis.UniversalOptions, err error) {
+	if options, err = universalOptions(c); err != nil {
+		return "", nil, err
+	}
+	if mode = c.Mode; mode == config.RedisAuto {
 		if mode, err = detectMode(ctx, options); err != nil {
-			return nil, err
+			return "", nil, err
 		}
 	}
 	if mode == config.RedisCluster && c.DB != 0 { // the library would silently use database 0
-		return nil, fmt.Errorf("redis.db: is %d, but Redis is a cluster, which has only database 0: use redis.key_prefix instead", c.DB)
+		return "", nil, fmt.Errorf("redis.db: is %d, but Redis is a cluster, which has only database 0: use redis.key_prefix instead", c.DB)
 	}
 	options.DB = c.DB // not before: sentinels and clusters refuse SELECT, and probes need none
-	return &Clients{Mutating: newClient(mode, options), Reading: newClient(mode, options), Keys: reservation.Keyspace(c.KeyPrefix)}, nil
+	return mode, options, nil
 }
 
 // Trace records a span for each command. Arguments are left out, because keys contain user ids.

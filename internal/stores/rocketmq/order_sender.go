@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -73,20 +74,47 @@ func (s *OrderSender) sendOn(ctx context.Context, route int, reservations []rese
 	form := formOf(sender.cfg.RocketMQ)
 	outgoing, built := make([]Outgoing, 0, len(places)), make([]int, 0, len(places))
 	for _, i := range places {
-		key, keyErr := s.key.Render(reservations[i])
-		body, bodyErr := s.body.Render(reservations[i])
-		if err := errors.Join(keyErr, bodyErr); err != nil {
-			results[i] = reservation.SendResult{Outcome: Refused, Cause: CauseMessageIllegal, Err: err}
+		m, err := s.build(route, reservations[i])
+		if err != nil {
+			results[i] = unbuildable(err)
 			continue
 		}
-		properties := s.properties[route].render(reservations[i])
-		properties[FormProperty] = form
-		outgoing = append(outgoing, Outgoing{MessageID: reservations[i].MessageID, Key: key, Body: []byte(body), Properties: properties})
+		m.Properties[FormProperty] = form
+		outgoing = append(outgoing, m)
 		built = append(built, i)
 	}
 	for k, sent := range sender.Send(ctx, outgoing) {
-		results[built[k]] = reservation.SendResult{Outcome: sent.Outcome, Position: sent.Position, Cause: sent.Cause, Err: sent.Err}
+		results[built[k]] = sent.ofReservation()
 	}
+}
+
+// SendAsGateway sends the message that [OrderSender.Send] would, without the daemon's mark. It hands it to no broker
+// after startBy.
+func (s *OrderSender) SendAsGateway(ctx context.Context, r reservation.Reservation, startBy time.Time) reservation.SendResult {
+	route := s.settings.RouteOf(r.ActivityID)
+	m, err := s.build(route, r)
+	if err != nil {
+		return unbuildable(err)
+	}
+	m.StartBy = startBy
+	sender := s.routes[route]
+	ctx, cancel := context.WithDeadline(ctx, startBy.Add(sender.cfg.SendTimeout))
+	defer cancel()
+	return sender.Send(ctx, []Outgoing{m})[0].ofReservation()
+}
+
+func (s *OrderSender) build(route int, r reservation.Reservation) (Outgoing, error) {
+	key, keyErr := s.key.Render(r)
+	body, bodyErr := s.body.Render(r)
+	return Outgoing{MessageID: r.MessageID, Key: key, Body: []byte(body), Properties: s.properties[route].render(r)}, errors.Join(keyErr, bodyErr)
+}
+
+func unbuildable(err error) reservation.SendResult {
+	return reservation.SendResult{Outcome: Refused, Cause: CauseMessageIllegal, Err: err}
+}
+
+func (r SendResult) ofReservation() reservation.SendResult {
+	return reservation.SendResult{Outcome: r.Outcome, Position: r.Position, Cause: r.Cause, Err: r.Err}
 }
 
 // SetRate changes how many messages a second may be sent, over all routes.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"go.opentelemetry.io/otel"
@@ -130,7 +131,7 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) (result SendResult) {
 	msg := s.message(ctx, m)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.SendTimeout)
 	defer cancel()
-	to, cause := s.brokers.choose(ctx)
+	to, cause := s.chooseInTime(ctx, m)
 	if to == nil {
 		return notSent(m.MessageID, cause, fmt.Errorf("no broker of topic %s takes messages now", s.cfg.Topic))
 	}
@@ -146,6 +147,16 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) (result SendResult) {
 		}
 	}
 	return result
+}
+
+// chooseInTime chooses no broker after the message's StartBy.
+func (s *Sender) chooseInTime(ctx context.Context, m Outgoing) (_ *sendBroker, cause string) {
+	if m.StartBy.IsZero() {
+		return s.brokers.choose(ctx)
+	}
+	ctx, cancel := context.WithDeadline(ctx, m.StartBy)
+	defer cancel()
+	return s.brokers.choose(ctx)
 }
 
 // learn reports whether err is a refusal that another try avoids.
@@ -208,6 +219,7 @@ type Outgoing struct {
 	Body       []byte
 	Tag        string            // TAGS; "" for the configured one
 	Properties map[string]string // user properties, for example TraceProperty
+	StartBy    time.Time         // if set, it is Unavailable unless a broker is free by then
 }
 
 // SetRate changes how many messages are sent per second at most, also for sends

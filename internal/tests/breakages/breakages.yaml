@@ -1330,3 +1330,31 @@
   package: internal/pgsession
   test: TestSlowTheProbeSendsNoCancelRequest
   tier: slow
+
+- name: let an extra field overwrite a field of the contract
+  file: lua/reserve.lua
+  find: "and not contract:find(' ' .. name .. ' ', 1, true)"
+  replace: and true
+  package: lua
+  test: TestReserveRefusesBadExtraFields
+
+- name: refuse a winner whose retry has bad extra fields
+  file: client/extra.go
+  find: if r.Retry {
+  replace: if false {
+  package: client
+  test: TestBadExtraFieldsRefuseOnlyWhoHoldsNothing
+
+- name: send a message twice from the gateway service
+  file: internal/gateway/send_queue.go
+  find: return !inYoung && !inOld
+  replace: return true || inYoung || inOld
+  package: internal/gateway
+  test: TestAMessageIsSentAtMostOnceAndInTime
+
+- name: admit any token to the gateway service
+  file: internal/gateway/tokens.go
+  find: return matches > 0
+  replace: return matches >= 0
+  package: internal/gateway
+  test: TestTokens

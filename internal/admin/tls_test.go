@@ -1,4 +1,4 @@
-package daemon
+package admin
 
 import (
 	"crypto/ed25519"
@@ -31,7 +31,7 @@ func TestARenewedCertificateNeedsNoRestart(t *testing.T) {
 		}
 	}
 	issue(1, c.TLSKeyFile)
-	server, err := serverTLS(c)
+	server, err := ServerTLS("admin", c.TLSCertFile, c.TLSKeyFile)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,159 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// GatewayFiles are the gateway service's [DefaultFiles]. Its folder is not the daemon's, whose credentials lie there.
+var GatewayFiles = []string{"gateway.yaml", "/etc/reconciler-gateway/gateway.yaml"}
+
+// Gateway is the gateway service.
+type Gateway struct {
+	// Address of the API, host:port. The service trusts the user ids that it is given, so only
+	// your backend may reach it.
+	Listen string `yaml:"listen"`
+	// Whether listen may be reachable from other machines without TLS. Set it only on a private
+	// network, in a service mesh or behind a proxy that terminates TLS.
+	AllowPlainHTTP bool `yaml:"allow_plain_http"`
+	// PEM file of the API's certificate; empty for plain HTTP. A renewal needs no restart.
+	TLSCertFile string `yaml:"tls_cert_file"`
+	// PEM file of the certificate's key.
+	TLSKeyFile string `yaml:"tls_key_file"`
+	// Address for metrics and health checks, host:port; empty for none. It serves plain HTTP and
+	// needs no token.
+	MetricsListen string `yaml:"metrics_listen"`
+	// SHA-256 of the backend's bearer token, as printed by `reconciler config token`. Required.
+	// List two during a rotation.
+	TokenSHA256 []string `yaml:"token_sha256" reload:"yes"`
+	// Secret key from which reservation ids are derived. Required. All gateways need the same
+	// one. To change it, use new_keys.
+	Key string `yaml:"key" secret:"text"`
+	// Keys that replace it for one activity from a version on, one ACTIVITY:VERSION:KEY per
+	// line. Deploy a new key to all gateways before you roll to that version.
+	NewKeys string `yaml:"new_keys" secret:"text"`
+	// Connection string of a login that reads PostgreSQL's primary; empty for none. Without it,
+	// buyers of a sale that Redis lacks get SYSTEM_BUSY instead of their order or a refusal.
+	PostgresURL     string     `yaml:"postgres_url" secret:"connection"`
+	PostgresURLFile SecretFile `yaml:"-"`
+	// Time until a reservation expires, and the daemon decides it.
+	ReservationTTL time.Duration `yaml:"reservation_ttl"`
+	// How long a purchase may wait for its turn before it gets SYSTEM_BUSY. It should exceed the
+	// time that the stock takes to sell out.
+	QueueWait time.Duration `yaml:"queue_wait"`
+	// Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
+	// trip to Redis takes more than half of that.
+	RedisTimeout time.Duration `yaml:"redis_timeout"`
+	// Maximum open connections to the API. Further ones are closed immediately.
+	MaxConnections int `yaml:"max_connections"`
+	// Maximum concurrent sends to RocketMQ.
+	SendConcurrency int `yaml:"send_concurrency"`
+	// Messages that may wait for a send. While the queue is full and the broker is healthy,
+	// purchases wait before they reserve.
+	SendQueue int `yaml:"send_queue"`
+	// How long the service keeps accepting requests after SIGTERM, while it reports not ready.
+	// Set it to the time that your load balancer needs to notice.
+	ShutdownDelay time.Duration `yaml:"shutdown_delay"`
+}
+
+func (f field) ofGateway() bool { return strings.HasPrefix(f.path, "gateway.") }
+
+// KeyChanges parses new_keys: the keys by activity and first version. Its errors show no part of the text.
+func (g Gateway) KeyChanges() (map[string]map[int64][]byte, error) {
+	changes := map[string]map[int64][]byte{}
+	for i, line := range strings.Split(g.NewKeys, "\n") {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		activity, rest, _ := strings.Cut(line, ":")
+		number, key, _ := strings.Cut(rest, ":")
+		version, err := reservation.ParseNumber(number)
+		switch {
+		case err != nil || key == "" || reservation.ValidateID(activity) != nil:
+			return nil, fmt.Errorf("line %d: want ACTIVITY:VERSION:KEY, such as 10001:8:the-new-key", i+1)
+		case changes[activity][version] != nil:
+			return nil, fmt.Errorf("line %d: an earlier line has a key for the same activity and version: remove one", i+1)
+		case changes[activity] == nil:
+			changes[activity] = map[int64][]byte{}
+		}
+		changes[activity][version] = []byte(key)
+	}
+	return changes, nil
+}
+
+// ValidateGateway reports what the gateway service needs beyond [Config.Validate].
+func (c Config) ValidateGateway() error {
+	k := &checker{}
+	if strings.TrimSpace(c.Gateway.Key) == "" {
+		k.failf("gateway.key", "is not set, so reservation ids could be guessed: give all gateways the same random text, such as `openssl rand -hex 32` prints")
+	}
+	if len(c.Gateway.TokenSHA256) == 0 {
+		k.failf("gateway.token_sha256", "is not set, so anyone could buy as any user: set it to the hash that `reconciler config token` prints")
+	}
+	if strings.TrimSpace(c.RocketMQ.Body) == reservation.NoBody {
+		k.failf("rocketmq.body", "is none, so the gateway could send no order message: give it a template, as docs/adopt/rocketmq.md describes")
+	}
+	return errors.Join(k.errs...)
+}
+
+// maxGatewayLimit bounds the settings for which memory is allocated at the start.
+const maxGatewayLimit = 1_000_000
+
+func (k *checker) gateway(c Config) {
+	g := c.Gateway
+	k.gatewayListeners(g)
+	k.gatewayTokens(g.TokenSHA256, c.Admin)
+	if _, err := g.KeyChanges(); err != nil {
+		k.failf("gateway.new_keys", "%w", err)
+	}
+	if g.PostgresURL != "" {
+		k.connString("gateway.postgres_url", g.PostgresURL)
+	}
+	if g.ReservationTTL < time.Second {
+		k.failf("gateway.reservation_ttl", "%s is below 1s", FormatDuration(g.ReservationTTL))
+	}
+	k.positive("gateway.queue_wait", g.QueueWait)
+	k.notNegative("gateway.redis_timeout", g.RedisTimeout)
+	k.notNegative("gateway.shutdown_delay", g.ShutdownDelay)
+	limit := func(path string, n int) {
+		if n < 1 || n > maxGatewayLimit {
+			k.failf(path, "%d is not from 1 to %d", n, maxGatewayLimit)
+		}
+	}
+	limit("gateway.max_connections", g.MaxConnections)
+	limit("gateway.send_concurrency", g.SendConcurrency)
+	limit("gateway.send_queue", g.SendQueue)
+}
+
+func (k *checker) gatewayListeners(g Gateway) {
+	if (g.TLSCertFile == "") != (g.TLSKeyFile == "") {
+		k.failf("gateway.tls_cert_file", "and gateway.tls_key_file must be set together")
+	}
+	if host, _, err := splitHostPort(g.Listen); err != nil {
+		k.failf("gateway.listen", "%q is not host:port: %w", g.Listen, err)
+	} else if !isLoopback(host) && g.TLSCertFile == "" && !g.AllowPlainHTTP {
+		k.failf("gateway.listen", "%s can be reached from other machines, and the token would cross the network in the clear: "+
+			"use a loopback address such as 127.0.0.1, set gateway.tls_cert_file, or on a private network set gateway.allow_plain_http", g.Listen)
+	}
+	if _, _, err := splitHostPort(g.MetricsListen); g.MetricsListen != "" && err != nil {
+		k.failf("gateway.metrics_listen", "%q is not host:port: %w", g.MetricsListen, err)
+	}
+}
+
+func (k *checker) gatewayTokens(hashes []string, console Admin) {
+	const path = "gateway.token_sha256"
+	if len(hashes) > 2 {
+		k.failf(path, "has %d tokens: list one, or two during a rotation", len(hashes))
+	}
+	for _, hash := range hashes {
+		k.tokenHash(path, hash)
+		if slices.ContainsFunc([]string{console.ReadTokenSHA256, console.ChangeTokenSHA256}, func(other string) bool { return strings.EqualFold(hash, other) }) {
+			k.failf(path, "has a token of the console, which the backend could then open: generate another with `reconciler config token`")
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package gateway
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/lua"
+)
+
+const (
+	pathReserve = "/v1/reserve"
+	pathLookup  = "/v1/lookup"
+	pathHealth  = "/healthz"
+	pathReady   = "/readyz"
+)
+
+// errorCodes are the codes of the statuses with which the service rejects a call.
+var errorCodes = map[int]string{
+	http.StatusBadRequest:            client.CodeInvalidRequest,
+	http.StatusUnauthorized:          "UNAUTHORIZED",
+	http.StatusNotFound:              "UNKNOWN_ROUTE",
+	http.StatusMethodNotAllowed:      "METHOD_NOT_ALLOWED",
+	http.StatusRequestTimeout:        "REQUEST_TIMEOUT",
+	http.StatusRequestEntityTooLarge: "REQUEST_TOO_LARGE",
+}
+
+// response is the outcome of a call.
+type response struct {
+	client.Reply
+	Error  string `json:"error,omitempty"`
+	status int
+}
+
+func reject(status int, why string) response {
+	return response{Reply: client.Reply{Code: errorCodes[status], Next: client.NextStop}, Error: why, status: status}
+}
+
+// jsonType is shared by all responses, which saves an allocation for each.
+var jsonType = []string{"application/json"}
+
+// serveAPI routes by hand, so that a wrong path or method also gets JSON and is counted.
+func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
+	began, route := time.Now(), routeOther
+	var answer response
+	switch path, reads := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead; {
+	case path == pathReserve:
+		route, answer = routeReserve, s.call(w, r, s.reserve)
+	case path == pathLookup:
+		route, answer = routeLookup, s.call(w, r, s.lookup)
+	case path == pathHealth && reads:
+		serveHealth(w, r)
+		return
+	case path == pathReady && reads:
+		s.serveReadiness(w, r)
+		return
+	default:
+		answer = reject(http.StatusNotFound, "there is no such route: use POST "+pathReserve+" or POST "+pathLookup)
+	}
+	header := w.Header()
+	header["Content-Type"] = jsonType
+	// A caller without a token must not keep one of the limited connections, nor make the server wait for its body.
+	if s.stopping.Load() || answer.status != http.StatusOK && answer.status != http.StatusBadRequest {
+		header.Set("Connection", "close")
+	}
+	s.metrics.responded(route, answer.status, time.Since(began))
+	w.WriteHeader(answer.status)
+	_ = json.NewEncoder(w).Encode(&answer) //nolint:errchkjson // the caller may be gone, and will then repeat the call
+}
+
+// call does what both routes share.
+func (s *Service) call(w http.ResponseWriter, r *http.Request, handle func(*http.Request, client.Request) (client.Reply, error)) response {
+	if r.Method != http.MethodPost {
+		w.Header().Set("Allow", http.MethodPost)
+		return reject(http.StatusMethodNotAllowed, "use POST, with the ids in a JSON body")
+	}
+	if !s.tokens.admit(r.Header.Get("Authorization")) {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+		if s.log.due("token") {
+			s.log.Warn("a call had no valid token, and was refused: if it came from your backend, compare its token with gateway.token_sha256", "from", r.RemoteAddr)
+		}
+		return reject(http.StatusUnauthorized, "send the header Authorization: Bearer TOKEN, with a token whose hash is in gateway.token_sha256")
+	}
+	body, err := readBody(r)
+	switch {
+	case errors.Is(err, errTooLarge):
+		return reject(http.StatusRequestEntityTooLarge, err.Error())
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return reject(http.StatusRequestTimeout, fmt.Sprintf("the request did not arrive within %s", readTimeout))
+	case err != nil:
+		return reject(http.StatusBadRequest, "the body is incomplete, or its transfer encoding is broken")
+	}
+	request, err := parseRequest(body)
+	if err != nil {
+		return reject(http.StatusBadRequest, err.Error())
+	}
+	reply, err := handle(r, request)
+	if err == nil {
+		return response{Reply: reply, status: http.StatusOK}
+	}
+	return s.explain(reply, err)
+}
+
+func (s *Service) reserve(r *http.Request, request client.Request) (client.Reply, error) {
+	result, err := s.backend.reserve(r.Context(), request)
+	return client.ReplyToReserve(result, err), err
+}
+
+func (s *Service) lookup(r *http.Request, request client.Request) (client.Reply, error) {
+	query := client.Query{ActivityID: request.ActivityID, SKUID: request.SKUID, UserID: request.UserID, RequestID: request.RequestID}
+	found, err := s.backend.lookup(r.Context(), query)
+	return client.ReplyToLookup(query, found, err), err
+}
+
+// explain tells an error of package client to whoever can fix it: the caller, or the operator.
+func (s *Service) explain(reply client.Reply, err error) response {
+	if busy, ok := errors.AsType[*client.BusyError](err); ok {
+		s.metrics.busy.WithLabelValues(busy.Kind).Inc()
+		if busy.Kind != client.KindCanceled && s.log.due(busy.Kind) {
+			s.log.Warn("buyers get SYSTEM_BUSY, and their apps will try again", "", busy)
+		}
+	}
+	refused, ok := errors.AsType[*client.RefusedError](err)
+	switch {
+	case ok && refused.Code == client.CodeInvalidRequest:
+		return response{Reply: reply, Error: refused.Err.Error(), status: http.StatusBadRequest}
+	case ok && refused.Code == lua.ReserveBadArgument.String() && s.log.due(refused.Code):
+		s.log.Warn("Redis refuses purchases. For RESERVATION_TTL_TOO_LONG, lower gateway.reservation_ttl: a reservation must expire before its sale's retention ends",
+			"error", err)
+	}
+	return response{Reply: reply, status: http.StatusOK}
+}
+
+var errTooLarge = fmt.Errorf("the body is larger than %d KiB", maxBodyBytes>>10)
+
+func readBody(r *http.Request) ([]byte, error) {
+	switch length := r.ContentLength; {
+	case length > maxBodyBytes:
+		return nil, errTooLarge
+	case length >= 0:
+		body := make([]byte, length)
+		_, err := io.ReadFull(r.Body, body)
+		return body, err
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1))
+	if len(body) > maxBodyBytes {
+		return nil, errTooLarge
+	}
+	return body, err
+}
+
+func serveHealth(w http.ResponseWriter, _ *http.Request) {
+	_, _ = io.WriteString(w, "ok\n") // the caller may be gone
+}
+
+// serveReadiness asks no store. While one is down, SYSTEM_BUSY serves buyers better than a load balancer's 502.
+func (s *Service) serveReadiness(w http.ResponseWriter, r *http.Request) {
+	if s.stopping.Load() {
+		http.Error(w, "stopping", http.StatusServiceUnavailable)
+		return
+	}
+	serveHealth(w, r)
+}

@@ -1,0 +1,168 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/lua"
+)
+
+// reconnectPause separates the attempts to learn Redis's topology.
+const reconnectPause = 250 * time.Millisecond
+
+// backend is the service's connection to the stores.
+type backend struct {
+	settings config.Config
+	options  client.Options
+	metrics  *metrics
+	log      *throttledLog
+
+	sender   *rocketmq.OrderSender
+	sends    *sendQueue
+	postgres *pgstore.Store // nil without a login
+
+	// gateway and redis are nil until Redis's topology is known. With redis.mode auto, that needs an answer.
+	gateway        atomic.Pointer[client.Gateway]
+	redis          io.Closer
+	connecting     sync.WaitGroup
+	stopConnecting context.CancelFunc
+}
+
+// openBackend fails only for wrong settings, and not because a store is down.
+func openBackend(ctx context.Context, c config.Config, m *metrics, log *throttledLog) (*backend, error) {
+	options, err := clientOptions(c)
+	if err != nil {
+		return nil, err
+	}
+	b := &backend{settings: c, options: options, metrics: m, log: log}
+	messages := c.RocketMQ
+	messages.SendRate, messages.SendConcurrency = math.MaxFloat64, c.Gateway.SendConcurrency
+	if b.sender, err = rocketmq.NewOrderSender(messages, nil); err != nil {
+		return nil, err
+	}
+	b.sends = newSendQueue(c, b.sender.SendAsGateway, b.mark, m, log)
+	b.options.SendRoom, b.options.Logger = b.sends.room, log.Logger
+	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	b.stopConnecting = cancel
+	if err = b.openPostgres(background); err == nil {
+		err = b.connect(ctx)
+	}
+	switch {
+	case errors.Is(err, redisstore.ErrUnreachable):
+		b.connecting.Go(func() { b.reconnect(background, err) })
+	case err != nil:
+		return nil, errors.Join(err, b.close(ctx))
+	}
+	return b, nil
+}
+
+func (b *backend) openPostgres(ctx context.Context) (err error) {
+	c := b.settings.Postgres
+	c.URL, c.URLFile = b.settings.Gateway.PostgresURL, b.settings.Gateway.PostgresURLFile
+	if c.URL == "" {
+		return nil
+	}
+	if b.postgres, err = pgstore.Open(ctx, c, pgstore.Named("reconciler gateway")); err != nil {
+		return fmt.Errorf("gateway.postgres_url: %w", err)
+	}
+	b.options.Orders, b.options.MaxLookups = b.postgres.Pool(), c.MaxConns
+	return nil
+}
+
+// connect makes the library's gateway.
+func (b *backend) connect(ctx context.Context) error {
+	activities, err := keyChanges(b.settings.Gateway)
+	if err != nil {
+		return err
+	}
+	rdb, err := stores.OpenGatewayRedis(ctx, b.settings.Redis)
+	if err != nil {
+		return err
+	}
+	catalog, err := client.NewRedisCatalogOfAll(rdb, []byte(b.settings.Gateway.Key), activities...)
+	if err == nil {
+		err = catalog.SetKeyPrefix(b.options.KeyPrefix)
+	}
+	if err != nil {
+		return errors.Join(err, rdb.Close())
+	}
+	gateway, err := client.NewGateway(rdb, catalog, b.options)
+	if err != nil {
+		return errors.Join(err, rdb.Close())
+	}
+	b.metrics.registry.MustRegister(gateway)
+	b.redis = rdb
+	b.gateway.Store(gateway)
+	return nil
+}
+
+func (b *backend) reconnect(ctx context.Context, err error) {
+	for err != nil {
+		if b.log.due("redis") {
+			b.log.Warn("buyers get SYSTEM_BUSY until Redis answers: check that it runs, and the redis settings", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(reconnectPause):
+		}
+		err = b.connect(ctx)
+	}
+	b.log.Info("Redis answers")
+}
+
+func notConnected(requestID string) error {
+	return &client.BusyError{RequestID: requestID, Kind: lua.KindName(lua.ErrUnreachable), Err: redisstore.ErrUnreachable}
+}
+
+// reserve queues the message of a new reservation, even if the caller has left.
+func (b *backend) reserve(ctx context.Context, r client.Request) (client.Result, error) {
+	gateway := b.gateway.Load()
+	if gateway == nil {
+		return client.Result{Request: r}, notConnected(r.RequestID)
+	}
+	result, err := gateway.Reserve(ctx, r)
+	if err == nil && result.Unsent() {
+		b.sends.add(result.Reservation, result.ReservedAt())
+	}
+	return result, err
+}
+
+func (b *backend) lookup(ctx context.Context, q client.Query) (client.Found, error) {
+	gateway := b.gateway.Load()
+	if gateway == nil {
+		return client.Found{}, notConnected(q.RequestID)
+	}
+	return gateway.Lookup(ctx, q)
+}
+
+func (b *backend) mark(ctx context.Context, sent []client.Sent) error {
+	return b.gateway.Load().Mark(ctx, sent)
+}
+
+// close finishes the queued sends while ctx lasts.
+func (b *backend) close(ctx context.Context) error {
+	b.stopConnecting()
+	b.connecting.Wait()
+	err := errors.Join(b.sends.close(ctx), b.sender.Close(ctx))
+	if gateway := b.gateway.Load(); gateway != nil {
+		gateway.Close()
+		_ = b.redis.Close() // whatever is still in flight was given up
+	}
+	if b.postgres != nil {
+		b.postgres.Close()
+	}
+	return err
+}

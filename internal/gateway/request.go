@@ -1,0 +1,111 @@
+package gateway
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// requestFields are the names in a request. The first four are required.
+var requestFields = [...]string{"activity_id", "sku_id", "user_id", "request_id", "first_attempt", "extra"}
+
+// parseRequest reads the body of either route. Its errors show no value.
+//
+// It is stricter than encoding/json, which ignores case and lets the last of two equal names win. A backend that builds
+// JSON from strings could otherwise be made to buy as another user.
+func parseRequest(body []byte) (client.Request, error) {
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	if !utf8.Valid(body) {
+		return client.Request{}, errors.New("the body is not UTF-8")
+	}
+	object := gjson.Parse(string(body))
+	if !object.IsObject() || !json.Valid(body) {
+		return client.Request{}, errors.New(`the body is not one JSON object, such as {"activity_id":10001,"sku_id":88001,"user_id":"u1","request_id":"r1"}`)
+	}
+	values, err := fieldsOf(object)
+	if err != nil {
+		return client.Request{}, err
+	}
+	var ids [4]string
+	for i := range ids {
+		if ids[i], err = parseID(values[i]); err != nil {
+			return client.Request{}, fmt.Errorf("%s: %w", requestFields[i], err)
+		}
+	}
+	first, extra := values[4], values[5]
+	if first.Type != gjson.True && first.Type != gjson.False && first.Type != gjson.Null {
+		return client.Request{}, errors.New("first_attempt: want true or false")
+	}
+	request := client.Request{ActivityID: ids[0], SKUID: ids[1], UserID: ids[2], RequestID: ids[3], Retry: first.Type != gjson.True}
+	if extra.Type != gjson.Null {
+		request.Extra, err = parseExtra(extra)
+	}
+	return request, err
+}
+
+// fieldsOf returns the values in the order of [requestFields]. A missing one is null.
+func fieldsOf(object gjson.Result) (values [len(requestFields)]gjson.Result, err error) {
+	object.ForEach(func(name, value gjson.Result) bool {
+		switch i := slices.Index(requestFields[:], name.Str); {
+		case i < 0:
+			err = fmt.Errorf("%.64q is not a field: want %s", name.Str, strings.Join(requestFields[:], ", "))
+		case values[i].Exists():
+			err = fmt.Errorf("%s: is given twice", name.Str)
+		default:
+			values[i] = value
+		}
+		return err == nil
+	})
+	return values, err
+}
+
+// parseID takes an integer's digits as they are written, since a float64 holds only 15 of them.
+func parseID(value gjson.Result) (string, error) {
+	id := value.Str
+	switch {
+	case value.Type == gjson.Null:
+		return "", errors.New("is missing")
+	case value.Type == gjson.Number && !strings.ContainsAny(value.Raw, ".eE"):
+		id = value.Raw
+	case value.Type != gjson.String:
+		return "", errors.New("want a string or an integer")
+	}
+	if reservation.ValidateID(id) != nil { // its error would show the id
+		return "", reservation.ErrInvalidID
+	}
+	return id, nil
+}
+
+// parseExtra leaves the names and sizes to package client, which first looks up a retry that breaks those rules.
+func parseExtra(object gjson.Result) (_ reservation.OwnFields, err error) {
+	if !object.IsObject() {
+		return "", errors.New(`extra: want an object, such as {"address_id":17}`)
+	}
+	fields, seen := map[string]string{}, map[string]bool{}
+	object.ForEach(func(name, value gjson.Result) bool {
+		switch {
+		case seen[name.Str]:
+			err = fmt.Errorf("extra: %.64q is given twice", name.Str)
+		case value.Type == gjson.JSON:
+			err = fmt.Errorf("extra: %.64q: want a string, a number, true or false", name.Str)
+		case value.Type == gjson.String:
+			var text string
+			err = json.Unmarshal([]byte(value.Raw), &text) // gjson loses the character after half a surrogate pair
+			fields[name.Str] = text
+		case value.Type != gjson.Null:
+			fields[name.Str] = value.Raw
+		}
+		seen[name.Str] = true
+		return err == nil
+	})
+	return reservation.NewOwnFields(fields), err
+}

@@ -1,0 +1,119 @@
+package gateway
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// plus adds fields to a JSON object.
+func plus(object, fields string) string { return strings.TrimSuffix(object, "}") + "," + fields + "}" }
+
+func withUser(value string) string { return strings.Replace(anyPurchase, `"alice"`, value, 1) }
+
+var validBodies = map[string]client.Request{
+	anyPurchase:                          {UserID: "alice", Retry: true},
+	"\ufeff \r\n" + anyPurchase + "\r\n": {UserID: "alice", Retry: true},
+	withUser(`9223372036854775807`):      {UserID: "9223372036854775807", Retry: true},
+	withUser(`18446744073709551617 `):    {UserID: "18446744073709551617", Retry: true},
+	withUser(`-5`):                       {UserID: "-5", Retry: true},
+	withUser(`"007"`):                    {UserID: "007", Retry: true},
+	withUser(`"\u0061lice"`):             {UserID: "alice", Retry: true},
+
+	plus(anyPurchase, `"first_attempt":true`):              {UserID: "alice"},
+	plus(anyPurchase, `"first_attempt":false,"extra":{}`):  {UserID: "alice", Retry: true},
+	plus(anyPurchase, `"first_attempt":null,"extra":null`): {UserID: "alice", Retry: true},
+	plus(anyPurchase, `"extra":{"a":1234567890123456789,"b":1.50,"c":false,"d":"北\"门\n","e":null,"f":"","g":"\ud83d\u0041"}`): {
+		UserID: "alice", Retry: true,
+		Extra: reservation.NewOwnFields(map[string]string{"a": "1234567890123456789", "b": "1.50", "c": "false", "d": "北\"门\n", "f": "", "g": "\ufffdA"}),
+	},
+}
+
+var invalidBodies = map[string]string{
+	"":                         "not one JSON object",
+	"user_id=alice":            "not one JSON object",
+	"[" + anyPurchase + "]":    "not one JSON object",
+	anyPurchase + anyPurchase:  "not one JSON object",
+	anyPurchase[:30]:           "not one JSON object",
+	withUser(`007`):            "not one JSON object",
+	withUser("\"alice\xff\""):  "not UTF-8",
+	`{}`:                       "activity_id: is missing",
+	withUser(`null`):           "user_id: is missing",
+	withUser(`1.0`):            "user_id: want a string or an integer",
+	withUser(`1e18`):           "user_id: want a string or an integer",
+	withUser(`true`):           "user_id: want a string or an integer",
+	withUser(`["alice"]`):      "user_id: want a string or an integer",
+	withUser(`""`):             "user_id: identifiers are",
+	withUser(`"alice@shop"`):   "user_id: identifiers are",
+	withUser(`"alice\u0000x"`): "user_id: identifiers are",
+
+	withUser(strings.Repeat("9", 129)):              "user_id: identifiers are",
+	plus(anyPurchase, `"user_id":"bob"`):            "user_id: is given twice",
+	plus(anyPurchase, `"user\u005fid":"bob"`):       "user_id: is given twice",
+	plus(withUser(`null`), `"user_id":"bob"`):       "user_id: is given twice",
+	plus(anyPurchase, `"USER_ID":"bob"`):            `"USER_ID" is not a field`,
+	plus(anyPurchase, `"address_id":17`):            `"address_id" is not a field`,
+	plus(anyPurchase, `"first_attempt":"false"`):    "first_attempt: want true or false",
+	plus(anyPurchase, `"first_attempt":1`):          "first_attempt: want true or false",
+	plus(anyPurchase, `"extra":[]`):                 "extra: want an object",
+	plus(anyPurchase, `"extra":{"a":{"alice":1}}`):  `extra: "a": want a string`,
+	plus(anyPurchase, `"extra":{"a":null,"a":"x"}`): `extra: "a" is given twice`,
+}
+
+func TestParseRequest(t *testing.T) {
+	t.Parallel()
+	for body, want := range validBodies {
+		want.ActivityID, want.SKUID, want.RequestID = "1", "2", "r1"
+		if got, err := parseRequest([]byte(body)); err != nil || got != want {
+			t.Errorf("%s: %+v, %v; want %+v", body, got, err, want)
+		}
+	}
+	for body, want := range invalidBodies {
+		if _, err := parseRequest([]byte(body)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "alice") {
+			t.Errorf("%s: %v; want %q, and no user id", body, err, want)
+		}
+	}
+}
+
+// The parser and encoding/json read the same from every accepted body, and the OpenAPI document allows its ids.
+func FuzzParseRequest(f *testing.F) {
+	for body := range validBodies {
+		f.Add(body)
+	}
+	for body := range invalidBodies {
+		f.Add(body)
+	}
+	f.Fuzz(func(t *testing.T, body string) {
+		got, err := parseRequest([]byte(body))
+		if err != nil {
+			return
+		}
+		var want map[string]any
+		decoder := json.NewDecoder(strings.NewReader(strings.TrimPrefix(body, "\ufeff")))
+		decoder.UseNumber()
+		must(t, decoder.Decode(&want))
+		for name, id := range map[string]string{"activity_id": got.ActivityID, "sku_id": got.SKUID, "user_id": got.UserID, "request_id": got.RequestID} {
+			if err := document().schemas["#/components/schemas/Id"].Validate(want[name]); err != nil || id != fmt.Sprint(want[name]) {
+				t.Errorf("%s is %q, want %v: %v", name, id, want[name], err)
+			}
+		}
+		if first, _ := want["first_attempt"].(bool); got.Retry == first {
+			t.Errorf("Retry is %t, and first_attempt %v", got.Retry, want["first_attempt"])
+		}
+		given, _ := want["extra"].(map[string]any)
+		extra := map[string]string{}
+		for name, value := range given {
+			if value != nil {
+				extra[name] = fmt.Sprint(value)
+			}
+		}
+		if !maps.Equal(maps.Collect(got.Extra.All()), extra) {
+			t.Errorf("the extra fields are %s, want %q", got.Extra, extra)
+		}
+	})
+}

@@ -1,0 +1,235 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Marks share pipelines. A second marker keeps one slow pipeline from holding up all others.
+const (
+	markers      = 2
+	marksPerCall = 256
+)
+
+type (
+	sendFunc func(ctx context.Context, r reservation.Reservation, startBy time.Time) reservation.SendResult
+	markFunc func(ctx context.Context, sent []client.Sent) error
+)
+
+// message is a reservation whose message waits for its send.
+type message struct {
+	reservation reservation.Reservation
+	startBy     time.Time
+}
+
+// sendQueue sends each message at most once, and records the outcome in Redis. The daemon sends a message that is still
+// unmarked after scanner.send_grace, so a send starts only in the first half of that time.
+type sendQueue struct {
+	send    sendFunc
+	mark    markFunc
+	metrics *metrics
+	log     *throttledLog
+
+	window            time.Duration // in which a send may start
+	size, concurrency int
+	waiting           chan *message
+	sent              chan client.Sent
+	done              chan struct{} // closed after the last mark
+
+	mu      sync.Mutex
+	closed  bool
+	recent  recentIDs
+	pending int           // messages that wait or are being sent
+	latency time.Duration // moving average of the acknowledged sends
+	// unackedSince is when the first send after the last acknowledgement began; zero if none has.
+	unackedSince time.Time
+}
+
+func newSendQueue(c config.Config, send sendFunc, mark markFunc, m *metrics, log *throttledLog) *sendQueue {
+	q := &sendQueue{
+		send: send, mark: mark, metrics: m, log: log,
+		window: c.Scanner.SendGrace / 2, size: c.Gateway.SendQueue, concurrency: c.Gateway.SendConcurrency,
+		// Each open request may have reserved before the queue was full.
+		waiting: make(chan *message, c.Gateway.SendQueue+c.Gateway.MaxConnections),
+		sent:    make(chan client.Sent, markers*marksPerCall),
+		done:    make(chan struct{}),
+	}
+	m.gauge("send_queue_length", "Order messages that wait for their send.", func() int { return len(q.waiting) })
+	go q.run()
+	return q
+}
+
+func (q *sendQueue) run() {
+	var sending, marking sync.WaitGroup
+	for range q.concurrency {
+		sending.Go(func() {
+			for m := range q.waiting {
+				q.sendOne(m)
+			}
+		})
+	}
+	for range markers {
+		marking.Go(q.markAll)
+	}
+	sending.Wait()
+	close(q.sent)
+	marking.Wait()
+	close(q.done)
+}
+
+// room is [client.Options].SendRoom. It sets no limit while the broker is silent: the sale then goes on, and the
+// daemon sends later.
+func (q *sendQueue) room() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.unackedSince.IsZero() && time.Since(q.unackedSince) > q.window {
+		return math.MaxInt
+	}
+	capacity := q.size
+	if q.pending > 0 && q.latency > 0 { // a slow broker gets only what it can take in half of the window
+		inTime := float64(q.concurrency) * float64(q.window/2) / float64(q.latency)
+		capacity = int(min(float64(capacity), math.Ceil(inTime)))
+	}
+	return capacity - len(q.waiting)
+}
+
+// add never waits.
+func (q *sendQueue) add(r reservation.Reservation, reservedAt time.Time) {
+	if !q.enqueue(&message{r, reservedAt.Add(q.window)}) {
+		q.leaveToDaemon(outcomeDropped, nil)
+	}
+}
+
+// enqueue reports whether the queue has, or had, the message.
+func (q *sendQueue) enqueue(m *message) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	// Two attempts of a request both count as its maker if one has lost Redis's reply.
+	if !q.recent.add(m.reservation.ID, q.window) {
+		return true
+	}
+	if q.closed || len(q.waiting) == cap(q.waiting) {
+		return false
+	}
+	q.pending++
+	q.waiting <- m
+	return true
+}
+
+func (q *sendQueue) sendOne(m *message) {
+	began := time.Now()
+	if began.After(m.startBy) {
+		q.ended(false, 0)
+		q.leaveToDaemon(outcomeLate, nil)
+		return
+	}
+	q.beginning(began)
+	result := q.send(context.Background(), m.reservation, m.startBy)
+	took := time.Since(began)
+	q.ended(result.Outcome == reservation.SendStored, took)
+	switch result.Outcome {
+	case reservation.SendStored:
+		q.metrics.messages.WithLabelValues(outcomeStored).Inc()
+		q.metrics.sendDuration.Observe(took.Seconds())
+	case reservation.SendUnknown:
+		q.leaveToDaemon(outcomeUnknown, result.Err)
+	default:
+		q.leaveToDaemon(outcomeFailed, result.Err)
+		return // it stays RESERVED
+	}
+	q.sent <- client.Sent{Reservation: m.reservation, Outcome: result.Outcome, Position: result.Position, Cause: result.Cause}
+}
+
+func (q *sendQueue) beginning(now time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.unackedSince.IsZero() {
+		q.unackedSince = now
+	}
+}
+
+func (q *sendQueue) ended(acknowledged bool, took time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.pending--
+	if acknowledged {
+		q.unackedSince = time.Time{}
+		q.latency += (took - q.latency) / 4
+	}
+}
+
+func (q *sendQueue) leaveToDaemon(outcome string, err error) {
+	q.metrics.messages.WithLabelValues(outcome).Inc()
+	if q.log.due("send " + outcome) {
+		q.log.Warn("order messages are left to the daemon, so their buyers wait longer: check RocketMQ, and that a daemon runs in act mode",
+			"outcome", outcome, "error", err)
+	}
+}
+
+func (q *sendQueue) markAll() {
+	for first := range q.sent {
+		batch := q.takeSent([]client.Sent{first})
+		err := q.mark(context.Background(), batch)
+		if err == nil {
+			continue
+		}
+		q.metrics.markErrors.Inc()
+		if q.log.due("mark") {
+			q.log.Warn("Redis has not recorded some sends, so the daemon may send those messages again: check Redis", "error", fmt.Sprintf("%.500v", err))
+		}
+	}
+}
+
+// takeSent adds the outcomes that are waiting already.
+func (q *sendQueue) takeSent(batch []client.Sent) []client.Sent {
+	for len(batch) < marksPerCall {
+		select {
+		case sent, open := <-q.sent:
+			if !open {
+				return batch
+			}
+			batch = append(batch, sent)
+		default:
+			return batch
+		}
+	}
+	return batch
+}
+
+// close waits for the queued sends and their marks, while ctx lasts.
+func (q *sendQueue) close(ctx context.Context) error {
+	q.mu.Lock()
+	q.closed = true
+	close(q.waiting)
+	q.mu.Unlock()
+	select {
+	case <-q.done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("sends were cut off, and are left to the daemon: %w", context.Cause(ctx))
+	}
+}
+
+// recentIDs is a set that forgets. It has two generations, so that forgetting needs no search.
+type recentIDs struct {
+	young, old map[string]struct{}
+	born       time.Time
+}
+
+// add reports whether the id is new. It is remembered for at least keep.
+func (r *recentIDs) add(id string, keep time.Duration) bool {
+	if r.young == nil || time.Since(r.born) > keep {
+		r.young, r.old, r.born = map[string]struct{}{}, r.young, time.Now()
+	}
+	_, inYoung := r.young[id]
+	_, inOld := r.old[id]
+	r.young[id] = struct{}{}
+	return !inYoung && !inOld
+}
