@@ -206,7 +206,7 @@ func (a *admission) serve(q *queue, now time.Duration) {
 	}
 }
 
-// launchAll sends as many requests as the limits allow. It reports whether [Options].SendRoom holds the rest back.
+// launchAll sends as many requests as the limits allow. It reports whether [MessageOptions].SendRoom holds the rest back.
 func (a *admission) launchAll(q *queue, now time.Duration) (heldBack bool) {
 	for q.len() > 0 {
 		sendRoom := a.sendRoom(q)
@@ -217,15 +217,15 @@ func (a *admission) launchAll(q *queue, now time.Duration) (heldBack bool) {
 	return false
 }
 
-// sendRoomPoll is how often a queue that [Options].SendRoom holds back asks again.
+// sendRoomPoll is how often a queue that [MessageOptions].SendRoom holds back asks again.
 const sendRoomPoll = 2 * time.Millisecond
 
-// sendRoom is how many more calls [Options].SendRoom allows. Each call in flight may yet bring a message.
+// sendRoom is how many more calls [MessageOptions].SendRoom allows. Each call in flight may yet bring a message.
 func (a *admission) sendRoom(q *queue) int {
-	if a.g.o.SendRoom == nil {
+	if a.g.o.Messages.SendRoom == nil {
 		return maxPipeline
 	}
-	return a.g.o.SendRoom() - q.node.calls
+	return a.g.o.Messages.SendRoom() - q.node.calls
 }
 
 // flushBurst serves a gateway whose wait is too short for the limit to grow. After half of the wait it sends the

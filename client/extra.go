@@ -11,6 +11,26 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// MessageOptions describe how a gateway builds and sends its order messages. Every field is optional.
+type MessageOptions struct {
+	// ExtraFields are the names that [Request].Extra may have. None may be a field of the contract.
+	ExtraFields []string
+	// Check returns an error if no message can be built from the reservation that a request would make. Its id,
+	// version, bucket and times are stand-ins. Such a request is refused, like one with bad extra fields.
+	Check func(reservation.Reservation) error
+	// SendRoom returns how many more messages the gateway can send in time. Requests of [Gateway.Reserve] beyond that
+	// wait in their bucket's queue before they reserve. It is called under a lock, and must not block.
+	SendRoom func() int
+}
+
+// clone never returns nil.
+func (m *MessageOptions) clone() *MessageOptions {
+	if m == nil {
+		return &MessageOptions{}
+	}
+	return &MessageOptions{ExtraFields: slices.Clone(m.ExtraFields), Check: m.Check, SendRoom: m.SendRoom}
+}
+
 // The limits that reserve.lua sets for extra fields.
 const (
 	maxExtraFields = 8
@@ -35,7 +55,7 @@ func (g *Gateway) checkMessage(r Request) error {
 		switch count++; {
 		case slices.Contains(reservation.Fields, name):
 			return fmt.Errorf("extra field %q is a field of the contract: remove it", name)
-		case !slices.Contains(g.o.ExtraFields, name):
+		case !slices.Contains(g.o.Messages.ExtraFields, name):
 			return fmt.Errorf("extra field %.64q is not used by the order message: remove it", name)
 		case len(value) > maxExtraBytes || !utf8.ValidString(value):
 			return fmt.Errorf("extra field %q: want at most %d bytes of UTF-8", name, maxExtraBytes)
@@ -43,11 +63,11 @@ func (g *Gateway) checkMessage(r Request) error {
 			return fmt.Errorf("there are more than %d extra fields", maxExtraFields)
 		}
 	}
-	if g.o.CheckMessage == nil {
+	if g.o.Messages.Check == nil {
 		return nil
 	}
 	const id = "reservationidisnotknownyet"
-	return g.o.CheckMessage(reservation.Reservation{
+	return g.o.Messages.Check(reservation.Reservation{
 		ID: id, MessageID: "reserve-order:" + id + ":v1", RequestID: r.RequestID, ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID,
 		Status: reservation.StatusReserved, SchemaVersion: schemaVersion, Own: r.Extra,
 	})

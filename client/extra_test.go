@@ -26,15 +26,15 @@ func (s *sale) clickWith(user string, retry bool, extra map[string]string) clien
 func TestBadExtraFieldsRefuseOnlyWhoHoldsNothing(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 5)
-	g := s.gateway(s.connect(), client.Options{
+	g := s.gateway(s.connect(), client.Options{Messages: &client.MessageOptions{
 		ExtraFields: strings.Fields("address a b c d e f g h"),
-		CheckMessage: func(r reservation.Reservation) error {
+		Check: func(r reservation.Reservation) error {
 			if _, given := r.Field("address"); !given {
 				return errors.New("no address")
 			}
 			return nil
 		},
-	})
+	}})
 	won, err := g.Reserve(t.Context(), s.clickWith("alice", false, map[string]string{"address": "secret"}))
 	s.must(err)
 	for why, extra := range map[string]map[string]string{
@@ -62,7 +62,7 @@ func TestBadExtraFieldsRefuseOnlyWhoHoldsNothing(t *testing.T) {
 	_, err = g.Reserve(t.Context(), s.clickWith("alice", true, nil))
 	busy(t, err, "")
 
-	if _, err := client.NewGateway(s.rdb, nil, client.Options{ExtraFields: []string{"order_id"}}); err == nil {
+	if _, err := client.NewGateway(s.rdb, nil, client.Options{Messages: &client.MessageOptions{ExtraFields: []string{"order_id"}}}); err == nil {
 		t.Error("a field of the contract is accepted as an extra field")
 	}
 }
@@ -71,7 +71,7 @@ func TestBadExtraFieldsRefuseOnlyWhoHoldsNothing(t *testing.T) {
 func TestAMessageHasTheStoredExtraFieldsAndAge(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 5)
-	options := client.Options{ExtraFields: []string{"address", "note"}}
+	options := client.Options{Messages: &client.MessageOptions{ExtraFields: []string{"address", "note"}}}
 	began := time.Now()
 	first, err := s.gateway(s.connect(), options).Reserve(t.Context(), s.clickWith("alice", false, map[string]string{"address": "17", "note": "x"}))
 	s.must(err)
@@ -101,7 +101,7 @@ func TestAMessageHasTheStoredExtraFieldsAndAge(t *testing.T) {
 func TestPurchasesWaitForSendRoomBeforeTheyReserve(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 5)
-	impatient := s.gateway(s.connect(), client.Options{QueueWait: 20 * time.Millisecond, SendRoom: func() int { return 0 }})
+	impatient := s.gateway(s.connect(), client.Options{QueueWait: 20 * time.Millisecond, Messages: &client.MessageOptions{SendRoom: func() int { return 0 }}})
 	_, err := impatient.Reserve(t.Context(), s.click("alice"))
 	if e := busy(t, err, client.KindOverloaded); e.OutcomeUnknown || !strings.Contains(e.Error(), "waiting for the broker") {
 		t.Errorf("%v", e)
@@ -109,7 +109,7 @@ func TestPurchasesWaitForSendRoomBeforeTheyReserve(t *testing.T) {
 	s.wantUnits(5, 0)
 
 	var asked atomic.Int64
-	s.accept(s.gateway(s.connect(), client.Options{QueueWait: time.Hour, SendRoom: func() int { return int(asked.Add(1)) - 10 }}), "alice")
+	s.accept(s.gateway(s.connect(), client.Options{QueueWait: time.Hour, Messages: &client.MessageOptions{SendRoom: func() int { return int(asked.Add(1)) - 10 }}}), "alice")
 	if asked.Load() <= 10 {
 		t.Error("it has reserved before there was room")
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -44,14 +43,8 @@ type Options struct {
 	QueueWait time.Duration
 	// MaxLookups limits the concurrent queries of [Gateway.Lookup] to Orders; 0: 16. Negative: no limit.
 	MaxLookups int
-	// ExtraFields are the names that [Request].Extra may have. None may be a field of the contract.
-	ExtraFields []string
-	// CheckMessage, if set, returns an error if no order message can be built from the reservation that a request would
-	// make. Its id, version, bucket and times are stand-ins. Such a request is refused, like one with bad extra fields.
-	CheckMessage func(reservation.Reservation) error
-	// SendRoom, if set, returns how many more messages the caller can send in time. Requests beyond that wait in their
-	// bucket's queue before they reserve. It is called under a lock, and must not block.
-	SendRoom func() int
+	// Messages is for a gateway with a custom order message or a send queue; may be nil.
+	Messages *MessageOptions
 }
 
 const defaultQueueWait = time.Second
@@ -91,8 +84,8 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	o.ExtraFields = slices.Clone(o.ExtraFields)
-	return o, validateExtraNames(o.ExtraFields)
+	o.Messages = o.Messages.clone()
+	return o, validateExtraNames(o.Messages.ExtraFields)
 }
 
 // Gateway takes requests of users. It is safe for concurrent use, and a

@@ -9,7 +9,7 @@ import (
 
 func TestFullQueueShedsAtOnce(t *testing.T) {
 	t.Parallel()
-	g := &Gateway{o: Options{Budget: 40 * time.Millisecond, QueueWait: forever}, metrics: newMetrics(), started: time.Now()}
+	g := &Gateway{o: Options{Budget: 40 * time.Millisecond, QueueWait: forever, Messages: &MessageOptions{}}, metrics: newMetrics(), started: time.Now()}
 	a := &admission{g: g, nodes: map[nodeKey]*node{}}
 	request := &try{answer: &Answer{}, scope: newScopeState(reservation.Scope{})}
 	last := &waiter{}

@@ -26,7 +26,7 @@ type Request struct {
 	// searched, and Redis is asked even while the local sold-out hint is set or a crowd shares a refusal.
 	Retry bool
 	// Extra is stored with the reservation, for the shop's message: see [reservation.NewOwnFields]. It has at most 8
-	// of [Options].ExtraFields, each with up to 256 bytes of UTF-8. The attempt that reserves decides the values.
+	// of [MessageOptions].ExtraFields, each with up to 256 bytes of UTF-8. The attempt that reserves decides the values.
 	Extra reservation.OwnFields
 }
 
@@ -484,7 +484,7 @@ func (g *Gateway) readOnce(ctx context.Context, timeout time.Duration, tries []*
 	defer cancel()
 	pipe := g.redis.Pipeline()
 	reads := make([]*redis.SliceCmd, len(tries))
-	fields := slices.Concat(reservation.Fields, g.o.ExtraFields)
+	fields := slices.Concat(reservation.Fields, g.o.Messages.ExtraFields)
 	for i, t := range tries {
 		reads[i] = pipe.HMGet(ctx, g.keys.Reservation(t.answer.Scope, t.answer.ReservationID), fields...)
 	}

@@ -53,7 +53,7 @@ func openBackend(ctx context.Context, c config.Config, m *metrics, log *throttle
 		return nil, err
 	}
 	b.sends = newSendQueue(c, b.sender.SendAsGateway, b.mark, m, log)
-	b.options.SendRoom, b.options.Logger = b.sends.room, log.Logger
+	b.options.Messages.SendRoom, b.options.Logger = b.sends.room, log.Logger
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.stopConnecting = cancel
 	if err = b.openPostgres(background); err == nil {

@@ -14,6 +14,7 @@ import (
 func clientOptions(c config.Config) (client.Options, error) {
 	o := client.Options{
 		KeyPrefix: c.Redis.KeyPrefix, ReservationTTL: c.Gateway.ReservationTTL, QueueWait: c.Gateway.QueueWait, Budget: c.Gateway.RedisTimeout,
+		Messages: &client.MessageOptions{},
 	}
 	key, body, err := c.RocketMQ.Templates()
 	if err != nil {
@@ -30,9 +31,9 @@ func clientOptions(c config.Config) (client.Options, error) {
 		}
 	}
 	slices.Sort(names)
-	o.ExtraFields = slices.Compact(names)
+	o.Messages.ExtraFields = slices.Compact(names)
 	if c.RocketMQ.OwnMessage() { // the contract's message can always be built
-		o.CheckMessage = func(r reservation.Reservation) error {
+		o.Messages.Check = func(r reservation.Reservation) error {
 			if err := checkTemplate("rocketmq.key", key, r); err != nil {
 				return err
 			}
