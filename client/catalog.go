@@ -23,6 +23,10 @@ type Sale struct {
 	Version    int64
 	Buckets    int64  // 0 counts as 1
 	Secret     []byte // HMAC key of the reservation ids, pinned per activity version
+
+	// replacedBy is the activity's current version, if that has left this open one behind. The script then replays its
+	// winners and refuses all others.
+	replacedBy int64
 }
 
 // maxBuckets bounds what a gateway keeps in memory for a sale.

@@ -17,17 +17,7 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/metricstest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/reservation"
 )
-
-func (s *sale) makeCurrent(version int64) {
-	s.t.Helper()
-	s.must(s.rdb.Set(s.t.Context(), reservation.CurrentVersionKey(s.ActivityID), version, time.Hour).Err())
-}
-
-func (s *sale) metaKey(bucket int64) string {
-	return reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket}.MetaKey()
-}
 
 // redisCatalog makes a catalog, and counts the commands that it pipelines: its reads of meta.
 func (s *sale) redisCatalog() (*client.RedisCatalog, *atomic.Int64) {
@@ -66,6 +56,7 @@ func TestFirstCrowdSharesOneRead(t *testing.T) {
 		busy(t, err, client.KindScopeUnknown)
 
 		s.makeCurrent(s.Version)
+		reads.Store(0)
 		began := time.Now()
 		var crowd sync.WaitGroup
 		for i := range buyers {

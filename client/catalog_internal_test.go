@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -133,17 +134,36 @@ func TestOlderVersionAnswersOnlyIfARollSkippedItsSKU(t *testing.T) {
 		endsAtMS   int64
 		next       int64
 		wantAnswer bool
+		replacedBy int64
 	}{
-		"closed":                          {lua.StateClosed, 0, 0, true},
-		"ended":                           {lua.StateActive, 1, 0, true},
-		"its next version is not current": {lua.StateClosed, 0, 6, true},
-		"still open":                      {lua.StateActive, 0, 0, false},
-		"the current version is lost":     {lua.StateClosed, 0, 5, false},
-		"a version in between is lost":    {lua.StateClosed, 0, 4, false},
+		"closed":                          {lua.StateClosed, 0, 0, true, 0},
+		"ended":                           {lua.StateActive, 1, 0, true, 0},
+		"its next version is not current": {lua.StateClosed, 0, 6, true, 0},
+		"still open":                      {lua.StateActive, 0, 0, true, 5},
+		"open, and its successor is lost": {lua.StateActive, 0, 5, false, 0},
+		"the current version is lost":     {lua.StateClosed, 0, 5, false, 0},
+		"a version in between is lost":    {lua.StateClosed, 0, 4, false, 0},
 	} {
 		meta := catalogMeta{version: 3, retentionUntilMS: 1, buckets: 1, state: c.state, endsAtMS: c.endsAtMS, nextVersion: c.next}
-		if err := r.stateFrom(meta, 5, skuState{}).err; (err == nil) != c.wantAnswer {
-			t.Errorf("%s: %v", name, err)
+		state := r.stateFrom(meta, 5, skuState{})
+		if (state.err == nil) != c.wantAnswer || c.wantAnswer && state.onSale().replacedBy != c.replacedBy {
+			t.Errorf("%s: %+v", name, state)
 		}
+	}
+}
+
+func TestRedisCatalogForgetsSKUsThatNobodyAsksFor(t *testing.T) {
+	t.Parallel()
+	c, err := NewRedisCatalogOfAll(nil, []byte("k"), Activity{ID: "named", SKUs: []string{"s"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	past := skuEntry{state: skuState{proven: true}, readAt: time.Now().Add(-2 * keepRetention)}
+	*c.skus[skuKey{"named", "s"}] = past
+	for i := range 1000 {
+		c.add(skuKey{strconv.Itoa(i), "s"}, new(past))
+	}
+	if len(c.skus) > 2 || c.skus[skuKey{"named", "s"}] == nil {
+		t.Errorf("%d SKUs are remembered, want only the named one and the last", len(c.skus))
 	}
 }

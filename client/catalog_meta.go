@@ -70,6 +70,9 @@ func readCatalogMetas(ctx context.Context, rdb redis.UniversalClient, keys reser
 	return metas
 }
 
+// errUnusable marks a sale that Redis has, but that a [RedisCatalog] cannot sell.
+var errUnusable = errors.New("it cannot be sold")
+
 var errNoBucketCount = errors.New("its meta has no bucket count, as in an imported sale or one created before release 0.7.0: " +
 	"it must be listed in a catalog from NewCatalog")
 

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -23,7 +24,8 @@ type Activity struct {
 	Key []byte
 	// NewKeys replace Key, each from its version on. Deploy a new key to all gateways before you roll to that version.
 	NewKeys map[int64][]byte
-	// SKUs, if set, are the only ones on sale. Otherwise an unknown SKU is SYSTEM_BUSY, since Redis may have lost it.
+	// SKUs, if set, are the only ones on sale. Otherwise a SKU that Redis lacks may have been lost, and is SYSTEM_BUSY
+	// unless [Options].Orders shows that it has not.
 	SKUs []string
 }
 
@@ -121,6 +123,7 @@ type RedisCatalog struct {
 	keys     reservation.Keyspace
 	skus     map[skuKey]*skuEntry
 	unproven int
+	pruneAt  int // number of entries
 }
 
 var _ VersionSource = (*RedisCatalog)(nil)
@@ -204,7 +207,13 @@ func (c *RedisCatalog) activity(id string) (_ Activity, sold bool) {
 // Sale implements [ScopeSource]. For a SKU that is new or has been idle, it waits up to two seconds for one read that
 // all callers share.
 func (c *RedisCatalog) Sale(activityID, skuID string) (Sale, error) {
-	return c.sale(context.Background(), skuKey{activityID, skuID})
+	key := skuKey{activityID, skuID}
+	sale, err := c.sale(context.Background(), key)
+	if sale.replacedBy != 0 { // the caller would go on selling it
+		return Sale{}, skuError(key, fmt.Errorf("its version %d is open, but the activity sells version %d: create that version for the SKU, or close the old one",
+			sale.Version, sale.replacedBy))
+	}
+	return sale, err
 }
 
 // Versions implements [VersionSource], as of the SKU's last read. It still lists them when Redis has lost the sale.
@@ -212,8 +221,12 @@ func (c *RedisCatalog) Versions(activityID, skuID string) []Sale {
 	return slices.Clone(c.cached(skuKey{activityID, skuID}).state.versions)
 }
 
-// sale is [RedisCatalog.Sale] with a context that ends the wait.
+// sale is [RedisCatalog.Sale] for a gateway, with a context that ends the wait.
 func (c *RedisCatalog) sale(ctx context.Context, key skuKey) (Sale, error) {
+	if e := c.cached(key); e.ready == nil && e.state.err == nil && !e.due() {
+		return e.state.onSale(), nil
+	}
+	arrived := time.Now()
 	e := c.entry(key)
 	if e.ready != nil {
 		select {
@@ -222,10 +235,49 @@ func (c *RedisCatalog) sale(ctx context.Context, key skuKey) (Sale, error) {
 		}
 		e = c.cached(key)
 	}
-	if e.state.err != nil {
-		return Sale{}, fmt.Errorf("SKU %.140q of activity %.140q: %w", key.skuID, key.activityID, e.state.err)
+	err := e.state.err
+	if err == nil {
+		return e.state.onSale(), nil
 	}
-	return e.state.versions[0], nil
+	if absence, absent := errors.AsType[*absentError](err); absent && absence.since.Before(arrived) {
+		err = errors.New(absence.why) // it proves nothing for this request
+	}
+	return Sale{}, skuError(key, err)
+}
+
+func skuError(key skuKey, err error) error {
+	return fmt.Errorf("SKU %.140q of activity %.140q: %w", key.skuID, key.activityID, err)
+}
+
+// expect tells the catalog of a registered SKU that it has not found. The SKU is then exempt from the limits on made-up
+// ones, and its version is looked for however far below the current one it is.
+func (c *RedisCatalog) expect(key skuKey, version int64) {
+	if state := c.cached(key).state; state.err == nil || state.proven && state.registered == version {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.skus[key]
+	switch {
+	case e == nil:
+		e = &skuEntry{state: skuState{err: errNotReadYet}}
+		c.add(key, e)
+	case !e.state.proven:
+		c.unproven--
+	}
+	e.state.proven, e.state.registered = true, version
+}
+
+// add also forgets the SKUs that nobody has asked for in a long time. The caller holds the lock.
+func (c *RedisCatalog) add(key skuKey, e *skuEntry) {
+	if len(c.skus) >= c.pruneAt {
+		maps.DeleteFunc(c.skus, func(key skuKey, old *skuEntry) bool {
+			named := len(c.activities[key.activityID].SKUs) > 0
+			return !named && old.state.proven && !old.reading && !old.readAt.IsZero() && time.Since(old.readAt) > keepRetention
+		})
+		c.pruneAt = 2 * len(c.skus)
+	}
+	c.skus[key] = e
 }
 
 // entry is [RedisCatalog.cached], and starts a read if one is due.
@@ -280,7 +332,7 @@ func (c *RedisCatalog) startRead(key skuKey) skuEntry {
 		if !e.due() {
 			return *e
 		}
-		c.skus[key] = e
+		c.add(key, e)
 		c.unproven++
 	}
 	if !e.due() {
@@ -325,6 +377,10 @@ func (c *RedisCatalog) finishRead(key skuKey, e *skuEntry, state skuState) {
 	if state.proven && !e.state.proven {
 		c.unproven--
 	}
+	state.proven = state.proven || e.state.proven // [RedisCatalog.expect] may have run during the read
+	if state.err != nil {
+		state.registered = e.state.registered
+	}
 	readAt := time.Now()
 	*e = skuEntry{state: state, readAt: readAt}
 	if state.proven {
@@ -333,7 +389,7 @@ func (c *RedisCatalog) finishRead(key skuKey, e *skuEntry, state skuState) {
 	time.AfterFunc(keepUnproven, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if !e.reading && e.readAt.Equal(readAt) {
+		if !e.reading && !e.state.proven && e.readAt.Equal(readAt) {
 			delete(c.skus, key)
 			c.unproven--
 		}

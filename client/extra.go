@@ -78,7 +78,7 @@ func (g *Gateway) checkMessage(r Request) error {
 func (g *Gateway) refuseUnlessReserved(ctx context.Context, t *try, why error) {
 	r := t.answer.Request
 	if r.Retry {
-		found, err := g.Lookup(ctx, Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID})
+		found, err := g.lookup(ctx, r.query())
 		if busy, ok := errors.AsType[*BusyError](err); ok {
 			t.answer.Err = busy
 			return

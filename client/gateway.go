@@ -30,10 +30,10 @@ type Options struct {
 	// third; 0 means 300 ms, which is also the most. Negative: never, and no refusal is shared either.
 	SoldOutTTL time.Duration
 	Cooldown   time.Duration // until a stopped SKU lets one request through; 0: 3 s
-	// Orders is PostgreSQL for [Gateway.Lookup], and for retries of versions that Redis has lost. Its login must read
-	// seckill.reservation_claim and seckill.order_evidence; nil: Redis alone.
+	// Orders is PostgreSQL for [Gateway.Lookup], and for purchases of a sale that Redis lacks. Its login must read
+	// seckill.reservation_claim and seckill.order_evidence on the primary; nil: Redis alone.
 	Orders Querier
-	Logger *slog.Logger // logs stopped SKUs; may be nil
+	Logger *slog.Logger // logs stopped SKUs, and sales that cannot be found; may be nil
 	// KeyPrefix is the daemon's redis.key_prefix; empty: "seckill:".
 	KeyPrefix string
 	// QueueWait is how long a request of [Gateway.Reserve] may wait in its bucket's queue; 0: 1 s. It should exceed
@@ -101,12 +101,12 @@ type Gateway struct {
 	metrics *metrics
 	notices *notices // nil without local hints
 
-	validSales    bool // the source has validated its sales
-	admission     *admission
-	lookups       chan struct{} // one element for each query to Orders; nil without a limit
-	retryReads    retryReads
-	registryReads *sharedReads[*registryRead]
-	retentions    *retentions
+	validSales bool // the source has validated its sales
+	admission  *admission
+	lookups    chan struct{} // one element for each query to Orders; nil without a limit
+	retryReads retryReads
+	deadEnds   deadEndReads
+	retentions *retentions
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -155,7 +155,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 		worstCase += o.QueueWait
 	}
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
-	g.retryReads, g.registryReads = g.newRetryReads(), newSharedReads(maxQueued, g.queryRegistry)
+	g.retryReads, g.deadEnds = g.newRetryReads(), g.newDeadEndReads()
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)
 	}

@@ -621,6 +621,9 @@ func TestMetrics(t *testing.T) {
 	}
 	families := gathered(t, g)
 	series := 0
+	for _, f := range gathered(t, s.gateway(s.rdb, client.Options{})) { // those that exist before the first request
+		series -= len(f.GetMetric())
+	}
 	for _, f := range families {
 		series += len(f.GetMetric())
 		for _, m := range f.GetMetric() {
@@ -631,8 +634,8 @@ func TestMetrics(t *testing.T) {
 			}
 		}
 	}
-	if series > 60 {
-		t.Errorf("%d series for 16 buckets", series)
+	if series > 45 {
+		t.Errorf("%d more series for 16 buckets", series)
 	}
 	accepted := value(t, g, "seckill_reserve_lua_rc_total", "ACCEPTED")
 	sold := value(t, g, "seckill_redis_soldout_total")

@@ -62,66 +62,83 @@ type Found struct {
 // half of the time left in ctx.
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if keys are
-// missing before the sale's retention is known to have passed, if the version on sale is undecided, and beyond
-// [Options].MaxLookups queries to PostgreSQL. Expired keys look like lost ones, so a gateway that starts after a
-// sale's retention needs [Options].Orders to answer [ErrNotFound].
+// missing while the request could still become an order, if the version on sale is undecided, and beyond
+// [Options].MaxLookups queries to PostgreSQL. In Redis, a sale that is over or has never existed looks like a lost
+// one. The gateway needs [Options].Orders to tell them apart, and asks it in batches that all buyers share.
 func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
+	found, err := g.lookup(ctx, q)
+	if err != nil {
+		g.countError(ctx, g.metrics.lookups, skuKey{q.ActivityID, q.SKUID}, err)
+		return Found{}, err
+	}
+	g.metrics.lookups.inc(found.State)
+	return found, nil
+}
+
+func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	if err := q.validate(); err != nil {
 		return Found{}, &RefusedError{q.RequestID, CodeInvalidRequest, err}
 	}
 	inCatalog, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
 	defer cancel()
 	sale, err := g.saleOf(inCatalog, q.ActivityID, q.SKUID)
-	versions := g.versionsOf(q.ActivityID, q.SKUID, sale, err)
-	found, err := g.lookupIn(ctx, q, versions)
-	if busy, ok := errors.AsType[*BusyError](err); ok && (busy.Kind == KindConfigMissing || busy.Kind == KindScopeUnknown) {
-		if versions, learned := g.consultRegistry(ctx, q, versions); learned {
-			return g.lookupIn(ctx, q, versions)
-		}
+	s, err := g.searchStores(ctx, q, g.versionsOf(q.ActivityID, q.SKUID, sale, err))
+	if err != nil {
+		return Found{}, err
 	}
-	return found, err
-}
-
-// lookupIn is [Gateway.Lookup] in the given versions.
-func (g *Gateway) lookupIn(ctx context.Context, q Query, versions skuVersions) (Found, error) {
+	found, err := g.outcome(s)
 	switch {
-	case len(versions.all) > 0:
-	case versions.undecided():
-		return Found{}, &BusyError{RequestID: q.RequestID, Kind: KindScopeUnknown, Err: versions.err}
-	default:
-		return Found{}, &RefusedError{q.RequestID, CodeNotOnSale, versions.err}
-	}
-	s := newSearch(q, versions)
-	found, err := g.lookup(ctx, s, versions)
-	if err == nil || errors.Is(err, ErrNotFound) {
+	case errors.Is(err, ErrNotFound) && s.unknownSKU:
+		return Found{}, notOnSale(q)
+	case err == nil, errors.Is(err, ErrNotFound):
 		return found, err
-	}
-	if errors.Is(err, errBucketMissing) && g.o.Orders == nil {
+	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; set Options.Orders to tell an expired sale from a lost one", err)
 	}
-	return Found{}, &BusyError{RequestID: q.RequestID, Scope: s.places[0].scope, ReservationID: s.places[0].id, Kind: searchFailure(err), Err: err}
+	return Found{}, s.places[0].busy(q, err)
 }
 
-func (g *Gateway) lookup(ctx context.Context, s *search, versions skuVersions) (Found, error) {
+// searchStores reads what a lookup needs. An error is its answer.
+func (g *Gateway) searchStores(ctx context.Context, q Query, versions skuVersions) (*search, error) {
+	switch {
+	case len(versions.all) > 0:
+	case !versions.undecided():
+		return nil, &RefusedError{q.RequestID, CodeNotOnSale, versions.err}
+	case g.asksRegistry(versions):
+		return g.searchDeadEnd(ctx, q, versions, g.o.Timeout)
+	default:
+		return nil, &BusyError{RequestID: q.RequestID, Kind: KindScopeUnknown, Err: versions.err}
+	}
+	s := newSearch(q, versions)
 	inRedis, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
 	defer cancel()
 	g.searchRedis(inRedis, s)
-	check := &versionCheck{newest: versions.newest()}
+	if s.atDeadEnd() && g.asksRegistry(versions) {
+		return g.searchDeadEnd(ctx, q, versions, g.o.Timeout)
+	}
 	if !s.holdsUnit() && g.mayLagBehind() {
-		g.checkVersions(inRedis, check)
+		g.checkVersions(inRedis, &s.check)
 	}
 	if g.o.Orders != nil && s.needsOrders() {
 		if err := g.searchPostgres(ctx, s); err != nil {
-			return Found{}, err
+			return nil, s.places[0].busy(q, err)
 		}
 	}
+	return s, nil
+}
+
+// outcome is the answer of a search that has read all it needs.
+func (g *Gateway) outcome(s *search) (Found, error) {
+	if s.over {
+		s.forgetMissing()
+	}
 	switch best := s.best(); {
-	case best.rank() >= rankUnknown, best.err == nil && s.query.ReservationID != "":
+	case s.over, best.rank() >= rankUnknown, best.err == nil && s.query.ReservationID != "":
 		return best.found, best.err
-	case check.err != nil:
-		return Found{}, check.err
-	case versions.undecided() && g.mayHide(versions, best):
-		return Found{}, fmt.Errorf("%w: %w", errVersionUnknown, versions.err)
+	case s.check.err != nil:
+		return Found{}, s.check.err
+	case s.versions.undecided() && g.mayHide(s.versions, best):
+		return Found{}, fmt.Errorf("%w: %w", errVersionUnknown, s.versions.err)
 	default:
 		return best.found, best.err
 	}

@@ -32,6 +32,10 @@ type metrics struct {
 
 	shed           *prometheus.CounterVec
 	sharedRefusals prometheus.Counter
+
+	answers, notFound  *prometheus.CounterVec
+	purchases, lookups answerCounters
+	notFoundReports    map[string]*notFoundReport // by reason
 }
 
 const namespace = "seckill"
@@ -47,6 +51,8 @@ func newMetrics() *metrics {
 	for _, reason := range []string{shedQueueFull, shedQueueTimeout, shedSendBacklog, shedUnreachable, shedLookup} {
 		shed.WithLabelValues(reason) // increase() misses a series that first appears during a short sale
 	}
+	answers := vec("answers_total", "Answers to purchases and lookups, by the code that the buyer hears.", "call", "code")
+	notFound := vec("sale_not_found_total", "Purchases and lookups that were turned away because the gateway did not find their sale.", "reason")
 	return &metrics{
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "reserve_lua_duration_seconds", Help: "Time of one attempt to run reserve.lua, as the gateway sees it.",
@@ -68,13 +74,16 @@ func newMetrics() *metrics {
 
 		shed:           shed,
 		sharedRefusals: counter("shared_refusal_total", "Requests that shared another request's refusal while their bucket was not selling."),
+
+		answers: answers, purchases: newAnswerCounters(answers, "reserve"), lookups: newAnswerCounters(answers, "lookup"),
+		notFound: notFound, notFoundReports: newNotFoundReports(notFound),
 	}
 }
 
 func (m *metrics) collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.duration, m.codes, m.failures, m.timeouts, m.unknown, m.localRejects, m.soldOut, m.falseSoldOut, m.invalidation, m.trips,
-		m.shed, m.sharedRefusals,
+		m.shed, m.sharedRefusals, m.answers, m.notFound,
 	}
 }
 

@@ -85,6 +85,8 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	until("Redis is not sold out", func() bool { return reserve(late(), fmt.Sprintf("q-late-%d", n)).Code == lua.ReserveSoldOut })
 	until("the hint never answers", func() bool { r, _ := g.Reserve(ctx, s.click(late())); return r.Local })
 
+	_, _ = g.Reserve(ctx, client.Request{ActivityID: s.ActivityID, SKUID: "unlisted", UserID: "alice", RequestID: "q"})
+
 	s.release(last)
 	s.noticeEndsHint(g, last.Scope)
 

@@ -30,6 +30,10 @@ type Request struct {
 	Extra reservation.OwnFields
 }
 
+func (r Request) query() Query {
+	return Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}
+}
+
 // noCode marks a missing result. The zero value would mean ACCEPTED.
 const noCode lua.ReserveCode = -1
 
@@ -109,6 +113,7 @@ const reserveAttempts = 2
 // and shares a pipeline with others. After that the worst case is three times [Options].Budget: two attempts, and
 // reading the reservation of a replay. Time in which the process itself is stalled does not count toward a budget.
 // A retry may also wait for shared reads: of the SKU's other versions first, and of current_version before a refusal.
+// If Redis lacks the sale, any request waits once more, for shared reads of [Options].Orders.
 //
 // ctx ends only the wait, and a request that was not sent has reserved nothing. A sent request ignores ctx, because
 // a unit may be taken and its message must still be sent.
@@ -118,13 +123,15 @@ func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
 	switch {
 	case !g.begin(ctx, t):
 		defer spareTries.Put(t)
-		return t.answer.Result, t.answer.Err
 	case g.o.QueueWait < 0:
 		g.askDirectly(ctx, []*try{t})
+		g.confirmRefusal(ctx, t)
 	default:
 		g.admission.reserve(ctx, t)
+		g.confirmRefusal(ctx, t)
 	}
-	g.confirmRefusal(ctx, t)
+	g.leaveDeadEnd(ctx, t)
+	g.countPurchase(ctx, t.answer)
 	return t.answer.Result, t.answer.Err
 }
 
@@ -151,6 +158,10 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	}
 	g.askDirectly(ctx, asked)
 	forEach(asked, func(_ int, t *try) { g.confirmRefusal(ctx, t) })
+	g.leaveDeadEnds(ctx, tries)
+	for i := range answers {
+		g.countPurchase(ctx, &answers[i])
+	}
 	return answers
 }
 
@@ -202,6 +213,9 @@ type try struct {
 	epoch   uint64 // of the hint when it began
 	unknown error  // set if an attempt may have run, whatever the next one says
 	err     error  // of the last attempt
+
+	unsold     error // why the source names no version on sale
+	replacedBy int64 // see [Sale]
 
 	unknownReplies int // attempts that ended with an error reply that we do not know
 
@@ -274,9 +288,9 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 		return false
 	}
 	sale, err := g.saleOf(ctx, r.ActivityID, r.SKUID)
-	if err == nil {
+	if t.unsold = err; err == nil {
 		t.answer.Scope = sale.ScopeOf(r.UserID)
-		t.secret = sale.Secret
+		t.secret, t.replacedBy = sale.Secret, sale.replacedBy
 	}
 	switch {
 	case r.Retry && g.findInOtherVersions(ctx, t, g.versionsOf(r.ActivityID, r.SKUID, sale, err)):
@@ -339,7 +353,8 @@ func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try
 		results[i] = batch.ReserveTimed(t.answer.Scope, lua.ReserveArgs{
 			RequestID: t.answer.Request.RequestID, ReservationID: id, UserID: t.answer.Request.UserID,
 			MessageID: reservation.MessageID(id), TTLMS: g.o.ReservationTTL.Milliseconds(), SchemaVersion: schemaVersion,
-			Extra: t.answer.Request.Extra,
+			Extra:   t.answer.Request.Extra,
+			Version: t.replacedBy,
 		})
 	}
 	began := time.Now()

@@ -59,7 +59,7 @@ func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuV
 		return false
 	}
 	r := t.answer.Request
-	s := newSearch(Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}, versions)
+	s := newSearch(r.query(), versions)
 	if err := g.retryReads.redis.do(ctx, r.ActivityID, s, len(s.places), g.readWait()); err != nil {
 		t.searchFailed(ctx, err)
 		return true
@@ -83,7 +83,7 @@ func (g *Gateway) findInLostVersions(ctx context.Context, s *search) *search {
 	if g.o.Orders == nil || s.holdsUnit() || !s.lacksVersion() {
 		return s
 	}
-	withOrders := &search{s.query, slices.Clone(s.places)}
+	withOrders := s.clone()
 	if g.retryReads.orders.do(ctx, s.query.ActivityID, withOrders, len(s.places), g.readWait()/4) != nil {
 		return s
 	}

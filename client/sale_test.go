@@ -153,6 +153,15 @@ func (s *sale) must(err error) {
 	}
 }
 
+func (s *sale) makeCurrent(version int64) {
+	s.t.Helper()
+	s.must(s.rdb.Set(s.t.Context(), reservation.CurrentVersionKey(s.ActivityID), version, time.Hour).Err())
+}
+
+func (s *sale) metaKey(bucket int64) string {
+	return reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket}.MetaKey()
+}
+
 // gateway makes a gateway for the sale. Its budget is generous unless o sets one.
 func (s *sale) gateway(rdb redis.UniversalClient, o client.Options) *client.Gateway {
 	s.t.Helper()

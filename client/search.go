@@ -10,8 +10,19 @@ import (
 
 // search looks for one request or reservation in several buckets. Lookups and retries share its rules.
 type search struct {
-	query  Query
-	places []place
+	query    Query
+	versions skuVersions
+	places   []place
+	check    versionCheck
+
+	over       bool // no bucket that Redis lacks can still give the request an order; see [Gateway.isOver]
+	unknownSKU bool // no store knows the SKU, so its versions are guesses
+}
+
+func (s *search) clone() *search {
+	c := *s
+	c.places = slices.Clone(s.places)
+	return &c
 }
 
 // place is a bucket to search, and what the stores have shown there.
@@ -23,7 +34,13 @@ type place struct {
 
 	found      Found
 	err        error // ErrNotFound, or why the outcome is unknown
-	incomplete bool  // the bucket's meta is missing or incomplete, although it is not known to have expired
+	absent     bool  // the bucket's meta is missing or incomplete
+	incomplete bool  // it is absent, although it is not known to have expired
+}
+
+// busy is the answer to a search that began here and has failed.
+func (p *place) busy(q Query, err error) *BusyError {
+	return &BusyError{RequestID: q.RequestID, Scope: p.scope, ReservationID: p.id, Kind: searchFailure(err), Err: err}
 }
 
 // age relates a version to the one on sale.
@@ -37,7 +54,7 @@ const (
 
 // newSearch covers the user's bucket of each version, or all buckets if the query has no user.
 func newSearch(q Query, versions skuVersions) *search {
-	s := &search{query: q, places: make([]place, 0, len(versions.all))}
+	s := &search{query: q, versions: versions, places: make([]place, 0, len(versions.all)), check: versionCheck{newest: versions.newest()}}
 	for _, sale := range versions.all {
 		p := place{sale: sale, id: q.ReservationID, age: versions.ageOf(sale), err: ErrNotFound}
 		if p.id == "" {
@@ -124,6 +141,20 @@ func (s *search) holdsUnit() bool { return s.best().rank() >= rankQueued }
 // lacksVersion reports whether Redis may have lost a version that was on sale. A rebuild restores no closed one.
 func (s *search) lacksVersion() bool {
 	return slices.ContainsFunc(s.places, func(p place) bool { return p.age != later && p.incomplete })
+}
+
+// atDeadEnd reports whether Redis cannot say what is on sale.
+func (s *search) atDeadEnd() bool {
+	return !s.holdsUnit() && (s.versions.undecided() || slices.ContainsFunc(s.places, func(p place) bool { return p.age == onSale && p.absent }))
+}
+
+// forgetMissing lets the missing buckets count as empty.
+func (s *search) forgetMissing() {
+	for i := range s.places {
+		if p := &s.places[i]; errors.Is(p.err, errBucketMissing) {
+			p.err = ErrNotFound
+		}
+	}
 }
 
 // needsOrders reports whether PostgreSQL may know better than Redis.

@@ -60,8 +60,12 @@ func TestLookupTellsAnExpiredSaleFromALostOne(t *testing.T) {
 	fromRedis, _ := s.redisCatalog()
 	_, err = s.gatewayOf(s.rdb, fromRedis, client.Options{Orders: s.consumer}).
 		Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: "unregistered", UserID: "bob", RequestID: "q-bob"})
-	busy(t, err, client.KindScopeUnknown)
+	if got := heard("", err); got != notOnSale {
+		t.Errorf("an unregistered SKU: %v", err)
+	}
 
+	exec(`DROP FUNCTION seckill.sale_versions`)
+	want("expired, on the schema of 0.7.0", nothing)
 	exec(`DROP FUNCTION seckill.sku_versions`)
 	s.wantLookup(s.gateway(s.rdb, client.Options{Orders: s.consumer}), "bob", unknown, "an older schema")
 }
@@ -75,7 +79,7 @@ type slowRegistry struct {
 }
 
 func (r *slowRegistry) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	if strings.Contains(sql, "sku_versions") {
+	if strings.Contains(sql, "sale_versions") {
 		r.queries.Add(1)
 		select {
 		case <-r.open:

@@ -82,7 +82,8 @@ func (r *bucketReads) judge(ctx context.Context, p *place, commands ...redis.Cmd
 			r.g.retentions.remember(p.sale.key(), time.UnixMilli(ms))
 		}
 	}
-	p.incomplete = slices.ContainsFunc(values, func(v any) bool { return v == nil || v == "" }) && r.g.retentions.retained(p.sale)
+	p.absent = slices.ContainsFunc(values, func(v any) bool { return v == nil || v == "" })
+	p.incomplete = p.absent && r.g.retentions.retained(p.sale)
 	return true
 }
 

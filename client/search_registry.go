@@ -1,82 +1,79 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
-	"github.com/seckill/reconciler/reservation"
 )
 
-// consultRegistry asks PostgreSQL what Redis has lost or let expire: the retention of the version on sale and, for a
-// [RedisCatalog], the versions themselves. It reports whether another search may end differently.
-func (g *Gateway) consultRegistry(ctx context.Context, q Query, v skuVersions) (_ skuVersions, learned bool) {
-	catalog, readsRedis := g.source.(*RedisCatalog)
-	lacksVersions := readsRedis && v.undecided()
-	undated := slices.DeleteFunc(slices.Clone(v.all), func(s Sale) bool {
-		return v.ageOf(s) != onSale || !g.retentions.until(s.key()).IsZero()
-	})
-	if g.o.Orders == nil || !lacksVersions && len(undated) == 0 {
-		return v, false
-	}
-	registered, err := g.readRegistry(ctx, q)
-	if err != nil || len(registered) == 0 { // the lookup stays busy, also on a schema before release 0.7.0
-		return v, false
-	}
-	for _, r := range registered {
-		if key := (saleKey{r.ActivityID, r.SKUID, r.Version}); g.retentions.until(key).IsZero() {
-			g.retentions.remember(key, r.RetentionUntil)
-		}
-	}
-	if lacksVersions {
-		activity, _ := catalog.activity(q.ActivityID)
-		return v.withRegistered(activity, registered)
-	}
-	return v, slices.ContainsFunc(undated, func(s Sale) bool { return !g.retentions.retained(s) })
+// registration is what PostgreSQL's registry says about a SKU.
+type registration struct {
+	versions []claims.Version // the newest first; shared with other requests
+	certain  bool             // it comes from a primary that records which buckets are drained
 }
 
-// registryRead is one lookup's part in a shared read of a SKU's versions.
+func (r registration) version(number int64) (_ claims.Version, registered bool) {
+	if i := slices.IndexFunc(r.versions, func(v claims.Version) bool { return v.Number == number }); i >= 0 {
+		return r.versions[i], true
+	}
+	return claims.Version{}, false
+}
+
+// registryRead is one request's part in a shared read of the registry.
 type registryRead struct {
-	sku      skuKey
-	versions []reservation.Version // shared with the other lookups
-	err      error
+	sku claims.SKU
+	registration
 }
 
-// readRegistry shares its query with concurrent lookups. A cached answer could lack the version in which a buyer has won.
-func (g *Gateway) readRegistry(ctx context.Context, q Query) ([]reservation.Version, error) {
-	r := &registryRead{sku: skuKey{q.ActivityID, q.SKUID}}
-	if err := g.registryReads.do(ctx, q.ActivityID+":"+q.SKUID, r, 1, g.o.Timeout); err != nil {
-		return nil, err
-	}
-	return r.versions, r.err
-}
-
-// queryRegistry answers the reads of one SKU.
+// queryRegistry answers the reads in one query. After a failure they stay empty and uncertain.
 func (g *Gateway) queryRegistry(ctx context.Context, reads ...*registryRead) {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
-	var versions []reservation.Version
-	err := g.beginQuery(ctx)
-	if err == nil {
-		defer g.endQuery()
-		versions, err = claims.Versions(ctx, g.o.Orders, reads[0].sku.activityID, reads[0].sku.skuID)
+	if g.beginQuery(ctx) != nil {
+		return
+	}
+	defer g.endQuery()
+	asked := map[claims.SKU]bool{}
+	for _, r := range reads {
+		asked[r.sku] = true
+	}
+	skus := slices.SortedFunc(maps.Keys(asked), func(a, b claims.SKU) int {
+		return cmp.Or(cmp.Compare(a.ActivityID, b.ActivityID), cmp.Compare(a.SKUID, b.SKUID))
+	})
+	versions, err := claims.SaleVersions(ctx, g.o.Orders, skus)
+	if errors.Is(err, claims.ErrCannotTell) && g.deadEnds.queries.Wait(ctx) == nil {
+		versions, _ = claims.SKUVersions(ctx, g.o.Orders, skus)
 	}
 	for _, r := range reads {
-		r.versions, r.err = versions, err
+		r.registration = registration{versions[r.sku], err == nil}
 	}
 }
 
-// withRegistered adds the versions that only the registry knows, unless one of them cannot be addressed.
-func (v skuVersions) withRegistered(a Activity, registered []reservation.Version) (_ skuVersions, ok bool) {
-	for _, r := range registered {
-		sale := a.sale(r.SKUID, r.Version, r.Buckets)
-		if sale.validate() != nil {
-			return v, false
+// learnFrom keeps the retentions, which Redis forgets along with the keys, and adds the versions that a [RedisCatalog] lacks.
+func (g *Gateway) learnFrom(registered registration, sku skuKey, v skuVersions) skuVersions {
+	for _, r := range registered.versions {
+		if key := (saleKey{sku.activityID, sku.skuID, r.Number}); g.retentions.until(key).IsZero() {
+			g.retentions.remember(key, r.RetentionUntil)
 		}
-		if !slices.ContainsFunc(v.all, func(s Sale) bool { return s.Version == r.Version }) {
+	}
+	catalog, readsRedis := g.source.(*RedisCatalog)
+	if !readsRedis || len(registered.versions) == 0 {
+		return v
+	}
+	catalog.expect(sku, registered.versions[0].Number)
+	activity, _ := catalog.activity(sku.activityID)
+	v.complete = true
+	for _, r := range registered.versions {
+		switch sale := activity.sale(sku.skuID, r.Number, r.Buckets); {
+		case sale.validate() != nil:
+			v.complete = false
+		case !slices.ContainsFunc(v.all, func(s Sale) bool { return s.Version == r.Number }):
 			v.all = append(v.all, sale)
 		}
 	}
-	v.complete = true
-	return v, true
+	return v
 }

@@ -6,15 +6,20 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
-var errReadBacklog = errors.New("not read: the retry waited too long for a shared read; repeat the request")
+var errReadBacklog = errors.New("not read: too many requests wait for a shared read, or it took too long; repeat the request")
 
 // sharedReads runs one read at a time for each key, such as an activity. Callers that arrive meanwhile share the next one, so no
 // answer is older than its caller.
 type sharedReads[T any] struct {
 	read  func(ctx context.Context, items ...T) // stores its results in the items
 	limit int                                   // of the sizes in one read
+
+	pace     *rate.Limiter // nil: reads follow each other at once
+	capacity int           // of the callers that wait for one key; 0: any number
 
 	mu      sync.Mutex
 	waiting map[string][]*sharedRead[T] // has an entry while a read is running
@@ -32,11 +37,21 @@ func newSharedReads[T any](limit int, read func(context.Context, ...T)) *sharedR
 	return &sharedReads[T]{read: read, limit: limit, waiting: map[string][]*sharedRead[T]{}}
 }
 
+// paced makes each read wait for the limiter, and turns callers away while so many are waiting.
+func (s *sharedReads[T]) paced(pace *rate.Limiter, capacity int) *sharedReads[T] {
+	s.pace, s.capacity = pace, capacity
+	return s
+}
+
 // do returns when the item has been read. After an error the item may still be in use, and must not be touched.
 func (s *sharedReads[T]) do(ctx context.Context, key string, item T, size int, wait time.Duration) error {
 	r := &sharedRead[T]{ctx: ctx, item: item, size: size, done: make(chan struct{})}
 	s.mu.Lock()
 	queued, running := s.waiting[key]
+	if s.capacity > 0 && len(queued) >= s.capacity {
+		s.mu.Unlock()
+		return errReadBacklog
+	}
 	s.waiting[key] = append(queued, r)
 	s.mu.Unlock()
 	if !running {
@@ -54,7 +69,14 @@ func (s *sharedReads[T]) do(ctx context.Context, key string, item T, size int, w
 }
 
 func (s *sharedReads[T]) serve(key string) {
-	for batch := s.next(key); len(batch) > 0; batch = s.next(key) {
+	for s.awaited(key) {
+		if s.pace != nil {
+			time.Sleep(s.pace.Reserve().Delay())
+		}
+		batch := s.next(key)
+		if len(batch) == 0 {
+			continue
+		}
 		items := make([]T, len(batch))
 		for i, r := range batch {
 			items[i] = r.item
@@ -66,7 +88,18 @@ func (s *sharedReads[T]) serve(key string) {
 	}
 }
 
-// next takes the callers of one read out of the queue. If there are none, it marks the key as idle.
+// awaited reports whether any caller is queued. If none is, it marks the key as idle.
+func (s *sharedReads[T]) awaited(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.waiting[key]) > 0 {
+		return true
+	}
+	delete(s.waiting, key)
+	return false
+}
+
+// next takes the callers of one read out of the queue.
 func (s *sharedReads[T]) next(key string) (batch []*sharedRead[T]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,8 +111,5 @@ func (s *sharedReads[T]) next(key string) (batch []*sharedRead[T]) {
 		}
 	}
 	s.waiting[key] = queued
-	if len(batch) == 0 {
-		delete(s.waiting, key)
-	}
 	return batch
 }

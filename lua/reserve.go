@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"cmp"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -47,6 +48,7 @@ type ReserveArgs struct {
 	SchemaVersion int64
 	NowMS         int64
 	Extra         reservation.OwnFields // stored with a new reservation
+	Version       int64                 // on sale, if that is not the scope's: a new request then gets VERSION_MISMATCH
 }
 
 // ReserveReply is the reply of reserve.lua.
@@ -104,7 +106,7 @@ func (b *Batch) reserveCall(scope reservation.Scope, a ReserveArgs) (keys []stri
 		b.keys.Index(scope, reservation.ReservationExpiry), b.keys.SoldOut(scope),
 	}
 	argv = append(make([]any, 0, 12), // with room for the optional argument
-		a.RequestID, a.ReservationID, scope.ActivityID, scope.SKUID, a.UserID, decimal(scope.Version),
+		a.RequestID, a.ReservationID, scope.ActivityID, scope.SKUID, a.UserID, decimal(cmp.Or(a.Version, scope.Version)),
 		decimal(a.TTLMS), decimal(a.SchemaVersion), decimal(scope.Bucket), a.MessageID, decimal(a.NowMS),
 	)
 	return keys, argv

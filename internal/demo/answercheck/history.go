@@ -50,6 +50,7 @@ const (
 	AlreadyReserved = "USER_ALREADY_RESERVED"
 	Ended           = "ACTIVITY_ENDED"
 	NotActive       = "ACTIVITY_NOT_ACTIVE"
+	NotOnSale       = "NOT_ON_SALE"
 	SoldOut         = "SOLD_OUT"
 )
 
@@ -115,7 +116,7 @@ const (
 	Redelivered       Cause = "redelivered"         // a message arrived again after a rebuild had finished
 	LateAttempt       Cause = "late_attempt"        // it reached Redis after its retry was answered
 	OutcomeChanged    Cause = "outcome_changed"     // later, by the shop or an operator
-	NotDue            Cause = "not_due"             // the run or the sale's retention ended before an answer was due
+	NotDue            Cause = "not_due"             // the run ended before an answer was due, or the sale expired and no store can tell
 )
 
 var breakable = map[Cause][]Rule{

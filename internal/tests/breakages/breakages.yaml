@@ -573,6 +573,37 @@
   tier: integration
   test: TestLookupTellsAnExpiredSaleFromALostOne
 
+- name: refuse a buyer whose message may still be queued
+  file: client/dead_end.go
+  find: "shut := drained ||"
+  replace: "shut := true || drained ||"
+  package: client
+  test: TestABuyerIsBusyWhileTheirMessageMayBeQueued
+
+- name: refuse a buyer on a read that began before the request
+  file: client/catalog_redis.go
+  find: "absence.since.Before(arrived)"
+  replace: "absence.since.Before(arrived.AddDate(-1, 0, 0))"
+  package: client
+  tier: integration
+  test: TestAReadThatBeganBeforeTheRequestRefusesNobody
+
+- name: sell a SKU that a later version left behind
+  file: client/catalog_redis_read.go
+  find: "sale.replacedBy = s.current"
+  replace: "sale.replacedBy = 0"
+  package: client
+  tier: integration
+  test: TestASKUThatALaterVersionLeftBehind
+
+- name: call a bucket drained whose message the daemon may resend
+  file: internal/rebuild/drain.go
+  find: " && s.Pending+s.Expiry == 0"
+  replace: ""
+  package: internal/rebuild
+  tier: integration
+  test: TestABucketIsDrainedOnlyWhenNoOrderCanFollow
+
 - name: keep a crowd of retries from a final answer
   file: client/retry.go
   find: "const shedWave = 2 * retryDelay"

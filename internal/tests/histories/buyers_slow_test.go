@@ -177,6 +177,9 @@ func (d *simulation) excuseOutcomeChanges() {
 			d.excuse(r.name, answercheck.OutcomeChanged, answercheck.OrderCancelled)
 		case v.claim == "ORDER" && !v.ordered():
 			d.excuse(r.name, answercheck.OutcomeChanged, answercheck.OrderCreated)
+			if d.pastRetention() { // only the claim is left, and no store can tell a deleted order from an archived one
+				d.excuse(r.name, answercheck.NotDue, answercheck.Busy)
+			}
 		}
 	}
 }

@@ -41,9 +41,11 @@ func (d *simulation) disturb() {
 	d.startGateway()
 }
 
+func (d *simulation) pastRetention() bool { return d.level != "" && d.last.endsAt.IsZero() }
+
 // serveApps is one second of the buyers who have arrived earlier.
 func (d *simulation) serveApps() {
-	if d.level != "" && d.last.endsAt.IsZero() { // the retention has ended
+	if d.pastRetention() && d.played[0].option("maker") != "" { // the registry may never have heard of the own tool's sale
 		for _, click := range d.front.apps.Waiting() {
 			d.excuse(click.RequestID, answercheck.NotDue, answercheck.Busy, answercheck.Queued)
 		}
@@ -72,6 +74,9 @@ func (d *simulation) refusalsDue(client.Request) (codes []string) {
 	}
 	if d.endedByHand || time.Now().After(d.began.AddDate(0, saleMonths, 0)) {
 		codes = append(codes, answercheck.Ended)
+	}
+	if d.pastRetention() {
+		codes = append(codes, answercheck.NotOnSale)
 	}
 	return codes
 }

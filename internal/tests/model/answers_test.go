@@ -5,7 +5,7 @@ package model
 import "testing"
 
 // One click, by an app that retries and polls through any gateway. The sale rolls from version 0 to 1, replies get
-// lost, and Redis may lose either version. Only the version on sale is rebuilt.
+// lost, and Redis may lose either version. Only the version on sale is rebuilt, and not once it is closed.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	type m = answerRules
@@ -18,11 +18,15 @@ func TestAnswers(t *testing.T) {
 		"a missing bucket means not found":    {breaks: falseRefusal, model: m{missingIsNotFound: true}},
 		"a lookup takes the first outcome":    {breaks: falseRefusal, model: m{firstOutcome: true}},
 		"a rebuild pauses its bucket":         {breaks: falseRefusal, model: m{rebuildPauses: true}},
+		"a closed bucket need not drain":      {breaks: falseRefusal, model: m{closedIsOver: true}},
+		"a drained bucket hides its orders":   {breaks: falseRefusal, model: m{noOrderAtDeadEnd: true}},
+		"a drained bucket stays busy":         {breaks: "never gets a final answer", model: m{neverOver: true}},
 	})
 }
 
 type answerRules struct {
 	noSearch, noOrderSearch, noReread, missingIsNotFound, firstOutcome, rebuildPauses bool // planted faults
+	closedIsOver, noOrderAtDeadEnd, neverOver                                         bool
 }
 
 // reply is what the app hears.
@@ -40,6 +44,7 @@ type clickInVersion struct {
 	stored           answer // in Redis
 	lost, rebuilding bool
 	message, ordered bool
+	closed, drained  bool // in the registry
 }
 
 type click struct {
@@ -67,9 +72,9 @@ func (m answerRules) buy(c *click, version int8) reply {
 	v := &c.in[version]
 	switch {
 	case v.lost && (!v.rebuilding || !m.rebuildPauses):
-		return heardBusy
+		return m.deadEnd(c, version)
 	case v.stored != noAnswer:
-	case v.lost, version != c.onSale:
+	case v.lost, v.closed, version != c.onSale:
 		v.stored = refused
 	default:
 		v.stored, v.message = accepted, true
@@ -78,6 +83,18 @@ func (m answerRules) buy(c *click, version int8) reply {
 		return v.progress()
 	}
 	return m.refusal(c, version)
+}
+
+// deadEnd answers from PostgreSQL, because Redis lacks the version.
+func (m answerRules) deadEnd(c *click, version int8) reply {
+	switch v := c.in[version]; {
+	case v.ordered && !m.noOrderAtDeadEnd:
+		return heardOrder
+	case v.drained && !m.neverOver, v.closed && m.closedIsOver:
+		return m.refusal(c, version)
+	default:
+		return heardBusy
+	}
 }
 
 func (m answerRules) refusal(c *click, version int8) reply {
@@ -97,7 +114,7 @@ func (m answerRules) lookup(c *click, version int8) reply {
 		}
 	}
 	if c.in[version].lost && !m.missingIsNotFound {
-		return heardBusy
+		return m.deadEnd(c, version)
 	}
 	return m.refusal(c, version)
 }
@@ -114,10 +131,13 @@ func (m answerRules) ask(c *click, version int8) {
 
 func (v *clickInVersion) consume() { v.ordered, v.message = v.hasUnit(), false }
 
-// rebuild waits for the consumer, and then restores the order.
+// rebuild waits for the consumer, and then restores the order. A closed version is only noted as drained.
 func (v *clickInVersion) rebuild() {
 	switch {
-	case !v.lost, v.message:
+	case v.message:
+	case v.closed:
+		v.drained = true
+	case !v.lost:
 	case !v.rebuilding:
 		v.rebuilding = true
 	case v.ordered:
@@ -146,6 +166,7 @@ func (m answerRules) next(s *steps[click]) {
 		}
 	}
 	s.try("rebuild", "", func(c *click) { c.in[c.onSale].rebuild() })
+	s.try("close", "", func(c *click) { c.in[c.onSale].closed = true })
 	if !s.from.in[0].lost {
 		s.try("roll", "", func(c *click) { c.onSale = 1 })
 	}

@@ -2,21 +2,71 @@ package claims
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/seckill/reconciler/reservation"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Versions reads a SKU's registered versions, the newest first, with their bucket counts and retention times.
-func Versions(ctx context.Context, db Querier, activityID, skuID string) ([]reservation.Version, error) {
-	rows, err := db.Query(ctx, `SELECT version, buckets, retention_until FROM seckill.sku_versions($1, $2)`, activityID, skuID)
-	if err != nil {
-		return nil, err
+// SKU names a SKU of an activity.
+type SKU struct{ ActivityID, SKUID string }
+
+// Version is a registered version of a SKU.
+type Version struct {
+	Number, Buckets int64
+	RetentionUntil  time.Time
+	Expired         bool
+	Drained         []int64 // the closed buckets that can get no further order, in ascending order
+}
+
+// ErrCannotTell means that the server is a standby, or that its schema is older than release 0.8.0.
+var ErrCannotTell = errors.New("this PostgreSQL cannot tell which sales are over")
+
+const undefinedFunction = "42883"
+
+// SaleVersions reads the versions of each SKU, the newest first. A SKU without any is not registered.
+func SaleVersions(ctx context.Context, db Querier, skus []SKU) (map[SKU][]Version, error) {
+	versions, rows, err := readVersions(ctx, db, skus, `
+		SELECT activity_id, sku_id, version, buckets, retention_until, expired, drained_buckets FROM seckill.sale_versions($1::text[], $2::text[])`)
+	if failure, ok := errors.AsType[*pgconn.PgError](err); ok && failure.Code == undefinedFunction || err == nil && rows == 0 {
+		return nil, ErrCannotTell
 	}
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (v reservation.Version, _ error) {
-		v.ActivityID, v.SKUID = activityID, skuID
-		err := row.Scan(&v.Version, &v.Buckets, &v.RetentionUntil)
-		return v, err
+	return versions, err
+}
+
+// SKUVersions is what is left of [SaleVersions] after [ErrCannotTell]. Versions may be missing, and none is expired or drained.
+func SKUVersions(ctx context.Context, db Querier, skus []SKU) (map[SKU][]Version, error) {
+	versions, _, err := readVersions(ctx, db, skus, `
+		SELECT w.activity, w.sku, v.version, v.buckets, v.retention_until, false, '{}'::bigint[]
+		FROM unnest($1::text[], $2::text[]) AS w (activity, sku) CROSS JOIN LATERAL seckill.sku_versions(w.activity, w.sku) AS v
+		ORDER BY v.version DESC`)
+	return versions, err
+}
+
+func readVersions(ctx context.Context, db Querier, skus []SKU, sql string) (_ map[SKU][]Version, rowCount int64, _ error) {
+	activityIDs, skuIDs := make([]string, len(skus)), make([]string, len(skus))
+	for i, sku := range skus {
+		activityIDs[i], skuIDs[i] = sku.ActivityID, sku.SKUID
+	}
+	rows, err := db.Query(ctx, sql, activityIDs, skuIDs)
+	if err != nil {
+		return nil, 0, err
+	}
+	versions := map[SKU][]Version{}
+	var sku SKU
+	var number, buckets *int64
+	var until *time.Time
+	var expired *bool
+	var drained []int64
+	tag, err := pgx.ForEachRow(rows, []any{&sku.ActivityID, &sku.SKUID, &number, &buckets, &until, &expired, &drained}, func() error {
+		if number != nil {
+			versions[sku] = append(versions[sku], Version{*number, *buckets, *until, *expired, drained})
+		}
+		return nil
 	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return versions, tag.RowsAffected(), nil
 }
