@@ -16,7 +16,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -32,7 +31,7 @@ func (s *shop) sell(scope reservation.Scope, n int) {
 
 // compare makes one comparison, which must find the sale consistent.
 func (s *shop) compare(d *daemon.Daemon, o reconcile.Options) {
-	if r := must(reconcilerun.Reconciler(d.Redis, d.Postgres).Run(s.ctx, o)); r.Verdict != reconcile.VerdictConsistent {
+	if r := must(d.Services.NewReconciler().Run(s.ctx, o)); r.Verdict != reconcile.VerdictConsistent {
 		s.t.Fatalf("%s: %+v %+v", r.Verdict, r.Findings, r.Incomplete)
 	}
 }

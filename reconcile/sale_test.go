@@ -16,8 +16,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -239,7 +239,7 @@ func (s *sale) options() reconcile.Options {
 func (s *sale) reconciler() *reconcile.Reconciler {
 	r := &reconcile.Reconciler{
 		Registry: s.orders.Registry, Stocks: s.stocks, Orders: s.orders, Members: s.stocks, Claims: s.orders, Mender: redisstore.Mender{Mendable: s.stocks},
-		Guard: stores.RepairGuard{Store: s.orders, Witness: s.stocks}, Trail: s.orders, Nodes: s.nodes,
+		Guard: servicetest.New(s.t, s.stocks, s.orders).Guard, Trail: s.orders, Nodes: s.nodes,
 		Transfers: &transfer.Reader{Journal: s.orders, Stocks: s.stocks},
 	}
 	r.Mover = s.filler(r)

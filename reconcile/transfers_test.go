@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -324,7 +324,7 @@ func TestDeviationsAreUnknownOnAnotherPostgres(t *testing.T) {
 	s := one(t, 2)
 	s.do("set", s.scopes[0].PostgresKey(), "another server", "ex", 3600)
 	r := s.reconciler()
-	r.Authority = stores.RepairGuard{Store: s.orders, Witness: s.stocks}
+	r.Authority = servicetest.New(s.t, s.stocks, s.orders).Guard
 	if d := r.Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgauthority.ErrOtherServer.Error()) {
 		t.Errorf("%+v", d)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/doctor"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -135,8 +135,8 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 func (a *app) verifyAdoption(cmd *cobra.Command, c config.Config) error {
 	out := &result{a: a, format: choice{value: render.FormatTable}}
 	var notImported error
-	err := a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
-		notImported = a.importAll(ctx, m, out, loginName())
+	err := a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
+		notImported = a.importAll(ctx, svc, out, loginName())
 		return nil
 	})
 	if err != nil {

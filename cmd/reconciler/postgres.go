@@ -9,7 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 )
 
 func newPostgres(a *app) *cobra.Command {
@@ -35,8 +35,8 @@ Exit status: 0 this server is authoritative, 3 it is not, or a bucket could not 
 	}
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
-			return showAuthority(ctx, m, out, "This server is authoritative.")
+		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
+			return showAuthority(ctx, svc, out, "This server is authoritative.")
 		})
 	}
 	return cmd
@@ -60,11 +60,11 @@ repeat.`,
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
-			if err := m.Postgres.Designate(ctx, m.Redis, args[0], by.actor, by.reason); err != nil {
+		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
+			if err := svc.Postgres.Designate(ctx, svc.Redis, args[0], by.actor, by.reason); err != nil {
 				return err
 			}
-			return showAuthority(ctx, m, out, "This server is authoritative. Releases resume once the daemon, or `reconciler run --once`, has re-fenced the released reservations.")
+			return showAuthority(ctx, svc, out, "This server is authoritative. Releases resume once the daemon, or `reconciler run --once`, has re-fenced the released reservations.")
 		})
 	}
 	return cmd
@@ -86,8 +86,8 @@ type noteView struct {
 }
 
 // showAuthority prints which server decides, and ends with the conclusion if it is this one.
-func showAuthority(ctx context.Context, m *sales.Manager, out *result, conclusion string) error {
-	st, err := m.Postgres.ReadLiveAuthorityRecords(ctx, m.Redis)
+func showAuthority(ctx context.Context, svc *services.Services, out *result, conclusion string) error {
+	st, err := svc.Postgres.ReadLiveAuthorityRecords(ctx, svc.Redis)
 	if err != nil {
 		return err
 	}

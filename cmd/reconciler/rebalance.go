@@ -11,7 +11,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -56,12 +55,12 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 			return usageError(cmd, errors.New("--bucket: a version is balanced as a whole"))
 		}
 		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
-			a.explainEmpty(ctx, s.postgres, selected.filter().Selection)
+			a.explainEmpty(ctx, s.Postgres, selected.filter().Selection)
 			if err := s.mode.Refusal(ctx); err != nil && given.apply {
 				return err
 			}
 			if given.apply {
-				if err := pgauthority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
+				if err := s.Authority.Verify(ctx); err != nil {
 					return err
 				}
 			}
@@ -80,7 +79,7 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 func (s mover) balancer() *transfer.Rebalancer {
 	r := s.cfg.Rebalance
 	return &transfer.Rebalancer{
-		Planner: s.transfers.Planner, Demand: s.redis, Actor: loginName(),
+		Planner: s.transfers.Planner, Demand: s.Redis, Actor: loginName(),
 		Limits: transfer.Limits{Keep: r.Keep, Share: r.SharePercent, MinUnits: r.MinUnits, MaxUnits: r.MaxUnits, CoolDown: r.CoolDown},
 	}
 }

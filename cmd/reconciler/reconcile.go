@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/reconcilerun"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -145,20 +145,23 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	if err := switched.Refusal(ctx); err != nil && given.repair {
 		return nil, err
 	}
-	stocks, orders := redis.Guarded(switched.Permit), orders.Guarded(switched.Permit)
+	svc, err := services.New(redis.Guarded(switched.Permit), orders.Guarded(switched.Permit), services.Fixed(c))
+	if err != nil {
+		return nil, err
+	}
 	progress := a.newProgress()
 	defer progress.end()
-	runner.Sales = &sales.Discovery{Manager: &sales.Manager{Redis: stocks, Postgres: orders}, Policy: c.Scopes.Discover}
-	runner.Overdue = inspect.Waits{Redis: stocks, Orders: orders, Config: c}.AddOverdue
-	outcome, err := reconcilerun.Manual{
-		Redis: stocks, Postgres: orders, Observe: switched.Observes, Config: c, Actor: given.actor,
+	runner.Sales = svc.Sales.Discovery(given.actor)
+	runner.Overdue = inspect.Waits{Redis: svc.Redis, Orders: svc.Postgres, Config: c}.AddOverdue
+	outcome, err := svc.Repairer.Run(ctx, runner, reconcilerun.Manual{
+		Observe: switched.Observes, Actor: given.actor,
 		Filter: o.Filter, Checks: o.Checks, Deep: o.Deep, Progress: progress.report(),
 		Resume: given.resume, Wait: given.wait, NoStore: given.noStore, Repair: given.repair, MaxRepairs: given.maxRepairs,
 		Approve: func(planned int) bool {
 			progress.end()
 			return a.approveRepairs(ctx, planned, given.yes, c.Mode)
 		},
-	}.Run(ctx, runner)
+	})
 	if err != nil {
 		return unreachable(reconcile.SourcePostgres, err)
 	}

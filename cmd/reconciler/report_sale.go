@@ -105,7 +105,7 @@ func (r *saleReport) write(ctx context.Context, i *inspect.Inspector) error {
 }
 
 func (r *saleReport) read(ctx context.Context, i *inspect.Inspector) (*statement.Statement, []salereport.Unread, error) {
-	reader := salereport.ReaderOf(i.Stores, i.Config)
+	reader := i.SaleReports
 	if !r.released {
 		made, err := reader.Read(ctx, r.query)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -74,15 +75,15 @@ func (s *selector) exact() bool { return s.oneSKU() && s.flags.Changed("version"
 func (s *selector) oneSKU() bool { return s.sku != "" && !strings.Contains(s.sku, ",") }
 
 // choose reads the selected sales.
-func (s *selector) choose(ctx context.Context, m *sales.Manager) (sales.Chosen, error) {
+func (s *selector) choose(ctx context.Context, svc *services.Services) (sales.Chosen, error) {
 	f := s.filter()
 	choice := sales.Choice{ActivityID: s.activity, Version: f.Version, Bucket: f.Bucket, ToPause: s.toPause}
 	if s.sku != "" {
 		choice.SKUs = strings.Split(s.sku, ",")
 	}
-	chosen, err := m.Choose(ctx, choice)
+	chosen, err := svc.Sales.Choose(ctx, choice)
 	if errors.Is(err, pgstore.ErrNotFound) && len(choice.SKUs) <= 1 {
-		err = cmp.Or(checkRegistered(ctx, m.Postgres, f.Selection), err)
+		err = cmp.Or(checkRegistered(ctx, svc.Postgres, f.Selection), err)
 	} else if errors.Is(err, sales.ErrWhichVersion) {
 		err = fmt.Errorf("%w\nsee reconciler scope list --activity %s, and add --version", err, s.activity)
 	}
@@ -148,7 +149,7 @@ func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter 
 	if len(scopes) == 0 {
 		out.a.explainEmpty(ctx, store, filter.Selection)
 	}
-	sale := out.a.availabilities(ctx, scopes)
+	sale := out.a.availabilities(ctx, store, scopes)
 	views := make([]listedScope, 0, len(scopes))
 	rows := make([]table.Row, 0, len(scopes))
 	for i, r := range scopes {

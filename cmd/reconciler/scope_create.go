@@ -14,9 +14,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -83,24 +83,21 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 		if err != nil {
 			return err
 		}
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-			if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
+			if err := a.checkCreation(ctx, svc, out, specs, from, agreed); err != nil || agreed.dryRun {
 				return err
 			}
-			if err := a.checkCreation(ctx, m, out, specs, from, agreed); err != nil || agreed.dryRun {
+			if err := a.createScopes(ctx, svc, c.Redis, specs, by.actor); err != nil {
 				return err
 			}
-			if err := a.createScopes(ctx, m, c.Redis, specs, by.actor); err != nil {
-				return err
-			}
-			return showCreated(ctx, m, out, specs, from.list)
+			return showCreated(ctx, svc, out, specs, from.list)
 		})
 	}
 	return cmd
 }
 
 // createScopes creates the versions. Progress goes to standard error.
-func (a *app) createScopes(ctx context.Context, m *sales.Manager, c config.Redis, specs []sales.Spec, actor string) error {
+func (a *app) createScopes(ctx context.Context, svc *services.Services, c config.Redis, specs []sales.Spec, actor string) error {
 	var done func(sales.Spec)
 	if len(specs) > 1 && isTerminal(a.stderr) {
 		bar := progressbar.NewOptions(len(specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),
@@ -108,19 +105,19 @@ func (a *app) createScopes(ctx context.Context, m *sales.Manager, c config.Redis
 		done = func(sales.Spec) { _ = bar.Add(1) }
 		defer func() { _ = bar.Clear() }()
 	}
-	if err := m.CreateAll(ctx, specs, actor, done); err != nil {
+	if err := svc.Sales.CreateAll(ctx, specs, actor, done); err != nil {
 		return err
 	}
 	var scopes []reservation.Scope
 	for _, s := range specs {
 		scopes = append(scopes, s.Scopes()...)
 	}
-	a.warn(m.AwaitDurability(ctx, c, scopes)...)
+	a.warn(svc.Sales.AwaitDurability(ctx, c, scopes)...)
 	return nil
 }
 
-func showCreated(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, list skulist.List) error {
-	err := showScopesOfList(ctx, m, out, apitypes.OfSKUList(list), filtersOf(specs))
+func showCreated(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, list skulist.List) error {
+	err := showScopesOfList(ctx, svc, out, apitypes.OfSKUList(list), filtersOf(specs))
 	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
 		fmt.Fprintln(out.a.stderr, summary.In(out.a.language()))
 	}
@@ -138,8 +135,8 @@ func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 const forceUsage = "proceed even if the dates or version number look mistyped, or the current sale belongs to another database"
 
 // checkCreation makes every check that comes before a creation. A dry run also prints the preview.
-func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, from source, c *consent) error {
-	preview, err := m.Preview(ctx, specs)
+func (a *app) checkCreation(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, from source, c *consent) error {
+	preview, err := svc.Sales.Preview(ctx, specs)
 	if err == nil && c.dryRun {
 		err = printPreview(out, preview, from.list, true)
 	}
@@ -149,7 +146,7 @@ func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, 
 	if err := a.refuseMistakes(preview.Mistakes, c.force); err != nil {
 		return err
 	}
-	if err := a.warnOfCreation(ctx, m, specs, from); err != nil {
+	if err := a.warnOfCreation(ctx, svc, specs, from); err != nil {
 		return err
 	}
 	slips := preview.Slips
@@ -161,12 +158,12 @@ func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, 
 	return a.confirm(ctx, c, question{slips: slips, cutsShort: replaces, show: show})
 }
 
-func (a *app) warnOfCreation(ctx context.Context, m *sales.Manager, specs []sales.Spec, from source) error {
-	warnings, err := m.Warnings(ctx, specs)
+func (a *app) warnOfCreation(ctx context.Context, svc *services.Services, specs []sales.Spec, from source) error {
+	warnings, err := svc.Sales.Warnings(ctx, specs)
 	a.warn(warnings...)
 	var omitted sales.Omitted
 	if err == nil && from.file != "" {
-		omitted, err = m.OmittedBy(ctx, specs)
+		omitted, err = svc.Sales.OmittedBy(ctx, specs)
 	}
 	for _, warning := range slices.Concat(sales.DottedIDs(specs), omitted.Warnings()) {
 		a.warn(warning.In(a.language()))
@@ -230,7 +227,7 @@ func roughly(d time.Duration) string {
 }
 
 // availabilities asks Redis whether buyers can buy. Without Redis the registry is still worth listing.
-func (a *app) availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) []stores.Availability {
+func (a *app) availabilities(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) []stores.Availability {
 	if len(scopes) == 0 {
 		return nil
 	}
@@ -238,7 +235,10 @@ func (a *app) availabilities(ctx context.Context, scopes []pgstore.RegisteredSco
 	redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
 	if err == nil {
 		defer redis.Close()
-		all, err = (&sales.Manager{Redis: redis.Store}).Availabilities(ctx, scopes)
+		var svc *services.Services
+		if svc, err = a.services(redis.Store, store); err == nil {
+			all, err = svc.Sales.Availabilities(ctx, scopes)
+		}
 	}
 	if err != nil {
 		a.warn("cannot tell what is on sale: " + err.Error())

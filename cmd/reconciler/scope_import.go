@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -59,35 +60,35 @@ assigns to it. Other sales are only listed, because they may belong to another e
 		if err := reservation.ValidateSaleID(i.sel.activity); err != nil && !i.all {
 			return usageError(cmd, fmt.Errorf("--activity: %w", err))
 		}
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
 			if !cmd.Flags().Changed("sku") || !cmd.Flags().Changed("version") {
-				return i.searchAndImport(ctx, a, m)
+				return i.searchAndImport(ctx, a, svc)
 			}
-			if err := i.importNamed(ctx, m, reservation.VersionID{ActivityID: i.sel.activity, SKUID: i.sel.sku, Version: i.sel.version}); err != nil {
+			if err := i.importNamed(ctx, svc, reservation.VersionID{ActivityID: i.sel.activity, SKUID: i.sel.sku, Version: i.sel.version}); err != nil {
 				return err
 			}
-			return showScopes(ctx, m, i.out, i.sel.filter())
+			return showScopes(ctx, svc, i.out, i.sel.filter())
 		})
 	}
 	return cmd
 }
 
 // importAll is `scope import --all` for other commands.
-func (a *app) importAll(ctx context.Context, m *sales.Manager, out *result, actor string) error {
+func (a *app) importAll(ctx context.Context, svc *services.Services, out *result, actor string) error {
 	everything := &importing{sel: &selector{flags: &pflag.FlagSet{}}, all: true, by: &act{actor: actor}, out: out}
-	return everything.searchAndImport(ctx, a, m)
+	return everything.searchAndImport(ctx, a, svc)
 }
 
-func (i *importing) importNamed(ctx context.Context, m *sales.Manager, id reservation.VersionID) error {
+func (i *importing) importNamed(ctx context.Context, svc *services.Services, id reservation.VersionID) error {
 	if i.sel.flags.Changed("buckets") {
-		return m.Import(ctx, id.ActivityID, id.SKUID, id.Version, i.buckets, i.by.actor)
+		return svc.Sales.Import(ctx, id.ActivityID, id.SKUID, id.Version, i.buckets, i.by.actor)
 	}
-	return m.ImportCounted(ctx, id, i.by.actor)
+	return svc.Sales.ImportCounted(ctx, id, i.by.actor)
 }
 
 // searchAndImport goes on after a sale that it has to refuse.
-func (i *importing) searchAndImport(ctx context.Context, a *app, m *sales.Manager) error {
-	found, err := i.search(ctx, m)
+func (i *importing) searchAndImport(ctx context.Context, a *app, svc *services.Services) error {
+	found, err := i.search(ctx, svc)
 	if err != nil {
 		return err
 	}
@@ -95,28 +96,28 @@ func (i *importing) searchAndImport(ctx context.Context, a *app, m *sales.Manage
 		a.sayf("%s", texts.Say("unregistered.unsearched", "why", found.NotScanned.Error()).In(a.language()))
 	}
 	if len(found.Sales) == 0 && !i.all { // a repeated import succeeds, and a mistyped one does not
-		if _, err := i.sel.find(ctx, m.Postgres); err != nil {
+		if _, err := i.sel.find(ctx, svc.Postgres); err != nil {
 			return fmt.Errorf("no such sale was found in Redis: %w", err)
 		}
-		return showScopes(ctx, m, i.out, i.sel.filter())
+		return showScopes(ctx, svc, i.out, i.sel.filter())
 	}
 	var imported []pgstore.ScopeFilter
 	var refused []error
 	for _, sale := range found.Sales {
 		if i.all && !sale.Ours {
 			a.sayf("%s", render.SaleText(sale.UnregisteredSale).In(a.language()))
-		} else if err := i.importFound(ctx, m, sale); err != nil {
+		} else if err := i.importFound(ctx, svc, sale); err != nil {
 			refused = append(refused, err)
 		} else {
 			imported = append(imported, pgstore.ScopeFilter{Selection: sale.VersionID().Selection()})
 		}
 	}
-	return errors.Join(append(refused, showScopes(ctx, m, i.out, imported...))...)
+	return errors.Join(append(refused, showScopes(ctx, svc, i.out, imported...))...)
 }
 
 // search also looks at the sales that tasks name, so that their advice works where Redis forbids SCAN.
-func (i *importing) search(ctx context.Context, m *sales.Manager) (sales.Findings, error) {
-	tasks, err := m.Postgres.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskUnregisteredScope}, States: pgstore.Unresolved})
+func (i *importing) search(ctx context.Context, svc *services.Services) (sales.Findings, error) {
+	tasks, err := svc.Postgres.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskUnregisteredScope}, States: pgstore.Unresolved})
 	if err != nil {
 		return sales.Findings{}, err
 	}
@@ -126,18 +127,18 @@ func (i *importing) search(ctx context.Context, m *sales.Manager) (sales.Finding
 			search.Also = append(search.Also, scope.VersionID())
 		}
 	}
-	found, err := m.Find(ctx, search)
+	found, err := svc.Sales.Find(ctx, search)
 	found.Sales = slices.DeleteFunc(found.Sales, func(sale sales.Found) bool { return !i.sel.filter().Matches(sale.VersionID().Scope(0)) })
 	return found, err
 }
 
-func (i *importing) importFound(ctx context.Context, m *sales.Manager, sale sales.Found) error {
+func (i *importing) importFound(ctx context.Context, svc *services.Services, sale sales.Found) error {
 	switch id := sale.VersionID(); {
 	case sale.Elsewhere && !i.force:
 		return fmt.Errorf("import %s: Redis assigns it to another PostgreSQL server; only if the shop has moved to this one, add --force", id)
 	case sale.Lost, sale.Elsewhere, i.sel.flags.Changed("version"), i.sel.flags.Changed("buckets"): // no tool is still creating it
-		return i.importNamed(ctx, m, id)
+		return i.importNamed(ctx, svc, id)
 	default:
-		return m.ImportFound(ctx, id, i.by.actor)
+		return svc.Sales.ImportFound(ctx, id, i.by.actor)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -34,12 +35,12 @@ func newScopeShow(a *app) *cobra.Command {
 	sel := selectorFlags(cmd, false).orWholeActivity(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopesIf(cmd, (*stores.Redis).PingAny, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
-			chosen, err := sel.choose(ctx, m)
+		return a.withScopesIf(cmd, (*stores.Redis).PingAny, func(ctx context.Context, svc *services.Services, _ config.Config) error {
+			chosen, err := sel.choose(ctx, svc)
 			if err != nil {
 				return err
 			}
-			return showBuckets(ctx, m, out, chosen.Scopes())
+			return showBuckets(ctx, svc, out, chosen.Scopes())
 		})
 	}
 	return cmd
@@ -112,24 +113,24 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 		cmd.Flags().BoolVar(&mv.onlyLost, "lost", false, "only the buckets that Redis has lost")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopesIf(cmd, ping, func(ctx context.Context, m *sales.Manager, _ config.Config) error { return mv.run(ctx, a, m) })
+		return a.withScopesIf(cmd, ping, func(ctx context.Context, svc *services.Services, _ config.Config) error { return mv.run(ctx, a, svc) })
 	}
 	return cmd
 }
 
-func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
-	chosen, err := mv.sel.choose(ctx, m)
+func (mv *move) run(ctx context.Context, a *app, svc *services.Services) error {
+	chosen, err := mv.sel.choose(ctx, svc)
 	if err != nil {
 		return err
 	}
 	if mv.onlyLost {
 		if chosen = chosen.Lost(); len(chosen.Sales) == 0 {
 			a.warn("nothing was closed: Redis shows none of these buckets as lost")
-			return showScopes(ctx, m, mv.out)
+			return showScopes(ctx, svc, mv.out)
 		}
 	}
 	version := chosen.IDs()[0].Version
-	if chosen, err = m.PlanChange(ctx, chosen, mv.target, mv.sel.exact()); err != nil {
+	if chosen, err = svc.Sales.PlanChange(ctx, chosen, mv.target, mv.sel.exact()); err != nil {
 		return err
 	}
 	if !mv.sel.oneSKU() || mv.consent.dryRun {
@@ -146,17 +147,17 @@ func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
 		}
 	}
 	if mv.consent.dryRun {
-		return errors.Join(mv.preview(ctx, m, chosen), leftOut)
+		return errors.Join(mv.preview(ctx, svc, chosen), leftOut)
 	}
-	if err := a.moveScopes(ctx, m, chosen, mv.target, mv.by, mv.consent.force); err != nil {
+	if err := a.moveScopes(ctx, svc, chosen, mv.target, mv.by, mv.consent.force); err != nil {
 		return err
 	}
-	a.warnIfNotCurrent(ctx, m, mv.sel.activity, version)
+	a.warnIfNotCurrent(ctx, svc, mv.sel.activity, version)
 	shown := chosen.Scopes()
 	if mv.target == lua.StatePaused {
 		shown = a.tellPausedLost(chosen)
 	}
-	return errors.Join(showBuckets(ctx, m, mv.out, shown), leftOut)
+	return errors.Join(showBuckets(ctx, svc, mv.out, shown), leftOut)
 }
 
 // tellPausedLost names the paused sales that Redis has lost. It returns the other buckets, which have numbers to show.
@@ -176,20 +177,20 @@ func (a *app) tellPausedLost(chosen sales.Chosen) []reservation.Scope {
 	return slices.DeleteFunc(chosen.Scopes(), func(s reservation.Scope) bool { return isLost[s] })
 }
 
-func (mv *move) preview(ctx context.Context, m *sales.Manager, chosen sales.Chosen) error {
+func (mv *move) preview(ctx context.Context, svc *services.Services, chosen sales.Chosen) error {
 	if mv.target == lua.StateClosed {
 		return printClosing(mv.out, chosen, true)
 	}
 	mv.out.a.sayf("%s", texts.Say("ask.dry_run").In(mv.out.a.language()))
-	return showBuckets(ctx, m, mv.out, chosen.Scopes())
+	return showBuckets(ctx, svc, mv.out, chosen.Scopes())
 }
 
-func showBuckets(ctx context.Context, m *sales.Manager, out *result, scopes []reservation.Scope) error {
+func showBuckets(ctx context.Context, svc *services.Services, out *result, scopes []reservation.Scope) error {
 	var filters []pgstore.ScopeFilter
 	for _, scope := range scopes {
 		filters = append(filters, pgstore.ScopeFilter{Selection: scope.Selection()})
 	}
-	return showScopes(ctx, m, out, filters...)
+	return showScopes(ctx, svc, out, filters...)
 }
 
 // tellLifted says whose pauses a resume ends.
@@ -264,17 +265,17 @@ func addPreview(sheet *tabular.Sheet, header table.Row, rows []table.Row, effect
 }
 
 // moveScopes moves the scopes, and says which of them Redis has lost.
-func (a *app) moveScopes(ctx context.Context, m *sales.Manager, chosen sales.Chosen, target lua.State, by *act, force bool) error {
+func (a *app) moveScopes(ctx context.Context, svc *services.Services, chosen sales.Chosen, target lua.State, by *act, force bool) error {
 	if target == lua.StatePaused {
-		return m.Pause(ctx, chosen, by.actor, by.reason)
+		return svc.Sales.Pause(ctx, chosen, by.actor, by.reason)
 	}
 	scopes := chosen.Scopes()
 	if target != lua.StateClosed {
-		return m.Change(ctx, scopes, target, by.actor, by.reason)
+		return svc.Sales.Change(ctx, scopes, target, by.actor, by.reason)
 	}
-	closeScopes := m.Close
+	closeScopes := svc.Sales.Close
 	if force {
-		closeScopes = m.ForceClose
+		closeScopes = svc.Sales.ForceClose
 	}
 	lost, err := closeScopes(ctx, scopes, by.actor, by.reason)
 	if err != nil {
@@ -292,13 +293,13 @@ func (a *app) moveScopes(ctx context.Context, m *sales.Manager, chosen sales.Cho
 
 // showScopes prints the selected scopes with their live numbers. A scope that
 // cannot be read is shown as such, and makes the command fail unless it is given up.
-func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...pgstore.ScopeFilter) error {
-	return showScopesOfList(ctx, m, out, nil, filters)
+func showScopes(ctx context.Context, svc *services.Services, out *result, filters ...pgstore.ScopeFilter) error {
+	return showScopesOfList(ctx, svc, out, nil, filters)
 }
 
 // showScopesOfList adds the SKU list that the scopes were created from, if any, to the JSON.
-func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *apitypes.SKUList, filters []pgstore.ScopeFilter) error {
-	registered, err := m.Postgres.Registry.ScopesOfAll(ctx, filters)
+func showScopesOfList(ctx context.Context, svc *services.Services, out *result, list *apitypes.SKUList, filters []pgstore.ScopeFilter) error {
+	registered, err := svc.Postgres.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
 		return err
 	}
@@ -306,7 +307,7 @@ func showScopesOfList(ctx context.Context, m *sales.Manager, out *result, list *
 	var live []apitypes.LiveScope
 	var rows []table.Row
 	incomplete := false
-	for i, snapshot := range m.Redis.Snapshots(ctx, scopes) {
+	for i, snapshot := range svc.Redis.Snapshots(ctx, scopes) {
 		v := apitypes.OfLiveScope(registered[i], snapshot)
 		s := scopes[i]
 		row := table.Row{s.ActivityID, s.SKUID, s.Version, s.Bucket}
@@ -370,7 +371,7 @@ or failover.`,
 	f.DurationVar(&r.times.LongerBy, "longer-by", 0, "`duration` to add to the current end time")
 	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error { return r.run(ctx, a, m) })
+		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error { return r.run(ctx, a, svc) })
 	}
 	return cmd
 }
@@ -383,16 +384,16 @@ type rescheduling struct {
 	out     *result
 }
 
-func (r *rescheduling) run(ctx context.Context, a *app, m *sales.Manager) error {
+func (r *rescheduling) run(ctx context.Context, a *app, svc *services.Services) error {
 	whole := !r.sel.oneSKU()
-	chosen, err := r.sel.choose(ctx, m)
+	chosen, err := r.sel.choose(ctx, svc)
 	if err == nil && whole {
 		chosen, err = chosen.ForTimes(r.times)
 	}
 	if err = cmp.Or(err, a.tellLeftOut(chosen)); err != nil {
 		return err
 	}
-	plans, err := m.PreviewTimes(ctx, chosen.IDs(), r.times)
+	plans, err := svc.Sales.PreviewTimes(ctx, chosen.IDs(), r.times)
 	if err != nil {
 		return err
 	}
@@ -401,12 +402,12 @@ func (r *rescheduling) run(ctx context.Context, a *app, m *sales.Manager) error 
 		show: func(out *result) error { return printRescheduled(out, plans, whole, false, false) },
 	})
 	if err == nil && !r.consent.dryRun {
-		plans, err = m.SetTimes(ctx, chosen.IDs(), r.times, r.by.actor, r.by.reason)
+		plans, err = svc.Sales.SetTimes(ctx, chosen.IDs(), r.times, r.by.actor, r.by.reason)
 	}
 	if err != nil {
 		return err
 	}
-	a.warnIfNotCurrent(ctx, m, r.sel.activity, chosen.IDs()[0].Version)
+	a.warnIfNotCurrent(ctx, svc, r.sel.activity, chosen.IDs()[0].Version)
 	return printRescheduled(r.out, plans, whole, r.consent.dryRun, true)
 }
 

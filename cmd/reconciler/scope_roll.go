@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
@@ -79,57 +79,58 @@ the plan and prompts for confirmation.`,
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-			if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
-				return err
-			}
+		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
 			if *abort {
-				return abortRoll(ctx, m, out, r.ActivityID, by)
+				return abortRoll(ctx, svc, out, r.ActivityID, by)
 			}
-			if messages, err := stores.OpenMessageSearch(c.RocketMQ, m.Postgres, m.Redis); err == nil { // a roll also works without RocketMQ
+			if messages, err := stores.OpenMessageSearch(c.RocketMQ, svc.Postgres, svc.Redis); err == nil { // a roll also works without RocketMQ
 				defer messages.Close()
 				r.Messages = messages
 			}
-			if err := a.checkRoll(ctx, m, out, r, agreed); err != nil || agreed.dryRun {
+			if err := a.checkRoll(ctx, svc, out, r, agreed); err != nil || agreed.dryRun {
 				return err
 			}
-			return a.roll(ctx, m, out, r, agreed, by)
+			return a.roll(ctx, svc, out, r, agreed, by)
 		})
 	}
 	return cmd
 }
 
-func (a *app) roll(ctx context.Context, m *sales.Manager, out *result, r sales.Roll, agreed *consent, by *act) error {
+func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r sales.Roll, agreed *consent, by *act) error {
 	c := a.current.Config
 	r.Reconcile = c.Reconcile
-	r.Permit = mode.New(m.Postgres, c, false, slog.Default()).Permit
+	guarded, err := svc.Guarded(mode.New(svc.Postgres, c, false, slog.Default()).Permit)
+	if err != nil {
+		return err
+	}
+	r.Guarded = guarded.Sales
 	r.Waiting = a.tellWaiting()
 	if a.asks(agreed) {
 		r.MayDrop = func(buyers int) bool { return a.agreed(ctx, texts.Say("ask.drop", "n", buyers).In(a.language())) }
 	}
 	r.Note = func(text string) { a.warn(text) }
-	rolled, err := m.Roll(ctx, r, by.actor, by.reason)
+	rolled, err := svc.Sales.Roll(ctx, r, by.actor, by.reason)
 	if errors.Is(err, sales.ErrUndecided) {
 		return &verdict{exitIncomplete, err}
 	}
 	if err != nil {
 		return err
 	}
-	a.warn(m.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
+	a.warn(svc.Sales.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
 	return printRolled(out, r, rolled)
 }
 
-func abortRoll(ctx context.Context, m *sales.Manager, out *result, activityID string, by *act) error {
-	scopes, err := m.AbortRoll(ctx, activityID, by.actor, by.reason)
+func abortRoll(ctx context.Context, svc *services.Services, out *result, activityID string, by *act) error {
+	scopes, err := svc.Sales.AbortRoll(ctx, activityID, by.actor, by.reason)
 	if err != nil {
 		return err
 	}
-	return showBuckets(ctx, m, out, scopes)
+	return showBuckets(ctx, svc, out, scopes)
 }
 
 // checkRoll looks for typing errors in a roll, and asks. A dry run prints the plan.
-func (a *app) checkRoll(ctx context.Context, m *sales.Manager, out *result, r sales.Roll, c *consent) error {
-	preview, err := m.PreviewRoll(ctx, r)
+func (a *app) checkRoll(ctx context.Context, svc *services.Services, out *result, r sales.Roll, c *consent) error {
+	preview, err := svc.Sales.PreviewRoll(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -137,13 +138,13 @@ func (a *app) checkRoll(ctx context.Context, m *sales.Manager, out *result, r sa
 	if err := a.refuseMistakes(preview.Mistakes, c.force); err != nil {
 		return err
 	}
-	if needs := m.ListedCatalogNeeds(ctx, r); !needs.IsZero() {
+	if needs := svc.Sales.ListedCatalogNeeds(ctx, r); !needs.IsZero() {
 		a.warn(needs.In(a.language()))
 	}
 	var planned []sales.PlannedSKU
 	if c.dryRun || a.asks(c) {
 		r.Note = func(text string) { a.warn(text) }
-		if planned, err = m.PlanRoll(ctx, r); err != nil {
+		if planned, err = svc.Sales.PlanRoll(ctx, r); err != nil {
 			return err
 		}
 	}

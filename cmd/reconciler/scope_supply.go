@@ -10,9 +10,9 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
@@ -68,14 +68,11 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 		s.Key.ActivityID, s.Key.SKUID, s.Key.Version, s.Bucket = chosen.activity, chosen.sku, chosen.version, chosen.filter().Bucket
 		s.Units, s.Actor, s.Reason = add-withdraw, by.actor, by.reason
 		return a.withTransfers(cmd, func(ctx context.Context, m mover) error {
-			manager := &sales.Manager{Redis: m.redis, Postgres: m.postgres}
-			change := manager.Adjustment
+			change := m.Sales.Adjustment
 			if follow {
-				change = func(ctx context.Context, s sales.Adjustment) (sales.Adjusted, error) {
-					return manager.FollowShop(ctx, allocator.New(m.redis, m.postgres, m.cfg, s.Actor), s)
-				}
+				change = m.Sales.FollowShop
 			}
-			return a.adjustment(ctx, manager, change, s, out)
+			return a.adjustment(ctx, m.Services, change, s, out)
 		})
 	}
 	return cmd
@@ -95,13 +92,13 @@ func checkAdjustmentFlags(cmd *cobra.Command, follow bool, units int64) error {
 	}
 }
 
-func (a *app) adjustment(ctx context.Context, m *sales.Manager, change func(context.Context, sales.Adjustment) (sales.Adjusted, error), s sales.Adjustment, out *result) error {
+func (a *app) adjustment(ctx context.Context, svc *services.Services, change func(context.Context, sales.Adjustment) (sales.Adjusted, error), s sales.Adjustment, out *result) error {
 	done, err := change(ctx, s)
 	unfinished := errors.Is(err, sales.ErrAdjustmentUnfinished)
 	if err != nil && !unfinished && !errors.Is(err, sales.ErrAdjustmentShort) {
 		return refusal(err)
 	}
-	a.warnIfNotCurrent(ctx, m, s.Key.ActivityID, s.Key.Version)
+	a.warnIfNotCurrent(ctx, svc, s.Key.ActivityID, s.Key.Version)
 	if done.Repeated {
 		a.warn(fmt.Sprintf("%s started this stock adjustment at %s, and it is applied only once. For another one, use a different --reason or --id",
 			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt)))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
@@ -175,7 +176,11 @@ func (a *app) withInspector(ctx context.Context, cmd *cobra.Command, do func(*in
 		defer cancel()
 		opened.Close(closing)
 	}()
-	return do(&inspect.Inspector{Stores: opened, Config: loaded.Config})
+	inspector, err := services.InspectorOfAvailable(opened, loaded.Config)
+	if err != nil {
+		return err
+	}
+	return do(inspector)
 }
 
 // page is a table of what each source says.

@@ -132,7 +132,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 		return err
 	}
 	approver := d.Approver().WaitingOnce(tasks)
-	approver.Rebuilder.Progress, approver.Rebuilder.Overrides = a.rebuildProgress(), f.overrides
+	approver.Rebuilder().Progress, approver.Rebuilder().Overrides = a.rebuildProgress(), f.overrides
 	plans, unplanned := a.plansFor(ctx, approver.Together(tasks, f.sel.Action), approval.OneRebuildPerActivity(tasks), f)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned

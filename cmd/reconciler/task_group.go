@@ -95,7 +95,7 @@ func (a *app) endGroup(cmd *cobra.Command, g *taskGroup, decision approval.Decis
 		if err != nil {
 			return err
 		}
-		approver := &approval.Approver{Postgres: store}
+		approver := approval.ForEndingTasks(store)
 		items, err := approver.PreviewGroup(ctx, tasks, approval.Group{Decision: decision, ActivityID: g.filter.ActivityID})
 		if err != nil {
 			return err
@@ -115,7 +115,7 @@ func (a *app) endGroup(cmd *cobra.Command, g *taskGroup, decision approval.Decis
 				return err
 			}
 			var failed []string
-			shown, failed = endSeen(ctx, approver, decision, seen, by)
+			shown, failed = endSeen(ctx, store, decision, seen, by)
 			notEnded = append(notEnded, failed...)
 		}
 		if err := printTasks(out, shown); err != nil || len(notEnded) == 0 {
@@ -126,10 +126,10 @@ func (a *app) endGroup(cmd *cobra.Command, g *taskGroup, decision approval.Decis
 }
 
 // endSeen returns the tasks that it has ended, and why it could not end the others.
-func endSeen(ctx context.Context, approver *approval.Approver, decision approval.Decision, seen []approval.Seen, by *act) (ended []pgstore.Task, failed []string) {
-	for i, r := range approver.DecideGroup(ctx, decision, seen, approval.Act{Actor: by.actor, Reason: by.reason}) {
+func endSeen(ctx context.Context, store *pgstore.Store, decision approval.Decision, seen []approval.Seen, by *act) (ended []pgstore.Task, failed []string) {
+	for i, r := range approval.ForEndingTasks(store).DecideGroup(ctx, decision, seen, approval.Act{Actor: by.actor, Reason: by.reason}) {
 		if r.Err == nil {
-			r.Task, r.Err = approver.Postgres.Tasks.Get(ctx, seen[i].TaskID)
+			r.Task, r.Err = store.Tasks.Get(ctx, seen[i].TaskID)
 		}
 		if r.Err != nil {
 			failed = append(failed, fmt.Sprintf("task %d: %v", seen[i].TaskID, r.Err))

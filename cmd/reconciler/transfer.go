@@ -9,14 +9,11 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -33,20 +30,21 @@ long as the version's keys exist.`,
 
 // mover is what commands about transfers work with.
 type mover struct {
-	postgres  *pgstore.Store
-	redis     *redisstore.Store
-	cfg       config.Config
-	mode      *mode.Switch
-	transfers *transfer.Filler
+	*services.Services // guarded by the mode
+	cfg                config.Config
+	mode               *mode.Switch
+	transfers          *transfer.Filler
 }
 
 // withTransfers runs do with PostgreSQL and Redis, and with what moves units.
 func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) error) error {
-	return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-		s := mover{cfg: c, mode: a.mode(m.Postgres)}
-		s.postgres, s.redis = m.Postgres.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		s.transfers = allocator.NewFiller(s.redis, s.postgres, loginName())
-		return do(ctx, s)
+	return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
+		switched := a.mode(svc.Postgres)
+		guarded, err := svc.Guarded(switched.Permit)
+		if err != nil {
+			return err
+		}
+		return do(ctx, mover{Services: guarded, cfg: c, mode: switched, transfers: guarded.Allocator.As(loginName()).Filler()})
 	})
 }
 
@@ -102,7 +100,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 	if err := s.mode.Refusal(ctx); err != nil {
 		return err
 	}
-	if err := pgauthority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
+	if err := s.Authority.Verify(ctx); err != nil {
 		return err
 	}
 	plan := s.transfers.Planner.Plan
@@ -121,7 +119,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 		return printTransfer(out, apitypes.LiveTransfer{Transfer: apitypes.OfTransfer(row), Next: string(transfer.Wait), Why: "mode is " + s.cfg.Mode})
 	}
 	if !wait {
-		a.sayWhoDrives(ctx, s.postgres)
+		a.sayWhoDrives(ctx, s.Postgres)
 		return showTransfer(ctx, s, out, row)
 	}
 	err = s.drive(ctx, row.ID, patience)
@@ -157,12 +155,12 @@ func (s mover) drive(ctx context.Context, id string, patience time.Duration) err
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
-		row, err := s.postgres.Transfer(ctx, id)
+		row, err := s.Postgres.Transfer(ctx, id)
 		if err != nil {
 			return err
 		}
 		if _, err = s.transfers.Worker.Drive(ctx, transfer.FilterOf(row.Key)); err == nil {
-			row, err = s.postgres.Transfer(ctx, id)
+			row, err = s.Postgres.Transfer(ctx, id)
 		}
 		switch {
 		case err == nil && row.State == transfer.Done:
@@ -250,7 +248,7 @@ Exit status: 0, or 3 if part of the version could not be read.`,
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
-			row, err := s.postgres.Transfer(ctx, args[0])
+			row, err := s.Postgres.Transfer(ctx, args[0])
 			if err != nil {
 				return err
 			}
@@ -262,11 +260,11 @@ Exit status: 0, or 3 if part of the version could not be read.`,
 
 // live reads the transfer's state from its buckets. Past its retention, a transfer has nothing left in Redis.
 func (s mover) live(ctx context.Context, row transfer.Transfer) (transfer.Books, transfer.Pair, error) {
-	versions, err := s.postgres.Versions(ctx, transfer.FilterOf(row.Key))
+	versions, err := s.Postgres.Versions(ctx, transfer.FilterOf(row.Key))
 	if err != nil {
 		return transfer.Books{}, transfer.Pair{}, err
 	}
-	for _, b := range (transfer.Reader{Journal: s.postgres, Stocks: s.redis}).Books(ctx, versions) {
+	for _, b := range (transfer.Reader{Journal: s.Postgres, Stocks: s.Redis}).Books(ctx, versions) {
 		for _, p := range b.Pairs() {
 			if p.Transfer.ID == row.ID {
 				return b, p, nil
@@ -364,14 +362,14 @@ always completes; create another one to move the units back.`,
 			return err
 		}
 		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
-			row, err := s.postgres.Transfer(ctx, args[0])
+			row, err := s.Postgres.Transfer(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			if err := s.cancel(ctx, row, *by); err != nil {
 				return refusal(err)
 			}
-			if row, err = s.postgres.Transfer(ctx, row.ID); err != nil {
+			if row, err = s.Postgres.Transfer(ctx, row.ID); err != nil {
 				return err
 			}
 			return showTransfer(ctx, s, out, row)
@@ -383,13 +381,13 @@ always completes; create another one to move the units back.`,
 // cancel stops a transfer if no unit has left the donor. Unreadable buckets prove nothing,
 // so it fails then.
 func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error {
-	if err := pgauthority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
+	if err := s.Authority.Verify(ctx); err != nil {
 		return err
 	}
 	books, pair, err := s.live(ctx, row)
 	switch {
 	case errors.Is(err, errPast):
-		return s.postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
+		return s.Postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
 	case err != nil:
 		return err
 	}
@@ -399,7 +397,7 @@ func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error 
 	if err := transfer.Cancellable(pair); err != nil {
 		return err
 	}
-	return s.postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
+	return s.Postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
 }
 
 // driveAll carries out the transfers of the versions.

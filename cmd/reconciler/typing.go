@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -175,8 +175,8 @@ func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Se
 }
 
 // warnIfNotCurrent warns that buyers will not notice a change to a version that is not the current one.
-func (a *app) warnIfNotCurrent(ctx context.Context, m *sales.Manager, activityID string, version int64) {
-	if current, known, _ := m.Redis.CurrentVersion(ctx, activityID); known && current != version {
+func (a *app) warnIfNotCurrent(ctx context.Context, svc *services.Services, activityID string, version int64) {
+	if current, known, _ := svc.Redis.CurrentVersion(ctx, activityID); known && current != version {
 		a.warn(fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, version))
 	}
 }

@@ -9,9 +9,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 )
 
@@ -74,12 +75,12 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 
 // withScopes runs do with PostgreSQL and Redis. They are not guarded: an operator may
 // create, pause and close scopes in either mode.
-func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *sales.Manager, config.Config) error) error {
+func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *services.Services, config.Config) error) error {
 	return a.withScopesIf(cmd, (*stores.Redis).Ping, do)
 }
 
 // withScopesIf is [app.withScopes] with another check of Redis, for commands that work while a node is down.
-func (a *app) withScopesIf(cmd *cobra.Command, ping func(*stores.Redis, context.Context) error, do func(context.Context, *sales.Manager, config.Config) error) error {
+func (a *app) withScopesIf(cmd *cobra.Command, ping func(*stores.Redis, context.Context) error, do func(context.Context, *services.Services, config.Config) error) error {
 	return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 		redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
 		if err != nil {
@@ -89,6 +90,15 @@ func (a *app) withScopesIf(cmd *cobra.Command, ping func(*stores.Redis, context.
 		if err := ping(redis, ctx); err != nil {
 			return err
 		}
-		return do(ctx, &sales.Manager{Redis: redis.Store, Postgres: store}, a.current.Config)
+		svc, err := a.services(redis.Store, store)
+		if err != nil {
+			return err
+		}
+		return do(ctx, svc, a.current.Config)
 	})
+}
+
+// services builds the services of a command, with the settings that it has loaded.
+func (a *app) services(redis *redisstore.Store, postgres *pgstore.Store) (*services.Services, error) {
+	return services.New(redis, postgres, services.Fixed(a.current.Config))
 }

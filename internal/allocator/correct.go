@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -31,7 +32,7 @@ func Refused(err error) bool {
 // Plan counts a version, and plans to bring Redis in line with the shop as far as is permitted.
 func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcount.Permission) (Plan, error) {
 	counter := k.Counter()
-	counter.Authority = k.guard()
+	counter.Authority = k.guard
 	r, err := k.Read(ctx, counter, v, nil)
 	if err == nil {
 		err = r.Check()
@@ -42,7 +43,7 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcou
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{r.Change(k.returns, may), v, r.Offer, r.Repayments(k.returns, may)}
+	p := Plan{r.Change(k.resells(), may), v, r.Offer, r.Repayments(k.resells(), may)}
 	if len(r.Short) > 0 {
 		p.Withheld = min(p.Withheld, 0)
 	}
@@ -145,7 +146,7 @@ func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
 
 // FollowDown is part of [reconcile.Follower]. It never adds a unit.
 func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, _ error) {
-	p, err := k.Plan(ctx, v, stockcount.Permission{Lower: k.followsDown})
+	p, err := k.Plan(ctx, v, stockcount.Permission{Lower: k.settings().Stock.Follow == config.FollowDown})
 	if err != nil || p.Units() >= 0 {
 		return 0, err
 	}

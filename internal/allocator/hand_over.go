@@ -126,7 +126,7 @@ func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) 
 // pair gives each open chain of the version a taker, from its own bucket if there is one.
 func (h *handOver) pair(id reservation.VersionID, q *queue) (pairs []pairing) {
 	takers := slices.DeleteFunc(q.takers, func(t taker) bool { return h.skips(t) })
-	paired := map[int]bool{}
+	paired, fill := map[int]bool{}, h.fillsDeficit()
 	for _, across := range []bool{false, true} {
 		for i, chain := range h.chains {
 			if in, frees := freesIn(chain); !frees || in != id || h.results[i] != nil || paired[i] {
@@ -134,7 +134,7 @@ func (h *handOver) pair(id reservation.VersionID, q *queue) (pairs []pairing) {
 			}
 			from := chain[0].Scope
 			at := slices.IndexFunc(takers, func(t taker) bool {
-				return t.scope == from || across && q.reaches(from, t, h.fillDeficit)
+				return t.scope == from || across && q.reaches(from, t, fill)
 			})
 			if at < 0 {
 				continue
@@ -194,7 +194,7 @@ func (h *handOver) run(ctx context.Context, pairs []pairing) {
 		chains[i][len(chains[i])-1].Takers = p.taker.asTakers()
 	}
 	failures := map[reservation.VersionID]error{}
-	for i, applied := range h.Effects.Apply(ctx, chains) {
+	for i, applied := range h.effects.Apply(ctx, chains) {
 		p, last := pairs[i], applied[len(applied)-1]
 		// An order in another bucket may refuse its unit there. It must not draw one in every round.
 		if last.Handed.Needless || p.via != nil && p.taker.isOrder() && last.Result == reservation.Changed {
@@ -233,7 +233,7 @@ func (h *handOver) runRest(ctx context.Context) [][]reservation.Applied {
 		}
 	}
 	if len(rest) > 0 {
-		for i, applied := range h.Effects.Apply(ctx, rest) {
+		for i, applied := range h.effects.Apply(ctx, rest) {
 			h.results[at[i]] = applied
 		}
 	}
@@ -254,7 +254,7 @@ func (k *Keeper) MoveUnits(ctx context.Context, moves []transfer.Move) []transfe
 			at, rest = append(at, i), append(rest, m)
 		}
 	}
-	for i, o := range k.Stocks.MoveUnits(ctx, rest) {
+	for i, o := range k.stocks.MoveUnits(ctx, rest) {
 		o.Changed = o.Changed || outcomes[at[i]].Changed
 		outcomes[at[i]] = o
 	}
@@ -285,7 +285,7 @@ func (k *Keeper) raiseFor(ctx context.Context, m transfer.Move, in int64, takers
 	for _, t := range takers {
 		step := m
 		step.Target, step.Takers = min(in+t.lacks, m.Target), t.asTakers()
-		o := k.Stocks.MoveUnits(ctx, []transfer.Move{step})[0]
+		o := k.stocks.MoveUnits(ctx, []transfer.Move{step})[0]
 		if o.Handed.Needless { // somebody else has served it, so the units stay outside
 			if !t.route {
 				spent[t.name()] = true

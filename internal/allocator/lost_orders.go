@@ -10,12 +10,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// LostOrders lets a [Keeper] find the orders that a failover has left without a unit, before a reconciliation does. Until
+// lostOrders lets a [Keeper] find the orders that a failover has left without a unit, before a reconciliation does. Until
 // then each of their units would be sold, refused and released every second, which soon halts the releases.
 //
 // The sign is a unit that comes free while the shop is sold out. That never happens in a healthy sale. The zero value
 // is ready, and only remembers when it has looked.
-type LostOrders struct {
+type lostOrders struct {
 	mu       sync.Mutex
 	asked    time.Time
 	searched map[reservation.VersionID]time.Time
@@ -30,7 +30,7 @@ const (
 	searchPage   = 1000
 )
 
-func (l *LostOrders) mayAsk() bool {
+func (l *lostOrders) mayAsk() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time.Since(l.asked) < askEvery {
@@ -40,7 +40,7 @@ func (l *LostOrders) mayAsk() bool {
 	return true
 }
 
-func (l *LostOrders) maySearch(v reservation.VersionID) bool {
+func (l *lostOrders) maySearch(v reservation.VersionID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.searched, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= searchEvery })
@@ -56,12 +56,12 @@ func (l *LostOrders) maySearch(v reservation.VersionID) bool {
 
 // noteLostOrders is only a head start on the reconciliation, which meets and reports whatever fails here.
 func (k *Keeper) noteLostOrders(ctx context.Context, versions []reservation.VersionID) {
-	if k.Lost == nil || len(versions) == 0 || !k.Lost.mayAsk() {
+	if k.lost == nil || len(versions) == 0 || !k.lost.mayAsk() {
 		return
 	}
 	counters, _ := k.postgres.ShopCounters(ctx, versions)
 	for v, c := range counters {
-		if c.Sold < c.Total || c.Sold > mostSearched || !k.Lost.maySearch(v) {
+		if c.Sold < c.Total || c.Sold > mostSearched || !k.lost.maySearch(v) {
 			continue
 		}
 		_ = k.noteLacking(ctx, v)

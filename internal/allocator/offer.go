@@ -14,56 +14,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Keeper is a [worker.Effects] and a [transfer.Stocks] that hands freed units over. It is safe for concurrent use.
-type Keeper struct {
-	*reader
-	transfer.Stocks                // runs the legs of transfers
-	Effects         worker.Effects // runs the scripts of reservations
-	Lost            *LostOrders    // nil: only reconciliations find the orders that a failover has lost
-
-	actor       string // for the audit trail
-	fillDeficit bool   // freed and available units may go to the orders of another bucket
-	returns     bool   // the units of cancelled orders are sold again
-	followsDown bool   // stock.follow is down
-
-	escalateAfter time.Duration // after its expiry, an undecided reservation is overdue
-}
-
-// reader embeds a [Reader] in an unexported field, so that only [New] can connect a keeper to the stores.
-type reader = Reader
-
-// New returns a keeper that runs its scripts directly in the store, and names actor in the audit trail.
-func New(redis *redisstore.Store, postgres *pgstore.Store, c config.Config, actor string) *Keeper {
-	return &Keeper{
-		reader: NewReader(redis, postgres), Stocks: redis, Effects: redis, actor: actor,
-		fillDeficit: c.Transfer.FillDeficit == config.FillAuto, returns: c.Returns.Enabled, followsDown: c.Stock.Follow == config.FollowDown,
-		escalateAfter: c.Fencer.EscalateAfter,
-	}
-}
-
-// NewFiller is [Keeper.Filler] for callers that only carry out transfers and stock adjustments. No setting applies to
-// those: units that enter a bucket always go to waiting orders first.
-func NewFiller(redis *redisstore.Store, postgres *pgstore.Store, actor string) *transfer.Filler {
-	return New(redis, postgres, config.Config{}, actor).Filler()
-}
-
-func (k *Keeper) guard() stores.RepairGuard {
-	return stores.RepairGuard{Store: k.postgres, Witness: k.redis}
-}
-
 // Filler wires the planner and the worker of transfers. A counter of their own tells them whether a donor can spare its units.
 func (k *Keeper) Filler() *transfer.Filler {
 	drift := k.Counter()
-	drift.Authority = k.guard()
+	drift.Authority = k.guard
 	return &transfer.Filler{
 		Planner: &transfer.Planner{Journal: k.postgres, Stocks: k, Drift: drift},
 		Worker:  &transfer.Worker{Journal: k.postgres, Stocks: k, Drift: drift, Tasks: k.postgres},
@@ -73,7 +33,7 @@ func (k *Keeper) Filler() *transfer.Filler {
 
 // finish carries out the version's stock adjustments, as far as units are available.
 func (k *Keeper) finish(ctx context.Context, v reservation.VersionID) error {
-	return k.Filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.fillDeficit)
+	return k.Filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.fillsDeficit())
 }
 
 // taker is an order that lacks a unit, or a booked withdrawal whose units are not all out.
@@ -216,10 +176,10 @@ func (r restoreRules) allow(id string) bool {
 
 // readRestoreRules allows nothing during a halt or an outage. Whoever met that reports it, and the orders stay noted.
 func (k *Keeper) readRestoreRules(ctx context.Context, scope reservation.Scope) restoreRules {
-	if k.guard().MayMoveStockIn(ctx, []reservation.Scope{scope}) != nil {
+	if k.guard.MayMoveStockIn(ctx, []reservation.Scope{scope}) != nil {
 		return restoreRules{}
 	}
-	afterRelease, err := k.guard().AfterReleaseIn(ctx, scope)
+	afterRelease, err := k.guard.AfterReleaseIn(ctx, scope)
 	nowMS, clockErr := k.redis.Now(ctx, scope)
 	if err != nil || clockErr != nil {
 		return restoreRules{}
@@ -325,7 +285,7 @@ func (k *Keeper) serve(ctx context.Context, q *queue) (err error) {
 	if len(refused) > 0 {
 		err = errors.Join(err, k.postgres.ForgetOrdersWithoutUnit(ctx, nil, refused, k.actor))
 	}
-	if !k.fillDeficit || q.version.Count == 1 {
+	if !k.fillsDeficit() || q.version.Count == 1 {
 		return err
 	}
 	for scope, units := range short {

@@ -21,11 +21,6 @@ type Reader struct {
 	postgres *pgstore.Store
 }
 
-// NewReader returns a reader over the given connections.
-func NewReader(redis *redisstore.Store, postgres *pgstore.Store) *Reader {
-	return &Reader{redis: redis, postgres: postgres}
-}
-
 // Counter returns a counter that does not ask whether this PostgreSQL is the one that decides.
 func (rd *Reader) Counter() *stockcount.Counter {
 	return &stockcount.Counter{Registry: retained{rd.postgres}, Stocks: rd.redis, Orders: rd.postgres, Members: rd.redis}

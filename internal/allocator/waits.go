@@ -69,7 +69,7 @@ func (k *Keeper) coverOf(ctx context.Context, id reservation.VersionID, waiting 
 	q := queue{version: books.Version}
 	take := func(t taker) bool {
 		for _, bucket := range slices.Insert(slices.Sorted(maps.Keys(coming)), 0, t.scope.Bucket) {
-			if coming[bucket] > 0 && !q.held(t) && (bucket == t.scope.Bucket || q.reaches(id.Scope(bucket), t, k.fillDeficit)) {
+			if coming[bucket] > 0 && !q.held(t) && (bucket == t.scope.Bucket || q.reaches(id.Scope(bucket), t, k.fillsDeficit())) {
 				coming[bucket]--
 				return true
 			}
@@ -107,6 +107,7 @@ func (k *Keeper) comingFree(ctx context.Context, books transfer.Books) (map[int6
 		return nil, nil //nolint:nilerr // nothing counts as covered, and reconciliation reports the books
 	}
 	coming := map[int64]int64{}
+	escalateAfter := k.settings().Fencer.EscalateAfter
 	for _, page := range k.redis.Pages(ctx, requests) {
 		undecided := page.NeedOrders()
 		records, err := k.postgres.Records(ctx, undecided)
@@ -116,7 +117,7 @@ func (k *Keeper) comingFree(ctx context.Context, books transfer.Books) (map[int6
 		slices.Sort(undecided)
 		for _, m := range page.Members {
 			_, isUndecided := slices.BinarySearch(undecided, m.ID)
-			inTime := page.NowMS < m.Reservation.ExpiresAtMS+k.escalateAfter.Milliseconds()
+			inTime := page.NowMS < m.Reservation.ExpiresAtMS+escalateAfter.Milliseconds()
 			if inTime && len(records[m.ID].Orders) == 0 && isUndecided {
 				coming[page.Scope.Bucket]++
 			}

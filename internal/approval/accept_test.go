@@ -36,7 +36,7 @@ func (s *shop) sellOne() string {
 func (s *shop) compareWithTasks(deep bool) *reconcile.Report {
 	s.t.Helper()
 	runner := reconcilerun.Runner{
-		Reconciler: reconcilerun.Reconciler(s.daemon.Redis, s.daemon.Postgres), Store: s.daemon.Postgres, Locks: s.config.Postgres, Holder: "test",
+		Reconciler: s.daemon.Services.NewReconciler(), Store: s.daemon.Postgres, Locks: s.config.Postgres, Holder: "test",
 	}
 	out, err := runner.Run(s.t.Context(), reconcilerun.Request{Options: reconcile.Options{Deep: deep, Settle: s.config.Reconcile.Settle}, Tasks: true, Actor: "test"})
 	if err = errors.Join(err, out.NotStored); err != nil {

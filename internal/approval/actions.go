@@ -49,7 +49,7 @@ func (s subject) restorable() (Action, texts.Text) {
 
 // restore carries out results that all have the same action: [Restore], [RestoreReleased] or [TakeUnit].
 func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
-	mender := redisstore.Mender{Mendable: a.Redis}
+	mender := redisstore.Mender{Mendable: a.redis}
 	restore := mender.Restore
 	if results[0].Action == RestoreReleased {
 		restore = mender.RestoreReleased
@@ -72,7 +72,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 		soldOut = soldOut || reply.Err == nil && reply.Code == lua.RestoreWithUnit && reply.Available == 0
 	}
 	if soldOut {
-		_ = a.Redis.PublishSoldOut(ctx, w.plan.Scope) // best effort
+		_ = a.redis.PublishSoldOut(ctx, w.plan.Scope) // best effort
 	}
 }
 
@@ -126,7 +126,7 @@ func releaseCase(s subject, path []reservation.Status, reason string) worker.Cas
 
 // passSanityChecks refuses the releases that a failed sanity check holds back, and returns the others.
 func (a *Approver) passSanityChecks(ctx context.Context, w *work, results []*Result) []*Result {
-	if a.SanityChecks == nil || len(results) == 0 {
+	if len(results) == 0 {
 		return results
 	}
 	cases := make([]worker.Case, len(results))
@@ -137,8 +137,8 @@ func (a *Approver) passSanityChecks(ctx context.Context, w *work, results []*Res
 		}
 	}
 	tally := worker.NewTally()
-	_, held := a.SanityChecks.Hold(ctx, cases, tally)
-	worker.Finish(ctx, a.Postgres, tally)
+	_, held := a.sanityChecks.Hold(ctx, cases, tally)
+	worker.Finish(ctx, a.postgres, tally)
 	return slices.DeleteFunc(slices.Clone(results), func(r *Result) bool {
 		if !slices.ContainsFunc(held, func(c worker.Case) bool { return c.Member().ID == r.ID }) {
 			return false
@@ -200,7 +200,7 @@ func (a *Approver) release(ctx context.Context, results []*Result, cases []worke
 }
 
 func (a *Approver) compensator() *compensator.Compensator {
-	return &compensator.Compensator{Worker: worker.Worker{Actor: &worker.Actor{Effects: a.keeper()}}, Gate: a.Gate, Events: a.Redis}
+	return &compensator.Compensator{Worker: worker.Worker{Actor: &worker.Actor{Effects: a.keeper()}}, Gate: a.gate, Events: a.redis}
 }
 
 func refusal(script string, code any) texts.Text {
@@ -214,7 +214,7 @@ type Resender interface {
 
 // resendable proposes to send the subject's message again, if the daemon can build it.
 func (a *Approver) resendable(s subject) (Action, texts.Text) {
-	for _, template := range []*reservation.Template{a.Policy.Body, a.Policy.Key} {
+	for _, template := range []*reservation.Template{a.policy.Body, a.policy.Key} {
 		if template == nil {
 			continue
 		}
@@ -233,10 +233,10 @@ func (a *Approver) resend(ctx context.Context, w *work, results []*Result) {
 	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
-		cases[i].Input = reservation.Input{Member: s.Member, Orders: s.orders, NowMS: s.nowMS, Policy: a.Policy}
+		cases[i].Input = reservation.Input{Member: s.Member, Orders: s.orders, NowMS: s.nowMS, Policy: a.policy}
 	}
 	tally := worker.NewTally()
-	sent := a.Resender.SendAgain(ctx, cases, tally)
+	sent := a.resender.SendAgain(ctx, cases, tally)
 	for _, r := range results {
 		switch result, tried := sent[r.ID]; {
 		case tried && result.Outcome == reservation.SendStored:

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -25,7 +24,7 @@ const applyPage = 50
 // After an error the report holds what was done. Running it again is harmless.
 func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error) {
 	report := Report{Plan: plan}
-	if err := a.Postgres.MayChange(ctx); err != nil {
+	if err := a.postgres.MayChange(ctx); err != nil {
 		return report, err
 	}
 	if by.Actor == "" || by.Reason == "" {
@@ -106,7 +105,7 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 		return w.results, a.finish(ctx, w)
 	}
 	// The audit entry comes before the change.
-	if err := a.Postgres.AuditEach(ctx, w.entries(due, "repair_started")); err != nil {
+	if err := a.postgres.AuditEach(ctx, w.entries(due, "repair_started")); err != nil {
 		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}
 	a.carryOut(ctx, w, due)
@@ -114,7 +113,7 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
 	defer cancel()
 	a.readAfter(ctx, w, due)
-	err = a.Postgres.AuditEach(ctx, w.entries(due, "repair_ended"))
+	err = a.postgres.AuditEach(ctx, w.entries(due, "repair_ended"))
 	if err != nil {
 		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
@@ -125,10 +124,10 @@ const afterLimit = 15 * time.Second
 
 // mayApply fails if the mode, the task's state, a hold or a halt forbids the proposals now.
 func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal) error {
-	if err := a.Postgres.MayChange(ctx); err != nil {
+	if err := a.postgres.MayChange(ctx); err != nil {
 		return err
 	}
-	t, err := a.Postgres.Tasks.Get(ctx, plan.Task.ID)
+	t, err := a.postgres.Tasks.Get(ctx, plan.Task.ID)
 	if err != nil {
 		return err
 	}
@@ -136,7 +135,7 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 	if err := Check(t, plan.Selection); err != nil && !t.Recovered() {
 		return err
 	}
-	held, err := a.Postgres.Registry.HeldScopes(ctx)
+	held, err := a.postgres.Registry.HeldScopes(ctx)
 	if err != nil {
 		return fmt.Errorf("read the held scopes: %w", err)
 	}
@@ -144,9 +143,9 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 		return fmt.Errorf("%s: %w", plan.Scope, ErrHeld)
 	}
 	if !slices.ContainsFunc(proposals, func(p Proposal) bool { return p.Action.movesStock() }) {
-		return pgauthority.New(a.Postgres, a.Redis).MayChange(ctx)
+		return a.guard.Authority.Verify(ctx)
 	}
-	if err := a.Gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
+	if err := a.gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)
 	}
 	return nil
@@ -254,7 +253,7 @@ func (a *Approver) finish(ctx context.Context, w *work) error {
 		default: // still proposed
 		}
 	}
-	if err := a.Postgres.Tasks.DropProposals(ctx, w.plan.Task.ID, append(done, moved...)); err != nil {
+	if err := a.postgres.Tasks.DropProposals(ctx, w.plan.Task.ID, append(done, moved...)); err != nil {
 		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if len(moved) == 0 {
@@ -272,7 +271,7 @@ func (a *Approver) finishOne(ctx context.Context, plan Plan, r *Result, now *Pro
 	if r.Outcome == Refused || r.Outcome == Failed { // still proposed
 		return nil
 	}
-	if err := a.Postgres.Tasks.DropProposals(ctx, plan.Task.ID, []string{r.ID}); err != nil {
+	if err := a.postgres.Tasks.DropProposals(ctx, plan.Task.ID, []string{r.ID}); err != nil {
 		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if now == nil {
@@ -319,7 +318,7 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 }
 
 func (a *Approver) resolveTask(ctx context.Context, t pgstore.Task, by Act) (bool, error) {
-	err := a.Postgres.Tasks.Resolve(ctx, t.ID, by.Actor, by.Reason)
+	err := a.postgres.Tasks.Resolve(ctx, t.ID, by.Actor, by.Reason)
 	if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); decided {
 		return false, nil // someone else was faster
 	}
@@ -328,7 +327,7 @@ func (a *Approver) resolveTask(ctx context.Context, t pgstore.Task, by Act) (boo
 
 // stock reads the scope's numbers for the audit trail and to size a transfer, or returns nil.
 func (a *Approver) stock(ctx context.Context, scope reservation.Scope) *Stock {
-	snapshot := a.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
+	snapshot := a.redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 	if snapshot.Err != nil || !snapshot.Configured() {
 		return nil
 	}

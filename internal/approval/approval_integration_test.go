@@ -215,7 +215,7 @@ func TestDeadLetterIsReleasedNow(t *testing.T) {
 	s := newShop(t)
 	dead, replayed, unclear := s.reserve("ENQUEUED"), s.reserve("ENQUEUED"), s.reserve("ENQUEUED")
 	mq := messages{reservation.MessageID(dead): reservation.MessageDead, reservation.MessageID(replayed): reservation.MessageDead}
-	s.approver.Messages = mq
+	s.approver.SetMessages(mq)
 	task := s.task(reservation.TaskDeadLetter)
 	if plan := s.show(task, all); len(plan.Proposals) != 2 || plan.Unclear != 1 {
 		t.Errorf("%d proposals, %d unclear; want 2 and 1", len(plan.Proposals), plan.Unclear)
@@ -276,7 +276,7 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 		},
 		"observe": {
 			func(s *shop) {
-				s.approver.Postgres = s.approver.Postgres.Guarded(func(context.Context) error { return mode.ErrObserve })
+				s.approver.GuardPostgres(func(context.Context) error { return mode.ErrObserve })
 			},
 			func(t *testing.T, _ approval.Report, err error) {
 				t.Helper()
@@ -366,7 +366,7 @@ func TestPostgresGoesDownBeforeTheFence(t *testing.T) {
 	s := newShop(t)
 	id := s.reserve("ENQUEUED")
 	s.orphan(id)
-	s.approver.Gate = behind{s.approver.Gate, s.daemon.Postgres.Close}
+	s.approver.SetGate(behind{s.approver.Gate(), s.daemon.Postgres.Close})
 	report, err := s.approve(s.task(reservation.TaskOrphanMember), all)
 	if err == nil || report.Counts()[approval.Failed] != 1 || report.Resolved {
 		t.Errorf("%+v, %v; want failed, and an error", report.Results, err)

@@ -137,7 +137,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		s := newShop(t)
 		id := s.reserve("ENQUEUED")
 		h := s.orphan(id)
-		s.approver.Gate = behind{s.approver.Gate, func() { s.redis.HSet(t.Context(), s.scope.ReservationKey(id), h) }}
+		s.approver.SetGate(behind{s.approver.Gate(), func() { s.redis.HSet(t.Context(), s.scope.ReservationKey(id), h) }})
 		wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrphanMember), all), map[approval.Outcome]int{approval.Moved: 1})
 		s.wantStatus(id, reservation.StatusEnqueued) // fenced now: the daemon releases it by row 8
 		s.wantStock(units-1, 1, 0)
@@ -147,7 +147,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		t.Parallel()
 		s := newShop(t)
 		id := s.reserve("ENQUEUED")
-		s.approver.Gate = behind{s.approver.Gate, func() { s.mustOrder(id) }}
+		s.approver.SetGate(behind{s.approver.Gate(), func() { s.mustOrder(id) }})
 		report := s.mustApprove(s.task(reservation.TaskEvidenceStuck), only(id))
 		wantOutcomes(t, report, map[approval.Outcome]int{approval.Moved: 1})
 		s.wantStatus(id, reservation.StatusEnqueued)

@@ -5,14 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/required"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,19 +34,22 @@ type Gate interface {
 // Approver proposes and applies repairs. It is safe beside the daemon and other approvers, because every
 // script checks its precondition. With guarded stores it changes nothing in mode observe.
 type Approver struct {
-	Redis        *redisstore.Store
-	Postgres     *pgstore.Store
-	Messages     Messages
-	Resender     Resender
-	Gate         Gate
-	SanityChecks SanityChecks // nil: none
-	Policy       reservation.Policy
-	// Settle is the time between two checks of contradictory evidence.
-	Settle time.Duration
-	// Config decides who gets the units that an approval frees.
-	Config config.Config
-	// Rebuilder handles config_missing.
-	Rebuilder *rebuild.Rebuilder
+	redis         *redisstore.Store
+	postgres      *pgstore.Store
+	messages      Messages
+	resender      Resender
+	gate          Gate
+	sanityChecks  SanityChecks
+	guard         stores.RepairGuard
+	sales         *sales.Manager
+	allocator     *allocator.Keeper
+	rebuilder     *rebuild.Rebuilder
+	newReconciler func() *reconcile.Reconciler
+	settings      func() config.Config
+
+	// Both are as at the start of the session.
+	config config.Config
+	policy reservation.Policy
 
 	actor string // set by [Approver.Apply]
 
@@ -56,6 +63,50 @@ type Approver struct {
 	chosen Action
 	remedy remedy
 }
+
+// Deps are what an [Approver] needs. All are required.
+type Deps struct {
+	Redis        *redisstore.Store
+	Postgres     *pgstore.Store
+	Messages     Messages
+	Resender     Resender
+	Gate         Gate
+	SanityChecks SanityChecks
+	Guard        stores.RepairGuard
+	Sales        *sales.Manager
+	Allocator    *allocator.Keeper
+	Rebuilder    *rebuild.Rebuilder
+	// NewReconciler returns a reconciler that compares stock and repairs nothing.
+	NewReconciler func() *reconcile.Reconciler
+	Settings      func() config.Config
+}
+
+// New fails if a dependency is missing.
+func New(d Deps) (*Approver, error) {
+	if err := required.Fields(d); err != nil {
+		return nil, err
+	}
+	a := &Approver{
+		redis: d.Redis, postgres: d.Postgres, messages: d.Messages, resender: d.Resender, gate: d.Gate, sanityChecks: d.SanityChecks,
+		guard: d.Guard, sales: d.Sales, allocator: d.Allocator, rebuilder: d.Rebuilder, newReconciler: d.NewReconciler, settings: d.Settings,
+	}
+	return a.Session(), nil
+}
+
+// ForEndingTasks returns an approver that works while Redis is down. It serves only [Approver.PreviewGroup] and
+// [Approver.DecideGroup], with a decision that [Decision.Ends] tasks.
+func ForEndingTasks(postgres *pgstore.Store) *Approver { return &Approver{postgres: postgres} }
+
+// Session returns an approver for one command or request, with the settings now in force and its own rebuilder.
+func (a *Approver) Session() *Approver {
+	session := *a
+	session.config, session.rebuilder = a.settings(), a.rebuilder.Session()
+	session.policy = session.config.Policy()
+	return &session
+}
+
+// Rebuilder handles config_missing.
+func (a *Approver) Rebuilder() *rebuild.Rebuilder { return a.rebuilder }
 
 // NoActionError means that this kind of task has nothing to approve.
 type NoActionError struct{ Kind, Advice string }

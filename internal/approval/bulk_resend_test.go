@@ -45,7 +45,8 @@ func TestABulkResendSharesItsSearch(t *testing.T) {
 	const skus = 3
 	s := newShop(t)
 	queue := &deadLetterQueue{messages: messages{}, shop: s}
-	s.approver.Messages, s.approver.Resender = queue, queue
+	s.approver.SetMessages(queue)
+	s.approver.SetResender(queue)
 	for i := range skus {
 		s.scope.SKUID = fmt.Sprint("sku", i)
 		saletest.Open(t, s.db.Config().ConnString(), s.db, s.runner, s.scope, units)

@@ -8,12 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // ErrIncomplete means that some evidence for a proposal could not be read.
@@ -35,7 +33,7 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope, uses s
 			checks = append(checks, c.ID)
 		}
 	}
-	return a.settledReport(ctx, reconciliation{stocks: anyStock{a.Redis}, in: scope.Selection(), checks: checks, uses: uses})
+	return a.settledReport(ctx, reconciliation{stocks: anyStock{a.redis}, in: scope.Selection(), checks: checks, uses: uses})
 }
 
 // settledReport returns a fresh report whose findings have lasted for reconcile.settle. It fails unless everything
@@ -44,7 +42,7 @@ func (a *Approver) settledReport(ctx context.Context, c reconciliation) (*reconc
 	if report := a.reportWithoutWaiting(ctx, c); report != nil {
 		return report, nil
 	}
-	report, err := a.runReconciliation(ctx, c, reconcile.Options{Filter: c.in, Settle: a.Settle})
+	report, err := a.runReconciliation(ctx, c, reconcile.Options{Filter: c.in, Settle: a.config.Reconcile.Settle})
 	if err != nil {
 		return nil, fmt.Errorf("compare Redis and PostgreSQL in SKU %s: %w", c.in.SKUID, err)
 	}
@@ -56,12 +54,10 @@ func (a *Approver) settledReport(ctx context.Context, c reconciliation) (*reconc
 }
 
 func (a *Approver) runReconciliation(ctx context.Context, c reconciliation, o reconcile.Options) (*reconcile.Report, error) {
-	r := reconcile.Reconciler{
-		Registry: a.Postgres.Registry, Stocks: c.stocks, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
-		Authority: stores.RepairGuard{Store: a.Postgres, Witness: a.Redis},
-	}
-	if !slices.Contains(c.checks, reconcile.CheckCountDrift) { // a recount reads the transfers itself, since the stock may be damaged
-		r.Transfers = &transfer.Reader{Journal: a.Postgres, Stocks: a.Redis}
+	r := a.newReconciler()
+	r.Stocks = c.stocks
+	if slices.Contains(c.checks, reconcile.CheckCountDrift) { // a recount reads the transfers itself, since the stock may be damaged
+		r.Transfers = nil
 	}
 	o.Checks, o.Deep = c.checks, true
 	return r.Run(ctx, o)
@@ -130,7 +126,7 @@ func (a *Approver) lastingDifferences(ctx context.Context, c reconciliation) map
 		return shared.buckets[s] || wholeSKUs && shared.skus[[2]string{s.ActivityID, s.SKUID}]
 	}
 	lasting, began := map[difference]bool{}, time.Now()
-	if report, err := a.runReconciliation(ctx, c, reconcile.Options{Only: ofTasks, Settle: a.Settle}); err == nil {
+	if report, err := a.runReconciliation(ctx, c, reconcile.Options{Only: ofTasks, Settle: a.config.Reconcile.Settle}); err == nil {
 		for _, f := range report.Findings {
 			lasting[differenceOf(f)] = true
 		}

@@ -27,10 +27,10 @@ func (s *shop) waitOnce(kind string, sel approval.Selection, fault func(*shop)) 
 		s.task(kind)
 	}
 	tasks := s.openTasks()
-	s.approver.Resender = &broker{}
+	s.approver.SetResender(&broker{})
 	s.approver = s.approver.WaitingOnce(tasks)
 	s.show(tasks[0], sel)
-	s.approver.Settle = time.Hour
+	s.approver.SetSettle(time.Hour)
 	return tasks
 }
 
@@ -79,10 +79,10 @@ func TestANewDifferenceGetsItsOwnWait(t *testing.T) {
 	s.waitOnce(reconcile.CheckOrderCreatedWithoutOrder, release, loseOrder)
 	loseOrder(s)
 	task := pgstore.Task{Kind: reconcile.CheckOrderCreatedWithoutOrder, Scope: s.scope.Tag(), State: pgstore.TaskOpen}
-	s.approver.Settle = time.Second
+	s.approver.SetSettle(time.Second)
 	began := time.Now()
 	plan, err := s.approver.Propose(t.Context(), task, release)
-	if waited := time.Since(began); err != nil || len(plan.Proposals) != 2 || waited < s.approver.Settle {
+	if waited := time.Since(began); err != nil || len(plan.Proposals) != 2 || waited < s.approver.Config().Reconcile.Settle {
 		t.Errorf("after %s: %v, %+v", waited, err, plan.Proposals)
 	}
 }

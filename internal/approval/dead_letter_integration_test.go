@@ -31,7 +31,8 @@ func TestAnApprovalThatFindsNoDeadLetterResolvesItsTask(t *testing.T) {
 				s := newShop(t)
 				id := s.reserve("ENQUEUED")
 				mq := messages{reservation.MessageID(id): reservation.MessageDead}
-				s.approver.Messages, s.approver.Resender = mq, &broker{}
+				s.approver.SetMessages(mq)
+				s.approver.SetResender(&broker{})
 				task, resend := s.task(reservation.TaskDeadLetter), approval.Selection{Action: approval.Resend}
 				if shown {
 					s.show(task, resend)

@@ -13,7 +13,7 @@ import (
 // unitsToTransfer is how many units the due orders need from other buckets, if transfer.fill_deficit allows that.
 func (a *Approver) unitsToTransfer(w *work) int64 {
 	due := w.due()
-	if a.Config.Transfer.FillDeficit != config.FillAuto || len(due) == 0 || due[0].Before.Stock == nil {
+	if a.config.Transfer.FillDeficit != config.FillAuto || len(due) == 0 || due[0].Before.Stock == nil {
 		return 0
 	}
 	var needed int64
@@ -27,7 +27,7 @@ func (a *Approver) unitsToTransfer(w *work) int64 {
 
 // fillDeficit transfers up to the given number of units to the scope, as a repair does.
 func (a *Approver) fillDeficit(ctx context.Context, scope reservation.Scope, units int64) error {
-	skus, err := a.Postgres.Registry.SKUs(ctx, scope.ActivityID, scope.SKUID)
+	skus, err := a.postgres.Registry.SKUs(ctx, scope.ActivityID, scope.SKUID)
 	if err != nil || len(skus) == 0 {
 		return err
 	}
@@ -56,7 +56,7 @@ func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, 
 		buckets[i] = scope.VersionID().Scope(b.ID)
 	}
 	spare := stockcount.Facts(v).Usable()
-	for i, stock := range a.Redis.Snapshots(ctx, buckets) {
+	for i, stock := range a.redis.Snapshots(ctx, buckets) {
 		if stock.Err != nil {
 			return 0, fmt.Errorf("read the stock of %s: %w", buckets[i], stock.Err)
 		}

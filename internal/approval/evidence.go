@@ -32,7 +32,7 @@ type subject struct {
 // read reads reservations by name, after the time of their node.
 func (a *Approver) read(ctx context.Context, scope reservation.Scope, ids []string) (reservation.Page, error) {
 	page := reservation.Page{Scope: scope}
-	now, err := a.Redis.Now(ctx, scope)
+	now, err := a.redis.Now(ctx, scope)
 	if err != nil {
 		return page, err
 	}
@@ -41,7 +41,7 @@ func (a *Approver) read(ctx context.Context, scope reservation.Scope, ids []stri
 	for i, id := range ids {
 		refs[i] = reservation.Ref{Scope: scope, ID: id}
 	}
-	for _, reply := range a.Redis.Members(ctx, refs) {
+	for _, reply := range a.redis.Members(ctx, refs) {
 		if reply.Err != nil {
 			return page, reply.Err
 		}
@@ -63,13 +63,13 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 				queries = append(queries, m.InScope().MessageQuery())
 			}
 		}
-		messages = a.Messages.Gather(ctx, page.NowMS, queries)
+		messages = a.messages.Gather(ctx, page.NowMS, queries)
 	}
 	ids := make([]string, len(page.Members))
 	for i, m := range page.Members {
 		ids[i] = m.ID
 	}
-	records, err := a.Postgres.Records(ctx, ids)
+	records, err := a.postgres.Records(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (a *Approver) hiddenOrders(ctx context.Context, subjects []subject, match f
 			ids = append(ids, s.ID)
 		}
 	}
-	found, err := a.Postgres.HiddenOrders(ctx, ids)
+	found, err := a.postgres.HiddenOrders(ctx, ids)
 	hidden := make(map[string]pgstore.HiddenOrder, len(found))
 	for _, h := range found {
 		hidden[h.ReservationID] = h

@@ -19,7 +19,8 @@ func TestFingerprintsOfTheLastReleaseAreAccepted(t *testing.T) {
 	// They name scopes and reservations, so those have the same names in every run, on a Redis that no other run uses.
 	addr := stacktest.PartlyOwn(t, devstack.Options{Redis: true}).Redis().Addr()
 	deadLetter := func(s *shop) {
-		s.approver.Messages, s.approver.Resender = messages{reservation.MessageID(s.reserve("ENQUEUED")): reservation.MessageDead}, &broker{}
+		s.approver.SetMessages(messages{reservation.MessageID(s.reserve("ENQUEUED")): reservation.MessageDead})
+		s.approver.SetResender(&broker{})
 	}
 	lostOrder := func(s *shop) { s.reserve("ENQUEUED", "ORDER_CREATED") }
 	for _, c := range []struct {

@@ -14,7 +14,7 @@ import (
 // proposeGathered fills the plan of a task that stands for several scopes. The plan then has no scope, and each
 // proposal its own.
 func (a *Approver) proposeGathered(ctx context.Context, plan *Plan) error {
-	live, err := a.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	live, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (a *Approver) proposeGathered(ctx context.Context, plan *Plan) error {
 		return a.proposeWherever(ctx, plan, pgstore.ScopesOf(live))
 	}
 	defer func() { plan.Scope = reservation.Scope{} }()
-	undecided := a.Redis.WithMembers(ctx, reservation.ReservationExpiry, pgstore.ScopesOf(live))
+	undecided := a.redis.WithMembers(ctx, reservation.ReservationExpiry, pgstore.ScopesOf(live))
 	for _, r := range live {
 		switch failure, has := undecided[r.Scope]; {
 		case !has:
@@ -78,7 +78,7 @@ func (a *Approver) firstWithHash(ctx context.Context, id string, scopes []reserv
 	for i, scope := range scopes {
 		refs[i] = reservation.Ref{Scope: scope, ID: id}
 	}
-	for i, reply := range a.Redis.Held(ctx, refs) {
+	for i, reply := range a.redis.Held(ctx, refs) {
 		if unread = cmp.Or(unread, reply.Err); reply.There {
 			return i, unread
 		}

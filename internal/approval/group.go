@@ -153,7 +153,7 @@ type GroupResult struct {
 func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by Act) []GroupResult {
 	results := make([]GroupResult, len(seen))
 	if !d.Ends() {
-		open, _ := a.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}) // without them, the tasks share nothing
+		open, _ := a.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}) // without them, the tasks share nothing
 		tasks := slices.DeleteFunc(open, func(t pgstore.Task) bool {
 			return !slices.ContainsFunc(seen, func(s Seen) bool { return s.TaskID == t.ID })
 		})
@@ -161,7 +161,7 @@ func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by 
 	}
 	for i, s := range seen {
 		r := &results[i]
-		if r.Task, r.Err = a.Postgres.Tasks.Get(ctx, s.TaskID); r.Err == nil {
+		if r.Task, r.Err = a.postgres.Tasks.Get(ctx, s.TaskID); r.Err == nil {
 			r.Report, r.Err = a.decideSeen(ctx, d, r.Task, s.Fingerprint, by)
 		}
 		r.Task.ID = s.TaskID
@@ -178,9 +178,9 @@ func (a *Approver) decideSeen(ctx context.Context, d Decision, t pgstore.Task, f
 	case a.otherSides[t.ID]:
 		return Report{Resolved: true}, nil
 	case d == Resolve:
-		return Report{}, a.Postgres.Tasks.Resolve(ctx, t.ID, by.Actor, by.Reason)
+		return Report{}, a.postgres.Tasks.Resolve(ctx, t.ID, by.Actor, by.Reason)
 	case d == Reject:
-		return Report{}, a.Postgres.Tasks.Reject(ctx, t.ID, by.Actor, by.Reason)
+		return Report{}, a.postgres.Tasks.Reject(ctx, t.ID, by.Actor, by.Reason)
 	case fingerprint == nobodyFingerprint:
 		fingerprint = ""
 	}

@@ -41,7 +41,7 @@ func TestALostOrderIsReleasedOnlyBehindAFence(t *testing.T) {
 	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ($1, 'FENCED')`, fenced) // an approval died here
 	s.wantDrift(false, reconcile.CheckOrderCreatedWithoutOrder)
 	task := s.openTasks()[0]
-	s.approver.Gate = orderFirst{s.approver.Gate, func() { s.mustOrder(remade) }}
+	s.approver.SetGate(orderFirst{s.approver.Gate(), func() { s.mustOrder(remade) }})
 
 	wantOutcomes(t, s.mustApprove(task, release), map[approval.Outcome]int{approval.Applied: 3, approval.Moved: 1})
 	s.wantStatus(remade, reservation.StatusOrderCreated)
@@ -75,8 +75,8 @@ func TestADeadLetterIsResentOrReleased(t *testing.T) {
 	s := newShop(t)
 	first, second, queued := s.reserve("ENQUEUED"), s.reserve("ENQUEUED"), s.reserve("ENQUEUED")
 	mq, id := &broker{}, reservation.MessageID
-	s.approver.Resender = mq
-	s.approver.Messages = messages{id(first): reservation.MessageDead, id(second): reservation.MessageDead, id(queued): reservation.MessagePending}
+	s.approver.SetResender(mq)
+	s.approver.SetMessages(messages{id(first): reservation.MessageDead, id(second): reservation.MessageDead, id(queued): reservation.MessagePending})
 	task := s.task(reservation.TaskDeadLetter)
 
 	s.show(task, resend)
@@ -99,7 +99,7 @@ func TestAWholeStuckTaskIsReleasedUpToMax(t *testing.T) {
 	}
 	queued := s.reserve("ENQUEUED")
 	mq[reservation.MessageID(queued)] = reservation.MessagePending
-	s.approver.Messages = mq
+	s.approver.SetMessages(mq)
 	report := reservation.TaskReport{Kind: reservation.TaskEvidenceStuck, Scope: s.scope.Tag(), Cause: "message_retrying", Count: 3}
 	if err := s.daemon.Postgres.ReportTasks(t.Context(), []reservation.TaskReport{report}); err != nil {
 		t.Fatal(err)

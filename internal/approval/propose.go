@@ -101,7 +101,7 @@ func (a *Approver) propose(s subject) Proposal {
 // input is the subject as the decision table takes it. A remedy changes what the approval replaces in it: the policy
 // that opened the task, or the missing message evidence.
 func (a *Approver) input(s subject) reservation.Input {
-	return reservation.Input{Member: s.Member, Orders: s.orders, Messages: s.messages, NowMS: s.nowMS, Policy: a.Policy}
+	return reservation.Input{Member: s.Member, Orders: s.orders, Messages: s.messages, NowMS: s.nowMS, Policy: a.policy}
 }
 
 // notNeeded proposes nothing, and says what the decision table does instead.
@@ -156,7 +156,7 @@ func (f *search) walk(ctx context.Context, further ...reservation.Index) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			reply := f.approver.Redis.Pages(ctx, []worker.PageRequest{request})[0]
+			reply := f.approver.redis.Pages(ctx, []worker.PageRequest{request})[0]
 			if reply.Err != nil {
 				return reply.Err
 			}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
@@ -115,7 +114,7 @@ func (a *Approver) countAtRest(ctx context.Context, scope reservation.Scope) (r 
 func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounting, error) {
 	var r Recounting
 	var err error
-	if r.State, r.Seen, err = a.Redis.StockText(ctx, scope); err != nil {
+	if r.State, r.Seen, err = a.redis.StockText(ctx, scope); err != nil {
 		return r, err
 	}
 	if err := r.stopped(scope); err != nil {
@@ -136,7 +135,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 	if err := a.refuseLostReleases(ctx, scope, report); err != nil {
 		return r, err
 	}
-	state, stock, err := a.Redis.StockText(ctx, scope)
+	state, stock, err := a.redis.StockText(ctx, scope)
 	if err != nil {
 		return r, err
 	}
@@ -161,7 +160,7 @@ func (a *Approver) releasedTotal(ctx context.Context, scope reservation.Scope, s
 	if n, err := reservation.ParseNumber(seen); err == nil {
 		return n, nil
 	}
-	err := a.Redis.EachReleased(ctx, scope, func(_ context.Context, ids []string) error {
+	err := a.redis.EachReleased(ctx, scope, func(_ context.Context, ids []string) error {
 		total += int64(len(ids))
 		return nil
 	})
@@ -185,7 +184,7 @@ func (r *Recounting) stopped(scope reservation.Scope) error {
 // books reads the transfers of the scope's version. Of the scope itself it reads only the markers, since its
 // stock may be damaged.
 func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer.Books, error) {
-	versions, err := a.Postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
+	versions, err := a.postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
 	if err != nil {
 		return transfer.Books{}, err
 	}
@@ -193,11 +192,11 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 		return transfer.Books{}, notNow(texts.Say("recount.unregistered"))
 	}
 	queries := versions[0].Queries()
-	books := versions[0].Keep(a.Redis.ReadTransfers(ctx, queries))
+	books := versions[0].Keep(a.redis.ReadTransfers(ctx, queries))
 	for _, q := range queries {
 		r := books.Buckets[q.Scope.Bucket]
 		if q.Scope == scope {
-			if r.Markers, err = a.Redis.TransferMarkers(ctx, scope, q.Transfers); err != nil {
+			if r.Markers, err = a.redis.TransferMarkers(ctx, scope, q.Transfers); err != nil {
 				return books, notNow(texts.Say("approval.error", "error", err))
 			}
 			books.Buckets[scope.Bucket] = transfer.Reading{Markers: r.Markers}
@@ -284,12 +283,11 @@ func blockedBy(check string, scope reservation.Scope, id string) texts.Text {
 
 // refuseLostReleases keeps a recount from counting a unit that the task will take once more.
 func (a *Approver) refuseLostReleases(ctx context.Context, scope reservation.Scope, report *reconcile.Report) error {
-	guard := stores.RepairGuard{Store: a.Postgres, Witness: a.Redis}
 	for _, f := range report.Findings {
 		if deducted, _ := f.Evidence.UnitDeducted(); f.Check != reconcile.CheckLostReservation || !deducted {
 			continue
 		}
-		switch waits, err := guard.AfterRelease(ctx, reservation.Ref{Scope: scope, ID: f.Subject}); {
+		switch waits, err := a.guard.AfterRelease(ctx, reservation.Ref{Scope: scope, ID: f.Subject}); {
 		case err != nil:
 			return err
 		case waits:

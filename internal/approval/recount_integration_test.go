@@ -11,7 +11,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -229,7 +228,7 @@ func TestRecountLeavesRoomForRestores(t *testing.T) {
 	d := s.daemon
 	r := reconcile.Reconciler{
 		Registry: d.Postgres.Registry, Stocks: d.Redis, Orders: d.Postgres, Members: d.Redis, Claims: d.Postgres, Mender: redisstore.Mender{Mendable: d.Redis},
-		Guard: stores.RepairGuard{Store: d.Postgres, Witness: d.Redis}, Trail: d.Postgres,
+		Guard: d.Services.Guard, Trail: d.Postgres,
 	}
 	o := reconcile.Options{
 		Settle: time.Millisecond, Checks: []string{reconcile.CheckLostReservation},

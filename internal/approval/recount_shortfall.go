@@ -25,7 +25,7 @@ func (a *Approver) coverShortfall(r *Recounting, books transfer.Books, scope res
 	switch {
 	case coverable && !acceptsTransfers: // this recount repairs the counters, and the next one gets the units
 		r.Becomes = Stock{Initial: initial, Reserved: initial}
-	case coverable && a.Config.Transfer.FillDeficit == config.FillAuto:
+	case coverable && a.config.Transfer.FillDeficit == config.FillAuto:
 		r.Incoming, r.Becomes = held-initial, Stock{Initial: held, Reserved: held}
 	default:
 		return notNow(advice)

@@ -25,7 +25,7 @@ type unindexed struct {
 // each proposal.
 func (a *Approver) findUnindexed(ctx context.Context, p Proposal) (unindexed, error) {
 	found := unindexed{undecided: map[string]bool{}, hashes: map[string]bool{}}
-	err := a.Redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteUnindexed(ctx, p.Scope, ids, &found) })
+	err := a.redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteUnindexed(ctx, p.Scope, ids, &found) })
 	switch {
 	case errors.Is(err, redisstore.ErrNoScan):
 		if p.Expected.Recount.freesUnits() {
@@ -43,19 +43,19 @@ func (a *Approver) findUnindexed(ctx context.Context, p Proposal) (unindexed, er
 // uncountedHiddenOrder refuses the recount for an order that the view hides and whose hash is lost. Nothing counts its
 // unit, even if an operator has accepted the loss.
 func (a *Approver) uncountedHiddenOrder(ctx context.Context, scope reservation.Scope, hashes map[string]bool) (texts.Text, error) {
-	registered, err := a.Postgres.Registry.Scope(ctx, scope)
+	registered, err := a.postgres.Registry.Scope(ctx, scope)
 	if err != nil {
 		return texts.Text{}, err
 	}
-	ids, err := a.Postgres.ClaimsOutsideView(ctx, scope.Selection(), registered.ClaimsSince())
+	ids, err := a.postgres.ClaimsOutsideView(ctx, scope.Selection(), registered.ClaimsSince())
 	if err != nil {
 		return texts.Text{}, err
 	}
-	hidden, err := a.Postgres.HiddenOrders(ctx, ids)
+	hidden, err := a.postgres.HiddenOrders(ctx, ids)
 	if err != nil || len(hidden) == 0 {
 		return texts.Text{}, err
 	}
-	accepted, err := a.Postgres.Registry.Acceptances(ctx, "")
+	accepted, err := a.postgres.Registry.Acceptances(ctx, "")
 	if err != nil {
 		return texts.Text{}, err
 	}
@@ -97,7 +97,7 @@ func (a *Approver) noteUnindexed(ctx context.Context, scope reservation.Scope, i
 			found.undecided[m.ID] = true
 		}
 	}
-	records, err := a.Postgres.Records(ctx, confirmed)
+	records, err := a.postgres.Records(ctx, confirmed)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (a *Approver) noteOrderless(ctx context.Context, scope reservation.Scope, i
 	if ids = slices.DeleteFunc(ids, func(id string) bool { return len(records[id].Orders) > 0 }); len(ids) == 0 {
 		return nil
 	}
-	accepted, err := a.Postgres.Registry.Acceptances(ctx, "")
+	accepted, err := a.postgres.Registry.Acceptances(ctx, "")
 	for _, id := range ids {
 		if !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return d.Subject == id && d.Scope == scope && d.Covers(records[id]) }) {
 			found.refusal = blockedBy(reconcile.CheckOrderCreatedWithoutOrder, scope, id)
@@ -127,7 +127,7 @@ func (a *Approver) reindex(ctx context.Context, r *Result, found unindexed) {
 		for i, id := range page {
 			chains[i] = []reservation.Effect{{Op: reservation.OpReindex, Scope: r.Scope, ID: id}}
 		}
-		for _, applied := range a.Redis.Apply(ctx, chains) {
+		for _, applied := range a.redis.Apply(ctx, chains) {
 			if err := applied[0].Err; err != nil {
 				r.failed(err)
 				return

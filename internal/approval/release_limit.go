@@ -54,7 +54,7 @@ func (a *Approver) exempt(ctx context.Context, w *work, results []*Result) []*Re
 	for _, r := range results {
 		approvals[r.ID] = w.subjects[r.ID].cutoffMS()
 	}
-	if err := a.Postgres.Tasks.ApproveReleases(ctx, w.plan.Task.ID, approvals); err != nil {
+	if err := a.postgres.Tasks.ApproveReleases(ctx, w.plan.Task.ID, approvals); err != nil {
 		for _, r := range results {
 			r.failed(err)
 		}

@@ -44,13 +44,13 @@ func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservati
 	var err error
 	switch {
 	case check.ID == reconcile.CheckOrderCreatedWithoutOrder: // the counts move while resent messages become orders
-		report, err = only(anyStock{a.Redis}, scope.Selection())
+		report, err = only(anyStock{a.redis}, scope.Selection())
 	case check.Level == reconcile.LevelSet || check.ID == reconcile.CheckCountDrift:
 		report, err = a.evidence(ctx, scope, check.ID)
 	case check.ID == reconcile.CheckUnregisteredScope:
-		report, err = only(a.Redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID})
+		report, err = only(a.redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID})
 	default: // the check may need every bucket of the version
-		report, err = only(a.Redis, scope.VersionID().Selection())
+		report, err = only(a.redis, scope.VersionID().Selection())
 	}
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reserv
 		return a.unsoldUnits(ctx, scope)
 	}
 	if !mayAccept(t, false) {
-		registered, err := a.Postgres.Registry.Scope(ctx, scope)
+		registered, err := a.postgres.Registry.Scope(ctx, scope)
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func (a *Approver) accept(ctx context.Context, report *Report, by Act) error {
 	for i, r := range results {
 		shown[i] = r.ID
 	}
-	if err := a.Postgres.Tasks.DropProposals(ctx, plan.Task.ID, shown); err != nil {
+	if err := a.postgres.Tasks.DropProposals(ctx, plan.Task.ID, shown); err != nil {
 		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if len(due) == len(differences) {
@@ -165,7 +165,7 @@ func matchDifferences(proposals []Proposal, differences []reconcile.Acceptance) 
 // record completes the differences and stores them.
 func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Acceptance, by Act) error {
 	if plan.Task.Kind == reconcile.CheckTimesChanged {
-		if err := a.sales().AcceptRetention(ctx, plan.Scope.VersionID(), by.Actor); err != nil {
+		if err := a.sales.AcceptRetention(ctx, plan.Scope.VersionID(), by.Actor); err != nil {
 			return err
 		}
 	}
@@ -181,7 +181,7 @@ func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Accept
 			return err
 		}
 	}
-	return a.Postgres.Accept(ctx, due)
+	return a.postgres.Accept(ctx, due)
 }
 
 // settleAccepted makes undecided reservations ORDER_CREATED: they had an order, so they keep their units permanently.
@@ -197,7 +197,7 @@ func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, 
 		}
 		m := reservation.Member{Scope: scope, ID: d.Subject, Reservation: reservation.Reservation{Status: d.Status}}
 		var r Result
-		if r.judge(a.Redis.Apply(ctx, [][]reservation.Effect{redisstore.MarkOrdered(m)})[0]); r.Outcome != Applied && r.Outcome != Already {
+		if r.judge(a.redis.Apply(ctx, [][]reservation.Effect{redisstore.MarkOrdered(m)})[0]); r.Outcome != Applied && r.Outcome != Already {
 			return fmt.Errorf("mark reservation %s as ordered: %s", d.Subject, r.Detail.EN)
 		}
 		page[i].Status = reservation.StatusOrderCreated
@@ -218,7 +218,7 @@ func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page
 	for i, d := range page {
 		ids[i] = d.Subject
 	}
-	records, err := a.Postgres.Records(ctx, ids)
+	records, err := a.postgres.Records(ctx, ids)
 	if err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page
 // claim names, by default the same SKU. Without a hash anywhere, it is the former.
 func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *reservation.Claim) (reservation.Scope, error) {
 	claim = cmp.Or(claim, &reservation.Claim{})
-	registered, err := a.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
+	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
 		ActivityID: cmp.Or(claim.ActivityID, found.Scope.ActivityID), SKUID: cmp.Or(claim.SKUID, found.Scope.SKUID),
 	}})
 	if err != nil {
@@ -254,7 +254,7 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 	if len(accepted) == 0 || !accepted[0].IsEdit() {
 		return nil
 	}
-	tasks, err := a.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{own.Kind}})
+	tasks, err := a.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{own.Kind}})
 	if err != nil {
 		return err
 	}
@@ -278,12 +278,12 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 
 // unsoldUnits is the one difference behind a task about the cancelled orders of a sold-out sale: their number.
 func (a *Approver) unsoldUnits(ctx context.Context, scope reservation.Scope) ([]reconcile.Acceptance, error) {
-	registered, err := a.Postgres.Registry.Scope(ctx, scope)
+	registered, err := a.postgres.Registry.Scope(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
 	v := scope.VersionID()
-	units, err := reselling.Unsold(ctx, a.Redis, a.Postgres, map[reservation.VersionID]int64{v: registered.Buckets})
+	units, err := reselling.Unsold(ctx, a.redis, a.postgres, map[reservation.VersionID]int64{v: registered.Buckets})
 	if err != nil || units[v] == 0 {
 		return nil, err
 	}

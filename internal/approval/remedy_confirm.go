@@ -40,7 +40,7 @@ func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 		is := w.subjects[r.ID]
 		chains[i] = redisstore.Confirm(is.Member, is.orders)
 	}
-	for i, applied := range a.Redis.Apply(ctx, chains) {
+	for i, applied := range a.redis.Apply(ctx, chains) {
 		results[i].judge(applied)
 	}
 }

@@ -83,7 +83,7 @@ func (a *Approver) readApprovals(ctx context.Context, _ pgstore.Task, _ reservat
 	for i := range subjects {
 		ids[i] = subjects[i].ID
 	}
-	approvals, err := a.Postgres.Tasks.ApprovedReleases(ctx, ids)
+	approvals, err := a.postgres.Tasks.ApprovedReleases(ctx, ids)
 	for i, id := range ids {
 		subjects[i].approved = approvals.Cover(id, subjects[i].Reservation.LastAttemptMS())
 	}
@@ -153,14 +153,14 @@ func (a *Approver) applyDeclined(ctx context.Context, report *Report, by Act) er
 	for _, r := range plan.InFlight {
 		approvals[r.ID] = r.CutoffMS
 	}
-	err := a.Postgres.AuditEach(ctx, []pgstore.AuditEntry{{
+	err := a.postgres.AuditEach(ctx, []pgstore.AuditEntry{{
 		Actor: by.Actor, Action: "releases_approved", Scope: plan.Scope.Tag(), Subject: strconv.FormatInt(plan.Task.ID, 10), Reason: by.Reason,
 		Detail: map[string]any{"in_flight": len(approvals), "cutoff_ms": plan.InFlight[0].CutoffMS},
 	}})
 	if err != nil {
 		return err
 	}
-	return a.Postgres.Tasks.ApproveReleases(ctx, plan.Task.ID, approvals)
+	return a.postgres.Tasks.ApproveReleases(ctx, plan.Task.ID, approvals)
 }
 
 // liftHalt resolves the task once no silent reservation is left undecided. Newer ones are counted again. After a resend

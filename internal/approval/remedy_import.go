@@ -19,14 +19,10 @@ func init() {
 	}
 }
 
-func (a *Approver) sales() *sales.Manager {
-	return &sales.Manager{Redis: a.Redis, Postgres: a.Postgres}
-}
-
 // findUnregistered proposes nothing if the version is registered or gone.
 func (a *Approver) findUnregistered(ctx context.Context, plan *Plan) error {
 	id := plan.Scope.VersionID()
-	found, err := a.sales().Find(ctx, sales.Search{Also: []reservation.VersionID{id}})
+	found, err := a.sales.Find(ctx, sales.Search{Also: []reservation.VersionID{id}})
 	i := slices.IndexFunc(found.Sales, func(sale sales.Found) bool { return sale.VersionID() == id })
 	if err != nil || i < 0 {
 		return err
@@ -62,7 +58,7 @@ func (a *Approver) importVersion(ctx context.Context, report *Report, by Act) er
 	case now.Proposals[0].Action == None:
 		r.set(Moved, now.Proposals[0].Why)
 	default:
-		if err := a.sales().ImportCounted(ctx, plan.Scope.VersionID(), by.Actor); err != nil {
+		if err := a.sales.ImportCounted(ctx, plan.Scope.VersionID(), by.Actor); err != nil {
 			r.failed(err)
 		}
 	}

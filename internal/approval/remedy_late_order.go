@@ -33,7 +33,7 @@ func (a *Approver) findLateOrders(ctx context.Context, plan *Plan) error {
 	if err := f.takeLost(ctx); err != nil {
 		return err
 	}
-	return a.Redis.EachReleased(ctx, plan.Scope, func(ctx context.Context, ids []string) error {
+	return a.redis.EachReleased(ctx, plan.Scope, func(ctx context.Context, ids []string) error {
 		page, err := a.read(ctx, plan.Scope, ids)
 		if err != nil {
 			return err
@@ -94,7 +94,7 @@ func (a *Approver) readSiblings(ctx context.Context, scope reservation.Scope, su
 		}
 	}
 	others := map[string]bool{}
-	for i, state := range a.Redis.MemberStates(ctx, queries) {
+	for i, state := range a.redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return state.Err
 		}
@@ -131,7 +131,7 @@ func (a *Approver) over(ctx context.Context, scope reservation.Scope, ids []stri
 	if err != nil {
 		return nil, err
 	}
-	records, err := a.Postgres.Records(ctx, valid)
+	records, err := a.postgres.Records(ctx, valid)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ type lostReleases struct {
 }
 
 func (a *Approver) lostReleases(ctx context.Context, scope reservation.Scope) (lostReleases, error) {
-	account, err := a.Redis.AccountForReleases(ctx, scope, func(context.Context, []string) error { return nil })
+	account, err := a.redis.AccountForReleases(ctx, scope, func(context.Context, []string) error { return nil })
 	if errors.Is(err, redisstore.ErrReleasing) {
 		return lostReleases{unknown: true}, nil
 	}

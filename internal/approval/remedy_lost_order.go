@@ -100,7 +100,7 @@ func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result, re
 		return
 	}
 	calls := make([]*lua.Result[lua.UnconfirmReply], len(results))
-	a.Redis.Change(ctx, func(batch *lua.Batch) {
+	a.redis.Change(ctx, func(batch *lua.Batch) {
 		for i, r := range results {
 			calls[i] = batch.Unconfirm(r.Scope, lua.UnconfirmArgs{ReservationID: r.ID})
 		}

@@ -38,7 +38,7 @@ func (a *Approver) findOrphans(ctx context.Context, plan *Plan) error {
 }
 
 func (a *Approver) readLateOrderTask(ctx context.Context, _ pgstore.Task, scope reservation.Scope, subjects []subject) error {
-	open, err := a.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
+	open, err := a.postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: pgstore.Unresolved, Kinds: []string{reservation.TaskOrderAfterRelease}, Scope: new(scope.Tag()), Limit: 1,
 	})
 	for i := range subjects {
@@ -74,7 +74,7 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 	for i, r := range results {
 		ids[i] = r.ID
 	}
-	requests, err := a.Redis.FindRequests(ctx, w.plan.Scope, ids)
+	requests, err := a.redis.FindRequests(ctx, w.plan.Scope, ids)
 	var unclaimed, claimed []*Result
 	for _, r := range results {
 		_, found := requests[r.ID]
@@ -115,7 +115,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 	}
 	var adopted []*Result
 	var cases []worker.Case
-	for i, reply := range a.Redis.AdoptOrphans(ctx, w.plan.Scope, args) {
+	for i, reply := range a.redis.AdoptOrphans(ctx, w.plan.Scope, args) {
 		r := results[i]
 		switch {
 		case reply.Err != nil:
@@ -143,7 +143,7 @@ func (a *Approver) giveUp(ctx context.Context, results []*Result) {
 		return
 	}
 	calls := make([]*lua.Result[lua.UnindexReply], len(results))
-	a.Redis.Change(ctx, func(batch *lua.Batch) {
+	a.redis.Change(ctx, func(batch *lua.Batch) {
 		for i, r := range results {
 			calls[i] = batch.Unindex(r.Scope, lua.UnindexArgs{ReservationID: r.ID, Orphan: true})
 		}
@@ -167,11 +167,11 @@ func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, i
 	if ids, err = a.orphansAmong(ctx, scope, ids); err != nil || len(ids) == 0 {
 		return nil, err
 	}
-	records, err := a.Postgres.Records(ctx, ids)
+	records, err := a.postgres.Records(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
-	requests, err := a.Redis.FindRequests(ctx, scope, ids)
+	requests, err := a.redis.FindRequests(ctx, scope, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, i
 		}
 	}
 	restored = map[string]bool{}
-	for i, reply := range (redisstore.Mender{Mendable: a.Redis}).Restore(ctx, named) {
+	for i, reply := range (redisstore.Mender{Mendable: a.redis}).Restore(ctx, named) {
 		r := &Result{Proposal: Proposal{ID: named[i].ID}}
 		r.restored(reply)
 		results, restored[r.ID] = append(results, r), true

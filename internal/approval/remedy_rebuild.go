@@ -43,7 +43,7 @@ func (a *Approver) InTurn(ctx context.Context, plans []Plan) iter.Seq[int] {
 				return
 			}
 		}
-		for activityID := range a.Rebuilder.InTurn(ctx, slices.Sorted(maps.Keys(rebuilds))) {
+		for activityID := range a.rebuilder.InTurn(ctx, slices.Sorted(maps.Keys(rebuilds))) {
 			if !yield(rebuilds[activityID]) {
 				return
 			}
@@ -54,7 +54,7 @@ func (a *Approver) InTurn(ctx context.Context, plans []Plan) iter.Seq[int] {
 // UnreportedLoss returns a config_missing task if the activity has lost a bucket, so that a rebuild need not wait for
 // the daemon. The task is not stored and has no ID: a preview against the wrong Redis must not raise an alarm.
 func (a *Approver) UnreportedLoss(ctx context.Context, activityID string) ([]pgstore.Task, error) {
-	lost, err := a.Rebuilder.LostBuckets(ctx, activityID)
+	lost, err := a.rebuilder.LostBuckets(ctx, activityID)
 	if len(lost) == 0 {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
 		return &NoActionError{plan.Task.Kind, "a rebuild cannot be limited to one bucket or reservation. " +
 			"To rebuild all lost buckets of the activity, run `" + texts.RebuildCommand(plan.Scope.ActivityID) + "`"}
 	}
-	if plan.Rebuild, err = a.Rebuilder.Preview(ctx, plan.Scope.ActivityID); err != nil {
+	if plan.Rebuild, err = a.rebuilder.Preview(ctx, plan.Scope.ActivityID); err != nil {
 		return err
 	}
 	for _, r := range rebuildResults(plan.Rebuild) {
@@ -86,7 +86,7 @@ func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
 // rebuild replaces the report's plan with the one that was carried out, since queued buyers get their orders meanwhile.
 // The rebuild writes the audit trail and resolves the tasks itself.
 func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) error {
-	done, err := a.Rebuilder.Run(ctx, report.Plan.Scope.ActivityID, by.Actor, by.Reason)
+	done, err := a.rebuilder.Run(ctx, report.Plan.Scope.ActivityID, by.Actor, by.Reason)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) error {
 		report.Resolved = done.Complete()
 		return nil
 	}
-	t, err := a.Postgres.Tasks.Get(ctx, plan.Task.ID)
+	t, err := a.postgres.Tasks.Get(ctx, plan.Task.ID)
 	report.Resolved = t.State == pgstore.TaskResolved
 	return err
 }

@@ -41,11 +41,11 @@ func (a *Approver) proposeRecountFor(ctx context.Context, plan *Plan) (err error
 // differing returns a bucket of the version whose initial stock is wrong. It prefers the given scope, and
 // falls back on it.
 func (a *Approver) differing(ctx context.Context, scope reservation.Scope) (reservation.Scope, error) {
-	versions, err := a.Postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
+	versions, err := a.postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
 	if err != nil || len(versions) != 1 {
 		return scope, err
 	}
-	books := transfer.Reader{Journal: a.Postgres, Stocks: a.Redis}.Books(ctx, versions)[0]
+	books := transfer.Reader{Journal: a.postgres, Stocks: a.redis}.Books(ctx, versions)[0]
 	differs := func(id int64) bool { return books.Buckets[id].Initial != books.Expected(id) }
 	told := books.Check() == nil
 	for _, b := range versions[0].Buckets {
@@ -132,7 +132,7 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	if err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {
 		return nil, err
 	}
-	if err := a.Postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_started")); err != nil {
+	if err := a.postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_started")); err != nil {
 		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}
 	if len(found.undecided) > 0 {
@@ -143,7 +143,7 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
 	defer cancel()
 	r.After = a.readRecounted(ctx, plan.Scope)
-	err = a.Postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_ended"))
+	err = a.postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_ended"))
 	if err != nil {
 		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
@@ -156,7 +156,7 @@ func (a *Approver) runRecount(ctx context.Context, r *Result) {
 	if !arrived {
 		return
 	}
-	reply, err := a.Redis.Recount(ctx, r.Scope, lua.RecountArgs{
+	reply, err := a.redis.Recount(ctx, r.Scope, lua.RecountArgs{
 		Seen: seen, Initial: e.Becomes.Initial, Available: e.Becomes.Available, Reserved: e.Becomes.Reserved, ReleasedTotal: e.Becomes.ReleasedTotal,
 	})
 	switch {
@@ -175,15 +175,15 @@ func (a *Approver) runRecount(ctx context.Context, r *Result) {
 		return
 	}
 	if e.Becomes.Available == 0 {
-		_ = a.Redis.PublishSoldOut(ctx, r.Scope) // best effort
+		_ = a.redis.PublishSoldOut(ctx, r.Scope) // best effort
 	} else {
-		_ = a.Redis.PublishAvailable(ctx, []reservation.Scope{r.Scope})
+		_ = a.redis.PublishAvailable(ctx, []reservation.Scope{r.Scope})
 	}
 }
 
 // readRecounted reads the stock as it is afterwards, for the audit trail.
 func (a *Approver) readRecounted(ctx context.Context, scope reservation.Scope) Values {
-	state, seen, err := a.Redis.StockText(ctx, scope)
+	state, seen, err := a.redis.StockText(ctx, scope)
 	if err != nil {
 		return Values{}
 	}

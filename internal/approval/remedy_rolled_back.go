@@ -132,7 +132,7 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 		ids[i], needsRestock = r.ID, needsRestock || !w.subjects[r.ID].releasedAsRolledBack()
 	}
 	var notRestocked texts.Text
-	ids, err := a.Postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, func() (err error) {
+	ids, err := a.postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, func() (err error) {
 		if !needsRestock {
 			return nil
 		}
@@ -142,7 +142,7 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 		return err
 	})
 	if err == nil { // as after every fence, so that a restore which loses it is noticed
-		err = a.Gate.ReadyIn(ctx, []reservation.Scope{w.plan.Scope})
+		err = a.gate.ReadyIn(ctx, []reservation.Scope{w.plan.Scope})
 	}
 	for _, r := range results {
 		switch {

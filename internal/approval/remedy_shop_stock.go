@@ -47,9 +47,7 @@ func offerAction(t pgstore.Task) Action {
 	return Book
 }
 
-func (a *Approver) keeper() *allocator.Keeper {
-	return allocator.New(a.Redis, a.Postgres, a.Config, a.actor)
-}
+func (a *Approver) keeper() *allocator.Keeper { return a.allocator.As(a.actor) }
 
 // refusalOfOffer words an error for which [allocator.Refused] holds.
 func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
@@ -63,9 +61,10 @@ func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
 func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *Proposal, error) {
 	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
 	raises := plan.Task.Kind == reconcile.CheckOffersTooFew
-	c := a.Config
-	c.Returns.Enabled = c.Returns.Enabled || p.Action == Book // the daemon that opened the task has them on
-	keeper := allocator.New(a.Redis, a.Postgres, c, a.actor)
+	keeper := a.keeper()
+	if p.Action == Book { // the daemon that opened the task resells
+		keeper = keeper.WithReselling()
+	}
 	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), stockcount.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
 	switch {
 	case allocator.Refused(err):

@@ -40,11 +40,11 @@ func (a *Approver) waitingFor(ctx context.Context, t pgstore.Task, page reservat
 	for i, m := range members {
 		queries[i] = m.InScope().MessageQuery()
 	}
-	messages := a.Messages.Gather(ctx, page.NowMS, queries)
+	messages := a.messages.Gather(ctx, page.NowMS, queries)
 	return slices.DeleteFunc(members, func(m reservation.Member) bool {
 		in := reservation.Input{
 			Member: m, Orders: reservation.OrderEvidence{State: reservation.OrderNone}, Messages: messages[m.Reservation.MessageID],
-			NowMS: page.NowMS, Policy: a.Policy,
+			NowMS: page.NowMS, Policy: a.policy,
 		}
 		action := reservation.Decide(in)
 		if t.Cause == reservation.CauseControlNotMade { // the table does not wait for that

@@ -140,12 +140,12 @@ type stockRow struct {
 
 // stockRowOf returns nil if the stock view has no row for the version, neither its own nor one that it shares.
 func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*stockRow, error) {
-	shown, err := a.Postgres.StockRows(ctx, v.ActivityID)
+	shown, err := a.postgres.StockRows(ctx, v.ActivityID)
 	if err != nil || len(shown) == 0 {
 		return nil, err
 	}
 	row := &stockRow{}
-	if row.versions, err = a.Postgres.SharingRow(ctx, v); err != nil {
+	if row.versions, err = a.postgres.SharingRow(ctx, v); err != nil {
 		return nil, err
 	}
 	at := slices.IndexFunc(row.versions, func(id reservation.VersionID) bool { return slices.Contains(shown, id) })
@@ -153,7 +153,7 @@ func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*st
 		return nil, nil
 	}
 	row.id = row.versions[at]
-	registered, err := a.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
+	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
 	for _, r := range registered {
 		if slices.Contains(row.versions, r.Scope.VersionID()) {
 			row.buckets = append(row.buckets, r.Scope)
@@ -168,7 +168,7 @@ func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, err
 		return ids, nil
 	}
 	report, err := a.runReconciliation(ctx,
-		reconciliation{stocks: anyStock{a.Redis}, checks: []string{reconcile.CheckOrderCreatedWithoutOrder}},
+		reconciliation{stocks: anyStock{a.redis}, checks: []string{reconcile.CheckOrderCreatedWithoutOrder}},
 		reconcile.Options{
 			Filter: reconcile.Filter{ActivityID: row.id.ActivityID, SKUID: row.id.SKUID},
 			Only:   func(s reservation.Scope) bool { return slices.Contains(row.versions, s.VersionID()) },
@@ -192,7 +192,7 @@ func (a *Approver) readDemand(ctx context.Context, row *stockRow, planned, lost 
 		return stockDemand{}, err
 	}
 	ids := slices.DeleteFunc(slices.Concat(slices.Collect(maps.Keys(pending)), planned, lost), func(id string) bool { return reservation.ValidateID(id) != nil })
-	free, unclaimed, err := a.Postgres.FreeStock(ctx, row.id, ids)
+	free, unclaimed, err := a.postgres.FreeStock(ctx, row.id, ids)
 	demand := stockDemand{free: free}
 	planned = slices.Sorted(slices.Values(planned))
 	for _, id := range unclaimed {
@@ -212,7 +212,7 @@ func (a *Approver) readDemand(ctx context.Context, row *stockRow, planned, lost 
 func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[string]bool, error) {
 	pending := map[string]bool{}
 	for _, v := range row.versions {
-		resent, err := a.Postgres.RecreatedOrders(ctx, v)
+		resent, err := a.postgres.RecreatedOrders(ctx, v)
 		if err != nil {
 			return nil, err
 		}
@@ -223,7 +223,7 @@ func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[stri
 		requests[i] = reconcile.PageRequest{Scope: scope, Limit: findPage}
 	}
 	for len(requests) > 0 {
-		for i, reply := range a.Redis.ExpiryPages(ctx, requests) {
+		for i, reply := range a.redis.ExpiryPages(ctx, requests) {
 			if reply.Err != nil {
 				return nil, fmt.Errorf("read the undecided reservations of %s: %w", requests[i].Scope, reply.Err)
 			}
@@ -239,7 +239,7 @@ func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[stri
 
 // unitsOnSale counts the units that new buyers can reserve in the buckets.
 func (a *Approver) unitsOnSale(ctx context.Context, buckets []reservation.Scope) (units int64) {
-	for _, s := range a.Redis.Snapshots(ctx, buckets) {
+	for _, s := range a.redis.Snapshots(ctx, buckets) {
 		if s.Err == nil && string(s.State) == reservation.ScopeActive {
 			units += max(s.Available, 0)
 		}

@@ -36,7 +36,7 @@ func TestLostOrdersAreResentOnlyAsFarAsTheShopHasStock(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	mq := &broker{}
-	s.approver.Resender = mq
+	s.approver.SetResender(mq)
 	s.sellOne()
 	s.reserve("ENQUEUED") // its message comes first
 	task := s.loseOrders(5)
@@ -114,7 +114,7 @@ func TestAResendWarnsWhereItIsNotRefused(t *testing.T) {
 	s := newShop(t)
 	s.sellOne()
 	dead := s.reserve("ENQUEUED")
-	s.approver.Messages = messages{reservation.MessageID(dead): reservation.MessageDead}
+	s.approver.SetMessages(messages{reservation.MessageID(dead): reservation.MessageDead})
 	deadLetter, lost := s.task(reservation.TaskDeadLetter), s.loseOrders(1)
 	warns := func(task pgstore.Task, words string) bool {
 		return strings.Contains(s.show(task, resend).Warning.EN, words)

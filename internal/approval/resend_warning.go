@@ -18,9 +18,6 @@ type SanityChecks interface {
 // resendWarning says why the consumer might drop the messages that the plan resends. It is only a warning, since the
 // consumer may not need what they lack.
 func (a *Approver) resendWarning(ctx context.Context, plan Plan) texts.Text {
-	if a.SanityChecks == nil {
-		return texts.Text{}
-	}
 	switch differences, err := a.compareResend(ctx, plan); {
 	case err != nil:
 		return texts.Say("approval.resend_unchecked")
@@ -47,5 +44,5 @@ func (a *Approver) compareResend(ctx context.Context, plan Plan) ([]string, erro
 	if err != nil || len(resent) == 0 {
 		return nil, err
 	}
-	return a.SanityChecks.CompareResend(ctx, resent)
+	return a.sanityChecks.CompareResend(ctx, resent)
 }

@@ -91,7 +91,7 @@ func TestARolledBackOrderThatComesBackKeepsItsUnit(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = tx.Rollback(t.Context()) }()
-			s.approver.SanityChecks = beforeFence{do: func() {
+			s.approver.SetSanityChecks(beforeFence{do: func() {
 				err := s.purchase(0).Sell(t.Context(), tx)
 				if err == nil && c.commit {
 					err = tx.Commit(t.Context())
@@ -100,7 +100,7 @@ func TestARolledBackOrderThatComesBackKeepsItsUnit(t *testing.T) {
 					t.Fatal(err)
 				}
 				s.exec(c.then)
-			}}
+			}})
 			wantOutcomes(t, s.mustApprove(s.task(reconcile.CheckOrderMissing), release), map[approval.Outcome]int{c.outcome: 1})
 			s.wantStock(units-1, 1, 0)
 			if claim := s.claim(id); claim != reservation.OutcomeOrder {
@@ -114,7 +114,7 @@ func TestAReleaseOfARolledBackOrderIsFencedAgainAfterARestore(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.sellOne()
-	if err := s.approver.Gate.ReadyIn(t.Context(), []reservation.Scope{s.scope}); err != nil {
+	if err := s.approver.Gate().ReadyIn(t.Context(), []reservation.Scope{s.scope}); err != nil {
 		t.Fatal(err)
 	}
 	id := s.rollBack("ENQUEUED", "RELEASE_PENDING")

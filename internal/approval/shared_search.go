@@ -30,7 +30,7 @@ func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 	with.otherSides = map[int64]bool{}
 	with.lostByRow = map[reservation.VersionID][]string{}
 	if len(scopes) > 1 {
-		with.Messages = &sharedSearch{source: a.Messages, pager: a.Redis, scopes: scopes}
+		with.messages = &sharedSearch{source: a.messages, pager: a.redis, scopes: scopes}
 	}
 	return &with
 }

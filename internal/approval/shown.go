@@ -91,7 +91,7 @@ func (a *Approver) Keep(ctx context.Context, plan Plan) error {
 		}
 		kept = append(kept, pgstore.Proposal{ReservationID: p.ID, Action: string(p.Action), Expected: expected})
 	}
-	return a.Postgres.Tasks.SaveProposals(ctx, plan.Task.ID, kept)
+	return a.postgres.Tasks.SaveProposals(ctx, plan.Task.ID, kept)
 }
 
 // Recall replaces fresh proposals with the stored ones, because those are what the operator saw and approves. It
@@ -102,13 +102,13 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 		for _, p := range plan.Proposals {
 			ids = append(ids, p.ID)
 		}
-		more, err := a.Postgres.Tasks.ProposedIDs(ctx, plan.Task.ID, max(plan.Selection.Max-len(ids), 0))
+		more, err := a.postgres.Tasks.ProposedIDs(ctx, plan.Task.ID, max(plan.Selection.Max-len(ids), 0))
 		if err != nil {
 			return plan, err
 		}
 		ids = append(ids, more...)
 	}
-	kept, err := a.Postgres.Tasks.Proposals(ctx, plan.Task.ID, ids)
+	kept, err := a.postgres.Tasks.Proposals(ctx, plan.Task.ID, ids)
 	if err != nil {
 		return plan, err
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/apitest"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -136,7 +137,7 @@ func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) sale
 		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: version, Total: total, Buckets: buckets,
 		StartsAt: now.Add(-time.Minute), EndsAt: now.Add(time.Hour), Retention: sales.DefaultRetention,
 	}
-	if err := (&sales.Manager{Redis: s.daemon.Redis, Postgres: registry}).CreateAll(s.t.Context(), []sales.Spec{spec}, "test", nil); err != nil {
+	if err := servicetest.New(s.t, s.daemon.Redis, registry).Sales.CreateAll(s.t.Context(), []sales.Spec{spec}, "test", nil); err != nil {
 		s.t.Fatal(err)
 	}
 	return spec

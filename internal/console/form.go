@@ -177,6 +177,4 @@ func (s *step) fail(err error) int {
 	return statusOf(err)
 }
 
-func (c *Console) manager() *sales.Manager {
-	return &sales.Manager{Redis: c.Daemon.Redis, Postgres: c.Daemon.Postgres}
-}
+func (c *Console) manager() *sales.Manager { return c.Daemon.Services.Sales }

@@ -91,7 +91,7 @@ func (c *Console) rebuildPage(w http.ResponseWriter, r *http.Request) (err error
 		return c.seeOther(w, r, data.ProgressPath(), "")
 	case !data.Started || !followed:
 		data = rebuildData{Activity: activityID}
-		if data.Plan, err = c.Daemon.Approver().Rebuilder.Preview(r.Context(), activityID); err != nil {
+		if data.Plan, err = c.Daemon.Approver().Rebuilder().Preview(r.Context(), activityID); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func (c *Console) startRebuild(w http.ResponseWriter, r *http.Request, activityI
 func (c *Console) runRebuild(ctx context.Context, data rebuildData, actor, reason string) {
 	ctx, cancel := context.WithTimeout(ctx, rebuildLimit)
 	defer cancel()
-	rebuilder := c.Daemon.Approver().Rebuilder
+	rebuilder := c.Daemon.Approver().Rebuilder()
 	rebuilder.Progress = func(p rebuild.Progress) {
 		data.Progress = p
 		c.rebuilds.set(data)

@@ -59,7 +59,7 @@ func TestAPausedLostSaleStaysPausedAfterItsRebuild(t *testing.T) {
 				s.program(changeToken).call(http.MethodPost, "/api/v1"+s.versionPath(), map[string]string{"action": "pause", "reason": "wrong price"})
 			}
 			reads(t, v.page(s.activityPath()+"/rebuild"), "wrong price")
-			if _, err := s.daemon.Approver().Rebuilder.Run(t.Context(), s.spec.ActivityID, "alice", "Redis restarted"); err != nil {
+			if _, err := s.daemon.Approver().Rebuilder().Run(t.Context(), s.spec.ActivityID, "alice", "Redis restarted"); err != nil {
 				t.Fatal(err)
 			}
 			s.wantRebuilt()

@@ -168,7 +168,7 @@ func (c *Console) applyTimes(f *form, d *saleChange) (err error) {
 		}
 		d.Plans = plans
 	}
-	if current, known, _ := m.Redis.CurrentVersion(ctx, d.Choice.ActivityID); known && current != d.Sales[0].Version.Version {
+	if current, known, _ := c.Daemon.Redis.CurrentVersion(ctx, d.Choice.ActivityID); known && current != d.Sales[0].Version.Version {
 		d.Slips = append(d.Slips, fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, d.Sales[0].Version.Version))
 	}
 	return nil

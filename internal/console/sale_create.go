@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/reservation"
@@ -74,11 +73,8 @@ func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 		return err
 	}
 	ctx, m, specs := r.Context(), c.manager(), d.Specs
-	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
-		return err
-	}
 	// Without this right the creation would stop half-way, with a version that is registered and never opens.
-	if err := m.Postgres.MayCreateReferenceStock(ctx); err != nil {
+	if err := c.Daemon.Postgres.MayCreateReferenceStock(ctx); err != nil {
 		return err
 	}
 	if d.Preview, err = m.Preview(ctx, specs); err != nil {

@@ -49,7 +49,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 	if from.Snapshots == nil {
 		from.Snapshots = c.Daemon.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(from.Scopes), c.Patience)
 	}
-	from.Redis, from.Config = c.Daemon.Redis, c.Daemon.Config()
+	from.Redis, from.Allocator, from.Config = c.Daemon.Redis, c.Daemon.Services.Allocator, c.Daemon.Config()
 	judging, cancel := c.withPatience(ctx)
 	defer cancel()
 	h := inspect.ReadStatusSummary(judging, from)

@@ -89,7 +89,7 @@ func (c *Console) addReturns(ctx context.Context, d *versionData) {
 	}
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
-	d.Cancelled = reselling.Look(ctx, c.Daemon.Redis, c.Daemon.Postgres, c.Daemon.Config(), d.Selection())
+	d.Cancelled = c.Daemon.Services.Reseller.Look(ctx, d.Selection())
 }
 
 // addHistory adds what PostgreSQL knows of the version.

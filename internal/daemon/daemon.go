@@ -26,6 +26,7 @@ import (
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/telemetry"
@@ -51,7 +52,8 @@ type Options struct {
 // Daemon is the reconciler with its connections. Close it when done.
 type Daemon struct {
 	*stores.Stores
-	Monitor *monitor.Monitor
+	Services *services.Services // over Stores
+	Monitor  *monitor.Monitor
 
 	cfg        config.Config // as at the start
 	dryRun     bool
@@ -68,7 +70,7 @@ type Daemon struct {
 	firstLease sync.Once
 	heldLast   atomic.Bool // it has held the lease, and has seen no other holder since
 
-	messages      fencer.Messages             // for approvals, which the metrics do not count
+	messages      approval.Messages           // for approvals, which the metrics do not count
 	rocketMQErr   func(context.Context) error // why it does not answer
 	helplessLimit time.Duration
 	stepDowns     int // in a row, without a time of work between them
@@ -85,9 +87,11 @@ type Daemon struct {
 	refencer      *fencer.Refencer
 	transfers     transfers
 	auditQueue    auditQueue
+	approver      *approval.Approver
 
 	// Reconciliations have their own connections, so that the workers never wait for them.
 	comparing   *stores.Stores
+	reconciling *services.Services // over comparing
 	saleReports *salereport.Reader
 	runner      *reconcilerun.Runner
 	redisWatch  *reconcilerun.RedisWatch
@@ -107,19 +111,25 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		return nil, err
 	}
 	d.Stores.Mode.Changed = d.modeChanged
-	if d.Monitor, err = monitor.Open(ctx, d.Stores, d.cfg, d.log, d.metrics); err == nil {
+	if d.Services, err = services.New(d.Redis, d.Postgres, d.Config); err == nil {
+		d.Monitor, err = monitor.Open(ctx, d.Stores, d.Services.Allocator, d.cfg, d.log, d.metrics)
+	}
+	if err == nil {
 		err = d.openReconciliation(ctx)
 	}
 	if err == nil {
 		d.notifier, err = d.newNotifier(ctx)
+	}
+	if err == nil {
+		d.wireWorkers()
+		err = d.wireReleases(d.sanityChecks, d.Evidence)
 	}
 	if err != nil {
 		d.Close(context.WithoutCancel(ctx))
 		return nil, err
 	}
 	redisstore.RememberSnapshots(d.Redis, d.comparing.Redis, d.Monitor.ProbeStore())
-	d.wireWorkers()
-	d.messages, d.rocketMQErr = d.Evidence, d.probeRocketMQ
+	d.rocketMQErr = d.probeRocketMQ
 	d.webhook = d.newWebhook()
 	return d, nil
 }
@@ -139,7 +149,7 @@ func (d *Daemon) wireWorkers() {
 		return worker.Worker{
 			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: worker.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			SanityChecks: d.sanityChecks, Start: worker.Start,
+			Start: worker.Start,
 		}
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}
@@ -170,6 +180,26 @@ func (d *Daemon) wireWorkers() {
 	d.transfers = d.newTransfers()
 }
 
+// wireReleases gives the sanity checks to everything that releases units: the approver, which it builds, and the workers.
+// A worker would take nil checks as passed, so the approver's constructor must have accepted them first.
+func (d *Daemon) wireReleases(checks approval.SanityChecks, messages approval.Messages) error {
+	consumers, readsBacklogs := messages.(rebuild.Consumers)
+	if !readsBacklogs { // see [Daemon.Intercept]
+		consumers = d.Evidence
+	}
+	approver, err := d.Services.NewApprover(services.Workers{
+		Messages: messages, Consumers: consumers, Resender: d.dispatch, Gate: d.gate, SanityChecks: checks,
+	})
+	if err != nil {
+		return err
+	}
+	d.approver, d.messages = approver, messages
+	for _, w := range []*worker.Worker{&d.fencer.Worker, &d.compensator.Worker, &d.earlyCheck.Worker} {
+		w.SanityChecks = checks
+	}
+	return nil
+}
+
 // Close ends every connection. The jobs must have stopped.
 func (d *Daemon) Close(ctx context.Context) {
 	closed := make(chan struct{})
@@ -192,19 +222,10 @@ func (d *Daemon) Close(ctx context.Context) {
 
 // Inspector explains reservations over the daemon's connections.
 func (d *Daemon) Inspector() *inspect.Inspector {
-	return &inspect.Inspector{Stores: d.Stores, Config: d.Config(), Sends: d.dispatch}
+	inspector := d.Services.NewInspector(d.Stores)
+	inspector.Sends = d.dispatch
+	return inspector
 }
-
-var _ approval.SanityChecks = (*sanitycheck.Checker)(nil)
 
 // Approver carries out approvals through the workers' gate, so that they share its budget and halts.
-func (d *Daemon) Approver() *approval.Approver {
-	c := d.Config()
-	checks, _ := d.fencer.SanityChecks.(approval.SanityChecks) // nil after [Daemon.Intercept]
-	consumers, _ := d.messages.(rebuild.Consumers)
-	return &approval.Approver{
-		Redis: d.Redis, Postgres: d.Postgres, Messages: d.messages, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate, SanityChecks: checks, Resender: d.dispatch, Config: c,
-		Rebuilder: &rebuild.Rebuilder{Redis: d.Redis, Postgres: d.Postgres, Consumers: consumers, Config: c},
-	}
-}
+func (d *Daemon) Approver() *approval.Approver { return d.approver.Session() }

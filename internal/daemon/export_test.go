@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // SetHelplessLimit changes how long the instance keeps the lease while it cannot work.
@@ -13,4 +16,18 @@ func (d *Daemon) SetHelplessLimit(limit time.Duration) { d.helplessLimit = limit
 // ReviewSilence applies the release limit to the given result of an early check.
 func (d *Daemon) ReviewSilence(ctx context.Context, seen fencer.Seen) error {
 	return d.consumerWatch.Review(ctx, seen)
+}
+
+// Gate is the way to a fence that workers and approvals share.
+func (d *Daemon) Gate() approval.Gate { return d.gate }
+
+// ApproverOn is [Daemon.Approver] with another login to PostgreSQL.
+func (d *Daemon) ApproverOn(postgres *pgstore.Store) (*approval.Approver, error) {
+	svc, err := services.New(d.Redis, postgres, d.Config)
+	if err != nil {
+		return nil, err
+	}
+	return svc.NewApprover(services.Workers{
+		Messages: d.Evidence, Consumers: d.Evidence, Resender: d.dispatch, Gate: d.gate, SanityChecks: d.sanityChecks,
+	})
 }

@@ -80,7 +80,9 @@ func (s *sale) loseTheReplyOfARelease(wire *faultproxy.Proxy) {
 	}
 	id := s.expired("ENQUEUED", "REJECTED")
 	// Of the compensator's scripts, only the release names the user key.
-	d.Intercept(stacktest.AroundPipelines(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}.around), nil)
+	if err := d.Intercept(stacktest.AroundPipelines(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}.around), struct{ daemon.Broker }{}); err != nil {
+		s.t.Fatal(err)
+	}
 	if err := release(id); !strings.Contains(fmt.Sprint(err), "outcome unknown") {
 		s.t.Errorf("the pass that lost its reply ended with: %v", err)
 	}

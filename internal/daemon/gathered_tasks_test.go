@@ -19,8 +19,11 @@ import (
 // approves shows a task and then approves what was shown, as an operator does.
 func (s *sale) approves(d *daemon.Daemon, task pgstore.Task, sel approval.Selection) approval.Report {
 	s.t.Helper()
-	ctx, approver := s.t.Context(), d.Approver()
-	approver.Postgres = s.operator()
+	ctx := s.t.Context()
+	approver, err := d.ApproverOn(s.operator())
+	if err != nil {
+		s.t.Fatal(err)
+	}
 	plan, err := approver.Propose(ctx, task, sel)
 	if err == nil {
 		err = approver.Keep(ctx, plan)

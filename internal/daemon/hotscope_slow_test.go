@@ -16,8 +16,8 @@ import (
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reconcile"
@@ -59,7 +59,7 @@ func newHot(t *testing.T) *hot {
 		t.Fatal(err)
 	}
 	t.Cleanup(postgres.Close)
-	h.reconciler = reconcilerun.Reconciler(redis, postgres)
+	h.reconciler = servicetest.New(t, redis, postgres).NewReconciler()
 	h.reconciler.Nodes, h.reconciler.Server = nil, nil // skip the checks of the servers' settings
 	return h
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -35,7 +36,11 @@ func (s *sale) inspector(change func(*config.Config)) *inspect.Inspector {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { i.Close(context.WithoutCancel(s.t.Context())) })
-	return &inspect.Inspector{Stores: i, Config: c}
+	inspector, err := services.InspectorOfAvailable(i, c)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return inspector
 }
 
 func unreadOf(unread []inspect.Unread) []string {

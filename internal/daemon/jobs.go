@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -276,10 +277,7 @@ const resellingLimit = 2 * time.Minute
 
 // resellingJob uses the connections of the reconciliations, since it also counts orders.
 func (d *Daemon) resellingJob() schedule.Job {
-	r := &reselling.Reseller{
-		Redis: d.comparing.Redis, Postgres: d.comparing.Postgres, Effects: d.LogChanges(d.comparing.Redis),
-		Settings: d.Config, Observe: d.Stores.Mode.Observes, Actor: actor,
-	}
+	r := d.reconciling.Reseller.For(actor, d.LogChanges(d.comparing.Redis), d.Stores.Mode.Observes)
 	result := func(ctx context.Context, out reselling.Outcome) (schedule.Result, error) {
 		d.metrics.Returned(len(out.Returned), out.Count(), out.Err == nil)
 		return schedule.Result{"returned": len(out.Returned), "waiting": out.Count()}, cmp.Or(out.Err, d.Monitor.Returned(ctx, out))
@@ -329,7 +327,7 @@ func (d *Daemon) noteDrained(ctx context.Context) error {
 	if _, readsBacklogs := d.messages.(rebuild.Consumers); !readsBacklogs { // see [Daemon.Intercept]
 		return nil
 	}
-	return d.Approver().Rebuilder.NoteDrained(ctx, "")
+	return d.Approver().Rebuilder().NoteDrained(ctx, "")
 }
 
 // completeRebuilt lets rebuilt buckets answer buyers once somebody has resumed, paused or closed them.
@@ -363,8 +361,8 @@ type transfers struct {
 }
 
 func (d *Daemon) newTransfers() transfers {
-	parts := d.keeper(d.Stores).Filler()
-	parts.Worker.Observe, parts.Worker.Journal = d.Stores.Mode.Observes, stores.CheckedJournal{Store: d.Postgres, Redis: d.Redis}
+	parts := d.keeper(d.Services).Filler()
+	parts.Worker.Observe, parts.Worker.Journal = d.Stores.Mode.Observes, stores.CheckedJournal{Store: d.Postgres, Authority: d.Services.Authority}
 	r := d.cfg.Rebalance
 	return transfers{parts.Worker, &transfer.Rebalancer{
 		Planner: parts.Planner, Demand: d.Redis, Actor: actor, Observe: d.Stores.Mode.Observes,
@@ -373,18 +371,16 @@ func (d *Daemon) newTransfers() transfers {
 }
 
 // keeper hands freed units over on the given connections, and logs what it changes.
-func (d *Daemon) keeper(on *stores.Stores) *allocator.Keeper {
+func (d *Daemon) keeper(on *services.Services) *allocator.Keeper {
 	logged := d.LogChanges(on.Redis)
-	k := allocator.New(on.Redis, on.Postgres, d.cfg, actor)
-	k.Stocks, k.Effects = logged, logged
-	return k
+	return on.Allocator.As(actor).Through(logged, logged)
 }
 
 // releasingKeeper is the workers' keeper. Giving a lost order its unit is a repair, so it searches only where those are allowed.
 func (d *Daemon) releasingKeeper() *allocator.Keeper {
-	k := d.keeper(d.Stores)
+	k := d.keeper(d.Services)
 	if d.cfg.Reconcile.Repair == config.RepairAuto {
-		k.Lost = &allocator.LostOrders{}
+		return k.FindingLostOrders()
 	}
 	return k
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -14,7 +14,7 @@ import (
 func (s *sale) planned() func() error {
 	s.t.Helper()
 	b := s.buckets(2, 200)
-	row, _, err := allocator.NewFiller(b.redis, b.postgres, "test").Planner.Plan(s.t.Context(), transfer.Request{
+	row, _, err := servicetest.New(s.t, b.redis, b.postgres).Allocator.As("test").Filler().Planner.Plan(s.t.Context(), transfer.Request{
 		Key:   transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2},
 		Donor: 0, Receiver: 1, Amount: 7, Reason: "test", Actor: "test",
 	})

@@ -52,7 +52,7 @@ const summaryPatience = 10 * time.Second
 
 // StatusSummary reads the status summary of the whole installation. A service that is down is part of the answer.
 func (d *Daemon) StatusSummary(ctx context.Context) inspect.StatusSummary {
-	from := inspect.Sources{Redis: d.Redis, Config: d.cfg}
+	from := inspect.Sources{Redis: d.Redis, Allocator: d.Services.Allocator, Config: d.cfg}
 	asking, cancel := context.WithTimeout(ctx, summaryPatience)
 	defer cancel()
 	var asked sync.WaitGroup

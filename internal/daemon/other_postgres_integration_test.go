@@ -13,7 +13,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -74,7 +73,7 @@ func TestABucketWithoutAnAuthorityRecordIsFencedAgainIfItHasReleased(t *testing.
 	s.redis.Del(t.Context(), s.scope.PostgresKey())
 	byHand := s.inNewDatabase()
 	d := byHand.open()
-	if err := (stores.RepairGuard{Store: d.Postgres, Witness: d.Redis}).MayMoveStock(t.Context()); err != nil {
+	if err := d.Services.Guard.MayMoveStock(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if err := byHand.order(released); !fencedOff(err) {
@@ -159,7 +158,7 @@ func TestARefusedAuthorityRecordIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
 	checkWith := func(lastFence string) (pgauthority.IdentityCheck, error) {
 		record.LastFence = lastFence
 		s.redis.Set(t.Context(), s.scope.PostgresKey(), record.Encode(), patience)
-		return pgauthority.New(d.Postgres, refusingRecords{d.Redis}).Check(t.Context(), scopes)
+		return (&pgauthority.Guard{Postgres: d.Postgres, Redis: refusingRecords{d.Redis}}).Check(t.Context(), scopes)
 	}
 	if check, err := checkWith(""); err != nil || check.Halted {
 		t.Errorf("a note that is merely behind: %+v, %v", check, err)

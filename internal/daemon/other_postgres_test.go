@@ -11,10 +11,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -119,7 +119,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 
 	sold := moved.expired("RELEASE_PENDING")
 	moved.mustOrder(sold)
-	if err := (stores.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, pgauthority.ErrOtherServer) {
+	if err := servicetest.New(t, oldPod.Redis, old.operator()).Guard.MayMoveStock(t.Context()); !errors.Is(err, pgauthority.ErrOtherServer) {
 		t.Errorf("a repair from a shell with the old URL: %v", err)
 	}
 	old.decidesNothing(oldPod, sold)

@@ -11,9 +11,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/reconcilerun"
-	"github.com/seckill/reconciler/internal/salereport"
-	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
@@ -32,11 +31,14 @@ func (d *Daemon) openReconciliation(ctx context.Context) (err error) {
 		return err
 	}
 	redis, postgres := d.comparing.Redis, d.comparing.Postgres
-	d.saleReports = salereport.ReaderOf(d.comparing, d.cfg)
+	if d.reconciling, err = services.New(redis, postgres, d.Config); err != nil {
+		return err
+	}
+	d.saleReports = d.reconciling.NewSaleReports()
 	d.gauges = &reconcilerun.Gauges{Metrics: d.metrics}
-	d.discovery = &sales.Discovery{Manager: &sales.Manager{Redis: redis, Postgres: postgres}, Policy: d.cfg.Scopes.Discover, Actor: actor}
+	d.discovery = d.reconciling.Sales.Discovery(actor)
 	d.runner = reconcilerun.NewRunner(postgres, d.cfg, holder(), d.log)
-	d.runner.Reconciler = reconcilerun.Repairer(redis, postgres, d.LogChanges(redis), d.keeper(d.comparing))
+	d.runner.Reconciler = d.reconciling.Repairer.Reconciler(d.LogChanges(redis), d.keeper(d.reconciling))
 	d.runner.Sales = d.discovery
 	d.redisWatch = &reconcilerun.RedisWatch{Redis: redis, Postgres: postgres, Groups: d.consumerGroups}
 	d.Monitor.DriftIsOver = d.runner.DriftIsOver
@@ -102,7 +104,7 @@ func (d *Daemon) consumerGroups(ctx context.Context) []worker.Group {
 // keepCurrent checks, and may restore, each activity's current_version.
 func (d *Daemon) keepCurrent(ctx context.Context) error {
 	change := d.cfg.Reconcile.Repair == config.RepairAuto && d.Permit(ctx) == nil
-	behind, err := (&sales.Manager{Redis: d.Redis, Postgres: d.Postgres}).KeepCurrent(ctx, change)
+	behind, err := d.Services.Sales.KeepCurrent(ctx, change)
 	for _, v := range behind {
 		d.log.Warn("Redis has lost an activity's current_version: gateways do not find the sale", "activity", v.ActivityID, "version", v.Version, "set_again", change && err == nil)
 	}
@@ -127,7 +129,7 @@ func (d *Daemon) request(ctx context.Context, deep bool) reconcilerun.Request {
 		Options: reconcilerun.Options(c, reconcile.Filter{}, deep), ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: c.Fencer.EscalateAfter,
 	}
 	if c.Reconcile.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
-		q.Options.Repair = reconcilerun.RepairOptions(c, d.keeper(d.comparing), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
+		q.Options.Repair = reconcilerun.RepairOptions(c, d.keeper(d.reconciling), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
 		// Installed configuration files spell out the default, so only another value shows an operator's choice.
 		q.Options.Repair.UnlimitedRestores = c.Reconcile.MaxRepairs == config.Default().Reconcile.MaxRepairs
 	}

@@ -47,7 +47,9 @@ func newSilentShop(t *testing.T, percent float64) *silentShop {
 
 func (s *silentShop) restart() {
 	s.daemon = s.open()
-	s.daemon.Intercept(&stackRecorder{ways: map[string]bool{}}, s)
+	if err := s.daemon.Intercept(&stackRecorder{ways: map[string]bool{}}, s); err != nil {
+		s.t.Fatal(err)
+	}
 	s.step(daemon.JobRefence)
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/sanitycheck"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
 
@@ -23,30 +25,38 @@ type Broker interface {
 }
 
 // Intercept routes the jobs' Redis calls through a hook, and their RocketMQ calls to another broker.
-// Package histories uses it to control the order of events. Call it before any job runs.
-func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
+// Package histories uses it to control the order of events. It switches the sanity checks off. Call it before any job runs.
+func (d *Daemon) Intercept(hook redis.Hook, broker Broker) error {
 	for _, clients := range []*redisstore.Clients{d.RedisClients(), d.comparing.RedisClients()} {
 		clients.Mutating.AddHook(hook)
 		clients.Reading.AddHook(hook)
 	}
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
-	d.earlyCheck.Messages, d.messages = broker, broker
+	d.earlyCheck.Messages = broker
 	d.earlyCheck.Consumers, _ = broker.(fencer.Consumers)
 	d.rocketMQErr = func(context.Context) error { return nil }
-	// The sanity checks keep their findings by the host's clock, and read the real topic.
-	d.fencer.SanityChecks, d.compensator.SanityChecks, d.earlyCheck.SanityChecks = nil, nil, nil
 	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.
 	last := func(batch func()) (wait func()) { return batch }
 	d.scanner.Start, d.fencer.Start, d.compensator.Start = last, last, last
+	return d.wireReleases(skippedSanityChecks{}, broker)
+}
+
+// skippedSanityChecks pass everything. The real ones keep their findings by the host's clock, and read the real topic.
+type skippedSanityChecks struct{}
+
+func (skippedSanityChecks) Hold(_ context.Context, cases []worker.Case, _ *worker.Tally) (free, held []worker.Case) {
+	return cases, nil
+}
+
+func (skippedSanityChecks) CompareResend(context.Context, []reservation.Reservation) ([]string, error) {
+	return nil, nil
 }
 
 // InterceptTopic switches the sanity checks back on after [Daemon.Intercept], and lets them read the given topic.
-func (d *Daemon) InterceptTopic(topic sanitycheck.Topic) {
+func (d *Daemon) InterceptTopic(topic sanitycheck.Topic) error {
 	d.sanityChecks.Messages = topic
-	d.fencer.SanityChecks = d.sanityChecks
-	d.compensator.SanityChecks = d.sanityChecks
-	d.earlyCheck.SanityChecks = d.sanityChecks
+	return d.wireReleases(d.sanityChecks, d.messages)
 }
 
 // RunIntercepted runs the jobs on their schedules, and the calls, until ctx ends. Package histories uses it to live through

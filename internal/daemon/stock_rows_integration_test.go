@@ -50,7 +50,7 @@ func TestCreatingASKUWithoutItsStockRowWarns(t *testing.T) {
 	s := newSale(t, stacktest.Shared(t))
 	d := s.open()
 	warns := func(sku string) bool {
-		warnings, err := (&sales.Manager{Redis: d.Redis, Postgres: d.Postgres}).Warnings(t.Context(), []sales.Spec{{
+		warnings, err := d.Services.Sales.Warnings(t.Context(), []sales.Spec{{
 			ActivityID: s.scope.ActivityID, SKUID: sku, Version: s.scope.Version, Total: 10, Buckets: 1, EndsAt: time.Now().Add(time.Hour),
 		}})
 		if err != nil {

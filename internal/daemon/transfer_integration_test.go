@@ -7,11 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -56,7 +55,7 @@ func (b *bucketed) click(users []string, turn int) (left []string) {
 
 // consistent returns nil if a deep reconciliation finds the version consistent.
 func (b *bucketed) consistent() error {
-	r := reconcilerun.Reconciler(b.redis, b.postgres)
+	r := servicetest.New(b.t, b.redis, b.postgres).NewReconciler()
 	r.Nodes, r.Server = nil, nil // skip the checks of the servers' settings
 	version := int64(2)
 	report, err := r.Run(b.t.Context(), reconcile.Options{
@@ -126,7 +125,7 @@ func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
-	parts := allocator.NewFiller(b.redis, b.postgres, "test")
+	parts := servicetest.New(b.t, b.redis, b.postgres).Allocator.As("test").Filler()
 	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{

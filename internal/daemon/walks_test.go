@@ -29,10 +29,12 @@ func TestNoWalkCallsBackUp(t *testing.T) {
 	})
 	d := s.open()
 	ctx, stacks := t.Context(), &stackRecorder{ways: map[string]bool{}}
-	d.Intercept(stacks, struct {
+	if err := d.Intercept(stacks, struct {
 		*rocketmq.OrderSender
 		*rocketmq.RoutedEvidence
-	}{d.Sender, d.Evidence})
+	}{d.Sender, d.Evidence}); err != nil {
+		t.Fatal(err)
+	}
 	stepUntil := func(job string, done func() error) {
 		s.eventually(patience, func() error {
 			_, err := d.Step(ctx, job)

@@ -10,8 +10,10 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
 )
@@ -34,7 +36,7 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	}
 	defer redis.Close()
 	r := &rows{area: AreaKeys}
-	found, err := (&sales.Manager{Redis: redis.Store, Postgres: registry}).Find(ctx, sales.FullSearch(salesScan))
+	found, err := findSales(ctx, c, redis.Store, registry)
 	others := 0
 	for _, sale := range found.Sales {
 		if id := sale.VersionID(); sale.Ours {
@@ -99,4 +101,12 @@ func (r *rows) adjustments(p servicehealth.Postgres) {
 			r.ok(name, has)
 		}
 	}
+}
+
+func findSales(ctx context.Context, c config.Config, redis *redisstore.Store, postgres *pgstore.Store) (sales.Findings, error) {
+	svc, err := services.New(redis, postgres, services.Fixed(c))
+	if err != nil {
+		return sales.Findings{}, err
+	}
+	return svc.Sales.Find(ctx, sales.FullSearch(salesScan))
 }

@@ -9,18 +9,26 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/scanner"
-
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/salereport"
+	salesfinder "github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/scanner"
 )
 
 // Inspector reads from whichever stores answer.
 type Inspector struct {
-	Stores *stores.Stores
-	Config config.Config
+	Stores      *stores.Stores
+	Config      config.Config
+	SaleReports *salereport.Reader
+	// These three are nil if the stores have no Redis.
+	Sales     *salesfinder.Manager
+	Allocator *allocator.Keeper
+	Reseller  *reselling.Reseller
 	// Sends, if set, knows which messages the broker has refused. Only a running daemon has it.
 	Sends *scanner.Dispatcher
 	// SkipDelayed keeps [Inspector.Status] from pulling the brokers' delayed messages.

@@ -64,7 +64,7 @@ func (s Status) HeldBack() (jobs []string) {
 // While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
 func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
 	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
-	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Config: i.Config}, now: time.Now(), postgresDown: true}
+	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Allocator: i.Allocator, Config: i.Config}, now: time.Now(), postgresDown: true}
 	if s.PostgresErr == nil {
 		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}
@@ -149,7 +149,7 @@ func (i *Inspector) readReselling(ctx context.Context, s *Status) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	out := reselling.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config, reservation.Selection{})
+	out := i.Reseller.Look(ctx, reservation.Selection{})
 	if s.Reselling = out.Waiting; out.Err != nil {
 		s.Incomplete = append(s.Incomplete, out.Err.Error())
 	}
@@ -204,7 +204,7 @@ func (i *Inspector) findUnregistered(ctx context.Context, f *facts, s *Status) {
 	if policy == config.DiscoverOff || f.redisErr != nil {
 		return
 	}
-	found, err := (&salesfinder.Manager{Redis: i.Stores.Redis, Postgres: i.Stores.Postgres}).Find(ctx, salesfinder.QuickSearch())
+	found, err := i.Sales.Find(ctx, salesfinder.QuickSearch())
 	if f.unsearched = err != nil; f.unsearched {
 		s.Incomplete = append(s.Incomplete, "look for sales that are not registered: "+err.Error())
 	}

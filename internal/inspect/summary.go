@@ -262,10 +262,11 @@ func in(what texts.Text, v reservation.VersionID) texts.Text {
 
 // Sources are where a status summary is read from.
 type Sources struct {
-	Postgres *pgstore.Store // nil if it is known to be away
-	Redis    *redisstore.Store
-	Config   config.Config
-	Mode     mode.State
+	Postgres  *pgstore.Store // nil if it is known to be away
+	Redis     *redisstore.Store
+	Allocator *allocator.Keeper
+	Config    config.Config
+	Mode      mode.State
 
 	Scopes    []pgstore.RegisteredScope // the live ones, in the registry's order
 	Snapshots []redisstore.Snapshot     // of Scopes
@@ -425,7 +426,7 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 // readOrdersWithoutUnit counts the orders that a reconciliation has left without a unit, and those that have long waited for
 // the next free one. Such a wait is no drift, and neither is the difference that it makes in its scope's count.
 func (f *facts) readOrdersWithoutUnit(ctx context.Context) error {
-	_, waits, err := allocator.New(f.Redis, f.Postgres, f.Config, "").LongWaits(ctx)
+	_, waits, err := f.Allocator.LongWaits(ctx)
 	add := func(h pgstore.SaleImpact) {
 		if i := slices.IndexFunc(f.withoutUnit, func(known pgstore.SaleImpact) bool { return known.Sale == h.Sale }); i >= 0 {
 			f.withoutUnit[i].Units += h.Units

@@ -77,7 +77,7 @@ func scopesOf(candidates []candidate) []reservation.Scope {
 
 // released adds the reservations that ended without an order, and explains as many as there is room for.
 func (i *Inspector) released(ctx context.Context, f *UserFinding, userID string, in In, own []candidate) {
-	found, err := salereport.ReaderOf(i.Stores, i.Config).ReleasedOf(ctx, userID, scopesOf(own))
+	found, err := i.SaleReports.ReleasedOf(ctx, userID, scopesOf(own))
 	if errors.Is(err, salereport.ErrRedis) {
 		addUnread(&f.Unread, SourceRedis, err)
 	} else {

@@ -1,8 +1,8 @@
 // Package pgauthority verifies that the connected PostgreSQL is authoritative before stock moves (docs/operate/postgres.md).
 //
 // A database cannot know that the shop has moved to another one, or that it has lost claims. So Redis keeps a [Record] for
-// each bucket, and the server's last [Identity]. The [Guard] compares them with the connected server. Workers, repairs,
-// approvals and reselling all ask it before they move stock.
+// each bucket, and the server's last [Identity]. The [Guard] compares them with the connected server. The workers share
+// one guard. Repairs, approvals, reselling and commands ask through the [Verifier].
 package pgauthority
 
 import (
@@ -59,9 +59,6 @@ type Guard struct {
 	neverFenced sync.Map // the scopes that wait for [Guard.FenceNewScopes]
 }
 
-// New returns a guard that has seen no server yet.
-func New(postgres Postgres, redis Redis) *Guard { return &Guard{Postgres: postgres, Redis: redis} }
-
 // MayMoveStock is the check before a unit is released, returned or restored. Call it after reading the claims that
 // the move relies on: once it has succeeded, the loss of any earlier claim will be noticed.
 // Errors: [*FenceNotReadyError], [ErrOtherServer], [ErrPostgresChanged], [ErrNoWitness].
@@ -85,43 +82,6 @@ func (g *Guard) MayMoveStock(ctx context.Context, scopes []reservation.Scope) er
 	default:
 		return &PartlyRefencedError{waiting}
 	}
-}
-
-// MayCompare is the check before orders are counted, and changes nothing. unknown has, for each scope, why its authority record
-// could not be read. While the shop may make orders that the view does not show, no reconciliation is right.
-// Errors: [*FenceNotReadyError], [ErrOtherServer].
-func (g *Guard) MayCompare(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
-	records, err := g.Postgres.ReadAuthorityRecords(ctx, g.Redis, scopes)
-	if err = cmp.Or(err, records.Err()); err != nil {
-		return nil, err
-	}
-	replaced, err := g.Postgres.ReplacedOrderTables(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if len(replaced) > 0 {
-		return nil, &FenceNotReadyError{Problems: replaced}
-	}
-	for _, r := range records.Readings {
-		unknown = append(unknown, r.Err)
-	}
-	return unknown, nil
-}
-
-// MayChange is the check before work that releases no unit, such as a new sale or a transfer. It changes nothing, and
-// returns [ErrOtherServer] if any live scope is known to belong to another server.
-func (g *Guard) MayChange(ctx context.Context) error {
-	scopes, err := g.Postgres.LiveScopes(ctx)
-	if err != nil {
-		return err
-	}
-	return g.MayChangeIn(ctx, scopes)
-}
-
-// MayChangeIn is [Guard.MayChange] by the authority records of some scopes.
-func (g *Guard) MayChangeIn(ctx context.Context, scopes []reservation.Scope) error {
-	records, err := g.Postgres.ReadAuthorityRecords(ctx, g.Redis, scopes)
-	return cmp.Or(err, records.Err())
 }
 
 // Check compares the server with the scopes' authority records, and then with its earlier identities. A pass begins with it.

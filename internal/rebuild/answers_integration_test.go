@@ -68,7 +68,7 @@ func (s *shop) nextStep() string {
 	s.must(err)
 	var steps []string
 	for _, p := range inspect.ReadStatusSummary(s.ctx, inspect.Sources{
-		Postgres: s.Postgres, Redis: s.Redis, Config: s.Config, Scopes: scopes, Snapshots: s.Redis.Snapshots(s.ctx, pgstore.ScopesOf(scopes)),
+		Postgres: s.Postgres, Redis: s.Redis, Allocator: s.Allocator, Config: s.daemon.Config(), Scopes: scopes, Snapshots: s.Redis.Snapshots(s.ctx, pgstore.ScopesOf(scopes)),
 	}).Todo {
 		steps = append(steps, p.Step.EN)
 	}

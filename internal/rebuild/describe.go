@@ -54,11 +54,11 @@ func (v *Version) Counted() bool { return v.Outcome != Refused }
 
 // describeStates says which state each planned version has after its rebuild.
 func (b *Rebuilder) describeStates(ctx context.Context, p *Plan) error {
-	registered, err := b.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: p.ActivityID}, Live: true})
+	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: p.ActivityID}, Live: true})
 	if err != nil {
 		return err
 	}
-	pauses, err := b.Postgres.Registry.Pauses(ctx, registered)
+	pauses, err := b.postgres.Registry.Pauses(ctx, registered)
 	rebuilt := setOf(p.scopes())
 	states := map[reservation.VersionID][]texts.Text{}
 	for _, bucket := range registered {
@@ -97,7 +97,7 @@ func heldText(scope reservation.Scope) texts.Text {
 }
 
 func (b *Rebuilder) partlyLostText(scope reservation.Scope) texts.Text {
-	return texts.Say("rebuild.partly_lost", "keys", strings.TrimSuffix(b.Redis.Keys().Meta(scope), "meta")+"*",
+	return texts.Say("rebuild.partly_lost", "keys", strings.TrimSuffix(b.redis.Keys().Meta(scope), "meta")+"*",
 		"command", Overrides{DiscardKeys: true, IgnoreBacklog: b.IgnoreBacklog}.command(scope.ActivityID))
 }
 

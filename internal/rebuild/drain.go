@@ -23,7 +23,7 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 	if err != nil || len(quiet) == 0 {
 		return err
 	}
-	now, err := b.Postgres.ServerTime(ctx)
+	now, err := b.postgres.ServerTime(ctx)
 	if err != nil {
 		return err
 	}
@@ -36,9 +36,9 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 	var drained []reservation.Scope
 	groups := map[int]worker.Group{} // by route, so that a broker that hangs costs one timeout
 	for _, id := range slices.Sorted(maps.Keys(settled)) {
-		route := b.Config.RocketMQ.RouteOf(id)
+		route := b.config.RocketMQ.RouteOf(id)
 		if _, read := groups[route]; !read {
-			groups[route] = b.Consumers.Backlog(ctx, id)
+			groups[route] = b.consumers.Backlog(ctx, id)
 		}
 		passed, err := b.passedBy(ctx, groups[route], settled[id])
 		if err != nil {
@@ -46,12 +46,12 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 		}
 		drained = append(drained, passed...)
 	}
-	return b.Postgres.Registry.NoteDrained(ctx, drained)
+	return b.postgres.Registry.NoteDrained(ctx, drained)
 }
 
 // quietBuckets records which undrained buckets are quiet now, and returns those that were so before too.
 func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still []pgstore.UndrainedBucket, _ error) {
-	buckets, err := b.Postgres.Registry.Undrained(ctx, activityID)
+	buckets, err := b.postgres.Registry.Undrained(ctx, activityID)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still 
 		scopes[i] = bucket.Scope
 	}
 	var began, ended []reservation.Scope
-	for i, snapshot := range b.Redis.Snapshots(ctx, scopes) {
+	for i, snapshot := range b.redis.Snapshots(ctx, scopes) {
 		switch was, is := !buckets[i].QuietSince.IsZero(), isQuiet(snapshot); {
 		case was && is:
 			still = append(still, buckets[i])
@@ -70,10 +70,10 @@ func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still 
 			ended = append(ended, scopes[i])
 		}
 	}
-	if err := b.Postgres.Registry.NoteQuiet(ctx, ended, false); err != nil {
+	if err := b.postgres.Registry.NoteQuiet(ctx, ended, false); err != nil {
 		return nil, err
 	}
-	return still, b.Postgres.Registry.NoteQuiet(ctx, began, true)
+	return still, b.postgres.Registry.NoteQuiet(ctx, began, true)
 }
 
 // isQuiet reports whether a bucket takes no new reservation, and has none that the daemon could send again.
@@ -83,7 +83,7 @@ func isQuiet(s redisstore.Snapshot) bool {
 
 // lastSend is when a send that was under way as the bucket became quiet has certainly ended.
 func (b *Rebuilder) lastSend(bucket pgstore.UndrainedBucket) time.Time {
-	return bucket.QuietSince.Add(b.Config.Fencer.Settle)
+	return bucket.QuietSince.Add(b.config.Fencer.Settle)
 }
 
 // passedBy returns those of an activity's buckets that have neither a queued message nor a recent claim.
@@ -91,7 +91,7 @@ func (b *Rebuilder) passedBy(ctx context.Context, group worker.Group, buckets []
 	if unreadable(group) {
 		return nil, nil
 	}
-	claims, err := b.Postgres.RecentAnswers(ctx, buckets[0].Scope.ActivityID, b.Config.Fencer.Settle, recentClaims)
+	claims, err := b.postgres.RecentAnswers(ctx, buckets[0].Scope.ActivityID, b.config.Fencer.Settle, recentClaims)
 	if err != nil {
 		return nil, err
 	}

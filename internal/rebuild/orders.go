@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/texts"
@@ -76,11 +75,11 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 		planned[v.SKUID][v.Version] = v
 		since = slices.MinFunc([]time.Time{since, v.buckets[0].ClaimsSince()}, time.Time.Compare)
 	}
-	skus, err := b.Postgres.Registry.SKUs(ctx, p.ActivityID, "")
+	skus, err := b.postgres.Registry.SKUs(ctx, p.ActivityID, "")
 	if err != nil {
 		return err
 	}
-	withoutOrder, err := b.Postgres.ClaimsWithoutOrder(ctx, p.ActivityID, since)
+	withoutOrder, err := b.postgres.ClaimsWithoutOrder(ctx, p.ActivityID, since)
 	if err != nil {
 		return err
 	}
@@ -99,7 +98,7 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 // refuseHiddenOrders stops the rebuild for an order that the view hides, unless its claim names its activity and SKU.
 // Any of the units that would go on sale may be its own.
 func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.Time, placed map[string][]string) error {
-	ids, err := b.Postgres.ClaimsOutsideView(ctx, reservation.Selection{ActivityID: p.ActivityID}, since)
+	ids, err := b.postgres.ClaimsOutsideView(ctx, reservation.Selection{ActivityID: p.ActivityID}, since)
 	if err != nil {
 		return err
 	}
@@ -109,7 +108,7 @@ func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.
 			known[id] = true
 		}
 	}
-	hidden, err := b.Postgres.HiddenOrders(ctx, slices.DeleteFunc(ids, func(id string) bool { return known[id] }))
+	hidden, err := b.postgres.HiddenOrders(ctx, slices.DeleteFunc(ids, func(id string) bool { return known[id] }))
 	if len(hidden) > 0 {
 		for _, v := range p.with(Planned) {
 			v.stop(Refused, hidden[0].Refusal())
@@ -133,7 +132,7 @@ func (s skuOrders) read(ctx context.Context, ids []string) error {
 			ids = append(ids, accepted.Subject)
 		}
 	}
-	ordered, err := s.Postgres.OrderedReservations(ctx, sku.ActivityID, sku.SKUID, numbers)
+	ordered, err := s.postgres.OrderedReservations(ctx, sku.ActivityID, sku.SKUID, numbers)
 	if err != nil {
 		return err
 	}
@@ -154,12 +153,12 @@ func (s skuOrders) read(ctx context.Context, ids []string) error {
 }
 
 func (s skuOrders) readPage(ctx context.Context, ids []string) error {
-	records, err := s.Postgres.Records(ctx, ids)
+	records, err := s.postgres.Records(ctx, ids)
 	if err != nil {
 		return err
 	}
 	orders := s.ordersOf(ids, records)
-	if err := allocator.NewReader(s.Redis, s.Postgres).Counter().FindVersions(ctx, s.reading, orders); err != nil {
+	if err := s.allocator.Counter().FindVersions(ctx, s.reading, orders); err != nil {
 		return err
 	}
 	var lost []stockcount.MemberQuery
@@ -170,7 +169,7 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 			v := s.versions[owner.Scope.Version]
 			v.cancelled = append(v.cancelled, reservation.Ref{Scope: owner.Scope, ID: o.ReservationID})
 		}
-		if kind == cancelledOrder && s.Config.Returns.Enabled {
+		if kind == cancelledOrder && s.config.Returns.Enabled {
 			continue
 		}
 		if !placed {
@@ -228,7 +227,7 @@ func (v *Version) add(h holder, record reservation.Record) {
 
 // refuseSurvivors finds reservations that have outlived their bucket's stock. restore.lua would take no unit for them.
 func (s skuOrders) refuseSurvivors(ctx context.Context, queries []stockcount.MemberQuery) error {
-	for i, state := range s.Redis.MemberStates(ctx, queries) {
+	for i, state := range s.redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return state.Err
 		}

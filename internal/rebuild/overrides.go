@@ -55,7 +55,7 @@ func (r *run) applyOverrides(ctx context.Context) error {
 
 // discardKeys also works where SCAN is forbidden, as for the Redis user of release 0.1.0.
 func (r *run) discardKeys(ctx context.Context) error {
-	if err := r.Redis.DiscardKeys(ctx, r.plan.lost()); !errors.Is(err, redisstore.ErrNoScan) {
+	if err := r.redis.DiscardKeys(ctx, r.plan.lost()); !errors.Is(err, redisstore.ErrNoScan) {
 		return err
 	}
 	books, err := r.readBooks(ctx, r.plan)
@@ -71,7 +71,7 @@ func (r *run) discardKeys(ctx context.Context) error {
 			return err
 		}
 		for _, scope := range v.lost {
-			if err := r.Redis.DiscardNamedKeys(ctx, scope, keyIDs(scope, buyers, books[v.VersionID])); err != nil {
+			if err := r.redis.DiscardNamedKeys(ctx, scope, keyIDs(scope, buyers, books[v.VersionID])); err != nil {
 				return err
 			}
 		}
@@ -81,13 +81,13 @@ func (r *run) discardKeys(ctx context.Context) error {
 
 // everOrdered adds the orders that hold no unit to a version's holders. A negative bucket is unknown.
 func (r *run) everOrdered(ctx context.Context, v *Version) ([]holder, error) {
-	ids, err := r.Postgres.OrderedReservations(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
+	ids, err := r.postgres.OrderedReservations(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
 	if err != nil {
 		return nil, err
 	}
 	all := slices.Concat(v.holders[:]...)
 	for page := range slices.Chunk(ids, pageSize) {
-		records, err := r.Postgres.Records(ctx, page)
+		records, err := r.postgres.Records(ctx, page)
 		if err != nil {
 			return nil, err
 		}
@@ -118,5 +118,5 @@ func (r *run) auditLost(ctx context.Context, action string, detail map[string]an
 	for _, scope := range r.plan.lost() {
 		entries = append(entries, pgstore.AuditEntry{Actor: r.actor, Action: action, Scope: scope.Tag(), Reason: r.reason, Detail: detail})
 	}
-	return r.Postgres.AuditEach(ctx, entries)
+	return r.postgres.AuditEach(ctx, entries)
 }

@@ -121,12 +121,12 @@ func (b *Rebuilder) findLost(ctx context.Context, activityID string) (*Plan, err
 	if err := reservation.ValidateSaleID(activityID); err != nil {
 		return nil, fmt.Errorf("activity: %w", err)
 	}
-	registered, err := b.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID}, Live: true})
+	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID}, Live: true})
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{ActivityID: activityID, Redis: redisAddress(b.Config.Redis), Postgres: postgresAddress(b.Config.Postgres)}
-	snapshots := b.Redis.Snapshots(ctx, pgstore.ScopesOf(registered))
+	p := &Plan{ActivityID: activityID, Redis: redisAddress(b.config.Redis), Postgres: postgresAddress(b.config.Postgres)}
+	snapshots := b.redis.Snapshots(ctx, pgstore.ScopesOf(registered))
 	for first, end := 0, 1; end <= len(registered); end++ {
 		if end < len(registered) && registered[end].Scope.VersionID() == registered[first].Scope.VersionID() {
 			continue

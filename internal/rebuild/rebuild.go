@@ -15,6 +15,8 @@ import (
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/required"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -33,10 +35,15 @@ var _ Consumers = (*rocketmq.RoutedEvidence)(nil)
 
 // Rebuilder previews and runs rebuilds. Its stores must be guarded by the mode.
 type Rebuilder struct {
-	Redis     *redisstore.Store
-	Postgres  *pgstore.Store
-	Consumers Consumers
-	Config    config.Config
+	redis     *redisstore.Store
+	postgres  *pgstore.Store
+	consumers Consumers
+	authority *pgauthority.Verifier
+	sales     *sales.Manager
+	allocator *allocator.Keeper
+	repairer  *reconcilerun.Repairer
+	settings  func() config.Config
+	config    config.Config // as at the start of the session
 
 	// Patience limits the wait for the consumer. 0 means two minutes, or half of the context's time if that is less.
 	Patience time.Duration
@@ -45,6 +52,36 @@ type Rebuilder struct {
 	Overrides
 
 	begun *wait // of the activity that [Rebuilder.InTurn] has just yielded
+}
+
+// Deps are what a [Rebuilder] needs. All are required.
+type Deps struct {
+	Redis     *redisstore.Store
+	Postgres  *pgstore.Store
+	Consumers Consumers
+	Authority *pgauthority.Verifier
+	Sales     *sales.Manager
+	Allocator *allocator.Keeper
+	Repairer  *reconcilerun.Repairer
+	Settings  func() config.Config
+}
+
+// New fails if a dependency is missing.
+func New(d Deps) (*Rebuilder, error) {
+	if err := required.Fields(d); err != nil {
+		return nil, err
+	}
+	return &Rebuilder{
+		redis: d.Redis, postgres: d.Postgres, consumers: d.Consumers, authority: d.Authority, sales: d.Sales, allocator: d.Allocator,
+		repairer: d.Repairer, settings: d.Settings, config: d.Settings(),
+	}, nil
+}
+
+// Session returns a rebuilder for one command or request, with the settings now in force. Set its options on that.
+func (b *Rebuilder) Session() *Rebuilder {
+	session := *b
+	session.config = b.settings()
+	return &session
 }
 
 // Step is a stage of a rebuild.
@@ -78,9 +115,7 @@ type run struct {
 
 	id, actor, reason string
 	plan              *Plan
-	sales             *sales.Manager
 	keeper            *allocator.Keeper
-	guard             *pgauthority.Guard
 
 	moved      []string // see [pgstore.Registry.BeginRebuild]
 	restored   int
@@ -90,18 +125,15 @@ type run struct {
 // Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
 // version does not stop the others. Errors: [*RefusedError], [pgstore.ErrRebuilding], and those of the mode and the guard.
 func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (*Plan, error) {
-	if err := b.Postgres.MayChange(ctx); err != nil {
+	if err := b.postgres.MayChange(ctx); err != nil {
 		return nil, err
 	}
-	unlock, err := b.Postgres.LockRebuild(ctx, activityID)
+	unlock, err := b.postgres.LockRebuild(ctx, activityID)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	r := &run{
-		Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, guard: pgauthority.New(b.Postgres, b.Redis),
-		sales: &sales.Manager{Redis: b.Redis, Postgres: b.Postgres}, keeper: allocator.New(b.Redis, b.Postgres, b.Config, actor),
-	}
+	r := &run{Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, keeper: b.allocator.As(actor)}
 	if r.plan, err = b.Preview(ctx, activityID); err != nil || !r.plan.Approvable() {
 		return r.plan, err
 	}
@@ -125,15 +157,15 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 
 // mayStart also consults the authority records of other sales, because the lost buckets have none.
 func (r *run) mayStart(ctx context.Context) error {
-	if err := r.guard.MayChange(ctx); err != nil {
+	if err := r.authority.Verify(ctx); err != nil {
 		return err
 	}
-	return r.guard.MayMoveStock(ctx, r.plan.scopes())
+	return r.authority.MayMoveStock(ctx, r.plan.scopes())
 }
 
 func (r *run) write(ctx context.Context) error {
 	r.report(RecordStart, texts.Text{})
-	unlock, err := r.Postgres.AwaitRepairLock(ctx, r.plan.ActivityID)
+	unlock, err := r.postgres.AwaitRepairLock(ctx, r.plan.ActivityID)
 	if err != nil {
 		return err
 	}
@@ -147,7 +179,7 @@ func (r *run) write(ctx context.Context) error {
 	if err := r.applyOverrides(ctx); err != nil {
 		return err
 	}
-	if r.moved, err = r.Postgres.Registry.BeginRebuild(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
+	if r.moved, err = r.postgres.Registry.BeginRebuild(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
 		return err
 	}
 	for _, step := range []struct {
@@ -187,13 +219,13 @@ func (r *run) replan(ctx context.Context) (err error) {
 
 // mayWrite lets an operator stop a running rebuild with observe mode or a hold.
 func (r *run) mayWrite(ctx context.Context) error {
-	held, err := r.Postgres.Registry.HeldScopes(ctx)
+	held, err := r.postgres.Registry.HeldScopes(ctx)
 	for _, scope := range held {
 		if v := r.plan.version(scope.VersionID()); v != nil && v.Outcome == Planned {
 			return &RefusedError{heldText(scope)}
 		}
 	}
-	return cmp.Or(err, r.Postgres.MayChange(ctx))
+	return cmp.Or(err, r.postgres.MayChange(ctx))
 }
 
 func (r *run) createKeys(ctx context.Context) error {

@@ -20,7 +20,7 @@ func (r *run) reopen(ctx context.Context) error {
 	if _, err := r.sales.KeepCurrent(ctx, true); err != nil {
 		return err
 	}
-	for _, warning := range r.sales.AwaitDurability(ctx, r.Config.Redis, ended) {
+	for _, warning := range r.sales.AwaitDurability(ctx, r.config.Redis, ended) {
 		r.plan.Notes = append(r.plan.Notes, texts.Verbatim(warning))
 	}
 	for _, v := range r.plan.with(Blocked) {
@@ -34,7 +34,7 @@ func (r *run) reopen(ctx context.Context) error {
 	if err := r.describeStates(ctx, r.plan); err != nil {
 		return err
 	}
-	if err := r.Postgres.Registry.EndRebuild(ctx, ended, r.actor, r.reason); err != nil {
+	if err := r.postgres.Registry.EndRebuild(ctx, ended, r.actor, r.reason); err != nil {
 		return err
 	}
 	if err := r.complete(ctx, ended); err != nil {
@@ -62,7 +62,7 @@ func (r *run) complete(ctx context.Context, scopes []reservation.Scope) error {
 func (r *run) keepPaused(ctx context.Context, v *Version) error {
 	reason := pgstore.FoundByRebuild + v.Detail.EN
 	v.Detail = texts.Say("rebuild.blocked", "why", v.Detail, "flags", texts.VersionFlags(v.VersionID))
-	return r.Postgres.Registry.PauseScopes(ctx, v.unclosed(), pgstore.PauseOfSKU, r.actor, reason)
+	return r.postgres.Registry.PauseScopes(ctx, v.unclosed(), pgstore.PauseOfSKU, r.actor, reason)
 }
 
 // noteImported advises a resume only for the versions that nothing else keeps paused.

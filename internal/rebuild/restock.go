@@ -61,7 +61,7 @@ func (v *Version) dropRepeatBuyers() {
 func (b *Rebuilder) dropRestocked(ctx context.Context, v *Version) (visible bool, _ error) {
 	units, held := v.Units, v.held(activeOrder, missingOrder)
 	survivors := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), func(s reservation.Scope) bool { return slices.Contains(v.Scopes, s) })
-	for _, s := range b.Redis.Snapshots(ctx, survivors) {
+	for _, s := range b.redis.Snapshots(ctx, survivors) {
 		if s.Err != nil {
 			return false, s.Err
 		}
@@ -69,7 +69,7 @@ func (b *Rebuilder) dropRestocked(ctx context.Context, v *Version) (visible bool
 			units, held = units+s.Initial, held+max(s.Reserved-s.Expiry, 0)
 		}
 	}
-	stock, err := b.Postgres.ShopStock(ctx, v.VersionID)
+	stock, err := b.postgres.ShopStock(ctx, v.VersionID)
 	if err != nil || !stock.Visible {
 		return false, err
 	}

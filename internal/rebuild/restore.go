@@ -67,7 +67,7 @@ func (r *run) restoreResults(ctx context.Context, refs []reservation.Ref) error 
 	if err := r.mayWrite(ctx); err != nil {
 		return err
 	}
-	for i, reply := range (redisstore.Mender{Mendable: r.Redis}).RestoreResults(ctx, requests) {
+	for i, reply := range (redisstore.Mender{Mendable: r.redis}).RestoreResults(ctx, requests) {
 		if reply.Err != nil {
 			return fmt.Errorf("restore the request result of reservation %s: %w", requests[i].ID, reply.Err)
 		}
@@ -108,7 +108,7 @@ func (r *run) records(ctx context.Context, refs []reservation.Ref) (map[string]r
 	for i, ref := range refs {
 		ids[i] = ref.ID
 	}
-	return r.Postgres.Records(ctx, ids)
+	return r.postgres.Records(ctx, ids)
 }
 
 // requests rereads the orders. Each takes a unit, even if it was cancelled meanwhile: reselling returns that as usual.
@@ -143,11 +143,11 @@ func (r *run) withoutRepeatBuyers(ctx context.Context, requests []reservation.Re
 		queries[i] = reconcile.MemberQuery{Ref: request.Ref, UserID: request.Order.UserID}
 	}
 	seen := map[string]bool{}
-	for i, state := range r.Redis.MemberStates(ctx, queries) {
+	for i, state := range r.redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return nil, state.Err
 		}
-		userKey := r.Redis.Keys().User(queries[i].Scope, queries[i].UserID)
+		userKey := r.redis.Keys().User(queries[i].Scope, queries[i].UserID)
 		if state.Missing && state.Marker == "" && !seen[userKey] {
 			kept = append(kept, requests[i])
 		}
@@ -164,13 +164,13 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 			scopes = append(scopes, request.Scope)
 		}
 	}
-	if err := cmp.Or(r.mayWrite(ctx), r.guard.MayMoveStock(ctx, scopes)); err != nil {
+	if err := cmp.Or(r.mayWrite(ctx), r.authority.MayMoveStock(ctx, scopes)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
 	defer cancel()
 	var notes []reconcile.RepairNote
-	for i, reply := range (redisstore.Mender{Mendable: r.Redis}).Restore(ctx, requests) {
+	for i, reply := range (redisstore.Mender{Mendable: r.redis}).Restore(ctx, requests) {
 		switch request := requests[i]; {
 		case reply.Err != nil:
 			err = fmt.Errorf("restore reservation %s: %w", request.ID, reply.Err)
@@ -183,5 +183,5 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 			})
 		}
 	}
-	return deficits, cmp.Or(err, r.Postgres.NoteRepairs(ctx, notes))
+	return deficits, cmp.Or(err, r.postgres.NoteRepairs(ctx, notes))
 }

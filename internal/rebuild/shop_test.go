@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -19,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"
@@ -31,6 +31,7 @@ import (
 // shop is one activity on real Redis and PostgreSQL. The tests of the command read the backlog from a real RocketMQ.
 type shop struct {
 	*rebuild.Rebuilder
+	*services.Services
 
 	t        *testing.T
 	ctx      context.Context
@@ -68,9 +69,10 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	s.daemon, err = daemon.Open(s.ctx, daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
 	s.must(err)
 	t.Cleanup(func() { s.daemon.Close(context.WithoutCancel(s.ctx)) })
-	s.Rebuilder = s.daemon.Approver().Rebuilder
-	s.Consumers = s
-	s.sales = &sales.Manager{Redis: s.Redis, Postgres: s.Postgres}
+	s.Rebuilder = s.daemon.Approver().Rebuilder()
+	s.SetConsumers(s)
+	s.Services = s.daemon.Services
+	s.sales = s.Sales
 	return s
 }
 
@@ -135,7 +137,7 @@ func (s *shop) cancel(p saletest.Purchase) { s.exec(`SELECT shop.cancel_order($1
 
 func (s *shop) planTransfer(from, to reservation.Scope, units int64) transfer.Transfer {
 	s.t.Helper()
-	planned, _, err := allocator.NewFiller(s.Redis, s.Postgres, "test").Planner.Plan(s.ctx, transfer.Request{
+	planned, _, err := s.Allocator.As("test").Filler().Planner.Plan(s.ctx, transfer.Request{
 		Key: from.VersionID(), Donor: from.Bucket, Receiver: to.Bucket, Amount: units, Actor: "test", Reason: "demand",
 	})
 	s.must(err)
@@ -227,7 +229,7 @@ func (s *shop) wantStock(want string, scopes ...reservation.Scope) {
 
 func (s *shop) reconcile() *reconcile.Report {
 	s.t.Helper()
-	report, err := reconcilerun.Reconciler(s.Redis, s.Postgres).Run(s.ctx, reconcilerun.Options(s.Config, reconcile.Filter{}, true))
+	report, err := s.NewReconciler().Run(s.ctx, reconcilerun.Options(s.daemon.Config(), reconcile.Filter{}, true))
 	s.must(err)
 	return report
 }

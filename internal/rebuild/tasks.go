@@ -19,7 +19,7 @@ func (b *Rebuilder) LostBuckets(ctx context.Context, activityID string) ([]reser
 
 // openTasks reports the loss as the daemon does, which may not be running or not have noticed it yet.
 func (r *run) openTasks(ctx context.Context) error {
-	return r.Postgres.ReportTasks(ctx, pgstore.LostBucketTasks(unclosedOf(r.plan.Versions)))
+	return r.postgres.ReportTasks(ctx, pgstore.LostBucketTasks(unclosedOf(r.plan.Versions)))
 }
 
 func unclosedOf(versions []*Version) (scopes []reservation.Scope) {
@@ -41,7 +41,7 @@ func (v *Version) unclosed() (scopes []reservation.Scope) {
 
 // tasks returns the activity's open config_missing tasks by their bucket's tag.
 func (b *Rebuilder) tasks(ctx context.Context, activityID string) (map[string]pgstore.Task, error) {
-	tasks, err := b.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
+	tasks, err := b.postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: pgstore.Unresolved, Kinds: []string{reservation.TaskConfigMissing}, ActivityID: activityID,
 	})
 	byTag := map[string]pgstore.Task{}
@@ -62,5 +62,5 @@ func (r *run) resolveTasks(ctx context.Context, scopes []reservation.Scope) erro
 			ids = append(ids, t.ID)
 		}
 	}
-	return r.Postgres.Tasks.ResolveRepaired(ctx, ids, r.actor, r.reason)
+	return r.postgres.Tasks.ResolveRepaired(ctx, ids, r.actor, r.reason)
 }

@@ -12,14 +12,14 @@ import (
 
 // readBooks reads the journal and the markers of the planned versions. One whose retention is ending is left out.
 func (b *Rebuilder) readBooks(ctx context.Context, p *Plan) (map[reservation.VersionID]transfer.Books, error) {
-	versions, err := b.Postgres.Versions(ctx, transfer.Filter{ActivityID: p.ActivityID})
+	versions, err := b.postgres.Versions(ctx, transfer.Filter{ActivityID: p.ActivityID})
 	if err != nil {
 		return nil, err
 	}
 	planned := idsOf(p.with(Planned))
 	versions = slices.DeleteFunc(versions, func(v transfer.Version) bool { return !planned[v.Key] })
 	all := map[reservation.VersionID]transfer.Books{}
-	for _, books := range (transfer.Reader{Journal: b.Postgres, Stocks: b.Redis}).Books(ctx, versions) {
+	for _, books := range (transfer.Reader{Journal: b.postgres, Stocks: b.redis}).Books(ctx, versions) {
 		all[books.Version.Key] = books
 	}
 	return all, nil
@@ -90,7 +90,7 @@ func (r *run) replayTransfers(ctx context.Context) error {
 // move leaves a leg that its script refuses to the verification.
 func (r *run) move(ctx context.Context, moves []transfer.Move) error {
 	for page := range slices.Chunk(moves, pageSize) {
-		for i, outcome := range r.Redis.MoveUnits(ctx, page) {
+		for i, outcome := range r.redis.MoveUnits(ctx, page) {
 			if outcome.Err != nil {
 				return fmt.Errorf("replay transfer %s: %w", page[i].TransferID, outcome.Err)
 			}

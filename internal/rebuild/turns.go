@@ -19,7 +19,7 @@ func (b *Rebuilder) InTurn(ctx context.Context, activityIDs []string) iter.Seq[s
 		for turns := b.turnsOf(ctx, activityIDs); len(turns) > 0; {
 			i := nextTurn(ctx, turns)
 			if i < 0 {
-				_ = sleep(ctx, min(pollEvery, b.Config.Fencer.Settle)) // the next poll ends with the context
+				_ = sleep(ctx, min(pollEvery, b.config.Fencer.Settle)) // the next poll ends with the context
 				continue
 			}
 			if b.begun = turns[i].wait; !yield(turns[i].activityID) {

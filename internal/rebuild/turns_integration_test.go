@@ -32,12 +32,12 @@ func TestActivitiesShareTheirWaitsAndSellingOnesComeFirst(t *testing.T) {
 	}
 	s.exec(`UPDATE seckill.scope SET starts_at = now() + interval '30 mins' WHERE activity_id = $1`, upcoming)
 	var order []string
-	s.Consumers = backlogs(func(id string) worker.Group {
+	s.SetConsumers(backlogs(func(id string) worker.Group {
 		if id == behind && len(order) < 2 {
 			return worker.Group{Lag: 1, OldestMS: 1}
 		}
 		return worker.Group{}
-	})
+	}))
 	settles := 0
 	s.Progress = func(p rebuild.Progress) {
 		if strings.Contains(p.Detail.EN, "no order has arrived") {

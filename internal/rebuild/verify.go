@@ -14,14 +14,14 @@ import (
 )
 
 func (r *run) repairOptions() *reconcile.RepairOptions {
-	return reconcilerun.RepairOptions(r.Config, r.keeper, r.actor, 0, func(int) bool { return true })
+	return reconcilerun.RepairOptions(r.config, r.keeper, r.actor, 0, func(int) bool { return true })
 }
 
 // repair makes one unlimited deep repair of the versions. It skips the checks that say nothing about stock, because
 // confirming a finding keeps buyers waiting for reconcile.settle.
 func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Report, error) {
 	wanted := idsOf(versions)
-	o := reconcilerun.Options(r.Config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
+	o := reconcilerun.Options(r.config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
 	o.Repair, o.AwaitLatePayments = r.repairOptions(), false
 	for _, check := range reconcile.Checks() {
@@ -29,7 +29,7 @@ func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Repor
 			o.Checks = append(o.Checks, check.ID)
 		}
 	}
-	report, err := reconcilerun.Repairer(r.Redis, r.Postgres, redisstore.Mender{Mendable: r.Redis}, r.keeper).Run(ctx, o)
+	report, err := r.repairer.Reconciler(redisstore.Mender{Mendable: r.redis}, r.keeper).Run(ctx, o)
 	return report, errors.Join(err, context.Cause(ctx))
 }
 

@@ -84,7 +84,7 @@ func (r *run) awaitConsumer(ctx context.Context) (err error) {
 
 // poll returns the pause before the next poll, or 0 if the wait is over.
 func (w *wait) poll(ctx context.Context) (time.Duration, error) {
-	settle := w.Config.Fencer.Settle
+	settle := w.config.Fencer.Settle
 	if left := settle - time.Since(w.drainedAt); left > 0 {
 		return left, nil
 	}
@@ -109,7 +109,7 @@ func (w *wait) poll(ctx context.Context) (time.Duration, error) {
 
 // drained ignores messages that were sent after the loss, because other sales may share the topic.
 func (w *wait) drained(ctx context.Context) (bool, error) {
-	switch g := w.Consumers.Backlog(ctx, w.plan.ActivityID); {
+	switch g := w.consumers.Backlog(ctx, w.plan.ActivityID); {
 	case ctx.Err() != nil:
 		return false, context.Cause(ctx)
 	case unreadable(g):
@@ -136,7 +136,7 @@ func hasPassed(g worker.Group, t time.Time) bool { return g.Lag == 0 || g.Oldest
 
 // claimedLately reports whether the consumer has decided a reservation of a lost bucket within fencer.settle.
 func (w *wait) claimedLately(ctx context.Context) (bool, error) {
-	claims, err := w.Postgres.RecentClaims(ctx, w.plan.ActivityID, w.Config.Fencer.Settle, recentClaims)
+	claims, err := w.postgres.RecentClaims(ctx, w.plan.ActivityID, w.config.Fencer.Settle, recentClaims)
 	if err != nil {
 		return false, err
 	}
@@ -151,7 +151,7 @@ func (w *wait) claimedLately(ctx context.Context) (bool, error) {
 		}
 	}
 	for page := range slices.Chunk(ids, pageSize) { // the order tells what its claim omits
-		records, err := w.Postgres.Records(ctx, page)
+		records, err := w.postgres.Records(ctx, page)
 		if err != nil {
 			return false, err
 		}
@@ -187,7 +187,7 @@ func (w *wait) lossTime(ctx context.Context) (time.Time, error) {
 		for _, scope := range v.unclosed() {
 			switch t, open := tasks[scope.Tag()]; {
 			case !open:
-				return w.Postgres.ServerTime(ctx)
+				return w.postgres.ServerTime(ctx)
 			case t.FirstSeenAt.After(latest.FirstSeenAt):
 				latest = t
 			}

@@ -19,8 +19,9 @@ import (
 
 // reapplier repeats in Redis a pause, close or reschedule that only the registry still has. It never reopens a sale.
 type reapplier struct {
-	redis    *redisstore.Store
-	postgres *pgstore.Store
+	redis     *redisstore.Store
+	postgres  *pgstore.Store
+	authority *pgauthority.Verifier
 }
 
 // The objections to reapplying a change.
@@ -51,7 +52,7 @@ func (r reapplier) Reapply(ctx context.Context, findings []worker.MetaFinding, b
 		scopes[i] = f.Scope
 	}
 	// This also records a PostgreSQL restore that no job has noticed yet.
-	if _, err := pgauthority.New(r.postgres, r.redis).Check(ctx, scopes); err != nil {
+	if _, err := r.authority.Check(ctx, scopes); err != nil {
 		return slices.Repeat([]error{err}, len(findings))
 	}
 	elapsed := time.Since(began)

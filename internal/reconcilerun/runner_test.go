@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -33,7 +34,7 @@ func started(t *testing.T) (runner *reconcilerun.Runner, fault func()) {
 	saletest.Register(t, url, scope, 100)
 	saletest.Provision(t, redis.Writer(), scope, 100)
 	runner = &reconcilerun.Runner{
-		Reconciler: reconcilerun.Reconciler(redis, store), Store: store, Holder: "test", Log: slog.New(slog.DiscardHandler),
+		Reconciler: servicetest.New(t, redis, store).NewReconciler(), Store: store, Holder: "test", Log: slog.New(slog.DiscardHandler),
 		Locks: config.Postgres{URL: login, ConnectTimeout: stacktest.Patience},
 	}
 	return runner, func() {

@@ -7,13 +7,14 @@ import (
 
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/required"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // NewRunner returns a runner whose Reconciler is still to be set.
@@ -21,23 +22,46 @@ func NewRunner(postgres *pgstore.Store, c config.Config, holder string, log *slo
 	return &Runner{Store: postgres, Locks: c.Postgres, Holder: holder, Log: log, Archive: Archive(c.Reconcile.ReportDir, c.Language, c.Zone())}
 }
 
-// Reconciler compares over the given connections. It cannot repair.
-func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
-	guard := stores.RepairGuard{Store: postgres, Witness: redis}
-	return &reconcile.Reconciler{
-		Registry: stores.RetainedRegistry{Postgres: postgres, Redis: redis},
-		Stocks:   redis, Orders: postgres, Members: redis, Claims: postgres,
-		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
-		Transfers: &transfer.Reader{Journal: postgres, Stocks: redis},
-	}
+// Repairer makes the reconciliations that repair.
+type Repairer struct {
+	redis         *redisstore.Store
+	postgres      *pgstore.Store
+	guard         stores.RepairGuard
+	allocator     *allocator.Keeper
+	reseller      *reselling.Reseller
+	newReconciler func() *reconcile.Reconciler
+	settings      func() config.Config
 }
 
-// Repairer is a [Reconciler] that can repair. Every unit that it frees or moves goes through the keeper.
-func Repairer(redis *redisstore.Store, postgres *pgstore.Store, mender reconcile.Mender, keeper *allocator.Keeper) *reconcile.Reconciler {
-	reconciler := Reconciler(redis, postgres)
-	reconciler.Mender = fullMender{mender, reapplier{redis, postgres}, keeper}
+// RepairerDeps are what a [Repairer] needs. All are required.
+type RepairerDeps struct {
+	Redis     *redisstore.Store
+	Postgres  *pgstore.Store
+	Guard     stores.RepairGuard
+	Allocator *allocator.Keeper
+	Reseller  *reselling.Reseller
+	// NewReconciler returns a reconciler that makes all checks and repairs nothing.
+	NewReconciler func() *reconcile.Reconciler
+	Settings      func() config.Config
+}
+
+// NewRepairer fails if a dependency is missing.
+func NewRepairer(d RepairerDeps) (*Repairer, error) {
+	if err := required.Fields(d); err != nil {
+		return nil, err
+	}
+	return &Repairer{
+		redis: d.Redis, postgres: d.Postgres, guard: d.Guard, allocator: d.Allocator, reseller: d.Reseller,
+		newReconciler: d.NewReconciler, settings: d.Settings,
+	}, nil
+}
+
+// Reconciler returns a reconciler that can repair. Every unit that it frees or moves goes through the keeper.
+func (p *Repairer) Reconciler(mender reconcile.Mender, keeper *allocator.Keeper) *reconcile.Reconciler {
+	reconciler := p.newReconciler()
+	reconciler.Mender = fullMender{mender, reapplier{p.redis, p.postgres, p.guard.Authority}, keeper}
 	reconciler.Mover = keeper.Filler()
-	reconciler.Guard = patientGuard{stores.RepairGuard{Store: postgres, Witness: redis}, keeper}
+	reconciler.Guard = patientGuard{p.guard, keeper}
 	return reconciler
 }
 

@@ -43,7 +43,7 @@ func (s *sale) configuredRepair() *reconcile.Report {
 func (s *sale) unitsInReport() []salereport.Count {
 	s.t.Helper()
 	s.settings.Reconcile.Settle = 0
-	report, err := (&salereport.Reader{Postgres: s.postgres, Redis: s.redis, Config: s.settings}).Read(s.t.Context(), salereport.Query{ActivityID: s.scope.ActivityID})
+	report, err := s.services().NewSaleReports().Read(s.t.Context(), salereport.Query{ActivityID: s.scope.ActivityID})
 	s.must(err)
 	u := report.Total.Units
 	return []salereport.Count{u.Offered + u.Added - u.Withdrawn, u.Sold, u.Left, u.Unexplained}
@@ -103,7 +103,7 @@ func TestRepaidUnitsStayOffSale(t *testing.T) {
 	s.must(s.twice().Err)
 	s.equal("the shop's totals", s.shopTotals(), "4 9")
 	s.wantClean()
-	_, err := s.operator().FollowShop(t.Context(), s.keeper(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Actor: "alice"}})
+	_, err := s.operator().FollowShop(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Actor: "alice"}})
 	s.must(err)
 	s.equal("after following the shop", s.availableIn(next), []int64{6})
 	s.equal("after another roll", s.availableIn(s.roll()), []int64{6})

@@ -52,11 +52,11 @@ func (s *sweep) readRecords(ctx context.Context, v *version, holders []reservati
 	records := map[string]reservation.Record{}
 	placed := !s.act
 	for page := range slices.Chunk(idsOf(holders), pageSize) {
-		found, err := s.Postgres.Records(ctx, page)
+		found, err := s.postgres.Records(ctx, page)
 		if err == nil && !placed && slices.ContainsFunc(page, func(id string) bool { return lacksVersion(found[id]) }) {
 			placed = true
-			s.fail(s.reader.Counter().PlaceOrders(ctx, s.Postgres, v.ActivityID, v.SKUID))
-			found, err = s.Postgres.Records(ctx, page)
+			s.fail(s.allocator.Counter().PlaceOrders(ctx, s.postgres, v.ActivityID, v.SKUID))
+			found, err = s.postgres.Records(ctx, page)
 		}
 		if err != nil {
 			return nil, err
@@ -107,7 +107,7 @@ func (s *sweep) advance(ctx context.Context, lagging chainsByScope) error {
 		}
 		if reason == "" {
 			for page := range slices.Chunk(chains, pageSize) {
-				s.Effects.Apply(ctx, page) // what fails still lags in the next pass
+				s.effects.Apply(ctx, page) // what fails still lags in the next pass
 			}
 		}
 	}

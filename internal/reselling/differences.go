@@ -65,7 +65,7 @@ type unbooked struct {
 // reviewCounters books the differences that have stood for the grace, also where no order is cancelled: a unit that
 // staff have sold must not stay on sale.
 func (s *sweep) reviewCounters(ctx context.Context, versions []*version) error {
-	counters, err := s.Postgres.WatchedCounters(ctx, idsOfVersions(versions))
+	counters, err := s.postgres.WatchedCounters(ctx, idsOfVersions(versions))
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (s *sweep) reviewCounters(ctx context.Context, versions []*version) error {
 		}
 	}
 	for some := range slices.Chunk(changed, versionsAtOnce) {
-		differences, err := s.Postgres.Differences(ctx, idsOfVersions(some))
+		differences, err := s.postgres.Differences(ctx, idsOfVersions(some))
 		if err != nil {
 			return err
 		}

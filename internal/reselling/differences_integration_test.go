@@ -35,7 +35,7 @@ func TestAFailoverDoesNotPutAWithheldUnitOnSale(t *testing.T) {
 	promote()
 	s.do("del", s.scope.TransferKey(s.text(`SELECT supply_id FROM seckill.stock_supply`)))
 	s.want(s.twice(), "returned=1", 0)
-	_, err := allocator.NewFiller(s.redis, s.postgres, "test").Worker.Pass(t.Context())
+	_, err := s.services().Allocator.As("test").Filler().Worker.Pass(t.Context())
 	s.must(err)
 	s.equal("the row", s.text(`SELECT state FROM seckill.stock_supply`), "DONE")
 	s.wantClean()

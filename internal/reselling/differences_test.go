@@ -73,9 +73,9 @@ func TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected(t *testing.T
 	plan, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), stockcount.Permission{Book: true})
 	s.must(err)
 	s.refund(buyers[1])
-	s.job.Effects = delayed{s.redis, sync.OnceFunc(func() {
+	s.job.SetEffects(delayed{s.redis, sync.OnceFunc(func() {
 		_, err := s.keeper().Correct(t.Context(), plan, "test")
 		s.must(err)
-	})}
+	})})
 	s.want(s.twice(), "returned=1", 1)
 }

@@ -3,6 +3,8 @@ package reselling
 import (
 	"context"
 	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
 )
 
 // Sweep is one pass that neither rests nor waits.
@@ -31,3 +33,6 @@ func age[K comparable](times map[K]time.Time, by time.Duration) {
 		times[k] = t.Add(-by)
 	}
 }
+
+// SetEffects replaces what runs the scripts, and keeps the memory.
+func (r *Reseller) SetEffects(effects worker.Effects) { r.effects = effects }

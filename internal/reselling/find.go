@@ -78,7 +78,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 			v.selling = append(v.selling, r.Scope)
 		}
 	}
-	lines, err := s.Postgres.CancelledLines(ctx, ids)
+	lines, err := s.postgres.CancelledLines(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ const versionsAtOnce = 100
 func (s *sweep) readHolders(ctx context.Context, versions []*version) map[reservation.VersionID][]reservation.Member {
 	holders := map[reservation.VersionID][]reservation.Member{}
 	for page := range slices.Chunk(s.mayHold(ctx, versions), pageSize) {
-		for i, m := range s.Redis.Members(ctx, page) {
+		for i, m := range s.redis.Members(ctx, page) {
 			switch scope := page[i].Scope; {
 			case m.Err != nil:
 				s.fail(m.Err)
@@ -156,7 +156,7 @@ func (s *sweep) mayHold(ctx context.Context, versions []*version) (refs []reserv
 			scopes, cancelled = append(scopes, scope), append(cancelled, v.cancelled[scope])
 		}
 	}
-	for i, stock := range s.Redis.Snapshots(ctx, scopes) {
+	for i, stock := range s.redis.Snapshots(ctx, scopes) {
 		if s.fail(stock.Err); stock.Err == nil && (slices.Contains(onSale, string(stock.State)) || s.closed[scopes[i]] && stock.Configured()) {
 			refs = append(refs, s.unsettled(scopes[i], stock.ReturnedTotal, cancelled[i])...)
 		}
@@ -186,7 +186,7 @@ func (s *sweep) unsettled(scope reservation.Scope, returnedTotal int64, refs []r
 	return slices.DeleteFunc(open, func(ref reservation.Ref) bool { return s.only != nil && !s.only[ref] })
 }
 
-// Unsold counts the cancelled orders that still hold a unit, in some versions with so many buckets each. Unlike [Look],
+// Unsold counts the cancelled orders that still hold a unit, in some versions with so many buckets each. Unlike [Reseller.Look],
 // it does not ask whether they could be returned.
 func Unsold(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store, buckets map[reservation.VersionID]int64) (map[reservation.VersionID]int, error) {
 	lines, err := postgres.CancelledLines(ctx, slices.Collect(maps.Keys(buckets)))

@@ -11,7 +11,7 @@ import (
 
 func (s *sale) follow(dryRun bool) sales.Adjusted {
 	s.t.Helper()
-	done, err := s.operator().FollowShop(s.t.Context(), s.keeper(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID()}, DryRun: dryRun})
+	done, err := s.operator().FollowShop(s.t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID()}, DryRun: dryRun})
 	s.must(err)
 	return done
 }

@@ -15,9 +15,9 @@ import (
 func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Member) (*allocator.Reading, error) {
 	written := s.timeWriting()
 	defer written()
-	counter := s.reader.Counter()
-	counter.Stocks, counter.Tries = sparingSettled{s.Redis, s.stillSettled}, 2
-	r, err := s.reader.Read(ctx, counter, v.VersionID, idsOf(holders))
+	counter := s.allocator.Counter()
+	counter.Stocks, counter.Tries = sparingSettled{s.redis, s.stillSettled}, 2
+	r, err := s.allocator.Read(ctx, counter, v.VersionID, idsOf(holders))
 	if err == nil && r.Unknown == 0 && r.Unread != nil && stockcount.SourceOf(r.Unread) == stockcount.SourcePostgres {
 		err = r.Unread
 	}
@@ -27,7 +27,7 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 		return &r, err
 	}
 	// What is booked was read before the snapshot.
-	now, err := s.Postgres.WatchedCounters(ctx, []reservation.VersionID{v.VersionID})
+	now, err := s.postgres.WatchedCounters(ctx, []reservation.VersionID{v.VersionID})
 	if err != nil || now[v.VersionID].Revision != r.Corrections.Revision {
 		return nil, err
 	}

@@ -200,20 +200,20 @@ func TestNoBuyerOvertakesAWaitingOrder(t *testing.T) {
 	s.want(s.sweep(), "", 0)
 
 	// Bucket 0 gets 18 units and bucket 1 gets 2, while buyers keep trying both.
-	operator, k, tries := s.operator().Postgres, s.keeper(), 0
+	operator, k, tries := s.operatorServices().Postgres, s.keeper(), 0
 	for bucket, units := range []int64{waiting - 2, 2} {
 		r := transfer.SupplyRequest{Key: s.scope.VersionID(), Units: units, ID: fmt.Sprint("delivery", bucket), Actor: "alice"}
 		s.must(operator.BeginAdjustment(t.Context(), r, []transfer.Transfer{{
 			ID: transfer.NewID(), Key: r.Key, Donor: transfer.Shop, Receiver: int64(bucket), Amount: units, Booked: units, State: transfer.Out, RequestID: r.ID,
 		}}, false))
 	}
-	k.Stocks = watched{s.redis, func() {
+	k = k.Through(watched{s.redis, func() {
 		for bucket := range int64(2) {
 			tries++
 			name := fmt.Sprint("eager", tries)
 			s.equal("a buyer is accepted", s.reserve(s.bucket(bucket), name, name).Code == lua.ReserveAccepted, false)
 		}
-	}}
+	}}, s.redis)
 	_, err := (&transfer.Worker{Journal: s.postgres, Stocks: k, Drift: k.Counter(), Tasks: s.postgres}).Pass(t.Context())
 	s.must(err)
 	s.wantClean()

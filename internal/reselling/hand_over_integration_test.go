@@ -5,7 +5,6 @@ package reselling_test
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -50,7 +49,7 @@ func TestAReturnedOrAddedUnitGoesToTheOrderThatLacksOne(t *testing.T) {
 func TestAReleaseInASoldOutShopFindsTheLostOrders(t *testing.T) {
 	s := lostInAFailover(t)
 	k := s.keeper()
-	k.Lost = &allocator.LostOrders{}
+	k = k.FindingLostOrders()
 	s.release(k, s.scope, "eve")
 	s.release(k, s.scope, "joe")
 	s.equal("available", s.available(), int64(0))

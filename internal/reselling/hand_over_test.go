@@ -67,8 +67,7 @@ func TestOrdersThatAFailoverLostGetTheNextUnits(t *testing.T) {
 	s := lostInAFailover(t)
 	s.equal("deficits", s.repair().Deficits(), []string{"ann", "bob"})
 
-	slow := s.keeper()
-	slow.Effects = delayed{s.redis, sync.OnceFunc(func() { s.release(s.keeper(), s.scope, "joe") })}
+	slow := s.keeper().Through(s.redis, delayed{s.redis, sync.OnceFunc(func() { s.release(s.keeper(), s.scope, "joe") })})
 	s.release(slow, s.scope, "eve")
 	s.equal("available", s.available(), int64(0))
 	s.wantClean()

@@ -97,7 +97,7 @@ func (s *sweep) paidUnwatched(ctx context.Context, versions []*version, cancelle
 	if len(scopes) == 0 {
 		return nil, nil
 	}
-	returned, err := s.Postgres.Returned(ctx, scopes)
+	returned, err := s.postgres.Returned(ctx, scopes)
 	return slices.DeleteFunc(returned, func(ref reservation.Ref) bool { return cancelled[ref.Scope.VersionID()][ref] > 0 }), err
 }
 
@@ -113,7 +113,7 @@ func (s *sweep) withoutAbandoned(ctx context.Context, refs []reservation.Ref) []
 		return refs
 	}
 	closed := slices.Collect(maps.Keys(lost))
-	for i, stock := range s.Redis.Snapshots(ctx, closed) {
+	for i, stock := range s.redis.Snapshots(ctx, closed) {
 		lost[closed[i]] = stock.Err == nil && !stock.Configured()
 	}
 	return slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return lost[ref.Scope] })
@@ -126,7 +126,7 @@ const watchedAfterEnd = time.Hour
 // watchedScopes omits ended and closed sales, except those in which an order waits for a unit or may soon do so.
 func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope, err error) {
 	if s.act {
-		if s.awaited, err = s.Postgres.VersionsWithWaitingOrders(ctx); err != nil {
+		if s.awaited, err = s.postgres.VersionsWithWaitingOrders(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -134,7 +134,7 @@ func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope,
 	if len(s.awaited) == 0 {
 		filter.EndsAfter = s.began.Add(-watchedAfterEnd) // most of a shop's scopes ended earlier
 	}
-	registered, err := s.Postgres.Registry.Scopes(ctx, filter)
+	registered, err := s.postgres.Registry.Scopes(ctx, filter)
 	if !s.act {
 		return slices.DeleteFunc(registered, s.hasEnded), err
 	}

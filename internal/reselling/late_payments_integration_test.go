@@ -41,7 +41,7 @@ func TestASkippedReturnIsAudited(t *testing.T) {
 	s.cancel("bob")
 	s.pay("ann")
 	s.sweep()
-	s.job.Effects = delayed{s.redis, sync.OnceFunc(func() { s.want(s.reseller().Twice(t.Context()), "returned=1", 0) })}
+	s.job.SetEffects(delayed{s.redis, sync.OnceFunc(func() { s.want(s.reseller().Twice(t.Context()), "returned=1", 0) })})
 	s.want(s.twice(), "", 0)
 	s.equal("the audit log", s.text(`SELECT string_agg(action, ' ' ORDER BY id) FROM seckill.audit_log WHERE action LIKE 'return%'`),
 		"return return return return_skipped")

@@ -16,6 +16,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/required"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -26,12 +28,16 @@ import (
 
 // Reseller makes passes, one at a time. Its memory only delays returns, so a new one is always safe.
 type Reseller struct {
-	Redis    *redisstore.Store
-	Postgres *pgstore.Store
-	Effects  worker.Effects // runs the scripts
-	Settings func() config.Config
-	Observe  worker.Observing
-	Actor    string // for the audit trail
+	redis     *redisstore.Store
+	postgres  *pgstore.Store
+	authority *pgauthority.Verifier
+	allocator *allocator.Keeper
+	settings  func() config.Config
+
+	// These are set by [Reseller.For].
+	actor   string         // for the audit trail
+	effects worker.Effects // runs the scripts
+	observe worker.Observing
 
 	cancelledSince map[hashVersion]time.Time
 	mismatchSince  map[reservation.VersionID]time.Time
@@ -45,6 +51,31 @@ type Reseller struct {
 	last      Outcome // repeated while resting
 }
 
+// Deps are what a [Reseller] needs. All are required.
+type Deps struct {
+	Redis     *redisstore.Store
+	Postgres  *pgstore.Store
+	Authority *pgauthority.Verifier
+	Allocator *allocator.Keeper
+	Settings  func() config.Config
+}
+
+// New returns a reseller for [Reseller.Look] and [Reseller.For]. It fails if a dependency is missing.
+func New(d Deps) (*Reseller, error) {
+	if err := required.Fields(d); err != nil {
+		return nil, err
+	}
+	return &Reseller{redis: d.Redis, postgres: d.Postgres, authority: d.Authority, allocator: d.Allocator, settings: d.Settings, effects: d.Redis}, nil
+}
+
+// For returns a reseller with an empty memory, for the passes of one job or command.
+func (r *Reseller) For(actor string, effects worker.Effects, observe worker.Observing) *Reseller {
+	return &Reseller{
+		redis: r.redis, postgres: r.postgres, authority: r.authority, allocator: r.allocator, settings: r.settings,
+		actor: actor, effects: effects, observe: observe,
+	}
+}
+
 // hashVersion is a hash as it was written at one time. One that is written again gets a new grace.
 type hashVersion struct {
 	reservation.Ref
@@ -52,9 +83,9 @@ type hashVersion struct {
 }
 
 // Look finds the cancelled orders that hold a unit, and what each waits for. It changes nothing and ignores the grace.
-func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store, c config.Config, in reservation.Selection) Outcome {
-	c.Returns.Grace = 0
-	s := &sweep{Reseller: &Reseller{Redis: redis, Postgres: postgres}, policy: c.Returns, in: in, reader: allocator.NewReader(redis, postgres)}
+func (r *Reseller) Look(ctx context.Context, in reservation.Selection) Outcome {
+	s := &sweep{Reseller: r.For("", nil, nil), policy: r.settings().Returns, in: in}
+	s.policy.Grace = 0
 	s.run(ctx)
 	return s.out
 }
@@ -66,7 +97,7 @@ func (r *Reseller) Pass(ctx context.Context) Outcome {
 		return r.last
 	}
 	// If the grace is a multiple of the interval, a pass starts just before it ends. A short wait saves a whole interval.
-	r.awaitGrace(ctx, r.Settings().Returns.Every/5)
+	r.awaitGrace(ctx, r.settings().Returns.Every/5)
 	began := time.Now()
 	s := r.sweep(ctx, nil)
 	r.restUntil, r.last = restUntil(r.restUntil, began, time.Since(began)-s.writing), Outcome{Waiting: s.out.Waiting, Err: s.out.Err}
@@ -98,7 +129,7 @@ func (r *Reseller) twice(ctx context.Context, only map[reservation.Ref]bool) Out
 			continue
 		}
 		if reason == ReasonGrace {
-			r.awaitGrace(ctx, r.Settings().Returns.Grace)
+			r.awaitGrace(ctx, r.settings().Returns.Grace)
 		}
 		earlier := out.Returned
 		out = r.sweep(ctx, only).out
@@ -135,7 +166,7 @@ func (r *Reseller) ReturnUnits(ctx context.Context, refs []reservation.Ref) (kep
 
 // awaitGrace waits for the graces that end within limit.
 func (r *Reseller) awaitGrace(ctx context.Context, limit time.Duration) {
-	grace := r.Settings().Returns.Grace
+	grace := r.settings().Returns.Grace
 	var wait time.Duration
 	starts := slices.Collect(maps.Values(r.cancelledSince))
 	for _, st := range r.standing {
@@ -153,12 +184,8 @@ func (r *Reseller) awaitGrace(ctx context.Context, limit time.Duration) {
 }
 
 func (r *Reseller) sweep(ctx context.Context, only map[reservation.Ref]bool) *sweep {
-	s := &sweep{Reseller: r, policy: r.Settings().Returns, act: !r.Observe.Now(ctx), only: only, whole: only == nil}
-	c := r.Settings()
-	c.Returns.Enabled = true // an operator can ask for returns while the job is off
-	s.reader = allocator.NewReader(r.Redis, r.Postgres)
-	s.keeper = allocator.New(r.Redis, r.Postgres, c, r.Actor)
-	s.keeper.Effects = r.Effects
+	s := &sweep{Reseller: r, policy: r.settings().Returns, act: !r.observe.Now(ctx), only: only, whole: only == nil}
+	s.keeper = r.allocator.As(r.actor).Through(r.redis, r.effects).WithReselling() // an operator can ask for returns while the job is off
 	s.run(ctx)
 	// An order that this sweep did not see cancelled, for whatever reason, starts its grace again.
 	r.cancelledSince, r.settled, r.standing = s.stillCancelled, s.stillSettled, s.stillStanding
@@ -176,8 +203,7 @@ type sweep struct {
 	in     reservation.Selection
 	only   map[reservation.Ref]bool // nil: all reservations
 	whole  bool                     // it also sees to late payments, counters and tasks
-	reader *allocator.Reader
-	keeper *allocator.Keeper // nil in a [Look]
+	keeper *allocator.Keeper        // nil in [Reseller.Look]
 
 	began          time.Time           // by PostgreSQL's clock
 	evaluation     *pgstore.Evaluation // nil unless the sweep is whole and has begun
@@ -194,10 +220,10 @@ type sweep struct {
 // begin reads the server's time. A whole sweep also starts the evaluation of its tasks.
 func (s *sweep) begin(ctx context.Context) (err error) {
 	if !s.whole {
-		s.began, err = s.Postgres.ServerTime(ctx)
+		s.began, err = s.postgres.ServerTime(ctx)
 		return err
 	}
-	if s.evaluation, err = s.Postgres.Tasks.Evaluate(ctx, taskkind.Reselling); err == nil {
+	if s.evaluation, err = s.postgres.Tasks.Evaluate(ctx, taskkind.Reselling); err == nil {
 		s.began = s.evaluation.StartedAt
 	}
 	return err
@@ -317,10 +343,10 @@ func (s *sweep) wait(reason Reason, detail string, members ...reservation.Member
 // carryLeftovers moves the units of orders that were cancelled after a roll to the version on sale. Only shop.stock
 // can be changed from here. For another stock table `status` names them.
 func (s *sweep) carryLeftovers(ctx context.Context, versions []*version) error {
-	if reference, err := s.Postgres.HasReferenceStock(ctx); err != nil || !reference {
+	if reference, err := s.postgres.HasReferenceStock(ctx); err != nil || !reference {
 		return err
 	}
-	leftovers, err := s.Postgres.Leftovers(ctx)
+	leftovers, err := s.postgres.Leftovers(ctx)
 	for _, l := range leftovers {
 		if earlier, known := s.standing[l.From]; known { // later cancellations have a grace of their own
 			l.Units = min(l.Units, earlier.units)

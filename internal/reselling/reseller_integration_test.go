@@ -9,7 +9,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -150,7 +149,7 @@ func TestNothingIsReturnedWithoutAnAuditEntry(t *testing.T) {
 // Otherwise the next PostgreSQL failover would halt the scope because a release is unaccounted for.
 func TestAReturnKeepsTheAccountOfReleases(t *testing.T) {
 	s := newSale(t, "ann")
-	s.must(stores.RepairGuard{Store: s.postgres, Witness: s.redis}.MayMoveStock(t.Context()))
+	s.must(s.services().Guard.MayMoveStock(t.Context()))
 	s.do("hset", s.scope.ReservationKey("ann"), "released_at_ms", 1) // released, and then restored by an operator
 	s.do("hset", s.scope.StockKey(), "released_total", 1)
 	s.cancel("ann")

@@ -83,11 +83,11 @@ func TestTheHashIsReadBeforePostgreSQL(t *testing.T) {
 func TestALateCallReturnsNothing(t *testing.T) {
 	s := newSale(t, "ann")
 	s.cancel("ann")
-	s.job.Effects = delayed{s.redis, func() {
+	s.job.SetEffects(delayed{s.redis, func() {
 		s.want(s.reseller().Twice(t.Context()), "returned=1", 1)
 		s.pay("ann")
 		s.repair()
-	}}
+	}})
 	s.want(s.twice(), "grace=1", 0)
 	s.wantClean()
 }

@@ -48,7 +48,7 @@ func (s *sweep) returnUnits(ctx context.Context, v *version, scope reservation.S
 // halt returns what forbids returns in the scope now. It runs after the snapshot, so that it notices a PostgreSQL
 // that was replaced before then.
 func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, detail string, _ error) {
-	held, err := s.Postgres.Registry.HeldScopes(ctx)
+	held, err := s.postgres.Registry.HeldScopes(ctx)
 	if slices.Contains(held, scope) {
 		return ReasonHeld, "", nil
 	}
@@ -70,14 +70,14 @@ func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, de
 
 func (s *sweep) mayMoveStock(ctx context.Context, scope reservation.Scope) error {
 	if s.act {
-		return pgauthority.New(s.Postgres, s.Redis).MayMoveStock(ctx, []reservation.Scope{scope})
+		return s.authority.MayMoveStock(ctx, []reservation.Scope{scope})
 	}
 	// The guard records PostgreSQL's identity, and a check must write nothing.
-	changed, err := s.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskPostgresChanged}})
+	changed, err := s.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskPostgresChanged}})
 	if len(changed) > 0 {
 		return pgauthority.ErrPostgresChanged
 	}
-	return cmp.Or(err, s.Postgres.FenceReady(ctx))
+	return cmp.Or(err, s.postgres.FenceReady(ctx))
 }
 
 // neverMS is an updated_at_ms that no hash has. With it, return.lua makes its checks and writes nothing.
@@ -93,7 +93,7 @@ func (s *sweep) withoutRefused(ctx context.Context, members []reservation.Member
 	for _, chain := range trials {
 		chain[0].AtMS = neverMS
 	}
-	for i, chain := range s.Redis.Apply(ctx, trials) {
+	for i, chain := range s.redis.Apply(ctx, trials) {
 		switch m, tried := members[i], chain[0]; {
 		case tried.Result == reservation.Failed:
 			s.fail(fmt.Errorf("check the return of reservation %s: %w", m.ID, tried.Err))
@@ -111,7 +111,7 @@ func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Sc
 	if len(members) == 0 {
 		return nil
 	}
-	if err := s.Postgres.NoteReselling(ctx, scope, idsOf(members), s.Actor); err != nil {
+	if err := s.postgres.NoteReselling(ctx, scope, idsOf(members), s.actor); err != nil {
 		return err
 	}
 	apply := s.keeper.Apply
@@ -140,8 +140,8 @@ func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Sc
 		}
 	}
 	// Also after a lost reply. A gateway that misses the notice asks Redis again by itself.
-	_ = s.Redis.PublishAvailable(ctx, []reservation.Scope{scope})
-	return errors.Join(failure, s.Postgres.NoteSkippedReturns(ctx, scope, skipped, s.Actor))
+	_ = s.redis.PublishAvailable(ctx, []reservation.Scope{scope})
+	return errors.Join(failure, s.postgres.NoteSkippedReturns(ctx, scope, skipped, s.actor))
 }
 
 // wasSkipped reports whether a return certainly changed nothing. One that failed may have run.
@@ -161,8 +161,8 @@ func returnsOf(members []reservation.Member) [][]reservation.Effect {
 // withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
 func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
 	limit := compensator.MaxRelease(s.policy.MaxReturn)
-	use, err := s.Postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
-	stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
+	use, err := s.postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
+	stock := s.redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 	switch err = cmp.Or(err, stock.Err); {
 	case err != nil:
 		return nil, err
@@ -193,7 +193,7 @@ func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.
 	if len(beyond) == 0 || !s.act {
 		return allowed, nil
 	}
-	return allowed, s.Postgres.ReportTasks(ctx, []reservation.TaskReport{{
+	return allowed, s.postgres.ReportTasks(ctx, []reservation.TaskReport{{
 		Kind: reservation.TaskReturnStorm, Scope: scope.Tag(), Cause: string(ReasonMaxReturn), Count: len(beyond), Sample: idsOf(beyond),
 	}})
 }
@@ -201,22 +201,22 @@ func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.
 // beingCounted reports whether the scope was paused for a roll or a recount. Both need a stock that stands still,
 // and nobody could buy a returned unit meanwhile.
 func (s *sweep) beingCounted(ctx context.Context, scope reservation.Scope) (bool, error) {
-	registered, err := s.Postgres.Registry.Scope(ctx, scope)
+	registered, err := s.postgres.Registry.Scope(ctx, scope)
 	if err != nil || registered.State != reservation.ScopePaused {
 		return false, err
 	}
 	if registered.Successor != 0 {
 		// A roll may wait for minutes before it counts. What comes back until then moves to the new version.
-		stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
+		stock := s.redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 		if stock.Err != nil || stock.Pending+stock.Expiry > 0 {
 			return false, stock.Err
 		}
 		// Nor can it count while an order waits for a unit, which only a return may give it.
-		owed, err := s.Postgres.Owed(ctx, []reservation.VersionID{scope.VersionID()})
+		owed, err := s.postgres.Owed(ctx, []reservation.VersionID{scope.VersionID()})
 		return len(owed[scope.VersionID()].Orders) == 0, err
 	}
 	recounted := taskkind.Where(func(t taskkind.Traits) bool { return t.Remedy == taskkind.Recount })
-	tasks, err := s.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: recounted})
+	tasks, err := s.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: recounted})
 	return slices.ContainsFunc(tasks, func(t pgstore.Task) bool {
 		of, err := reservation.ParseTag(t.Scope)
 		return err == nil && of.VersionID() == scope.VersionID()

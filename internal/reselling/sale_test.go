@@ -13,9 +13,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
@@ -82,10 +83,12 @@ func (s *sale) around(_ context.Context, cmds []redis.Cmder, send func() error) 
 
 // reseller makes a job without memory, as after a restart.
 func (s *sale) reseller() *reselling.Reseller {
-	return &reselling.Reseller{
-		Redis: s.redis, Postgres: s.postgres, Effects: s.redis, Actor: "test",
-		Settings: func() config.Config { return s.settings }, Observe: func(context.Context) bool { return s.observe },
-	}
+	return s.services().Reseller.For("test", s.redis, func(context.Context) bool { return s.observe })
+}
+
+// services follow the test's later changes of the settings.
+func (s *sale) services() *services.Services {
+	return servicetest.With(s.t, s.redis, s.postgres, func() config.Config { return s.settings })
 }
 
 func (s *sale) must(err error) {
@@ -193,11 +196,11 @@ func (s *sale) twice() reselling.Outcome { return s.job.Twice(s.t.Context()) }
 func (s *sale) sweep() reselling.Outcome { return s.job.Sweep(s.t.Context()) }
 
 func (s *sale) look() reselling.Outcome {
-	return reselling.Look(s.t.Context(), s.redis, s.postgres, s.settings, reservation.Selection{})
+	return s.services().Reseller.Look(s.t.Context(), reservation.Selection{})
 }
 
 func (s *sale) reconciler() *reconcile.Reconciler {
-	r := reconcilerun.Repairer(s.redis, s.postgres, redisstore.Mender{Mendable: s.redis}, s.keeper())
+	r := s.services().Repairer.Reconciler(redisstore.Mender{Mendable: s.redis}, s.keeper())
 	r.Nodes, r.Server = nil, nil
 	return r
 }

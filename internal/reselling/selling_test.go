@@ -7,7 +7,9 @@ import (
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
@@ -43,7 +45,7 @@ func (s *sale) refund(names ...string) { s.t.Helper(); s.setStatus("CANCELLED", 
 func (s *sale) keeper() *allocator.Keeper {
 	c := s.settings
 	c.Stock.Follow = config.FollowDown
-	return allocator.New(s.redis, s.postgres, c, "test")
+	return servicetest.With(s.t, s.redis, s.postgres, services.Fixed(c)).Allocator.As("test")
 }
 
 // approve does what an operator's approval does.
@@ -56,12 +58,14 @@ func (s *sale) approve(may stockcount.Permission) {
 }
 
 // operator has the permissions that an operator's commands need.
-func (s *sale) operator() *sales.Manager {
+func (s *sale) operator() *sales.Manager { return s.operatorServices().Sales }
+
+func (s *sale) operatorServices() *services.Services {
 	s.t.Helper()
 	store, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.url))
 	s.must(err)
 	s.t.Cleanup(store.Close)
-	return &sales.Manager{Redis: s.redis, Postgres: store}
+	return servicetest.With(s.t, s.redis, store, services.Fixed(s.settings))
 }
 
 // queue lets buyers take units, for which the shop makes no order.

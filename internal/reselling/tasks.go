@@ -22,7 +22,7 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 	for _, u := range s.mismatches() {
 		tag := u.version.Scope(0).Tag()
 		since[u.version], causes[tag] = cmp.Or(s.mismatchSince[u.version], time.Now()), u.reason
-		if u.needsOperator && !s.mayCatchUp(u, since[u.version]) || time.Since(since[u.version]) >= s.Settings().Fencer.EscalateAfter {
+		if u.needsOperator && !s.mayCatchUp(u, since[u.version]) || time.Since(since[u.version]) >= s.settings().Fencer.EscalateAfter {
 			firing = append(firing, reservation.TaskReport{
 				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
 			})
@@ -37,7 +37,7 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 			return s.out.Err == nil && !pending
 		},
 		Reason: "returns no longer wait for this",
-		Actor:  s.Actor,
+		Actor:  s.actor,
 	})
 	for _, t := range reported.Resolved {
 		s.noteCatchUp(t)

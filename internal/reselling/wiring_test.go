@@ -33,10 +33,10 @@ func TestAWaitingOrderComesFirstWhoeverFreesTheUnit(t *testing.T) {
 			return err
 		}},
 		"repair": {"alice", func(s *sale, d *daemon.Daemon) error {
-			_, err := reconcilerun.Manual{
-				Redis: d.Redis, Postgres: d.Postgres, Config: d.Config(), Actor: "alice", Checks: []string{reconcile.CheckStatusBehind},
+			_, err := d.Services.Repairer.Run(s.t.Context(), reconcilerun.NewRunner(d.Postgres, d.Config(), "test", slog.New(slog.DiscardHandler)), reconcilerun.Manual{
+				Actor: "alice", Checks: []string{reconcile.CheckStatusBehind},
 				Repair: true, Approve: func(int) bool { return true },
-			}.Run(s.t.Context(), reconcilerun.NewRunner(d.Postgres, d.Config(), "test", slog.New(slog.DiscardHandler)))
+			})
 			return err
 		}},
 		"approval": {"alice", func(s *sale, d *daemon.Daemon) error {

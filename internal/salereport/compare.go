@@ -149,7 +149,7 @@ func (c *comparer) compare(ctx context.Context, versions []*version) error {
 			o.Checks = append(o.Checks, check.ID)
 		}
 	}
-	report, err := reconcilerun.Reconciler(c.Redis, c.Postgres).Run(limited, o)
+	report, err := c.NewReconciler().Run(limited, o)
 	switch {
 	case limited.Err() != nil, errors.Is(err, reconcile.ErrNoScope):
 		return ctx.Err()

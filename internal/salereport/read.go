@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -24,13 +24,10 @@ type Reader struct {
 	Redis    *redisstore.Store
 	RedisErr error // why Redis is nil
 	Config   config.Config
+	// NewReconciler returns a reconciler that makes all checks and repairs nothing. It is nil if Redis is.
+	NewReconciler func() *reconcile.Reconciler
 
 	failedAt map[reservation.VersionID]time.Time // when [Reader.StoreDue] last failed to store each
-}
-
-// ReaderOf reads from the stores. PostgreSQL must be there.
-func ReaderOf(s *stores.Stores, c config.Config) *Reader {
-	return &Reader{Postgres: s.Postgres, Redis: s.Redis, RedisErr: s.RedisErr, Config: c}
 }
 
 // Query chooses a sale.

@@ -17,8 +17,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
@@ -299,10 +300,10 @@ func TestSalesThatEndTogetherShareOneReadOfTheReport(t *testing.T) {
 	s.must(err)
 	defer store.Close()
 	s.must(store.Runs.Begin(t.Context(), pgstore.NewRun{ID: "nightly", Mode: reconcile.ModeDeep, StartedBy: "test", StartedAt: time.Now()}))
-	report, err := reconcilerun.Reconciler(s.reader.Redis, store).Run(t.Context(), reconcile.Options{RunID: "nightly", Deep: true})
+	s.reader = servicetest.With(t, s.reader.Redis, store, services.Fixed(s.reader.Config)).NewSaleReports()
+	report, err := s.reader.NewReconciler().Run(t.Context(), reconcile.Options{RunID: "nightly", Deep: true})
 	s.must(err)
 	s.must(store.Runs.Finish(t.Context(), report))
-	s.reader.Postgres = store
 	s.end()
 	reads.Store(0)
 	s.wantStored(2)
@@ -473,7 +474,7 @@ func TestAcceptedDifferencesAreListed(t *testing.T) {
 	s := newShop(t, 5)
 	s.buy("ann", "PAID", time.Second)
 	s.sql(`UPDATE shop.orders SET user_id = 'her-sister'`)
-	report, err := reconcilerun.Reconciler(s.reader.Redis, s.reader.Postgres).Run(t.Context(), reconcile.Options{Deep: true, Checks: []string{reservation.CauseOrderScopeMismatch}})
+	report, err := s.reader.NewReconciler().Run(t.Context(), reconcile.Options{Deep: true, Checks: []string{reservation.CauseOrderScopeMismatch}})
 	s.must(err)
 	accepted := report.Findings[0].Difference()
 	accepted.By, accepted.Reason = "olga", "a gift"

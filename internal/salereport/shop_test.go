@@ -10,8 +10,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/migrations"
@@ -54,7 +56,7 @@ func (s *shop) readerAs(role string) *salereport.Reader {
 	store, _ := saletest.Store(s.t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
 	c := config.Default()
 	c.Reconcile.Settle = time.Millisecond
-	return &salereport.Reader{Postgres: postgres, Redis: store, Config: c}
+	return servicetest.With(s.t, store, postgres, services.Fixed(c)).NewSaleReports()
 }
 
 func (s *shop) must(err error) {

@@ -9,8 +9,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/allocator"
-	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -56,13 +54,13 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	if err := errors.Join(s.Key.Scope(0).Validate(), reservation.ValidateID(s.ID)); err != nil {
 		return Adjusted{}, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
 	}
-	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+	if err := m.authority.Verify(ctx); err != nil {
 		return Adjusted{}, err
 	}
 	if s.DryRun {
 		return m.planAdjustment(ctx, s)
 	}
-	unlock, err := m.Postgres.LockAdjustment(ctx, s.Key.ActivityID)
+	unlock, err := m.postgres.LockAdjustment(ctx, s.Key.ActivityID)
 	if err != nil {
 		return Adjusted{}, err
 	}
@@ -78,7 +76,7 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil && !errors.Is(err, ErrAdjustmentShort) {
 		return result, err
 	}
-	stock, readErr := m.Postgres.ShopStock(ctx, s.Key)
+	stock, readErr := m.postgres.ShopStock(ctx, s.Key)
 	if readErr != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, readErr)
 	}
@@ -93,12 +91,12 @@ func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adj
 			return err
 		}
 	}
-	return m.Postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, s.TotalRaised)
+	return m.postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, s.TotalRaised)
 }
 
 // repayer counts the units of cancelled orders as offered, since the daemon may resell them.
 func (m *Manager) repayer(s Adjustment) *allocator.Keeper {
-	return allocator.New(m.Redis, m.Postgres, config.Config{Returns: config.Returns{Enabled: true}}, s.Actor)
+	return m.allocator.As(s.Actor).WithReselling()
 }
 
 // Repaid is how many of the version's units go to orders of a rolled version, which were paid after its roll.
@@ -131,22 +129,22 @@ func (s Adjustment) requestID() string {
 
 // planAdjustment finds the rows of an earlier call, or proposes new ones.
 func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, error) {
-	books, err := m.reader().Books(ctx, s.Key)
+	books, err := m.allocator.Books(ctx, s.Key)
 	if err != nil {
 		return Adjusted{}, err
 	}
-	reference, err := m.Postgres.HasReferenceStock(ctx)
+	reference, err := m.postgres.HasReferenceStock(ctx)
 	if err != nil {
 		return Adjusted{}, err
 	}
 	result := Adjusted{ID: s.ID, OwnStock: !reference}.from(books)
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
-		stock, err := m.Postgres.ShopStock(ctx, s.Key) // a dry run ends here, and repeats the advice about the shop's total
+		stock, err := m.postgres.ShopStock(ctx, s.Key) // a dry run ends here, and repeats the advice about the shop's total
 		result.ShopTotal = stock.Registered
 		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
 	if s.Units > 0 {
-		lost, err := m.reader().LostAdjustments(ctx, books)
+		lost, err := m.allocator.LostAdjustments(ctx, books)
 		if err != nil {
 			return Adjusted{}, err
 		}
@@ -163,14 +161,14 @@ func (m *Manager) planNewAdjustment(ctx context.Context, s Adjustment, result Ad
 			return Adjusted{}, err
 		}
 	}
-	planner := allocator.NewFiller(m.Redis, m.Postgres, s.Actor).Planner
+	planner := m.allocator.As(s.Actor).Filler().Planner
 	if result.Repaid() > 0 {
 		planner.Drift = indebted(result.Repaid())
 	}
 	if result.Rows, err = planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Adjusted{}, err
 	}
-	if err := m.Postgres.CheckAdjustment(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
+	if err := m.postgres.CheckAdjustment(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
 		return Adjusted{}, err
 	}
 	if s.DryRun {
@@ -208,8 +206,8 @@ func (s Adjusted) from(b transfer.Books) Adjusted {
 func (m *Manager) carryOut(ctx context.Context, s Adjustment, result Adjusted) (Adjusted, error) {
 	var obstacle error
 	for range maxDrives {
-		_, driveErr := allocator.NewFiller(m.Redis, m.Postgres, s.Actor).Worker.Drive(ctx, transfer.FilterOf(s.Key))
-		books, err := m.reader().Books(ctx, s.Key)
+		_, driveErr := m.allocator.As(s.Actor).Filler().Worker.Drive(ctx, transfer.FilterOf(s.Key))
+		books, err := m.allocator.Books(ctx, s.Key)
 		if err == nil {
 			result, err = result.from(books), books.Check()
 		}
@@ -233,17 +231,16 @@ func waitsFor(p transfer.Pair) error {
 	return fmt.Errorf("%s (`reconciler transfer show %s`)", p.Step().Why, p.Transfer.ID)
 }
 
-func (m *Manager) reader() *allocator.Reader { return allocator.NewReader(m.Redis, m.Postgres) }
-
 // FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone. The request's
 // units and bucket are ignored. Repeating it finds nothing to do.
-func (m *Manager) FollowShop(ctx context.Context, keeper *allocator.Keeper, s Adjustment) (Adjusted, error) {
+func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error) {
 	if err := s.Key.Scope(0).Validate(); err != nil {
 		return Adjusted{}, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
 	}
-	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+	if err := m.authority.Verify(ctx); err != nil {
 		return Adjusted{}, err
 	}
+	keeper := m.allocator.As(s.Actor)
 	plan, err := keeper.Plan(ctx, s.Key, stockcount.Permission{Lower: true, Raise: true, Grant: true})
 	if err != nil {
 		return Adjusted{}, err
@@ -258,7 +255,7 @@ func (m *Manager) FollowShop(ctx context.Context, keeper *allocator.Keeper, s Ad
 		return Adjusted{}, err
 	}
 	result := Adjusted{Rows: rows, Units: plan.Units()}
-	books, readErr := m.reader().Books(ctx, s.Key)
+	books, readErr := m.allocator.Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
 	}

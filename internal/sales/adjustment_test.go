@@ -9,10 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
@@ -64,7 +63,13 @@ func (b bench) dyingAfter(changes int) *sales.Manager {
 		}
 		return nil
 	}
-	return &sales.Manager{Redis: b.Redis.Guarded(permit), Postgres: b.Postgres.Guarded(permit)}
+	return b.guardedBy(permit)
+}
+
+func (b bench) guardedBy(permit func(context.Context) error) *sales.Manager {
+	guarded, err := b.Guarded(permit)
+	b.succeeds(err)
+	return guarded.Sales
 }
 
 // How far an interrupted stock adjustment gets.
@@ -89,14 +94,15 @@ func (b bench) asDaemon() bench {
 	store, err := pgstore.Open(b.t.Context(), saletest.Postgres(url))
 	b.succeeds(err)
 	b.t.Cleanup(store.Close)
-	b.Manager = &sales.Manager{Redis: b.Redis, Postgres: store}
+	b.Services = servicetest.New(b.t, b.Redis, store)
+	b.Manager = b.Sales
 	return b
 }
 
 // transferJob is one pass of the daemon's job.
 func (b bench) transferJob() {
 	b.t.Helper()
-	_, err := allocator.NewFiller(b.Redis, b.Postgres, "test").Worker.Pass(b.t.Context())
+	_, err := b.Allocator.As("test").Filler().Worker.Pass(b.t.Context())
 	b.succeeds(err)
 }
 
@@ -125,7 +131,7 @@ func (b bench) wantUnits(inShop int64, inRedis ...int64) {
 // wantSumFindings runs the checks that add up a version's units.
 func (b bench) wantSumFindings(want ...string) {
 	b.t.Helper()
-	report, err := reconcilerun.Reconciler(b.Redis, b.Postgres).Run(b.t.Context(), reconcile.Options{
+	report, err := b.NewReconciler().Run(b.t.Context(), reconcile.Options{
 		Settle: time.Millisecond, StuckAfter: time.Nanosecond,
 		Checks: []string{reconcile.CheckAllocationMismatch, reconcile.CheckOversold, reconcile.CheckStuckTransfer, reconcile.CheckTransferConflict},
 	})

@@ -95,7 +95,7 @@ func (m *Manager) chosenScopes(ctx context.Context, c Choice) ([]pgstore.Registe
 		}
 		filters = append(filters, pgstore.ScopeFilter{Selection: selection})
 	}
-	registered, err := m.Postgres.Registry.ScopesOfAll(ctx, filters)
+	registered, err := m.postgres.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (m *Manager) unambiguousVersion(ctx context.Context, activityID string, eve
 	if err != nil && !evenIfUnread {
 		return 0, fmt.Errorf("read the current version of activity %s: %w", activityID, err)
 	}
-	scopes, err := m.Postgres.Registry.RecentScopes(ctx, activityID, time.Now(), inRedis)
+	scopes, err := m.postgres.Registry.RecentScopes(ctx, activityID, time.Now(), inRedis)
 	if err != nil {
 		return 0, err
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
@@ -31,7 +30,7 @@ func (m *Manager) Complete(ctx context.Context, scopes []reservation.Scope) erro
 
 // CompleteAll is [Manager.Complete] for the daemon. The shop's own tool and older commands write only a bucket's state.
 func (m *Manager) CompleteAll(ctx context.Context) (completed int, err error) {
-	buckets, err := m.Postgres.Registry.OnceLost(ctx)
+	buckets, err := m.postgres.Registry.OnceLost(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -43,7 +42,7 @@ func (m *Manager) complete(ctx context.Context, buckets []pgstore.RegisteredScop
 	if len(due) == 0 {
 		return 0, unread
 	}
-	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+	if err := m.authority.Verify(ctx); err != nil {
 		return 0, err
 	}
 	errs := []error{unread}
@@ -90,7 +89,7 @@ func newestResumed(buckets []stores.LiveBucket) map[string]int64 {
 func (m *Manager) dueBuckets(ctx context.Context, buckets []pgstore.RegisteredScope) (due []stores.LiveBucket, unread error) {
 	var incomplete []stores.LiveBucket
 	var registered []pgstore.RegisteredScope
-	for i, snapshot := range m.Redis.Snapshots(ctx, pgstore.ScopesOf(buckets)) {
+	for i, snapshot := range m.redis.Snapshots(ctx, pgstore.ScopesOf(buckets)) {
 		if snapshot.Unreachable() && unread == nil {
 			unread = snapshot.Err
 		}
@@ -98,7 +97,7 @@ func (m *Manager) dueBuckets(ctx context.Context, buckets []pgstore.RegisteredSc
 			incomplete, registered = append(incomplete, stores.LiveBucket{RegisteredScope: buckets[i], Redis: snapshot}), append(registered, buckets[i])
 		}
 	}
-	pauses, err := m.Postgres.Registry.Pauses(ctx, registered)
+	pauses, err := m.postgres.Registry.Pauses(ctx, registered)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +127,7 @@ func dueForCompletion(b stores.LiveBucket, pauses pgstore.Pauses) bool {
 }
 
 func (m *Manager) writeEnds(ctx context.Context, scopes []reservation.Scope) (completed int, _ error) {
-	batch := m.Redis.Writer().Batch()
+	batch := m.redis.Writer().Batch()
 	results := make([]*lua.Result[bool], len(scopes))
 	for i, scope := range scopes {
 		results[i] = batch.Complete(scope)

@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -25,6 +23,9 @@ import (
 // bucket, a [*ConfigMissingError].
 func (m *Manager) CreateAll(ctx context.Context, specs []Spec, actor string, done func(Spec)) error {
 	if err := validateAll(specs); err != nil {
+		return err
+	}
+	if err := m.authority.Verify(ctx); err != nil {
 		return err
 	}
 	var errs []error
@@ -98,10 +99,10 @@ func (m *Manager) createPortion(ctx context.Context, portion []pgstore.Registrat
 	for i, r := range portion {
 		versions[i], ids[i] = r.Version, r.Version.VersionID
 	}
-	if err := m.Postgres.Registry.RegisterVersions(ctx, portion, actor); err != nil {
+	if err := m.postgres.Registry.RegisterVersions(ctx, portion, actor); err != nil {
 		return err
 	}
-	if err := m.Postgres.CreateReferenceStock(ctx, versions...); err != nil {
+	if err := m.postgres.CreateReferenceStock(ctx, versions...); err != nil {
 		return err
 	}
 	if err := m.provision(ctx, ids...); err != nil {
@@ -174,7 +175,7 @@ func (m *Manager) provision(ctx context.Context, versions ...reservation.Version
 	if err != nil {
 		return err
 	}
-	batch := m.Redis.Writer().Batch()
+	batch := m.redis.Writer().Batch()
 	results := map[reservation.Scope]*lua.Result[lua.ProvisionReply]{}
 	var confirmed, fresh []reservation.Scope
 	for _, r := range registered {
@@ -194,7 +195,7 @@ func (m *Manager) provision(ctx context.Context, versions ...reservation.Version
 	if err := m.linkPredecessors(ctx, lineages); err != nil {
 		return err
 	}
-	return m.Postgres.Registry.ConfirmScopes(ctx, fresh)
+	return m.postgres.Registry.ConfirmScopes(ctx, fresh)
 }
 
 func runProvision(ctx context.Context, batch *lua.Batch, scopes []reservation.Scope, results map[reservation.Scope]*lua.Result[lua.ProvisionReply]) error {
@@ -225,13 +226,13 @@ func (m *Manager) registered(ctx context.Context, versions ...reservation.Versio
 	for i, v := range versions {
 		filters[i].Selection = v.Selection()
 	}
-	return m.Postgres.Registry.ScopesOfAll(ctx, filters)
+	return m.postgres.Registry.ScopesOfAll(ctx, filters)
 }
 
 // stillThere checks that Redis holds scopes that were confirmed.
 func (m *Manager) stillThere(ctx context.Context, scopes []reservation.Scope) error {
 	var lost []reservation.Scope
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+	for i, s := range m.redis.Snapshots(ctx, scopes) {
 		switch {
 		case s.Err != nil:
 			return s.Err
@@ -256,7 +257,7 @@ func (m *Manager) activate(ctx context.Context, actor string, versions ...reserv
 	scopes := pgstore.ScopesOf(registered)
 	var prepared []reservation.Scope
 	states := map[lua.State][]reservation.Scope{} // to be noted
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+	for i, s := range m.redis.Snapshots(ctx, scopes) {
 		if s.Err != nil {
 			return s.Err
 		}
@@ -276,7 +277,7 @@ func (m *Manager) activate(ctx context.Context, actor string, versions ...reserv
 		return err
 	}
 	for state, group := range states {
-		if err := m.Postgres.Registry.SetScopeState(ctx, group, string(state), actor, "created"); err != nil {
+		if err := m.postgres.Registry.SetScopeState(ctx, group, string(state), actor, "created"); err != nil {
 			return err
 		}
 	}
@@ -286,13 +287,13 @@ func (m *Manager) activate(ctx context.Context, actor string, versions ...reserv
 // placeOrders writes the version into the claims of a SKU's orders before the next version opens.
 // Afterwards only Redis could tell which version an order belongs to.
 func (m *Manager) placeOrders(ctx context.Context, next []reservation.VersionID) error {
-	next, err := m.Postgres.AfterVersionlessClaims(ctx, next)
+	next, err := m.postgres.AfterVersionlessClaims(ctx, next)
 	if err != nil {
 		return err
 	}
-	r := &reconcile.Reconciler{Registry: m.Postgres.Registry, Stocks: m.Redis, Orders: m.Postgres, Members: m.Redis}
+	r := m.newReconciler()
 	for _, v := range next {
-		if err := r.PlaceOrders(ctx, m.Postgres, v.ActivityID, v.SKUID); err != nil {
+		if err := r.PlaceOrders(ctx, m.postgres, v.ActivityID, v.SKUID); err != nil {
 			return err
 		}
 	}
@@ -302,29 +303,29 @@ func (m *Manager) placeOrders(ctx context.Context, next []reservation.VersionID)
 // setCurrent makes the version the one in force for its activity, unless a
 // newer one is.
 func (m *Manager) setCurrent(ctx context.Context, v reservation.Version) error {
-	key := m.Redis.Keys().CurrentVersion(v.ActivityID)
-	if err := m.Redis.RaiseVersion(ctx, key, v.Version, v.EndsAt.Add(currentVersionKept)); err != nil {
+	key := m.redis.Keys().CurrentVersion(v.ActivityID)
+	if err := m.redis.RaiseVersion(ctx, key, v.Version, v.EndsAt.Add(currentVersionKept)); err != nil {
 		return fmt.Errorf("set the current version of activity %s: %w", v.ActivityID, err)
 	}
-	return m.Postgres.Registry.NoteCurrent(ctx, v.ActivityID, v.Version)
+	return m.postgres.Registry.NoteCurrent(ctx, v.ActivityID, v.Version)
 }
 
 // KeepCurrent restores current_version after a failover has rolled it back. Otherwise gateways would look for the sale
 // in a closed version. The registry is written after Redis, so it is ahead only after such a failover. KeepCurrent
 // returns the versions that were behind, and restores them only if change is set.
 func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reservation.Version, err error) {
-	noted, err := m.Postgres.Registry.CurrentVersions(ctx, currentVersionKept)
+	noted, err := m.postgres.Registry.CurrentVersions(ctx, currentVersionKept)
 	if err != nil {
 		return nil, err
 	}
 	var errs []error
 	for _, v := range noted {
-		current, known, err := m.Redis.CurrentVersion(ctx, v.ActivityID)
+		current, known, err := m.redis.CurrentVersion(ctx, v.ActivityID)
 		if err == nil && (!known || current < v.Version) {
 			behind = append(behind, v)
 			if change {
 				// An outdated registry may name a version that has a successor.
-				if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+				if err := m.authority.Verify(ctx); err != nil {
 					return behind, err
 				}
 				err = m.setCurrentAgain(ctx, v)
@@ -351,7 +352,7 @@ func (m *Manager) AwaitDurability(ctx context.Context, c config.Redis, scopes []
 		return nil
 	}
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
-	for _, d := range m.Redis.AwaitDurability(ctx, scopes, c.WaitReplicas, c.WaitAOF, c.WaitTimeout) {
+	for _, d := range m.redis.AwaitDurability(ctx, scopes, c.WaitReplicas, c.WaitAOF, c.WaitTimeout) {
 		switch {
 		case d.Err != nil:
 			warn("redis.wait_replicas: %v", d.Err)

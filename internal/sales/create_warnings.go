@@ -25,7 +25,7 @@ func (m *Manager) OmittedBy(ctx context.Context, specs []Spec) (omitted Omitted,
 			filters = append(filters, pgstore.ScopeFilter{Selection: version.Selection()})
 		}
 	}
-	registered, err := m.Postgres.Registry.ScopesOfAll(ctx, filters)
+	registered, err := m.postgres.Registry.ScopesOfAll(ctx, filters)
 	for _, r := range registered {
 		if id := r.Scope.VersionID(); !seen[id] && r.State != reservation.ScopeClosed && r.EndsAt.After(time.Now()) {
 			seen[id] = true

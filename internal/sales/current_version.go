@@ -18,11 +18,11 @@ import (
 // NoteVersionsOnSale remembers the current_version of each activity with imported sales. That tells a lost key from one
 // that the shop never wrote.
 func (m *Manager) NoteVersionsOnSale(ctx context.Context) error {
-	imported, err := m.Postgres.Registry.LatelyImported(ctx, 0)
+	imported, err := m.postgres.Registry.LatelyImported(ctx, 0)
 	if err != nil || len(imported) == 0 {
 		return err
 	}
-	seen, err := m.Postgres.Observations(ctx)
+	seen, err := m.postgres.Observations(ctx)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (m *Manager) NoteVersionsOnSale(ctx context.Context) error {
 		activities[i] = v.ActivityID
 	}
 	activities = slices.Compact(activities)
-	onSale := m.Redis.KnownCurrentVersions(ctx, activities)
+	onSale := m.redis.KnownCurrentVersions(ctx, activities)
 	for _, id := range activities {
 		_, known := onSale[id]
 		if last, noted := seen.OnSale[id]; noted && !known {
@@ -41,17 +41,17 @@ func (m *Manager) NoteVersionsOnSale(ctx context.Context) error {
 	if maps.Equal(onSale, seen.OnSale) {
 		return nil
 	}
-	return m.Postgres.NoteVersionsOnSale(ctx, onSale)
+	return m.postgres.NoteVersionsOnSale(ctx, onSale)
 }
 
 // restoreCurrent raises current_version to the activity's newest opened version, if the key is missing or names an older
 // version than the resumed one. A [*StateError] means that only the shop knows the value of the missing key.
 func (m *Manager) restoreCurrent(ctx context.Context, activityID string, resumed int64) error {
-	current, known, err := m.Redis.CurrentVersion(ctx, activityID)
+	current, known, err := m.redis.CurrentVersion(ctx, activityID)
 	if err != nil || known && current >= resumed {
 		return err
 	}
-	buckets, err := m.Postgres.Registry.RecentScopes(ctx, activityID, time.Now())
+	buckets, err := m.postgres.Registry.RecentScopes(ctx, activityID, time.Now())
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (m *Manager) restoreCurrent(ctx context.Context, activityID string, resumed
 	if newest == nil {
 		return nil
 	}
-	seen, err := m.Postgres.Observations(ctx)
+	seen, err := m.postgres.Observations(ctx)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (m *Manager) restoreCurrent(ctx context.Context, activityID string, resumed
 	if !noted {
 		lastSeen = stores.NoVersion
 	}
-	key := m.Redis.Keys().CurrentVersion(activityID)
+	key := m.redis.Keys().CurrentVersion(activityID)
 	if rival, doubtful := rivalOf(*newest, buckets, lastSeen, time.Now()); doubtful {
 		if known {
 			return nil
@@ -75,7 +75,7 @@ func (m *Manager) restoreCurrent(ctx context.Context, activityID string, resumed
 		return &StateError{newest.Scope, fmt.Sprintf("may not be the version on sale: Redis has lost the key %s, which may have named version %d. "+
 			"Buyers get SYSTEM_BUSY. Set that key to the version that is on sale, then resume the sale", key, rival)}
 	}
-	if err := m.Redis.RaiseVersion(ctx, key, newest.Scope.Version, newest.EndsAt.Add(currentVersionKept)); err != nil {
+	if err := m.redis.RaiseVersion(ctx, key, newest.Scope.Version, newest.EndsAt.Add(currentVersionKept)); err != nil {
 		return fmt.Errorf("set the current version of activity %s: %w", activityID, err)
 	}
 	return nil

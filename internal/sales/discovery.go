@@ -18,14 +18,19 @@ import (
 // Discovery does what scopes.discover says with the sales that nobody has registered.
 type Discovery struct {
 	*Manager
-	Policy string // scopes.discover
-	Actor  string
+	policy string // scopes.discover
+	actor  string
 
 	lastSearch time.Time
 	scannedFor time.Time // the change of PostgreSQL after which Redis was last scanned
 
 	mu      sync.Mutex
 	waiting map[reservation.VersionID]time.Time // the sales that the next pass looks at, and since when
+}
+
+// Discovery returns a discovery that has not searched yet, and names actor in the audit trail.
+func (m *Manager) Discovery(actor string) *Discovery {
+	return &Discovery{Manager: m, policy: m.settings().Scopes.Discover, actor: actor}
 }
 
 const (
@@ -42,20 +47,20 @@ const (
 // Pass imports the sales that may be imported, and keeps one task open for each other sale of ours. It also asks about
 // the next version of an imported sale, if buyers wait there for its first order. Calls must not overlap.
 func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID, err error) {
-	evaluation, err := d.Postgres.Tasks.Evaluate(ctx, taskkind.Discovery)
+	evaluation, err := d.postgres.Tasks.Evaluate(ctx, taskkind.Discovery)
 	if err != nil {
 		return nil, err
 	}
 	var tasks []reservation.TaskReport
 	var notScanned error
-	if d.Policy != config.DiscoverOff {
+	if d.policy != config.DiscoverOff {
 		notScanned = d.scanAfterRestore(ctx)
 		if imported, tasks, err = d.discover(ctx); err != nil {
 			return nil, err
 		}
 	}
 	_, err = evaluation.Report(ctx, pgstore.Findings{
-		Firing: tasks, Covers: pgstore.Everything, Reason: "the sale is registered, is gone, or is no longer looked for", Actor: d.Actor,
+		Firing: tasks, Covers: pgstore.Everything, Reason: "the sale is registered, is gone, or is no longer looked for", Actor: d.actor,
 	})
 	if err != nil {
 		return imported, err
@@ -92,8 +97,8 @@ func (d *Discovery) discover(ctx context.Context) (imported []reservation.Versio
 			}
 			continue
 		}
-		if sale.ImportedUnder(d.Policy) {
-			refusal := d.ImportFound(ctx, id, d.Actor)
+		if sale.ImportedUnder(d.policy) {
+			refusal := d.ImportFound(ctx, id, d.actor)
 			if refusal == nil {
 				imported = append(imported, id)
 				continue
@@ -129,7 +134,7 @@ func (d *Discovery) keepForNextPass(sales, done []reservation.VersionID) {
 }
 
 // Looks reports whether unregistered sales are looked for at all.
-func (d *Discovery) Looks() bool { return d.Policy != config.DiscoverOff }
+func (d *Discovery) Looks() bool { return d.policy != config.DiscoverOff }
 
 // AddTo names the unregistered sales in the report of a reconciliation of everything. The next pass takes up ours.
 func (d *Discovery) AddTo(ctx context.Context, report *reconcile.Report) {
@@ -154,7 +159,7 @@ func (d *Discovery) AddTo(ctx context.Context, report *reconcile.Report) {
 	d.keepForNextPass(next, nil)
 	report.NoteUnregistered(all, errors.Join(err, found.NotScanned))
 	noteLost(report, found.Sales)
-	if d.Policy == config.DiscoverStrict {
+	if d.policy == config.DiscoverStrict {
 		report.RequireRegistered(err)
 	}
 }

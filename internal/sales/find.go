@@ -118,7 +118,7 @@ func (m *Manager) Find(ctx context.Context, search Search) (f Findings, err erro
 
 // leadsFromOrders returns the versions that Redis holds among those that recent orders, tasks and the caller name.
 func (m *Manager) leadsFromOrders(ctx context.Context, search Search) (leads, error) {
-	ordered, err := m.Postgres.RecentlyOrdered(ctx, search.Within, search.Orders)
+	ordered, err := m.postgres.RecentlyOrdered(ctx, search.Within, search.Orders)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (m *Manager) leadsFromOrders(ctx context.Context, search Search) (leads, er
 			named, reservations[o.VersionID] = append(named, o.VersionID), o.Reservations
 		}
 	}
-	held, err := m.Redis.HeldVersions(ctx, named)
+	held, err := m.redis.HeldVersions(ctx, named)
 	all := leads{}
 	for _, v := range held {
 		l, unnumbered := all.of(v), reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: -1}
@@ -151,7 +151,7 @@ func (m *Manager) leadsFromOrders(ctx context.Context, search Search) (leads, er
 
 // tasksOfSales returns the ids of the open tasks for unregistered sales that have the cause.
 func (m *Manager) tasksOfSales(ctx context.Context, cause string) (map[reservation.VersionID]int64, error) {
-	tasks, err := m.Postgres.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskUnregisteredScope}, States: pgstore.Unresolved})
+	tasks, err := m.postgres.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskUnregisteredScope}, States: pgstore.Unresolved})
 	ids := map[reservation.VersionID]int64{}
 	for _, t := range tasks {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.Cause == cause {
@@ -164,7 +164,7 @@ func (m *Manager) tasksOfSales(ctx context.Context, cause string) (map[reservati
 func (m *Manager) scan(ctx context.Context, limit time.Duration, all leads) error {
 	bound, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	scanned, err := m.Redis.ScanVersions(bound)
+	scanned, err := m.redis.ScanVersions(bound)
 	for v, buckets := range scanned {
 		all.of(v).buckets = buckets
 	}
@@ -180,7 +180,7 @@ func (m *Manager) unregistered(ctx context.Context, all leads) (sales []Found, e
 		return nil, nil
 	}
 	versions := slices.Collect(maps.Keys(all))
-	standings, err := m.Postgres.Standings(ctx, versions)
+	standings, err := m.postgres.Standings(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (m *Manager) unregistered(ctx context.Context, all leads) (sales []Found, e
 	if len(unknown) == 0 {
 		return sales, nil
 	}
-	ordered, err := m.Postgres.WithOrders(ctx, unknown)
+	ordered, err := m.postgres.WithOrders(ctx, unknown)
 	for _, v := range ordered {
 		all[v].ordered = true
 	}
@@ -210,7 +210,7 @@ func (m *Manager) determineOwner(ctx context.Context, sale *Found, l *lead) erro
 		return nil
 	}
 	id := sale.VersionID()
-	buckets, err := m.Redis.Buckets(ctx, id)
+	buckets, err := m.redis.Buckets(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func (m *Manager) determineOwner(ctx context.Context, sale *Found, l *lead) erro
 			sold = append(sold, scopes[i])
 		}
 	}
-	notes, err := m.Postgres.ReadAuthorityRecords(ctx, m.Redis, scopes)
+	notes, err := m.postgres.ReadAuthorityRecords(ctx, m.redis, scopes)
 	if err = cmp.Or(err, notes.Unread()); err != nil {
 		return err
 	}
@@ -254,7 +254,7 @@ func (m *Manager) hasOrderHere(ctx context.Context, scopes []reservation.Scope, 
 		}
 	}
 	for _, scope := range scopes[:min(len(scopes), bucketsSampled)] {
-		yes, err := m.Redis.AnyAccepted(ctx, scope, func(ids []string) (bool, error) { return m.anyOrdered(ctx, scope, ids) })
+		yes, err := m.redis.AnyAccepted(ctx, scope, func(ids []string) (bool, error) { return m.anyOrdered(ctx, scope, ids) })
 		if yes || err != nil {
 			return yes, err
 		}
@@ -269,7 +269,7 @@ func (m *Manager) ordersHeldIn(ctx context.Context, scope reservation.Scope, ids
 		refs[i] = reservation.Ref{Scope: scope, ID: id}
 	}
 	var held []string
-	for i, reply := range m.Redis.Held(ctx, refs) {
+	for i, reply := range m.redis.Held(ctx, refs) {
 		if reply.Err != nil {
 			return false, reply.Err
 		}
@@ -284,7 +284,7 @@ func (m *Manager) ordersHeldIn(ctx context.Context, scope reservation.Scope, ids
 }
 
 func (m *Manager) anyOrdered(ctx context.Context, scope reservation.Scope, ids []string) (bool, error) {
-	records, err := m.Postgres.Records(ctx, ids)
+	records, err := m.postgres.Records(ctx, ids)
 	for _, r := range records {
 		if slices.ContainsFunc(r.Orders, func(o reservation.Order) bool {
 			return o.ActivityID == scope.ActivityID && o.SKUID == scope.SKUID && (o.Version < 0 || o.Version == scope.Version)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -21,7 +22,9 @@ func TestAScanFindsTheBucketsOfAllMastersUnderItsPrefixOnly(t *testing.T) {
 	b.create() // under the default prefix
 	settings := saletest.Redis(stacktest.Shared(t).Cluster().Addrs()...)
 	settings.KeyPrefix = b.spec.ActivityID + ":"
-	b.Redis, _ = saletest.Store(t, settings, stacktest.Patience)
+	store, _ := saletest.Store(t, settings, stacktest.Patience)
+	b.Services = servicetest.New(t, store, b.Postgres)
+	b.Manager = b.Sales
 	id := reservation.VersionID{ActivityID: b.spec.ActivityID, SKUID: "other", Version: 3}
 	saletest.Provision(t, b.Redis.Writer(), id.Scope(0), slices.Repeat([]int64{10}, 12)...)
 

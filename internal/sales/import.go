@@ -47,7 +47,7 @@ func (m *Manager) ImportCounted(ctx context.Context, id reservation.VersionID, a
 // ImportFound is [Manager.ImportCounted] for a sale that no operator has named. A registration is final, so it waits
 // until the tool has finished: all buckets are open and in one state, and the version has become the current one.
 func (m *Manager) ImportFound(ctx context.Context, id reservation.VersionID, actor string) error {
-	current, known, err := m.Redis.CurrentVersion(ctx, id.ActivityID)
+	current, known, err := m.redis.CurrentVersion(ctx, id.ActivityID)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (m *Manager) readBuckets(ctx context.Context, id reservation.VersionID) ([]
 	if err := id.Scope(0).Validate(); err != nil {
 		return nil, err
 	}
-	keys, err := m.Redis.Buckets(ctx, id)
+	keys, err := m.redis.Buckets(ctx, id)
 	switch {
 	case err != nil:
 		return nil, err
@@ -111,7 +111,7 @@ func (m *Manager) register(ctx context.Context, id reservation.VersionID, keys [
 	if err := m.restoreReferenceStock(ctx, version); err != nil {
 		return err
 	}
-	if err := m.Postgres.Registry.ImportVersion(ctx, version, found, actor); err != nil {
+	if err := m.postgres.Registry.ImportVersion(ctx, version, found, actor); err != nil {
 		return err
 	}
 	return m.restoreRolls(ctx, id, keys[0], actor)
@@ -227,7 +227,7 @@ func (m *Manager) FollowOwners(ctx context.Context, activityID, skuID, actor str
 
 // AcceptRetention is [Manager.FollowOwners] for an operator who agrees to a longer retention that the version has in Redis.
 func (m *Manager) AcceptRetention(ctx context.Context, id reservation.VersionID, actor string) error {
-	err := m.Postgres.Registry.NoteDropped(ctx, []reservation.VersionID{id}, false) // Redis may have been restored
+	err := m.postgres.Registry.NoteDropped(ctx, []reservation.VersionID{id}, false) // Redis may have been restored
 	if err == nil {
 		_, err = m.follow(ctx, id, actor)
 	}
@@ -236,7 +236,7 @@ func (m *Manager) AcceptRetention(ctx context.Context, id reservation.VersionID,
 
 // follow follows all versions of the accepted one's SKU.
 func (m *Manager) follow(ctx context.Context, accepted reservation.VersionID, actor string) (followed int, err error) {
-	versions, err := m.Postgres.Registry.ImportedVersions(ctx, accepted.ActivityID, accepted.SKUID)
+	versions, err := m.postgres.Registry.ImportedVersions(ctx, accepted.ActivityID, accepted.SKUID)
 	if err != nil {
 		return 0, err
 	}
@@ -248,7 +248,7 @@ func (m *Manager) follow(ctx context.Context, accepted reservation.VersionID, ac
 		return v.NoOwner || closed && !v.LongerAccepted && !v.NearsItsRetention(time.Now())
 	})
 	var dropped []reservation.VersionID
-	changes, unread := m.Redis.OwnerChanges(ctx, versions)
+	changes, unread := m.redis.OwnerChanges(ctx, versions)
 	for i, c := range changes {
 		if c.Dropped {
 			dropped = append(dropped, versions[i].VersionID)
@@ -256,10 +256,10 @@ func (m *Manager) follow(ctx context.Context, accepted reservation.VersionID, ac
 		if len(c.Buckets) == 0 && c.EndsMS == 0 && c.RetentionMS == 0 {
 			continue
 		}
-		failure := m.Postgres.Registry.FollowOwner(ctx, versions[i], c, actor)
+		failure := m.postgres.Registry.FollowOwner(ctx, versions[i], c, actor)
 		if err = errors.Join(err, failure); failure == nil {
 			followed++
 		}
 	}
-	return followed, errors.Join(err, cmp.Or(unread...), m.Postgres.Registry.NoteDropped(ctx, dropped, true))
+	return followed, errors.Join(err, cmp.Or(unread...), m.postgres.Registry.NoteDropped(ctx, dropped, true))
 }

@@ -46,7 +46,7 @@ func (m *Manager) lineages(ctx context.Context, buckets []pgstore.RegisteredScop
 			filters = append(filters, filter)
 		}
 	}
-	rows, err := m.Postgres.Registry.ScopesOfAll(ctx, filters)
+	rows, err := m.postgres.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (m *Manager) lineages(ctx context.Context, buckets []pgstore.RegisteredScop
 		sku := skuOf(r.Scope.VersionID())
 		retained[sku] = append(retained[sku], r.Version())
 	}
-	rolled, err := m.Postgres.Registry.RolledInto(ctx, ids)
+	rolled, err := m.postgres.Registry.RolledInto(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -94,5 +94,5 @@ func (m *Manager) linkPredecessors(ctx context.Context, lineages map[reservation
 			next[l.previous[0].Scope(bucket)] = id.Version
 		}
 	}
-	return m.Redis.SetNextVersions(ctx, next)
+	return m.redis.SetNextVersions(ctx, next)
 }

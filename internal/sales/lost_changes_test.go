@@ -9,8 +9,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -22,15 +24,16 @@ func (b bench) repair(meanwhile ...func()) *reconcile.Report {
 	c := config.Default()
 	c.Reconcile.Settle = time.Millisecond
 	c.Postgres = saletest.Postgres(b.owner.Config().ConnString())
-	out, err := reconcilerun.Manual{
-		Redis: b.Redis, Postgres: b.Postgres, Config: c, Actor: "test", Repair: true, NoStore: true,
+	repairer := servicetest.With(b.t, b.Redis, b.Postgres, services.Fixed(c)).Repairer
+	out, err := repairer.Run(b.t.Context(), reconcilerun.NewRunner(b.Postgres, c, "test", slog.Default()), reconcilerun.Manual{
+		Actor: "test", Repair: true, NoStore: true,
 		Approve: func(int) bool {
 			for _, do := range meanwhile {
 				do()
 			}
 			return true
 		},
-	}.Run(b.t.Context(), reconcilerun.NewRunner(b.Postgres, c, "test", slog.Default()))
+	})
 	b.succeeds(err)
 	return out.Report
 }

@@ -27,7 +27,7 @@ func (m *Manager) readAssignments(ctx context.Context, sales []Found) error {
 	for i, sale := range sales {
 		scopes[i] = sale.VersionID().Scope(0)
 	}
-	notes, err := m.Postgres.ReadAuthorityRecords(ctx, m.Redis, scopes)
+	notes, err := m.postgres.ReadAuthorityRecords(ctx, m.redis, scopes)
 	if err = cmp.Or(err, notes.Unread()); err != nil && !redisstore.Damaged(err) {
 		return err
 	}
@@ -41,21 +41,21 @@ func (m *Manager) readAssignments(ctx context.Context, sales []Found) error {
 // restoreReferenceStock recreates the row of shop.stock that a restore has lost with the registration. Without it, the
 // consumer would reject every resent message. Where the row stays missing, offers_too_few reports it.
 func (m *Manager) restoreReferenceStock(ctx context.Context, v reservation.Version) error {
-	note := m.Redis.Records(ctx, []reservation.Scope{v.Scope(0)})[0]
+	note := m.redis.Records(ctx, []reservation.Scope{v.Scope(0)})[0]
 	if note.Err != nil && !redisstore.Damaged(note.Err) {
 		return note.Err
 	}
 	if note.Text == "" { // it was never registered
 		return nil
 	}
-	standings, err := m.Postgres.Standings(ctx, []reservation.VersionID{v.VersionID})
+	standings, err := m.postgres.Standings(ctx, []reservation.VersionID{v.VersionID})
 	if err != nil || standings[0].Registered {
 		return err
 	}
-	if err := m.Postgres.MayCreateReferenceStock(ctx); errors.Is(err, pgstore.ErrNotOperator) {
+	if err := m.postgres.MayCreateReferenceStock(ctx); errors.Is(err, pgstore.ErrNotOperator) {
 		return nil
 	}
-	return m.Postgres.CreateReferenceStock(ctx, v)
+	return m.postgres.CreateReferenceStock(ctx, v)
 }
 
 // restoreScan bounds the scan after a change of PostgreSQL. A deep reconciliation scans for longer.
@@ -63,7 +63,7 @@ const restoreScan = time.Minute
 
 // scanAfterRestore has this pass look at every sale in Redis, once for each failover or restore of PostgreSQL.
 func (d *Discovery) scanAfterRestore(ctx context.Context) error {
-	changes, err := d.Postgres.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskPostgresChanged}, Scope: new(""), Limit: 1})
+	changes, err := d.postgres.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskPostgresChanged}, Scope: new(""), Limit: 1})
 	if err != nil || len(changes) == 0 {
 		return err
 	}
@@ -73,7 +73,7 @@ func (d *Discovery) scanAfterRestore(ctx context.Context) error {
 	}
 	bound, cancel := context.WithTimeout(ctx, restoreScan)
 	defer cancel()
-	held, err := d.Redis.ScanVersions(bound)
+	held, err := d.redis.ScanVersions(bound)
 	d.keepForNextPass(slices.Collect(maps.Keys(held)), nil)
 	if err == nil || errors.Is(err, redisstore.ErrNoScan) || errors.Is(bound.Err(), context.DeadlineExceeded) { // otherwise a retry may help
 		d.scannedFor = changedAt

@@ -23,7 +23,7 @@ func (m *Manager) restoreRolls(ctx context.Context, id reservation.VersionID, ke
 	if _, err := fmt.Sscan(keys.Meta["next_version"], &next.Version); err != nil {
 		return nil //nolint:nilerr // it has no later version
 	}
-	later, err := m.Redis.ScopeKeys(ctx, []reservation.Scope{next.Scope(0)})
+	later, err := m.redis.ScopeKeys(ctx, []reservation.Scope{next.Scope(0)})
 	if err != nil {
 		return err
 	}
@@ -36,11 +36,11 @@ func (m *Manager) restoreRoll(ctx context.Context, id reservation.VersionID, key
 	if _, err := fmt.Sscanf(keys.Meta["rolled_from"], rolledFromFormat, &from.Version, &from.Units); err != nil || from.Version >= id.Version || from.Units < 0 {
 		return nil //nolint:nilerr // no roll has made it
 	}
-	current, known, err := m.Redis.CurrentVersion(ctx, id.ActivityID)
+	current, known, err := m.redis.CurrentVersion(ctx, id.ActivityID)
 	if err != nil {
 		return err
 	}
-	restored, err := m.Postgres.Registry.RestoreRoll(ctx, id, from, known && current >= id.Version, actor)
+	restored, err := m.postgres.Registry.RestoreRoll(ctx, id, from, known && current >= id.Version, actor)
 	if err != nil || !restored {
 		return err
 	}
@@ -50,7 +50,7 @@ func (m *Manager) restoreRoll(ctx context.Context, id reservation.VersionID, key
 		return err
 	}
 	var closed []reservation.Scope
-	for i, s := range m.Redis.Snapshots(ctx, pgstore.ScopesOf(old)) {
+	for i, s := range m.redis.Snapshots(ctx, pgstore.ScopesOf(old)) {
 		if s.Err == nil && s.State == lua.StateClosed && old[i].State != reservation.ScopeClosed {
 			closed = append(closed, old[i].Scope)
 		}
@@ -58,5 +58,5 @@ func (m *Manager) restoreRoll(ctx context.Context, id reservation.VersionID, key
 	if len(closed) == 0 {
 		return nil
 	}
-	return m.Postgres.Registry.SetScopeState(ctx, closed, reservation.ScopeClosed, actor, pgstore.LostRollReason)
+	return m.postgres.Registry.SetScopeState(ctx, closed, reservation.ScopeClosed, actor, pgstore.LostRollReason)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/transfer"
@@ -40,7 +39,7 @@ func TestAnImportRestoresTheRollsThatPostgresLost(t *testing.T) {
 				b.succeeds(err)
 				inShop += stock.Total
 			}
-			reader := salereport.Reader{Postgres: b.Postgres, Redis: b.Redis, Config: config.Default()}
+			reader := b.NewSaleReports()
 			report, err := reader.Read(t.Context(), salereport.Query{ActivityID: id.ActivityID, CompareFor: 1})
 			b.succeeds(err)
 			if units := report.Total.Units; inShop != b.spec.Total || int64(units.Offered+units.Added) != b.spec.Total {

@@ -105,6 +105,9 @@ func (a activity) live() []Offer {
 // PreviewRoll returns the mistakes, slips and notes of a roll, without offers.
 func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 	var p Preview
+	if err := m.authority.Verify(ctx); err != nil {
+		return p, err
+	}
 	if err := reservation.ValidateSaleID(r.ActivityID); err != nil { // to the registry an empty one is every activity
 		return p, fmt.Errorf("activity: %w", err)
 	}
@@ -131,7 +134,7 @@ func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 
 // previewPurchaseLimit notes that the new version's Redis keys know nothing of earlier buyers, where no index does either.
 func (m *Manager) previewPurchaseLimit(ctx context.Context, p *Preview) {
-	limits, _ := m.Postgres.PurchaseLimits(ctx) // a hint must not block the roll, and doctor reports the error
+	limits, _ := m.postgres.PurchaseLimits(ctx) // a hint must not block the roll, and doctor reports the error
 	for _, l := range limits {
 		if l.Missing() {
 			p.Notes = append(p.Notes, l.WhyMissing())
@@ -145,7 +148,7 @@ func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) erro
 		if old.VersionID.Version != a.current {
 			continue
 		}
-		stock, err := m.Postgres.ShopStock(ctx, old.VersionID)
+		stock, err := m.postgres.ShopStock(ctx, old.VersionID)
 		if err != nil || !stock.Reference {
 			return err
 		}
@@ -215,14 +218,14 @@ func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) 
 
 // withoutStockRow warns of SKUs that the shop's own stock table lacks. In shop.stock, the creation adds their rows.
 func (m *Manager) withoutStockRow(ctx context.Context, specs []Spec) (warnings []string, _ error) {
-	if reference, err := m.Postgres.HasReferenceStock(ctx); err != nil || reference {
+	if reference, err := m.postgres.HasReferenceStock(ctx); err != nil || reference {
 		return nil, err
 	}
 	versions := make([]reservation.VersionID, len(specs))
 	for i, s := range specs {
 		versions[i] = s.ID()
 	}
-	lacking, err := m.Postgres.LackingStockRows(ctx, versions)
+	lacking, err := m.postgres.LackingStockRows(ctx, versions)
 	if err != nil { // creating a sale needs no access to the view
 		return []string{"the shop's stock rows were not checked: " + err.Error()}, nil //nolint:nilerr // it becomes the warning
 	}
@@ -264,7 +267,7 @@ func (s Spec) warnings(now time.Time) []string {
 // them.
 func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error) {
 	activity := specs[0].ActivityID
-	registered, err := m.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activity}, Live: true})
+	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activity}, Live: true})
 	if err != nil {
 		return nil, err
 	}

@@ -54,12 +54,12 @@ func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, ex
 			registered = append(registered, b.RegisteredScope)
 		}
 	}
-	pauses, err := m.Postgres.Registry.Pauses(ctx, registered)
+	pauses, err := m.postgres.Registry.Pauses(ctx, registered)
 	if err != nil {
 		return c, err
 	}
 	if !c.named {
-		wasPaused, err := m.Postgres.Registry.EverPausedAsActivity(ctx, all)
+		wasPaused, err := m.postgres.Registry.EverPausedAsActivity(ctx, all)
 		// A rebuild leaves imported sales paused, and that counts as a pause of the activity.
 		rebuilt := slices.ContainsFunc(all, func(s reservation.Scope) bool { return pauses[s].OnlyRebuild() })
 		if err != nil || wasPaused || rebuilt {
@@ -108,7 +108,7 @@ func (m *Manager) Pause(ctx context.Context, c Chosen, actor, reason string) err
 	}
 	err := m.change(ctx, c.Scopes(), lua.StatePaused, pgstore.PauseOfActivity, actor, reason)
 	if unrecorded := c.unrecordedPauses(); err == nil && len(unrecorded) > 0 {
-		return m.Postgres.Registry.PauseScopes(ctx, unrecorded, pgstore.PauseUnknown, actor, "found paused in Redis")
+		return m.postgres.Registry.PauseScopes(ctx, unrecorded, pgstore.PauseUnknown, actor, "found paused in Redis")
 	}
 	return err
 }

@@ -38,6 +38,9 @@ func (o Offer) IsCutShort() bool {
 // Preview checks the versions and changes nothing.
 func (m *Manager) Preview(ctx context.Context, specs []Spec) (Preview, error) {
 	var p Preview
+	if err := m.authority.Verify(ctx); err != nil {
+		return p, err
+	}
 	if err := validateAll(specs); err != nil {
 		return p, err
 	}
@@ -126,7 +129,7 @@ func (m *Manager) readActivity(ctx context.Context, id string, numbers ...int64)
 	if a.current, err = m.currentVersion(ctx, id); err != nil {
 		return a, err
 	}
-	scopes, err := m.Postgres.Registry.RecentScopes(ctx, id, time.Now().Add(-currentVersionKept), append([]int64{a.current}, numbers...)...)
+	scopes, err := m.postgres.Registry.RecentScopes(ctx, id, time.Now().Add(-currentVersionKept), append([]int64{a.current}, numbers...)...)
 	if err != nil {
 		return a, err
 	}

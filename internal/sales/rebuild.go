@@ -24,7 +24,7 @@ func (m *Manager) Recreate(ctx context.Context, scopes []reservation.Scope, lost
 		return err
 	}
 	for portion := range slices.Chunk(buckets, portionBuckets) {
-		batch := m.Redis.Writer().Batch()
+		batch := m.redis.Writer().Batch()
 		created := map[reservation.Scope]*lua.Result[lua.ProvisionReply]{}
 		var paused []reservation.Scope
 		for _, b := range portion {
@@ -73,7 +73,7 @@ func (m *Manager) ReopenRebuilt(ctx context.Context, scopes []reservation.Scope,
 	if err != nil {
 		return err
 	}
-	pauses, err := m.Postgres.Registry.Pauses(ctx, buckets)
+	pauses, err := m.postgres.Registry.Pauses(ctx, buckets)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (m *Manager) ReopenRebuilt(ctx context.Context, scopes []reservation.Scope,
 		return nil
 	}
 	scopes = pgstore.ScopesOf(buckets)
-	return m.Postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setState(ctx, scopes, lua.StatePaused, lua.StateActive) })
+	return m.postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setState(ctx, scopes, lua.StatePaused, lua.StateActive) })
 }
 
 // ResumeImportedStep says how to reopen the imported sales of an activity after their rebuild.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -172,7 +171,7 @@ func reschedulable(buckets []pgstore.RegisteredScope, instead alternatives) ([]r
 // purchases counts the units that buyers have ever reserved in each version. It fails unless Redis has all scopes, and has them open.
 func (m *Manager) purchases(ctx context.Context, scopes []reservation.Scope) (map[reservation.VersionID]int64, error) {
 	units := map[reservation.VersionID]int64{}
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+	for i, s := range m.redis.Snapshots(ctx, scopes) {
 		switch {
 		case s.Err != nil:
 			return nil, s.Err
@@ -212,10 +211,10 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 	if err := t.check(ids); err != nil {
 		return nil, err
 	}
-	if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+	if err := m.authority.Verify(ctx); err != nil {
 		return nil, err
 	}
-	unlock, err := m.Postgres.LockAdjustment(ctx, ids[0].ActivityID) // a roll copies the times
+	unlock, err := m.postgres.LockAdjustment(ctx, ids[0].ActivityID) // a roll copies the times
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +235,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 	for i, p := range plans {
 		moves[i] = pgstore.MovedTimes{Before: p.Before, After: p.After}
 	}
-	if err := m.Postgres.Registry.Reschedule(ctx, moves, actor, reason); err != nil {
+	if err := m.postgres.Registry.Reschedule(ctx, moves, actor, reason); err != nil {
 		return plans, err
 	}
 	if err := m.writeTimes(ctx, plans); err != nil {
@@ -246,7 +245,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 }
 
 func (m *Manager) writeTimes(ctx context.Context, plans []Rescheduled) error {
-	batch := m.Redis.Writer().Batch()
+	batch := m.redis.Writer().Batch()
 	var scopes []reservation.Scope
 	var results []*lua.Result[lua.SetTimesReply]
 	for _, p := range plans {

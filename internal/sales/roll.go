@@ -42,8 +42,8 @@ type Roll struct {
 	Wait time.Duration
 	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
 	Reconcile config.Reconcile
-	// Permit returns an error if no stock adjustment may be finished now, as in mode observe. It may be nil.
-	Permit func(context.Context) error
+	// Guarded finishes begun stock adjustments over stores that refuse changes in mode observe. nil: the rolling manager does.
+	Guarded *Manager
 	// Messages tells silent reservations from those in the consumer's backlog. If it is nil, the roll waits for both.
 	Messages fencer.Messages
 	// MayDrop is asked whether buyers who are silent, or still queued after the wait, may lose their purchase. nil means yes.
@@ -83,6 +83,9 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 // adopter's table. There the old version is paused, and closed once its remaining units are
 // proved.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
+	if err := m.authority.Verify(ctx); err != nil {
+		return nil, err
+	}
 	r.actor = actor
 	r.noted = map[string]bool{}
 	deadline := time.Now().Add(r.Wait)
@@ -139,7 +142,7 @@ func (m *Manager) lockRoll(ctx context.Context, activityID string) (unlock func(
 	if err := reservation.ValidateSaleID(activityID); err != nil { // to the registry an empty one is every activity
 		return nil, fmt.Errorf("activity: %w", err)
 	}
-	return m.Postgres.LockRoll(ctx, activityID)
+	return m.postgres.LockRoll(ctx, activityID)
 }
 
 func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, actor, reason string) ([]RolledSKU, error) {
@@ -205,12 +208,12 @@ func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, step
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
-	return m.Postgres.Registry.BeginRoll(ctx, steps)
+	return m.postgres.Registry.BeginRoll(ctx, steps)
 }
 
 // eachSKU works on several SKUs concurrently, because buyers wait for a roll's round trips.
 func (m *Manager) eachSKU(versions []ending, do func(i int, v ending) error) error {
-	return worker.Each(len(versions), m.Postgres.Concurrency(), func(i int) error { return do(i, versions[i]) })
+	return worker.Each(len(versions), m.postgres.Concurrency(), func(i int) error { return do(i, versions[i]) })
 }
 
 // after names the versions that follow the old ones.
@@ -236,7 +239,7 @@ func (r Roll) notef(format string, args ...any) {
 // late message could still make an order of the old version. So only a second call opens the new
 // one, and only once the old row is capped.
 func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (bool, error) {
-	ours, err := m.Postgres.HasReferenceStock(ctx)
+	ours, err := m.postgres.HasReferenceStock(ctx)
 	if err != nil || ours || r.Prepare {
 		return r.Prepare, err
 	}
@@ -256,7 +259,7 @@ func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (boo
 
 func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) error {
 	for _, v := range old {
-		capped, known, err := m.Postgres.StockCapped(ctx, v.last.VersionID, r.To)
+		capped, known, err := m.postgres.StockCapped(ctx, v.last.VersionID, r.To)
 		switch {
 		case err != nil:
 			return err
@@ -288,7 +291,7 @@ func (m *Manager) abandonLost(ctx context.Context, versions []ending, present []
 
 // moveStock closes the old versions, and registers the new ones with what is left of them.
 func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.RollStep) ([]pgstore.Rolled, error) {
-	ours, err := c.Postgres.HasReferenceStock(ctx)
+	ours, err := c.postgres.HasReferenceStock(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -296,7 +299,7 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 		if err := c.drainAndClose(ctx, old); err != nil {
 			return nil, err
 		}
-		return c.Postgres.RollReferenceStock(ctx, steps, c.actor, c.reason)
+		return c.postgres.RollReferenceStock(ctx, steps, c.actor, c.reason)
 	}
 	proved, err := c.proveAndClose(ctx, old)
 	if err != nil {
@@ -306,7 +309,7 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 	warnings := make([][]string, len(steps))
 	err = c.eachSKU(old, func(i int, _ ending) error {
 		step := steps[i]
-		stock, err := c.Postgres.ShopStock(ctx, step.VersionID)
+		stock, err := c.postgres.ShopStock(ctx, step.VersionID)
 		if err != nil {
 			return err
 		}
@@ -317,7 +320,7 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 			facts.Row = &ledger.Row{Total: stock.Total, Sold: stock.Sold}
 		}
 		now := facts.Unsold()
-		left, err := c.Postgres.Registry.RegisterSuccessor(ctx, step, now, c.actor)
+		left, err := c.postgres.Registry.RegisterSuccessor(ctx, step, now, c.actor)
 		if err != nil {
 			return err
 		}

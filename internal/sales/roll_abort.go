@@ -20,6 +20,9 @@ var ErrNoRoll = errors.New("no roll is waiting to move its units")
 // AbortRoll calls off an interrupted roll, and resumes the buckets that only the roll has paused. It returns all of
 // the roll's buckets.
 func (m *Manager) AbortRoll(ctx context.Context, activityID, actor, reason string) ([]reservation.Scope, error) {
+	if err := m.authority.Verify(ctx); err != nil {
+		return nil, err
+	}
 	unlock, err := m.lockRoll(ctx, activityID)
 	if err != nil {
 		return nil, err
@@ -47,7 +50,7 @@ func (m *Manager) abortRoll(ctx context.Context, activityID, actor, reason strin
 		return nil, err
 	}
 	scopes := pgstore.ScopesOf(rolling)
-	return scopes, m.Postgres.Registry.CallOffRolls(ctx, versionIDs(scopes))
+	return scopes, m.postgres.Registry.CallOffRolls(ctx, versionIDs(scopes))
 }
 
 // resumable lists the buckets that only the roll has paused, or was about to. It lists none once the roll has begun to close them.
@@ -71,7 +74,7 @@ func (m *Manager) resumable(ctx context.Context, rolling []pgstore.RegisteredSco
 
 // rollingBuckets are those of each SKU's newest version, if a roll of it has begun.
 func (m *Manager) rollingBuckets(ctx context.Context, activityID string) (rolling []pgstore.RegisteredScope, _ error) {
-	registered, err := m.Postgres.Registry.RecentScopes(ctx, activityID, time.Now())
+	registered, err := m.postgres.Registry.RecentScopes(ctx, activityID, time.Now())
 	last := lastVersions(registered, math.MaxInt64)
 	var current int64
 	for _, b := range registered {

@@ -1,6 +1,7 @@
 package sales
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,25 +17,22 @@ import (
 // driveAdjustments finishes what it can of a version's begun stock adjustments, and returns the books as they
 // are then. Past the retention no marker is left, so the pairs hold only their rows.
 func (m *Manager) driveAdjustments(ctx context.Context, r Roll, v reservation.VersionID) (transfer.Books, error) {
-	rows, err := m.Postgres.Transfers(ctx, pgstore.TransferFilter{Selection: v.Selection(), Adjustments: true})
+	rows, err := m.postgres.Transfers(ctx, pgstore.TransferFilter{Selection: v.Selection(), Adjustments: true})
 	if err != nil || len(rows) == 0 {
 		return transfer.Books{}, err
 	}
-	guarded := m
-	if r.Permit != nil {
-		guarded = &Manager{Redis: m.Redis.Guarded(r.Permit), Postgres: m.Postgres.Guarded(r.Permit)}
-	}
-	worker := allocator.NewFiller(guarded.Redis, guarded.Postgres, r.actor).Worker
+	guarded := cmp.Or(r.Guarded, m)
+	worker := guarded.allocator.As(r.actor).Filler().Worker
 	worker.Only = adjustmentUnderWay
 	for drives := 0; ; drives++ {
-		books, err := m.reader().Books(ctx, v)
+		books, err := m.allocator.Books(ctx, v)
 		if errors.Is(err, allocator.ErrNotLive) {
 			return transfer.Books{Version: transfer.Version{Key: v, Transfers: rows}}, nil
 		}
 		if err != nil || drives == maxDrives || !slices.ContainsFunc(books.Pairs(), adjustmentUnderWay) {
 			return books, err
 		}
-		if why := guarded.Postgres.MayChange(ctx); why != nil {
+		if why := guarded.postgres.MayChange(ctx); why != nil {
 			return books, refuseUnderWay(books, why)
 		}
 		_, _ = worker.Drive(ctx, transfer.FilterOf(v)) // what fails stays unfinished, which the callers report
@@ -73,11 +71,11 @@ func (m *Manager) cancelAdjustments(ctx context.Context, r Roll, books transfer.
 		case bucket.Err != nil || bucket.WrongData != "":
 			return books.Check()
 		case transfer.Cancellable(p) == nil:
-			if err = m.Postgres.CancelTransfer(ctx, t.ID, actor, "the version is rolled"); err == nil {
+			if err = m.postgres.CancelTransfer(ctx, t.ID, actor, "the version is rolled"); err == nil {
 				r.notef("%s: the withdrawal of %d units had not begun and is cancelled: repeat it in version %d", t.Scope(), t.Amount, r.To)
 			}
 		case isLost(bucket):
-			err = m.Postgres.NoteTransfers(ctx, []transfer.Change{{ID: t.ID, From: t.State, To: transfer.Cancelled, Note: "its bucket is lost"}})
+			err = m.postgres.NoteTransfers(ctx, []transfer.Change{{ID: t.ID, From: t.State, To: transfer.Cancelled, Note: "its bucket is lost"}})
 		}
 		if err != nil {
 			return err
@@ -92,7 +90,7 @@ func (m *Manager) cancelAdjustments(ctx context.Context, r Roll, books transfer.
 func (c closing) proveMoves(ctx context.Context, v ending, present numbers) (owed int64, _ error) {
 	books, err := c.driveAdjustments(ctx, c.roll, v.last.VersionID)
 	if err == nil && len(books.Version.Transfers) == 0 { // it has no stock adjustments, but may have transfers
-		books, err = c.reader().Books(ctx, v.last.VersionID)
+		books, err = c.allocator.Books(ctx, v.last.VersionID)
 	}
 	if err != nil && !errors.Is(err, allocator.ErrNotLive) {
 		return 0, err

@@ -98,7 +98,7 @@ func TestRollLeavesTransfersAlone(t *testing.T) {
 func TestRollMovesNoAdjustmentInModeObserve(t *testing.T) {
 	t.Parallel()
 	b := newAdjustmentBench(t, 1)
-	r := sales.Roll{ActivityID: b.spec.ActivityID, Permit: func(context.Context) error { return mode.ErrObserve }}
+	r := sales.Roll{ActivityID: b.spec.ActivityID, Guarded: b.guardedBy(func(context.Context) error { return mode.ErrObserve })}
 	b.interrupted(b.request(4), recorded)
 	if _, err := b.Roll(t.Context(), r, "ann", ""); !errors.Is(err, pgstore.ErrAdjustmentOpen) || !errors.Is(err, mode.ErrObserve) {
 		t.Fatalf("got %v", err)

@@ -180,5 +180,5 @@ func (c closing) noteProgress(ctx context.Context, versions []ending, notedAt *t
 		return nil
 	}
 	*notedAt = time.Now()
-	return c.Postgres.Registry.NoteRollProgress(ctx, scopesOf(versions))
+	return c.postgres.Registry.NoteRollProgress(ctx, scopesOf(versions))
 }

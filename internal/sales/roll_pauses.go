@@ -24,11 +24,11 @@ type bucketStates struct {
 func (m *Manager) readStates(ctx context.Context, registered []pgstore.RegisteredScope) (bucketStates, error) {
 	s := bucketStates{buckets: slices.Clone(registered), inRedis: map[reservation.Scope]redisstore.Snapshot{}}
 	open := pgstore.ScopesOf(slices.DeleteFunc(slices.Clone(registered), inState(reservation.ScopeClosed)))
-	for i, snapshot := range m.Redis.Snapshots(ctx, open) {
+	for i, snapshot := range m.redis.Snapshots(ctx, open) {
 		s.inRedis[open[i]] = snapshot
 	}
 	var err error
-	if s.pauses, err = m.Postgres.Registry.PausesWithAnnounced(ctx, registered); err != nil {
+	if s.pauses, err = m.postgres.Registry.PausesWithAnnounced(ctx, registered); err != nil {
 		return s, err
 	}
 	for i, b := range registered {
@@ -55,7 +55,7 @@ func (c closing) pause(ctx context.Context, scopes []reservation.Scope) error {
 	if len(scopes) == 0 {
 		return nil
 	}
-	if err := c.Postgres.Registry.AnnounceRollPause(ctx, scopes, c.actor, c.reason); err != nil {
+	if err := c.postgres.Registry.AnnounceRollPause(ctx, scopes, c.actor, c.reason); err != nil {
 		return err
 	}
 	return c.change(ctx, scopes, lua.StatePaused, pgstore.PauseOfRoll, c.actor, c.reason)
@@ -63,7 +63,7 @@ func (c closing) pause(ctx context.Context, scopes []reservation.Scope) error {
 
 // pausedBefore is how long an interrupted roll has already locked the versions' buyers out.
 func (c closing) pausedBefore(ctx context.Context, versions []ending) (longest time.Duration, _ error) {
-	now, err := c.Postgres.ServerTime(ctx)
+	now, err := c.postgres.ServerTime(ctx)
 	for _, v := range versions {
 		for _, b := range v.buckets {
 			if pauses := c.pausesBefore[b.Scope]; b.State == reservation.ScopePaused && onlyOfRolls(pauses) {

@@ -24,7 +24,7 @@ type rollPlan struct {
 
 // readPlan makes the checks that need no reconciliation, and sets r.To.
 func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error) {
-	if p.registered, err = m.Postgres.Registry.RecentScopes(ctx, r.ActivityID, time.Now()); err != nil {
+	if p.registered, err = m.postgres.Registry.RecentScopes(ctx, r.ActivityID, time.Now()); err != nil {
 		return p, err
 	}
 	if err := refuseRebuilding(p.registered); err != nil {
@@ -76,7 +76,7 @@ func (m *Manager) PlanRoll(ctx context.Context, r Roll) ([]PlannedSKU, error) {
 		r.notef("the roll would be refused: %v", err)
 	}
 	q := m.newQueue(r)
-	ours, err := m.Postgres.HasReferenceStock(ctx)
+	ours, err := m.postgres.HasReferenceStock(ctx)
 	if ours {
 		err = q.read(ctx, plan.old)
 	}
@@ -101,7 +101,7 @@ func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.
 		return 0, fmt.Errorf("activity %s has no registered scope", r.ActivityID)
 	}
 	newest := slices.MaxFunc(registered, func(a, b pgstore.RegisteredScope) int { return int(a.Scope.Version - b.Scope.Version) }).Scope.Version
-	current, known, err := m.Redis.CurrentVersion(ctx, r.ActivityID)
+	current, known, err := m.redis.CurrentVersion(ctx, r.ActivityID)
 	if err != nil {
 		return 0, err
 	}
@@ -248,7 +248,7 @@ func (r Roll) noteDoubts(v ending, left int64) {
 // presentBuckets returns, for each version, the buckets that Redis still has and their available units.
 func (m *Manager) presentBuckets(ctx context.Context, r Roll, versions []ending) (scopes [][]reservation.Scope, left []int64, err error) {
 	scopes, left = make([][]reservation.Scope, len(versions)), make([]int64, len(versions))
-	snapshots := m.Redis.Snapshots(ctx, scopesOf(versions))
+	snapshots := m.redis.Snapshots(ctx, scopesOf(versions))
 	for i, v := range versions {
 		if scopes[i], left[i], err = r.present(v, snapshots[:len(v.buckets)]); err != nil {
 			return nil, nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)

@@ -128,7 +128,7 @@ func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 		return nil, err
 	}
 	all := numbers{}
-	for i, s := range c.Redis.Snapshots(ctx, scopes) {
+	for i, s := range c.redis.Snapshots(ctx, scopes) {
 		if s.Err != nil {
 			return nil, s.Err
 		}
@@ -140,7 +140,7 @@ func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 // stopBuckets pauses the buckets that sell, and closes those that only one side has as closed.
 func (c closing) stopBuckets(ctx context.Context, versions []ending, scopes []reservation.Scope) error {
 	// Read Redis first. A resume calls off the roll in the registry before it changes Redis.
-	snapshots := c.Redis.Snapshots(ctx, scopes)
+	snapshots := c.redis.Snapshots(ctx, scopes)
 	buckets, err := c.registered(ctx, versionIDs(scopesOf(versions))...)
 	if err != nil {
 		return err
@@ -233,7 +233,7 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 // unheld is how many units the buckets have by registry and journal, less those that orders hold. A reconciliation passes
 // over damage that an operator has accepted, so the available units may be more.
 func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []reservation.Scope) (_ ledger.Version, units int64, _ error) {
-	reader := c.reader()
+	reader := c.allocator
 	r, err := reader.Read(ctx, reader.Counter(), v, nil)
 	for _, s := range scopes {
 		units, err = units+r.Buckets[s.Bucket].Unheld, cmp.Or(err, r.Buckets[s.Bucket].Unread)

@@ -59,7 +59,7 @@ func (q *queue) refresh(ctx context.Context) error {
 
 // halted tells in which of the buyers' buckets releases are halted.
 func (q *queue) halted(ctx context.Context, buyers []undecided) (map[reservation.Scope]bool, error) {
-	halts, err := q.manager.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
+	halts, err := q.manager.postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: pgstore.Unresolved, ActivityID: q.roll.ActivityID, Kinds: taskkind.Where(taskkind.Traits.HoldsReleases),
 	})
 	halted := map[reservation.Scope]bool{}

@@ -6,18 +6,16 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // compareWhileSelling refuses a roll whose proof would fail, before any buyer is locked out. With the reference schema
 // there is no proof.
 func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []ending) error {
-	if ours, err := m.Postgres.HasReferenceStock(ctx); err != nil || ours {
+	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || ours {
 		return err
 	}
 	present, _, err := m.presentBuckets(ctx, r, versions)
@@ -57,13 +55,9 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 	if len(scopes) == 0 {
 		return nil
 	}
-	guard := stores.RepairGuard{Store: m.Postgres, Witness: m.Redis}
-	reconciler := &reconcile.Reconciler{
-		Authority: guard, Guard: guard,
-		Registry: m.Postgres.Registry, Stocks: m.Redis, Orders: m.Postgres, Members: m.Redis, Claims: m.Postgres,
-	}
-	if wholeVersions { // the sum of the buckets must allow for a withdrawal that still waits
-		reconciler.Transfers = &transfer.Reader{Journal: m.Postgres, Stocks: m.Redis}
+	reconciler := m.newReconciler()
+	if !wholeVersions { // only the sum of all buckets must allow for a withdrawal that still waits
+		reconciler.Transfers = nil
 	}
 	wanted := setOf(scopes)
 	o := reconcile.Options{

@@ -32,7 +32,7 @@ func stillSelling(versions []ending) bool {
 // stragglers lists the reservations for which a roll of an adopter's stock table would probably pause a running sale in vain.
 // A queued message is none, since only a pause drains a backlog. Answered ones get more time, for the early check.
 func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
-	ours, err := m.Postgres.HasReferenceStock(ctx)
+	ours, err := m.postgres.HasReferenceStock(ctx)
 	if err != nil || ours || r.answersLate || !stillSelling(versions) {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (e *stragglersError) timedOut(r Roll, left int) error {
 
 func (m *Manager) stillUndecided(ctx context.Context, refs []reservation.Ref) (left []reservation.Ref, someExpired bool, _ error) {
 	for page := range slices.Chunk(refs, pageSize) {
-		for i, reply := range m.Redis.Members(ctx, page) {
+		for i, reply := range m.redis.Members(ctx, page) {
 			switch {
 			case reply.Err != nil:
 				return nil, false, reply.Err
@@ -122,11 +122,11 @@ func (m *Manager) stillUndecided(ctx context.Context, refs []reservation.Ref) (l
 
 // refuseHeld fails if one of the reservations waits for an operator, and not for the daemon.
 func (m *Manager) refuseHeld(ctx context.Context, r Roll, refs []reservation.Ref) error {
-	tasks, err := m.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, ActivityID: r.ActivityID})
+	tasks, err := m.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, ActivityID: r.ActivityID})
 	if err != nil {
 		return err
 	}
-	held, err := m.Postgres.Registry.HeldScopes(ctx)
+	held, err := m.postgres.Registry.HeldScopes(ctx)
 	if err != nil {
 		return err
 	}

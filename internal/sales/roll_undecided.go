@@ -52,7 +52,7 @@ func refsOf(all []undecided) []reservation.Ref {
 func (m *Manager) readUndecided(ctx context.Context, versions []ending) (all []undecided, _ error) {
 	scopes := scopesOf(slices.DeleteFunc(slices.Clone(versions), func(v ending) bool { return v.moved }))
 	skewMS := map[reservation.Scope]int64{}
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+	for i, s := range m.redis.Snapshots(ctx, scopes) {
 		if s.Err != nil {
 			return nil, s.Err
 		}
@@ -65,7 +65,7 @@ func (m *Manager) readUndecided(ctx context.Context, versions []ending) (all []u
 		return nil, err
 	}
 	for page := range slices.Chunk(refs, pageSize) {
-		for i, reply := range m.Redis.Members(ctx, page) {
+		for i, reply := range m.redis.Members(ctx, page) {
 			if reply.Err != nil {
 				return nil, reply.Err
 			}
@@ -89,7 +89,7 @@ func (m *Manager) expiryMembers(ctx context.Context, scopes []reservation.Scope)
 	for len(open) > 0 {
 		requests := open[:min(len(open), scopesAtOnce)]
 		open = open[len(requests):]
-		for i, reply := range m.Redis.ExpiryPages(ctx, requests) {
+		for i, reply := range m.redis.ExpiryPages(ctx, requests) {
 			if reply.Err != nil {
 				return nil, reply.Err
 			}
@@ -126,7 +126,7 @@ func (m *Manager) unanswered(ctx context.Context, all []undecided) (left []undec
 		for i, u := range page {
 			ids[i] = u.ID
 		}
-		records, err := m.Postgres.Records(ctx, ids)
+		records, err := m.postgres.Records(ctx, ids)
 		if err != nil {
 			return nil, err
 		}

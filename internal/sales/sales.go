@@ -10,9 +10,14 @@ import (
 	"context"
 	"time"
 
+	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/required"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -26,14 +31,40 @@ const (
 	MinPerBucket = 10
 )
 
-// Manager creates and changes scopes.
+// Manager creates and changes scopes. An operation that puts stock on sale verifies PostgreSQL's authority itself.
 type Manager struct {
-	Redis    *redisstore.Store
-	Postgres *pgstore.Store
+	redis         *redisstore.Store
+	postgres      *pgstore.Store
+	authority     *pgauthority.Verifier
+	allocator     *allocator.Keeper
+	newReconciler func() *reconcile.Reconciler
+	settings      func() config.Config
+}
+
+// Deps are what a [Manager] needs. All are required.
+type Deps struct {
+	Redis     *redisstore.Store
+	Postgres  *pgstore.Store
+	Authority *pgauthority.Verifier
+	Allocator *allocator.Keeper
+	// NewReconciler returns a reconciler that compares stock and repairs nothing.
+	NewReconciler func() *reconcile.Reconciler
+	Settings      func() config.Config
+}
+
+// NewManager fails if a dependency is missing.
+func NewManager(deps Deps) (*Manager, error) {
+	if err := required.Fields(deps); err != nil {
+		return nil, err
+	}
+	return &Manager{
+		redis: deps.Redis, postgres: deps.Postgres, authority: deps.Authority, allocator: deps.Allocator,
+		newReconciler: deps.NewReconciler, settings: deps.Settings,
+	}, nil
 }
 
 func (m *Manager) currentVersion(ctx context.Context, activityID string) (int64, error) {
-	current, known, err := m.Redis.CurrentVersion(ctx, activityID)
+	current, known, err := m.redis.CurrentVersion(ctx, activityID)
 	if !known {
 		return stores.NoVersion, err
 	}
@@ -58,7 +89,7 @@ func (m *Manager) liveBuckets(ctx context.Context, scopes []pgstore.RegisteredSc
 	buckets := make([]stores.LiveBucket, len(scopes))
 	current, versionErrs := map[string]int64{}, map[string]error{}
 	var running []reservation.Scope
-	for i, snapshot := range m.Redis.Snapshots(ctx, pgstore.ScopesOf(scopes)) {
+	for i, snapshot := range m.redis.Snapshots(ctx, pgstore.ScopesOf(scopes)) {
 		id := scopes[i].Scope.ActivityID
 		if _, asked := current[id]; !asked && snapshot.Err == nil {
 			current[id], versionErrs[id] = m.currentVersion(ctx, id)
@@ -68,7 +99,7 @@ func (m *Manager) liveBuckets(ctx context.Context, scopes []pgstore.RegisteredSc
 			running = append(running, scopes[i].Scope)
 		}
 	}
-	refused := m.Redis.RefusedWrites(ctx, running)
+	refused := m.redis.RefusedWrites(ctx, running)
 	for i := range buckets {
 		buckets[i].Refused = refused[buckets[i].Scope]
 	}

@@ -10,8 +10,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -19,6 +21,7 @@ import (
 
 type bench struct {
 	*sales.Manager
+	*services.Services
 	t      *testing.T
 	redis  redis.UniversalClient
 	owner  *pgxpool.Pool // of the database
@@ -47,9 +50,10 @@ func newBench(t *testing.T) bench {
 	now := time.Now()
 	proofs := &proofHook{}
 	clients.Reading.AddHook(proofs)
+	svc := servicetest.New(t, store, registry)
 	return bench{
 		proofs:  proofs,
-		Manager: &sales.Manager{Redis: store, Postgres: registry}, t: t, redis: clients.Reading, owner: owner,
+		Manager: svc.Sales, Services: svc, t: t, redis: clients.Reading, owner: owner,
 		spec: sales.Spec{
 			ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 7, Total: 1001, Buckets: 4,
 			StartsAt: now, EndsAt: now.Add(time.Hour), Retention: time.Hour,

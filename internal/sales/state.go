@@ -45,11 +45,11 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 	}
 	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
 	if target == lua.StateActive {
-		if err := pgauthority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
+		if err := m.authority.Verify(ctx); err != nil {
 			return err
 		}
 	}
-	snapshots := m.Redis.Snapshots(ctx, scopes)
+	snapshots := m.redis.Snapshots(ctx, scopes)
 	byState, err := movable(scopes, snapshots, target, origin)
 	if err != nil {
 		return err
@@ -87,19 +87,19 @@ func (m *Manager) writeState(
 	lost := byState[stateLost]
 	delete(byState, stateLost)
 	if target == lua.StateActive {
-		return m.Postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
+		return m.postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
 	}
 	if err := m.setStates(ctx, byState, target); err != nil {
 		return err
 	}
 	if target != lua.StatePaused {
-		return m.Postgres.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
+		return m.postgres.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
 	}
-	if err := m.Postgres.Registry.PauseScopes(ctx, scopes, origin, actor, reason); err != nil {
+	if err := m.postgres.Registry.PauseScopes(ctx, scopes, origin, actor, reason); err != nil {
 		return err
 	}
 	var reopened []reservation.Scope // by a rebuild that has ended meanwhile
-	for i, s := range m.Redis.Snapshots(ctx, lost) {
+	for i, s := range m.redis.Snapshots(ctx, lost) {
 		if s.State == lua.StateActive {
 			reopened = append(reopened, lost[i])
 		}
@@ -174,7 +174,7 @@ func (m *Manager) setState(ctx context.Context, scopes []reservation.Scope, expe
 	if len(scopes) == 0 {
 		return nil
 	}
-	batch := m.Redis.Writer().Batch()
+	batch := m.redis.Writer().Batch()
 	results := make([]*lua.Result[lua.SetStateReply], len(scopes))
 	for i, scope := range scopes {
 		results[i] = batch.SetState(scope, lua.SetStateArgs{Expected: expected, Target: target})
@@ -250,13 +250,13 @@ func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.Registe
 			rolling = append(rolling, b.Scope.VersionID())
 		}
 	}
-	return m.Postgres.Registry.CallOffRolls(ctx, rolling)
+	return m.postgres.Registry.CallOffRolls(ctx, rolling)
 }
 
 // Close is [Manager.ForceClose] for sales that this database decides. A copy of production's database knows
 // production's sales, and must not end them by accident.
 func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
-	notes, err := m.Postgres.ReadAuthorityRecords(ctx, m.Redis, scopes)
+	notes, err := m.postgres.ReadAuthorityRecords(ctx, m.redis, scopes)
 	if err != nil {
 		return nil, err
 	}
@@ -275,7 +275,7 @@ func (m *Manager) ForceClose(ctx context.Context, scopes []reservation.Scope, ac
 		return nil, err
 	}
 	if len(lost) > 0 {
-		m.Postgres.Jobs.RequestFollowUp(ctx, actor)
+		m.postgres.Jobs.RequestFollowUp(ctx, actor)
 	}
 	versions, err := m.versionsOf(ctx, scopes)
 	if err != nil {
@@ -286,7 +286,7 @@ func (m *Manager) ForceClose(ctx context.Context, scopes []reservation.Scope, ac
 
 func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
 	var there, gone []reservation.Scope
-	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+	for i, s := range m.redis.Snapshots(ctx, scopes) {
 		if s.Err == nil && !s.Configured() {
 			lost = append(lost, scopes[i])
 		}
@@ -297,7 +297,7 @@ func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, a
 		there = append(there, scopes[i])
 	}
 	for _, scope := range gone {
-		registered, err := m.Postgres.Registry.Scope(ctx, scope)
+		registered, err := m.postgres.Registry.Scope(ctx, scope)
 		if err != nil {
 			return nil, err
 		}
@@ -311,7 +311,7 @@ func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, a
 		}
 	}
 	if len(gone) > 0 {
-		if err := m.Postgres.Registry.SetScopeState(ctx, gone, reservation.ScopeClosed, actor, reason); err != nil {
+		if err := m.postgres.Registry.SetScopeState(ctx, gone, reservation.ScopeClosed, actor, reason); err != nil {
 			return nil, err
 		}
 	}

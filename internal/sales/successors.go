@@ -25,7 +25,7 @@ func (m *Manager) overdueSuccessors(ctx context.Context, also []reservation.Vers
 	if err != nil || len(held) == 0 {
 		return nil, err
 	}
-	standings, err := m.Postgres.Standings(ctx, held)
+	standings, err := m.postgres.Standings(ctx, held)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (m *Manager) overdueSuccessors(ctx context.Context, also []reservation.Vers
 // heldSuccessors returns those that Redis holds of: the given versions, those of open tasks, the one after each imported
 // version, and those up to its activity's current_version.
 func (m *Manager) heldSuccessors(ctx context.Context, also []reservation.VersionID) ([]reservation.VersionID, error) {
-	imported, err := m.Postgres.Registry.LatelyImported(ctx, droppedWatched)
+	imported, err := m.postgres.Registry.LatelyImported(ctx, droppedWatched)
 	if err != nil || len(imported) == 0 {
 		return nil, err
 	}
@@ -66,17 +66,17 @@ func (m *Manager) heldSuccessors(ctx context.Context, also []reservation.Version
 		sku.Newest, sku.Versions = v.Version, append(sku.Versions, reconcile.Version{Number: v.Version})
 	}
 	// Reconciliations report a current_version that cannot be read.
-	for i, reply := range m.Redis.Unregistered(ctx, skus) {
+	for i, reply := range m.redis.Unregistered(ctx, skus) {
 		tried = append(tried, reservation.VersionID{ActivityID: skus[i].ActivityID, SKUID: skus[i].SKUID, Version: skus[i].Newest + 1})
 		for _, scope := range reply.Scopes {
 			tried = append(tried, scope.VersionID())
 		}
 	}
-	return m.Redis.HeldVersions(ctx, tried)
+	return m.redis.HeldVersions(ctx, tried)
 }
 
 func (m *Manager) overdueIn(ctx context.Context, v reservation.VersionID) (overdue int, _ error) {
-	buckets, err := m.Redis.Buckets(ctx, v)
+	buckets, err := m.redis.Buckets(ctx, v)
 	if err != nil {
 		return 0, err
 	}
@@ -84,7 +84,7 @@ func (m *Manager) overdueIn(ctx context.Context, v reservation.VersionID) (overd
 	for i := range scopes {
 		scopes[i] = v.Scope(int64(i))
 	}
-	for _, b := range m.Redis.Backlogs(ctx, scopes) {
+	for _, b := range m.redis.Backlogs(ctx, scopes) {
 		if b.Err != nil && !redisstore.Damaged(b.Err) {
 			return 0, b.Err
 		}

@@ -14,13 +14,14 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// RepairGuard is the [pgauthority.Guard] as reconciliations and their repairs ask it, with what else they need of PostgreSQL.
+// RepairGuard is the [pgauthority.Verifier] as reconciliations and their repairs ask it, with what else they need of PostgreSQL.
 type RepairGuard struct {
-	Store   *pgstore.Store
-	Witness *redisstore.Store
+	Store     *pgstore.Store
+	Witness   *redisstore.Store
+	Authority *pgauthority.Verifier
 }
 
-// MayChange is part of [reconcile.Guard].
+// MayChange is part of [reconcile.Guard]. It checks the mode, not PostgreSQL's authority.
 func (g RepairGuard) MayChange(ctx context.Context) error { return g.Store.MayChange(ctx) }
 
 // HeldScopes is part of [reconcile.Guard].
@@ -64,7 +65,7 @@ func (g RepairGuard) MayMoveStock(ctx context.Context) error {
 
 // MayMoveStockIn is part of [reconcile.ScopedGuard].
 func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error {
-	return pgauthority.New(g.Store, g.Witness).MayMoveStock(ctx, scopes)
+	return g.Authority.MayMoveStock(ctx, scopes)
 }
 
 // NumbersMostlyDiffer is part of [reconcile.NumberGuard].
@@ -80,7 +81,7 @@ func (g RepairGuard) RecreatedOrders(ctx context.Context, v reservation.VersionI
 
 // Decides is part of [reconcile.Authority].
 func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
-	return pgauthority.New(g.Store, g.Witness).MayCompare(ctx, scopes)
+	return g.Authority.MayCompare(ctx, scopes)
 }
 
 // AfterRelease reports whether an unresolved task order_after_release names the
@@ -114,8 +115,8 @@ func (g RepairGuard) MayRelease(ctx context.Context) error {
 // CheckedJournal is the journal of transfers. It cannot be read if another PostgreSQL decides the
 // versions in it, since it may then be stale.
 type CheckedJournal struct {
-	Store *pgstore.Store
-	Redis *redisstore.Store
+	Store     *pgstore.Store
+	Authority *pgauthority.Verifier
 }
 
 // Versions is part of [transfer.Journal].
@@ -130,7 +131,7 @@ func (j CheckedJournal) Versions(ctx context.Context, f transfer.Filter) ([]tran
 			scopes = append(scopes, v.Key.Scope(b.ID))
 		}
 	}
-	if err := pgauthority.New(j.Store, j.Redis).MayChangeIn(ctx, scopes); err != nil {
+	if err := j.Authority.VerifyIn(ctx, scopes); err != nil {
 		return nil, err
 	}
 	return versions, nil

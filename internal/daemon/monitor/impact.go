@@ -114,7 +114,7 @@ func lasted(since, now time.Time, d time.Duration) bool { return now.Sub(since) 
 // MeasureImpact measures the stock of the sales that are on, stores what it finds for the status summary, and exports the status summary's
 // conditions.
 func (m *Monitor) MeasureImpact(ctx context.Context, scopes *stores.Scopes) (schedule.Result, error) {
-	from := inspect.Sources{Redis: m.stores.Redis, Config: m.cfg, Mode: m.stores.Mode.Now(ctx)}
+	from := inspect.Sources{Redis: m.stores.Redis, Allocator: m.keeper, Config: m.cfg, Mode: m.stores.Mode.Now(ctx)}
 	registered, err := scopes.Registered(ctx)
 	if err == nil {
 		now := time.Now()

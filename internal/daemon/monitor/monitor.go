@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
@@ -27,6 +28,7 @@ type Monitor struct {
 	DriftIsOver func(runID string) bool
 
 	stores  *stores.Stores
+	keeper  *allocator.Keeper
 	cfg     config.Config
 	log     *slog.Logger
 	metrics *telemetry.Metrics
@@ -60,7 +62,7 @@ type Monitor struct {
 }
 
 // Open opens the probe's connections.
-func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logger, metrics *telemetry.Metrics) (*Monitor, error) {
+func Open(ctx context.Context, s *stores.Stores, keeper *allocator.Keeper, c config.Config, log *slog.Logger, metrics *telemetry.Metrics) (*Monitor, error) {
 	c.Redis.PoolSize = 2 // the probe sends one pipeline at a time
 	prober, err := stores.OpenProber(c.Redis)
 	if err != nil {
@@ -71,7 +73,7 @@ func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logg
 		return nil, errors.Join(err, prober.Close())
 	}
 	return &Monitor{
-		stores: s, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
+		stores: s, keeper: keeper, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
 		sizes: map[reservation.Scope]servicehealth.KeySizes{}, rates: map[reservation.Scope]float64{},
 		uneven: map[reservation.Scope]time.Time{}, slow: map[string]int64{}, down: map[string]bool{},
 	}, nil

@@ -232,7 +232,7 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	db := newDatabase(t)
 	away := errors.New("away")
 	w := &witness{}
-	if check, err := pgauthority.New(db.store, w).Check(t.Context(), nil); err != nil || check.Changed != "" || w.kept == "" {
+	if check, err := (&pgauthority.Guard{Postgres: db.store, Redis: w}).Check(t.Context(), nil); err != nil || check.Changed != "" || w.kept == "" {
 		t.Fatalf("the first check: %+v, %v, kept %q", check, err, w.kept)
 	}
 	first := w.kept
@@ -240,26 +240,26 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 		t.Errorf("a check that keeps nothing: %v, kept %q", err, w.kept)
 	}
 	w.write = away
-	if _, err := pgauthority.New(db.store, w).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) || !errors.Is(err, away) {
+	if _, err := (&pgauthority.Guard{Postgres: db.store, Redis: w}).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) || !errors.Is(err, away) {
 		t.Errorf("an identity that cannot be saved: %v, want ErrNoWitness", err)
 	}
 	w.write = nil
-	if _, err := pgauthority.New(db.store, w).Check(t.Context(), nil); err != nil {
+	if _, err := (&pgauthority.Guard{Postgres: db.store, Redis: w}).Check(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, connect(t, db.url), `UPDATE seckill.server_identity SET wal_position = wal_position - 1`) // the restore
 	restarted := db.open(t, "seckill_daemon")
 	kept := w.kept
 	w.read = away
-	if _, err := pgauthority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) {
+	if _, err := (&pgauthority.Guard{Postgres: restarted, Redis: w}).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) {
 		t.Errorf("an identity that cannot be read: %v, want ErrNoWitness", err)
 	}
 	w.read, w.kept = nil, "no identity"
-	if _, err := pgauthority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) {
+	if _, err := (&pgauthority.Guard{Postgres: restarted, Redis: w}).Check(t.Context(), nil); !errors.Is(err, pgauthority.ErrNoWitness) {
 		t.Errorf("a malformed identity: %v, want ErrNoWitness", err)
 	}
 	w.kept = kept
-	if check, err := pgauthority.New(restarted, w).Check(t.Context(), nil); err != nil || check.Changed != "row_went_back" || !check.Halted {
+	if check, err := (&pgauthority.Guard{Postgres: restarted, Redis: w}).Check(t.Context(), nil); err != nil || check.Changed != "row_went_back" || !check.Halted {
 		t.Errorf("once it is there: %+v, %v; want row_went_back and a halt", check, err)
 	}
 }

@@ -1389,3 +1389,17 @@
   replace: return matches >= 0
   package: internal/gateway
   test: TestTokens
+
+- name: create a sale without verifying PostgreSQL's authority
+  file: internal/sales/create.go
+  find: "if err := m.authority.Verify(ctx); err != nil {\n\t\treturn err"
+  replace: "if err := m.authority.Verify(ctx); false {\n\t\treturn err"
+  package: internal/sales
+  test: TestNothingIsCreatedOrRolledOnAnotherServer
+
+- name: roll without verifying PostgreSQL's authority
+  file: internal/sales/roll.go
+  find: "m.authority.Verify(ctx); err != nil"
+  replace: "m.authority.Verify(ctx); false"
+  package: internal/sales
+  test: TestNothingIsCreatedOrRolledOnAnotherServer

@@ -60,7 +60,7 @@ func (c *campaign) rebuilding(s step) operation {
 	return func(ctx context.Context, _ *sales.Manager) error {
 		ctx, interrupt := context.WithCancel(ctx)
 		defer interrupt()
-		rebuilder := c.processes[operatorName].daemon.Approver().Rebuilder
+		rebuilder := c.processes[operatorName].daemon.Approver().Rebuilder()
 		rebuilder.Progress = func(p rebuild.Progress) {
 			c.setClocks()
 			if c.serveBuyers(); int64(p.Step) == s.number("interrupted") {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/sales"
@@ -18,9 +17,7 @@ import (
 
 const reason = "a step of a history"
 
-func manager(d *daemon.Daemon) *sales.Manager {
-	return &sales.Manager{Redis: d.Redis, Postgres: d.Postgres}
-}
+func manager(d *daemon.Daemon) *sales.Manager { return d.Services.Sales }
 
 // approve agrees to whatever is proposed for a task.
 func (w *world) approve(s step) string {
@@ -81,7 +78,7 @@ func hold(w *world, s step, scopes []reservation.Scope) string {
 
 func planTransfer(w *world, s step, donor []reservation.Scope) string {
 	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		planner := allocator.NewFiller(d.Redis, d.Postgres, operatorName).Planner
+		planner := d.Services.Allocator.As(operatorName).Filler().Planner
 		_, _, err := planner.Plan(ctx, transfer.Request{
 			Key: transfer.KeyOf(donor[0]), Donor: donor[0].Bucket, Receiver: s.number("to"), Amount: s.number("units"), Actor: operatorName, Reason: reason,
 		})

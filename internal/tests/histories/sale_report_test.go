@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -16,7 +18,7 @@ import (
 // must name exactly that much as unexplained.
 func (w *world) checkSaleReport() (broken []string) {
 	w.inDaemon(operatorName, step{"account"}, func(ctx context.Context, cli *daemon.Daemon) (any, error) { // whose Redis reads the history's clock
-		broken = w.compareSaleReport(ctx, &salereport.Reader{Postgres: cli.Postgres, Redis: cli.Redis, Config: w.settings})
+		broken = w.compareSaleReport(ctx, servicetest.With(w.t, cli.Redis, cli.Postgres, services.Fixed(w.settings)).NewSaleReports())
 		return "read", nil
 	})
 	return broken

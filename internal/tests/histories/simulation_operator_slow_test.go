@@ -15,8 +15,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -349,11 +351,12 @@ func (d *simulation) reconcileByHand(in reconcile.Filter, deep, repair bool) str
 	d.setClocks()
 	return d.inDaemon(operatorName, step{"reconcile"}, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
 		runner := reconcilerun.NewRunner(cli.Postgres, d.settings, operatorName, slog.New(slog.DiscardHandler))
-		runner.Sales = &sales.Discovery{Manager: manager(cli), Policy: d.settings.Scopes.Discover}
-		out, err := reconcilerun.Manual{
-			Redis: cli.Redis, Postgres: cli.Postgres, Observe: cli.Stores.Mode.Observes, Config: d.settings, Actor: operatorName,
+		svc := servicetest.With(d.t, cli.Redis, cli.Postgres, services.Fixed(d.settings))
+		runner.Sales = svc.Sales.Discovery(operatorName)
+		out, err := svc.Repairer.Run(ctx, runner, reconcilerun.Manual{
+			Observe: cli.Stores.Mode.Observes, Actor: operatorName,
 			Filter: in, Deep: deep, Repair: repair, Approve: func(int) bool { return true },
-		}.Run(ctx, runner)
+		})
 		if err != nil {
 			return "not compared", err
 		}

@@ -12,8 +12,8 @@ import (
 
 // connect gives a process the model of RocketMQ, with the sanity checks on.
 func (d *simulation) connect(p *process) {
-	p.daemon.Intercept(p, queue{p, d})
-	p.daemon.InterceptTopic(queue{p, d})
+	d.must(p.daemon.Intercept(p, queue{p, d}))
+	d.must(p.daemon.InterceptTopic(queue{p, d}))
 }
 
 func (q queue) Build(r reservation.Reservation) (rocketmq.Message, *reservation.UnbuildableError) {

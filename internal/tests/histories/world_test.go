@@ -115,7 +115,7 @@ func (s site) world(t *testing.T, c config.Config) *world {
 		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct, db: openPool(t, s.superuser), shop: openPool(t, s.shop),
 		settings: c, processes: map[string]*process{}, damaged: map[string]bool{},
 	}
-	w.intercept = func(p *process) { p.daemon.Intercept(p, p) }
+	w.intercept = func(p *process) { w.must(p.daemon.Intercept(p, p)) }
 	w.redis = &master{Client: w.redisClient(), w: w, scripts: map[string]script{}, log: map[string][]write{}}
 	w.redis.beforeCall = func() func() { return func() {} }
 	w.must(w.redis.FlushAll(w.ctx).Err())

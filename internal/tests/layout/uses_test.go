@@ -33,7 +33,7 @@ func TestStoresRunNoWorker(t *testing.T) {
 	readUses(t).forbid(t, aWorker, matcher(`internal/stores/.*`, ""))
 }
 
-// uses lists the files in which each selector "a.B" and each call "a.B()" is written.
+// uses lists the files in which each selector "a.B", each call "a.B()" and each literal "a.B{}" is written.
 type uses map[string][]string
 
 func readUses(t *testing.T) uses {
@@ -47,6 +47,11 @@ func readUses(t *testing.T) uses {
 				use = types.ExprString(n)
 			case *ast.CallExpr:
 				use = types.ExprString(n.Fun) + "()"
+			case *ast.CompositeLit:
+				if n.Type == nil { // an element of another literal
+					continue
+				}
+				use = types.ExprString(n.Type) + "{}"
 			default:
 				continue
 			}

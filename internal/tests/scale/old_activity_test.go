@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -23,7 +21,7 @@ func TestTheYearsOfAnActivityAreNotRead(t *testing.T) {
 		SELECT id, id, id, activity_id, sku_id, activity_version, 0, id, 'PAID' FROM seckill.scope, concat(sku_id, '-', activity_version) AS id`)
 	s.exec(`ANALYZE shop.orders`)
 	s.postgres = s.onlySession()
-	ctx, m := t.Context(), &sales.Manager{Redis: s.redis, Postgres: s.postgres}
+	ctx, m := t.Context(), s.services().Sales
 	want := func(what, tables string, work func() error) {
 		t.Helper()
 		if rows := s.rowsReadOf(tables, s.postgres, work); rows >= skus*versions/2 {
@@ -33,7 +31,7 @@ func TestTheYearsOfAnActivityAreNotRead(t *testing.T) {
 	roll := func() error { return errOf(m.Roll(ctx, sales.Roll{ActivityID: s.activity}, "test", "a new day")) }
 	want("create", "scope%", func() error { s.create(skus, versions+1); return nil })
 	want("returns", "orders%", func() error {
-		return reselling.Look(ctx, s.redis, s.postgres, config.Default(), reservation.Selection{}).Err
+		return s.services().Reseller.Look(ctx, reservation.Selection{}).Err
 	})
 	want("roll", "scope%", roll)
 	want("roll", "orders%", roll)
@@ -67,7 +65,7 @@ func TestTheYearsOfOrdersThatNameNoVersionAreNotRead(t *testing.T) {
 	// An order with a wrong time still counts. In a closed bucket its unit would pass for that of an archived order.
 	s.exec(`UPDATE shop.orders SET created_at = '1970-01-01' WHERE order_id = 'sold-s0-0'`)
 	s.exec(`SELECT pg_stat_force_next_flush()`)
-	s.must((&sales.Manager{Redis: s.redis, Postgres: s.postgres}).Change(t.Context(), scopes, lua.StateClosed, "test", "over"))
+	s.must(s.services().Sales.Change(t.Context(), scopes, lua.StateClosed, "test", "over"))
 	if rows := rowsRead(reconcile.Options{}); rows < versions*ordersEach {
 		t.Errorf("%d rows: an order with a wrong time was not looked for", rows)
 	}

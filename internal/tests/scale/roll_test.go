@@ -19,7 +19,7 @@ func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
 	tripsBefore := sync.OnceValue(s.trips.Load)
 	s.writing.AddHook(beforePipeline{call: func() { tripsBefore() }})
-	rolled, err := (&sales.Manager{Redis: s.redis, Postgres: s.postgres}).Roll(t.Context(), sales.Roll{ActivityID: s.activity}, "test", "a new day")
+	rolled, err := s.services().Sales.Roll(t.Context(), sales.Roll{ActivityID: s.activity}, "test", "a new day")
 	s.must(err)
 	for _, r := range rolled {
 		if !r.Open || r.Sold != 2 || r.Left != 998 {

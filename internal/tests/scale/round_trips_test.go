@@ -5,9 +5,6 @@ package scale_test
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/reconcilerun"
-	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -16,7 +13,7 @@ var ordered = []reservation.Status{reservation.StatusEnqueued, reservation.Statu
 
 func (s *shop) compare(o reconcile.Options, scopes int) {
 	s.t.Helper()
-	r, err := reconcilerun.Reconciler(s.redis, s.postgres).Run(s.t.Context(), o)
+	r, err := s.services().NewReconciler().Run(s.t.Context(), o)
 	s.must(err)
 	if r.Verdict != reconcile.VerdictConsistent || len(r.Scopes) != scopes {
 		s.t.Fatalf("%s over %d scopes, want %d: %+v %+v", r.Verdict, len(r.Scopes), scopes, r.Findings, r.Incomplete)
@@ -35,7 +32,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 	s.reserve(scopes, "waits", 1, reservation.StatusEnqueued)
 	s.wantEach("quick comparison, with cancelled and undecided ones", n, 0.5, quick)
 	s.wantEach("status with returns", n, 0.5, func() {
-		s.must(reselling.Look(t.Context(), s.redis, s.postgres, config.Default(), reservation.Selection{}).Err)
+		s.must(s.services().Reseller.Look(t.Context(), reservation.Selection{}).Err)
 	})
 	s.exec(`ALTER TABLE shop.orders ALTER activity_version DROP NOT NULL; UPDATE shop.orders SET activity_version = NULL`)
 	s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row; UPDATE seckill.reservation_claim SET activity_version = NULL`)

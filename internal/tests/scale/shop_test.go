@@ -13,8 +13,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -90,7 +92,7 @@ func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 		scopes = append(scopes, specs[i].Scopes()...)
 	}
 	s.skus += n
-	m := &sales.Manager{Redis: s.redis, Postgres: s.postgres}
+	m := s.services().Sales
 	_, err := m.Preview(s.t.Context(), specs)
 	s.must(err)
 	s.must(m.CreateAll(s.t.Context(), specs, "test", nil))
@@ -181,3 +183,5 @@ func (*trips) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatch
 func (n *trips) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)   { n.Add(1) }
 func (n *trips) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)   { n.Add(1) }
 func (*trips) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
+
+func (s *shop) services() *services.Services { return servicetest.New(s.t, s.redis, s.postgres) }

@@ -1,0 +1,27 @@
+// Package servicetest builds the services over a test's stores.
+package servicetest
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+)
+
+// New builds the services with the default settings.
+func New(tb testing.TB, redis *redisstore.Store, postgres *pgstore.Store) *services.Services {
+	tb.Helper()
+	return With(tb, redis, postgres, services.Fixed(config.Default()))
+}
+
+// With builds the services with the test's own settings.
+func With(tb testing.TB, redis *redisstore.Store, postgres *pgstore.Store, settings func() config.Config) *services.Services {
+	tb.Helper()
+	s, err := services.New(redis, postgres, settings)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return s
+}
