@@ -80,7 +80,7 @@ func (c *campaign) awaitAnswers() {
 // awaitRecovery ends an incident whose cause is gone: its tasks must close, and an all-clear must follow. It may
 // have opened only tasks of the given kinds.
 func (c *campaign) awaitRecovery(kinds ...string) {
-	const limit = 12 * time.Minute // the all-clear of a recurring incident is delayed
+	const limit = 12 * time.Minute // judgeAllClear allows this long only if the problem recurred
 	over := c.within(limit, func() bool {
 		c.followReminder()
 		return len(c.tasks()) == 0 && !c.phone.rings()

@@ -39,6 +39,8 @@ type summary struct {
 		Type   string `json:"type"`
 		Status string `json:"status"`
 	} `json:"conditions"`
+
+	todo []string // the kind of each listed problem, alone and with its page
 }
 
 type line struct {
@@ -53,9 +55,13 @@ func (h summary) String() string {
 
 // summary is not read from the route of `status`, which would ask the real RocketMQ.
 func (d *simulation) summary() (h summary) {
-	text, err := json.Marshal(d.daemon.StatusSummary(d.ctx))
+	status := d.daemon.StatusSummary(d.ctx)
+	text, err := json.Marshal(status)
 	d.must(err)
 	d.must(json.Unmarshal(text, &h))
+	for _, p := range status.Todo {
+		h.todo = append(h.todo, p.Kind(), p.Kind()+" "+p.Path)
+	}
 	return h
 }
 

@@ -59,6 +59,7 @@ type judge struct {
 	runsJudged          []string
 	opened              []string // all tasks of the simulation
 	driftSince          time.Time
+	problems            problemLog
 }
 
 // lasting has the time since which each of some things has been seen without a gap.
@@ -109,6 +110,7 @@ func (d *simulation) check() {
 	d.judgeRestart(h)
 	d.judgeDrift(t)
 	d.judgeNotifications()
+	d.judgeAllClear(h)
 	d.judgeDecision()
 	d.expectf(t.offered == 0 || !t.selling || t.taken+t.pending+t.offered <= d.ledger.granted+d.unasked+t.masking,
 		"stock: Redis offers units that nobody has granted: %d are granted and %d taken; %s", d.ledger.granted, t.taken, t)
@@ -428,22 +430,14 @@ func (d *simulation) evening() {
 
 // settle waits until nothing is wrong any more. A simulation that has broken a rule is not waited for.
 func (d *simulation) settle() {
-	const (
-		most = 12 * time.Minute
-		// allClearDelay is how long the manual lets the all-clear of a recurring problem wait.
-		allClearDelay = 11 * time.Minute
-	)
+	const most = 12 * time.Minute
 	over := func() bool {
 		quiet := d.level == good && min(time.Since(d.taskAt), time.Since(d.lastCommand)) > pollInterval*time.Second
 		return quiet && len(d.impacts)+len(d.drifts)+len(d.errands)+len(d.planned) == 0 && time.Now().After(d.watchUntil)
 	}
 	calm := func() bool { return over() && !d.phone.rings() }
-	var warnedAt time.Time
 	for end := time.Now().Add(most); !calm() && !d.cutShort() && (len(d.breaks) == 0 || d.until != "" || time.Now().Before(d.watchUntil)); d.pass(time.Second) {
-		if d.level != good {
-			warnedAt = time.Now()
-		}
-		if awaitsAllClear := over() && time.Since(warnedAt) <= allClearDelay; time.Now().After(end) && !awaitsAllClear {
+		if awaitsAllClear := over() && time.Now().Before(d.problems.dueAt); time.Now().After(end) && !awaitsAllClear {
 			d.expectf(false, "step: following the advice does not end the trouble: headline %s, tasks %v, harms %.200v, drifts %v, unresolved notification %t; %s",
 				d.summary(), d.tasks(), slices.Sorted(maps.Keys(d.impacts)), slices.Sorted(maps.Keys(d.drifts)), d.phone.rings(), d.last)
 			return
