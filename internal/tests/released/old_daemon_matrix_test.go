@@ -27,12 +27,22 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The released daemon keeps running through the migration, and keeps the lease. It knows neither
-// returns nor stock adjustments, and must undo neither.
+// The released daemon keeps running through the migration, and keeps the lease. It must not undo the new
+// release's returns or stock adjustments, although the first release knows neither.
 func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 	t.Parallel()
+	for _, from := range oldestAndNewest {
+		t.Run(from.version, func(t *testing.T) {
+			t.Parallel()
+			runBesideTheNewDaemon(t, from)
+		})
+	}
+}
+
+func runBesideTheNewDaemon(t *testing.T, from release) {
+	t.Helper()
+	_, old := checkOut(t, from.commit)
 	s := newMixedShop(t)
-	_, old := checkOut(t, firstRelease.commit)
 	current := stacktest.Program(t)
 	version := fmt.Sprintf(" --activity %s --sku %s --version 1", s.activity.ActivityID, s.activity.SKUID)
 	s.run(old, "migrate up --with-reference")
@@ -64,13 +74,30 @@ func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 	s.run(current, "scope supply --withdraw 4 --reason damage"+version)
 	s.run(current, "scope pause --reason recount"+version)
 	oldLeaves(stock{Initial: 25, Available: 17, Reserved: 8})
-	s.expectNoRecount(oldAPI)
+	if from == firstRelease {
+		s.expectNoRecount(oldAPI)
+	} else {
+		s.expectNoTasks()
+	}
 	s.run(current, "scope resume --reason done"+version)
 
 	stopOld()
 	s.sql(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id = 'u3'`)
 	s.await("the new daemon returns a unit", func() bool { return s.stock() == stock{Initial: 25, Available: 18, Reserved: 7} })
 	s.run(current, "reconcile --deep --wait 5m")
+	if from != firstRelease { // which refuses to start on a newer schema
+		s.run(old, "reconcile --deep --wait 5m")
+		s.expectNoTasks()
+	}
+}
+
+func (s *mixedShop) expectNoTasks() {
+	s.t.Helper()
+	var kinds []string
+	s.must(s.db.QueryRow(s.t.Context(), `SELECT array_agg(kind) FROM seckill.manual_task WHERE state = 'open'`).Scan(&kinds))
+	if len(kinds) > 0 {
+		s.t.Errorf("a healthy sale has tasks: %v", kinds)
+	}
 }
 
 // expectNoRecount checks that the old daemon, which takes a stock adjustment for damage, offers nothing to approve.

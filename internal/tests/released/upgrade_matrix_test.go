@@ -11,12 +11,19 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-var upgradeTo = flag.String("upgrade-to", "", "upgrade to this `commit` in place of the working tree")
+var (
+	upgradeTo = flag.String("upgrade-to", "", "upgrade to this `commit` in place of the working tree")
+	sampled   = flag.Bool("oldest-and-newest", false, "upgrade only from the oldest and the newest release")
+)
 
 // What worked with a release must work after an upgrade, with the settings, Redis users and database logins of that time.
 func TestMatrixUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, from := range releases {
+	tested := releases
+	if *sampled {
+		tested = oldestAndNewest
+	}
+	for _, from := range tested {
 		t.Run(from.version, func(t *testing.T) {
 			t.Parallel()
 			dir, released := checkOut(t, from.commit)
