@@ -21,6 +21,8 @@ var (
 	spaceGrouped = regexp.MustCompile(`^[1-9]\d{0,2}([ '’]\d{3})+$`)
 	commaGrouped = regexp.MustCompile(`^[1-9]\d{0,2}(,\d{3})+$`)
 	groupMarks   = strings.NewReplacer(",", "", " ", "", "'", "", "’", "")
+	// plainlyDecimal has three zeros that cannot be a group of thousands.
+	plainlyDecimal = regexp.MustCompile(`^((0|[1-9]\d{3,}|[1-9]\d{0,2}([ '’]\d{3})+)[.,]|[1-9]\d{0,2}(,\d{3})+\.)000$`)
 )
 
 func validSKU(cell string) bool { return reservation.ValidateSaleID(cell) == nil }
@@ -32,18 +34,45 @@ func bareNumber(cell string) bool {
 	return numeric(cell) && !strings.ContainsFunc(cell, unicode.IsLetter)
 }
 
-// parseUnits reads a whole number as spreadsheets format it. A comma is a decimal mark between semicolons, because such
-// files come from locales that use one. Elsewhere it groups thousands.
-func parseUnits(cell string, delimiter rune) (int64, bool) {
-	cell = norm.NFKC.String(cell)
-	decimalMark := "."
+// numberFormat is how a column writes its numbers.
+type numberFormat struct {
+	decimalMark   string
+	threeDecimals bool // "19.000" is 19
+	commaGroups   bool // "1,200" is 1200
+}
+
+// formatOf infers the format of a column. A comma is a decimal mark between semicolons, because such files come from
+// locales that use one. Elsewhere it groups thousands. A cell such as 1250.000 cannot be grouped, so it settles the mark.
+func formatOf(delimiter rune, cells ...string) numberFormat {
+	format := numberFormat{decimalMark: "."}
 	if delimiter == ';' {
-		decimalMark = ","
+		format.decimalMark = ","
 	}
-	if fraction := zeroFraction.FindString(cell); strings.HasPrefix(fraction, decimalMark) {
+	marks := map[string]bool{}
+	for _, cell := range cells {
+		if cell = norm.NFKC.String(cell); plainlyDecimal.MatchString(cell) {
+			marks[cell[len(cell)-len(".000"):][:1]] = true
+		}
+	}
+	if len(marks) == 1 {
+		format.threeDecimals, format.decimalMark = true, "."
+		if marks[","] {
+			format.decimalMark = ","
+		}
+	}
+	format.commaGroups = format.decimalMark == "." && delimiter != ';'
+	return format
+}
+
+// parseUnits reads a whole number as spreadsheets format it.
+func (f numberFormat) parseUnits(cell string) (int64, bool) {
+	cell = norm.NFKC.String(cell)
+	if fraction := zeroFraction.FindString(cell); strings.HasPrefix(fraction, f.decimalMark) {
 		cell = strings.TrimSuffix(cell, fraction)
+	} else if f.threeDecimals {
+		cell = strings.TrimSuffix(cell, f.decimalMark+"000")
 	}
-	if spaceGrouped.MatchString(cell) || decimalMark == "." && commaGrouped.MatchString(cell) {
+	if spaceGrouped.MatchString(cell) || f.commaGroups && commaGrouped.MatchString(cell) {
 		cell = groupMarks.Replace(cell)
 	}
 	units, err := config.Int(cell)

@@ -107,13 +107,16 @@ func holdsQuotaOf(c, other Column) bool {
 
 // doubtUnits names the unknown columns of whole numbers, and quotas that were left empty.
 func doubtUnits(used Column, all columnSet, delimiter rune) texts.Text {
-	fractional := func(cell string) bool {
-		_, whole := parseUnits(cell, delimiter)
-		return numeric(cell) && !whole
+	hasFractions := func(c Column) bool {
+		format := formatOf(delimiter, c.values...)
+		return slices.ContainsFunc(c.values, func(cell string) bool {
+			_, whole := format.parseUnits(cell)
+			return numeric(cell) && !whole
+		})
 	}
 	others := all.without(used).where(func(c Column) bool {
 		plainStock := unitsNames.has(c.Name) || c.is(warehouse) && !c.is(ofSale) && !c.is(quota)
-		unknown := c.mayHoldUnits() && !plainStock && !slices.ContainsFunc(c.values, fractional)
+		unknown := c.mayHoldUnits() && !plainStock && !hasFractions(c)
 		return unknown && c.differsFrom(used) || c.suggestsQuota() && len(c.values) == 0
 	})
 	if used.Position == 0 || len(others) == 0 {

@@ -38,7 +38,7 @@ func (c namedColumns) isTitle(r row) bool {
 	if !validSKU(r.cell(c.sku)) || r.typed && !c.header.typed && len(c.header.cells) > 1 { // such as "Autumn 2026"
 		return true
 	}
-	_, hasUnits := parseUnits(r.cell(c.units), ',')
+	_, hasUnits := formatOf(',', r.cell(c.units)).parseUnits(r.cell(c.units))
 	return len(c.header.cells) > 1 && !hasUnits
 }
 

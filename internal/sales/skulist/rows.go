@@ -12,6 +12,7 @@ import (
 // collector sorts rows into items, skipped lines and problems.
 type collector struct {
 	delimiter rune
+	numbers   numberFormat // of the units
 	noUnits   bool // the user chose [NoUnits]
 	list      List
 	lineOf    map[string]int // by SKU
@@ -53,6 +54,7 @@ func (c *collector) collect(t table, choice Choice) error {
 		return err
 	}
 	body := t.rows[t.header+1:]
+	c.numbers = formatOf(t.delimiter, unitCells(columns, body)...)
 	for i, r := range body {
 		if len(c.problems) >= maxProblems {
 			c.problems = append(c.problems, texts.Say("list.unchecked", "line", r.line))
@@ -76,6 +78,15 @@ func (c *collector) collect(t table, choice Choice) error {
 	default:
 		return nil
 	}
+}
+
+func unitCells(columns layout, body []row) []string {
+	cells := make([]string, len(body))
+	for i, r := range body {
+		e, _ := columns.entry(r) // the problem is reported with the row
+		cells[i] = e.units
+	}
+	return cells
 }
 
 func (c *collector) readHeader(t table, choice Choice) (layout, error) {
@@ -144,7 +155,7 @@ func (c *collector) report(r row, e entry, problem texts.Text) {
 }
 
 func (c *collector) addRow(r row, e entry, last bool) (problem texts.Text) {
-	units, valid := parseUnits(e.units, c.delimiter)
+	units, valid := c.numbers.parseUnits(e.units)
 	switch {
 	case e.units != "" && !valid:
 		return texts.Say("list.bad_units", "units", quote(e.units))
