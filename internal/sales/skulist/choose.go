@@ -53,6 +53,9 @@ func detectSKUs(all columnSet) (_ Column, problem texts.Text) {
 		return exact[0], texts.Text{}
 	}
 	best, rank := all.best(skuNames)
+	if ids := all.where(Column.mayHoldIDs); rank == 0 && len(ids) == 1 && sameName(ids[0].Name, variantCode) {
+		return ids[0], texts.Text{}
+	}
 	candidates := all.where(func(c Column) bool { // without a known name, all are tied
 		return skuNames.rank(c.Name) == rank || rank == genericName && c.is(likeSKU) && c.differsFrom(best) || namesVariantOf(c, best)
 	})

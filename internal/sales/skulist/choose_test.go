@@ -185,3 +185,20 @@ func TestSuspectIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestAVariantCodeIsTheSKUUnlessAnotherColumnMayBe(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"商品名称,规格编码,库存\n衬衫,v,5": "规格编码,库存",
+		"秒杀清单\n规格编码,库存\nv,5":   "规格编码,库存",
+		"规格编码\nv":              "规格编码,",
+		"规格编码,规格ID,库存\nv,1,5":  "choose",
+		"规格编码,ID,库存\nv,1,5":    "choose",
+		"商品,规格编码,库存\np,,5":     "商品,库存",
+		"SKU,规格编码,库存\np,v,5":   "SKU,库存",
+	} {
+		if got := outcome(text); got != want {
+			t.Errorf("%q: %s, want %s", text, got, want)
+		}
+	}
+}

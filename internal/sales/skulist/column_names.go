@@ -56,6 +56,11 @@ func (c Column) words() string {
 
 func (c Column) is(pattern *regexp.Regexp) bool { return pattern.MatchString(c.words()) }
 
+// variantCode names the SKU column only if no other column may, because several products can share such a code.
+const variantCode = "规格编码"
+
+func (c Column) mayHoldIDs() bool { return len(c.values) > 0 && (c.is(likeSKU) || c.is(variantID)) }
+
 func (c Column) neverUnits() bool {
 	return c.is(perBuyer) || c.is(settingOrHistory) || c.is(measure) && !c.is(counted)
 }

@@ -73,7 +73,7 @@ func findHeader(rows []row, choice Choice) (index, score int) {
 	index = -1
 	for i, r := range rows {
 		clarity := noHeader
-		hasNumbers, hasSKUs := slices.ContainsFunc(r.cells, bareNumber), slices.ContainsFunc(r.cells, skuNames.has)
+		hasNumbers, hasSKUs := slices.ContainsFunc(r.cells, bareNumber), slices.ContainsFunc(r.cells, mayNameSKUs)
 		switch {
 		case shaped >= 0 && shaped < i && isDataBelow(rows[shaped], r):
 		case hasSKUs && slices.ContainsFunc(r.cells, unitsNames.has):
@@ -90,6 +90,8 @@ func findHeader(rows []row, choice Choice) (index, score int) {
 	}
 	return index, score
 }
+
+func mayNameSKUs(cell string) bool { return skuNames.has(cell) || sameName(cell, variantCode) }
 
 // headerByShape returns the first row that spans most of the table, unless it has a number. Otherwise it returns -1.
 func headerByShape(rows []row) int {

@@ -13,7 +13,7 @@ import (
 type collector struct {
 	delimiter rune
 	numbers   numberFormat // of the units
-	noUnits   bool // the user chose [NoUnits]
+	noUnits   bool         // the user chose [NoUnits]
 	list      List
 	lineOf    map[string]int // by SKU
 	skipped   []string       // line numbers
