@@ -60,3 +60,30 @@ func TestAViewThatWaitsLetsTheShopChangeItsTable(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAnIndexBuildOutlastsTheShopsTimeouts(t *testing.T) {
+	t.Parallel()
+	url := stacktest.Database(t, stacktest.Shared(t))
+	report, watcher := connect(t, url), connect(t, url)
+	for get[int64](t, watcher, `SELECT max(version_id) FROM seckill.schema_version`) >= 501 {
+		if _, err := migrations.Down(t.Context(), url, migrations.Options{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	database := get[string](t, watcher, `SELECT quote_ident(current_database())`)
+	for _, setting := range []string{"statement_timeout = '2s'", "idle_session_timeout = '2s'", "standard_conforming_strings = off", "client_encoding = 'GBK'"} {
+		exec(t, watcher, `ALTER DATABASE `+database+` SET `+setting)
+	}
+	exec(t, report, `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM shop.orders`)
+	done := make(chan error, 1)
+	go func() {
+		_, err := migrations.Up(t.Context(), url, migrations.Options{})
+		done <- err
+	}()
+	waitFor(t, watcher, `SELECT count(*) > 0 FROM pg_stat_activity
+		WHERE datname = current_database() AND wait_event = 'virtualxid' AND query_start < clock_timestamp() - interval '3s'`)
+	exec(t, report, `COMMIT`)
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+}

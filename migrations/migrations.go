@@ -311,7 +311,10 @@ func (s set) steps() ([]int64, error) {
 
 // sessionLimits keep a change of the schema from holding up a sale. Orders queue behind a wait for a lock, so the wait
 // is short. They also queue behind a lock that is held, so the server ends the session if this process falls silent.
-var sessionLimits = pgsession.Settings{"lock_timeout": "400ms", "idle_in_transaction_session_timeout": "10s"}
+// The shop's other timeouts must not end an index build, or the idle session that holds the migration lock.
+var sessionLimits = pgsession.Settings{
+	"lock_timeout": "400ms", "idle_in_transaction_session_timeout": "10s", "statement_timeout": "0", "idle_session_timeout": "0",
+}
 
 const (
 	// lockPatience is how long a change is tried again while a table is busy.

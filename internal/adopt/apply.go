@@ -54,7 +54,9 @@ func Apply(ctx context.Context, dir, url string, begins func(step string)) error
 	a := &applying{dir: dir, url: url}
 	stopWatching := pgsession.WatchWaits(ctx, settings, pgsession.Activity{Step: pgsession.Step(SetupFile)})
 	defer stopWatching()
-	if a.conn, err = pgsession.ConnectDedicated(ctx, settings, nil); err != nil {
+	// The shop's timeouts must not end an index build, or this session while it waits for a migration.
+	unlimited := pgsession.Settings{"statement_timeout": "0", "idle_session_timeout": "0"}
+	if a.conn, err = pgsession.ConnectDedicated(ctx, settings, unlimited); err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer pgsession.Close(a.conn)

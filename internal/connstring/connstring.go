@@ -6,6 +6,7 @@
 package connstring
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -66,6 +67,7 @@ func Pool(text string) (*pgxpool.Config, error) {
 		return nil, errors.New(`in the parameter options, write a blank as %20 and not as "+"`)
 	}
 	askForPrimary(&config.ConnConfig.Config)
+	describeQueries(config.ConnConfig)
 	return config, nil
 }
 
@@ -148,4 +150,15 @@ func askForPrimary(c *pgconn.Config) {
 	if several && !readWrite {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
 	}
+}
+
+// describeQueries replaces the query modes in which pgx guesses the types of parameters, and so cannot encode ours.
+// Shops choose them to avoid named statements behind a pooler, and the replacement prepares none either.
+func describeQueries(c *pgx.ConnConfig) {
+	if c.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement && c.StatementCacheCapacity > 0 {
+		return
+	}
+	const defaultCapacity = 512
+	c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	c.DescriptionCacheCapacity = cmp.Or(max(c.DescriptionCacheCapacity, 0), defaultCapacity)
 }

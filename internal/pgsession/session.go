@@ -26,6 +26,8 @@ type Session struct {
 	SynchronousCommit string
 
 	hasTransactionTimeout bool // since PostgreSQL 17
+	misreadsText          bool // see [misreadsText]
+	escapesStrings        bool // standard_conforming_strings is off
 }
 
 // Describe reads the session in one round trip.
@@ -37,7 +39,16 @@ func Describe(ctx context.Context, conn *pgx.Conn) (Session, error) {
 		return s, fmt.Errorf("identify the PostgreSQL session: %w", err)
 	}
 	s.Pooled = s.PID != conn.PgConn().PID() // a pooler announces a made-up process id
+	s.misreadsText = misreadsText(conn)
+	s.escapesStrings = conn.PgConn().ParameterStatus("standard_conforming_strings") == "off"
 	return s, nil
+}
+
+// misreadsText reports whether a UTF-8 database takes our text for another encoding. Other databases keep their
+// client encoding, in which earlier releases have stored text.
+func misreadsText(conn *pgx.Conn) bool {
+	status := conn.PgConn().ParameterStatus
+	return status("server_encoding") == "UTF8" && status("client_encoding") != "UTF8"
 }
 
 // Connect opens a connection that is safe behind any pooler. It prepares no named statements. A direct connection gets

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Settings are PostgreSQL settings by name. Two more are implied: READ COMMITTED, and no transaction_timeout, which
-// would end a long snapshot, index build or lock wait.
+// Settings are PostgreSQL settings by name. More are implied, whatever the role's or database's defaults: READ COMMITTED,
+// UTF-8, standard string literals, and no transaction_timeout, which would end a long snapshot, index build or lock wait.
 type Settings map[string]string
 
 // TakeFrom moves the named startup parameters from config to the settings. PgBouncer rejects or ignores most of them at
@@ -64,6 +64,12 @@ func (s Session) statements(settings Settings, extent string) string {
 	var sql strings.Builder
 	if s.hasTransactionTimeout {
 		fmt.Fprintf(&sql, "SET %s transaction_timeout = 0; ", extent)
+	}
+	if s.misreadsText {
+		fmt.Fprintf(&sql, "SET %s client_encoding = 'UTF8'; ", extent)
+	}
+	if s.escapesStrings {
+		fmt.Fprintf(&sql, "SET %s standard_conforming_strings = on; ", extent)
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		value := literalEscaper.Replace(settings[name])
