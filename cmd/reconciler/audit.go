@@ -55,6 +55,9 @@ LOGIN is the PostgreSQL role that wrote the entry.`,
 		if filter.Limit < 1 || filter.Limit > maxAuditEntries || filter.Before < 0 {
 			return usageError(cmd, errors.New("--limit must be from 1 to 100000, and --before must not be negative"))
 		}
+		if filter.Reversed() {
+			return usageError(cmd, errors.New("--since is later than --until, so the period is empty: swap them"))
+		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 			entries, err := store.AuditTrail(ctx, filter)
 			if err != nil {

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,6 +36,9 @@ func auditFilter(r *http.Request) (pgstore.AuditFilter, error) {
 	}
 	if until := typed.instant("until"); until != nil {
 		f.Until = until.At
+	}
+	if f.Reversed() {
+		typed.check("until", errPeriod, errors.New("swap since and until"))
 	}
 	return f, typed.err
 }

@@ -62,6 +62,7 @@ var refusals = []refusal{
 	{isA[*skulist.Error], http.StatusBadRequest, "list", true},
 	{one(errNumber), http.StatusBadRequest, "number", false},
 	{one(errTime), http.StatusBadRequest, "time", true},
+	{one(errPeriod), http.StatusBadRequest, "period", true},
 	{one(errLooksWrong), http.StatusConflict, "doubts", true},
 	{one(pgstore.ErrNotOperator), http.StatusConflict, "operator", true},
 	{isA[*pgstore.VersionDiffersError], http.StatusConflict, "exists", false},

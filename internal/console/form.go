@@ -18,6 +18,7 @@ import (
 var (
 	errNumber   = errors.New("not a whole number")
 	errTime     = errors.New("not a time")
+	errPeriod   = errors.New("the period ends before it begins")
 	errNoReason = errors.New("say why: the reason goes into the audit trail")
 )
 

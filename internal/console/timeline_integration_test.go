@@ -132,6 +132,9 @@ func TestACommandIsOneRowOfTheAuditPage(t *testing.T) {
 	reads(t, v.page("/audit?zone=UTC&since="+future), "No matching entries")
 	reads(t, v.page("/audit?zone=UTC&until="+past), "No matching entries")
 	reads(t, v.page("/audit?zone=UTC&since="+past+"&until="+future), "Lifted the hold")
+	if status, page, _ := v.get("/audit?zone=UTC&since=" + future + "&until=" + past); status != http.StatusBadRequest || !strings.Contains(page, "ends before it begins") {
+		t.Errorf("a reversed period gets status %d:\n%s", status, page)
+	}
 }
 
 // A long command begins before a page's worth of others, and ends after them.

@@ -97,6 +97,9 @@ type AuditFilter struct {
 	installation bool // instead of an activity's entries, those that name none
 }
 
+// Reversed reports whether the period ends before it begins.
+func (f AuditFilter) Reversed() bool { return !f.Until.IsZero() && f.Until.Before(f.Since) }
+
 const (
 	// auditPlace is the bucket or version that an entry is about, or else its subject.
 	auditPlace = `coalesce(nullif(scope, ''), subject)`

@@ -1297,6 +1297,9 @@ refused_supply_unknown:
 refused_text:
   en: The text contains invalid characters. Type it again.
   zh: 内容含有无效字符，请重新输入。
+refused_period:
+  en: The period ends before it begins. Swap its start and end.
+  zh: 结束时间早于开始时间，请对调两者。
 refused_time:
   en: Invalid time format. Nothing was changed.
   zh: 时间无法识别，未做任何更改。
