@@ -40,9 +40,8 @@ func Examine(ctx context.Context, c config.Config) Report {
 			}
 			keys = examineKeys(ctx, c.Redis, store)
 			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store), examineRebuild(ctx, store))
-			if c.Returns.Enabled {
-				keys = append(keys, examineReselling(ctx, store)...)
-			}
+			hasStockView, err := store.HasStockView(ctx)
+			keys = append(keys, StockView(hasStockView, err, c.Returns.Enabled)...)
 			limits, err := store.PurchaseLimits(ctx)
 			keys = append(keys, PurchaseLimits(limits, err, c.Returns.Enabled)...)
 			if !found.Settings.InRecovery {

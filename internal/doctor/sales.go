@@ -58,17 +58,22 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	return r.list
 }
 
-// examineReselling checks that returns can see whether the shop has its stock back.
-func examineReselling(ctx context.Context, store *pgstore.Store) []Row {
+// StockView says which checks are off without the optional stock view. Only reselling makes its absence a warning.
+func StockView(exists bool, err error, reselling bool) []Row {
 	r := &rows{area: AreaPostgres}
-	visible, err := store.HasStockView(ctx)
-	if err != nil {
-		r.unread("returns", err, "grant seckill_daemon SELECT on seckill.stock_evidence")
-		return r.list
+	if !exists && err == nil {
+		r.note("stock-view", "without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, "+
+			"so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view)")
 	}
-	r.judge("returns", visible, "seckill.stock_evidence shows whether the shop has restocked", Warning,
-		"cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused",
-		"create the view seckill.stock_evidence (docs/adopt/adopting.md)")
+	switch {
+	case !reselling:
+	case err != nil:
+		r.unread("returns", err, "grant seckill_daemon SELECT on seckill.stock_evidence")
+	default:
+		r.judge("returns", exists, "seckill.stock_evidence shows whether the shop has restocked", Warning,
+			"cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused",
+			"create the view seckill.stock_evidence (docs/adopt/adopting.md)")
+	}
 	return r.list
 }
 

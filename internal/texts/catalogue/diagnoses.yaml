@@ -289,6 +289,7 @@ grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 
 seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.stock_evidence 确认商城是否已退回库存
 cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
 create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）
+without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view): 没有视图 seckill.stock_evidence，sold_mismatch、offers_too_many 和 offers_too_few 三项检查不会执行，库存表与 Redis 不一致时不会有任何提示（docs/adopt/adopting.md#7-add-the-stock-view）
 check that the login can read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 use a unique index on activity, SKU and user that leaves out cancelled orders (docs/adopt/adopting.md#one-order-per-buyer): 请在活动、SKU 和用户上建立不含已取消订单的唯一索引（docs/adopt/adopting.md#one-order-per-buyer）
 'the unique index {index} includes cancelled orders: a buyer who cancels and buys again is queued and gets no order': 唯一索引 {index} 包含已取消的订单：用户取消后再次抢购，会进入排队却无法成单
