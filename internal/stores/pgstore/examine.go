@@ -4,11 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +13,6 @@ import (
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/internal/servicehealth"
-	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -100,91 +96,6 @@ func (s *Store) shopTotals(ctx context.Context) ([]servicehealth.ShopTotal, erro
 		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.Total}
 	}
 	return totals, err
-}
-
-// examined are the queries whose plans doctor checks.
-var examined = []struct {
-	name, sql string
-	args      []any
-}{
-	{"claims and orders of a page", claims.RecordsSQL, []any{[]string{"a", "b"}}},
-	{"a page of a SKU's orders", orderPageSQL, []any{"a", "s", "", 1000}},
-	{"fences of the window", `
-		SELECT count(*) FROM seckill.reservation_claim WHERE outcome = 'FENCED' AND activity_id = $1 AND sku_id = $2
-		AND activity_version = $3 AND bucket_id = $4 AND claimed_at > clock_timestamp() - interval '10 minutes'`, []any{"a", "s", 1, 0}},
-}
-
-// tableScans are the tables that the evidence queries read whole. The pool's
-// sessions avoid that wherever an index serves, however small the table.
-func (s *Store) tableScans(ctx context.Context) ([]servicehealth.TableScan, error) {
-	var found []servicehealth.TableScan
-	for _, q := range examined {
-		action := "explain the query for " + q.name
-		var text []byte
-		if err := s.pool.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+q.sql, q.args...).Scan(&text); err != nil {
-			return nil, failed(action, err)
-		}
-		var plans []struct {
-			Plan planNode `json:"Plan"`
-		}
-		if err := json.Unmarshal(text, &plans); err != nil {
-			return nil, fmt.Errorf("read the plan of the query for %s: %w", q.name, err)
-		}
-		var tables []string
-		for _, plan := range plans {
-			for _, read := range plan.Plan.reads() {
-				table, whole, err := s.readsWhole(ctx, read)
-				if err != nil {
-					return nil, failed(action, err)
-				}
-				if whole {
-					tables = append(tables, table)
-				}
-			}
-		}
-		slices.Sort(tables)
-		for _, table := range slices.Compact(tables) {
-			found = append(found, servicehealth.TableScan{Query: q.name, Table: table})
-		}
-	}
-	return found, nil
-}
-
-// readsWhole reports whether a plan node reads its whole table: without an index, or without a
-// condition on the index's first column. In an empty partition all plans cost the same, so the choice says nothing.
-func (s *Store) readsWhole(ctx context.Context, n planNode) (table string, whole bool, err error) {
-	if n.Index == "" {
-		return n.Relation, true, nil
-	}
-	var first string
-	var emptyPartition bool
-	err = s.pool.QueryRow(ctx, `
-		SELECT t.relname, coalesce(nullif(a.attname, 'expr'), ''), t.relispartition AND pg_relation_size(x.oid) <= current_setting('block_size')::int
-		FROM pg_class AS x JOIN pg_index AS i ON i.indexrelid = x.oid JOIN pg_class AS t ON t.oid = i.indrelid
-		     JOIN pg_attribute AS a ON a.attrelid = x.oid AND a.attnum = 1
-		WHERE x.relname = $1 LIMIT 1`, n.Index).Scan(&table, &first, &emptyPartition)
-	return table, !emptyPartition && !strings.Contains(n.Cond, first), err
-}
-
-// planNode is a node of a plan as EXPLAIN (FORMAT JSON) writes it.
-type planNode struct {
-	Type     string     `json:"Node Type"`
-	Relation string     `json:"Relation Name"`
-	Index    string     `json:"Index Name"`
-	Cond     string     `json:"Index Cond"`
-	Plans    []planNode `json:"Plans"`
-}
-
-// reads are the node and those below that read a table or an index.
-func (n planNode) reads() []planNode {
-	var found []planNode
-	if n.Index != "" || n.Type == "Seq Scan" {
-		found = append(found, n)
-	}
-	for _, child := range n.Plans {
-		found = append(found, child.reads()...)
-	}
-	return found
 }
 
 // Server reads the settings that durability depends on. Our sessions set synchronous_commit

@@ -224,12 +224,12 @@ func mayRaiseReferenceStock(ctx context.Context, db querier) error {
 // It reads no order: it only has the two kinds of statements explained.
 func (o *ShopOrders) ReadWhole(ctx context.Context, of reservation.VersionID, ids []string) (tables []string, bytes int64, _ error) {
 	err := o.shop.Read(ctx, "explain the query for the orders", func(tx pgx.Tx) error {
-		bySKU, err := o.wholeReads(ctx, tx, o.bySKU(`TABLE order_evidence`), of.ActivityID, of.SKUID)
+		bySKU, err := wholeReads(ctx, tx, o.bySKU(`TABLE order_evidence`), of.ActivityID, of.SKUID)
 		if err != nil {
 			return err
 		}
 		//nolint:unqueryvet // only its plan is read
-		byID, err := o.wholeReads(ctx, tx, o.byID(`SELECT * FROM order_evidence WHERE reservation_id = ANY ($1::text[])`), ids)
+		byID, err := wholeReads(ctx, tx, o.byID(`SELECT * FROM order_evidence WHERE reservation_id = ANY ($1::text[])`), ids)
 		if err != nil {
 			return err
 		}
@@ -242,7 +242,7 @@ func (o *ShopOrders) ReadWhole(ctx context.Context, of reservation.VersionID, id
 	return tables, bytes, err
 }
 
-func (o *ShopOrders) wholeReads(ctx context.Context, tx pgx.Tx, sql string, args ...any) (tables []string, _ error) {
+func wholeReads(ctx context.Context, tx pgx.Tx, sql string, args ...any) (tables []string, _ error) {
 	var plans []struct {
 		Plan planNode `json:"Plan"`
 	}
@@ -250,7 +250,7 @@ func (o *ShopOrders) wholeReads(ctx context.Context, tx pgx.Tx, sql string, args
 		return nil, err
 	}
 	for _, read := range plans[0].Plan.reads() {
-		table, whole, err := o.shop.store.readsWhole(ctx, read)
+		table, whole, err := readsWhole(ctx, tx, read)
 		if err != nil {
 			return nil, err
 		}

@@ -1,0 +1,126 @@
+package pgstore
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+)
+
+// examined are the queries whose plans doctor checks.
+var examined = []struct {
+	name, sql string
+	args      []any
+}{
+	{"claims and orders of a page", claims.RecordsSQL, []any{[]string{"a", "b"}}},
+	{"a page of a SKU's orders", orderPageSQL, []any{"a", "s", "", 1000}},
+	{"fences of the window", `
+		SELECT count(*) FROM seckill.reservation_claim WHERE outcome = 'FENCED' AND activity_id = $1 AND sku_id = $2
+		AND activity_version = $3 AND bucket_id = $4 AND claimed_at > clock_timestamp() - interval '10 minutes'`, []any{"a", "s", 1, 0}},
+}
+
+// fewestRows makes the planner choose as it will once the tables have grown: by the rows read, not by the pages.
+const fewestRows = `SET LOCAL cpu_tuple_cost = 10; SET LOCAL cpu_index_tuple_cost = 10`
+
+// tableScans are the tables that the evidence queries must read whole, because no index serves them.
+func (s *Store) tableScans(ctx context.Context) (found []servicehealth.TableScan, err error) {
+	for _, q := range examined {
+		var tables []string
+		err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) (err error) {
+			tables, err = scannedTables(ctx, tx, q.sql, q.args)
+			return err
+		})
+		if err != nil {
+			return nil, failed("explain the query for "+q.name, err)
+		}
+		for _, table := range tables {
+			found = append(found, servicehealth.TableScan{Query: q.name, Table: table})
+		}
+	}
+	return found, nil
+}
+
+func scannedTables(ctx context.Context, tx pgx.Tx, sql string, args []any) (tables []string, err error) {
+	if _, err := tx.Exec(ctx, fewestRows); err != nil {
+		return nil, err
+	}
+	var plans []struct {
+		Plan planNode `json:"Plan"`
+	}
+	if err := tx.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args...).Scan(&plans); err != nil {
+		return nil, err
+	}
+	for _, plan := range plans {
+		for _, read := range plan.Plan.reads() {
+			table, whole, err := readsWhole(ctx, tx, read)
+			if err != nil {
+				return nil, err
+			}
+			if whole {
+				tables = append(tables, table)
+			}
+		}
+	}
+	slices.Sort(tables)
+	return slices.Compact(tables), nil
+}
+
+// indexChoiceSQL describes the index that a plan uses: its table, its first column, whether it is an empty partition's,
+// and the first keys of the table's indexes that cover the same rows. A varchar column is compared as text.
+const indexChoiceSQL = `
+	SELECT t.relname, coalesce(nullif(a.attname, 'expr'), ''), t.relispartition AND pg_relation_size(x.oid) <= current_setting('block_size')::int,
+	       ARRAY(SELECT pg_get_indexdef(other.indexrelid, 1, true) || CASE WHEN k.atttypid = 'varchar'::regtype THEN '::text' ELSE '' END
+	             FROM pg_index AS other LEFT JOIN pg_attribute AS k ON k.attrelid = t.oid AND k.attnum = other.indkey[0]
+	             WHERE other.indrelid = t.oid AND other.indisvalid AND other.indcollation[0] = coalesce(k.attcollation, other.indcollation[0])
+	               AND (other.indpred IS NULL OR pg_get_expr(other.indpred, t.oid) = pg_get_expr(i.indpred, t.oid)))
+	FROM pg_class AS x JOIN pg_index AS i ON i.indexrelid = x.oid JOIN pg_class AS t ON t.oid = i.indrelid
+	     JOIN pg_attribute AS a ON a.attrelid = x.oid AND a.attnum = 1
+	WHERE x.relname = $1 LIMIT 1`
+
+var withoutParentheses = strings.NewReplacer("(", "", ")", "")
+
+// readsWhole reports whether no index serves a plan node. The pool's sessions use an index wherever one fits, but
+// among indexes with hardly any rows the choice is arbitrary, so the table's other indexes count too.
+func readsWhole(ctx context.Context, tx pgx.Tx, n planNode) (table string, whole bool, err error) {
+	if n.Index == "" {
+		return n.Relation, true, nil
+	}
+	var first string
+	var emptyPartition bool
+	var keys []string
+	err = tx.QueryRow(ctx, indexChoiceSQL, n.Index).Scan(&table, &first, &emptyPartition, &keys)
+	conditions := withoutParentheses.Replace(" " + n.Cond + " " + n.Filter)
+	served := slices.ContainsFunc(keys, func(key string) bool {
+		return strings.Contains(conditions, " "+withoutParentheses.Replace(key)+" = ")
+	})
+	return table, !emptyPartition && !strings.Contains(n.Cond, first) && !served, err
+}
+
+// planNode is a node of a plan as EXPLAIN (FORMAT JSON) writes it.
+type planNode struct {
+	Type     string     `json:"Node Type"`
+	Relation string     `json:"Relation Name"`
+	Index    string     `json:"Index Name"`
+	Cond     string     `json:"Index Cond"`
+	Filter   string     `json:"Filter"`
+	Plans    []planNode `json:"Plans"`
+}
+
+// reads are the node and those below that read a table or an index.
+func (n planNode) reads() []planNode {
+	var found []planNode
+	if n.Index != "" || n.Type == "Seq Scan" {
+		found = append(found, n)
+	}
+	for _, child := range n.Plans {
+		if child.Type == "Bitmap Index Scan" { // its parent applies the filter
+			child.Filter = n.Filter
+		}
+		found = append(found, child.reads()...)
+	}
+	return found
+}
