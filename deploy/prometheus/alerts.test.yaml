@@ -169,6 +169,26 @@ tests:
               summary: 'Releases are halted in 2 buckets'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobHalted.md
       - {alertname: SeckillJobHalted, eval_time: 5m, exp_alerts: *halted}
+  - name: a standby takes over during maintenance
+    interval: 1m
+    input_series:
+      - {series: 'seckill_job_halted{instance="a",worker="compensator"}', values: '_x5 2 2 0 0'}
+    alert_rule_test:
+      - {alertname: SeckillJobHalted, eval_time: 5m, exp_alerts: []}
+      - {alertname: SeckillJobHalted, eval_time: 6m, exp_alerts: []}
+  - name: a standby takes over, and the halt lasts
+    interval: 1m
+    input_series:
+      - {series: 'seckill_job_halted{instance="a",worker="compensator"}', values: '_x5 2x3'}
+    alert_rule_test:
+      - {alertname: SeckillJobHalted, eval_time: 7m, exp_alerts: *halted}
+  - name: a standby takes over a halt that needs an operator
+    interval: 1m
+    input_series:
+      - {series: 'seckill_job_halted{instance="a",worker="compensator"}', values: '_x5 2'}
+      - {series: 'seckill_tasks_oldest_age_seconds{instance="a",kind="release_storm"}', values: '_x5 90'}
+    alert_rule_test:
+      - {alertname: SeckillJobHalted, eval_time: 5m, exp_alerts: *halted}
   - name: SeckillReturnsHalted
     interval: 1m
     input_series:

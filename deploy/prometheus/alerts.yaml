@@ -73,7 +73,8 @@ groups:
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesSkipped.md
       - alert: SeckillJobHalted
         # Maintenance of PostgreSQL halts releases for seconds. Its task has no age unless data was lost.
-        expr: 'seckill_job_halted > 0 and on (job, instance) (min_over_time(seckill_job_halted[2m]) > 0 or seckill_tasks_oldest_age_seconds{kind=~"release_storm|control_failed|fence_not_ready|postgres_changed"} > 0)'
+        # The series begins when a standby takes over, so it must also be two minutes old.
+        expr: 'seckill_job_halted > 0 and on (job, instance) ((min_over_time(seckill_job_halted[2m]) > 0 and seckill_job_halted offset 2m) or seckill_tasks_oldest_age_seconds{kind=~"release_storm|control_failed|fence_not_ready|postgres_changed"} > 0)'
         labels:
           severity: critical
         annotations:
