@@ -712,6 +712,116 @@ tests:
               summary: 'The catalog of gateway g1 has the wrong version for 2 SKUs'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillCatalogMismatch.md
       - {alertname: SeckillCatalogMismatch, eval_time: 8m, exp_alerts: []}
+  - name: one gateway dies, one restarts, one is removed, and another program is down
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_build_info{instance="g1",version="1"}', values: '1x4 stale'}
+      - {series: 'up{instance="g1"}', values: '1x4 0x10'}
+      - {series: 'seckill_gateway_build_info{instance="g2",version="1"}', values: '1x4 stale 1x9'}
+      - {series: 'up{instance="g2"}', values: '1x4 0 1x9'}
+      - {series: 'seckill_gateway_build_info{instance="g3",version="1"}', values: '1x4 stale'}
+      - {series: 'up{instance="g3"}', values: '1x4 stale'}
+      - {series: 'up{instance="other"}', values: '0x15'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayDown, eval_time: 5m, exp_alerts: []}
+      - alertname: SeckillGatewayDown
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 is not responding'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayDown.md
+  - name: one gateway has the wrong key prefix for ten minutes, and one cannot sell an imported sale
+    interval: 1m
+    input_series:
+      - {series: 'seckill_sale_not_found_total{instance="g1",reason="missing"}', values: '0+60x10 600x10'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="scope_unknown"}', values: '0+60x10 600x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+60x21'}
+      - {series: 'seckill_sale_not_found_total{instance="g2",reason="unusable"}', values: '0+1x10 10x10'}
+    alert_rule_test:
+      - {alertname: SeckillSaleNotFound, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillSaleNotFound
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g1, reason: missing}
+            exp_annotations:
+              summary: 'Gateway g1 keeps turning buyers away from a sale that is missing in Redis'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSaleNotFound.md
+          - exp_labels: {severity: critical, instance: g2, reason: unusable}
+            exp_annotations:
+              summary: 'Gateway g2 keeps turning buyers away from a sale that is unusable in Redis'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSaleNotFound.md
+      - {alertname: SeckillGatewayBusy, eval_time: 8m, exp_alerts: []}
+      - {alertname: SeckillSaleNotFound, eval_time: 15m, exp_alerts: []}
+  - name: stale links, and buyers who come a minute before their sale is created
+    interval: 1m
+    input_series:
+      - {series: 'seckill_sale_not_found_total{instance="g1",reason="not_on_sale"}', values: '0+500x15'}
+      - {series: 'seckill_sale_not_found_total{instance="g1",reason="missing"}', values: '0 0 900x13'}
+    alert_rule_test:
+      - {alertname: SeckillSaleNotFound, eval_time: 4m, exp_alerts: []}
+      - {alertname: SeckillSaleNotFound, eval_time: 7m, exp_alerts: []}
+      - {alertname: SeckillSaleNotFound, eval_time: 12m, exp_alerts: []}
+  - name: one gateway has never reached Redis, and another sheds a tenth of its buyers
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="unreachable"}', values: '0+60x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+60x10'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="overloaded"}', values: '0+6x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0+60x10'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayBusy, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillGatewayBusy
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 answers most buyers with SYSTEM_BUSY'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
+  - name: one gateway lacks the token, one is out of connections, and one gets a few bad calls
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="401"}', values: '0x4 300x5'}
+      - {series: 'seckill_gateway_http_connections_refused_total{instance="g1"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0x4 100x5'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="401"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_connections_refused_total{instance="g2"}', values: '0x4 300x5'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g3",route="reserve",status="200"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g3",route="reserve",status="400"}', values: '0x4 3x5'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g3",route="other",status="404"}', values: '0+100x10'}
+      - {series: 'seckill_gateway_http_connections_refused_total{instance="g3"}', values: '0x10'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayRejectsCalls, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillGatewayRejectsCalls
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 rejects most calls of the backend'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayRejectsCalls.md
+          - exp_labels: {severity: warning, instance: g2}
+            exp_annotations:
+              summary: 'Gateway g2 rejects most calls of the backend'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayRejectsCalls.md
+      - {alertname: SeckillGatewayRejectsCalls, eval_time: 9m, exp_alerts: []}
+  - name: one gateway cannot reach the broker, and another is late with some messages of a rush
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_messages_total{instance="g1",outcome="stored"}', values: '0x10'}
+      - {series: 'seckill_gateway_messages_total{instance="g1",outcome="failed"}', values: '0x4 200x5'}
+      - {series: 'seckill_gateway_messages_total{instance="g2",outcome="stored"}', values: '0x4 9000x5'}
+      - {series: 'seckill_gateway_messages_total{instance="g2",outcome="late"}', values: '0x4 1000x5'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayNotSending, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillGatewayNotSending
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 leaves most order messages to the daemon'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayNotSending.md
+      - {alertname: SeckillGatewayNotSending, eval_time: 9m, exp_alerts: []}
   - name: ten seconds of overload in a small sale
     interval: 15s
     input_series:

@@ -401,3 +401,54 @@ groups:
         annotations:
           summary: 'Request ids are unevenly distributed across the 256 shards'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRequestShardSkew.md
+  - name: seckill-gateway
+    rules:
+      - alert: SeckillGatewayDown
+        # An instance that service discovery has removed does not count.
+        expr: 'up == 0 and on (instance, cluster, namespace, job, env, environment, installation) last_over_time(seckill_gateway_build_info[1d])'
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} is not responding'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayDown.md
+      - alert: SeckillSaleNotFound
+        # The reason not_on_sale is a final answer to a stale link, and unread is left to the next alert.
+        expr: 'sum by (reason, instance, cluster, namespace, job, env, environment, installation) (rate(seckill_sale_not_found_total{reason=~"missing|unusable"}[3m])) > 0'
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} keeps turning buyers away from a sale that is {{ $labels.reason }} in Redis'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSaleNotFound.md
+      - alert: SeckillGatewayBusy
+        expr: |-
+          sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m]))
+          > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route!="other",status="200"}[3m]))
+          unless sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_sale_not_found_total{reason=~"missing|unusable"}[3m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} answers most buyers with SYSTEM_BUSY'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
+      # A sale may end between two scrapes, so the next two fire at once: when most fail, and more than 10.
+      - alert: SeckillGatewayRejectsCalls
+        expr: |-
+          sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route!="other",status!="200"}[3m]))
+          + sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_connections_refused_total[3m]))
+          > clamp_min(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route!="other",status="200"}[3m])), 10)
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} rejects most calls of the backend'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayRejectsCalls.md
+      - alert: SeckillGatewayNotSending
+        expr: |-
+          sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_messages_total{outcome!="stored"}[3m]))
+          > clamp_min(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_messages_total{outcome="stored"}[3m])), 10)
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} leaves most order messages to the daemon'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayNotSending.md

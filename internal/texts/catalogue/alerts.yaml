@@ -805,3 +805,105 @@ SeckillRequestShardSkew:
   wait:
     en: Escalate if two gateway versions compute shards differently during a sale.
     zh: 秒杀期间两个网关版本算法不一致，请升级处理。
+
+SeckillGatewayDown:
+  title:
+    en: An instance of the gateway service is down
+    zh: 网关服务的一个实例已宕机
+  means:
+    en: Buyers who are routed to it get no reply. No unit is lost, and a daemon in act mode sends the messages that it left.
+    zh: 被路由到该实例的用户得不到响应。库存不会丢，act 模式的守护进程会补发它遗留的消息。
+  steps:
+    - en: Check `systemctl status reconciler-gateway` and `journalctl -u reconciler-gateway -n 100`, or the pod's log.
+      zh: 查看 `systemctl status reconciler-gateway` 和 `journalctl -u reconciler-gateway -n 100`，或 Pod 的日志。
+    - en: If it exits with status 1, correct the setting or free the port that the log names. Then start it.
+      zh: 退出码为 1 时，按日志修正配置或释放被占用的端口，然后启动。
+    - en: If it is running, check that Prometheus scrapes `gateway.metrics_listen`. If you removed the instance, remove its target too.
+      zh: 进程还在，就检查 Prometheus 抓取的地址是否为 `gateway.metrics_listen`。如果已下线该实例，请一并删除抓取目标。
+  wait:
+    en: Safe to wait between sales, or while the other instances carry the load.
+    zh: 没有秒杀时，或其他实例足以承载流量时，可以等。
+
+SeckillSaleNotFound:
+  title:
+    en: A gateway cannot find a sale
+    zh: 网关找不到某场秒杀
+  means:
+    en: Every buyer of that sale gets `SYSTEM_BUSY` from this gateway. No unit is lost.
+    zh: 该秒杀的所有用户在这个网关上都收到 `SYSTEM_BUSY`。库存不会丢。
+  steps:
+    - en: Search the gateway's log for `cannot find`, which names the activity, the SKU and the cause. Then run `reconciler scope list`.
+      zh: 在网关日志中搜索 `cannot find`，其中有活动、SKU 和原因。然后执行 `reconciler scope list`。
+    - en: If the `reason` label is `missing` and the sale is on sale, give the gateway the daemon's `redis.addrs`, `redis.db` and `redis.key_prefix`, and restart it.
+      zh: '`reason` 标签为 `missing` 且该秒杀在售：把网关的 `redis.addrs`、`redis.db` 和 `redis.key_prefix` 改成与守护进程一致，然后重启网关。'
+    - en: If Redis has lost the sale, see `SeckillScopeMissing`.
+      zh: Redis 丢失了该秒杀：参见 `SeckillScopeMissing`。
+    - en: >-
+        If the sale is over or never existed, buyers are following a stale link. Give the gateway a login on PostgreSQL's primary
+        (`gateway.postgres_url`, or `Options.Orders` in Go) and run `reconciler migrate up`, so that it can refuse them.
+      zh: 该秒杀已结束或从未存在：用户点的是过期链接。请为网关配置 PostgreSQL 主库的账号（`gateway.postgres_url`，Go 中为 `Options.Orders`）并执行 `reconciler migrate up`，网关才能明确拒绝他们。
+    - en: For `unusable`, Redis lacks the sale's bucket count or current version, as after an import. Run `reconciler scope roll`, which writes both.
+      zh: '`unusable`：Redis 中缺少该秒杀的桶数或当前版本，导入的秒杀就是如此。请执行 `reconciler scope roll`，它会写入这两项。'
+  wait:
+    en: 'Do not wait if the sale is running: its buyers cannot buy.'
+    zh: 秒杀进行中不能等，用户无法下单。
+
+SeckillGatewayBusy:
+  title:
+    en: The gateway service answers most buyers with SYSTEM_BUSY
+    zh: 网关服务对多数用户返回 SYSTEM_BUSY
+  means:
+    en: These buyers keep retrying without an answer. No unit is lost, and the service resumes automatically once the fault clears.
+    zh: 这些用户不断重试却得不到结果。库存不会丢，故障消除后服务自动恢复。
+  steps:
+    - en: Read the warnings in the service's log, and the `kind` label of `seckill_gateway_http_busy_total`.
+      zh: 查看服务日志中的警告，以及 `seckill_gateway_http_busy_total` 的 `kind` 标签。
+    - en: For `unreachable` or `scope_unknown`, check this instance's Redis address, login and network path. If Redis is down, see `SeckillRedisNodeDown`.
+      zh: '`unreachable` 或 `scope_unknown`：检查该实例的 Redis 地址、账号和网络。Redis 宕机：参见 `SeckillRedisNodeDown`。'
+    - en: For `overloaded`, see `SeckillGatewayShedding`. For `config_missing`, see `SeckillScopeMissing`. For other kinds, see `SeckillSKUStopped`.
+      zh: '`overloaded`：参见 `SeckillGatewayShedding`。`config_missing`：参见 `SeckillScopeMissing`。其他类型：参见 `SeckillSKUStopped`。'
+    - en: If the log names PostgreSQL, check that `gateway.postgres_url` reaches the primary.
+      zh: 日志中提到 PostgreSQL：检查 `gateway.postgres_url` 能否连上主库。
+  wait:
+    en: 'Do not wait: most buyers cannot buy.'
+    zh: 不能等，多数用户无法下单。
+
+SeckillGatewayRejectsCalls:
+  title:
+    en: The gateway service rejects most calls
+    zh: 网关服务拒绝了多数调用
+  means:
+    en: Your backend gets HTTP errors or closed connections, so its buyers cannot buy. These calls reserve nothing.
+    zh: 你的后端收到 HTTP 错误或连接被关闭，用户因此无法下单。这些调用不会预占库存。
+  steps:
+    - en: Check the `status` label of `seckill_gateway_http_responses_total`.
+      zh: 查看 `seckill_gateway_http_responses_total` 的 `status` 标签。
+    - en: For 401, add the hash of the backend's token to `gateway.token_sha256`, and run `systemctl reload reconciler-gateway` or restart the pods.
+      zh: 401：把后端所用令牌的哈希加入 `gateway.token_sha256`，再执行 `systemctl reload reconciler-gateway` 或重启 Pod。
+    - en: For other statuses, correct the backend's call. The `error` field of the reply names the cause.
+      zh: 其他状态码：修正后端的调用，响应中的 `error` 字段说明了原因。
+    - en: If `seckill_gateway_http_connections_refused_total` is rising, add instances, shrink the backend's connection pool, or raise `gateway.max_connections`.
+      zh: '`seckill_gateway_http_connections_refused_total` 在增长：增加实例、缩小后端的连接池，或调大 `gateway.max_connections`。'
+  wait:
+    en: Do not wait during a sale.
+    zh: 秒杀期间不能等。
+
+SeckillGatewayNotSending:
+  title:
+    en: The gateway service cannot send order messages
+    zh: 网关服务无法发送订单消息
+  means:
+    en: Buyers stay `QUEUED` until the daemon sends their messages, which is slower and happens only in act mode. No unit is lost.
+    zh: 用户会停留在 `QUEUED`，直到守护进程补发消息；补发较慢，且只在 act 模式下进行。库存不会丢。
+  steps:
+    - en: Run `reconciler status`, and check that the daemon is in act mode.
+      zh: 执行 `reconciler status`，确认守护进程处于 act 模式。
+    - en: If the daemon cannot reach RocketMQ either, see `SeckillBrokerDown`.
+      zh: 守护进程也连不上 RocketMQ：参见 `SeckillBrokerDown`。
+    - en: Otherwise read the send error in the service's log. Check its `rocketmq` settings, its permission to send, and its network path to every broker.
+      zh: 否则查看服务日志中的发送错误，检查它的 `rocketmq` 配置、发送权限，以及到每个 Broker 的网络。
+    - en: If the `outcome` label of `seckill_gateway_messages_total` is mostly `late` or `dropped`, the brokers are too slow. Add brokers, or raise `gateway.send_concurrency`.
+      zh: '`seckill_gateway_messages_total` 的 `outcome` 标签多为 `late` 或 `dropped`：Broker 太慢。请增加 Broker，或调大 `gateway.send_concurrency`。'
+  wait:
+    en: Safe to wait while the daemon keeps up. `SeckillBuyersWaiting` fires if it does not.
+    zh: 守护进程跟得上时可以等；跟不上时会触发 `SeckillBuyersWaiting`。
