@@ -1,5 +1,5 @@
 // Package buyer is a buyer's app for tests and the demo. It follows docs/adopt/client.md through the real client
-// package, and records every answer for package answercheck.
+// package, or calls the gateway service, and records every answer for package answercheck.
 //
 // It starts no goroutines and draws no random numbers, so a simulation can run it as deterministic steps.
 package buyer
@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo/answercheck"
 )
 
-// Shop is what an app can reach: a [Gateway], or a [Fleet] of them.
+// Shop is what an app can reach: a [Gateway], a [Fleet] of them, or the [Service].
 type Shop interface {
 	Buy(ctx context.Context, r client.Request) answercheck.Answer
 	Poll(ctx context.Context, r client.Request) answercheck.Answer

@@ -55,6 +55,9 @@ func (s *Server) hasLogged(text string) bool {
 	return bytes.Contains(log, []byte(text))
 }
 
+// PID is the program's process id.
+func (s *Server) PID() int { return s.cmd.Process.Pid }
+
 // Kill ends the program without warning, and waits until it is gone.
 func (s *Server) Kill() {
 	_ = s.cmd.Process.Kill() // it may have ended already

@@ -1,0 +1,33 @@
+package stacktest
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os/exec"
+	"testing"
+)
+
+// GatewayToken is the token of a service from [StartGateway].
+const GatewayToken = "the-backends-token" //nolint:gosec // only tests use it
+
+// GatewaySettings are the variables with which `reconciler gateway` listens at addr and accepts [GatewayToken].
+func GatewaySettings(addr, key string) []string {
+	return []string{
+		"RECONCILER_GATEWAY_LISTEN=" + addr, "RECONCILER_GATEWAY_METRICS_LISTEN=127.0.0.1:0", "RECONCILER_GATEWAY_KEY=" + key,
+		fmt.Sprintf("RECONCILER_GATEWAY_TOKEN_SHA256=%x", sha256.Sum256([]byte(GatewayToken))),
+	}
+}
+
+// StartGateway starts the command, which must be `reconciler gateway`, and returns once it listens.
+func StartGateway(tb testing.TB, cmd *exec.Cmd) *Server {
+	tb.Helper()
+	cmd.Dir = tb.TempDir() // without a gateway.yaml
+	server := StartServer(tb, cmd)
+	server.Await("the gateway listens", func() bool { return server.hasLogged("gateway is listening") })
+	return server
+}
+
+// PatientGateway are the variables that keep a slow machine from making the service's buyers busy.
+func PatientGateway() []string {
+	return []string{"RECONCILER_GATEWAY_QUEUE_WAIT=" + Patience.String(), "RECONCILER_GATEWAY_REDIS_TIMEOUT=" + Patience.String()}
+}
