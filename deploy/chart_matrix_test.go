@@ -62,7 +62,10 @@ settings:
 
 	installed := c.deploy(append([]string{"install", "reconciler", chart, "-f", values}, proxied...)...)
 	c.runInstances(installed)
-	c.checkSelectors(installed)
+	c.checkSelectors("reconciler", installed)
+	if c.get(deploymentAt+"-gateway", new(object)) {
+		c.t.Error("the gateway is on by default")
+	}
 	if c.get(inMonitoring+"/prometheusrules/reconciler", new(object)) || c.get(inMonitoring+"/servicemonitors/reconciler", new(object)) {
 		t.Error("the options for Prometheus are on by default")
 	}
@@ -167,7 +170,7 @@ func (c *cluster) runInstances(deployment workload) {
 	})
 }
 
-func (c *cluster) checkSelectors(deployment workload) {
+func (c *cluster) checkSelectors(name string, deployment workload) {
 	c.t.Helper()
 	var service struct {
 		Spec struct{ Selector map[string]string }
@@ -178,8 +181,8 @@ func (c *cluster) checkSelectors(deployment workload) {
 			Selector       struct{ MatchLabels map[string]string }
 		}
 	}
-	c.get(inCore+"/services/reconciler", &service)
-	c.get("/apis/policy/v1/namespaces/"+namespace+"/poddisruptionbudgets/reconciler", &budget)
+	c.get(inCore+"/services/"+name, &service)
+	c.get("/apis/policy/v1/namespaces/"+namespace+"/poddisruptionbudgets/"+name, &budget)
 	if pods := deployment.Spec.Template.Metadata.Labels; !selects(service.Spec.Selector, pods) || !selects(budget.Spec.Selector.MatchLabels, pods) || budget.Spec.MaxUnavailable != 1 {
 		c.t.Errorf("the pods %v, the Service %+v and the budget %+v do not fit", pods, service, budget)
 	}

@@ -8,6 +8,11 @@
 # The console is at http://127.0.0.1:8642; sign in with the token itself.
 # Without a token everything runs, but nobody can sign in.
 #
+# The gateway service is optional, and listens at http://127.0.0.1:8644. It needs a token of its own:
+#
+#   export RECONCILER_GATEWAY_TOKEN_SHA256=…                 # the hash from another `config token`
+#   RECONCILER_MODE=act docker compose -f deploy/compose.yaml --profile gateway up --build --wait
+#
 # Ports are published on loopback only. Do not use it in production: its
 # passwords are public, nothing is replicated, and the daemon connects as the database owner.
 name: seckill
@@ -55,6 +60,41 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     restart: unless-stopped
+
+  # It has none of the daemon's logins.
+  gateway:
+    <<: *reconciler
+    profiles: [gateway]
+    command: [gateway]
+    environment:
+      RECONCILER_REDIS_ADDRS: redis:6379
+      RECONCILER_ROCKETMQ_NAME_SERVERS: namesrv:9876
+      RECONCILER_ROCKETMQ_TOPIC: seckill-order
+      RECONCILER_GATEWAY_LISTEN: ":8644"
+      RECONCILER_GATEWAY_METRICS_LISTEN: ":8645"
+      RECONCILER_GATEWAY_ALLOW_PLAIN_HTTP: "true"
+      RECONCILER_GATEWAY_KEY: change me
+      RECONCILER_GATEWAY_TOKEN_SHA256: ${RECONCILER_GATEWAY_TOKEN_SHA256:-}
+      RECONCILER_GATEWAY_POSTGRES_URL: postgres://gateway:gateway@postgres:5432/seckill?sslmode=disable
+    ports: ["127.0.0.1:8644:8644", "127.0.0.1:8645:8645"]
+    restart: unless-stopped
+    stop_grace_period: 30s # gateway.shutdown_delay plus run.stop_timeout
+    depends_on:
+      redis: {condition: service_healthy}
+      gateway-login: {condition: service_completed_successfully}
+      topics: {condition: service_completed_successfully}
+
+  # Creates the login for the gateway's lookups. On later runs CREATE fails, and psql goes on to the grants.
+  gateway-login:
+    image: postgres:17
+    profiles: [gateway]
+    command:
+      - psql
+      - postgres://seckill:seckill@postgres:5432/seckill
+      - --command=CREATE ROLE gateway LOGIN PASSWORD 'gateway'
+      - --command=GRANT USAGE ON SCHEMA seckill TO gateway; GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO gateway
+    depends_on:
+      migrate: {condition: service_completed_successfully}
 
   # Creates the seckill schema and the reference shop's schema, shop.
   migrate:

@@ -13,7 +13,8 @@ description: |-
   through RocketMQ; a consumer turns it into an order in PostgreSQL. This daemon
   recovers each stuck reservation by confirming its order, resending its message
   or releasing its unit exactly once. It also reconciles Redis with PostgreSQL
-  and applies provably safe repairs.
+  and applies provably safe repairs. The package also has an optional gateway
+  service, through which a shop buys over HTTP.
 homepage: https://github.com/seckill/reconciler
 license: Apache-2.0
 depends: [procps, systemd (>= 251)] # credentials.conf uses %d
@@ -23,11 +24,14 @@ contents:
   - {src: "dist/stage/reconciler", dst: /usr/bin/reconciler, file_info: {mode: 0755}}
   - {src: deploy/systemd/reconciler.service, dst: /lib/systemd/system/reconciler.service, file_info: {mode: 0644}}
   - {src: "deploy/systemd/reconciler@.service", dst: "/lib/systemd/system/reconciler@.service", file_info: {mode: 0644}}
+  - {src: deploy/systemd/reconciler-gateway.service, dst: /lib/systemd/system/reconciler-gateway.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/reconciler.conf, file_info: {mode: 0644}}
 
   - {dst: /etc/reconciler/credentials, type: dir, file_info: {mode: 0700}}
   - {src: config.yaml, dst: /etc/reconciler/config.yaml, type: config|noreplace, file_info: {mode: 0640}}
   - {src: "deploy/runs/*.conf", dst: /etc/reconciler/runs/, type: config|noreplace, file_info: {mode: 0644}}
+  - {dst: /etc/reconciler-gateway/credentials, type: dir, file_info: {mode: 0700}}
+  - {src: gateway.yaml, dst: /etc/reconciler-gateway/gateway.yaml, type: config|noreplace, file_info: {mode: 0640}}
 
   - {src: "dist/stage/man/*.8.gz", dst: /usr/share/man/man8/, file_info: {mode: 0644}}
   - {src: "dist/stage/completion/reconciler.bash", dst: /usr/share/bash-completion/completions/reconciler, file_info: {mode: 0644}}

@@ -4,6 +4,7 @@ package deploy
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +22,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/buyer"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -118,6 +121,7 @@ func TestMatrixPackage(t *testing.T) {
 		{"reload", reload},
 		{"watchdog", wedge},
 		{"stop", stop},
+		{"gateway", startGateway},
 		{"upgrade", upgrade},
 		{"remove", remove},
 		{"purge", purge},
@@ -226,16 +230,16 @@ func install(m *machine, _ *site) {
 	if got := m.run("stat", "--format", "%U:%G %a", "/etc/reconciler/config.yaml"); got != "root:reconciler 640\n" {
 		m.t.Errorf("config.yaml is %s", got)
 	}
-	if out, _ := m.try("systemctl", "is-enabled", "reconciler"); out != "disabled\n" {
-		m.t.Errorf("the service is %s after the installation", out)
-	}
-	if got := m.property("ActiveState"); got != "inactive" {
-		m.t.Errorf("the service is %s after the installation", got)
+	for _, name := range []string{"reconciler", "reconciler-gateway"} {
+		enabled, _ := m.try("systemctl", "is-enabled", name)
+		if active, _ := m.try("systemctl", "is-active", name); enabled+active != "disabled\ninactive\n" {
+			m.t.Errorf("%s is %q and %q after the installation", name, enabled, active)
+		}
 	}
 	m.run("runuser", "-u", "reconciler", "--", "reconciler", "--config", "/etc/reconciler/config.yaml", "config", "check")
 	m.run("runuser", "-u", "reconciler", "--", "test", "-r", "/usr/share/doc/reconciler/docs/runbooks/README.md")
 	m.run("bash", "-n", "/usr/share/bash-completion/completions/reconciler")
-	for _, page := range []string{"reconciler", "reconciler-run", "reconciler-reconcile", "reconciler-task-approve"} {
+	for _, page := range []string{"reconciler", "reconciler-run", "reconciler-gateway", "reconciler-reconcile", "reconciler-task-approve"} {
 		m.run("gzip", "--test", "/usr/share/man/man8/"+page+".8.gz")
 	}
 }
@@ -243,11 +247,12 @@ func install(m *machine, _ *site) {
 // checkUnits lets systemd analyze the units. It must not complain, and must rate the sandbox's exposure at 1.3 out of
 // 10 or less.
 func checkUnits(m *machine, _ *site) {
-	out := m.run("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/reconciler.service", "/lib/systemd/system/reconciler@quick.service")
+	out := m.run("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/reconciler.service", "/lib/systemd/system/reconciler@quick.service",
+		"/lib/systemd/system/reconciler-gateway.service")
 	if out != "" {
 		m.t.Errorf("systemd-analyze verify: %s", out) // its exit status is 0 even with unknown settings
 	}
-	for _, name := range []string{"reconciler.service", "reconciler@.service"} {
+	for _, name := range []string{"reconciler.service", "reconciler@.service", "reconciler-gateway.service"} {
 		m.run("systemd-analyze", "security", "--no-pager", "--offline=yes", "--threshold=13", "/lib/systemd/system/"+name)
 	}
 }
@@ -388,7 +393,33 @@ func stop(m *machine, s *site) {
 	}
 }
 
+func gatewayPID(m *machine) string {
+	return strings.TrimSpace(m.run("systemctl", "show", "--value", "--property", "MainPID", "reconciler-gateway"))
+}
+
+// startGateway follows the installation guide, and leaves the service running.
+func startGateway(m *machine, s *site) {
+	const settings, token = "/etc/reconciler-gateway/gateway.yaml", "of-the-backend"
+	if got := m.run("stat", "--format", "%U:%G %a", settings); got != "root:reconciler-gateway 640\n" {
+		m.t.Errorf("gateway.yaml is %s", got)
+	}
+	addr := stacktest.FreeAddr(m.t)
+	m.write(settings, s.config+fmt.Sprintf("gateway: {listen: %q, metrics_listen: '', token_sha256: ['%x']}\n", addr, sha256.Sum256([]byte(token))), 0o640)
+	m.write("/etc/reconciler-gateway/credentials/gateway_key", "a key", 0o600)
+	m.run("systemctl", "enable", "--now", "reconciler-gateway") // returns when it is ready
+	request := client.Request{ActivityID: stacktest.Scope(m.t).ActivityID, SKUID: "1", UserID: "1", RequestID: "1"}
+	if answer := (buyer.Service{Addr: addr, Token: token}).Buy(m.t.Context(), request); answer.Code != client.CodeSystemBusy || answer.Gateway != addr {
+		m.t.Errorf("without PostgreSQL, an unknown sale is answered with %v", answer)
+	}
+	m.run("systemctl", "reload", "reconciler-gateway")
+	m.awaitLog("reconciler-gateway", "msg=reloaded")
+	m.fails("runuser", "-u", "reconciler-gateway", "--", "cat", "/etc/reconciler/config.yaml")
+	m.fails("runuser", "-u", "reconciler", "--", "cat", settings)
+	m.fails("test", "-e", "/proc/"+gatewayPID(m)+"/root/etc/reconciler/config.yaml")
+}
+
 func upgrade(m *machine, s *site) {
+	gateway := gatewayPID(m)
 	m.write("/etc/reconciler/config.yaml", s.config+"# edited by hand\n", 0o640)
 	m.run("systemctl", "start", "reconciler")
 	pid := m.property("MainPID")
@@ -401,6 +432,10 @@ func upgrade(m *machine, s *site) {
 	if out := m.run("/proc/"+m.property("MainPID")+"/exe", "version"); !strings.HasPrefix(out, "reconciler "+second+" ") {
 		m.t.Errorf("running: %s", out)
 	}
+	m.await("another gateway process", bootLimit, func() (string, bool) {
+		got := gatewayPID(m)
+		return got, got != gateway && got != "0"
+	})
 	if text := m.run("cat", "/etc/reconciler/config.yaml"); !strings.Contains(text, "# edited by hand") {
 		m.t.Errorf("the edited configuration was replaced:\n%s", text)
 	}
@@ -415,14 +450,16 @@ func remove(m *machine, _ *site) {
 		m.t.Errorf("still running: %s", out)
 	}
 	for path, want := range map[string]bool{
-		"/etc/reconciler/config.yaml":                                    true,
-		"/etc/reconciler/credentials/postgres_url":                       true,
-		"/etc/reconciler/runs/nightly.conf":                              true,
-		"/var/lib/reconciler":                                            true,
-		"/usr/bin/reconciler":                                            false,
-		"/lib/systemd/system/reconciler.service":                         false,
-		"/etc/systemd/system/multi-user.target.wants/reconciler.service": false,
-		"/usr/share/bash-completion/completions/reconciler":              false,
+		"/etc/reconciler/config.yaml":                                            true,
+		"/etc/reconciler/credentials/postgres_url":                               true,
+		"/etc/reconciler/runs/nightly.conf":                                      true,
+		"/etc/reconciler-gateway/credentials/gateway_key":                        true,
+		"/etc/systemd/system/multi-user.target.wants/reconciler-gateway.service": false,
+		"/var/lib/reconciler":                                                    true,
+		"/usr/bin/reconciler":                                                    false,
+		"/lib/systemd/system/reconciler.service":                                 false,
+		"/etc/systemd/system/multi-user.target.wants/reconciler.service":         false,
+		"/usr/share/bash-completion/completions/reconciler":                      false,
 	} {
 		if got := m.exists(path); got != want {
 			m.t.Errorf("%s: exists: %t", path, got)
@@ -432,7 +469,7 @@ func remove(m *machine, _ *site) {
 
 func purge(m *machine, _ *site) {
 	m.run("dpkg", "--purge", "reconciler")
-	for _, path := range []string{"/etc/reconciler", "/var/lib/reconciler"} {
+	for _, path := range []string{"/etc/reconciler", "/etc/reconciler-gateway", "/var/lib/reconciler"} {
 		if m.exists(path) {
 			m.t.Errorf("%s is left: %s", path, m.run("find", path))
 		}

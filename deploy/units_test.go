@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,66 @@ func TestUnitsHaveTheSameSandbox(t *testing.T) {
 	}
 }
 
+func TestTheGatewayHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
+	service := func(name string) (sandbox, credentials []string) {
+		lines := unit(t, name)["[Service]"]
+		for _, line := range lines[slices.Index(lines, "NoNewPrivileges=yes"):] {
+			if credential, ok := strings.CutPrefix(line, "LoadCredential=reconciler."); ok {
+				credentials = append(credentials, credential)
+			} else if !strings.HasPrefix(line, "SetCredential=") {
+				sandbox = append(sandbox, line)
+			}
+		}
+		return sandbox, credentials
+	}
+	want, _ := service("reconciler.service")
+	sandbox, credentials := service("reconciler-gateway.service")
+	if diff := cmp.Diff(want, sandbox); diff != "" {
+		t.Errorf("-reconciler.service +reconciler-gateway.service\n%s", diff)
+	}
+	lines := unit(t, "reconciler-gateway.service")["[Service]"]
+	if user := value(t, lines, "User"); user != "reconciler-gateway" {
+		t.Errorf("it runs as %s", user)
+	}
+
+	// The program must find each credential under the name that systemd gives it.
+	const secret = "1:1:x=y" // valid as a new key too
+	copies := t.TempDir()
+	for _, credential := range credentials {
+		name, source, _ := strings.Cut(credential, ":")
+		if source != "/etc/reconciler-gateway/credentials/"+name || !slices.Contains(lines, "SetCredential=reconciler."+name+`:\n`) {
+			t.Errorf("%s is not the gateway's own, or is not optional", credential)
+		}
+		text := map[bool]string{true: "postgres://db/shop", false: secret}[name == "gateway_postgres_url"]
+		if err := os.WriteFile(copies+"/reconciler."+name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	loaded, err := config.Load(config.Options{File: "../gateway.yaml", Environ: []string{
+		"CREDENTIALS_DIRECTORY=" + copies, "RECONCILER_ROCKETMQ_ACCESS_KEY=key", "RECONCILER_REDIS_SENTINEL_MASTER=main",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := loaded.Config
+	if got := []string{c.Gateway.Key, c.Gateway.NewKeys, c.Gateway.PostgresURL, c.Redis.Password, c.Redis.Sentinel.Password, c.RocketMQ.SecretKey}; slices.Contains(got, "") {
+		t.Errorf("a secret is missing: %q", got)
+	}
+	if files, _ := strconv.Atoi(value(t, lines, "LimitNOFILE")); files <= c.Gateway.MaxConnections {
+		t.Errorf("%d files for %d connections", files, c.Gateway.MaxConnections)
+	}
+	wantTimeToStop(t, c, value(t, lines, "TimeoutStopSec"))
+}
+
+// wantTimeToStop checks the time that the gateway service gets between SIGTERM and SIGKILL.
+func wantTimeToStop(t *testing.T, c config.Config, grace string) {
+	t.Helper()
+	limit, err := time.ParseDuration(grace)
+	if need := c.Gateway.ShutdownDelay + c.Run.StopTimeout; err != nil || limit <= need {
+		t.Errorf("a stop may take %s, and gets %q", need, grace)
+	}
+}
+
 func TestStopFitsTheUnit(t *testing.T) {
 	for _, name := range []string{"reconciler.service", "reconciler@.service"} {
 		limit, err := time.ParseDuration(value(t, unit(t, name)["[Service]"], "TimeoutStopSec"))
@@ -111,31 +172,70 @@ func TestExampleNamesSettings(t *testing.T) {
 	}
 }
 
-// The program must accept the settings of the compose file, with and without a console token.
-func TestComposeSettings(t *testing.T) {
+type composeService struct {
+	Environment              map[string]string
+	Ports, Command, Profiles []string
+	NetworkMode              string `yaml:"network_mode"`
+	StopGracePeriod          string `yaml:"stop_grace_period"`
+}
+
+func composeServices(t *testing.T) map[string]composeService {
+	t.Helper()
 	text, err := os.ReadFile("compose.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var file struct {
-		Services map[string]struct {
-			Environment map[string]string
-			Ports       []string
-			NetworkMode string `yaml:"network_mode"`
-			Command     []string
-		}
-	}
+	var file struct{ Services map[string]composeService }
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	service := file.Services["reconciler"]
+	return file.Services
+}
+
+func (s composeService) environ(values map[string]string) (environ []string) {
+	for name, value := range s.Environment {
+		environ = append(environ, name+"="+interpolate(value, values))
+	}
+	return environ
+}
+
+func TestComposeGateway(t *testing.T) {
+	services := composeServices(t)
+	service := services["gateway"]
+	if len(service.Profiles) == 0 || !slices.Equal(service.Profiles, services["gateway-login"].Profiles) {
+		t.Errorf("a plain `up` would start it: the profiles are %q", service.Profiles)
+	}
+	load := func(s composeService) config.Config {
+		environ := s.environ(map[string]string{"RECONCILER_GATEWAY_TOKEN_SHA256": strings.Repeat("ab", 32)})
+		loaded, err := config.Load(config.Options{File: "../gateway.yaml", Environ: environ})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return loaded.Config
+	}
+	c, ofDaemon := load(service), load(services["reconciler"])
+	if err := c.ValidateGateway(); err != nil {
+		t.Error(err)
+	}
+	if c.Postgres.URL == ofDaemon.Postgres.URL || c.Gateway.PostgresURL == ofDaemon.Postgres.URL {
+		t.Error("it has the daemon's login")
+	}
+	if !slices.Equal(c.Redis.Addrs, ofDaemon.Redis.Addrs) || !slices.Equal(c.RocketMQ.NameServers, ofDaemon.RocketMQ.NameServers) || c.RocketMQ.Topic != ofDaemon.RocketMQ.Topic {
+		t.Errorf("its stores differ from the daemon's: %v", service.Environment)
+	}
+	if want := []string{"127.0.0.1:8644" + c.Gateway.Listen, "127.0.0.1:8645" + c.Gateway.MetricsListen}; !slices.Equal(service.Ports, want) {
+		t.Errorf("its ports are %q, want %q", service.Ports, want)
+	}
+	wantTimeToStop(t, c, service.StopGracePeriod)
+}
+
+// The program must accept the settings of the compose file, with and without a console token.
+func TestComposeSettings(t *testing.T) {
+	services := composeServices(t)
+	service := services["reconciler"]
 	for _, token := range []string{"", strings.Repeat("ab", 32)} {
 		values := map[string]string{"RECONCILER_ADMIN_CHANGE_TOKEN_SHA256": token}
-		var environ []string
-		for name, value := range service.Environment {
-			environ = append(environ, name+"="+interpolate(value, values))
-		}
-		loaded, err := config.Load(config.Options{File: "../config.yaml", Environ: environ})
+		loaded, err := config.Load(config.Options{File: "../config.yaml", Environ: service.environ(values)})
 		if err != nil {
 			t.Errorf("token %q: %v", token, err)
 		}
@@ -143,7 +243,7 @@ func TestComposeSettings(t *testing.T) {
 			t.Errorf("token %q: %+v behind %v", token, c, service.Ports)
 		}
 		// The published port is forwarded to the daemon's listen address.
-		if c := file.Services["console"]; c.NetworkMode != "service:reconciler" || !slices.Equal(c.Command, []string{"TCP-LISTEN:8643,fork,reuseaddr", "TCP:" + loaded.Config.Admin.Listen}) {
+		if c := services["console"]; c.NetworkMode != "service:reconciler" || !slices.Equal(c.Command, []string{"TCP-LISTEN:8643,fork,reuseaddr", "TCP:" + loaded.Config.Admin.Listen}) {
 			t.Errorf("the console's way: %+v", c)
 		}
 	}

@@ -59,3 +59,26 @@ tolerations: []
 podAnnotations: {}
 # Must exceed run.stop_timeout plus up to 30 s of cleanup.
 terminationGracePeriodSeconds: 60
+
+# The gateway service: see docs/reference/gateway.md. Its pods get none of the daemon's secrets, variables or volumes.
+gateway:
+  enabled: false
+  replicas: 2
+  # The content of gateway.yaml, without secrets. gateway.token_sha256 is required, and the chart sets the listen addresses.
+  # It overrides what the service takes from the daemon's settings: redis and rocketmq without their logins, scanner.send_grace and log.
+  settings: {}
+  env: {}
+  # An existing Secret. Each key is named after its setting and mounted as a file.
+  secret:
+    name: reconciler-gateway
+    settings: [gateway.key]
+  # A kubernetes.io/tls Secret. Without one, set settings.gateway.allow_plain_http.
+  tls:
+    secretName: ""
+  resources:
+    requests: {cpu: "1", memory: 512Mi}
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}
+  # Must exceed gateway.shutdown_delay plus run.stop_timeout.
+  terminationGracePeriodSeconds: 30

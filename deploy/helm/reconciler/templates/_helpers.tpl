@@ -1,4 +1,4 @@
-{{/* Short enough for the suffix -migrate. */}}
+{{/* Short enough for the suffixes -migrate and -gateway. */}}
 {{- define "reconciler.name" -}}
 {{- contains .Chart.Name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) | trunc 55 | trimSuffix "-" -}}
 {{- end }}
@@ -35,8 +35,50 @@ securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
-resources: {{ toJson .Values.resources }}
 terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}
+
+{{/* The next three take the values of the daemon or of the gateway. */}}
+{{- define "reconciler.env" -}}
+{{- range .secret.settings }}
+- {name: RECONCILER_{{ . | upper | replace "." "_" }}_FILE, value: /run/reconciler/secrets/{{ . }}}
+{{- end }}
+{{- range $name, $value := .env }}
+- {{ toJson (dict "name" $name "value" $value) }}
+{{- end }}
+{{- end }}
+
+{{- define "reconciler.mounts" -}}
+- {name: settings, mountPath: /run/reconciler/settings, readOnly: true}
+{{- if .secret.settings }}
+- {name: secrets, mountPath: /run/reconciler/secrets, readOnly: true}
+{{- end }}
+{{- if .tls.secretName }}
+- {name: tls, mountPath: /run/reconciler/tls, readOnly: true}
+{{- end }}
+{{- range .extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "reconciler.volumes" -}}
+{{- with .secret.settings }}
+- name: secrets
+  secret:
+    secretName: {{ $.secret.name | quote }}
+    defaultMode: 0440
+    items:
+      {{- range . }}
+      - {key: {{ . }}, path: {{ . }}}
+      {{- end }}
+{{- end }}
+{{- with .tls.secretName }}
+- name: tls
+  secret: {secretName: {{ quote . }}, defaultMode: 0440}
+{{- end }}
+{{- range .extraVolumes }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{/* config.yaml. It goes through JSON, which writes a large number such as an activity's id without an exponent. */}}
@@ -58,4 +100,42 @@ terminationMessagePolicy: FallbackToLogsOnError
   {{- fail "tokens would go over the network in the clear: set tls.secretName, or settings.admin.public_url and settings.admin.trusted_proxy.addresses" }}
 {{- end }}
 {{- toPrettyJson (set $settings "admin" $admin) }}
+{{- end }}
+
+{{- define "reconciler.gateway.selector" -}}
+{{ include "reconciler.labels" . }}
+app.kubernetes.io/component: gateway
+{{- end }}
+
+{{/* gateway.yaml. The service must send what the daemon would resend, so it starts from the daemon's settings, without the logins. */}}
+{{- define "reconciler.gateway.settings" -}}
+{{- $daemon := deepCopy (.Values.settings | default dict) }}
+{{- $settings := pick $daemon "log" }}
+{{- with ($daemon.scanner).send_grace }}
+  {{- $_ := set $settings "scanner" (dict "send_grace" .) }}
+{{- end }}
+{{- range $name, $store := pick $daemon "redis" "rocketmq" }}
+  {{- $store = omit ($store | default dict) "username" "password" "password_file" "access_key" "secret_key" "secret_key_file" }}
+  {{- with $store.sentinel }}
+    {{- $_ := set $store "sentinel" (pick . "master") }}
+  {{- end }}
+  {{- with $store.tls }}
+    {{- $_ := set $store "tls" (omit . "cert_file" "key_file") }}
+  {{- end }}
+  {{- $_ := set $settings $name $store }}
+{{- end }}
+{{- $settings = mergeOverwrite $settings (deepCopy (.Values.gateway.settings | default dict)) }}
+{{- $gateway := $settings.gateway | default dict }}
+{{- if not $gateway.token_sha256 }}
+  {{- fail "gateway.settings.gateway.token_sha256 is empty: set it to the hash that `reconciler config token` prints" }}
+{{- end }}
+{{- $_ := set $gateway "listen" ":8644" }}
+{{- $_ = set $gateway "metrics_listen" ":8645" }}
+{{- if .Values.gateway.tls.secretName }}
+  {{- $_ = set $gateway "tls_cert_file" "/run/reconciler/tls/tls.crt" }}
+  {{- $_ = set $gateway "tls_key_file" "/run/reconciler/tls/tls.key" }}
+{{- else if not (or $gateway.tls_cert_file $gateway.allow_plain_http) }}
+  {{- fail "the gateway's token would go over the network in the clear: set gateway.tls.secretName, or on a private network gateway.settings.gateway.allow_plain_http" }}
+{{- end }}
+{{- toPrettyJson (set $settings "gateway" $gateway) }}
 {{- end }}

@@ -26,14 +26,10 @@ spec:
       containers:
         - name: reconciler
           {{- include "reconciler.container" . | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
           args: [--config, /run/reconciler/settings/config.yaml, run]
           env:
-            {{- range .Values.secret.settings }}
-            - {name: RECONCILER_{{ . | upper | replace "." "_" }}_FILE, value: /run/reconciler/secrets/{{ . }}}
-            {{- end }}
-            {{- range $name, $value := .Values.env }}
-            - {{ toJson (dict "name" $name "value" $value) }}
-            {{- end }}
+            {{- include "reconciler.env" .Values | trim | nindent 12 }}
           envFrom: {{ toJson .Values.envFrom }}
           ports:
             - {name: admin, containerPort: 8642}
@@ -49,33 +45,8 @@ spec:
             httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
             timeoutSeconds: 5
           volumeMounts:
-            - {name: settings, mountPath: /run/reconciler/settings, readOnly: true}
-            {{- if .Values.secret.settings }}
-            - {name: secrets, mountPath: /run/reconciler/secrets, readOnly: true}
-            {{- end }}
-            {{- if .Values.tls.secretName }}
-            - {name: tls, mountPath: /run/reconciler/tls, readOnly: true}
-            {{- end }}
-            {{- range .Values.extraVolumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
+            {{- include "reconciler.mounts" .Values | nindent 12 }}
       volumes:
         - name: settings
           configMap: {name: {{ include "reconciler.name" . }}}
-        {{- with .Values.secret.settings }}
-        - name: secrets
-          secret:
-            secretName: {{ $.Values.secret.name | quote }}
-            defaultMode: 0440
-            items:
-              {{- range . }}
-              - {key: {{ . }}, path: {{ . }}}
-              {{- end }}
-        {{- end }}
-        {{- with .Values.tls.secretName }}
-        - name: tls
-          secret: {secretName: {{ quote . }}, defaultMode: 0440}
-        {{- end }}
-        {{- range .Values.extraVolumes }}
-        - {{ toJson . }}
-        {{- end }}
+        {{- include "reconciler.volumes" .Values | trim | nindent 8 }}

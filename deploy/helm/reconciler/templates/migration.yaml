@@ -22,6 +22,7 @@ spec:
       containers:
         - name: migrate
           {{- include "reconciler.container" . | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
           args: [migrate, up{{ if .Values.migration.withReference }}, --with-reference{{ end }}]
           env:
             - {name: RECONCILER_POSTGRES_MIGRATE_URL_FILE, value: /run/reconciler/owner/postgres.migrate_url}

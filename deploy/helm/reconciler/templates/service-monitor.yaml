@@ -14,4 +14,8 @@ spec:
       scheme: https
       tlsConfig: {{ toJson .Values.serviceMonitor.tlsConfig }}
       {{- end }}
+    {{- if (.Values.gateway).enabled }}
+    - port: metrics
+      path: /metrics
+    {{- end }}
 {{- end }}
