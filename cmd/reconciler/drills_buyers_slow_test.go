@@ -30,6 +30,7 @@ type drillBuyers struct {
 	doorClosed atomic.Bool   // no walk-in arrives
 	turn       sync.Mutex    // held while the apps act
 	stopApps   func()
+	services   drillServices // if there are any, the apps use them instead of the library
 
 	redisStopped time.Time // for its last restore
 	ordersLost   int       // by the last restore of PostgreSQL
@@ -46,14 +47,44 @@ const (
 	arriveEvery, reloadEvery, refreshEvery, restartEvery = 5, 3, 20, 60
 )
 
-// startApps starts the gateways. Those with a listed catalog also list the version that a roll would open.
+const drillKey = "the shop's key"
+
+// drillGateways are the gateways behind a drill's apps.
+type drillGateways interface {
+	buyer.Shop
+	Start(ctx context.Context) error
+	Refresh(ctx context.Context)
+}
+
 func (s *drillShop) startApps() {
+	activity := client.Activity{ID: s.sale.ActivityID, Key: []byte(drillKey)}
+	for _, scope := range s.sales {
+		s.listed = append(s.listed, client.Sale{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Secret: activity.Secret(1)})
+	}
+	var gateways drillGateways = &s.services
+	closeGateways := func() {}
+	if len(s.services.instances) == 0 {
+		gateways, closeGateways = s.startFleet(activity)
+	}
+	s.doorClosed.Store(true)
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { s.runApps(ctx, gateways) })
+	s.stopApps = sync.OnceFunc(func() {
+		cancel()
+		running.Wait()
+		closeGateways()
+	})
+	s.t.Cleanup(s.stopApps)
+}
+
+// startFleet starts gateways that use the library. Those with a listed catalog also list the version that a roll would open.
+func (s *drillShop) startFleet(activity client.Activity) (fleet *buyer.Fleet, closeFleet func()) {
 	settings := config.Default().RocketMQ
 	settings.NameServers, settings.Topic = []string{s.stack.NameServer().Addr()}, s.route.topic
 	sender, err := rocketmq.NewSender(settings)
 	s.must(err)
-	activity := client.Activity{ID: s.sale.ActivityID, Key: []byte("the shop's key")}
-	fleet := &buyer.Fleet{
+	fleet = &buyer.Fleet{
 		Redis: s.redis,
 		// An attempt that timed out could still reach Redis after its retry.
 		Options: client.Options{ReservationTTL: time.Hour, Budget: stacktest.Patience, Timeout: stacktest.Patience, Orders: s.db},
@@ -66,29 +97,19 @@ func (s *drillShop) startApps() {
 	if !s.imported { // an imported sale must be listed
 		fleet.RedisCatalog = func() (*client.RedisCatalog, error) { return client.NewRedisCatalog(s.redis, activity) }
 	}
-	for _, scope := range s.sales {
-		sale := client.Sale{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Secret: activity.Secret(1)}
-		next := client.Sale{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 2, Secret: activity.Secret(2)}
-		s.listed = append(s.listed, sale)
-		s.must(fleet.List(sale, next))
+	for _, sale := range s.listed {
+		s.must(fleet.List(sale, client.Sale{ActivityID: sale.ActivityID, SKUID: sale.SKUID, Version: 2, Secret: activity.Secret(2)}))
 	}
 	s.must(fleet.Start(s.t.Context()))
 	s.must(fleet.Start(s.t.Context()))
-	s.doorClosed.Store(true)
-	ctx, cancel := context.WithCancel(s.t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { s.runApps(ctx, fleet) })
-	s.stopApps = sync.OnceFunc(func() {
-		cancel()
-		running.Wait()
+	return fleet, func() {
 		fleet.Close()
-		_ = sender.Close(context.WithoutCancel(ctx))
-	})
-	s.t.Cleanup(s.stopApps)
+		_ = sender.Close(context.WithoutCancel(s.t.Context()))
+	}
 }
 
 // runApps restarts a gateway every few seconds, so that some start in the middle of any incident.
-func (s *drillShop) runApps(ctx context.Context, fleet *buyer.Fleet) {
+func (s *drillShop) runApps(ctx context.Context, fleet drillGateways) {
 	ticker := time.NewTicker(appTick)
 	defer ticker.Stop()
 	for tick, arrived := 0, 0; ctx.Err() == nil; tick++ {

@@ -40,6 +40,18 @@ var drills = []drill{
 	}, recover: func(s *drillShop) {
 		s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
 	}},
+	{name: "Redis is empty behind the gateway service", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
+		s.addService()
+		s.watch()
+		s.sellTo(120)
+		s.awaitWalkIns()
+		s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
+		s.must(s.stack.Redis().Restart(s.t.Context()))
+		s.addService()
+	}, recover: func(s *drillShop) {
+		s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
+		s.awaitWalkIns()
+	}},
 	{name: "Redis is empty and the sale is imported", breaks: devstack.Options{Redis: true}, stage: (*drillShop).loseImportedSales, recover: func(s *drillShop) {
 		approved := s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
 		s.awaitWalkIns()
