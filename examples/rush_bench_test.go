@@ -23,12 +23,14 @@ import (
 	"github.com/seckill/reconciler/internal/salereport"
 )
 
-var thousands = flag.Int("thousands", 30, "of buyers")
+var (
+	thousands = flag.Int("thousands", 30, "of buyers")
+	maxLag    = flag.Duration("max-lag", 250*time.Millisecond, "of the load generator in a whole sale")
+)
 
 const (
 	rushUnits    = 10_000
 	rushGateways = 3
-	maxLag       = 250 * time.Millisecond // of the load generator
 )
 
 type saleResult struct {
@@ -37,32 +39,54 @@ type saleResult struct {
 	lag, p99, lastOrder time.Duration
 }
 
+// front starts a sale's gateways, one of which is killed during the sale, and connects the crowd to them.
+type front func(*sale, *openCrowd)
+
 func TestBenchSale(t *testing.T) {
+	r := measureSale(t, "sale", (*sale).startLineGateways, unsentAtKill)
+	benchpage.Headline(t, "rush buyers", benchpage.Number(r.buyers))
+	benchpage.Headline(t, "rush unanswered", benchpage.Number(r.busy))
+	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
+	if r.busy > 0 || r.lastOrder > time.Minute {
+		t.Errorf("%d buyers without an answer, and the last order after %s; want none, and at most a minute", r.busy, r.lastOrder)
+	}
+}
+
+func TestBenchServiceSale(t *testing.T) {
+	r := measureSale(t, "http-sale", (*sale).startServices, 0)
+	benchpage.PublishOn(t, benchpage.PerformancePage, "http-sale", fmt.Sprintf(
+		"In a whole sale over HTTP, with one of three instances killed, %s of %s buyers got no answer and none got a false one. The last order came after %.0f s.\n",
+		benchpage.Number(r.busy), benchpage.Number(r.buyers), r.lastOrder.Seconds()))
+	if r.busy > 0 {
+		t.Errorf("%d buyers without an answer", r.busy)
+	}
+}
+
+// measureSale publishes the medians of several sales. In each, the killed gateway must leave that many messages unsent.
+func measureSale(t *testing.T, section string, startGateways front, unsent int) saleResult {
+	t.Helper()
 	host := benchpage.Host()
 	runs := make([]saleResult, *benchpage.Runs)
 	for i := range runs {
-		if !t.Run(strconv.Itoa(i), func(t *testing.T) { runs[i] = wholeSale(t, 1000**thousands) }) {
-			return
+		if !t.Run(strconv.Itoa(i), func(t *testing.T) { runs[i] = wholeSale(t, 1000**thousands, startGateways) }) {
+			t.FailNow()
 		}
-		t.Logf("%+v", runs[i])
+		if t.Logf("%+v", runs[i]); runs[i].resent < unsent {
+			t.Fatalf("%d orders after a resend, but the killed gateway should have held %d", runs[i].resent, unsent)
+		}
 	}
 	r, number := medianSale(runs), benchpage.Number
-	if r.lag > maxLag {
+	if r.lag > *maxLag {
 		t.Error("the crowd was not generated on time: repeat on an idle machine, or with fewer -thousands")
 	}
-	benchpage.Publish(t, "sale", fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
+	benchpage.Publish(t, section, fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
 
 | buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |
 |---|---|---|---|---|---|---|---|---|
 | %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |
 `, len(runs), host, number(r.buyers), r.lag.Seconds(), number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(),
 		number(r.orders), number(r.resent), r.lastOrder.Seconds()))
-	benchpage.Headline(t, "rush buyers", number(r.buyers))
-	benchpage.Headline(t, "rush unanswered", number(r.busy))
-	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
-	if r.busy > 0 || r.lastOrder > time.Minute {
-		t.Errorf("%d buyers without an answer, and the last order after %s; want none, and at most a minute", r.busy, r.lastOrder)
-	}
+	return r
 }
 
 func medianSale(runs []saleResult) saleResult {
@@ -79,27 +103,21 @@ func medianSale(runs []saleResult) saleResult {
 	}
 }
 
-func wholeSale(t *testing.T, buyers int) saleResult {
+func wholeSale(t *testing.T, buyers int, startGateways front) saleResult {
 	t.Helper()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"fsync=on", "full_page_writes=on"}})
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, rushUnits, 1)
-	// Linux shares the CPU equally among sessions (autogroup), and each server has its own.
-	s.attributes = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
-	testTimings := regexp.MustCompile(`^RECONCILER_(FENCER_|RECONCILE_|LEASE_|\w+_TIMEOUT=)`)
-	s.env = slices.DeleteFunc(s.env, testTimings.MatchString)
+	s.useDefaults()
 	s.awaitLog(s.start(s.build("consumer")), "waiting for order messages")
 	s.start(stacktest.Program(t), "run")
 	s.await("the daemon", func() bool { return s.count(`seckill.job WHERE name = 'scanner' AND last_success_at IS NOT NULL`) > 0 })
 	crowd := &openCrowd{visitors: make([]visitor, buyers)}
-	for i := range rushGateways {
-		addr, doomed := must(stack.FreeAddr()), i == 0
-		gateway := s.start(must(os.Executable()), "gateway", s.ActivityID, addr, strconv.FormatBool(doomed))
-		s.awaitLog(gateway, "listening")
-		gateway.killed = doomed
-		crowd.connect(t.Context(), addr)
-	}
+	startGateways(s, crowd)
 
 	crowd.run()
+	if len(crowd.gateways) != rushGateways-1 {
+		t.Fatalf("%d of %d gateways served to the end, want all but one", len(crowd.gateways), rushGateways)
+	}
 	r := saleResult{
 		buyers: buyers,
 		lag:    crowd.p99(func(v visitor) time.Duration { return v.sent - v.due }),
@@ -137,8 +155,41 @@ func wholeSale(t *testing.T, buyers int) saleResult {
 		t.Errorf("%d buyers have an order, and the sale report says %+v, %+v; %+v", len(ordered), total.Units, total.Buyers, r)
 	}
 	r.resent = int(total.Daemon.ResentOrdered)
-	if r.resent < unsentAtKill {
-		t.Errorf("%d orders after a resend, but the killed gateway should have held %d", r.resent, unsentAtKill)
-	}
 	return r
+}
+
+// useDefaults lets the sale's programs run as in production.
+func (s *sale) useDefaults() {
+	// Linux shares the CPU equally among sessions (autogroup), and each server has its own.
+	s.attributes = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	testTimings := regexp.MustCompile(`^GOGC=|^RECONCILER_(FENCER_|RECONCILE_|LEASE_|\w+_TIMEOUT=)`)
+	s.env = slices.DeleteFunc(s.env, testTimings.MatchString)
+}
+
+func (s *sale) startLineGateways(crowd *openCrowd) {
+	for i := range rushGateways {
+		addr, doomed := must(s.stack.FreeAddr()), i == 0
+		gateway := s.start(must(os.Executable()), "gateway", s.ActivityID, addr, strconv.FormatBool(doomed))
+		s.awaitLog(gateway, "listening")
+		gateway.killed = doomed
+		crowd.connect(s.t.Context(), addr)
+	}
+}
+
+// startServices kills the first instance once a tenth of the expected winners hold a unit.
+func (s *sale) startServices(crowd *openCrowd) {
+	var instances []*stacktest.Server
+	for range rushGateways {
+		addr := must(s.stack.FreeAddr())
+		instances = append(instances, s.startService(addr))
+		crowd.connectHTTP(s.t.Context(), addr, s.ActivityID)
+	}
+	go func() {
+		for ctx := s.t.Context(); ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+			if reserved, _ := s.redis.HGet(ctx, s.ScopeOf("").StockKey(), "reserved").Int(); reserved >= min(len(crowd.visitors), rushUnits)/10 {
+				instances[0].Kill()
+				return
+			}
+		}
+	}()
 }

@@ -4,12 +4,15 @@ package examples
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/seckill/reconciler/client"
@@ -56,9 +59,41 @@ func (c *openCrowd) connect(ctx context.Context, addr string) {
 	}()
 }
 
+// connectHTTP adds an instance of the gateway service. A call without a reply counts as busy.
+func (c *openCrowd) connectHTTP(ctx context.Context, addr, activity string) {
+	requests, service := make(chan string, len(c.visitors)), &httpPool{addr: addr}
+	c.gateways = append(c.gateways, requests)
+	call := func(line string) {
+		user, retry, _ := strings.Cut(line, " ")
+		code, err := service.post("/v1/reserve", purchaseJSON(activity, sku, user, retry != "true"))
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			c.lose(requests)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if i := must(strconv.Atoi(user)); c.visitors[i].waitsAt == requests {
+			c.tell(i, cmp.Or(code, client.CodeSystemBusy))
+		}
+	}
+	go func() {
+		defer service.close()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case line := <-requests:
+				go call(line)
+			}
+		}
+	}()
+}
+
 func (c *openCrowd) lose(gateway chan string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !slices.Contains(c.gateways, gateway) {
+		return
+	}
 	c.gateways = slices.DeleteFunc(c.gateways, func(g chan string) bool { return g == gateway })
 	for i := range c.visitors {
 		if c.visitors[i].waitsAt == gateway {

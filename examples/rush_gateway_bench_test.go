@@ -30,8 +30,13 @@ const (
 	unsentAtKill   = 100
 )
 
-// TestMain turns the test binary into a gateway when it is started as: gateway ACTIVITY ADDRESS DOOMED.
+// TestMain turns the test binary into a gateway when it is started as: gateway ACTIVITY ADDRESS DOOMED,
+// and into the baseline of the gateway service when it is started as: bare ADDRESS.
 func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == "bare" {
+		serveBare(os.Args[2])
+		return
+	}
 	if len(os.Args) == 5 && os.Args[1] == "gateway" {
 		serveLines(os.Args[2], os.Args[3], os.Args[4] == "true")
 		return

@@ -22,6 +22,9 @@ import (
 // Page is the results page.
 const Page = "docs/contribute/bench-gateway.md"
 
+// PerformancePage summarizes the results for users.
+const PerformancePage = "docs/reference/performance.md"
+
 var publish = flag.Bool("publish", false, "write the results into the documentation")
 
 // Runs is how often a real-time scenario is repeated.
@@ -40,16 +43,22 @@ func Median[R any, F cmp.Ordered](runs []R, figure func(R) F) F {
 // Publish logs a section, and puts it between its markers on the page.
 func Publish(tb testing.TB, section, text string) {
 	tb.Helper()
+	PublishOn(tb, Page, section, text)
+}
+
+// PublishOn is [Publish] for another page.
+func PublishOn(tb testing.TB, page, section, text string) {
+	tb.Helper()
 	tb.Log("\n" + text)
 	begin, end := "<!-- begin "+section+" -->", "<!-- end "+section+" -->"
-	Replace(tb, Page, "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
+	Replace(tb, page, "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
 }
 
 // Headline updates the figure before a marker in both READMEs and on the performance page.
 func Headline(tb testing.TB, name, figure string) {
 	tb.Helper()
 	marker := "<!-- " + name + " -->"
-	for _, file := range []string{"README.md", "README.zh-CN.md", "docs/reference/performance.md"} {
+	for _, file := range []string{"README.md", "README.zh-CN.md", PerformancePage} {
 		Replace(tb, file, `[\d,.]+`+marker, figure+marker)
 	}
 }

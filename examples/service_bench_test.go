@@ -1,0 +1,196 @@
+//go:build bench && linux
+
+package examples
+
+import (
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+var shrink = flag.Int("shrink", 1, "divides the requests and connections of the parts http-cost and http-memory, for a trial")
+
+const (
+	httpRounds   = 5
+	httpCallers  = 64
+	httpRefusals = 20_000 // in a round
+	httpBuyers   = 4000   // in a round
+
+	peakRequests = 300_000 // per second
+	peakLoad     = 0.7     // of a core
+)
+
+// servedShop is one instance of the service, with a SKU that never sells out. No daemon or consumer runs.
+type servedShop struct {
+	*sale
+	pid  int
+	pool *httpPool
+}
+
+func openServedShop(t *testing.T) servedShop {
+	t.Helper()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
+	s := servedShop{sale: openSale(t, stack, []string{stack.Redis().Addr()}, 1_000_000, 1)}
+	s.useDefaults()
+	s.pid, s.pool = s.startService(s.gateway).PID(), &httpPool{addr: s.gateway}
+	t.Cleanup(s.pool.close)
+	return s
+}
+
+func (s servedShop) reserve(user string, first bool) (string, error) {
+	return s.pool.post("/v1/reserve", purchaseJSON(s.ActivityID, sku, user, first))
+}
+
+// cpuCost is the CPU seconds per answer.
+type cpuCost struct{ server, redis float64 }
+
+type costRound struct {
+	bare, marked, unmarked cpuCost
+	service, example       float64 // purchases per second
+}
+
+func TestBenchServiceCost(t *testing.T) {
+	host := benchpage.Host()
+	s := openServedShop(t)
+	bare, example := &httpPool{addr: must(s.stack.FreeAddr())}, &httpPool{addr: must(s.stack.FreeAddr())}
+	defer bare.close()
+	defer example.close()
+	bareProcess := s.start(must(os.Executable()), "bare", bare.addr)
+	s.awaitLog(bareProcess, "listening")
+	s.start(s.build("gateway"), "-activity", s.ActivityID, "-listen", example.addr)
+	buyAtExample := func(user string, first bool) (string, error) {
+		return example.post("/buy", "user="+user+"&request_id="+requestOf(user)+map[bool]string{true: "&retry=0"}[first])
+	}
+	s.await("the example to sell", func() bool {
+		code, _ := buyAtExample("first", false)
+		return code == "QUEUED"
+	})
+	s.sellOut()
+
+	rounds := make([]costRound, 1+httpRounds)
+	for i := range rounds {
+		rounds[i] = costRound{
+			bare: s.refusalCost(bare, bareProcess.cmd.Process.Pid, true), marked: s.refusalCost(s.pool, s.pid, true), unmarked: s.refusalCost(s.pool, s.pid, false),
+			service: s.purchaseRate(s.reserve), example: s.purchaseRate(buyAtExample),
+		}
+		t.Logf("%+v", rounds[i])
+	}
+	r := medianRound(rounds[1:]) // the first warms up the broker
+	r.publish(t, host)
+	if r.bare.server/r.marked.server < 0.7 || r.service < r.example {
+		t.Error("a target is missed")
+	}
+}
+
+const soldOutSKU = "88002"
+
+func (s servedShop) sellOut() {
+	s.run(stacktest.Program(s.t), "scope", "create", "--activity", s.ActivityID, "--sku", soldOutSKU, "--version", "1", "--total", "1", "--starts", "now", "--ends", "+2h")
+	s.closedLoop(1, 1, func(user string, first bool) (string, error) {
+		return s.pool.post("/v1/reserve", purchaseJSON(s.ActivityID, soldOutSKU, user, first))
+	}, "QUEUED")
+}
+
+func (s servedShop) refusalCost(server *httpPool, pid int, marks bool) cpuCost {
+	n, redis := httpRefusals / *shrink, s.stack.Redis().PID()
+	before := cpuCost{cpuSeconds(pid), cpuSeconds(redis)}
+	s.closedLoop(httpCallers, n, func(user string, first bool) (string, error) {
+		return server.post("/v1/reserve", purchaseJSON(s.ActivityID, soldOutSKU, user, first && marks))
+	}, "SOLD_OUT")
+	return cpuCost{(cpuSeconds(pid) - before.server) / float64(n), (cpuSeconds(redis) - before.redis) / float64(n)}
+}
+
+// purchaseRate counts only the purchases whose message was sent and marked, and lasts until the last mark.
+func (s servedShop) purchaseRate(buy func(user string, first bool) (string, error)) float64 {
+	unsent := func() int64 {
+		return must(s.redis.ZCard(s.t.Context(), s.ScopeOf("").IndexKey(reservation.SendPending)).Result())
+	}
+	n, before, began := httpBuyers / *shrink, unsent(), time.Now()
+	s.closedLoop(httpCallers, n, buy, "QUEUED")
+	left, lastMark := unsent(), time.Now()
+	for left > before && time.Since(lastMark) < 3*time.Second {
+		time.Sleep(2 * time.Millisecond)
+		if now := unsent(); now < left {
+			left, lastMark = now, time.Now()
+		}
+	}
+	return float64(int64(n)-max(left-before, 0)) / lastMark.Sub(began).Seconds()
+}
+
+func medianRound(rounds []costRound) costRound {
+	cost := func(of func(costRound) cpuCost) cpuCost {
+		return cpuCost{
+			benchpage.Median(rounds, func(r costRound) float64 { return of(r).server }), benchpage.Median(rounds, func(r costRound) float64 { return of(r).redis }),
+		}
+	}
+	return costRound{
+		bare:     cost(func(r costRound) cpuCost { return r.bare }),
+		marked:   cost(func(r costRound) cpuCost { return r.marked }),
+		unmarked: cost(func(r costRound) cpuCost { return r.unmarked }),
+		service:  benchpage.Median(rounds, func(r costRound) float64 { return r.service }),
+		example:  benchpage.Median(rounds, func(r costRound) float64 { return r.example }),
+	}
+}
+
+func (r costRound) publish(t *testing.T, host string) {
+	t.Helper()
+	number := func(figure float64) string { return benchpage.Number(int(math.Round(figure))) }
+	benchpage.Publish(t, "http-cost", fmt.Sprintf(`Medians of %d alternating rounds of %s refusals and %s purchases by %d concurrent callers, on %s.
+
+| | service | baseline | ratio | target | Redis CPU per answer |
+|---|---|---|---|---|---|
+| sold-out answers per CPU second, first attempts marked | %s | %s | %.2f | 0.7 or more | %.1f µs |
+| the same, unmarked | %s | %s | %.2f | none | %.1f µs |
+| purchases per second, sent and marked | %s | %s | %.2f | 1 or more | |
+`, httpRounds, benchpage.Number(httpRefusals / *shrink), benchpage.Number(httpBuyers / *shrink), httpCallers, host,
+		number(1/r.marked.server), number(1/r.bare.server), r.bare.server/r.marked.server, r.marked.redis*1e6,
+		number(1/r.unmarked.server), number(1/r.bare.server), r.bare.server/r.unmarked.server, r.unmarked.redis*1e6,
+		number(r.service), number(r.example), r.service/r.example))
+
+	cores := func(cpuPerAnswer float64) int { return max(1, int(math.Ceil(peakRequests*cpuPerAnswer/peakLoad))) }
+	row := func(c cpuCost) string {
+		return fmt.Sprintf("%.1f µs | %.1f µs | %d | %d", c.server*1e6, c.redis*1e6, cores(c.server), cores(c.redis))
+	}
+	benchpage.PublishOn(t, benchpage.PerformancePage, "http-peak", fmt.Sprintf(`| first attempts | service CPU per answer, measured | Redis CPU per answer, measured | instances, calculated | Redis nodes, calculated |
+|---|---|---|---|---|
+| marked | %s |
+| not marked | %s |
+
+Each count is %s × the CPU time ÷ %.1f, rounded up: one core per instance or node, %.0f%% busy.
+With Redis and the broker on the same cores, one instance completed %s purchases per second.
+`, row(r.marked), row(r.unmarked), benchpage.Number(peakRequests), peakLoad, 100*peakLoad, number(r.service)))
+}
+
+func TestBenchServiceMemory(t *testing.T) {
+	host := benchpage.Host()
+	s := openServedShop(t)
+	connections := 5000 / *shrink
+	first := 3 * connections
+	s.closedLoop(connections, first, s.reserve, "QUEUED")
+	early, open := peakMiB(s.pid), len(s.pool.idle)
+	s.closedLoop(connections, 9*first, s.reserve, "QUEUED")
+	late := peakMiB(s.pid)
+	if open < connections*95/100 {
+		t.Fatalf("only %d of %d buyers waited at the same time", open, connections)
+	}
+	benchpage.Publish(t, "http-memory", fmt.Sprintf(`One run, on %s.
+
+| open connections | peak memory after %s purchases | after %s | ratio |
+|---|---|---|---|
+| %s | %.0f MiB | %.0f MiB | %.2f |
+`, host, benchpage.Number(first), benchpage.Number(10*first), benchpage.Number(len(s.pool.idle)), early, late, late/early))
+	benchpage.PublishOn(t, benchpage.PerformancePage, "http-memory",
+		"With "+benchpage.Number(connections)+" waiting buyers, an instance used at most "+strconv.Itoa(int(math.Ceil(late)))+" MiB.\n")
+	if late >= 400 || late > 1.1*early {
+		t.Error("a target is missed")
+	}
+}
