@@ -53,9 +53,10 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: up
-up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env (CLUSTER=1, BROKERS=2, PROXY=1)
+up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env and .run/gateway.yaml (CLUSTER=1, BROKERS=2, PROXY=1)
 	@$(DEVSTACK) up $(if $(CLUSTER),--cluster) $(if $(PROXY),--proxy) --brokers $(BROKERS) --binary $(RECONCILER)
 	@. .run/env && $(RECONCILER) migrate up --with-reference >/dev/null && echo 'the database schema is up to date' >&2
+	@$(ROOMY) $(GO) build -o .bin/ ./examples/consumer # stands in for a shop's own
 
 .PHONY: down
 down: $(DEVSTACK) ## stop what `make up` started and remove its data
@@ -162,6 +163,10 @@ test-package: $(DEVSTACK) ## install, upgrade and purge the package on Debian 12
 test-image: $(DEVSTACK) ## run the image's program, and install the chart on an API server (as root; needs micromamba)
 	@$(SUITE) --tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Image|Chart)' $(TESTFLAGS)
 
+.PHONY: test-openapi
+test-openapi: $(DEVSTACK) ## generate a Python client from the gateway's OpenAPI document, and buy with it
+	@$(SUITE) --tier matrix --with slow ./examples -- -run 'TestMatrixAGeneratedClient' $(TESTFLAGS)
+
 .PHONY: breakages
 breakages: $(DEVSTACK) ## run mutation tests on a copy of the code: the named test must catch each fault
 	@$(ROOMY) $(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/tests/breakages
@@ -199,16 +204,19 @@ bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAG
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= million cost sale faults crowd
+BENCHPARTS ?= million cost sale faults crowd http-cost http-memory http-sale
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='million cost sale faults crowd')
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='million cost sale faults crowd http-cost http-memory http-sale')
 	@$(call bench_part,million,TestBenchMillion,./internal/tests/rush)
 	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
 	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))
 	@$(call bench_part,faults,TestBenchGateway,./client)
 	@$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush)
+	@$(call bench_part,http-cost,TestBenchServiceCost,./examples,$(WITH_UNTUNED_STACK))
+	@$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK))
+	@$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK))
 
 .PHONY: lint
 lint: $(GOLANGCI_LINT) lint-java ## run the linters (make lint FIX=1 corrects what it can)

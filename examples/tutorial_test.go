@@ -62,7 +62,7 @@ func TestSlowTutorial(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := openShop(t, stack, []string{stack.Redis().Addr()})
-	root, bin := must(filepath.Abs("..")), t.TempDir()
+	root, bin := must(filepath.Abs("..")), filepath.Dir(s.build("consumer")) // as `make up` does
 	prelude := fmt.Sprintf("cd %q; RECONCILER=%q; REDIS_CLI='redis-cli -p %d'; PSQL='%s %s'\n", root, stacktest.Program(t),
 		stack.Redis().Port(), filepath.Join(stack.PostgresPrograms(), "psql"), s.db.Config().ConnString())
 	steps := readTutorial()

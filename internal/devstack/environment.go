@@ -15,6 +15,8 @@ const (
 	EnvFile = "env"
 	// ConfigFile is the same as a config.yaml.
 	ConfigFile = "config.yaml"
+	// GatewayFile has the gateway service's own settings, which older daemons would reject in [EnvFile].
+	GatewayFile = "gateway.yaml"
 )
 
 // Topic and consumer group of the environment file, the daemon's defaults.
@@ -32,7 +34,7 @@ type setting struct {
 	list      bool
 }
 
-// WriteEnvironment writes [EnvFile] and [ConfigFile] into the stack's
+// WriteEnvironment writes [EnvFile], [ConfigFile] and [GatewayFile] into the stack's
 // directory. binary is the path that RECONCILER gets.
 func (s *Stack) WriteEnvironment(binary string) error {
 	var env, yaml strings.Builder
@@ -59,13 +61,39 @@ func (s *Stack) WriteEnvironment(binary string) error {
 			fmt.Fprintf(&yaml, "%s%s: %q\n", indent, key, set.values[0])
 		}
 	}
-	for _, tool := range append(s.tools(binary), setting{env: "CONSOLE_TOKEN", values: []string{token}}) {
+	gatewayToken, err := s.writeGatewayFile()
+	if err != nil {
+		return err
+	}
+	for _, tool := range append(s.tools(binary),
+		setting{env: "CONSOLE_TOKEN", values: []string{token}},
+		setting{env: "GATEWAY_TOKEN", values: []string{gatewayToken}},
+		setting{env: "GATEWAY_URL", values: []string{"http://" + gatewayAddr}},
+	) {
 		fmt.Fprintf(&env, "export %s=%s\n", tool.env, shellQuote(tool.values[0]))
 	}
 	if err := writeFile(filepath.Join(s.dir, ConfigFile), []byte(yaml.String())); err != nil {
 		return err
 	}
 	return writeFile(filepath.Join(s.dir, EnvFile), []byte(env.String()))
+}
+
+// gatewayAddr is the service's default.
+const gatewayAddr = "127.0.0.1:8644"
+
+// writeGatewayFile returns a new token. The key is that of the example gateways, so that all can serve one sale.
+func (s *Stack) writeGatewayFile() (token string, err error) {
+	token, hashed := admin.NewToken()
+	text := fmt.Sprintf(`# Written by make up. The addresses of Redis and RocketMQ are in the file %s.
+gateway:
+  listen: %s
+  key: change me
+  token_sha256: [%q]
+`, EnvFile, gatewayAddr, hashed.String())
+	if s.Postgres() != nil {
+		text += fmt.Sprintf("  postgres_url: %q\n", s.PostgresURL(Database, consumerLogin))
+	}
+	return token, writeFile(filepath.Join(s.dir, GatewayFile), []byte(text))
 }
 
 // settings are in the order of the sections of the configuration file.

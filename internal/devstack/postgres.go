@@ -227,7 +227,7 @@ func (s *Stack) PrepareDatabase(ctx context.Context) error {
 		if err := EnsureLogin(ctx, conn, daemonLogin, "seckill_daemon", "seckill_operator"); err != nil {
 			return err
 		}
-		// The example gateways share this login, and their lookups read claims and orders.
+		// The gateway service and the example gateways share this login, and their lookups read claims and orders.
 		if err := EnsureLogin(ctx, conn, consumerLogin, "seckill_consumer", "pg_read_all_data"); err != nil {
 			return err
 		}

@@ -450,7 +450,7 @@ func (s *Stack) removeData() error {
 	for _, svc := range s.Services() {
 		errs = append(errs, os.RemoveAll(svc.Dir()))
 	}
-	for _, name := range []string{stateFile, EnvFile, ConfigFile, borrowedFile} {
+	for _, name := range []string{stateFile, EnvFile, ConfigFile, GatewayFile, borrowedFile} {
 		if err := os.Remove(filepath.Join(s.dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			errs = append(errs, err)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
@@ -175,19 +176,25 @@ func TestEnvironmentFileReachesTheServices(t *testing.T) {
 	if err := stack.WriteEnvironment("/usr/local/bin/reconciler"); err != nil {
 		t.Fatal(err)
 	}
+	gateway, err := config.Load(config.Options{File: filepath.Join(dir, devstack.GatewayFile), Environ: []string{}})
+	if err != nil || gateway.Config.ValidateGateway() != nil || gateway.Config.Gateway.PostgresURL == "" {
+		t.Errorf("the gateway's settings: %v, %v", err, gateway.Config.ValidateGateway())
+	}
 	for script, want := range map[string]string{
 		`$REDIS_CLI ping`:                   "PONG",
 		`$PSQL -Atc 'SELECT 1'`:             "1",
 		`echo $RECONCILER_REDIS_ADDRS`:      stack.Redis().Addr(),
 		`echo $RECONCILER $RECONCILER_MODE`: "/usr/local/bin/reconciler act",
-		`printf %s "$CONSOLE_TOKEN" | sha256sum | grep -c "^$RECONCILER_ADMIN_CHANGE_TOKEN_SHA256 "`: "1",
-		`$PSQL -Atc "SELECT pg_has_role('reconciler', 'seckill_daemon', 'MEMBER')"`:                  "t",
-		`$PSQL -Atc "SELECT pg_has_role('reconciler', 'seckill_operator', 'MEMBER')"`:                "t",
-		`$PSQL -Atc "SELECT pg_has_role('shop_consumer', 'seckill_consumer', 'MEMBER')"`:             "t",
-		`$PSQL -Atc "SELECT rolsuper FROM pg_roles WHERE rolname = 'reconciler'"`:                    "f",
-		`psql -Atc 'SELECT current_user' "$RECONCILER_POSTGRES_URL"`:                                 "reconciler",
-		`psql -Atc 'SELECT current_user' "$SHOP_POSTGRES_URL"`:                                       "shop_consumer",
-		`psql -Atc 'SHOW synchronous_commit' "$RECONCILER_POSTGRES_MIGRATE_URL"`:                     "on",
+		`printf %s "$CONSOLE_TOKEN" | sha256sum | grep -c "^$RECONCILER_ADMIN_CHANGE_TOKEN_SHA256 "`:                                  "1",
+		`grep -c "token_sha256.*$(printf %s "$GATEWAY_TOKEN" | sha256sum | cut -c 1-64)" ` + filepath.Join(dir, devstack.GatewayFile): "1",
+		`echo "$GATEWAY_URL ${!RECONCILER_GATEWAY*}"`:                                                                                 "http://127.0.0.1:8644",
+		`$PSQL -Atc "SELECT pg_has_role('reconciler', 'seckill_daemon', 'MEMBER')"`:                                                   "t",
+		`$PSQL -Atc "SELECT pg_has_role('reconciler', 'seckill_operator', 'MEMBER')"`:                                                 "t",
+		`$PSQL -Atc "SELECT pg_has_role('shop_consumer', 'seckill_consumer', 'MEMBER')"`:                                              "t",
+		`$PSQL -Atc "SELECT rolsuper FROM pg_roles WHERE rolname = 'reconciler'"`:                                                     "f",
+		`psql -Atc 'SELECT current_user' "$RECONCILER_POSTGRES_URL"`:                                                                  "reconciler",
+		`psql -Atc 'SELECT current_user' "$SHOP_POSTGRES_URL"`:                                                                        "shop_consumer",
+		`psql -Atc 'SHOW synchronous_commit' "$RECONCILER_POSTGRES_MIGRATE_URL"`:                                                      "on",
 	} {
 		out, err := exec.Command("bash", "-euc", ". "+filepath.Join(dir, devstack.EnvFile)+"; "+script).CombinedOutput()
 		if got := strings.TrimSpace(string(out)); err != nil || got != want {

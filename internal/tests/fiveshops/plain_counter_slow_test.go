@@ -4,18 +4,17 @@ package fiveshops_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // sender hands a message to RocketMQ.
@@ -33,32 +32,6 @@ func buyBefore(ctx context.Context, rdb redis.Scripter, send sender, user string
 		return answer, err
 	}
 	return answer, send(user, []byte(user)) // if this fails, nothing remembers it
-}
-
-// The next two functions stand in docs/adopt/plain-counter.md, word for word.
-
-func buy(ctx context.Context, gateway *client.Gateway, send sender, user, request string) (client.State, error) {
-	result, err := gateway.Reserve(ctx, client.Request{ActivityID: "10002", SKUID: "88001", UserID: user, RequestID: request, Retry: true})
-	if err != nil {
-		return "", err // answer SYSTEM_BUSY; the buyer repeats the same request id
-	}
-	if key, body, err := result.Message(); err == nil && result.Unsent() && send(key, body) == nil {
-		_ = gateway.MarkEnqueued(ctx, result.Reservation, "") // without this mark, the daemon sends the message
-	}
-	return result.State(), nil
-}
-
-func consume(ctx context.Context, db *pgx.Conn, body []byte) error {
-	m, err := client.ParseMessage(body)
-	if err != nil {
-		return err
-	}
-	_, err = db.Exec(ctx, `INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, request_id) VALUES ($1, $2, $3, $4, $5)`,
-		m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID)
-	if err = client.ClaimError(err); errors.Is(err, client.ErrExcluded) || errors.Is(err, client.ErrOtherOrder) {
-		return nil // the unit was released, or the message is a repeat: acknowledge it
-	}
-	return err
 }
 
 // ownKeys keeps the counter's plain keys apart from those of other tests.
@@ -81,11 +54,6 @@ func TestSlowComingFromAPlainCounter(t *testing.T) {
 	s.keys = "counter-" + s.keys           // under which Redis has no sale
 	s.set("REDIS_KEY_PREFIX="+string(s.keys), "ROCKETMQ_TOPIC="+topic, "ROCKETMQ_CONSUMER_GROUP="+group)
 	blocks := s.codeBlocks("adopt/plain-counter.md")
-	source, err := os.ReadFile("plain_counter_slow_test.go")
-	s.must(err)
-	if s.wantSaid(string(source), blocks["go"]...); len(blocks["go"]) != 2 {
-		t.Errorf("the page has %d blocks of Go", len(blocks["go"]))
-	}
 	typed := func(block string) (out string) {
 		for line := range strings.Lines(s.withAddresses(block, s.url, s.url)) {
 			out, _ = s.run(0, strings.Fields(line)[1:]...)
@@ -97,7 +65,7 @@ func TestSlowComingFromAPlainCounter(t *testing.T) {
 	// The last sale with the counter loses a unit, and nothing can tell.
 	s.must(s.redis.Set(ctx, string(s.keys)+"stock:88001", 2, stacktest.Patience).Err())
 	counter := ownKeys{s.redis, string(s.keys)}
-	_, err = buyBefore(ctx, counter, func(_ string, body []byte) error {
+	_, err := buyBefore(ctx, counter, func(_ string, body []byte) error {
 		_, err := s.db.Exec(ctx, `INSERT INTO orders (activity_id, sku_id, user_id) VALUES ('10001', '88001', $1)`, string(body))
 		return err
 	}, "ann")
@@ -118,38 +86,85 @@ func TestSlowComingFromAPlainCounter(t *testing.T) {
 	s.set("MODE=act")
 	typed(blocks["sh"][2])
 
-	catalog, err := client.NewCatalog(client.Sale{ActivityID: "10002", SKUID: "88001", Version: 1, Buckets: 1, Secret: []byte("a secret of this sale")})
-	s.must(err)
-	s.must(catalog.SetKeyPrefix(string(s.keys)))
-	gateway, err := client.NewGateway(s.redis, catalog, client.Options{KeyPrefix: string(s.keys), Budget: stacktest.Patience, SoldOutTTL: -1})
-	s.must(err)
-	defer gateway.Close()
-	var unsent []byte
-	for user, send := range map[string]sender{
-		"ann": func(_ string, body []byte) error {
-			return errors.Join(consume(ctx, s.db, body), consume(ctx, s.db, body)) // delivered twice
-		},
-		"bob": func(key string, body []byte) error { unsent = body; return lost(key, body) },
-	} {
-		if state, err := buy(ctx, gateway, send, user, "q-"+user); err != nil || state != "QUEUED" {
-			t.Fatalf("%s hears %q, %v", user, state, err)
-		}
+	// The second buyer's gateway reaches no broker, and is killed.
+	for _, buyer := range [][2]string{{"ann", s.stack.NameServer().Addr()}, {"bob", stacktest.DeadAddr(t)}} {
+		user, nameServer := buyer[0], buyer[1]
+		addr, service := s.startGateway(nameServer)
+		stacktest.Await(t, user+" is queued", func() bool { return s.curl(addr, strings.ReplaceAll(blocks["sh"][3], "ann", user)) == "QUEUED" })
+		stacktest.Await(t, "the first buyer's message", func() bool { return len(s.orderMessages(topic)) == 1 })
+		service.Kill()
 	}
-	m, err := client.ParseMessage(unsent)
-	s.must(err)
-	bob := reservation.Reservation{ID: m.ReservationID, ActivityID: m.ActivityID, SKUID: m.SKUID, Version: m.ActivityVersion}
 	s.daemon(func() {
-		s.becomes(reservation.StatusEnqueued, bob) // the daemon has sent what the gateway did not
-		s.must(consume(ctx, s.db, unsent))
-		stacktest.Eventually(s.t, func() error {
-			if n := s.redis.ZCard(ctx, s.keys.Index(bob.Scope(), reservation.ReservationExpiry)).Val(); n > 0 {
-				return fmt.Errorf("%d reservations are undecided", n)
+		stacktest.Await(t, "the daemon sends what the gateway did not", func() bool {
+			messages := s.orderMessages(topic)
+			for _, m := range slices.Concat(messages, messages) { // each is delivered again
+				_, err := s.db.Exec(ctx, blocks["sql"][2], m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID)
+				if failure, ok := errors.AsType[*pgconn.PgError](err); !ok || failure.Code != "SK001" && failure.Code != "SK002" {
+					s.must(err)
+				}
 			}
-			return nil
+			return slices.ContainsFunc(messages, func(m orderMessage) bool { return m.UserID == "bob" })
 		})
+		addr, _ := s.startGateway(s.stack.NameServer().Addr())
+		for _, user := range []string{"ann", "bob"} {
+			poll := strings.NewReplacer("ann", user, "reserve", "lookup").Replace(blocks["sh"][3])
+			stacktest.Await(t, user+" hears of the order", func() bool { return s.curl(addr, poll) == "ORDER_CREATED" })
+		}
 	})
 	if n := s.number(s.db, `SELECT count(*) FROM orders WHERE activity_id = '10002'`); n != 2 {
 		t.Errorf("two buyers have %d orders", n)
 	}
-	s.wantSaid(typed(blocks["sh"][3]), "consistent: 1 scope")
+	s.wantSaid(typed(blocks["sh"][4]), "consistent: 1 scope")
+}
+
+func (s *shop) startGateway(nameServer string) (addr string, service *stacktest.Server) {
+	s.t.Helper()
+	addr = stacktest.FreeAddr(s.t)
+	cmd := s.command("gateway")
+	cmd.Env = slices.Concat(cmd.Env, stacktest.GatewaySettings(addr, "the shop's key"), stacktest.PatientGateway(), []string{
+		"RECONCILER_REDIS_ADDRS=" + s.stack.Redis().Addr(), "RECONCILER_ROCKETMQ_NAME_SERVERS=" + nameServer,
+		"RECONCILER_SCANNER_SEND_GRACE=" + stacktest.Patience.String(),
+	})
+	return addr, stacktest.StartGateway(s.t, cmd)
+}
+
+// curl runs a call of the service, and returns the reply's code.
+func (s *shop) curl(addr, command string) (code string) {
+	s.t.Helper()
+	stacktest.Tool(s.t, "curl", "curl")
+	cmd := s.process("sh", "-c", command)
+	cmd.Env = append(slices.Clip(s.env), "GATEWAY_URL=http://"+addr, "GATEWAY_TOKEN="+stacktest.GatewayToken)
+	out, err := cmd.Output()
+	var reply struct {
+		Code string `json:"code"`
+	}
+	s.must(errors.Join(err, json.Unmarshal(out, &reply)))
+	return reply.Code
+}
+
+// orderMessage is what the page's consumer reads.
+type orderMessage struct {
+	ActivityID    string `json:"activity_id"`
+	SKUID         string `json:"sku_id"`
+	UserID        string `json:"user_id"`
+	ReservationID string `json:"reservation_id"`
+	RequestID     string `json:"request_id"`
+}
+
+// orderMessages returns the topic's messages for the page's sale.
+func (s *shop) orderMessages(topic string) (messages []orderMessage) {
+	s.t.Helper()
+	for _, service := range s.stack.Brokers() {
+		broker := devstack.AdminPeer(service)
+		pulled, err := broker.Pull(s.t.Context(), topic, 0, 0, 32)
+		broker.Close()
+		s.must(err)
+		for _, record := range pulled.Records {
+			var m orderMessage
+			if json.Unmarshal(record.Body, &m) == nil && m.ActivityID == "10002" {
+				messages = append(messages, m)
+			}
+		}
+	}
+	return messages
 }

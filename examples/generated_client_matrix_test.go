@@ -1,0 +1,38 @@
+//go:build matrix && slow
+
+package examples
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
+	t.Parallel()
+	const generator, user = "openapi-python-client==0.29.1", "9223372036854775807"
+	stacktest.Tool(t, "/usr/lib/python3.11/ensurepip", "python3-venv")
+	stack := stacktest.Shared(t)
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, 10, 1)
+	s.start(s.build("consumer"))
+	s.start(stacktest.Program(t), "run")
+	s.startService(s.gateway, stacktest.PatientGateway()...)
+
+	dir := t.TempDir()
+	bin := filepath.Join(dir, "venv", "bin")
+	s.run(python, "-m", "venv", filepath.Dir(bin))
+	s.run(bin+"/pip", "install", "--quiet", "--no-compile", generator)
+	s.env = append(s.env, "PYTHONPATH="+dir)
+	s.run("sh", "-c", `PATH=$0:$PATH exec "$@"`, bin, // the generator runs ruff
+		"openapi-python-client", "generate", "--fail-on-warning", "--meta", "none", "--path", "../docs/gateway.openapi.json", "--output-path", filepath.Join(dir, "gateway_client"))
+	const script = "testdata/generated_client.py"
+	s.run(bin+"/ruff", "check", "--no-cache", script)
+
+	printed := string(s.run("timeout", "600", bin+"/python", script, "http://"+s.gateway, stacktest.GatewayToken, s.ActivityID, sku, user))
+	order, created := strings.CutPrefix(strings.TrimSpace(printed), "ORDER_CREATED ")
+	if !created || s.count("shop.orders WHERE user_id = $1 AND order_id = $2", user, order) != 1 {
+		t.Errorf("the client prints %q", printed)
+	}
+}
