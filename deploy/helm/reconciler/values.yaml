@@ -67,6 +67,7 @@ gateway:
   # The content of gateway.yaml, without secrets. gateway.token_sha256 is required, and the chart sets the listen addresses.
   # It overrides what the service takes from the daemon's settings: redis and rocketmq without their logins, scanner.send_grace and log.
   settings: {}
+  # Repeat any Redis or RocketMQ setting that the daemon gets from env or envFrom.
   env: {}
   # An existing Secret. Each key is named after its setting and mounted as a file.
   secret:
@@ -77,6 +78,7 @@ gateway:
     secretName: ""
   resources:
     requests: {cpu: "1", memory: 512Mi}
+  # If the daemon's settings name a redis.tls.ca_file or rocketmq.tls.ca_file, mount it here too.
   extraVolumes: []
   extraVolumeMounts: []
   podAnnotations: {}
