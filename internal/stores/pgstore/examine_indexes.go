@@ -71,15 +71,16 @@ func scannedTables(ctx context.Context, tx pgx.Tx, sql string, args []any) (tabl
 
 // indexChoiceSQL describes the index that a plan uses: its table, its first column, whether it is an empty partition's,
 // and the first keys of the table's indexes that cover the same rows. A varchar column is compared as text.
+// A plan names no schema, so its locks tell its index from others of that name.
 const indexChoiceSQL = `
-	SELECT t.relname, coalesce(nullif(a.attname, 'expr'), ''), t.relispartition AND pg_relation_size(x.oid) <= current_setting('block_size')::int,
+	SELECT t.relname, coalesce(nullif(a.attname, 'expr'), ''), t.relispartition AND pg_relation_size(i.indexrelid) <= current_setting('block_size')::int,
 	       ARRAY(SELECT pg_get_indexdef(other.indexrelid, 1, true) || CASE WHEN k.atttypid = 'varchar'::regtype THEN '::text' ELSE '' END
 	             FROM pg_index AS other LEFT JOIN pg_attribute AS k ON k.attrelid = t.oid AND k.attnum = other.indkey[0]
 	             WHERE other.indrelid = t.oid AND other.indisvalid AND other.indcollation[0] = coalesce(k.attcollation, other.indcollation[0])
 	               AND (other.indpred IS NULL OR pg_get_expr(other.indpred, t.oid) = pg_get_expr(i.indpred, t.oid)))
-	FROM pg_class AS x JOIN pg_index AS i ON i.indexrelid = x.oid JOIN pg_class AS t ON t.oid = i.indrelid
-	     JOIN pg_attribute AS a ON a.attrelid = x.oid AND a.attnum = 1
-	WHERE x.relname = $1 LIMIT 1`
+	FROM (SELECT indexrelid, indrelid, indpred FROM pg_index WHERE indexrelid IN (SELECT oid FROM pg_class WHERE relname = $1)
+	      ORDER BY indrelid = ANY (ARRAY(SELECT relation FROM pg_locks WHERE pid = pg_backend_pid())) DESC LIMIT 1) AS i
+	     JOIN pg_class AS t ON t.oid = i.indrelid JOIN pg_attribute AS a ON a.attrelid = i.indexrelid AND a.attnum = 1`
 
 var withoutParentheses = strings.NewReplacer("(", "", ")", "")
 
