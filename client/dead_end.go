@@ -156,12 +156,10 @@ func (g *Gateway) isOver(s *search, registered registration) bool {
 	}
 	newest, newestShut := int64(-1), false
 	for _, p := range s.places {
-		r, exists := registered.version(p.sale.Version)
-		if p.absent && !exists && p.age != onSale {
+		if _, exists := registered.version(p.sale.Version); p.absent && !exists && p.age != onSale {
 			continue // listed ahead of its creation, or long forgotten
 		}
-		_, drained := slices.BinarySearch(r.Drained, p.scope.Bucket)
-		shut := drained || p.absent && (r.Expired || !exists && !g.retentions.retained(p.sale))
+		shut := g.isShut(p, registered)
 		if p.absent && !shut {
 			return false // its message may still be queued
 		}
@@ -171,6 +169,13 @@ func (g *Gateway) isOver(s *search, registered registration) bool {
 		newestShut = newestShut || p.sale.Version == newest && shut
 	}
 	return newestShut // otherwise Redis has that bucket, and the script can answer
+}
+
+// isShut reports whether a bucket is drained, or has left Redis at the end of its retention.
+func (g *Gateway) isShut(p place, registered registration) bool {
+	r, exists := registered.version(p.sale.Version)
+	_, drained := slices.BinarySearch(r.Drained, p.scope.Bucket)
+	return drained || p.absent && (r.Expired || !exists && !g.retentions.retained(p.sale))
 }
 
 // knowsAllVersions reports whether neither store can have a newer version than those that were searched.

@@ -575,8 +575,8 @@
 
 - name: refuse a buyer whose message may still be queued
   file: client/dead_end.go
-  find: "shut := drained ||"
-  replace: "shut := true || drained ||"
+  find: "shut := g.isShut(p, registered)"
+  replace: "shut := true"
   package: client
   test: TestABuyerIsBusyWhileTheirMessageMayBeQueued
 
