@@ -66,6 +66,26 @@ func TestStatusFollowsTheRebuildOfAnImportedSale(t *testing.T) {
 	s.wantStock(s.sale, "ACTIVE", 9, 1)
 }
 
+func TestStatusDoesNotCountTheOrdersThatARebuildRestores(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	want := func(when string, warns bool) {
+		t.Helper()
+		if _, stdout, _ := s.program("status", "--output", "json"); strings.Contains(stdout, "double sale") != warns {
+			t.Errorf("%s, a warning of double sales is wanted: %t\n%s", when, warns, stdout)
+		}
+	}
+	s.failOver(s.sale, "zoe")
+	s.sql(`UPDATE seckill.scope SET rebuild_transfers = '{}'`)
+	s.compareBy("--deep")
+	want("during the rebuild", false)
+	s.sql(`UPDATE seckill.scope SET rebuild_transfers = NULL`)
+	s.sql(`INSERT INTO seckill.audit_log (actor, action, scope, subject, reason) VALUES ('ann', 'rebuild_ended', $1, '', 'test')`, s.sale.Tag())
+	want("after its end", false)
+	s.compareBy("--deep")
+	want("once a later reconciliation finds the order without its unit", true)
+}
+
 func TestDoctorWarnsOfOrdersThatPreventARebuild(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)

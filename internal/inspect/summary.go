@@ -381,7 +381,6 @@ func (f *facts) readLastReconciliation(ctx context.Context) error {
 	}
 	if f.compared.ID != "" && f.compared.Verdict != reconcile.VerdictConsistent {
 		f.drifts, err = f.Postgres.Runs.Drifts(ctx, f.compared.ID)
-		f.excuseRebuilds()
 	}
 	return err
 }
@@ -427,6 +426,7 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 // the next free one. Such a wait is no drift, and neither is the difference that it makes in its scope's count.
 func (f *facts) readOrdersWithoutUnit(ctx context.Context) error {
 	_, waits, err := f.Allocator.LongWaits(ctx)
+	err = cmp.Or(err, f.readRebuilds(ctx))
 	add := func(h pgstore.SaleImpact) {
 		if i := slices.IndexFunc(f.withoutUnit, func(known pgstore.SaleImpact) bool { return known.Sale == h.Sale }); i >= 0 {
 			f.withoutUnit[i].Units += h.Units

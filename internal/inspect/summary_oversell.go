@@ -1,6 +1,8 @@
 package inspect
 
 import (
+	"context"
+
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -31,9 +33,29 @@ func (f *facts) riskOfAllocation(id reservation.VersionID) texts.Risk {
 	}
 }
 
-// excuseRebuilds does not count the orders that a rebuild has yet to restore. Their buckets cannot sell until then.
-func (f *facts) excuseRebuilds() {
+// readRebuilds applies [facts.excuseRebuilds]. The scopes and the last reconciliation must have been read.
+func (f *facts) readRebuilds(ctx context.Context) error {
+	var lacking []reservation.Scope
+	for _, d := range f.drifts {
+		if d.WithoutUnit > 0 {
+			lacking = append(lacking, d.Scope)
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	rebuilt, err := f.Postgres.Registry.RebuiltSince(ctx, lacking, f.compared.StartedAt)
+	f.excuseRebuilds(rebuilt...)
+	return err
+}
+
+// excuseRebuilds does not count the orders that a rebuild had yet to restore when the last reconciliation saw them.
+// Their buckets cannot sell until it ends. rebuilt are those in which it has ended since.
+func (f *facts) excuseRebuilds(rebuilt ...reservation.Scope) {
 	rebuilding := map[reservation.Scope]bool{}
+	for _, scope := range rebuilt {
+		rebuilding[scope] = true
+	}
 	for _, s := range f.Scopes {
 		if s.Rebuilding {
 			rebuilding[s.Scope] = true

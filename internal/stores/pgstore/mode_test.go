@@ -144,7 +144,7 @@ var free = []string{
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// Rebuilds, apart from their start.
-	"AwaitRepairLock", "ClaimsOutsideView", "ClaimsWithoutOrder", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding",
+	"AwaitRepairLock", "ClaimsOutsideView", "ClaimsWithoutOrder", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
 
 	// Repairs after a data loss.
 	"Intents", "RecreatedOrders", "ResumeScopes", "ScopesWithRecreatedOrders",

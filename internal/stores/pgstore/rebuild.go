@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -104,6 +105,16 @@ func (s Registry) Rebuilding(ctx context.Context) ([]reservation.Scope, error) {
 	return collect(ctx, s, "list the unfinished rebuilds", pgx.RowToStructByPos[reservation.Scope], `
 		SELECT activity_id, sku_id, activity_version, bucket_id FROM seckill.scope
 		WHERE rebuild_transfers IS NOT NULL AND state <> 'CLOSED' AND retention_until > statement_timestamp()`)
+}
+
+// RebuiltSince returns those of the buckets whose rebuild has ended since that time.
+func (s Registry) RebuiltSince(ctx context.Context, scopes []reservation.Scope, since time.Time) ([]reservation.Scope, error) {
+	parts := splitScopes(scopes)
+	tags, err := collect(ctx, s, "list the rebuilds that have just ended", pgx.RowTo[string], `
+		SELECT DISTINCT scope FROM seckill.audit_log
+		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND at > $3 AND action = 'rebuild_ended' AND scope = ANY ($2)`,
+		parts.activities, parts.tags, since)
+	return slices.DeleteFunc(slices.Clone(scopes), func(scope reservation.Scope) bool { return !slices.Contains(tags, scope.Tag()) }), err
 }
 
 // OnceLost lists the live buckets that have or had a config_missing task. A rebuild opens one before it creates keys.
