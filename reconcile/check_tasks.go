@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -33,6 +34,10 @@ var taskKinds = []Check{
 	{
 		ID: reservation.TaskRejectionStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "first-look: an activity's Redis-only rejections with all its reservations",
+	},
+	{
+		ID: taskkind.AllRejected, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		Compares: "harms: an activity's rejected buyers with its last order",
 	},
 	{
 		ID: reservation.TaskReturnStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,

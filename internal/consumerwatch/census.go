@@ -178,9 +178,9 @@ func attemptOf(m reservation.Member) attempt {
 }
 
 // readMembers skips reservations whose keys are damaged.
-func (g *group) readMembers(ctx context.Context, refs []reservation.Ref, visit func(reservation.Member)) error {
+func (d *Detector) readMembers(ctx context.Context, refs []reservation.Ref, visit func(reservation.Member)) error {
 	for batch := range slices.Chunk(refs, hashBatch) {
-		for _, reply := range g.Redis.Members(ctx, batch) {
+		for _, reply := range d.Redis.Members(ctx, batch) {
 			if reply.Err == nil {
 				visit(reply.Member)
 			} else if !redisstore.Damaged(reply.Err) {

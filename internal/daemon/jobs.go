@@ -119,7 +119,10 @@ func (d *Daemon) workers() []periodicJob {
 // jobs are the jobs of [JobNames] that no setting switches off.
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
-	impacts := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.MeasureImpact(ctx, d.scopes) }
+	impacts := func(ctx context.Context) (schedule.Result, error) {
+		result, err := d.Monitor.MeasureImpact(ctx, d.scopes)
+		return result, errors.Join(err, d.consumerWatch.ReviewAllRejected(ctx))
+	}
 	// It stands first, and so runs at once: the status summary is not complete without it.
 	jobs := []schedule.Job{{Name: JobImpact, Schedule: "@every " + monitor.ImpactInterval.String(), Limit: time.Minute, Run: impacts}}
 	for _, w := range d.workers() {

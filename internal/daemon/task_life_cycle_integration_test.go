@@ -62,6 +62,7 @@ var jobsOf = map[taskkind.Closer][]string{
 	taskkind.Reconciliation: {daemon.JobReconcileQuick, daemon.JobReconcileDeep},
 	taskkind.RedisWatch:     {daemon.JobReconcileQuick},
 	taskkind.ConsumerWatch:  {daemon.JobEarlyCheck},
+	taskkind.RejectionWatch: {daemon.JobImpact},
 	taskkind.SanityChecks:   {daemon.JobProbe},
 	taskkind.Refence:        {daemon.JobRefence},
 	taskkind.Discovery:      {daemon.JobSales},

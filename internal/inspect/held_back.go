@@ -116,7 +116,7 @@ func (e *Explanation) haltedBy(t pgstore.Task) bool {
 func (e *Explanation) waitsFor(t pgstore.Task) bool {
 	named, traits := slices.Contains(t.Sample, e.ID), taskkind.Of(t.Kind)
 	switch {
-	case traits.HoldsReleases(), traits.Halt == taskkind.ReportsHalt, t.Kind == reservation.TaskRejectionStorm:
+	case traits.HoldsReleases(), traits.Halt == taskkind.ReportsHalt, traits.DelaysNobody:
 		return false
 	case !t.Covers(e.Scope):
 		return named && !traits.AboutWaits

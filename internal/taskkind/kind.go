@@ -25,6 +25,8 @@ type Traits struct {
 	Gathered bool
 	// AboutWaits: workers report the task for as long as a reservation waits. Its sample keeps those that no longer do.
 	AboutWaits bool
+	// DelaysNobody: the reservations of its sample are only examples, and do not wait for the task.
+	DelaysNobody bool
 
 	// What an operator can do about its task.
 

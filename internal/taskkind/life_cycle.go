@@ -9,8 +9,9 @@ type Closer string
 const (
 	Operator       Closer = "operator" // no detector can tell that it is over
 	Reconciliation Closer = "reconciliation"
-	RedisWatch     Closer = "redis_watch"    // reconcilerun: whether the gateways use this Redis
-	ConsumerWatch  Closer = "consumer_watch" // the release limit, and rejections that are only in Redis
+	RedisWatch     Closer = "redis_watch"     // reconcilerun: whether the gateways use this Redis
+	ConsumerWatch  Closer = "consumer_watch"  // the release limit, and rejections that are only in Redis
+	RejectionWatch Closer = "rejection_watch" // consumerwatch: whether an activity gets any order
 	SanityChecks   Closer = "sanity_checks"
 	Refence        Closer = "refence"
 	Discovery      Closer = "discovery" // sales: the search for unregistered sales

@@ -1,5 +1,8 @@
 package taskkind
 
+// AllRejected is the kind of task for an activity whose consumer rejects every buyer.
+const AllRejected = "all_rejected"
+
 // table has a row for every kind that the program raises, and each names its closer. Tests demand that. A row KIND/CAUSE
 // replaces the traits that it sets, and inherits the others.
 var table = map[string]Traits{
@@ -22,9 +25,10 @@ var table = map[string]Traits{
 	"postgres_changed/timeline_changed":          {Notifies: AfterMaintenance},
 
 	// Messages.
+	AllRejected:                         {Closer: RejectionWatch, Dismissal: PermanentIfRejected, DelaysNobody: true},
 	"dead_letter":                       {Closer: BuyerWaits, AboutWaits: true, Remedy: DeadLetter},
 	"evidence_stuck":                    {Closer: BuyerWaits, Gathered: true, AboutWaits: true, Remedy: Stuck},
-	"rejection_storm":                   {Closer: Operator, AllowsRecount: true},
+	"rejection_storm":                   {Closer: Operator, DelaysNobody: true, AllowsRecount: true},
 	"rejection_storm/rejected_in_redis": {Closer: ConsumerWatch, Dismissal: Temporary},
 	"send_blocked":                      {Closer: BuyerWaits, Gathered: true, AboutWaits: true},
 

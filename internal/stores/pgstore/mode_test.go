@@ -195,7 +195,7 @@ var free = []string{
 
 	// The release limit. An approved release still goes through Fence.
 	"ApproveReleases", "ApprovedReleases", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims", "RecentClaimsOfAll",
-	"RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
+	"NewestRejections", "LastOrder", "RejectionsSince", "BuyersWithOrders", "RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
 
 	// Runs of reconciliations, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",

@@ -98,11 +98,33 @@ rejection_storm:
       zh: 拒单停止后再过一个 `fencer.max_release.window`，任务会自动关闭。如需立即关闭并在一个窗口内不再提醒，执行 `reconciler task resolve {task} --reason "排查结论"`。
     - en: >-
         If this rejection rate is normal for your shop, have the consumer call `seckill.reject_reservation`. Those
-        rejections do not trigger notifications.
-      zh: 如果大量拒单属于正常情况，请让消费者调用 `seckill.reject_reservation`，这类拒单不会触发通知。
+        rejections notify only if no buyer gets an order.
+      zh: 如果大量拒单属于正常情况，请让消费者调用 `seckill.reject_reservation`，这类拒单只有在所有用户都无法成单时才会通知。
   wait:
     en: Nothing is oversold, but rejected buyers have to buy again.
     zh: 不会超卖，但被拒绝的用户需要重新抢购。
+
+all_rejected:
+  risk: buyers_wait
+  title:
+    en: The consumer is rejecting every buyer in an activity
+    zh: 消费者拒绝了该活动的所有用户
+  means:
+    en: >-
+      Since the activity's last order, the consumer has rejected at least 100 buyers over more than a minute, although the
+      shop has stock and they have no order for their SKU. It may be taking an error, such as a duplicate key, for a reason
+      to reject. A wave of bots looks the same. Nothing is halted: their units go back on sale.
+    zh: 自该活动上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而商城仍有库存，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
+  steps:
+    - en: Check the consumer's log to see why it is rejecting these buyers. If it is faulty, fix it or roll it back.
+      zh: 查看消费者日志，确认拒单原因。如属故障，请修复或回滚。
+    - en: The task closes automatically with the activity's next order, or when the activity ends.
+      zh: 该活动再有订单生成或活动结束后，任务会自动关闭。
+    - en: 'If the buyers are bots, dismiss the task for the whole activity: `reconciler task reject {task} --reason "why"`.'
+      zh: 如果被拒绝的是机器人，可对整个活动忽略此任务：`reconciler task reject {task} --reason "理由"`。
+  wait:
+    en: Nothing is oversold, but nobody can buy while the consumer is faulty.
+    zh: 不会超卖，但消费者故障期间没有人能买到。
 
 postgres_changed:
   risk: unguarded

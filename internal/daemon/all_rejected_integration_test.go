@@ -1,0 +1,103 @@
+//go:build integration
+
+package daemon_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+)
+
+// rejectBuyers rejects n buyers as reject_reservation does, one a second until now.
+func (s *sale) rejectBuyers(n int, namesScope bool) (ids []string) {
+	for range n {
+		ids = append(ids, s.reserve(time.Hour))
+	}
+	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '1 hour'`)
+	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, claimed_at)
+		SELECT id, 'REJECTED', s.activity_id, s.sku_id, s.activity_version, s.bucket_id, now() - (n - 1) * interval '1 second'
+		FROM unnest($1::text[]) WITH ORDINALITY AS r (id, n) LEFT JOIN seckill.scope AS s ON $2 AND s.activity_id = $3`, ids, namesScope, s.scope.ActivityID)
+	return ids
+}
+
+func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
+	t.Parallel()
+	start := func(t *testing.T) (s *sale, d *daemon.Daemon, want func(int) []pgstore.Task) {
+		t.Helper()
+		s = newSale(t, stacktest.Shared(t)).beside(200)
+		d = s.open()
+		return s, d, func(n int) []pgstore.Task {
+			t.Helper()
+			s.steps(d, daemon.JobImpact, daemon.JobEarlyCheck)
+			tasks := s.tasksOf(taskkind.AllRejected)
+			if len(tasks) != n {
+				t.Fatalf("tasks %+v, want %d", tasks, n)
+			}
+			return tasks
+		}
+	}
+	for name, c := range map[string]struct {
+		stage func(*sale)
+		tasks int
+	}{
+		"claims without a scope": {func(s *sale) { s.rejectBuyers(100, false) }, 1},
+		"only another activity sells": {func(s *sale) {
+			s.rejectBuyers(100, true)
+			s.beside(1).ordered()
+		}, 1},
+		"an order in between": {func(s *sale) {
+			s.rejectBuyers(150, true)
+			s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, claimed_at)
+				VALUES ('lucky', 'ORDER', $1, now() - interval '75 seconds')`, s.scope.ActivityID)
+		}, 0},
+		"the stock row has run out": {func(s *sale) {
+			s.rejectBuyers(100, true)
+			s.exec(`UPDATE shop.stock SET sold = total`)
+		}, 0},
+		"a buyer has an order in another version": {func(s *sale) {
+			user := s.hash(s.rejectBuyers(100, true)[50])["user_id"]
+			s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER ALL`) // so that the order has no recent claim
+			s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+				VALUES ('old', 'old', 'old', $1, $2, 0, 0, $3)`, s.scope.ActivityID, s.scope.SKUID, user)
+		}, 0},
+		"rejection_storm is open": {func(s *sale) {
+			s.rejectBuyers(100, true)
+			s.exec(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('rejection_storm', $1, 'other', 1)`, s.scope.Tag())
+		}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, d, _ := start(t)
+			c.stage(s)
+			if s.steps(d, daemon.JobImpact); len(s.tasksOf(taskkind.AllRejected)) != c.tasks {
+				t.Errorf("tasks %v, want %d", s.tasks(), c.tasks)
+			}
+		})
+	}
+	t.Run("until the next order", func(t *testing.T) {
+		t.Parallel()
+		s, _, want := start(t)
+		s.rejectBuyers(99, true)
+		want(0)
+		s.rejectBuyers(1, true)
+		if first, again := want(1)[0], want(1)[0]; first.ID != again.ID || first.Count != 100 || !first.Notifies() {
+			t.Errorf("first %+v, then %+v", first, again)
+		}
+		s.ordered()
+		want(0)
+	})
+	t.Run("until it is dismissed", func(t *testing.T) {
+		t.Parallel()
+		s, d, want := start(t)
+		s.rejectBuyers(100, true)
+		if err := d.Postgres.Tasks.Reject(t.Context(), want(1)[0].ID, "ann", "bots"); err != nil {
+			t.Fatal(err)
+		}
+		s.rejectBuyers(10, true)
+		want(0)
+	})
+}

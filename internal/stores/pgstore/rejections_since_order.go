@@ -1,0 +1,62 @@
+package pgstore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// maxClaimsScanned bounds each search for an activity's claims. The indexes order those of all activities by time.
+const maxClaimsScanned = 100_000
+
+// mayBeOfActivity is a condition on a claim, which need not name its activity.
+const mayBeOfActivity = `(activity_id IS NULL OR activity_id = $1)`
+
+// NewestRejections returns the newest REJECTED claim of each activity within the period, and the newest that names none.
+func (s *Store) NewestRejections(ctx context.Context, period time.Duration) ([]RecentClaim, error) {
+	return collect(ctx, s, "list the newest rejections", pgx.RowToStructByPos[RecentClaim], `
+		SELECT DISTINCT ON (activity_id) `+recentClaimColumns+` FROM (
+			SELECT `+claimLocation+` FROM seckill.reservation_claim
+			WHERE outcome = 'REJECTED' AND claimed_at > statement_timestamp() - $1::interval ORDER BY claimed_at DESC LIMIT $2) AS c
+		ORDER BY activity_id, claimed_at DESC`, period, maxClaimsScanned/10)
+}
+
+const claimLocation = `reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at`
+
+// LastOrder searches back to since for an activity's newest order. If it finds none, at is how far back it has got.
+func (s *Store) LastOrder(ctx context.Context, activityID string, since time.Time) (at time.Time, found bool, _ error) {
+	const newestFirst = `SELECT activity_id, claimed_at FROM seckill.reservation_claim WHERE outcome = 'ORDER' AND claimed_at > $2 ORDER BY claimed_at DESC`
+	err := s.pool.QueryRow(ctx, `
+		SELECT coalesce(own, (SELECT claimed_at FROM (`+newestFirst+` OFFSET $3 LIMIT 1) AS c), $2), own IS NOT NULL
+		FROM (SELECT (SELECT claimed_at FROM (`+newestFirst+` LIMIT $3) AS c WHERE `+mayBeOfActivity+` ORDER BY claimed_at DESC LIMIT 1) OFFSET 0) AS o (own)`,
+		activityID, since, maxClaimsScanned).Scan(&at, &found)
+	return at, found, failed("look for the newest order", err)
+}
+
+// RejectionsSince lists the first n and the last n REJECTED claims since that time that may be the activity's, newest first.
+func (s *Store) RejectionsSince(ctx context.Context, activityID string, since time.Time, n int) ([]RecentClaim, error) {
+	from := func(order string) string {
+		return `(SELECT ` + claimLocation + ` FROM (
+			SELECT ` + claimLocation + ` FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND claimed_at > $2 ORDER BY claimed_at ` + order + ` LIMIT $3) AS c
+			WHERE ` + mayBeOfActivity + ` ORDER BY claimed_at ` + order + ` LIMIT $4)`
+	}
+	return collect(ctx, s, "list the rejections since the newest order", pgx.RowToStructByPos[RecentClaim],
+		`SELECT `+recentClaimColumns+` FROM (`+from("ASC")+` UNION `+from("DESC")+`) AS c ORDER BY claimed_at DESC, reservation_id`,
+		activityID, since, maxClaimsScanned, n)
+}
+
+// A SKUBuyer is a user who buys a SKU.
+type SKUBuyer struct{ SKUID, UserID string }
+
+// BuyersWithOrders returns those of the buyers who have an order for their SKU in any version of the activity.
+func (s *Store) BuyersWithOrders(ctx context.Context, activityID string, buyers []SKUBuyer) ([]SKUBuyer, error) {
+	skus, users := make([]string, len(buyers)), make([]string, len(buyers))
+	for i, b := range buyers {
+		skus[i], users[i] = b.SKUID, storable(b.UserID)
+	}
+	return collect(ctx, s, "look for the orders of rejected buyers", pgx.RowToStructByPos[SKUBuyer], `
+		SELECT sku_id COLLATE "C", user_id COLLATE "C" FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = ANY ($2) AND user_id = ANY ($3)
+		INTERSECT SELECT unnest($4::text[]), unnest($3::text[])`, activityID, slices.Compact(slices.Sorted(slices.Values(skus))), users, skus)
+}
