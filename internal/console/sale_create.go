@@ -73,11 +73,11 @@ func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 		return err
 	}
 	ctx, m, specs := r.Context(), c.manager(), d.Specs
-	// Without this right the creation would stop half-way, with a version that is registered and never opens.
-	if err := c.Daemon.Postgres.MayCreateReferenceStock(ctx); err != nil {
+	if d.Preview, err = m.Preview(ctx, specs); err != nil {
 		return err
 	}
-	if d.Preview, err = m.Preview(ctx, specs); err != nil {
+	// Without this right the creation would stop half-way, with a version that is registered and never opens.
+	if err := c.Daemon.Postgres.MayCreateReferenceStock(ctx); err != nil {
 		return err
 	}
 	if len(d.List.Columns) > 0 { // a single id is meant as an addition

@@ -83,9 +83,6 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 // adopter's table. There the old version is paused, and closed once its remaining units are
 // proved.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
-	if err := m.authority.Verify(ctx); err != nil {
-		return nil, err
-	}
 	r.actor = actor
 	r.noted = map[string]bool{}
 	deadline := time.Now().Add(r.Wait)
@@ -128,6 +125,9 @@ func (m *Manager) attemptRoll(ctx context.Context, r *Roll, actor, reason string
 		return nil, err
 	}
 	defer unlock()
+	if err := m.authority.Verify(ctx); err != nil {
+		return nil, err
+	}
 	plan, err := m.readPlan(ctx, r)
 	if err != nil {
 		return nil, err
