@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -161,6 +164,27 @@ func TestConnectionsBeyondTheLimitAreClosed(t *testing.T) {
 	s.want(pathReserve, anyPurchase, "200 SYSTEM_BUSY repeat")
 	if n := count(t, s.metrics, "http_connections_refused_total", ""); n != 1 {
 		t.Errorf("%d refused connections are counted", n)
+	}
+}
+
+func TestItServesOnDuringTheShutdownDelay(t *testing.T) {
+	t.Parallel()
+	c := withoutStores(t)
+	c.Gateway.ShutdownDelay = time.Hour
+	s, err := Start(t.Context(), c, "test", slog.New(slog.DiscardHandler))
+	must(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	defer cancel()
+	stopping.Go(func() { _ = s.Stop(ctx) }) // cut short on purpose
+	backend := newCaller(t, s.Addr())
+	stacktest.Await(t, "not ready", func() bool { return backend.status(pathReady) == http.StatusServiceUnavailable })
+	response, err := http.ReadResponse(bufio.NewReader(dial(t, s.Addr(), headersOf(anyPurchase)+anyPurchase)), nil)
+	must(t, err)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK || !response.Close {
+		t.Errorf("status %d; the caller is told to reconnect: %t", response.StatusCode, response.Close)
 	}
 }
 

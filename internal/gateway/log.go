@@ -19,7 +19,7 @@ type throttledLog struct {
 }
 
 func newThrottledLog(logger *slog.Logger) *throttledLog {
-	return &throttledLog{Logger: logger, last: map[string]time.Time{}}
+	return &throttledLog{Logger: slog.New(adviceHandler{logger.Handler()}), last: map[string]time.Time{}}
 }
 
 // due reports whether to log a problem now. Its name must come from a bounded set.

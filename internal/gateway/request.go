@@ -91,21 +91,28 @@ func parseExtra(object gjson.Result) (_ reservation.OwnFields, err error) {
 		return "", errors.New(`extra: want an object, such as {"address_id":17}`)
 	}
 	fields, seen := map[string]string{}, map[string]bool{}
-	object.ForEach(func(name, value gjson.Result) bool {
+	object.ForEach(func(key, value gjson.Result) bool {
+		name := textOf(key)
 		switch {
-		case seen[name.Str]:
-			err = fmt.Errorf("extra: %.64q is given twice", name.Str)
+		case seen[name]:
+			err = fmt.Errorf("extra: %.64q is given twice", name)
 		case value.Type == gjson.JSON:
-			err = fmt.Errorf("extra: %.64q: want a string, a number, true or false", name.Str)
-		case value.Type == gjson.String:
-			var text string
-			err = json.Unmarshal([]byte(value.Raw), &text) // gjson loses the character after half a surrogate pair
-			fields[name.Str] = text
+			err = fmt.Errorf("extra: %.64q: want a string, a number, true or false", name)
 		case value.Type != gjson.Null:
-			fields[name.Str] = value.Raw
+			fields[name] = textOf(value)
 		}
-		seen[name.Str] = true
+		seen[name] = true
 		return err == nil
 	})
 	return reservation.NewOwnFields(fields), err
+}
+
+// textOf returns a string's content, and any other value as it is written.
+func textOf(value gjson.Result) string {
+	var text string
+	// Unlike encoding/json, gjson loses the character after half a surrogate pair.
+	if value.Type != gjson.String || json.Unmarshal([]byte(value.Raw), &text) != nil {
+		return value.Raw
+	}
+	return text
 }
