@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,7 +47,7 @@ func openBackend(ctx context.Context, c config.Config, m *metrics, log *throttle
 	}
 	b := &backend{settings: c, options: options, metrics: m, log: log}
 	messages := c.RocketMQ
-	messages.SendRate, messages.SendConcurrency = math.MaxFloat64, c.Gateway.SendConcurrency
+	messages.SendConcurrency = c.Gateway.SendConcurrency // it also bounds each connection's calls
 	if b.sender, err = rocketmq.NewOrderSender(messages, nil); err != nil {
 		return nil, err
 	}

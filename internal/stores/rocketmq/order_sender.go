@@ -89,7 +89,7 @@ func (s *OrderSender) sendOn(ctx context.Context, route int, reservations []rese
 }
 
 // SendAsGateway sends the message that [OrderSender.Send] would, without the daemon's mark. It hands it to no broker
-// after startBy.
+// after startBy. The daemon's limits on rate and concurrency do not apply.
 func (s *OrderSender) SendAsGateway(ctx context.Context, r reservation.Reservation, startBy time.Time) reservation.SendResult {
 	route := s.settings.RouteOf(r.ActivityID)
 	m, err := s.build(route, r)
@@ -97,10 +97,7 @@ func (s *OrderSender) SendAsGateway(ctx context.Context, r reservation.Reservati
 		return unbuildable(err)
 	}
 	m.StartBy = startBy
-	sender := s.routes[route]
-	ctx, cancel := context.WithDeadline(ctx, startBy.Add(sender.cfg.SendTimeout))
-	defer cancel()
-	return sender.Send(ctx, []Outgoing{m})[0].ofReservation()
+	return s.routes[route].sendInTime(ctx, m).ofReservation()
 }
 
 func (s *OrderSender) build(route int, r reservation.Reservation) (Outgoing, error) {

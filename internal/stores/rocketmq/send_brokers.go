@@ -79,6 +79,32 @@ func (s *sendBrokers) readRoute(ctx context.Context) error {
 	if time.Now().Before(s.nextRead) {
 		return nil
 	}
+	return s.refresh(ctx)
+}
+
+// readRouteInBackground is [sendBrokers.readRoute] for sends that cannot wait for a name server that hangs. It waits
+// only while no broker is known.
+func (s *sendBrokers) readRouteInBackground(ctx context.Context) error {
+	s.mu.Lock()
+	known := len(s.all) > 0
+	s.mu.Unlock()
+	switch {
+	case !known:
+		return s.readRoute(ctx)
+	case !s.reading.TryAcquire(1):
+	case time.Now().Before(s.nextRead):
+		s.reading.Release(1)
+	default:
+		go func() {
+			defer s.reading.Release(1)
+			_ = s.refresh(context.WithoutCancel(ctx)) // it cannot fail once there was a route, and close ends it
+		}()
+	}
+	return nil
+}
+
+// refresh asks the name servers. The caller holds reading.
+func (s *sendBrokers) refresh(ctx context.Context) error {
 	route, err := s.servers.route(ctx, s.cfg.Topic)
 	switch {
 	case err == nil:
@@ -144,6 +170,43 @@ func (s *sendBrokers) choose(ctx context.Context) (_ *sendBroker, cause string) 
 		}
 	}
 	return nil, CauseSendTimeout
+}
+
+// chooseBy is [sendBrokers.choose] for a send that must start by some time, unless that is zero. Such a send gets no
+// later try, so it waits for a broker whose rest after flow control ends in time.
+func (s *sendBrokers) chooseBy(ctx context.Context, startBy time.Time) (_ *sendBroker, cause string) {
+	if startBy.IsZero() {
+		return s.choose(ctx)
+	}
+	ctx, cancel := context.WithDeadline(ctx, startBy)
+	defer cancel()
+	for {
+		b, cause := s.choose(ctx)
+		if b != nil || ctx.Err() != nil {
+			return b, cause
+		}
+		restUntil, sendEnded := s.busyRest(startBy)
+		if sendEnded == nil {
+			return nil, cause
+		}
+		select {
+		case <-time.After(time.Until(restUntil)):
+		case <-sendEnded: // its acknowledgement ends the rest early
+		case <-ctx.Done():
+		}
+	}
+}
+
+// busyRest finds a rest after flow control that ends before a time. If there is none, the channel is nil.
+func (s *sendBrokers) busyRest(before time.Time) (until time.Time, sendEnded <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, b := range s.all {
+		if b.restCause == CauseBrokerBusy && b.restUntil.Before(before) {
+			return b.restUntil, s.changed
+		}
+	}
+	return time.Time{}, nil
 }
 
 func (s *sendBrokers) best() (best *sendBroker, cause string, trialEnded <-chan struct{}) {

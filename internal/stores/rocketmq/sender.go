@@ -67,17 +67,8 @@ func (s *Sender) Send(ctx context.Context, messages []Outgoing) []SendResult {
 	ctx, span := otel.Tracer(tracerName).Start(ctx, "rocketmq send", trace.WithAttributes(attribute.Int("messaging.batch.message_count", len(messages))))
 	defer span.End()
 	if err := s.brokers.readRoute(ctx); err != nil {
-		cause := CauseNameServersDown
-		switch {
-		case errors.Is(err, errNoRoute):
-			cause = CauseNoRoute
-		case errors.Is(err, remoting.ErrClosed):
-			cause = CauseSenderClosed
-		case remoting.IsDenied(err):
-			cause = CauseNoPermission
-		}
 		for i, m := range messages {
-			results[i] = notSent(m.MessageID, cause, err)
+			results[i] = notSent(m.MessageID, routeCause(err), err)
 		}
 		return results
 	}
@@ -106,6 +97,29 @@ func (s *Sender) Send(ctx context.Context, messages []Outgoing) []SendResult {
 	return results
 }
 
+// sendInTime sends a message that has a StartBy. The caller limits the rate and the sends under way.
+func (s *Sender) sendInTime(ctx context.Context, m Outgoing) SendResult {
+	reading, cancel := context.WithDeadline(ctx, m.StartBy)
+	defer cancel()
+	if err := s.brokers.readRouteInBackground(reading); err != nil {
+		return notSent(m.MessageID, routeCause(err), err)
+	}
+	return s.sendOne(ctx, m)
+}
+
+func routeCause(err error) string {
+	switch {
+	case errors.Is(err, errNoRoute):
+		return CauseNoRoute
+	case errors.Is(err, remoting.ErrClosed):
+		return CauseSenderClosed
+	case remoting.IsDenied(err):
+		return CauseNoPermission
+	default:
+		return CauseNameServersDown
+	}
+}
+
 func notSent(messageID, cause string, err error) SendResult {
 	return SendResult{MessageID: messageID, Outcome: Unavailable, Cause: cause, Err: fmt.Errorf("send %s: %w", messageID, err)}
 }
@@ -131,7 +145,7 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) (result SendResult) {
 	msg := s.message(ctx, m)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.SendTimeout)
 	defer cancel()
-	to, cause := s.chooseInTime(ctx, m)
+	to, cause := s.brokers.chooseBy(ctx, m.StartBy)
 	if to == nil {
 		return notSent(m.MessageID, cause, fmt.Errorf("no broker of topic %s takes messages now", s.cfg.Topic))
 	}
@@ -147,16 +161,6 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) (result SendResult) {
 		}
 	}
 	return result
-}
-
-// chooseInTime chooses no broker after the message's StartBy.
-func (s *Sender) chooseInTime(ctx context.Context, m Outgoing) (_ *sendBroker, cause string) {
-	if m.StartBy.IsZero() {
-		return s.brokers.choose(ctx)
-	}
-	ctx, cancel := context.WithDeadline(ctx, m.StartBy)
-	defer cancel()
-	return s.brokers.choose(ctx)
 }
 
 // learn reports whether err is a refusal that another try avoids.
