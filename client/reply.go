@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"hash/crc32"
 	"time"
 )
@@ -28,7 +29,8 @@ type Reply struct {
 	OrderID       string `json:"order_id,omitempty"`
 }
 
-// ReplyToReserve turns the outcome of [Gateway.Reserve] into a reply.
+// ReplyToReserve turns the outcome of [Gateway.Reserve] into a reply. Unlike [ResponseTo], it answers SYSTEM_BUSY if
+// [Options].ReservationTTL would outlast the sale's retention.
 func ReplyToReserve(r Result, err error) Reply {
 	if err != nil {
 		return replyToError(err, r.Request.RequestID, NextRepeat)
@@ -64,8 +66,18 @@ func replyToState(requestID string, f Found) Reply {
 	return reply
 }
 
+// ttlTooLong reports whether Redis has refused [Options].ReservationTTL. That is no fault of the request, which can
+// reserve once the option is lowered.
+func ttlTooLong(err error) bool {
+	refused, ok := errors.AsType[*RefusedError](err)
+	return ok && refused.Err != nil && refused.Err.Error() == "RESERVATION_TTL_TOO_LONG"
+}
+
 func replyToError(err error, requestID string, again Next) Reply {
 	response := ResponseTo(err, requestID)
+	if ttlTooLong(err) {
+		response.Code, response.Retryable = CodeSystemBusy, true
+	}
 	if !response.Retryable {
 		// An invalid request was not decided: a corrected one may still reserve.
 		return Reply{Code: response.Code, Next: NextStop, Final: response.Code != CodeInvalidRequest, RequestID: requestID}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/client"
-	"github.com/seckill/reconciler/lua"
 )
 
 const (
@@ -129,9 +128,11 @@ func (s *Service) explain(reply client.Reply, err error) response {
 	switch {
 	case ok && refused.Code == client.CodeInvalidRequest:
 		return response{Reply: reply, Error: refused.Err.Error(), status: http.StatusBadRequest}
-	case ok && refused.Code == lua.ReserveBadArgument.String() && s.log.due(refused.Code):
-		s.log.Warn("Redis refuses purchases. For RESERVATION_TTL_TOO_LONG, lower gateway.reservation_ttl: a reservation must expire before its sale's retention ends",
-			"error", err)
+	case ok && reply.Code == client.CodeSystemBusy:
+		s.metrics.busy.WithLabelValues(kindTTLTooLong).Inc()
+		if s.log.due(kindTTLTooLong) {
+			s.log.Warn("buyers get SYSTEM_BUSY, because their reservations would outlast the sale's retention: lower gateway.reservation_ttl", "error", err)
+		}
 	}
 	return response{Reply: reply, status: http.StatusOK}
 }

@@ -36,6 +36,9 @@ const (
 	outcomeDropped = "dropped" // the queue overflowed, or was closed
 )
 
+// kindTTLTooLong is the one cause of SYSTEM_BUSY that is no [client.BusyError].
+const kindTTLTooLong = "ttl_too_long"
+
 // metrics are the service's own. Package client counts the answers by their code.
 type metrics struct {
 	registry *prometheus.Registry
@@ -80,7 +83,7 @@ func newMetrics(version string) *metrics {
 		m.responses.WithLabelValues(name, "400")
 		m.responses.WithLabelValues(name, "401")
 	}
-	for _, kind := range []string{client.KindOverloaded, client.KindScopeUnknown, client.KindConfigMissing, lua.KindName(lua.ErrUnreachable)} {
+	for _, kind := range []string{client.KindOverloaded, client.KindScopeUnknown, client.KindConfigMissing, lua.KindName(lua.ErrUnreachable), kindTTLTooLong} {
 		m.busy.WithLabelValues(kind)
 	}
 	for _, outcome := range []string{outcomeStored, outcomeUnknown, outcomeFailed, outcomeLate, outcomeDropped} {

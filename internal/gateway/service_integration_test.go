@@ -235,6 +235,19 @@ func TestASaleWithoutABucketCountIsBusyAndSaysWhy(t *testing.T) {
 	}
 }
 
+func TestALifetimeBeyondTheRetentionIsBusyUntilItIsLowered(t *testing.T) {
+	t.Parallel()
+	sale := onSale(t, 1)
+	wrong := sale.settings
+	wrong.Gateway.ReservationTTL = 1000 * time.Hour
+	s := start(t, wrong)
+	s.want(pathReserve, sale.click(1), "200 SYSTEM_BUSY repeat")
+	if !strings.Contains(s.logged.String(), "lower gateway.reservation_ttl") || count(t, s.metrics, "http_busy_total", kindTTLTooLong) != 1 {
+		t.Errorf("the cause is not in the log or the metrics:\n%s", s.logged)
+	}
+	start(t, sale.settings).want(pathReserve, sale.click(1), queued)
+}
+
 // QUEUED does not wait for the broker, but a stop does.
 func TestAStopFinishesRequestsAndSends(t *testing.T) {
 	t.Parallel()
