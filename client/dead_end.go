@@ -31,7 +31,8 @@ const (
 )
 
 // deadEndReads are shared by all requests at a dead end. Nothing is cached: an older read could refuse a buyer who has
-// since won at another gateway. Sales that are selling never wait for them.
+// since won at another gateway. Sales that are selling never wait for them: their two queries at a time do not count
+// toward [Options].MaxLookups.
 type deadEndReads struct {
 	queries  *rate.Limiter
 	registry *sharedReads[*registryRead]
@@ -75,7 +76,9 @@ func (g *Gateway) queryOrders(ctx context.Context, reads ...*ordersRead) {
 	for i, r := range reads {
 		searches[i] = r.search
 	}
-	err := g.searchPostgres(ctx, searches...)
+	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
+	defer cancel()
+	err := g.searchOrders(ctx, searches...)
 	for _, r := range reads {
 		r.err = err
 	}

@@ -270,6 +270,52 @@ func TestDeadEndsShareAtMostTwentyQueriesPerSecond(t *testing.T) {
 	}
 }
 
+// The gateway remembers both versions, so a retry would first ask about the earlier one.
+func TestDeadEndsOfARolledSaleShareTheSameQueries(t *testing.T) {
+	t.Parallel()
+	s := newSoldShop(t)
+	next := s.Sale
+	next.Version, next.Secret = s.Version+1, s.activity.Secret(s.Version+1)
+	s.register(next.Version)
+	s.loseSale()
+	var registry, orders atomic.Int64
+	g := s.gatewayOf(s.rdb, s.catalog(next.Version, s.Sale, next), client.Options{Orders: watchedOrders{s.consumer, func(sql string) {
+		if strings.Contains(sql, "sale_versions") {
+			registry.Add(1)
+		} else {
+			orders.Add(1)
+		}
+	}}})
+	s.wantRetry(g, "winner", client.StateOrderCreated)
+	s.wantRetry(g, "queued", unknown)
+	s.exec(drainAll)
+	s.wantRetry(g, "queued", notOnSale)
+	if orders.Load() != registry.Load() {
+		t.Errorf("%d queries of the orders for %d of the registry", orders.Load(), registry.Load())
+	}
+}
+
+func TestDeadEndsTakeNoLookupSlot(t *testing.T) {
+	t.Parallel()
+	s := newSoldShop(t)
+	asked, release := make(chan struct{}, 1), make(chan struct{})
+	catalog, _ := s.redisCatalog()
+	g := s.gatewayOf(s.rdb, catalog, client.Options{MaxLookups: 1, Orders: watchedOrders{s.consumer, func(sql string) {
+		if strings.Contains(sql, "sale_versions") {
+			asked <- struct{}{}
+			<-release
+		}
+	}}})
+	var typo sync.WaitGroup
+	typo.Go(func() {
+		_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: "typo", UserID: "u", RequestID: "q"})
+	})
+	<-asked
+	s.wantLookup(g, "bob", nothing)
+	close(release)
+	typo.Wait()
+}
+
 func TestDeadEndsNeitherPileUpNorDelayASale(t *testing.T) {
 	t.Parallel()
 	const buyers, room = 4000, 3 * 1024 // a query's batch, and the queue

@@ -42,6 +42,7 @@ type Options struct {
 	// Negative: no queue, retry check or shared refusals.
 	QueueWait time.Duration
 	// MaxLookups limits the concurrent queries of [Gateway.Lookup] to Orders; 0: 16. Negative: no limit.
+	// Sales that Redis lacks add up to two more, so give the pool two more connections.
 	MaxLookups int
 	// Messages is for a gateway with a custom order message or a send queue; may be nil.
 	Messages *MessageOptions

@@ -64,6 +64,11 @@ func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuV
 		t.searchFailed(ctx, err)
 		return true
 	}
+	if g.o.Orders != nil && s.atDeadEnd() && s.best().rank() <= rankMissing { // its reads cover all versions, and are paced
+		t.sale, t.answer.Code = g.state(versions.onSale), lua.ReserveConfigMissing
+		t.answer.Err = t.busy(KindConfigMissing, errBucketMissing)
+		return true
+	}
 	s = g.findInLostVersions(ctx, s)
 	// A refusal in another version holds no unit, so the request may try the version on sale.
 	if !slices.ContainsFunc(s.places, func(p place) bool { return p.age != onSale && p.rank() > rankRefused }) {
@@ -90,7 +95,8 @@ func (g *Gateway) findInLostVersions(ctx context.Context, s *search) *search {
 	return withOrders
 }
 
-// searchOtherVersions reads in full only the searches with a trace in another version. Most of a crowd has none.
+// searchOtherVersions reads in full only the searches with a trace in another version, and those that would ask
+// PostgreSQL about a lost one. Most of a crowd has neither.
 func (g *Gateway) searchOtherVersions(ctx context.Context, searches ...*search) {
 	type trace struct {
 		search *search
@@ -115,7 +121,10 @@ func (g *Gateway) searchOtherVersions(ctx context.Context, searches ...*search) 
 	var traced []*search
 	for _, t := range traces {
 		exists := reservations[t.place.scope]
-		if reads.judge(ctx, t.place, t.result, exists) && (t.result.Val()[0] != nil || exists.Val() > 0) {
+		if !reads.judge(ctx, t.place, t.result, exists) {
+			continue
+		}
+		if t.result.Val()[0] != nil || exists.Val() > 0 || g.o.Orders != nil && t.place.incomplete && t.place.age == earlier {
 			traced = append(traced, t.search)
 		}
 	}

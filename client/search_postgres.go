@@ -17,10 +17,19 @@ const lookupWait = 100 * time.Millisecond
 
 var errLookupLimit = errors.New("not read: Options.MaxLookups queries to PostgreSQL are running; repeat the lookup")
 
-// searchPostgres looks for orders, and for claims that exclude one, in one query. Those replace what Redis has shown.
+// searchPostgres is [Gateway.searchOrders] within the limit on lookups.
 func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
+	if err := g.beginQuery(ctx); err != nil {
+		return err
+	}
+	defer g.endQuery()
+	return g.searchOrders(ctx, searches...)
+}
+
+// searchOrders looks for orders, and for claims that exclude one, in one query. Those replace what Redis has shown.
+func (g *Gateway) searchOrders(ctx context.Context, searches ...*search) error {
 	var ids []string
 	for _, s := range searches {
 		for _, p := range s.places {
@@ -28,10 +37,6 @@ func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error
 		}
 	}
 	slices.Sort(ids)
-	if err := g.beginQuery(ctx); err != nil {
-		return err
-	}
-	defer g.endQuery()
 	records, err := claims.Read(ctx, g.o.Orders, slices.Compact(ids))
 	if err != nil {
 		return err

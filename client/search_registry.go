@@ -33,10 +33,6 @@ type registryRead struct {
 func (g *Gateway) queryRegistry(ctx context.Context, reads ...*registryRead) {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
-	if g.beginQuery(ctx) != nil {
-		return
-	}
-	defer g.endQuery()
 	asked := map[claims.SKU]bool{}
 	for _, r := range reads {
 		asked[r.sku] = true

@@ -76,7 +76,8 @@ func (b *backend) openPostgres(ctx context.Context) (err error) {
 	if b.postgres, err = pgstore.Open(ctx, c, pgstore.Named("reconciler gateway")); err != nil {
 		return fmt.Errorf("gateway.postgres_url: %w", err)
 	}
-	b.options.Orders, b.options.MaxLookups = b.postgres.Pool(), c.MaxConns
+	// Two connections are left for the sales that Redis lacks.
+	b.options.Orders, b.options.MaxLookups = b.postgres.Pool(), max(c.MaxConns-2, 1)
 	return nil
 }
 

@@ -27,7 +27,7 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 	if err != nil {
 		return err
 	}
-	settled := map[string][]pgstore.UndrainedBucket{} // by activity
+	settled := map[string][]pgstore.ClosedBucket{} // by activity
 	for _, bucket := range quiet {
 		if id := bucket.Scope.ActivityID; !now.Before(b.lastSend(bucket)) {
 			settled[id] = append(settled[id], bucket)
@@ -49,9 +49,10 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 	return b.postgres.Registry.NoteDrained(ctx, drained)
 }
 
-// quietBuckets records which undrained buckets are quiet now, and returns those that were so before too.
-func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still []pgstore.UndrainedBucket, _ error) {
-	buckets, err := b.postgres.Registry.Undrained(ctx, activityID)
+// quietBuckets records which closed buckets are quiet now, and returns the undrained ones that were so before too.
+// A failover can reopen a drained one.
+func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still []pgstore.ClosedBucket, _ error) {
+	buckets, err := b.postgres.Registry.ClosedBuckets(ctx, activityID)
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +63,7 @@ func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still 
 	var began, ended []reservation.Scope
 	for i, snapshot := range b.redis.Snapshots(ctx, scopes) {
 		switch was, is := !buckets[i].QuietSince.IsZero(), isQuiet(snapshot); {
+		case buckets[i].Drained && (is || snapshot.Err != nil):
 		case was && is:
 			still = append(still, buckets[i])
 		case is:
@@ -70,10 +72,10 @@ func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still 
 			ended = append(ended, scopes[i])
 		}
 	}
-	if err := b.postgres.Registry.NoteQuiet(ctx, ended, false); err != nil {
+	if err := b.postgres.Registry.NoteNotQuiet(ctx, ended); err != nil {
 		return nil, err
 	}
-	return still, b.postgres.Registry.NoteQuiet(ctx, began, true)
+	return still, b.postgres.Registry.NoteQuiet(ctx, began)
 }
 
 // isQuiet reports whether a bucket takes no new reservation, and has none that the daemon could send again.
@@ -82,12 +84,12 @@ func isQuiet(s redisstore.Snapshot) bool {
 }
 
 // lastSend is when a send that was under way as the bucket became quiet has certainly ended.
-func (b *Rebuilder) lastSend(bucket pgstore.UndrainedBucket) time.Time {
+func (b *Rebuilder) lastSend(bucket pgstore.ClosedBucket) time.Time {
 	return bucket.QuietSince.Add(b.config.Fencer.Settle)
 }
 
 // passedBy returns those of an activity's buckets that have neither a queued message nor a recent claim.
-func (b *Rebuilder) passedBy(ctx context.Context, group worker.Group, buckets []pgstore.UndrainedBucket) (passed []reservation.Scope, _ error) {
+func (b *Rebuilder) passedBy(ctx context.Context, group worker.Group, buckets []pgstore.ClosedBucket) (passed []reservation.Scope, _ error) {
 	if unreadable(group) {
 		return nil, nil
 	}

@@ -44,6 +44,10 @@ func TestABucketIsDrainedOnlyWhenNoOrderCanFollow(t *testing.T) {
 		{"closed", func(b reservation.Scope) { s.close(b) }, worker.Group{}, true},
 		{"closed-and-lost", closeAndLose, worker.Group{}, true},
 		{"only-later-messages", closeAndLose, worker.Group{Lag: 5, OldestMS: now.UnixMilli()}, true},
+		{"imported", func(b reservation.Scope) {
+			s.close(b)
+			s.exec(`UPDATE seckill.scope SET imported = true WHERE sku_id = 'imported'`)
+		}, worker.Group{}, false},
 		{"open-and-lost", func(b reservation.Scope) { s.lose(b) }, worker.Group{}, false},
 		{"may-be-resent", func(b reservation.Scope) { queue(b); s.close(b) }, worker.Group{}, false},
 		{"close-lost-in-redis", func(b reservation.Scope) { s.close(b); s.redis.HSet(s.ctx, b.MetaKey(), "state", "ACTIVE") }, worker.Group{}, false},
@@ -69,16 +73,19 @@ func TestABucketIsDrainedOnlyWhenNoOrderCanFollow(t *testing.T) {
 	}
 }
 
-func TestABucketThatComesBackIsNoLongerQuiet(t *testing.T) {
+func TestABucketThatComesBackIsNoLongerDrained(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	b := s.create("sku", 1)[0]
 	s.close(b)
-	s.must(s.NoteDrained(s.ctx, ""))
-	s.wantRows(1, `seckill.scope WHERE quiet_since IS NOT NULL`)
+	stacktest.Await(t, "a drained bucket", func() bool {
+		s.must(s.NoteDrained(s.ctx, ""))
+		return s.drained(b)
+	})
+	s.wantRows(1, `seckill.scope WHERE updated_at < quiet_since`) // it stays the time of the close
 	s.must(s.redis.HSet(s.ctx, b.MetaKey(), "state", "ACTIVE").Err())
 	s.must(s.NoteDrained(s.ctx, ""))
-	s.wantRows(0, `seckill.scope WHERE quiet_since IS NOT NULL`)
+	s.wantRows(0, `seckill.scope WHERE quiet_since IS NOT NULL OR drained_at IS NOT NULL`)
 }
 
 func TestARebuildDrainsTheClosedBucketsThatItSkips(t *testing.T) {

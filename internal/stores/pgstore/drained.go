@@ -9,41 +9,54 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// UndrainedBucket is a closed bucket within its retention whose messages may still be queued.
-type UndrainedBucket struct {
+// ClosedBucket is a closed bucket within its retention.
+type ClosedBucket struct {
 	Scope      reservation.Scope
 	QuietSince time.Time // zero: a message of it could still be sent when it was last seen
+	Drained    bool
 }
 
-// Undrained lists an activity's undrained buckets. An empty id matches all.
-func (s Registry) Undrained(ctx context.Context, activityID string) ([]UndrainedBucket, error) {
-	return collect(ctx, s, "list the closed buckets", func(row pgx.CollectableRow) (b UndrainedBucket, _ error) {
+// ClosedBuckets lists those of an activity that can count as drained. An empty id matches all. Imported ones cannot:
+// their reservation ids come from the shop's own secret, so a gateway might miss a buyer's order and refuse them.
+func (s Registry) ClosedBuckets(ctx context.Context, activityID string) ([]ClosedBucket, error) {
+	return collect(ctx, s, "list the closed buckets", func(row pgx.CollectableRow) (b ClosedBucket, _ error) {
 		var since *time.Time
-		err := row.Scan(&b.Scope.ActivityID, &b.Scope.SKUID, &b.Scope.Version, &b.Scope.Bucket, &since)
+		err := row.Scan(&b.Scope.ActivityID, &b.Scope.SKUID, &b.Scope.Version, &b.Scope.Bucket, &since, &b.Drained)
 		b.QuietSince = moment(since)
 		return b, err
-	}, `SELECT activity_id, sku_id, activity_version, bucket_id, quiet_since FROM seckill.scope
-		WHERE retention_until > statement_timestamp() AND state = 'CLOSED' AND drained_at IS NULL AND `+onlyIf(activityID != "", `activity_id = $1`)+`
+	}, `SELECT activity_id, sku_id, activity_version, bucket_id, quiet_since, drained_at IS NOT NULL FROM seckill.scope
+		WHERE retention_until > statement_timestamp() AND state = 'CLOSED' AND NOT imported AND `+onlyIf(activityID != "", `activity_id = $1`)+`
 		ORDER BY activity_id, sku_id, activity_version, bucket_id`, activityID)
 }
 
-// NoteQuiet records whether no further message of the closed buckets can be sent, as of now.
-func (s Registry) NoteQuiet(ctx context.Context, scopes []reservation.Scope, quiet bool) error {
-	if len(scopes) == 0 {
-		return nil
-	}
-	return s.write(ctx, "note which closed buckets are quiet", func(tx pgx.Tx) error {
-		return updateScopes(ctx, tx, scopes, `quiet_since = CASE WHEN $6 THEN clock_timestamp() END`, quiet)
-	})
+// NoteQuiet records that from now on no further message of the closed buckets can be sent.
+func (s Registry) NoteQuiet(ctx context.Context, scopes []reservation.Scope) error {
+	return s.noteDrain(ctx, scopes, `quiet_since = clock_timestamp()`)
+}
+
+// NoteNotQuiet undoes [Registry.NoteQuiet] and [Registry.NoteDrained].
+func (s Registry) NoteNotQuiet(ctx context.Context, scopes []reservation.Scope) error {
+	return s.noteDrain(ctx, scopes, `quiet_since = NULL, drained_at = NULL`)
 }
 
 // NoteDrained records that the consumer has passed all messages of the closed buckets. Gateways then refuse their
 // buyers who have no order, even if Redis lacks the bucket.
 func (s Registry) NoteDrained(ctx context.Context, scopes []reservation.Scope) error {
+	return s.noteDrain(ctx, scopes, `drained_at = CASE WHEN quiet_since IS NOT NULL THEN clock_timestamp() END`)
+}
+
+// noteDrain leaves updated_at alone, which sale reports and reselling read as the time of the close.
+func (s Registry) noteDrain(ctx context.Context, scopes []reservation.Scope, assignments string) error {
 	if len(scopes) == 0 {
 		return nil
 	}
+	parts := splitScopes(scopes)
 	return s.write(ctx, "note which closed buckets are drained", func(tx pgx.Tx) error {
-		return updateScopes(ctx, tx, scopes, `drained_at = clock_timestamp()`)
+		_, err := tx.Exec(ctx, `
+			UPDATE seckill.scope AS s SET `+assignments+`
+			FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS w (activity_id, sku_id, activity_version, bucket_id)
+			WHERE (s.activity_id, s.sku_id, s.activity_version, s.bucket_id) = (w.activity_id, w.sku_id, w.activity_version, w.bucket_id)`,
+			parts.activities, parts.skus, parts.versions, parts.buckets)
+		return err
 	})
 }
