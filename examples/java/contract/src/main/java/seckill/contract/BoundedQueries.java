@@ -17,8 +17,6 @@ import javax.sql.DataSource;
  * has no timeout for borrowing a connection, so the queries run on other threads.
  */
 final class BoundedQueries {
-    /** Fewer than a default pool has, so that a polling crowd leaves connections to the consumer. */
-    private static final int MAX_QUERIES = 4;
     private static final long MAX_QUEUE_MILLIS = 100;
     private static final int QUERY_TIMEOUT_SECONDS = 2;
     /** Longer than the query timeout, which a live server enforces without losing the connection. */
@@ -32,14 +30,15 @@ final class BoundedQueries {
     /** Binds a statement's parameters, executes it and reads its rows. */
     @FunctionalInterface
     interface Query<T> {
-        T read(PreparedStatement statement) throws SQLException, Redis.Failure;
+        T read(PreparedStatement statement) throws SQLException;
     }
 
     private final DataSource database;
-    private final Semaphore permits = new Semaphore(MAX_QUERIES);
+    private final Semaphore permits;
 
-    BoundedQueries(DataSource database) {
+    BoundedQueries(DataSource database, int maxQueries) {
         this.database = database;
+        this.permits = new Semaphore(maxQueries);
     }
 
     <T> T run(String sql, Query<T> query) throws SQLException, Redis.Failure {
@@ -58,11 +57,11 @@ final class BoundedQueries {
             if (e.getCause() instanceof SQLException cause) {
                 throw cause;
             }
-            throw new Redis.Failure(e.getCause().getMessage());
+            throw new Redis.Failure("cannot query PostgreSQL: " + e.getCause());
         }
     }
 
-    private <T> T executeAndRelease(String sql, Query<T> query) throws SQLException, Redis.Failure {
+    private <T> T executeAndRelease(String sql, Query<T> query) throws SQLException {
         try (Connection connection = database.getConnection()) {
             // A query timeout only asks the server to cancel, so it never ends the wait for a host that has died.
             int poolsTimeout = connection.getNetworkTimeout();

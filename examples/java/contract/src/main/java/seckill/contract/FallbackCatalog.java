@@ -1,7 +1,9 @@
 package seckill.contract;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import seckill.contract.Survey.Candidate;
 
 /** Reads Redis, but lists one sale while Redis holds it without a bucket count, as it does an imported one. */
 public final class FallbackCatalog implements Catalog {
@@ -25,6 +27,23 @@ public final class FallbackCatalog implements Catalog {
     @Override
     public void requireCurrent(Listing listing) throws Redis.Failure {
         (listing.onSale().equals(sale) ? listed : fromRedis).requireCurrent(listing);
+    }
+
+    /** Once Redis lacks the sale, nothing says whether it was listed, so the ids of both catalogs are searched. */
+    @Override
+    public Survey survey(String sku, Registry registry, long arrivedAt) throws Redis.Failure {
+        if (useListed && sale.sku().equals(sku)) {
+            return listed.survey(sku, registry, arrivedAt);
+        }
+        Survey survey = fromRedis.survey(sku, registry, arrivedAt);
+        List<Candidate> candidates = new ArrayList<>(survey.candidates());
+        for (Candidate candidate : survey.candidates()) {
+            Sale read = candidate.sale();
+            if (sale.sku().equals(sku) && sale.version() == read.version() && sale.buckets() == read.buckets()) {
+                candidates.add(new Candidate(sale, candidate.expired(), candidate.drainedBuckets()));
+            }
+        }
+        return new Survey(candidates, survey.basis(), survey.reason());
     }
 
     /** The sale stays listed until it is rolled. A rebuild adds its bucket count, but must not change its ids. */

@@ -9,6 +9,9 @@ import seckill.contract.Reservations.Answer;
  * @param doubt why the answer is unknown; null if there is one
  */
 record Finding(Rank rank, Answer answer, boolean hasMeta, String doubt) {
+    static final Answer NOT_FOUND = new Answer("NOT_FOUND", "");
+    static final Answer NOT_ON_SALE = new Answer("NOT_ON_SALE", "");
+
     /** The buyer hears the first that any version shows. */
     enum Rank {
         ORDER_CREATED, QUEUED, UNKNOWN, ORDER_CANCELLED, RELEASING, RELEASED, BUCKET_MISSING, REFUSED, NOT_FOUND
@@ -29,6 +32,11 @@ record Finding(Rank rank, Answer answer, boolean hasMeta, String doubt) {
 
     boolean atLeast(Rank other) {
         return rank.compareTo(other) <= 0;
+    }
+
+    /** Whether Redis has shown that it lacks the user's bucket. */
+    boolean bucketMissing() {
+        return !hasMeta && rank != Rank.UNKNOWN;
     }
 
     Answer require() throws Redis.Failure {

@@ -2,6 +2,7 @@ package seckill.contract;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** Reads the outcome of reservations from PostgreSQL, which keeps orders that Redis may have lost. */
 @FunctionalInterface
@@ -15,5 +16,10 @@ public interface OrderSource {
     /** Whether the sale's retention is known to have passed. In Redis, expired keys look like lost ones. */
     default boolean expired(Sale sale) throws Redis.Failure {
         return false;
+    }
+
+    /** Without a registry, a purchase stays busy for as long as Redis lacks its sale. */
+    default Optional<Registry> registry() {
+        return Optional.empty();
     }
 }

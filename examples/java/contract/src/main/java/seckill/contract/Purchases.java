@@ -2,8 +2,6 @@ package seckill.contract;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -20,8 +18,6 @@ import seckill.contract.Reservations.Answer;
  */
 public final class Purchases {
     private static final Answer INVALID_REQUEST = new Answer("INVALID_REQUEST", "");
-    private static final Answer NOT_ON_SALE = new Answer("NOT_ON_SALE", "");
-    private static final Answer NOT_FOUND = new Answer("NOT_FOUND", "");
     /** What a version that has just been rolled may answer. */
     private static final Set<String> REFUSALS = Set.of("USER_ALREADY_RESERVED", "ORDER_CANCELLED",
             "ACTIVITY_NOT_STARTED", "ACTIVITY_ENDED", "ACTIVITY_NOT_ACTIVE", "VERSION_MISMATCH");
@@ -31,7 +27,11 @@ public final class Purchases {
     private final OrderSource orders;
     private final Duration ttl;
     private final Admission.Limits limits;
-    private final Map<Sale, Admission> admissions = new ConcurrentHashMap<>();
+    private final DeadEnds deadEnds;
+    private final Map<Target, Admission> admissions = new ConcurrentHashMap<>();
+
+    /** The keys that reserve.lua is called on, and the version that it is told. */
+    private record Target(Sale sale, long version) { }
 
     /** After ttl, the daemon decides a reservation that has no order. */
     public Purchases(Redis redis, Catalog catalog, OrderSource orders, Duration ttl, Admission.Limits limits) {
@@ -40,23 +40,31 @@ public final class Purchases {
         this.orders = orders;
         this.ttl = ttl;
         this.limits = limits;
+        this.deadEnds = new DeadEnds(redis, catalog, orders, ttl);
     }
 
     /** Takes a unit for the user. Set retry if the request id may have been sent before. */
     public Outcome buy(String sku, String user, String request, boolean retry) throws Redis.Failure {
-        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+        var purchase = new Request(sku, user, request, true, System.nanoTime());
+        if (!purchase.isValid()) {
             return new Outcome(INVALID_REQUEST, false);
         }
-        Optional<Listing> listed = catalog.listing(sku);
-        if (listed.isEmpty()) {
-            return new Outcome(NOT_ON_SALE, false);
+        try {
+            Optional<Listing> listing = listing(sku);
+            return listing.isEmpty() ? new Outcome(Finding.NOT_ON_SALE, false) : buy(listing.get(), purchase, retry);
+        } catch (SaleMissing e) {
+            return new Outcome(deadEnds.resolve(purchase, e.getMessage()), false);
         }
-        Listing listing = listed.get();
-        if (retry && reservedEarlier(listing, user, request)) {
-            return new Outcome(search(listing, user, request), false);
+    }
+
+    private Outcome buy(Listing listing, Request request, boolean retry) throws Redis.Failure {
+        if (retry && reservedEarlier(listing, request)) {
+            return new Outcome(search(listing, request), false);
         }
         listing.requireDecided();
-        Outcome outcome = admissions.computeIfAbsent(listing.onSale(), this::admission).reserve(user, request, retry);
+        long version = listing.leftBehind() ? listing.currentVersion() : listing.onSale().version();
+        Outcome outcome = admissions.computeIfAbsent(new Target(listing.onSale(), version), this::admission)
+                .reserve(request.user(), request.id(), retry);
         if (retry && (outcome.answer().staleSoldOut() || REFUSALS.contains(outcome.answer().code()))) {
             catalog.requireCurrent(listing);
         }
@@ -65,88 +73,97 @@ public final class Purchases {
 
     /** Tells what became of a request, and changes nothing. Every answer but QUEUED ends polling. */
     public Answer result(String sku, String user, String request) throws Redis.Failure {
-        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+        var lookup = new Request(sku, user, request, false, System.nanoTime());
+        if (!lookup.isValid()) {
             return INVALID_REQUEST;
         }
-        Optional<Listing> listing = catalog.listing(sku);
-        return listing.isEmpty() ? NOT_ON_SALE : search(listing.get(), user, request);
+        try {
+            Optional<Listing> listing = listing(sku);
+            return listing.isEmpty() ? Finding.NOT_ON_SALE : search(listing.get(), lookup);
+        } catch (SaleMissing e) {
+            return deadEnds.resolve(lookup, e.getMessage());
+        }
     }
 
-    private Admission admission(Sale sale) {
-        return new Admission(new Reservations(redis, sale, ttl)::reserve, sale, limits);
+    private Optional<Listing> listing(String sku) throws SaleMissing {
+        try {
+            return catalog.listing(sku);
+        } catch (Redis.Failure e) {
+            throw new SaleMissing(e.getMessage());
+        }
+    }
+
+    private Admission admission(Target target) {
+        var reservations = new Reservations(redis, target.sale(), ttl, target.version());
+        return new Admission(reservations::reserve, target.sale(), limits);
     }
 
     /** Whether the request may hold a unit of an earlier version, and so must not take another. */
-    private boolean reservedEarlier(Listing listing, String user, String request) {
+    private boolean reservedEarlier(Listing listing, Request request) throws SaleMissing {
+        var search = new Search(redis, ttl, request);
         List<String> unseen = new ArrayList<>();
-        for (Sale sale : listing.versions().subList(1, listing.versions().size())) {
-            Finding finding = find(sale, user, request, false);
+        for (Sale sale : listing.earlier()) {
+            Finding finding = search.read(sale, false);
             if (finding.atLeast(Rank.RELEASED)) {
                 return true;
             }
             if (!finding.hasMeta()) {
-                unseen.add(sale.reservationId(user, request));
+                unseen.add(request.reservationId(sale));
             }
         }
+        if (unseen.isEmpty()) {
+            return false;
+        }
+        leaveToDeadEnds(listing, search.read(listing.onSale(), false), request);
         try {
-            return !unseen.isEmpty() && !orders.outcomes(unseen).isEmpty();
+            return !orders.outcomes(unseen).isEmpty();
         } catch (Redis.Failure e) {
             return false; // Those keys have usually just expired, and selling must not depend on PostgreSQL.
         }
     }
 
-    private Answer search(Listing listing, String user, String request) throws Redis.Failure {
-        List<Finding> findings = new ArrayList<>();
-        for (Sale sale : listing.versions()) {
-            findings.add(find(sale, user, request, findings.isEmpty() && !listing.expired()));
+    /** Only the bucket on sale must exist: the keys of earlier versions expire. */
+    private Answer search(Listing listing, Request request) throws Redis.Failure {
+        var search = new Search(redis, ttl, request);
+        Finding onSale = search.read(listing.onSale(), !listing.expired());
+        listing.earlier().forEach(sale -> search.read(sale, false));
+        if (search.best().atLeast(Rank.QUEUED)) {
+            return search.best().require();
         }
-        if (needsOrders(findings)) {
-            List<String> ids = listing.versions().stream().map(sale -> sale.reservationId(user, request)).toList();
-            orders.outcomes(ids).forEach((id, code) ->
-                    findings.set(ids.indexOf(id), Finding.of(new Answer(code, id), true)));
+        leaveToDeadEnds(listing, onSale, request);
+        if (needsOrders(search)) {
+            search.apply(orders.outcomes(search.reservationIds()));
         }
-        if (best(findings).rank() == Rank.BUCKET_MISSING && orders.expired(listing.onSale())) {
-            findings.set(0, Finding.of(NOT_FOUND, false));
+        if (search.best().rank() == Rank.BUCKET_MISSING && orders.expired(listing.onSale())) {
+            search.findings().set(0, Finding.of(Finding.NOT_FOUND, false));
         }
-        Finding best = best(findings);
+        return confirmed(search.best(), listing, request);
+    }
+
+    private Answer confirmed(Finding best, Listing listing, Request request) throws Redis.Failure {
+        if (request.purchase() && !best.atLeast(Rank.BUCKET_MISSING)) {
+            throw new Redis.Failure("a read of an earlier version has failed, so the purchase must be repeated");
+        }
         if (!best.atLeast(Rank.QUEUED) && best.doubt() == null) {
             catalog.requireCurrent(listing);
         }
         return best.require();
     }
 
-    private static boolean needsOrders(List<Finding> findings) {
-        return switch (best(findings).rank()) {
-            case ORDER_CREATED, QUEUED -> false;
-            case RELEASED, REFUSED -> !findings.stream().allMatch(Finding::hasMeta);
+    /** Keeps a request whose sale is missing from making a query of its own. */
+    private void leaveToDeadEnds(Listing listing, Finding onSale, Request request) throws SaleMissing {
+        if (deadEnds.canResolve()) {
+            listing.requireDecided();
+            if (onSale.bucketMissing()) {
+                throw new SaleMissing(Survey.missing(request.sku()));
+            }
+        }
+    }
+
+    private static boolean needsOrders(Search search) {
+        return switch (search.best().rank()) {
+            case RELEASED, REFUSED -> !search.findings().stream().allMatch(Finding::hasMeta);
             default -> true;
         };
-    }
-
-    private static Finding best(List<Finding> findings) {
-        return Collections.min(findings, Comparator.comparing(Finding::rank));
-    }
-
-    /** Only the bucket on sale must exist: the keys of earlier versions expire. */
-    private Finding find(Sale sale, String user, String request, boolean mustExist) {
-        var reservations = new Reservations(redis, sale, ttl);
-        Scope scope = sale.scopeOf(user);
-        try {
-            boolean hasMeta = reservations.hasMeta(user);
-            Finding finding = Finding.of(reservations.find(user, request).orElse(NOT_FOUND), hasMeta);
-            if (finding.atLeast(Rank.RELEASED)) {
-                return finding;
-            }
-            String id = sale.reservationId(user, request);
-            if (id.equals(redis.value(scope.userKey(user)))) {
-                return Finding.doubtful(Rank.UNKNOWN, "reservation " + id + " is missing in Redis");
-            }
-            if (finding.rank() == Rank.NOT_FOUND && mustExist && !hasMeta) {
-                return Finding.doubtful(Rank.BUCKET_MISSING, scope.tag() + " is missing: run reconciler status");
-            }
-            return finding;
-        } catch (Redis.Failure e) {
-            return Finding.doubtful(Rank.UNKNOWN, e.getMessage());
-        }
     }
 }

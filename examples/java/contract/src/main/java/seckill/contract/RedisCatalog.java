@@ -1,10 +1,24 @@
 package seckill.contract;
 
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+import seckill.contract.Registry.Registration;
+import seckill.contract.Survey.Basis;
+import seckill.contract.Survey.Candidate;
+import seckill.contract.VersionReader.Reading;
 
 /**
  * Reads an activity's SKUs, versions and bucket counts from Redis, and follows a roll within a second. All requests for
@@ -14,10 +28,15 @@ public final class RedisCatalog implements Catalog {
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long MAX_WAIT_SECONDS = 2;
+    /** Each holds a thread of the web server, which the SKUs that are selling need. */
+    private static final int MAX_WAITING_AFTER_FAILURE = 50;
+    private static final Executor AFTER_RETRY_DELAY =
+            CompletableFuture.delayedExecutor(RETRY_NANOS, TimeUnit.NANOSECONDS, Runnable::run);
 
     private final VersionReader reader;
-    /** A SKU that Redis has never shown stays only while requests wait for it, so made-up ones cost no memory. */
+    /** A SKU that no store has shown stays only until its next read is due, so made-up ones do not pile up. */
     private final Map<String, Entry> entries = new ConcurrentHashMap<>();
+    private final Semaphore waitingAfterFailure = new Semaphore(MAX_WAITING_AFTER_FAILURE);
 
     /**
      * Reads nothing yet.
@@ -40,22 +59,60 @@ public final class RedisCatalog implements Catalog {
     @Override
     public void requireCurrent(Listing listing) throws Redis.Failure {
         listing.requireDecided();
-        if (!listing.expired() && reader.currentVersion() > listing.currentVersion()) {
-            throw new Redis.Failure(listing.onSale() + " has just been rolled");
+        if (!listing.expired()) {
+            reader.requireCurrent(listing);
         }
     }
 
-    /** The result of one read. The listing is null until Redis has shown the SKU. */
-    private record State(Listing listing, String failure, long startedAt, long endedAt) {
+    /** Adds the versions that only the registry has. */
+    @Override
+    public Survey survey(String sku, Registry registry, long arrivedAt) throws Redis.Failure {
+        Entry entry = entries.computeIfAbsent(sku, Entry::new);
+        Reading reading = entry.readSince(arrivedAt);
+        Registration registration = registry.registration(reader.activity(), sku);
+        registration.versions().stream().filter(version -> !version.expired()).findFirst().ifPresent(version ->
+                entries.computeIfAbsent(sku, Entry::new).registered = OptionalLong.of(version.number()));
+
+        List<Candidate> candidates = candidates(sku, reading.listing(), registration);
+        String reason = Objects.requireNonNullElse(reading.failure(), Survey.missing(sku));
+        if (!reading.complete() || reading.failure() != null && !registration.certain()) {
+            return new Survey(candidates, Basis.INCOMPLETE, reason);
+        }
+        if (candidates.isEmpty()) {
+            return new Survey(guesses(sku, reading.currentVersion()), Basis.UNKNOWN_SKU, reason);
+        }
+        return new Survey(candidates, registration.certain() ? Basis.BOTH_STORES : Basis.CATALOG, reason);
+    }
+
+    private List<Candidate> candidates(String sku, Listing known, Registration registration) throws Redis.Failure {
+        List<Candidate> candidates = known == null ? new ArrayList<>() : Survey.candidates(known, registration);
+        for (Registry.Version version : registration.versions()) {
+            if (candidates.stream().noneMatch(candidate -> candidate.sale().version() == version.number())) {
+                Sale sale = reader.sale(sku, version.number(), version.buckets());
+                candidates.add(new Candidate(sale, version.expired(), version.drainedBuckets()));
+            }
+        }
+        candidates.sort(Comparator.comparingLong(candidate -> -candidate.sale().version()));
+        return candidates;
+    }
+
+    private List<Candidate> guesses(String sku, long current) throws Redis.Failure {
+        List<Candidate> guesses = new ArrayList<>();
+        long newest = Math.max(current, VersionReader.LIKELY_VERSIONS - 1);
+        for (int i = 0; i < VersionReader.LIKELY_VERSIONS; i++) {
+            guesses.add(new Candidate(reader.sale(sku, newest - i, 1), true, Set.of()));
+        }
+        return guesses;
+    }
+
+    /** The last read of a SKU. */
+    private record State(Reading reading, long startedAt, long endedAt) {
         boolean usableFor(long nanos) {
-            return failure == null && System.nanoTime() - endedAt < nanos;
+            return reading.failure() == null && System.nanoTime() - endedAt < nanos;
         }
 
-        Listing require() throws Redis.Failure {
-            if (listing == null) {
-                throw new Redis.Failure(failure);
-            }
-            return listing;
+        boolean startedSince(long time) {
+            return startedAt - time >= 0;
         }
     }
 
@@ -63,6 +120,7 @@ public final class RedisCatalog implements Catalog {
         private final String sku;
         private final ReentrantLock reading = new ReentrantLock();
         private volatile State state;
+        private volatile OptionalLong registered = OptionalLong.empty();
 
         Entry(String sku) {
             this.sku = sku;
@@ -73,16 +131,41 @@ public final class RedisCatalog implements Catalog {
             State last = state;
             // While one request rereads, steady traffic does not wait.
             if (last != null && last.usableFor(reading.isLocked() ? 2 * FRESH_NANOS : FRESH_NANOS)) {
-                return last.listing();
+                return last.reading().listing();
             }
+            // A failure is shared only with requests that arrived before its read, so a new sale opens at once.
+            Predicate<State> goodEnough = shared -> shared.usableFor(FRESH_NANOS) || shared.startedSince(arrivedAt);
+            if (last == null || last.reading().failure() == null) {
+                return shareOrRead(goodEnough).require();
+            }
+            if (!waitingAfterFailure.tryAcquire()) {
+                throw new Redis.Failure(last.reading().failure());
+            }
+            try {
+                return shareOrRead(goodEnough).require();
+            } finally {
+                waitingAfterFailure.release();
+            }
+        }
+
+        Reading readSince(long arrivedAt) throws Redis.Failure {
+            State last = state;
+            return last != null && last.startedSince(arrivedAt) ? last.reading()
+                    : shareOrRead(shared -> shared.startedSince(arrivedAt));
+        }
+
+        private Reading shareOrRead(Predicate<State> goodEnough) throws Redis.Failure {
             try {
                 if (!reading.tryLock(MAX_WAIT_SECONDS, TimeUnit.SECONDS)) {
                     throw new Redis.Failure("reading the versions of SKU " + sku + " takes too long");
                 }
                 try {
-                    return shareOrRead(arrivedAt).require();
+                    if (state == null || !goodEnough.test(state)) {
+                        read();
+                    }
+                    return state.reading();
                 } finally {
-                    unlock();
+                    reading.unlock();
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -90,32 +173,35 @@ public final class RedisCatalog implements Catalog {
             }
         }
 
-        /** A failure is shared only with requests that arrived before its read, so a new sale opens at once. */
-        private State shareOrRead(long arrivedAt) throws InterruptedException {
-            if (state == null) {
-                state = read(null);
-            } else if (!state.usableFor(FRESH_NANOS) && state.startedAt() - arrivedAt < 0) {
-                TimeUnit.NANOSECONDS.sleep(state.endedAt() + RETRY_NANOS - System.nanoTime());
-                state = read(state.listing());
-            }
-            return state;
-        }
-
-        private State read(Listing known) {
-            long startedAt = System.nanoTime();
+        private void read() throws InterruptedException {
             try {
-                Listing listing = reader.read(sku, known);
-                return new State(listing, listing.doubt().orElse(null), startedAt, System.nanoTime());
-            } catch (Redis.Failure e) {
-                return new State(null, e.getMessage(), startedAt, System.nanoTime());
+                if (state != null) {
+                    TimeUnit.NANOSECONDS.sleep(state.endedAt() + RETRY_NANOS - System.nanoTime());
+                }
+                long startedAt = System.nanoTime();
+                Reading result = reader.read(sku, state == null ? null : state.reading().listing(), registered);
+                state = new State(result, startedAt, System.nanoTime());
+            } finally {
+                if (mayBeMadeUp()) {
+                    State last = state;
+                    AFTER_RETRY_DELAY.execute(() -> forgetUnlessReadSince(last));
+                }
             }
         }
 
-        private void unlock() {
-            if ((state == null || state.listing() == null) && !reading.hasQueuedThreads()) {
+        private boolean mayBeMadeUp() {
+            return (state == null || state.reading().listing() == null) && registered.isEmpty();
+        }
+
+        private void forgetUnlessReadSince(State last) {
+            if (state != last || !mayBeMadeUp()) {
+                return;
+            }
+            if (reading.isLocked()) {
+                AFTER_RETRY_DELAY.execute(() -> forgetUnlessReadSince(last));
+            } else {
                 entries.remove(sku, this);
             }
-            reading.unlock();
         }
     }
 }

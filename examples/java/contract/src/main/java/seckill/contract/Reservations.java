@@ -36,12 +36,19 @@ public final class Reservations {
     private final Redis redis;
     private final Sale sale;
     private final Duration ttl;
+    private final long requestedVersion;
 
     /** After ttl, the daemon looks for a reservation's order. */
     public Reservations(Redis redis, Sale sale, Duration ttl) {
+        this(redis, sale, ttl, sale.version());
+    }
+
+    /** With a version other than the sale's, the script replays earlier requests and refuses new ones. */
+    Reservations(Redis redis, Sale sale, Duration ttl, long requestedVersion) {
         this.redis = redis;
         this.sale = sale;
         this.ttl = ttl;
+        this.requestedVersion = requestedVersion;
     }
 
     /** Takes a unit for the user. Repeating the request takes no second one. */
@@ -98,14 +105,15 @@ public final class Reservations {
                 List.of(scope.key("meta"), scope.key("stock"), scope.requestKey(request), scope.userKey(user),
                         scope.reservationKey(id), scope.key("send_pending"), scope.key("reservation_expiry"),
                         scope.key("soldout")),
-                List.of(request, id, scope.activity(), scope.sku(), user, String.valueOf(scope.version()),
+                List.of(request, id, scope.activity(), scope.sku(), user, String.valueOf(requestedVersion),
                         String.valueOf(ttl.toMillis()), String.valueOf(OrderMessage.SCHEMA_VERSION),
                         String.valueOf(scope.bucket()), Ids.messageId(id), Script.SERVER_TIME, "times"));
         var result = new RequestResult(
                 (Long) reply.get(0), (String) reply.get(1), (Long) reply.get(2), (String) reply.get(3), user);
         boolean replay = (Long) reply.get(4) == 1;
         if (result.code() == CONFIG_MISSING || result.code() == INVARIANT_VIOLATION) {
-            throw new Redis.Failure(scope.tag() + " cannot sell (" + result.status() + "): run reconciler status");
+            String problem = scope.tag() + " cannot sell (" + result.status() + "): run reconciler status";
+            throw result.code() == CONFIG_MISSING ? new SaleMissing(problem) : new Redis.Failure(problem);
         }
         if (result.code() == RequestResult.ACCEPTED && !replay) {
             long reservedAtMs = (Long) reply.get(5);

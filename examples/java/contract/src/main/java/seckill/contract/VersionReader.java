@@ -5,11 +5,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 import seckill.contract.Catalog.Listing;
 
 /** Finds a SKU's versions in Redis, for {@link RedisCatalog}. */
 final class VersionReader {
+    /** How many versions are tried for a SKU when nothing says which ones it has. */
+    static final int LIKELY_VERSIONS = 10;
+
     private static final int MAX_BUCKETS = 4096;
     /** Bucket 0 may be on a master that is lost. */
     private static final int BUCKETS_TO_TRY = 8;
@@ -35,59 +40,151 @@ final class VersionReader {
         }
     }
 
-    long currentVersion() throws Redis.Failure {
-        String key = Scope.currentVersionKey(activity);
-        String version = redis.value(key);
-        if (version == null) {
-            throw new Redis.Failure(key + " is missing: create the sale, or run reconciler status");
-        }
-        return number(version);
-    }
-
-    /** Fails only if nothing is known of the SKU yet, which is when known is null. */
-    Listing read(String sku, Listing known) throws Redis.Failure {
-        if (known == null) {
-            firstReads.take();
-            Listing listing = find(sku, currentVersion(), 0);
-            firstReads.refund(1);
+    /**
+     * The result of one read.
+     *
+     * @param listing what is known of the SKU; null until Redis has shown it
+     * @param failure why the version on sale is unknown; null if the listing has it
+     * @param complete whether the read has looked wherever a newer version could be
+     * @param currentVersion the activity's version, or 0
+     */
+    record Reading(Listing listing, String failure, boolean complete, long currentVersion) {
+        Listing require() throws Redis.Failure {
+            if (listing == null) {
+                throw new Redis.Failure(failure);
+            }
             return listing;
         }
-        long current = known.currentVersion();
-        try {
-            current = Math.max(current, currentVersion());
-            return current == known.onSale().version() ? known : find(sku, current, known.onSale().version());
-        } catch (Redis.Failure e) {
-            // Redis may lose keys. Only a newer version can outdate what was read.
-            return current == known.currentVersion() ? known
-                    : new Listing(known.versions(), current, known.retentionUntilMs(), Optional.of(e.getMessage()));
+    }
+
+    /** Redis has answered every read, and has no version of the SKU. */
+    private static final class Absent extends Redis.Failure {
+        Absent(String message) {
+            super(message);
         }
+    }
+
+    String activity() {
+        return activity;
+    }
+
+    /** Fails if the activity, or a SKU that it had skipped, has a newer version than the listing knows. */
+    void requireCurrent(Listing listing) throws Redis.Failure {
+        long current = currentVersion().orElseThrow(this::noCurrentVersion);
+        Sale sale = listing.onSale();
+        if (current > listing.currentVersion() || sale.version() < current && hasSuccessor(sale, current)) {
+            throw new Redis.Failure(sale + " has just been rolled");
+        }
+    }
+
+    /**
+     * Reads a SKU again.
+     *
+     * @param known the last listing, or null
+     * @param registered a version that the registry has, which shows that the SKU is not made up
+     */
+    Reading read(String sku, Listing known, OptionalLong registered) {
+        int cost = known == null && registered.isEmpty() ? 1 : 0;
+        long current = known == null ? 0 : known.currentVersion();
+        try {
+            firstReads.take(cost);
+            current = Math.max(current, requireCurrentVersion(sku, known));
+            Listing listing = known != null && current == known.onSale().version() ? known
+                    : find(sku, current, oldestToSearch(known, registered, current));
+            firstReads.refund(cost);
+            return new Reading(listing, listing.doubt().orElse(null), true, current);
+        } catch (Redis.Failure e) {
+            return failed(known, current, e);
+        }
+    }
+
+    /** Redis may lose keys. Only a newer version can outdate what was read. */
+    private static Reading failed(Listing known, long current, Redis.Failure failure) {
+        boolean complete = failure instanceof Absent;
+        if (known == null) {
+            return new Reading(null, failure.getMessage(), complete, current);
+        }
+        Listing kept = current == known.currentVersion() ? known
+                : new Listing(known.versions(), current, known.retentionUntilMs(), Optional.of(failure.getMessage()));
+        return new Reading(kept, kept.doubt().orElse(null), complete, current);
+    }
+
+    private static long oldestToSearch(Listing known, OptionalLong registered, long current) {
+        long expected = registered.orElse(0) <= current ? registered.orElse(0) : 0;
+        return known == null ? expected : Math.max(expected, known.onSale().version());
+    }
+
+    private OptionalLong currentVersion() throws Redis.Failure {
+        String version = redis.value(Scope.currentVersionKey(activity));
+        return version == null ? OptionalLong.empty() : OptionalLong.of(number(version));
+    }
+
+    /** A shop's own tool may create a sale without the key, so its absence does not show that there is none. */
+    private long requireCurrentVersion(String sku, Listing known) throws Redis.Failure {
+        OptionalLong current = currentVersion();
+        if (current.isEmpty() && (known == null || known.doubt().isPresent())) {
+            searches.take(LIKELY_VERSIONS);
+            if (firstMeta(sku, LongStream.range(0, LIKELY_VERSIONS)) != null) {
+                searches.refund(LIKELY_VERSIONS);
+                throw new Redis.Failure("Redis has SKU " + sku + ", but " + noCurrentVersion().getMessage());
+            }
+        }
+        return current.orElseThrow(this::noCurrentVersion);
+    }
+
+    private Absent noCurrentVersion() {
+        return new Absent(Scope.currentVersionKey(activity) + " is missing: create the sale, or run reconciler status");
+    }
+
+    private boolean hasSuccessor(Sale sale, long current) throws Redis.Failure {
+        Meta own = meta(sale.sku(), sale.version(), 0);
+        return own != null && own.rolledBy(current) || meta(sale.sku(), current, 0) != null;
     }
 
     private Listing find(String sku, long current, long oldest) throws Redis.Failure {
         Meta meta = meta(sku, current, 0);
-        int searched = 0;
-        for (long version = current - 1; meta == null && version >= oldest && searched < VERSIONS_TO_TRY; version--) {
-            searches.take();
-            searched++;
-            meta = meta(sku, version, 0);
-        }
-        meta = meta == null ? beyondSearch(sku, current, oldest) : meta;
-        for (int bucket = 1; (meta == null || meta.rolledBy(current)) && bucket < BUCKETS_TO_TRY; bucket++) {
-            searches.take();
-            searched++;
-            Meta other = meta(sku, current, bucket);
-            meta = other == null ? meta : other;
-        }
-        if (meta == null) {
-            throw new Redis.Failure("activity " + activity + " has no SKU " + sku + ", or Redis has lost it");
-        }
-        searches.refund(searched);
-        return new Listing(versions(sku, meta), current, meta.retentionUntilMs(), meta.doubt(sku, current));
+        meta = meta == null ? search(sku, current, oldest) : meta;
+        return new Listing(versions(sku, meta), current, meta.retentionUntilMs(), meta.doubt(sku, current),
+                meta.version() < current && !meta.over());
     }
 
-    /** The version that was read last, if it is too far below the current one to be searched. */
-    private Meta beyondSearch(String sku, long current, long known) throws Redis.Failure {
-        return known > 0 && known < current - VERSIONS_TO_TRY ? meta(sku, known, 0) : null;
+    /** Either a roll has skipped the SKU, or Redis has lost the first bucket. */
+    private Meta search(String sku, long current, long oldest) throws Redis.Failure {
+        long lowest = Math.max(oldest, current - VERSIONS_TO_TRY);
+        // Paid in advance: under load, searches that stop halfway would use up the budget without any result.
+        int cost = (int) Math.max(0, current - lowest) + BUCKETS_TO_TRY;
+        searches.take(cost);
+        Meta meta = firstMeta(sku, LongStream.iterate(current - 1, version -> version >= lowest, above -> above - 1));
+        if (meta == null && 0 < oldest && oldest < lowest) {
+            meta = meta(sku, oldest, 0);
+        }
+        meta = orOtherBucket(meta, sku, current);
+        if (meta == null) {
+            throw new Absent("activity " + activity + " has no SKU " + sku + ", or Redis has lost it");
+        }
+        searches.refund(cost);
+        return meta;
+    }
+
+    private Meta orOtherBucket(Meta older, String sku, long current) throws Redis.Failure {
+        for (int bucket = 1; (older == null || older.rolledBy(current)) && bucket < BUCKETS_TO_TRY; bucket++) {
+            Meta other = meta(sku, current, bucket);
+            if (other != null) {
+                return other;
+            }
+        }
+        return older;
+    }
+
+    /** Null if none of these versions has its first bucket. */
+    private Meta firstMeta(String sku, LongStream versions) throws Redis.Failure {
+        for (long version : versions.toArray()) {
+            Meta meta = meta(sku, version, 0);
+            if (meta != null) {
+                return meta;
+            }
+        }
+        return null;
     }
 
     private List<Sale> versions(String sku, Meta meta) throws Redis.Failure {
@@ -95,20 +192,19 @@ final class VersionReader {
             throw new Redis.Failure("SKU " + sku + " has no bucket count in Redis, because it was imported or "
                     + "created before 0.7.0: list its version and buckets in the gateway's settings");
         }
-        List<Sale> versions = new ArrayList<>(List.of(sale(sku, meta.version(), meta.buckets())));
+        List<Sale> versions = new ArrayList<>(List.of(sale(sku, meta.version(), number(meta.buckets()))));
         if (meta.previousVersions() != null) {
             for (String previous : meta.previousVersions().split(",")) {
                 String[] parts = previous.split(":", 2);
-                versions.add(sale(sku, number(parts[0]), parts.length == 2 ? parts[1] : ""));
+                versions.add(sale(sku, number(parts[0]), number(parts.length == 2 ? parts[1] : "")));
             }
         }
         return List.copyOf(versions);
     }
 
-    private Sale sale(String sku, long version, String buckets) throws Redis.Failure {
-        long count = number(buckets);
+    Sale sale(String sku, long version, long count) throws Redis.Failure {
         if (count < 1 || count > MAX_BUCKETS) {
-            throw new Redis.Failure("SKU " + sku + " has " + count + " buckets in Redis: want 1 to " + MAX_BUCKETS);
+            throw new Redis.Failure("SKU " + sku + " has " + count + " buckets: want 1 to " + MAX_BUCKETS);
         }
         return new Sale(activity, sku, version, count, keys.floorEntry(version).getValue(), true);
     }
@@ -145,10 +241,6 @@ final class VersionReader {
                 return Optional.of("Redis has lost version " + nextVersion + " of SKU " + sku
                         + ": run reconciler status");
             }
-            if (version < current && !over) {
-                return Optional.of("version " + version + " of SKU " + sku + " is open but not current: "
-                        + "close it, or create version " + current);
-            }
             return Optional.empty();
         }
     }
@@ -166,14 +258,14 @@ final class VersionReader {
             this.tokens = burst;
         }
 
-        synchronized void take() throws Redis.Failure {
+        synchronized void take(int count) throws Redis.Failure {
             long now = System.nanoTime();
             tokens = Math.min(burst, tokens + (now - filledAt) * perNano);
             filledAt = now;
-            if (tokens < 1) {
+            if (tokens < count) {
                 throw new Redis.Failure("too many requests name SKUs that Redis does not have");
             }
-            tokens--;
+            tokens -= count;
         }
 
         synchronized void refund(int count) {

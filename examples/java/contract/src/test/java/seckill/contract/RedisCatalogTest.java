@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -36,7 +37,7 @@ class RedisCatalogTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"CLOSED, 9, true", "ACTIVE, 9, false", "CLOSED, 3, false", "CLOSED, 2, false"})
+    @CsvSource({"CLOSED, 9, true", "ACTIVE, 9, true", "CLOSED, 3, false", "CLOSED, 2, false"})
     void anOlderVersionAnswersOnlyIfTheRollSkippedIt(String state, String next, boolean decided) throws Redis.Failure {
         redis.open(scope(1, 0), "buckets", "1", "state", state, "next_version", next);
         redis.set(Scope.currentVersionKey("10001"), "3");
@@ -93,9 +94,9 @@ class RedisCatalogTest {
     void aSkippedSkuStaysKnownAfterARollToADistantVersion() throws Redis.Failure {
         var reader = new VersionReader(redis, "10001", "key", Map.of());
         redis.open(scope(1, 0), "buckets", "1", "state", "CLOSED");
-        Catalog.Listing known = reader.read("88001", null);
+        Catalog.Listing known = reader.read("88001", null, OptionalLong.empty()).require();
         redis.set(Scope.currentVersionKey("10001"), "20261230");
-        assertEquals(Optional.empty(), reader.read("88001", known).doubt());
+        assertEquals(Optional.empty(), reader.read("88001", known, OptionalLong.empty()).require().doubt());
     }
 
     private Catalog.Listing listing() throws Redis.Failure {

@@ -1,0 +1,94 @@
+package seckill.contract;
+
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import seckill.contract.Finding.Rank;
+import seckill.contract.Reservations.Answer;
+
+/** The query for claims and orders, which {@link JdbcOrderSource} and {@link JdbcRegistry} share. */
+final class JdbcOrders {
+    private static final System.Logger LOG = System.getLogger(JdbcOrderSource.class.getName());
+    private static final String INSUFFICIENT_PRIVILEGE = "42501";
+    /** One statement, so that a claim and its order are seen together. */
+    private static final String QUERY = """
+            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason, o.status_unknown
+            FROM (SELECT reservation_id, outcome, reason FROM seckill.reservation_claim
+                  WHERE reservation_id = ANY (?)) AS c
+            FULL JOIN (SELECT reservation_id, bool_or(active) AS active, bool_or(active IS NULL) AS status_unknown
+                       FROM seckill.order_evidence WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
+                ON o.reservation_id COLLATE "C" = c.reservation_id""";
+
+    private volatile boolean denied;
+
+    /** Whether the login has turned out to lack the privileges. */
+    boolean denied() {
+        return denied;
+    }
+
+    /** A doubtful order is a finding and no failure, so that it does not affect the other buyers of a shared query. */
+    Map<String, Finding> read(BoundedQueries queries, Collection<String> reservationIds) throws Redis.Failure {
+        try {
+            return queries.run(QUERY, statement -> read(statement, reservationIds));
+        } catch (SQLException e) {
+            if (INSUFFICIENT_PRIVILEGE.equals(e.getSQLState())) {
+                denied = true;
+                LOG.log(System.Logger.Level.WARNING, "lookups use only Redis, and miss orders that it has lost: grant "
+                        + "SELECT on seckill.reservation_claim and seckill.order_evidence, and restart the gateway");
+            }
+            throw new Redis.Failure("cannot read orders in PostgreSQL: " + e.getMessage());
+        }
+    }
+
+    private static Map<String, Finding> read(PreparedStatement statement, Collection<String> reservationIds)
+            throws SQLException {
+        var ids = statement.getConnection().createArrayOf("text", reservationIds.toArray());
+        statement.setArray(1, ids);
+        statement.setArray(2, ids);
+        try (ResultSet rows = statement.executeQuery()) {
+            Map<String, Finding> findings = new HashMap<>();
+            while (rows.next()) {
+                findings.put(rows.getString(1), finding(rows));
+            }
+            return findings;
+        }
+    }
+
+    /** Picks these reservations' outcomes, and fails if one of them is doubtful. */
+    static Map<String, String> outcomes(Map<String, Finding> findings, List<String> reservationIds)
+            throws Redis.Failure {
+        Map<String, String> outcomes = new HashMap<>();
+        for (String id : reservationIds) {
+            if (findings.containsKey(id)) {
+                outcomes.put(id, findings.get(id).require().code());
+            }
+        }
+        return outcomes;
+    }
+
+    private static Finding finding(ResultSet row) throws SQLException {
+        String id = row.getString(1);
+        Boolean active = row.getObject(3, Boolean.class);
+        if (Boolean.TRUE.equals(active)) {
+            return decided("ORDER_CREATED", id);
+        }
+        if (row.getBoolean(5)) {
+            return Finding.doubtful(Rank.UNKNOWN, "the order of reservation " + id + " has no known status");
+        }
+        if (active != null) {
+            return decided("ORDER_CANCELLED", id);
+        }
+        if (List.of("FENCED", "REJECTED").contains(String.valueOf(row.getString(2)))) {
+            return decided(Reservations.ROLLED_BACK.equals(row.getString(4)) ? "ORDER_CANCELLED" : "RELEASING", id);
+        }
+        return Finding.doubtful(Rank.UNKNOWN, "the order of reservation " + id + " is missing");
+    }
+
+    private static Finding decided(String code, String reservationId) {
+        return Finding.of(new Answer(code, reservationId), true);
+    }
+}
