@@ -3,6 +3,7 @@ package seckill.contract;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import seckill.contract.Survey.Candidate;
 
 /** Reads Redis, but lists one sale while Redis holds it without a bucket count, as it does an imported one. */
@@ -32,16 +33,20 @@ public final class FallbackCatalog implements Catalog {
     /** Once Redis lacks the sale, nothing says whether it was listed, so the ids of both catalogs are searched. */
     @Override
     public Survey survey(String sku, Registry registry, long arrivedAt) throws Redis.Failure {
-        if (useListed && sale.sku().equals(sku)) {
+        if (!sale.sku().equals(sku)) {
+            return fromRedis.survey(sku, registry, arrivedAt);
+        }
+        if (useListed) {
             return listed.survey(sku, registry, arrivedAt);
         }
         Survey survey = fromRedis.survey(sku, registry, arrivedAt);
         List<Candidate> candidates = new ArrayList<>(survey.candidates());
-        for (Candidate candidate : survey.candidates()) {
-            Sale read = candidate.sale();
-            if (sale.sku().equals(sku) && sale.version() == read.version() && sale.buckets() == read.buckets()) {
-                candidates.add(new Candidate(sale, candidate.expired(), candidate.drainedBuckets()));
-            }
+        if (survey.basis() == Survey.Basis.UNKNOWN_SKU) {
+            candidates.add(new Candidate(sale, true, Set.of()));
+        } else {
+            survey.candidates().stream()
+                    .filter(read -> read.sale().version() == sale.version() && read.sale().buckets() == sale.buckets())
+                    .forEach(read -> candidates.add(new Candidate(sale, read.expired(), read.drainedBuckets())));
         }
         return new Survey(candidates, survey.basis(), survey.reason());
     }

@@ -75,13 +75,26 @@ public final class RedisCatalog implements Catalog {
 
         List<Candidate> candidates = candidates(sku, reading.listing(), registration);
         String reason = Objects.requireNonNullElse(reading.failure(), Survey.missing(sku));
-        if (!reading.complete() || reading.failure() != null && !registration.certain()) {
+        if (mayLackVersion(reading, registration, candidates)) {
             return new Survey(candidates, Basis.INCOMPLETE, reason);
         }
         if (candidates.isEmpty()) {
             return new Survey(guesses(sku, reading.currentVersion()), Basis.UNKNOWN_SKU, reason);
         }
         return new Survey(candidates, registration.certain() ? Basis.BOTH_STORES : Basis.CATALOG, reason);
+    }
+
+    private boolean mayLackVersion(Reading reading, Registration registration, List<Candidate> candidates)
+            throws Redis.Failure {
+        if (!reading.complete()) {
+            return true;
+        }
+        if (reading.failure() == null) {
+            return false;
+        }
+        // A restored registry may lack a successor that Redis has lost too.
+        return !registration.certain()
+                || reading.listing() != null && reader.hasSuccessor(candidates.get(0).sale(), reading.currentVersion());
     }
 
     private List<Candidate> candidates(String sku, Listing known, Registration registration) throws Redis.Failure {

@@ -72,7 +72,7 @@ final class VersionReader {
     void requireCurrent(Listing listing) throws Redis.Failure {
         long current = currentVersion().orElseThrow(this::noCurrentVersion);
         Sale sale = listing.onSale();
-        if (current > listing.currentVersion() || sale.version() < current && hasSuccessor(sale, current)) {
+        if (current > listing.currentVersion() || hasSuccessor(sale, current)) {
             throw new Redis.Failure(sale + " has just been rolled");
         }
     }
@@ -136,7 +136,11 @@ final class VersionReader {
         return new Absent(Scope.currentVersionKey(activity) + " is missing: create the sale, or run reconciler status");
     }
 
-    private boolean hasSuccessor(Sale sale, long current) throws Redis.Failure {
+    /** Whether Redis shows that the SKU has a later version, up to the current one. That version may be lost. */
+    boolean hasSuccessor(Sale sale, long current) throws Redis.Failure {
+        if (sale.version() >= current) {
+            return false;
+        }
         Meta own = meta(sale.sku(), sale.version(), 0);
         return own != null && own.rolledBy(current) || meta(sale.sku(), current, 0) != null;
     }

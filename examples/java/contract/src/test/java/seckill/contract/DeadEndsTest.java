@@ -118,6 +118,25 @@ class DeadEndsTest {
     }
 
     @Test
+    void aRestartedGatewayFindsTheOrderOfALostSaleThatWasNeverRegistered() throws Exception {
+        var unregistered = new Sale("10001", "88001", 42, 4, "key");
+        purchases = gateway(new FallbackCatalog(new RedisCatalog(redis, "10001", "key", Map.of()), unregistered));
+        postgres.register(true);
+        postgres.order(unregistered, "ORDER_CREATED");
+        assertEquals(List.of("ORDER_CREATED", "ORDER_CREATED"), List.of(buy(true), lookUp()));
+    }
+
+    @Test
+    void nobodyIsRefusedWhileBothStoresLackTheSuccessor() throws Exception {
+        keys.open(FIRST.scopeOf("alice"), "buckets", "1", "state", "CLOSED", "next_version", "2");
+        keys.set(Scope.currentVersionKey("10001"), "2");
+        postgres.register(true, version(1, "drained"));
+        assertEquals(List.of(BUSY, BUSY), List.of(buy(true), lookUp()));
+        postgres.register(true, version(2, "drained"), version(1, "drained"));
+        assertEquals(List.of("NOT_ON_SALE", "NOT_FOUND"), List.of(buy(true), lookUp()));
+    }
+
+    @Test
     void theScriptAnswersForASkuThatWasLeftBehind() throws Exception {
         keys.open(FIRST.scopeOf("alice"), "buckets", "1");
         keys.set(Scope.currentVersionKey("10001"), "2");
