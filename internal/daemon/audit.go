@@ -7,19 +7,46 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/reservation"
 )
 
-// auditLimit is how long a pass waits for its audit entries. Sends must go on while PostgreSQL is down.
-const auditLimit = 2 * time.Second
+const (
+	auditLimit = 2 * time.Second // for one write, so that a stop does not hang while PostgreSQL is down
+	auditPoll  = time.Second     // how often the queue is checked for batches that have become due
 
-// recordPass counts a pass in the metrics, and audits its resends and releases.
-func (d *Daemon) recordPass(ctx context.Context, tally *worker.Tally) {
+	// The audit trail is never purged, so recoveries are summed for these intervals.
+	recoveryAuditInterval = 10 * time.Second
+	declinedAuditInterval = 15 * time.Minute // a healthy sale has declined buyers in every pass
+)
+
+// recordPass counts a pass in the metrics, and queues its resends and releases for the audit trail.
+func (d *Daemon) recordPass(tally *worker.Tally) {
 	d.Monitor.Decided(tally)
-	d.audit(ctx, d.auditQueue.due(tally.Recovered, time.Now()))
+	if len(tally.Recovered) == 0 {
+		return
+	}
+	d.auditQueue.add(tally.Recovered)
+	select {
+	case d.auditQueued <- struct{}{}:
+	default:
+	}
 }
 
-// flushAudit writes the entries that are not due yet, since no further pass may follow.
+// writeAudit writes the queued entries as they become due, until ctx ends. No pass waits for it.
+func (d *Daemon) writeAudit(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-d.auditQueued:
+		case <-time.After(auditPoll):
+		}
+		d.auditDue(ctx)
+	}
+}
+
+func (d *Daemon) auditDue(ctx context.Context) { d.audit(ctx, d.auditQueue.due(time.Now())) }
+
+// flushAudit also writes the entries that are not due yet, since no further pass may follow.
 func (d *Daemon) flushAudit(ctx context.Context) { d.audit(ctx, d.auditQueue.drain()) }
 
 // audit writes the entries even if ctx was cancelled.
@@ -34,56 +61,56 @@ func (d *Daemon) audit(ctx context.Context, recovered map[worker.Recovery]int) {
 	}
 }
 
-// declinedAuditInterval separates a bucket's audit entries for buyers whom the shop has declined.
-const declinedAuditInterval = 15 * time.Minute
-
-// auditQueue sums the releases that the shop asked for. A healthy sale has them in every pass, and the audit trail is
-// never purged. Its zero value is ready, and it is safe for concurrent use.
+// auditQueue sums resends and releases in batches: one for each bucket and cause, except that a bucket's declined
+// buyers share one. Its zero value is ready, and it is safe for concurrent use.
 type auditQueue struct {
 	mu      sync.Mutex
-	buckets map[reservation.Scope]*queuedReleases
+	batches map[worker.Recovery]*auditBatch
 }
 
-type queuedReleases struct {
-	dueAt  time.Time
-	counts map[worker.Recovery]int
+type auditBatch struct {
+	interval time.Duration
+	dueAt    time.Time
+	counts   map[worker.Recovery]int
 }
 
-// due takes the recoveries of a pass, and returns those to audit now. A bucket's first ones are due at once.
-func (q *auditQueue) due(recovered map[worker.Recovery]int, now time.Time) map[worker.Recovery]int {
+// add takes the recoveries of a pass.
+func (q *auditQueue) add(recovered map[worker.Recovery]int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.batches == nil {
+		q.batches = map[worker.Recovery]*auditBatch{}
+	}
+	for r, n := range recovered {
+		key, interval := r, recoveryAuditInterval
+		if r.Declined {
+			key, interval = worker.Recovery{Scope: r.Scope, Declined: true}, declinedAuditInterval
+		}
+		if q.batches[key] == nil {
+			q.batches[key] = &auditBatch{interval: interval, counts: map[worker.Recovery]int{}}
+		}
+		q.batches[key].counts[r] += n
+	}
+}
+
+// due removes and returns the recoveries to audit now. A new batch is due at once, so that the trail shows when an
+// incident began, even after a crash.
+func (q *auditQueue) due(now time.Time) map[worker.Recovery]int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	due := map[worker.Recovery]int{}
-	for r, n := range recovered {
-		if r.Declined {
-			q.of(r.Scope).counts[r] += n
-		} else {
-			due[r] = n
-		}
-	}
-	for scope, b := range q.buckets {
+	for key, b := range q.batches {
 		switch {
 		case now.Before(b.dueAt):
 		case len(b.counts) == 0:
-			delete(q.buckets, scope)
+			delete(q.batches, key)
 		default:
 			maps.Copy(due, b.counts)
 			clear(b.counts)
-			b.dueAt = now.Add(declinedAuditInterval)
+			b.dueAt = now.Add(b.interval)
 		}
 	}
 	return due
-}
-
-// of returns a bucket's queue. The caller holds the lock.
-func (q *auditQueue) of(scope reservation.Scope) *queuedReleases {
-	if q.buckets == nil {
-		q.buckets = map[reservation.Scope]*queuedReleases{}
-	}
-	if q.buckets[scope] == nil {
-		q.buckets[scope] = &queuedReleases{counts: map[worker.Recovery]int{}}
-	}
-	return q.buckets[scope]
 }
 
 // drain empties the queue.
@@ -91,9 +118,9 @@ func (q *auditQueue) drain() map[worker.Recovery]int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	all := map[worker.Recovery]int{}
-	for _, b := range q.buckets {
+	for _, b := range q.batches {
 		maps.Copy(all, b.counts)
 	}
-	clear(q.buckets)
+	clear(q.batches)
 	return all
 }

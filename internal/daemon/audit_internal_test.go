@@ -9,35 +9,61 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestDeclinedBuyersGetFewAuditEntriesAndNoneIsMissing(t *testing.T) {
+func TestRecoveriesGetFewAuditEntriesAndNoneIsMissing(t *testing.T) {
 	t.Parallel()
-	const skus, passes = 200, 3600
-	var q auditQueue
-	var entries, units int
-	write := func(due map[worker.Recovery]int) {
-		for r, n := range due {
-			if r.Declined {
-				entries, units = entries+1, units+n
+	const skus, passes = 200, 3600 // one pass per second
+	for name, c := range map[string]struct {
+		recovery worker.Recovery
+		seconds  int // between entries
+	}{
+		"resends":  {worker.Recovery{Cause: "message_lost"}, 10},
+		"releases": {worker.Recovery{Released: true, Cause: "message_lost"}, 10},
+		"declines": {worker.Recovery{Released: true, Declined: true, Cause: worker.RecoveredRejected}, 900},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			pass := map[worker.Recovery]int{}
+			for sku := range skus {
+				c.recovery.Scope = reservation.Scope{SKUID: strconv.Itoa(sku)}
+				pass[c.recovery] = 2
 			}
-		}
+			var q auditQueue
+			start, units := time.Now(), 0
+			for second := range passes + 1 {
+				if second < passes {
+					q.add(pass)
+				}
+				due := q.due(start.Add(time.Duration(second) * time.Second))
+				if isDue := second%c.seconds == 0; isDue && len(due) != skus || !isDue && len(due) > 0 {
+					t.Fatalf("second %d: %d entries, want one for each SKU every %d seconds", second, len(due), c.seconds)
+				}
+				for _, n := range due {
+					units += n
+				}
+			}
+			if units != 2*skus*passes {
+				t.Errorf("the entries name %d units, want %d", units, 2*skus*passes)
+			}
+			if due := q.due(start.Add(2 * time.Hour)); len(due)+len(q.batches) > 0 {
+				t.Errorf("after the sale, %d entries are due and %d batches are kept", len(due), len(q.batches))
+			}
+		})
 	}
-	start := time.Now()
-	for second := range passes {
-		lost := worker.Recovery{Scope: reservation.Scope{SKUID: "0"}, Released: true, Cause: "message_lost"}
-		pass := map[worker.Recovery]int{lost: 1}
-		for sku := range skus {
-			pass[worker.Recovery{Scope: reservation.Scope{SKUID: strconv.Itoa(sku)}, Released: true, Declined: true, Cause: worker.RecoveredRejected}] = 2
-		}
-		due := q.due(pass, start.Add(time.Duration(second)*time.Second))
-		if write(due); due[lost] != 1 || units == 0 {
-			t.Fatalf("second %d: the daemon's own release, or the first declined buyers, must not wait: %v", second, due)
-		}
+}
+
+func TestAuditBatchesOfABucketAreIndependentAndAStopDrainsThem(t *testing.T) {
+	t.Parallel()
+	resent, declined := worker.Recovery{Cause: "unsent"}, worker.Recovery{Released: true, Declined: true}
+	var q auditQueue
+	now := time.Now()
+	q.add(map[worker.Recovery]int{declined: 1})
+	q.due(now)
+	q.add(map[worker.Recovery]int{declined: 2, resent: 3})
+	if due := q.due(now); len(due) != 1 || due[resent] != 3 {
+		t.Errorf("due: %v, want only the first resends", due)
 	}
-	write(q.due(nil, start.Add(time.Hour))) // an idle pass
-	if entries != 5*skus || units != 2*skus*passes {
-		t.Errorf("%d entries for %d units, want %d for %d", entries, units, 5*skus, 2*skus*passes)
-	}
-	if due := q.due(nil, start.Add(2*time.Hour)); len(due)+len(q.buckets) > 0 {
-		t.Errorf("after the sale, %d entries are due and %d buckets are kept", len(due), len(q.buckets))
+	q.add(map[worker.Recovery]int{resent: 4})
+	if rest := q.drain(); rest[declined] != 2 || rest[resent] != 4 || len(q.drain()) > 0 {
+		t.Errorf("drained %v, want 2 declines and 4 resends, once", rest)
 	}
 }

@@ -87,6 +87,7 @@ type Daemon struct {
 	refencer      *fencer.Refencer
 	transfers     transfers
 	auditQueue    auditQueue
+	auditQueued   chan struct{} // wakes [Daemon.writeAudit]
 	approver      *approval.Approver
 
 	// Reconciliations have their own connections, so that the workers never wait for them.
@@ -105,7 +106,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	defer cancel()
 	d := &Daemon{
 		cfg: o.Config, live: o.Config, log: o.Logger, metrics: o.Metrics, pages: o.Pages, helplessLimit: helplessLimit, dryRun: o.DryRun,
-		supervisor: cmp.Or[Supervisor](o.Supervisor, unsupervised{}),
+		supervisor: cmp.Or[Supervisor](o.Supervisor, unsupervised{}), auditQueued: make(chan struct{}, 1),
 	}
 	if d.Stores, err = stores.Open(ctx, o.Config, stores.Options{Log: o.Logger, DryRun: o.DryRun, NeedsLease: o.NeedsLease}); err != nil {
 		return nil, err

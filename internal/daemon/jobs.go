@@ -156,7 +156,7 @@ func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 		tally, err := w.pass(work.In(ctx))
 		acting := tally.Seen == 0 || !d.Stores.Mode.Observes(ctx) // an idle pass need not read the mode
 		d.Monitor.Progress.Passed(w.name, began, acting, tally, err)
-		d.recordPass(ctx, tally)
+		d.recordPass(tally)
 		counts := tally.Counts()
 		if held := int(work.HeldBack() / time.Second); held > 0 {
 			counts[worker.CountHeldBack] = held
@@ -248,7 +248,7 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	began := time.Now()
 	seen, tally := d.earlyCheck.Pass(ctx)
 	tally.Failed(d.consumerWatch.Review(ctx, seen))
-	d.recordPass(ctx, tally)
+	d.recordPass(tally)
 	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)
 	}
@@ -259,7 +259,7 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 func (d *Daemon) earlyCheckOnce(ctx context.Context) []JobVerdict {
 	seen, tally := d.earlyCheck.Pass(ctx)
 	tally.Failed(d.consumerWatch.Review(ctx, seen))
-	d.recordPass(ctx, tally)
+	d.recordPass(tally)
 	if tally.HasFailed() {
 		d.log.Warn("the first look at reservations that have not expired failed", "error", tally.Err())
 	}

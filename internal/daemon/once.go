@@ -34,7 +34,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 	v := Verdict{Jobs: d.salesOnce(ctx)}
 	for _, w := range d.workers() {
 		tally, err := w.pass(ctx)
-		d.recordPass(ctx, tally)
+		d.recordPass(tally)
 		job := JobVerdict{Job: w.name, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}
 		if err != nil {
 			job.Error = err.Error()
@@ -43,6 +43,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Incomplete = v.Incomplete || err != nil || tally.Unknown > 0
 	}
 	v.Jobs = append(v.Jobs, d.earlyCheckOnce(ctx)...)
+	d.flushAudit(ctx)
 	if err := d.sanityChecks.Review(ctx); err != nil {
 		d.log.Warn("cannot tell whether a failed control passes now; its task stays open", "error", err)
 	}

@@ -137,6 +137,7 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped fu
 	work, cancel := context.WithCancel(ctx)
 	journaling, stopJournal := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
 	background.Go(func() { journal.write(journaling) })
+	background.Go(func() { d.writeAudit(work) })
 	background.Go(func() { d.Monitor.ReadEvictions(work) })
 	background.Go(func() { d.runRequested(work, scheduler, gate) })
 	if d.webhook != nil {

@@ -84,6 +84,7 @@ func (d *Daemon) RunIntercepted(ctx context.Context, delay func(name string) tim
 	defer background.Wait()
 	background.Go(func() { journal.write(ctx) })
 	for name, loop := range map[string]func(){
+		"audit":     func() { d.writeAudit(ctx) },
 		"evictions": func() { d.Monitor.ReadEvictions(ctx) },
 		"requests":  func() { d.runRequested(ctx, scheduler, &jobGate{store: d.Postgres}) },
 		"notifications": func() {
@@ -112,8 +113,9 @@ func delayed(run jobFunc, by time.Duration) jobFunc {
 	}
 }
 
-// Step runs a job once, without the schedule and the lease.
+// Step runs a job once, without the schedule and the lease. Then it writes the audit entries that are due.
 func (d *Daemon) Step(ctx context.Context, job string) (schedule.Result, error) {
+	defer d.auditDue(ctx)
 	for _, c := range d.jobs() {
 		if c.Name == job && c.RunByHand != nil {
 			return c.RunByHand(ctx)
