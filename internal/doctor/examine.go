@@ -70,7 +70,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 		}
 	}
 	report.Rows = append(report.Rows, unexplained(sanityCheckRows, report.Rows)...)
-	attributeToLocks(report.Rows, postgres.Locks)
+	attributeToLocks(report.Rows, postgres.Locks.Tables)
 	report.FinishedAt = time.Now().UTC()
 	report.Complete()
 	return report

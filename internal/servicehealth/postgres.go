@@ -53,16 +53,22 @@ type Postgres struct {
 	// TransactionPooler means that a lease cannot be held over this URL.
 	TransactionPooler bool
 	PoolerErr         error
-	// Locks block reads or writes of the tables that the daemon uses.
-	Locks    []TableLock
-	LocksErr error
+	Locks             Locks
+	LocksErr          error
 	// Brokers are those that were ever seen and not forgotten, by topic.
 	Brokers    map[string][]string
 	BrokersErr error
 }
 
+// Locks are what blocks the orders or the daemon.
+type Locks struct {
+	Tables []TableLock // on the tables that the daemon uses
+	Roots  []WaitRoot
+}
+
 // TableLock is a lock that one session holds or awaits on one or more tables.
 type TableLock struct {
+	PID      int32
 	Tables   []string
 	Mode     string // as in pg_locks
 	Session  string

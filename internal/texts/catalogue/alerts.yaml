@@ -243,6 +243,8 @@ SeckillBuyersWaiting:
   steps:
     - en: Run `reconciler status`. The summary at the top shows how many buyers are waiting, why, and what to do.
       zh: 执行 `reconciler status`。开头几行会说明有多少人在等、原因和处理办法。
+    - en: Run `reconciler doctor`. If it names a wait in PostgreSQL, resolve that and leave the consumers running.
+      zh: 执行 `reconciler doctor`。如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。
     - en: If no order consumer is online, start one. If the consumers are lagging, add more. The messages are safe.
       zh: 没有在线消费者时，启动订单消费者；消费积压时，增加消费者。消息不会丢。
     - en: >-

@@ -80,8 +80,8 @@ message_pending:
   en: the consumer has not read its message yet
   zh: 消息堆积，尚未被消费
   steps:
-    - en: Start or scale up the order consumer. The messages are safe, so do not release these units.
-      zh: 启动或扩容订单消费者。消息没有丢，不要释放这些库存。
+    - en: Start or scale up the order consumer, unless `reconciler doctor` names a wait in PostgreSQL. The messages are safe, so do not release these units.
+      zh: 如果 `reconciler doctor` 没有指出 PostgreSQL 中存在等待，请启动或扩容订单消费者。消息没有丢，不要释放这些库存。
     - en: >-
         If the consumer repeatedly logs SQLSTATE `SK001` or `SK002`, make it acknowledge messages that fail with these
         errors. An orderly consumer otherwise retries them forever and blocks its queue.
@@ -119,8 +119,8 @@ no_later_order:
   en: the consumer has received its message, but no later buyer has an order, so the consumer may be stuck or lagging
   zh: 消费者已收到该消息，但之后的预占都没有成单，无法排除消费者卡住或积压
   steps:
-    - en: Check that the order consumer is healthy. If it is stuck, restart it; it will then create the orders.
-      zh: 检查订单消费者是否正常工作。如果卡住，重启后即可出单。
+    - en: Check that the order consumer is healthy. If it is stuck and `reconciler doctor` names no wait in PostgreSQL, restart it; it will then create the orders.
+      zh: 检查订单消费者是否正常工作。如果卡住，且 `reconciler doctor` 没有指出 PostgreSQL 中存在等待，重启后即可出单。
     - en: >-
         If it is healthy and the sale is sold out, there will be no later order. Decide the task, and set
         `rocketmq.longest_hold` so that the daemon handles such cases automatically.

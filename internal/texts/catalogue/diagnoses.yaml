@@ -44,6 +44,25 @@ run doctor again after the lock is released: 请在锁释放后重新运行 doct
 'writes are blocked, so buyers may be waiting: {lock}': 写入被阻塞，买家可能正在等待：{lock}
 'reads and writes are blocked, so buyers may be waiting: {lock}': 读写均被阻塞，买家可能正在等待：{lock}
 let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically: 请等该事务结束，或用 `SELECT pg_terminate_backend(PID)` 终止它。之后守护进程会自动恢复
+this session is itself waiting, so resolve the wait that the other rows name: 该会话自身也在等待，请先解决其他检查结果指出的等待
+'buyers may be waiting, because {cause} (blocked sessions: {n})': 买家可能正在等待，原因：{cause}（被阻塞的会话：{n} 个）
+'buyers may be waiting, because {cause}': 买家可能正在等待，原因：{cause}
+'{session} has a long write transaction that blocks nobody, and this login cannot see whether it is waiting': '{session} 有一个长时间的写事务，未阻塞其他会话；当前账号看不到它是否在等待'
+'{session} has left a transaction open': '{session} 的事务一直未提交'
+have its owner commit or roll back, or end it with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或用 `SELECT pg_terminate_backend(PID)` 终止它。重启或增加消费者没有用
+'{session} is running a long statement': '{session} 正在执行耗时很长的语句'
+a prepared transaction holds a lock: 一个两阶段提交的预备事务持有锁
+find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`: 请在 `pg_prepared_xacts` 中找到它，并让其所有者执行 `COMMIT PREPARED` 或 `ROLLBACK PREPARED`
+'{session} is a session of the reconciler with a long transaction': '{session} 是 reconciler 自己的会话，其事务持续过久'
+let a running command finish. A daemon's session ends after postgres.statement_timeout. If this recurs, check whether its host is suspended or overloaded: 如有命令正在运行，请等它结束。守护进程的会话会在 postgres.statement_timeout 之后结束。如果反复出现，请检查其主机是否被挂起或过载
+'commits wait for a synchronous standby, as seen at {session}': 事务提交在等待同步备库，例如 {session}
+restore the standby that `synchronous_standby_names` requires. The waiting sessions then continue, so leave them and the consumers running: 请恢复 `synchronous_standby_names` 要求的备库。之后等待中的会话会自动继续，不要终止它们，也不要重启消费者
+'{session} is stalled inside PostgreSQL on {event}': '{session} 在 PostgreSQL 内部等待 {event}'
+check the disk and the load of the PostgreSQL server, and leave the waiting sessions and the consumers running: 请检查 PostgreSQL 服务器的磁盘和负载，不要终止等待中的会话，也不要重启消费者
+'short transactions are queued for the same lock, now held by {session}': 大量短事务在排队等待同一把锁，当前持有者是 {session}
+no session is stuck, and more consumers would lengthen the queue. Shorten the order transaction, or update the stock row last in it: 没有会话卡住，增加消费者只会让队列更长。请缩短建单事务，或把库存行的更新放到事务最后
+'{session} holds a lock, and this login cannot see what that session is doing': '{session} 持有锁，而当前账号看不到该会话在做什么'
+as its user or an administrator, run `SELECT state, wait_event FROM pg_stat_activity WHERE pid = PID`. If it is `idle in transaction`, have its owner commit or roll back. Otherwise `wait_event` names what it waits for. Leave the blocked consumers running: 请以该会话的用户或管理员身份执行 `SELECT state, wait_event FROM pg_stat_activity WHERE pid = PID`。如果是 `idle in transaction`，请让其使用者提交或回滚；否则 `wait_event` 就是它在等待的对象。不要重启被阻塞的消费者
 'could not be read: {error}': 无法读取：{error}
 'on': 已开启
 set: 已设置

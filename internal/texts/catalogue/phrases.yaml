@@ -165,10 +165,11 @@ wait.stuck:
   zh: 消费组 `{group}` 卡在最早的一条消息上已有 {time}，积压 {lag} 条
 wait.stuck_step:
   en: >-
-    Check the log of the order consumer of group `{group}`. If it repeats SQLSTATE `SK001` or `SK002` ("no order can be created", "claimed by another order"),
+    Run `reconciler doctor` first: if it names a wait in PostgreSQL, resolve that and leave the consumers running.
+    If not, check the log of the order consumer of group `{group}`. If it repeats SQLSTATE `SK001` or `SK002` ("no order can be created", "claimed by another order"),
     deploy a consumer that acknowledges these errors: an orderly consumer retries them forever, even after a restart.
     Otherwise start it, or restart it if it hangs; its messages are safe.
-  zh: 查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `SK001` 或 `SK002`（`no order can be created`、`claimed by another order`），请修改消费者，遇到这两种错误时确认消息：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
+  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `SK001` 或 `SK002`（`no order can be created`、`claimed by another order`），请修改消费者，遇到这两种错误时确认消息：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
 wait.behind:
   en: Group `{group}` is {n} messages behind
   one: Group `{group}` is 1 message behind
@@ -181,8 +182,10 @@ wait.will_take:
   en: '{behind}, which will take about {time}'
   zh: '{behind}，预计还需约 {time}'
 wait.behind_step:
-  en: Check that the order consumers of group `{group}` are running, and add more if the buyers should not wait that long.
-  zh: 确认消费组 `{group}` 的订单消费者在运行；如不希望用户等这么久，请增加消费者。
+  en: >-
+    Run `reconciler doctor` first: if it names a wait in PostgreSQL, resolve that and leave the consumers running.
+    If not, check that the order consumers of group `{group}` are running, and add more if the buyers should not wait that long.
+  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，确认消费组 `{group}` 的订单消费者在运行；如不希望用户等这么久，请增加消费者。
 wait.queued:
   en: The consumer has not read their messages yet
   zh: 消费者尚未读取这些消息

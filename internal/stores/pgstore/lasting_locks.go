@@ -1,0 +1,110 @@
+package pgstore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/pgsession"
+	"github.com/seckill/reconciler/internal/servicehealth"
+)
+
+// How long a table lock, and any other wait, must last to be reported. A healthy rush has many short waits.
+const (
+	lastingLock = time.Second
+	lastingWait = 3 * time.Second
+)
+
+// ShortLockWaits makes a statement give up on a lasting lock, so that one locked table leaves time for other checks.
+func ShortLockWaits(c *pgx.ConnConfig) { c.RuntimeParams["lock_timeout"] = lastingLock.String() }
+
+// usedSQL lists schema seckill and anything that its views read, including partitions and indexes. It reads only the
+// catalog, so it waits for no lock on them.
+const usedSQL = `
+	WITH RECURSIVE used (oid) AS (
+		SELECT oid FROM pg_class WHERE relnamespace = to_regnamespace('seckill')
+		UNION SELECT part.oid FROM used, LATERAL (
+			SELECT d.refobjid FROM pg_rewrite AS r JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid
+			WHERE r.ev_class = used.oid AND d.refclassid = 'pg_class'::regclass
+			UNION ALL SELECT inhrelid FROM pg_inherits WHERE inhparent = used.oid
+			UNION ALL SELECT indexrelid FROM pg_index WHERE indrelid = used.oid) AS part (oid))`
+
+// tableLocksSQL finds the locks that block writes to the used tables.
+var tableLocksSQL = usedSQL + `
+	SELECT l.virtualtransaction, coalesce(l.pid, 0), (array_agg(l.relation::regclass::text ORDER BY l.relation))[:5], l.mode, ` + pgsession.NameSQL("l.pid") + `,
+	       ARRAY(SELECT DISTINCT ` + pgsession.NameSQL("blocker") + ` FROM unnest(pg_blocking_pids(l.pid)) AS blocker WHERE NOT l.granted LIMIT 5)
+	FROM pg_locks AS l
+	WHERE l.locktype = 'relation' AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
+	  AND l.mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') AND l.relation IN (TABLE used)
+	GROUP BY l.virtualtransaction, l.pid, l.mode, l.granted ORDER BY l.granted DESC, l.mode, l.pid`
+
+// sessionsSQL reads a [servicehealth.Session] for each session that holds or awaits a lock. Every login may read
+// pg_locks, but sees the activity only of its own roles.
+//
+// An order may wait for a table that no view reads, so a waiter is also involved if its login can write to a used
+// table. The waits of a standby for the lease, of a reconciliation for its turn, and of doctor hold up no order.
+var sessionsSQL = usedSQL + `,
+	here AS (SELECT oid FROM pg_database WHERE datname = current_database()),
+	sessions AS (
+		SELECT coalesce(pid, 0) AS pid, min(virtualtransaction) AS transaction, bool_or(NOT granted) AS waits,
+		       bool_or(ours) AS uses, bool_or(ours AND mode = 'RowExclusiveLock') AS writes
+		FROM (SELECT pid, virtualtransaction, granted, mode, (database = (TABLE here) AND relation IN (TABLE used)) IS TRUE AS ours
+		      FROM pg_locks WHERE mode <> 'SIReadLock') AS l
+		GROUP BY 1)
+	SELECT s.pid, s.transaction, CASE WHEN s.waits THEN '' ELSE ` + pgsession.NameSQL("s.pid") + ` END, coalesce(a.application_name, ''),
+	       CASE WHEN s.waits THEN pg_blocking_pids(s.pid) END,
+	       (s.waits AND a.datid = (TABLE here) AND a.application_name !~ '^reconciler-(lease|lock|doctor)'
+	        AND (s.uses OR EXISTS (SELECT FROM used WHERE has_table_privilege(a.usesysid, used.oid, 'INSERT')))) IS TRUE,
+	       s.writes AND NOT s.waits, coalesce(nullif(a.state, 'disabled'), ''), coalesce(a.wait_event_type, ''), coalesce(a.wait_event, ''),
+	       current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_stat_replication)
+	FROM sessions AS s LEFT JOIN pg_stat_activity AS a USING (pid)`
+
+type transactionLock struct {
+	Transaction string
+	servicehealth.TableLock
+}
+
+// LastingLocks finds the table locks and the other waits that block the daemon or the orders. It takes a sample every
+// second, for as long as something that it found may still turn out to last.
+func (s *Store) LastingLocks(ctx context.Context) (servicehealth.Locks, error) {
+	const action = "look for locks"
+	var found servicehealth.Locks
+	var tables []transactionLock
+	var samples [][]servicehealth.Session
+	for age := time.Duration(0); ; age += lastingLock {
+		current, err := collect(ctx, s, action, pgx.RowToStructByPos[transactionLock], tableLocksSQL)
+		if err != nil {
+			return found, err
+		}
+		if age > 0 {
+			found.Tables = heldSince(tables, current)
+		}
+		tables = current
+		sessions, err := collect(ctx, s, action, pgx.RowToStructByPos[servicehealth.Session], sessionsSQL)
+		if err != nil {
+			return found, err
+		}
+		samples = append(samples, sessions)
+		roots := servicehealth.WaitRoots(samples...)
+		if age >= lastingWait || len(roots) == 0 && (age > 0 || len(tables) == 0) {
+			found.Roots = roots
+			return found, nil
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(lastingLock):
+		}
+	}
+}
+
+// heldSince returns the current locks whose transactions already had one before.
+func heldSince(before, current []transactionLock) (lasting []servicehealth.TableLock) {
+	for _, lock := range current {
+		if slices.ContainsFunc(before, func(earlier transactionLock) bool { return earlier.Transaction == lock.Transaction }) {
+			lasting = append(lasting, lock.TableLock)
+		}
+	}
+	return lasting
+}
