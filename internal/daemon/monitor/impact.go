@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
@@ -25,11 +26,11 @@ const ImpactInterval = 20 * time.Second
 // line, so that it also sees what they get wrong.
 type stockWatch struct {
 	stranded map[reservation.VersionID]*strandedUnits
-	lacking  map[reservation.VersionID]time.Time // since when Redis has offered more than the shop has free
+	lacking  condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
 
-	searchedAt time.Time
-	unwatched  map[reservation.VersionID]bool // as the last search found them
-	named      []pgstore.SaleImpact           // those of them that the search before had found too
+	searchedAt      time.Time
+	unwatched       condition.Tracker[reservation.VersionID] // selling, but not registered
+	firingUnwatched []pgstore.SaleImpact                     // as of the last search
 
 	mu      sync.Mutex                      // other jobs write these:
 	stored  pgstore.StockImpact             // the last measurement
@@ -108,8 +109,10 @@ func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 	return units > now.cameBack-first.cameBack || decided > now.returned-first.returned
 }
 
-// lasted allows for the runs not being exactly [ImpactInterval] apart.
-func lasted(since, now time.Time, d time.Duration) bool { return now.Sub(since) >= d-ImpactInterval/10 }
+// jitterAllowance shortens each wait, because the runs are not exactly [ImpactInterval] apart.
+const jitterAllowance = ImpactInterval / 10
+
+func lasted(since, now time.Time, d time.Duration) bool { return now.Sub(since) >= d-jitterAllowance }
 
 // MeasureImpact measures the stock of the sales that are on, stores what it finds for the status summary, and exports the status summary's
 // conditions.
@@ -360,40 +363,46 @@ func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredS
 		s := sales[r.Scope.VersionID()]
 		return s == nil || !s.visible || s.accepted || tooMany(r.Scope.VersionID(), s.offered) <= 0
 	})
-	since, now := map[reservation.VersionID]time.Time{}, time.Now()
+	now := time.Now()
+	values, excess := map[reservation.VersionID]condition.Value{}, map[reservation.VersionID]int64{}
 	for id, again := range sumBuckets(suspects, m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(suspects))) {
 		if units := tooMany(id, again.offered); units > 0 {
-			if since[id] = cmp.Or(m.impacts.lacking[id], now); lasted(since[id], now, pgstore.UnitPatience) {
-				impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: units, Lasted: now.Sub(since[id])})
-			}
+			values[id], excess[id] = condition.True, units
 		}
 	}
-	m.impacts.lacking = since
+	m.impacts.lacking = m.impacts.lacking.Next(condition.Rule{For: pgstore.UnitPatience - jitterAllowance}, now, values, condition.False)
+	for id, status := range m.impacts.lacking {
+		if status.State == condition.Firing {
+			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: excess[id], Lasted: now.Sub(status.ActiveAt)})
+		}
+	}
 	return inOrder(impacts)
 }
 
-// unwatchedVersions looks once a minute for versions that gateways sell, that have undecided reservations, and that the
-// registry lacks. It names one at its second sighting, since the job sales imports most within seconds.
+// unwatchedVersions searches once a minute for unregistered versions that gateways sell and that have undecided
+// reservations. One fires at the second search that finds it, because the sales job imports most within seconds.
 func (m *Monitor) unwatchedVersions(ctx context.Context, registered []pgstore.RegisteredScope) []pgstore.SaleImpact {
 	w, now := &m.impacts, time.Now()
 	if !lasted(w.searchedAt, now, time.Minute) {
-		return w.named
+		return w.firingUnwatched
 	}
 	scopes, found := m.unregisteredInUse(ctx, registered, now), map[reservation.VersionID]pgstore.SaleImpact{}
+	values := map[reservation.VersionID]condition.Value{}
 	for i, b := range m.stores.Redis.Snapshots(ctx, scopes) {
 		if id := scopes[i].VersionID(); b.Err == nil && b.Expiry > 0 {
 			overdue := b.ExpiryOldestMS < b.TimeMS || b.Pending > 0 && b.PendingOldestMS < b.TimeMS-worker.LongWait.Milliseconds()
 			found[id] = pgstore.SaleImpact{Sale: id, Units: found[id].Units + b.Expiry, Overdue: found[id].Overdue || overdue}
+			values[id] = condition.True
 		}
 	}
-	before := w.unwatched
-	w.searchedAt, w.unwatched, w.named = now, map[reservation.VersionID]bool{}, nil
-	for id, h := range found {
-		if w.unwatched[id] = true; before[id] {
-			w.named = append(w.named, h)
+	w.unwatched = w.unwatched.Next(condition.Rule{Evaluations: 2}, now, values, condition.False)
+	w.searchedAt, w.firingUnwatched = now, nil
+	for id, impact := range found {
+		if w.unwatched[id].State == condition.Firing {
+			w.firingUnwatched = append(w.firingUnwatched, impact)
 		}
 	}
-	return inOrder(w.named)
+	return inOrder(w.firingUnwatched)
 }
 
 // unregisteredInUse guesses the scopes of the versions that gateways use and the registry lacks.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -50,8 +51,8 @@ func (m *Monitor) inherit(ctx context.Context) error {
 
 func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 	*w = stockWatch{
-		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: map[reservation.VersionID]time.Time{},
-		unwatched: map[reservation.VersionID]bool{}, expired: map[reservation.VersionID]int64{}, waiting: map[reservation.VersionID]int64{},
+		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: condition.Tracker[reservation.VersionID]{},
+		unwatched: condition.Tracker[reservation.VersionID]{}, expired: map[reservation.VersionID]int64{}, waiting: map[reservation.VersionID]int64{},
 	}
 	for _, h := range stored.Unsold {
 		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
@@ -59,10 +60,10 @@ func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 		w.waiting[h.Sale] = h.Expired
 	}
 	for _, h := range stored.Lacking {
-		w.lacking[h.Sale] = now.Add(-h.Lasted)
+		w.lacking[h.Sale] = condition.Restored(now.Add(-h.Lasted))
 	}
 	for _, h := range stored.Unwatched {
-		w.unwatched[h.Sale] = true
+		w.unwatched[h.Sale] = condition.Restored(now)
 	}
 }
 
