@@ -7,16 +7,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// blockedReselling remembers since when each cancelled order has been kept from returning its unit.
+// blockedReselling tracks the cancelled orders whose units cannot be resold.
 type blockedReselling struct {
-	since   map[reservation.Ref]time.Time
-	cleared bool // the stored observation is known to name none
+	orders  condition.Tracker[reservation.Ref]
+	cleared bool // the stored observation is known to be empty
 
 	inherited   []pgstore.BlockedReselling // from the previous leader, while they still hold
 	inheritedAt time.Time
@@ -50,25 +51,29 @@ func (m *Monitor) Returned(ctx context.Context, out reselling.Outcome) error {
 }
 
 func (b *blockedReselling) follow(waits []reselling.Wait, now time.Time) []pgstore.BlockedReselling {
-	since, sums := map[reservation.Ref]time.Time{}, map[pgstore.BlockedReselling]pgstore.BlockedReselling{}
-	for _, w := range waits {
-		if w.Reason == reselling.ReasonGrace || w.Reason == reselling.ReasonDue { // by the settings, nothing is in their way
-			continue
-		}
+	blocked := slices.DeleteFunc(slices.Clone(waits), func(w reselling.Wait) bool {
+		return w.Reason == reselling.ReasonGrace || w.Reason == reselling.ReasonDue // these wait only because of the settings
+	})
+	values := map[reservation.Ref]condition.Value{}
+	for _, w := range blocked {
 		for _, id := range w.IDs {
-			ref := reservation.Ref{Scope: w.Scope, ID: id}
-			since[ref] = cmp.Or(b.since[ref], now)
-			waited := now.Sub(since[ref])
-			if waited < worker.LongWait {
+			values[reservation.Ref{Scope: w.Scope, ID: id}] = condition.True
+		}
+	}
+	b.orders = b.orders.Next(condition.Rule{For: worker.LongWait}, now, values, condition.False)
+	sums := map[pgstore.BlockedReselling]pgstore.BlockedReselling{}
+	for _, w := range blocked {
+		for _, id := range w.IDs {
+			status := b.orders[reservation.Ref{Scope: w.Scope, ID: id}]
+			if status.State != condition.Firing {
 				continue
 			}
 			key := pgstore.BlockedReselling{Reason: string(w.Reason), Sale: w.Scope.VersionID()}
 			sum := cmp.Or(sums[key], key)
-			sum.Units, sum.Longest = sum.Units+1, max(sum.Longest, waited)
+			sum.Units, sum.Longest = sum.Units+1, max(sum.Longest, now.Sub(status.ActiveAt))
 			sums[key] = sum
 		}
 	}
-	b.since = since
 	b.addInherited(sums, waits, now)
 	return slices.SortedFunc(maps.Values(sums), func(x, y pgstore.BlockedReselling) int {
 		return cmp.Or(cmp.Compare(x.Reason, y.Reason), cmp.Compare(x.Sale.String(), y.Sale.String()))
