@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
@@ -48,13 +49,13 @@ type Monitor struct {
 	prober  *redisstore.Prober
 	redis   *stores.Redis
 	sizes   map[reservation.Scope]servicehealth.KeySizes
-	rates   map[reservation.Scope]float64   // requests per second
-	after   reservation.Scope               // the last scope measured
-	shard   int                             // the last request shard sampled
-	uneven  map[reservation.Scope]time.Time // by a version's bucket 0: since when only some buckets are sold out
-	slow    map[string]int64                // slow log entries seen, by server
-	down    map[string]bool                 // by server
-	filling bool                            // a broker's disk was, at the last probe
+	rates   map[reservation.Scope]float64        // requests per second
+	after   reservation.Scope                    // the last scope measured
+	shard   int                                  // the last request shard sampled
+	uneven  condition.Tracker[reservation.Scope] // by a version's bucket 0: only some buckets are sold out
+	slow    map[string]int64                     // slow log entries seen, by server
+	down    map[string]bool                      // by server
+	filling bool                                 // a broker's disk was filling up at the last probe
 	began   time.Time
 	checked time.Time // the last search for old reports
 
@@ -75,7 +76,7 @@ func Open(ctx context.Context, s *stores.Stores, keeper *allocator.Keeper, c con
 	return &Monitor{
 		stores: s, keeper: keeper, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
 		sizes: map[reservation.Scope]servicehealth.KeySizes{}, rates: map[reservation.Scope]float64{},
-		uneven: map[reservation.Scope]time.Time{}, slow: map[string]int64{}, down: map[string]bool{},
+		slow: map[string]int64{}, down: map[string]bool{},
 	}, nil
 }
 

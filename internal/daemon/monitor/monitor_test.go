@@ -17,7 +17,7 @@ import (
 // A scope counts as missing or uneven only if somebody has to act on it.
 func TestStockOfEveryCondition(t *testing.T) {
 	now := time.Now()
-	w := &Monitor{uneven: map[reservation.Scope]time.Time{}}
+	w := &Monitor{}
 	var registered []pgstore.RegisteredScope
 	var snapshots []redisstore.Snapshot
 	add := func(version, bucket int64, s redisstore.Snapshot, change func(*pgstore.RegisteredScope)) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/servicehealth"
@@ -199,19 +200,18 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 		version.Bucket = 0
 		available[version] = append(available[version], snapshot.Available)
 	}
+	uneven := map[reservation.Scope]condition.Value{}
 	for version, buckets := range available {
 		spread := servicehealth.SpreadOf(buckets)
 		s.MostVariance, s.MostSpread = max(s.MostVariance, spread.Variance), max(s.MostSpread, spread.Max-spread.Min)
-		if spread.Min > 0 || spread.Max == 0 {
-			delete(m.uneven, version)
-			continue
+		if spread.Min <= 0 && spread.Max != 0 {
+			uneven[version] = condition.True
 		}
-		if _, known := m.uneven[version]; !known {
-			m.uneven[version] = now
-		}
-		s.SoldOutUneven = max(s.SoldOutUneven, now.Sub(m.uneven[version]))
 	}
-	maps.DeleteFunc(m.uneven, func(version reservation.Scope, _ time.Time) bool { return available[version] == nil })
+	m.uneven = m.uneven.Next(condition.Rule{}, now, uneven, condition.False)
+	for _, status := range m.uneven {
+		s.SoldOutUneven = max(s.SoldOutUneven, now.Sub(status.ActiveAt))
+	}
 	return s
 }
 
