@@ -2,11 +2,11 @@ package reconcilerun
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
@@ -42,8 +42,8 @@ const (
 
 // driftMemory follows drift from one routine reconciliation to the next. After a restart it merely begins again.
 type driftMemory struct {
-	mu   sync.Mutex
-	seen map[findingName]int // by how many reconciliations in a row, while its sale had no task
+	mu       sync.Mutex
+	findings condition.Tracker[findingName] // drift in sales that have no task
 
 	deep string          // the last deep reconciliation, if it found drift
 	left []pgstore.Drift // what no routine one has disproved of that
@@ -62,13 +62,12 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 	for _, t := range tasks {
 		open = append(open, pgstore.Task{Kind: t.Kind, Scope: t.Scope, Cause: t.Cause})
 	}
-	hasTask, seen := salesWithTasks(open), map[findingName]int{}
-	hadTask := maps.Clone(hasTask)
-	for _, f := range harmfulDrift(report) {
+	hasTask, drift := salesWithTasks(open), harmfulDrift(report)
+	if q.Routine {
+		m.track(drift, hasTask)
+	}
+	for _, f := range drift {
 		scope, name := f.Scope.Reservation(), findingName{f.Scope, f.Check, f.Subject}
-		if !hadTask[scope.VersionID()] { // after a decision, the job whose task it was gets its time to open it again
-			seen[name] = m.seen[name] + 1
-		}
 		own := reservation.TaskReport{Kind: f.Check, Scope: scope.Tag(), Cause: lastingCause(report, f), Count: 1}
 		if f.Subject != own.Scope {
 			own.Sample = []string{f.Subject}
@@ -77,17 +76,26 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 		case slices.ContainsFunc(open, func(t pgstore.Task) bool {
 			return t.Kind == own.Kind && t.Scope == own.Scope && (t.Cause == CauseLasting || t.Cause == causeLastingSurplus)
 		}):
-		case q.Routine && seen[name] >= lastingAfter && !hasTask[scope.VersionID()]:
+		case q.Routine && m.findings[name].State == condition.Firing && !hasTask[scope.VersionID()]:
 			hasTask[scope.VersionID()], open = true, append(open, pgstore.Task{Kind: own.Kind, Scope: own.Scope, Cause: own.Cause})
 		default:
 			continue
 		}
 		tasks = append(tasks, own)
 	}
-	if q.Routine {
-		m.seen = seen
-	}
 	return tasks
+}
+
+// track records a routine reconciliation. Drift counts only while its sale has no task, so that after a decision the
+// job that opened the task has time to open it again.
+func (m *driftMemory) track(drift []reconcile.Finding, hasTask map[reservation.VersionID]bool) {
+	values := map[findingName]condition.Value{}
+	for _, f := range drift {
+		if !hasTask[f.Scope.Reservation().VersionID()] {
+			values[findingName{f.Scope, f.Check, f.Subject}] = condition.True
+		}
+	}
+	m.findings = m.findings.Next(condition.Rule{Evaluations: lastingAfter}, time.Now(), values, condition.False)
 }
 
 func lastingCause(report *reconcile.Report, f reconcile.Finding) string {
