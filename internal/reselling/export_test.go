@@ -13,7 +13,10 @@ func (r *Reseller) Sweep(ctx context.Context) Outcome { return r.sweep(ctx, nil)
 // Age makes everything that the returner remembers older.
 func (r *Reseller) Age(by time.Duration) {
 	age(r.cancelledSince, by)
-	age(r.mismatchSince, by)
+	for v, status := range r.mismatched {
+		status.ActiveAt = status.ActiveAt.Add(-by)
+		r.mismatched[v] = status
+	}
 	age(r.caughtUpAt, by)
 	for _, s := range r.settled {
 		age(s.readAt, by)

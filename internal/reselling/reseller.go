@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/required"
@@ -40,7 +41,7 @@ type Reseller struct {
 	observe worker.Observing
 
 	cancelledSince map[hashVersion]time.Time
-	mismatchSince  map[reservation.VersionID]time.Time
+	mismatched     condition.Tracker[reservation.VersionID]
 	caughtUpAt     map[reservation.VersionID]time.Time // see [sweep.mayCatchUp]
 	settled        map[reservation.Scope]settledOrders
 	cancelledLines map[reservation.VersionID]map[reservation.Ref]int

@@ -1,12 +1,12 @@
 package reselling
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -14,21 +14,19 @@ import (
 // updateTasks opens returns_waiting for versions whose counter needs an operator or has long been unsteady, and for
 // scopes in which Redis refuses a return. It resolves the task where that is over.
 func (s *sweep) updateTasks(ctx context.Context) error {
-	since, causes := map[reservation.VersionID]time.Time{}, map[string]Reason{}
-	if s.out.Err != nil { // what could not be read may still wait
-		maps.Copy(since, s.mismatchSince)
-	}
-	firing := s.refusals()
-	for _, u := range s.mismatches() {
+	mismatches := s.mismatches()
+	s.trackMismatches(mismatches)
+	firing, causes := s.refusals(), map[string]Reason{}
+	for _, u := range mismatches {
 		tag := u.version.Scope(0).Tag()
-		since[u.version], causes[tag] = cmp.Or(s.mismatchSince[u.version], time.Now()), u.reason
-		if u.needsOperator && !s.mayCatchUp(u, since[u.version]) || time.Since(since[u.version]) >= s.settings().Fencer.EscalateAfter {
+		causes[tag] = u.reason
+		since := s.mismatched[u.version].ActiveAt
+		if u.needsOperator && !s.mayCatchUp(u, since) || time.Since(since) >= s.settings().Fencer.EscalateAfter {
 			firing = append(firing, reservation.TaskReport{
 				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
 			})
 		}
 	}
-	s.mismatchSince = since
 	maps.DeleteFunc(s.caughtUpAt, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= catchUpRemembered })
 	reported, err := s.evaluation.Report(ctx, pgstore.Findings{
 		Firing: firing,
@@ -43,6 +41,18 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 		s.noteCatchUp(t)
 	}
 	return err
+}
+
+// trackMismatches records when each mismatch began. The rule has no delay, because that depends on the mismatch's reason.
+func (s *sweep) trackMismatches(mismatches []unbooked) {
+	values, others := map[reservation.VersionID]condition.Value{}, condition.False
+	for _, u := range mismatches {
+		values[u.version] = condition.True
+	}
+	if s.out.Err != nil { // a version that could not be read may still mismatch
+		others = condition.Unknown
+	}
+	s.mismatched = s.mismatched.Next(condition.Rule{}, time.Now(), values, others)
 }
 
 const (
