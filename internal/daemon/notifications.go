@@ -30,7 +30,7 @@ func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error
 		}
 	}
 	return notify.NewNotifier(notify.NotifierOptions{
-		Config: c, Read: d.StatusSummary, OnDuty: d.heldLast.Load, Log: d.log, Answered: d.metrics.NotificationAnswered,
+		Config: c, Read: d.StatusSummary, MayNotify: d.heldLast.Load, Log: d.log, Answered: d.metrics.NotificationAnswered,
 	}), nil
 }
 

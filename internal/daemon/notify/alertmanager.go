@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// Alertmanager keeps alerts in memory only, and ends those that are not sent again.
-	alertRefresh  = 30 * time.Second
-	alertLifetime = 10 * time.Minute // it outlasts a restart of the daemon
-	endsRepeated  = 5 * time.Minute
-	// testLifetime outlasts the usual group_wait, before which an alert that has ended is dropped.
+	// Alertmanager keeps alerts in memory only, and resolves those that are not sent again.
+	alertRefresh      = 30 * time.Second
+	alertLifetime     = 10 * time.Minute // it outlasts a restart of the daemon
+	resendResolvedFor = 5 * time.Minute
+	// testLifetime outlasts the usual group_wait, before which a resolved alert is dropped.
 	testLifetime = 2 * time.Minute
 
 	alertsPath = "/api/v2/alerts"
@@ -49,34 +49,35 @@ func alertmanager(to config.Alertmanager, member int) channel {
 	}
 }
 
-// alerts are the troubles that last, and those that have lately ended.
+// alerts returns the firing alerts and the recently resolved ones.
 func (c notification) alerts(now time.Time) []alert {
 	if c.test {
 		return []alert{c.alert(map[string]string{"alertname": "SeckillTest", "severity": "warning"}, c.lines()[0], nil, now, now.Add(testLifetime))}
 	}
-	return slices.AppendSeq(slices.AppendSeq([]alert{}, maps.Values(c.over)), maps.Values(c.alertsOf(c.situation, now.Add(alertLifetime))))
+	return slices.AppendSeq(slices.AppendSeq([]alert{}, maps.Values(c.resolvedAlerts)), maps.Values(c.alertsOf(c.state, now.Add(alertLifetime))))
 }
 
-// overLately returns the ended alerts that are still to be repeated. Alertmanager keeps the later of two ends unless
-// the new one has passed by its own clock, so it asks its clients to repeat them.
-func (c notification) overLately(now time.Time) map[string]alert {
-	over, firing := c.alertsOf(c.before, now), c.alertsOf(c.situation, now)
-	maps.Copy(over, c.over)
-	maps.DeleteFunc(over, func(labels string, a alert) bool {
+// recentlyResolved returns the resolved alerts that must still be resent. Alertmanager keeps the later of two end times
+// unless the new one has passed by its own clock, so it asks clients to repeat them.
+func (c notification) recentlyResolved(now time.Time) map[string]alert {
+	resolvedAlerts, firing := c.alertsOf(c.delivered, now), c.alertsOf(c.state, now)
+	maps.Copy(resolvedAlerts, c.resolvedAlerts)
+	maps.DeleteFunc(resolvedAlerts, func(labels string, a alert) bool {
 		_, again := firing[labels]
-		return again || now.Sub(a.EndsAt) > endsRepeated
+		return again || now.Sub(a.EndsAt) > resendResolvedFor
 	})
-	return over
+	return resolvedAlerts
 }
 
-// alertsOf has one alert for each trouble, by its labels. No label names the instance, so two that call make one alert.
-func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
+// alertsOf returns the alerts of the firing incidents, by their labels. No label names the instance, so Alertmanager
+// deduplicates the alerts of two senders.
+func (s sender) alertsOf(in state, end time.Time) map[string]alert {
 	all := map[string]alert{}
 	var lines []string
 	for _, line := range in.summary.Lines() {
 		lines = append(lines, plain(texts.Sentences(line.Short, line.Detail).In(s.language)))
 	}
-	for _, r := range in.troubles {
+	for _, r := range in.firing {
 		labels := map[string]string{"alertname": "SeckillNeedsYou", "severity": "warning", "trouble": plain(r.Key)}
 		if r.Halt != 0 {
 			labels["alertname"] = "SeckillHalt"
@@ -85,12 +86,12 @@ func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
 			labels["severity"] = "critical"
 		}
 		if r.Key != badKey {
-			all[fmt.Sprint(labels)] = s.alert(labels, r.Title.In(s.language), lines, r.since, end)
+			all[fmt.Sprint(labels)] = s.alert(labels, r.Title.In(s.language), lines, r.firingSince, end)
 		}
 		for earlier := range r.escalation { // Alertmanager notifies again only for new labels, and none may resolve early
 			labels = maps.Clone(labels)
 			labels["escalation"] = strconv.Itoa(earlier + 1)
-			all[fmt.Sprint(labels)] = s.alert(labels, r.spreadText().In(s.language), lines, r.since, end)
+			all[fmt.Sprint(labels)] = s.alert(labels, r.spreadText().In(s.language), lines, r.firingSince, end)
 		}
 	}
 	return all

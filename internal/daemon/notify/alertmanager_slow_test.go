@@ -83,7 +83,7 @@ func TestSlowAlertmanagerForwardsNotifications(t *testing.T) {
 
 	var letters atomic.Value
 	letters.Store("w")
-	notifier := NewNotifier(NotifierOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+	notifier := NewNotifier(NotifierOptions{Config: c, MayNotify: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
 	notifier.read = func(context.Context) reading { return readingOf(letters.Load().(string)) }
 	var running sync.WaitGroup
 	running.Go(func() { notifier.Run(t.Context()) })

@@ -37,7 +37,7 @@ func TestEveryMemberOfAClusterLearnsOfTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, members := config.Default(), &lateMembers{fired: map[string]bool{}, ended: map[string]bool{}}
 		c.Notify.Alertmanager.URL = "http://ann:a,b@one.invalid, http://two.invalid"
-		notifier := NewNotifier(NotifierOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+		notifier := NewNotifier(NotifierOptions{Config: c, MayNotify: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
 		for _, ch := range notifier.channels {
 			ch.client.Transport = members
 		}

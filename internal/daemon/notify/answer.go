@@ -22,7 +22,7 @@ import (
 // How an attempt ended.
 const (
 	Delivered = "delivered"
-	Refused   = "refused" // the receiver works, and does not take this
+	Refused   = "refused" // the receiver is up, but rejected this request
 	Failed    = "failed"
 )
 
@@ -64,7 +64,7 @@ type request struct {
 	url    string
 	header http.Header
 	body   []byte
-	secret string // it is taken out of the answer, as the tokens of the URL are
+	secret string // redacted from the answer, like the URL's tokens
 }
 
 // newClient follows no redirect: what is signed for one receiver is not carried to another.
@@ -101,11 +101,11 @@ func (r request) post(ctx context.Context, client *http.Client) Answer {
 		if withURL, ok := errors.AsType[*url.Error](err); ok {
 			err = withURL.Err
 		}
-		return Answer{Result: Failed, Text: r.shown(err.Error(), req.URL)}
+		return Answer{Result: Failed, Text: r.redact(err.Error(), req.URL)}
 	}
 	defer func() { _ = response.Body.Close() }()
-	body, _ := io.ReadAll(io.LimitReader(response.Body, maxRead)) // a body that breaks off has no code of success
-	a := Answer{Result: Failed, Status: response.StatusCode, Text: r.shown(string(body), req.URL)}
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxRead)) // a truncated body has no success code
+	a := Answer{Result: Failed, Status: response.StatusCode, Text: r.redact(string(body), req.URL)}
 	if json.Unmarshal(body, &a.codes) != nil {
 		a.codes = codes{}
 	}
@@ -123,8 +123,8 @@ func (r request) post(ctx context.Context, client *http.Client) Answer {
 	return a
 }
 
-// shown makes a receiver's text fit for a log. Error pages like to quote the URL, whose longer parts are tokens.
-func (r request) shown(text string, u *url.URL) string {
+// redact makes a receiver's text safe to log. Error pages often quote the URL, whose longer parts are tokens.
+func (r request) redact(text string, u *url.URL) string {
 	const shortestToken = 8
 	password, _ := u.User.Password()
 	parts := strings.FieldsFunc(u.EscapedPath()+"/"+u.Path+"/"+u.RawQuery, func(c rune) bool { return strings.ContainsRune("/&=", c) })
@@ -142,16 +142,16 @@ func (r request) shown(text string, u *url.URL) string {
 	return cut(tabular.Printable(strings.Join(strings.Fields(text), " ")), maxShown)
 }
 
-// pause is a wait after failures.
-type pause struct {
+// backoff is the delay after failures.
+type backoff struct {
 	failures int
 	until    time.Time
 }
 
-func (p *pause) lasts() bool { return p != nil && time.Now().Before(p.until) }
+func (p *backoff) active() bool { return p != nil && time.Now().Before(p.until) }
 
-// extend doubles the pause, with jitter.
-func (p *pause) extend(shortest, longest time.Duration) {
+// extend doubles the delay, with jitter.
+func (p *backoff) extend(shortest, longest time.Duration) {
 	const mostDoublings = 20
 	d := min(shortest<<min(p.failures, mostDoublings), longest)
 	p.failures++

@@ -27,27 +27,27 @@ const (
 	chatLength = 4000
 )
 
-// Pauses between two messages. They use half of a service's rate, since two instances may call at once.
+// Minimum intervals between messages. They use half of a service's rate limit, because two instances may send at once.
 const (
-	slowChatPause = 6 * time.Second // DingTalk and WeCom take twenty a minute. Beyond that, DingTalk refuses everything for ten minutes.
-	fastChatPause = 2 * time.Second // Slack takes one a second, and Feishu a hundred a minute.
+	slowChatInterval = 6 * time.Second // DingTalk and WeCom take twenty a minute. Beyond that, DingTalk refuses everything for ten minutes.
+	fastChatInterval = 2 * time.Second // Slack takes one a second, and Feishu a hundred a minute.
 )
 
 type object = map[string]any
 
 // chat is a channel on the internet, which many servers reach only through the proxy that HTTPS_PROXY names.
-func chat(name string, gap time.Duration, write func(notification) request, refuses func(notification, codes) bool) channel {
-	return channel{name: name, client: newClient(notificationTimeout, http.ProxyFromEnvironment), gap: gap, write: write, refuses: refuses}
+func chat(name string, minInterval time.Duration, write func(notification) request, refuses func(notification, codes) bool) channel {
+	return channel{name: name, client: newClient(notificationTimeout, http.ProxyFromEnvironment), minInterval: minInterval, write: write, refuses: refuses}
 }
 
-// lacksErrCodeZero also minds an answer without a code: then the URL leads to something else.
+// lacksErrCodeZero also rejects an answer without a code, which means that the URL points to another service.
 func lacksErrCodeZero(_ notification, answer codes) bool {
 	return answer.ErrCode == nil || refuses(answer.ErrCode)
 }
 
 // https://open.dingtalk.com/document/group/custom-robot-access
 func dingTalk(to config.SignedRobot) channel {
-	return chat("dingtalk", slowChatPause, func(c notification) request {
+	return chat("dingtalk", slowChatInterval, func(c notification) request {
 		r := request{
 			url: to.URLFile.Current(to.URL), secret: to.SecretFile.Current(to.Secret),
 			body: encode(object{"msgtype": "text", "text": object{"content": c.text(chatLength)}}),
@@ -65,7 +65,7 @@ func dingTalk(to config.SignedRobot) channel {
 
 // https://open.feishu.cn/document/client-docs/bot-v3/add-custom-bot
 func feishu(to config.SignedRobot) channel {
-	return chat("feishu", fastChatPause, func(c notification) request {
+	return chat("feishu", fastChatInterval, func(c notification) request {
 		body := object{"msg_type": "text", "content": object{"text": c.text(chatLength)}}
 		secret := to.SecretFile.Current(to.Secret)
 		if secret != "" {
@@ -81,14 +81,14 @@ func feishu(to config.SignedRobot) channel {
 
 // https://developer.work.weixin.qq.com/document/path/91770
 func weCom(to config.Robot) channel {
-	return chat("wecom", slowChatPause, func(c notification) request {
+	return chat("wecom", slowChatInterval, func(c notification) request {
 		return request{url: to.URLFile.Current(to.URL), body: encode(object{"msgtype": "text", "text": object{"content": c.text(weComLength)}})}
 	}, lacksErrCodeZero)
 }
 
 // https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks
 func slack(to config.Robot) channel {
-	return chat("slack", fastChatPause, func(c notification) request {
+	return chat("slack", fastChatInterval, func(c notification) request {
 		return request{url: to.URLFile.Current(to.URL), body: encode(object{"text": c.text(chatLength), "mrkdwn": false, "unfurl_links": false})}
 	}, func(_ notification, answer codes) bool { return answer.ofChatService() }) // Slack itself refuses by status
 }
@@ -102,7 +102,7 @@ func digest(key, text string) string {
 // keyword begins every chat message. Robots that are secured by a keyword take only messages that have it.
 const keyword = "[seckill] "
 
-// text is the notification as a chat message of at most limit bytes. The longest lines give way, and the link stays whole.
+// text is the notification as a chat message of at most limit bytes. The longest lines are truncated, never the link.
 func (c notification) text(limit int) string {
 	lines := c.lines()
 	last := c.link()

@@ -65,12 +65,12 @@ func TestALongNotificationFitsAndKeepsItsHaltsAndItsLink(t *testing.T) {
 	s := newServices()
 	c := onLoopback(t, s)
 	long := texts.Verbatim(strings.Repeat(`库存"<&`, 3000))
-	in := situation{level: inspect.Bad, summary: inspect.StatusSummary{Selling: inspect.Line{Short: long}, Money: inspect.Line{Short: long}, Next: inspect.Line{Short: long}}}
+	in := state{level: inspect.Bad, summary: inspect.StatusSummary{Selling: inspect.Line{Short: long}, Money: inspect.Line{Short: long}, Next: inspect.Line{Short: long}}}
 	for i := range 100 {
-		in.troubles = append(in.troubles, record{Trouble: inspect.Trouble{Key: fmt.Sprintf("%03d", i), Title: texts.Sentences(texts.Verbatim(strconv.Itoa(i)), long), Halt: 1}})
+		in.firing = append(in.firing, incident{Trouble: inspect.Trouble{Key: fmt.Sprintf("%03d", i), Title: texts.Sentences(texts.Verbatim(strconv.Itoa(i)), long), Halt: 1}})
 	}
 	for _, ch := range channelsOf(c.Notify, false) {
-		answer := ch.send(t.Context(), notification{situation: in, sender: senderOf(c)})
+		answer := ch.send(t.Context(), notification{state: in, sender: senderOf(c)})
 		if ch.client.CloseIdleConnections(); answer.Result != Delivered {
 			t.Fatalf("%s: %s", ch.name, answer)
 		}

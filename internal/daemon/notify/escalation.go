@@ -19,15 +19,15 @@ type extent struct {
 	exceeded int              // consecutive polls that found it beyond what was reported
 }
 
-// report takes the counts as known to the operators.
+// report records the counts that operators were notified of.
 func (e *extent) report(affected map[string]int64) {
 	e.reported = larger(e.reported, affected)
 	e.exceeded = 0
 }
 
-// observe takes in one poll. What has stayed smaller for a whole window lowers the baseline, so a relapse is news again.
+// observe records one poll. Counts that stay lower for a whole window lower the baseline, so a relapse notifies again.
 func (e *extent) observe(affected map[string]int64) {
-	if len(e.reported) == 0 { // it was reported without a count, as concerning everybody
+	if len(e.reported) == 0 { // it was reported without a count, as affecting everybody
 		e.report(affected)
 	}
 	if e.exceededBy(affected) {
@@ -37,7 +37,7 @@ func (e *extent) observe(affected map[string]int64) {
 	}
 	e.peak = larger(e.peak, affected)
 	e.polls++
-	if e.polls < pollsToKeep {
+	if e.polls < flapWindowPolls {
 		return
 	}
 	for activity, n := range e.reported {
@@ -73,60 +73,60 @@ func total(affected map[string]int64) (sum int64) {
 
 // escalate marks the reported incidents that have spread, and reports whether there is one. They share one
 // notification, and the pause before the next doubles each time.
-func (w *watch) escalate(began bool) bool {
+func (w *watcher) escalate(fired bool) bool {
 	w.quiet++
-	if w.quiet > 2*pollsToKeep || len(w.now.troubles) == 0 {
-		w.pause = pollsToEnd
+	if w.quiet > 2*flapWindowPolls || len(w.current.firing) == 0 {
+		w.escalationGap = pollsToResolve
 	}
-	if began {
+	if fired {
 		w.quiet = 0
 	}
 	w.inheritFromLiftedHalts()
-	var spread []*record
+	var spread []*incident
 	outage := w.inOutage()
-	for _, known := range w.records {
-		if !known.since.IsZero() && known.missed == 0 && known.extent.exceeded >= pollsToBegin && (!outage || known.newsInOutage()) {
+	for _, known := range w.incidents {
+		if !known.firingSince.IsZero() && known.misses == 0 && known.extent.exceeded >= pollsToFire && (!outage || known.firesDuringOutage()) {
 			spread = append(spread, known)
 		}
 	}
-	if len(spread) == 0 || !began && w.quiet < w.pause { // a notification that goes out anyway takes them along
+	if len(spread) == 0 || !fired && w.quiet < w.escalationGap { // a notification that is sent anyway includes them
 		return false
 	}
 	for _, known := range spread {
 		known.extent.report(known.Affected)
 		known.escalation++
 	}
-	w.quiet, w.pause = 0, min(2*w.pause, pollsToKeep)
+	w.quiet, w.escalationGap = 0, min(2*w.escalationGap, flapWindowPolls)
 	return true
 }
 
 // inheritFromLiftedHalts keeps an incident that shrinks from escalating. Waiting buyers are attributed to one halt, and
 // move to the next when that is lifted.
-func (w *watch) inheritFromLiftedHalts() {
+func (w *watcher) inheritFromLiftedHalts() {
 	var lifted map[string]int64
-	for _, known := range w.records {
-		if known.Halt != 0 && known.missed == 1 {
+	for _, known := range w.incidents {
+		if known.Halt != 0 && known.misses == 1 {
 			lifted = larger(lifted, known.extent.reported)
 		}
 	}
-	for _, known := range w.records {
+	for _, known := range w.incidents {
 		if lifted != nil && known.Halt != 0 && known.extent.exceeded > 0 {
 			known.extent.report(lifted)
 		}
 	}
 }
 
-// namedActivities is how many activities a notification names.
-const namedActivities = 10
+// maxListedActivities is how many activities a notification lists.
+const maxListedActivities = 10
 
 // spreadText says whom an escalated incident affects now.
-func (r *record) spreadText() texts.Text {
+func (r *incident) spreadText() texts.Text {
 	activities := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Affected)), func(id string) bool { return id == "" })
 	if len(activities) == 0 {
 		return texts.Say("call.grown", "n", total(r.Affected))
 	}
-	if len(activities) > namedActivities {
-		activities = append(activities[:namedActivities], "…")
+	if len(activities) > maxListedActivities {
+		activities = append(activities[:maxListedActivities], "…")
 	}
 	return texts.Say("call.spread", "n", total(r.Affected), "activities", strings.Join(activities, ", "))
 }

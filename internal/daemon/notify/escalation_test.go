@@ -17,16 +17,16 @@ func polls(n int, affected counts) []counts { return slices.Repeat([]counts{affe
 
 // notified returns the notifications about one incident that has these counts, poll by poll.
 func notified(script ...[]counts) (sent []notification) {
-	w := watch{records: map[string]*record{}}
-	next := notification{sender: sender{language: texts.English}, before: situation{level: inspect.Good}}
+	w := watcher{incidents: map[string]*incident{}}
+	next := notification{sender: sender{language: texts.English}, delivered: state{level: inspect.Good}}
 	for _, affected := range slices.Concat(script...) {
 		r := readingOf("b")
 		r.troubles[0].Affected = affected
-		next.situation = w.poll(r, true)
-		if next.news() {
+		next.state = w.poll(r, true)
+		if next.worthSending() {
 			sent = append(sent, next)
 		}
-		next.before = next.situation
+		next.delivered = next.state
 	}
 	return sent
 }
@@ -64,19 +64,19 @@ func TestAnEscalationNamesTheActivitiesAndIsANewAlert(t *testing.T) {
 	if text := strings.Join(third.lines(), "\n"); !strings.Contains(text, "201") || !strings.Contains(text, "a, b") {
 		t.Error(text)
 	}
-	if firing, ended := third.alerts(time.Now()), third.overLately(time.Now()); len(firing) != 3 || len(ended) != 0 {
+	if firing, ended := third.alerts(time.Now()), third.recentlyResolved(time.Now()); len(firing) != 3 || len(ended) != 0 {
 		t.Errorf("firing %v, ended %v", firing, ended)
 	}
 }
 
 func TestBuyersWhoMoveToTheNextHaltAreNoEscalation(t *testing.T) {
 	t.Parallel()
-	w := watch{records: map[string]*record{}}
+	w := watcher{incidents: map[string]*incident{}}
 	w.poll(reading{troubles: []inspect.Trouble{{Key: "1", Halt: 1, Affected: counts{"a": 2000}}, {Key: "2", Halt: 2, Affected: counts{"a": 20}}}}, true)
 	for range 50 {
 		w.poll(reading{troubles: []inspect.Trouble{{Key: "2", Halt: 2, Affected: counts{"a": 1980}}}}, true)
 	}
-	if n := w.records["2"].escalation; n != 0 {
+	if n := w.incidents["2"].escalation; n != 0 {
 		t.Errorf("%d escalations", n)
 	}
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-// notification is what one channel is told: the situation, and how it differs from the last one that the channel took.
+// notification is the current state, together with the last one delivered to a channel.
 type notification struct {
-	situation
+	state
 	sender
 
-	before situation
-	over   map[string]alert // the alerts that have lately ended, by their labels
-	test   bool
+	delivered      state
+	resolvedAlerts map[string]alert // recently resolved alerts, by their labels
+	test           bool
 }
 
 // sender is what all notifications of an instance share.
@@ -35,78 +35,78 @@ func senderOf(c config.Config) sender {
 	if u, err := c.Admin.Public(); err == nil && u != nil {
 		s.console = u.String()
 	}
-	s.host, _ = os.Hostname() // a notification is of use without it
+	s.host, _ = os.Hostname() // a notification is still useful without it
 	return s
 }
 
 func testNotification(c config.Config) notification {
-	return notification{situation: situation{level: inspect.Good, changedAt: time.Now()}, sender: senderOf(c), test: true}
+	return notification{state: state{level: inspect.Good, changedAt: time.Now()}, sender: senderOf(c), test: true}
 }
 
-// begun returns the troubles that the channel has not been told of. A scope that is halted again is one of them, and so
-// is a trouble that has spread.
-func (c notification) begun() []record {
-	return slices.DeleteFunc(slices.Clone(c.troubles), func(r record) bool {
-		told, found := c.before.find(r.Key)
-		return found && (r.Halt == 0 || told.since.Equal(r.since)) && r.escalation <= told.escalation
+// newlyFiring returns the incidents that the channel has not been notified of, including a scope that is halted again
+// and an incident that has spread.
+func (c notification) newlyFiring() []incident {
+	return slices.DeleteFunc(slices.Clone(c.firing), func(r incident) bool {
+		previous, found := c.delivered.find(r.Key)
+		return found && (r.Halt == 0 || previous.firingSince.Equal(r.firingSince)) && r.escalation <= previous.escalation
 	})
 }
 
-// ended returns the troubles that the channel was told of, and that are over.
-func (c notification) ended() []record {
-	return slices.DeleteFunc(slices.Clone(c.before.troubles), func(r record) bool {
+// resolved returns the incidents that were firing in the last delivered state and have since resolved.
+func (c notification) resolved() []incident {
+	return slices.DeleteFunc(slices.Clone(c.delivered.firing), func(r incident) bool {
 		_, found := c.find(r.Key)
 		return found
 	})
 }
 
-func (c notification) worse() bool { return len(c.begun()) > 0 }
+func (c notification) worse() bool { return len(c.newlyFiring()) > 0 }
 
-func onlyReminders(troubles []record) bool {
-	return !slices.ContainsFunc(troubles, func(r record) bool { return !r.Reminder })
+func onlyReminders(troubles []incident) bool {
+	return !slices.ContainsFunc(troubles, func(r incident) bool { return !r.Reminder })
 }
 
-// opening is the first line. A pause that goes on does not hold back the all-clear of a fault.
+// opening is the first line. A continuing pause does not delay a fault's all-clear.
 func (c notification) opening() texts.Text {
 	switch {
-	case !onlyReminders(c.begun()):
+	case !onlyReminders(c.newlyFiring()):
 		return texts.Say("call.worse")
 	case c.worse():
 		return texts.Say("call.reminder")
-	case onlyReminders(c.troubles):
+	case onlyReminders(c.firing):
 		return texts.Say("call.over")
 	default:
 		return texts.Say("call.better")
 	}
 }
 
-// news is false if merely one of several warnings has gone.
-func (c notification) news() bool {
-	return c.worse() || c.level != c.before.level || onlyReminders(c.troubles) && !onlyReminders(c.before.troubles) ||
-		slices.ContainsFunc(c.ended(), func(r record) bool { return r.Halt != 0 || r.Outage })
+// worthSending is false if the only change is that one of several warnings has resolved.
+func (c notification) worthSending() bool {
+	return c.worse() || c.level != c.delivered.level || onlyReminders(c.firing) && !onlyReminders(c.delivered.firing) ||
+		slices.ContainsFunc(c.resolved(), func(r incident) bool { return r.Halt != 0 || r.Outage })
 }
 
-// awaitsAllClear reports whether some troubles have ended while the others are gone too, but not for long enough. A notification
-// would then say both that only a part is over and that nothing is wrong. An operator's pause may continue.
+// awaitsAllClear reports whether the incidents still firing have cleared and are about to resolve. A notification would
+// then say both that problems remain and that nothing is wrong. An operator's pause may continue.
 func (c notification) awaitsAllClear() bool {
-	gone := c.summary.Level == inspect.Good || c.faultless && !onlyReminders(c.troubles)
+	gone := c.summary.Level == inspect.Good || c.healthy && !onlyReminders(c.firing)
 	return !c.worse() && c.level != inspect.Good && gone
 }
 
-// namedTroubles is how many troubles of one sort a notification names.
-const namedTroubles = 3
+// maxListed is how many incidents of one kind a notification lists.
+const maxListed = 3
 
 // lines are what has changed, the halts, and the three lines of the status summary.
 func (c notification) lines() []string {
 	if c.test {
 		return []string{texts.Say("call.test").In(c.language)}
 	}
-	said := []texts.Text{c.opening()}
-	var spread, halts, lifted, others, three []texts.Text
+	opening := []texts.Text{c.opening()}
+	var spread, halts, lifted, others, summary []texts.Text
 	for _, line := range c.summary.Lines() {
-		three = append(three, texts.Sentences(line.Short, line.Detail))
+		summary = append(summary, texts.Sentences(line.Short, line.Detail))
 	}
-	for _, r := range c.begun() {
+	for _, r := range c.newlyFiring() {
 		if r.escalation > 0 {
 			spread = append(spread, r.spreadText())
 		}
@@ -116,20 +116,20 @@ func (c notification) lines() []string {
 			others = append(others, texts.Say("sentence", "text", r.Title))
 		}
 	}
-	for _, r := range c.ended() {
+	for _, r := range c.resolved() {
 		if r.Halt != 0 {
 			lifted = append(lifted, texts.Say("call.halt_over", "what", r.Title))
 		}
 	}
 	var lines []string
-	for _, text := range slices.Concat(said, few(spread), few(halts), few(lifted), three, few(others)) {
+	for _, text := range slices.Concat(opening, truncateList(spread), truncateList(halts), truncateList(lifted), summary, truncateList(others)) {
 		lines = append(lines, text.In(c.language))
 	}
 	return lines
 }
 
-// inSummary reports whether the three lines speak of a trouble. They name only the worst, and what keeps buyers from
-// buying they put in their own words.
+// inSummary reports whether the status summary already mentions a trouble. It names only the worst, and rewords
+// one that stops sales.
 func (c notification) inSummary(title texts.Text) bool {
 	h := c.summary
 	if h.Selling.Level != inspect.Good && len(h.Todo) > 0 && h.Todo[0].Title == title {
@@ -138,10 +138,10 @@ func (c notification) inSummary(title texts.Text) bool {
 	return slices.ContainsFunc(h.Lines(), func(l inspect.Line) bool { return strings.Contains(texts.Sentences(l.Short, l.Detail).EN, title.EN) })
 }
 
-func few(all []texts.Text) []texts.Text {
-	all = slices.Compact(all) // the buckets of one sale read alike
-	if more := len(all) - namedTroubles; more > 0 {
-		return append(all[:namedTroubles], texts.Say("call.more", "n", more))
+func truncateList(all []texts.Text) []texts.Text {
+	all = slices.Compact(all) // the buckets of one sale have the same text
+	if more := len(all) - maxListed; more > 0 {
+		return append(all[:maxListed], texts.Say("call.more", "n", more))
 	}
 	return all
 }

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	warnInterval  = 10 * time.Minute // for a receiver that keeps failing
-	longestRest   = 15 * time.Second // between two polls
-	shortestRetry = 2 * time.Second
-	longestRetry  = time.Minute
-	// longestRetryAfter bounds the wait that a receiver may ask for.
-	longestRetryAfter = 10 * time.Minute
+	warnInterval    = 10 * time.Minute // for a receiver that keeps failing
+	maxPollInterval = 15 * time.Second // between two polls
+	minBackoff      = 2 * time.Second
+	maxBackoff      = time.Minute
+	// maxRetryAfter bounds the wait that a receiver may ask for.
+	maxRetryAfter = 10 * time.Minute
 )
 
 // NotifierOptions configure a [Notifier].
@@ -28,22 +28,22 @@ type NotifierOptions struct {
 	Config config.Config
 	// Read reads the status summary.
 	Read func(context.Context) inspect.StatusSummary
-	// OnDuty reports whether this instance is the one to call. One that no longer is still tells the end of what it has told.
-	OnDuty func() bool
-	Log    *slog.Logger
+	// MayNotify reports whether this instance sends the notifications. After it stops, it still resolves those it sent.
+	MayNotify func() bool
+	Log       *slog.Logger
 	// Answered counts the attempts: [Delivered], [Refused] or [Failed].
 	Answered func(channel, result string)
 }
 
-// Notifier watches the status summary, and calls the channels.
+// Notifier polls the status summary and notifies the channels.
 //
-// It keeps no queue. Each channel is told the difference between the last situation that it took and the present one, so
-// a channel that is slow or away gets one message that is true, and holds up no other.
+// It keeps no queue. Each channel gets the difference between the last state delivered to it and the current one, so
+// a channel that is slow or down gets one up-to-date message and delays no other.
 type Notifier struct {
 	o        NotifierOptions
 	channels []channel
 	read     func(context.Context) reading
-	now      atomic.Pointer[situation]
+	current  atomic.Pointer[state]
 }
 
 // NewNotifier returns nil if no channel is set. It connects to nothing.
@@ -58,7 +58,7 @@ func NewNotifier(o NotifierOptions) *Notifier {
 	}}
 }
 
-// Run calls until ctx ends.
+// Run sends notifications until ctx ends.
 func (c *Notifier) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -67,13 +67,13 @@ func (c *Notifier) Run(ctx context.Context) {
 		polled[i] = make(chan struct{}, 1)
 		running.Go(func() { c.serve(ctx, ch, polled[i]) })
 	}
-	w := watch{every: c.o.Config.Notify.Every, records: map[string]*record{}}
+	w := watcher{every: c.o.Config.Notify.Every, incidents: map[string]*incident{}}
 	repeat(ctx, c.o.Config.Notify.Every, func() {
-		began, onDuty := time.Now(), c.o.OnDuty()
-		if !onDuty && len(w.now.troubles) == 0 {
-			clear(w.records)
-		} else if r := c.read(ctx); ctx.Err() == nil { // a stop is no outage
-			c.now.Store(new(w.poll(r, onDuty)))
+		began, mayNotify := time.Now(), c.o.MayNotify()
+		if !mayNotify && len(w.current.firing) == 0 {
+			clear(w.incidents)
+		} else if r := c.read(ctx); ctx.Err() == nil { // a shutdown is not an outage
+			c.current.Store(new(w.poll(r, mayNotify)))
 		}
 		for _, wake := range polled {
 			select {
@@ -81,40 +81,40 @@ func (c *Notifier) Run(ctx context.Context) {
 			default:
 			}
 		}
-		if w.calm() { // with thousands of sales a poll is slow, and should take a tenth of the time
-			sleep(ctx, min(9*time.Since(began), longestRest)-c.o.Config.Notify.Every)
+		if w.idle() { // with thousands of sales a poll is slow, and should take a tenth of the time
+			sleep(ctx, min(9*time.Since(began), maxPollInterval)-c.o.Config.Notify.Every)
 		}
 	})
 }
 
-// serve keeps one channel told.
+// serve keeps one channel up to date.
 func (c *Notifier) serve(ctx context.Context, ch channel, polled <-chan struct{}) {
 	defer ch.client.CloseIdleConnections()
-	next := notification{sender: senderOf(c.o.Config), before: situation{level: inspect.Good}}
+	next := notification{sender: senderOf(c.o.Config), delivered: state{level: inspect.Good}}
 	var (
-		down   pause
+		down   backoff
 		sentAt time.Time
 		warned = &rate.Sometimes{Interval: warnInterval}
 	)
-	for ctx.Err() == nil { // a stop cuts the gap short, and select might then take a poll that is waiting
+	for ctx.Err() == nil { // a shutdown interrupts the sleep, and select might then choose a waiting poll
 		select {
 		case <-ctx.Done():
 			return
 		case <-polled:
 		}
-		now := c.now.Load()
-		if now == nil {
+		current := c.current.Load()
+		if current == nil {
 			continue
 		}
-		if next.situation = *now; ch.refresh == 0 && next.awaitsAllClear() {
+		if next.state = *current; ch.refresh == 0 && next.awaitsAllClear() {
 			continue
 		}
 		if !ch.wants(next, sentAt) {
-			next.before = *now
+			next.delivered = *current
 			continue
 		}
 		if ch.refresh > 0 {
-			next.over = next.overLately(time.Now())
+			next.resolvedAlerts = next.recentlyResolved(time.Now())
 		}
 		answer := ch.send(ctx, next)
 		if ctx.Err() != nil {
@@ -122,26 +122,26 @@ func (c *Notifier) serve(ctx context.Context, ch channel, polled <-chan struct{}
 		}
 		c.o.Answered(ch.name, answer.Result)
 		if answer.Result == Delivered {
-			if next.news() {
+			if next.worthSending() {
 				c.o.Log.Info("called", "channel", ch.name, "headline", next.level)
 			}
-			next.before, sentAt, down, warned = *now, time.Now(), pause{}, &rate.Sometimes{Interval: warnInterval}
+			next.delivered, sentAt, down, warned = *current, time.Now(), backoff{}, &rate.Sometimes{Interval: warnInterval}
 		} else {
 			warned.Do(func() {
 				c.o.Log.Warn("a call did not get through, so nobody there knows of the trouble; it is tried again. Check the channel with `reconciler notify test`",
 					"channel", ch.name, "result", answer.Result, "answer", answer.String())
 			})
-			down.extend(shortestRetry, longestRetry)
+			down.extend(minBackoff, maxBackoff)
 		}
-		sleep(ctx, max(ch.gap, time.Until(down.until), min(answer.retryAfter, longestRetryAfter)))
+		sleep(ctx, max(ch.minInterval, time.Until(down.until), min(answer.retryAfter, maxRetryAfter)))
 	}
 }
 
 func (ch channel) wants(c notification, sentAt time.Time) bool {
 	if ch.refresh == 0 {
-		return c.news()
+		return c.worthSending()
 	}
-	return c.worse() || len(c.ended()) > 0 || len(c.troubles)+len(c.over) > 0 && time.Since(sentAt) >= ch.refresh
+	return c.worse() || len(c.resolved()) > 0 || len(c.firing)+len(c.resolvedAlerts) > 0 && time.Since(sentAt) >= ch.refresh
 }
 
 // repeat runs do at once, and then after each pause, until ctx ends.
@@ -160,18 +160,18 @@ func sleep(ctx context.Context, d time.Duration) {
 
 const notificationTimeout = 10 * time.Second
 
-// channel is one way to reach operators.
+// channel is one destination for notifications.
 type channel struct {
-	name    string // its section under notify
-	client  *http.Client
-	gap     time.Duration // least time between two requests
-	refresh time.Duration // if set, the receiver wants the whole situation, at each change and so often
+	name        string // its section under notify
+	client      *http.Client
+	minInterval time.Duration // between two requests
+	refresh     time.Duration // if set, the receiver gets the whole state on each change and at this interval
 
 	write   func(notification) request
-	refuses func(notification, codes) bool // although the status is 2xx
+	refuses func(notification, codes) bool // detects a refusal in a 2xx response
 }
 
-// channelsOf returns the channels that are set.
+// channelsOf returns the configured channels.
 func channelsOf(n config.Notify, withWebhook bool) (set []channel) {
 	add := func(url string, ch channel) {
 		if url != "" {
@@ -199,7 +199,7 @@ func (ch channel) send(ctx context.Context, c notification) Answer {
 	return answer
 }
 
-// Test sends one message to each channel that is set, and returns their answers.
+// Test sends one message to each configured channel, and returns their answers.
 func Test(ctx context.Context, c config.Config) []Answer {
 	channels := channelsOf(c.Notify, true)
 	answers := make([]Answer, len(channels))

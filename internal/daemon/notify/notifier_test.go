@@ -43,10 +43,10 @@ type phase struct {
 }
 
 // play runs a notifier through the phases. before runs at the beginning of each. It returns the log.
-func play(t *testing.T, s *services, c config.Config, onDuty func() bool, phases []phase, before func(phase int)) string {
+func play(t *testing.T, s *services, c config.Config, mayNotify func() bool, phases []phase, before func(phase int)) string {
 	t.Helper()
 	var log strings.Builder
-	notifier := NewNotifier(NotifierOptions{Config: c, OnDuty: onDuty, Log: slog.New(slog.NewTextHandler(&log, nil)), Answered: func(string, string) {}})
+	notifier := NewNotifier(NotifierOptions{Config: c, MayNotify: mayNotify, Log: slog.New(slog.NewTextHandler(&log, nil)), Answered: func(string, string) {}})
 	for _, ch := range notifier.channels {
 		ch.client.Transport = s
 	}
@@ -127,8 +127,8 @@ func TestWhenANotificationIsSent(t *testing.T) {
 func TestAFormerLeaderOnlyEndsWhatItBegan(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, onDuty := newServices(), true
-		play(t, s, notifying("http://chat.invalid"), func() bool { return onDuty }, []phase{{"p", 9}, {"", 1}, {"w", 20}, {"h", 20}}, func(phase int) { onDuty = phase == 0 })
+		s, mayNotify := newServices(), true
+		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, []phase{{"p", 9}, {"", 1}, {"w", 20}, {"h", 20}}, func(phase int) { mayNotify = phase == 0 })
 		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:w" {
 			t.Errorf("calls: %s", got)
 		}
@@ -155,7 +155,7 @@ func TestAFloodOfHaltsKeepsEachServicesRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := newServices(), notifying("http://chat.invalid")
 		c.Notify.Every = 100 * time.Millisecond
-		notifier := NewNotifier(NotifierOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+		notifier := NewNotifier(NotifierOptions{Config: c, MayNotify: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
 		for _, ch := range notifier.channels {
 			ch.client.Transport = s
 		}
@@ -174,7 +174,7 @@ func TestAFloodOfHaltsKeepsEachServicesRate(t *testing.T) {
 func TestCostlyPollsAreRareUntilOneFindsAProblem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		notifier := NewNotifier(NotifierOptions{Config: notifying("http://chat.invalid"), OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+		notifier := NewNotifier(NotifierOptions{Config: notifying("http://chat.invalid"), MayNotify: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
 		for _, ch := range notifier.channels {
 			ch.client.Transport = newServices()
 		}

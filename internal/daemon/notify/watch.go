@@ -9,66 +9,66 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 )
 
-// Times, counted in polls of the status summary. A poll takes place every five seconds, by default.
+// Delays, counted in polls of the status summary. The default interval is five seconds.
 const (
-	pollsToBegin = 3   // a pause for a roll, or a quick failover, is shorter
-	pollsToDoubt = 24  // for a harm that merely cannot be ruled out
-	pollsToEnd   = 12  // without the trouble
-	pollsToKeep  = 120 // a trouble that returns within so many is one that flaps, and ends more slowly
+	pollsToFire            = 3   // a pause for a roll, or a quick failover, is shorter
+	pollsToFireUnconfirmed = 24  // for customer impact that is possible but not confirmed
+	pollsToResolve         = 12  // consecutive polls without the trouble
+	flapWindowPolls        = 120 // a trouble that returns within this window is flapping, and resolves more slowly
 )
 
-// badKey is the key of the trouble that the status summary is bad, whatever makes it so.
+// badKey identifies the incident that fires while the status summary is bad, whatever the cause.
 const badKey = "bad"
 
-// reading is one look at the status summary.
+// reading is the result of one poll.
 type reading struct {
 	StatusSummary inspect.StatusSummary
 	troubles      []inspect.Trouble
 }
 
-// record is what the watch knows of one trouble.
-type record struct {
+// incident is the state of one trouble: pending, firing, or resolved and kept to detect flapping.
+type incident struct {
 	inspect.Trouble
 
-	met    time.Time // when the first of the polls that are counted in seen took place
-	since  time.Time // when it was found to last; zero while it does not count
-	told   bool      // it counts, or has counted
-	seen   int       // looks that found it, since it last was over
-	missed int       // looks since the last that found it
-	calm   int       // so many missed looks end it
+	pendingSince    time.Time // the first hit; a miss restarts it for an unconfirmed trouble
+	firingSince     time.Time // zero unless it is firing
+	hasFired        bool      // it is firing, or was
+	hits            int       // polls that found it since it last resolved
+	misses          int       // polls since the last hit
+	missesToResolve int       // the number of misses that resolves it
 
-	extent     extent // only the watch may use it
-	escalation int    // how often it was reported again for having spread
+	extent     extent // only the watcher may use it
+	escalation int    // how many times it has notified again because it spread
 }
 
-// situation is what operators should know.
-type situation struct {
+// state is what operators should currently know.
+type state struct {
 	level     string
-	troubles  []record // those that count, by key
+	firing    []incident // sorted by key
 	summary   inspect.StatusSummary
-	faultless bool      // the status summary shows no trouble other than reminders
-	changedAt time.Time // when a trouble last began or ended
+	healthy   bool      // the status summary shows no trouble other than reminders
+	changedAt time.Time // when an incident last fired or resolved
 }
 
-func (s situation) find(key string) (_ record, found bool) {
-	i, found := slices.BinarySearchFunc(s.troubles, key, func(r record, key string) int { return cmp.Compare(r.Key, key) })
+func (s state) find(key string) (_ incident, found bool) {
+	i, found := slices.BinarySearchFunc(s.firing, key, func(r incident, key string) int { return cmp.Compare(r.Key, key) })
 	if !found {
-		return record{}, false
+		return incident{}, false
 	}
-	return s.troubles[i], true
+	return s.firing[i], true
 }
 
-// watch turns readings into a situation that does not flap.
-type watch struct {
-	every   time.Duration // the pause between two polls
-	records map[string]*record
-	now     situation
-	quiet   int // polls since a trouble last began or escalated
-	pause   int // polls between that and the next escalation
+// watcher turns readings into a state that does not flap.
+type watcher struct {
+	every         time.Duration // the polling interval
+	incidents     map[string]*incident
+	current       state
+	quiet         int // polls since an incident last fired or escalated
+	escalationGap int // polls required before the next escalation
 }
 
-// poll takes in a reading. Unless onDuty, it only follows the known troubles to their end.
-func (w *watch) poll(r reading, onDuty bool) situation {
+// poll processes a reading. Unless mayNotify is set, nothing fires, but firing incidents still resolve.
+func (w *watcher) poll(r reading, mayNotify bool) state {
 	found := map[string]inspect.Trouble{}
 	for _, t := range r.troubles {
 		found[t.Key] = t
@@ -76,117 +76,119 @@ func (w *watch) poll(r reading, onDuty bool) situation {
 	if r.StatusSummary.Level == inspect.Bad && slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Doubt && !t.Reminder }) {
 		found[badKey] = inspect.Trouble{Key: badKey}
 	}
-	ended := w.miss(r, found)
-	began := w.meet(found, onDuty)
-	if onDuty && w.escalate(began) {
-		began = true
+	resolved := w.recordMisses(r, found)
+	fired := w.recordHits(found, mayNotify)
+	if mayNotify && w.escalate(fired) {
+		fired = true
 	}
 
-	w.now.level, w.now.troubles = inspect.Good, nil
-	for _, key := range slices.Sorted(maps.Keys(w.records)) {
-		if known := w.records[key]; !known.since.IsZero() {
-			w.now.level, w.now.troubles = inspect.Warn, append(w.now.troubles, *known)
+	w.current.level, w.current.firing = inspect.Good, nil
+	for _, key := range slices.Sorted(maps.Keys(w.incidents)) {
+		if known := w.incidents[key]; !known.firingSince.IsZero() {
+			w.current.level, w.current.firing = inspect.Warn, append(w.current.firing, *known)
 		}
 	}
-	if _, bad := w.now.find(badKey); bad {
-		w.now.level = inspect.Bad
+	if _, bad := w.current.find(badKey); bad {
+		w.current.level = inspect.Bad
 	}
-	if began || ended {
-		w.now.changedAt = time.Now()
+	if fired || resolved {
+		w.current.changedAt = time.Now()
 	}
-	// A notification that is late must not show the good moment of a trouble that flaps.
-	if began || ended || !slices.ContainsFunc(w.now.troubles, func(known record) bool { return known.missed > 0 }) {
-		w.now.summary = r.StatusSummary
-		w.now.faultless = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
+	// A delayed notification must not show a healthy moment of a flapping incident.
+	if fired || resolved || !slices.ContainsFunc(w.current.firing, func(known incident) bool { return known.misses > 0 }) {
+		w.current.summary = r.StatusSummary
+		w.current.healthy = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
 	}
-	return w.now
+	return w.current
 }
 
-// calm reports whether no trouble counts, or is about to.
-func (w *watch) calm() bool {
-	return !slices.ContainsFunc(slices.Collect(maps.Values(w.records)), func(r *record) bool { return r.seen > 0 })
+// idle reports whether no incident is pending or firing.
+func (w *watcher) idle() bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Values(w.incidents)), func(r *incident) bool { return r.hits > 0 })
 }
 
-// miss ages the troubles that a reading lacks, and reports whether one has ended.
-func (w *watch) miss(r reading, found map[string]inspect.Trouble) (ended bool) {
-	for key, known := range w.records {
-		switch _, there := found[key]; {
-		case there:
+// recordMisses updates the incidents that a reading lacks, and reports whether one has resolved.
+func (w *watcher) recordMisses(r reading, found map[string]inspect.Trouble) (resolved bool) {
+	for key, known := range w.incidents {
+		switch _, present := found[key]; {
+		case present:
 			continue
-		case r.StatusSummary.PostgresDown: // what it knows is unknown, and not over
+		case r.StatusSummary.PostgresDown: // its state is unknown, so it must not resolve
 			continue
 		}
-		known.missed++
-		if known.missed == known.calm {
-			ended = ended || !known.since.IsZero()
-			known.since, known.seen = time.Time{}, 0
+		known.misses++
+		if known.misses == known.missesToResolve {
+			resolved = resolved || !known.firingSince.IsZero()
+			known.firingSince, known.hits = time.Time{}, 0
 		}
-		if known.missed >= max(known.calm, pollsToKeep) {
-			delete(w.records, key)
+		if known.misses >= max(known.missesToResolve, flapWindowPolls) {
+			delete(w.incidents, key)
 		}
 	}
-	return ended
+	return resolved
 }
 
-// inOutage reports whether a service is down, or was until a moment ago.
-func (w *watch) inOutage() bool {
-	for _, known := range w.records {
-		if known.Outage && (known.missed == 0 || known.told && known.missed < pollsToEnd) {
+// inOutage reports whether a service is down or has only just recovered.
+func (w *watcher) inOutage() bool {
+	for _, known := range w.incidents {
+		if known.Outage && (known.misses == 0 || known.hasFired && known.misses < pollsToResolve) {
 			return true
 		}
 	}
 	return false
 }
 
-// meet counts the troubles of a reading, and reports whether one has begun.
-func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool) {
-	var fresh []*record
+// recordHits updates the incidents that a reading has, and reports whether one has started firing.
+func (w *watcher) recordHits(found map[string]inspect.Trouble, mayNotify bool) (fired bool) {
+	var pending []*incident
 	for key, t := range found {
-		known := cmp.Or(w.records[key], &record{calm: pollsToEnd})
-		w.records[key] = known
-		known.found(t)
-		if known.since.IsZero() && onDuty {
-			fresh = append(fresh, known)
+		known := cmp.Or(w.incidents[key], &incident{missesToResolve: pollsToResolve})
+		w.incidents[key] = known
+		known.hit(t)
+		if known.firingSince.IsZero() && mayNotify {
+			pending = append(pending, known)
 		}
 	}
 	outage := w.inOutage()
-	fresh = slices.DeleteFunc(fresh, func(r *record) bool { return outage && !r.newsInOutage() })
-	if !slices.ContainsFunc(fresh, w.due) {
+	pending = slices.DeleteFunc(pending, func(r *incident) bool { return outage && !r.firesDuringOutage() })
+	if !slices.ContainsFunc(pending, w.readyToFire) {
 		return false
 	}
-	for _, known := range fresh { // the notification names all of them, so they need none of their own
-		known.since, known.told = time.Now(), true
+	for _, known := range pending { // one notification covers them all, so they fire together
+		known.firingSince, known.hasFired = time.Now(), true
 		known.extent, known.escalation = extent{}, 0
 		known.extent.report(known.Affected)
 	}
 	return true
 }
 
-// newsInOutage is false for what an outage causes, such as waiting buyers and tasks. That is news only if it outlasts the outage.
-func (r *record) newsInOutage() bool { return r.Outage || r.Halt != 0 || r.Money || r.Key == badKey }
+// firesDuringOutage is false for an outage's symptoms, such as waiting buyers and tasks. They are suppressed until it ends.
+func (r *incident) firesDuringOutage() bool {
+	return r.Outage || r.Halt != 0 || r.Money || r.Key == badKey
+}
 
-// found counts a poll that has found the trouble.
-func (r *record) found(t inspect.Trouble) {
-	if r.told {
-		r.calm = max(r.calm, min(r.missed, pollsToKeep)+pollsToEnd)
+// hit records a poll that found the trouble.
+func (r *incident) hit(t inspect.Trouble) {
+	if r.hasFired {
+		r.missesToResolve = max(r.missesToResolve, min(r.misses, flapWindowPolls)+pollsToResolve)
 	}
 	continues := t.Halt >= r.Halt && t.Halt <= max(r.Halt, r.LastHalt) // one of its known tasks is still open
 	if !continues && t.Halt > 0 && r.Halt > 0 {                        // the same scope is halted again
-		r.since = time.Time{}
+		r.firingSince = time.Time{}
 	}
-	if r.seen == 0 || t.Doubt && r.missed > 0 {
-		r.met = time.Now()
+	if r.hits == 0 || t.Doubt && r.misses > 0 {
+		r.pendingSince = time.Now()
 	}
-	r.Trouble, r.missed = t, 0
-	r.seen++
+	r.Trouble, r.misses = t, 0
+	r.hits++
 	r.extent.observe(t.Affected)
 }
 
-// due reports whether a trouble has lasted long enough to call. A doubt goes by the clock, since looks are slow while a
-// service hangs.
-func (w *watch) due(r *record) bool {
+// readyToFire reports whether a pending incident has lasted long enough. An unconfirmed one is timed by the clock,
+// because polls are slow while a service hangs.
+func (w *watcher) readyToFire(r *incident) bool {
 	if r.Doubt {
-		return time.Since(r.met) >= pollsToDoubt*w.every
+		return time.Since(r.pendingSince) >= pollsToFireUnconfirmed*w.every
 	}
-	return r.Halt != 0 || r.seen >= pollsToBegin
+	return r.Halt != 0 || r.hits >= pollsToFire
 }

@@ -43,7 +43,7 @@ type WebhookOptions struct {
 
 // Limits of one poll.
 const (
-	maxKnown  = 10_000 // unresolved tasks that are looked at, and ends that wait for the receiver
+	maxKnown  = 10_000 // unresolved tasks that are read, and undelivered resolutions
 	maxQueued = 100    // events that are posted before the next poll
 )
 
@@ -51,29 +51,29 @@ const (
 // at least once: after a restart, all unresolved tasks are sent again under the same ids. A task that is resolved before
 // its delivery is not sent. Only one [Webhook.Run] may be active at a time.
 type Webhook struct {
-	o         WebhookOptions
-	client    *http.Client
-	delivered map[int64]Task // of those that are unresolved
-	ended     map[int64]Task // delivered and resolved since, while the end is still to be posted
-	paused    map[int64]*pause
-	down      pause // of the receiver as a whole
-	misfit    rate.Sometimes
+	o           WebhookOptions
+	client      *http.Client
+	delivered   map[int64]Task // only unresolved tasks
+	resolved    map[int64]Task // resolved after delivery, with the resolution still to be posted
+	backoffs    map[int64]*backoff
+	down        backoff // of the receiver as a whole
+	chatWarning rate.Sometimes
 }
 
 // NewWebhook connects to nothing.
 func NewWebhook(o WebhookOptions) *Webhook {
 	o.BackoffMin, o.BackoffMax = cmp.Or(o.BackoffMin, time.Second), cmp.Or(o.BackoffMax, 5*time.Minute)
 	return &Webhook{
-		o: o, client: newClient(o.Settings.Timeout, nil), misfit: rate.Sometimes{Interval: warnInterval},
-		delivered: map[int64]Task{}, ended: map[int64]Task{}, paused: map[int64]*pause{},
+		o: o, client: newClient(o.Settings.Timeout, nil), chatWarning: rate.Sometimes{Interval: warnInterval},
+		delivered: map[int64]Task{}, resolved: map[int64]Task{}, backoffs: map[int64]*backoff{},
 	}
 }
 
-// Run looks for tasks and posts them until ctx ends.
+// Run polls for tasks and posts them until ctx ends.
 func (w *Webhook) Run(ctx context.Context) {
 	defer w.client.CloseIdleConnections()
 	repeat(ctx, w.o.Settings.Every, func() {
-		if w.down.lasts() {
+		if w.down.active() {
 			return
 		}
 		events, err := w.due(ctx)
@@ -88,7 +88,7 @@ func (w *Webhook) Run(ctx context.Context) {
 	})
 }
 
-// due returns the events that are not delivered yet: halts, other tasks, and then the ends.
+// due returns the undelivered events: halts, other tasks, and then resolutions.
 func (w *Webhook) due(ctx context.Context) (events []Event, err error) {
 	ids, err := w.o.Tasks.UnresolvedIDs(ctx, maxKnown, taskkind.Where(taskkind.Traits.Halts)...)
 	if err != nil {
@@ -97,7 +97,7 @@ func (w *Webhook) due(ctx context.Context) (events []Event, err error) {
 	if err := w.forget(ctx, ids); err != nil {
 		return nil, err
 	}
-	ids = slices.DeleteFunc(ids, func(id int64) bool { return w.delivered[id].ID != 0 || w.paused[id].lasts() })
+	ids = slices.DeleteFunc(ids, func(id int64) bool { return w.delivered[id].ID != 0 || w.backoffs[id].active() })
 	ids = ids[:min(len(ids), maxQueued)]
 	tasks, err := w.o.Tasks.TasksOf(ctx, ids)
 	if err != nil {
@@ -107,15 +107,15 @@ func (w *Webhook) due(ctx context.Context) (events []Event, err error) {
 	for _, t := range tasks {
 		events = append(events, opened(t, w.o.Language))
 	}
-	for _, id := range slices.Sorted(maps.Keys(w.ended)) {
-		if len(events) < maxQueued && !w.paused[id].lasts() {
-			events = append(events, closed(w.ended[id]))
+	for _, id := range slices.Sorted(maps.Keys(w.resolved)) {
+		if len(events) < maxQueued && !w.backoffs[id].active() {
+			events = append(events, closed(w.resolved[id]))
 		}
 	}
 	return events, nil
 }
 
-// forget drops the state of tasks that are no longer listed, and notes the ends.
+// forget drops the state of tasks that are no longer listed, and queues their resolutions.
 func (w *Webhook) forget(ctx context.Context, listed []int64) error {
 	still := make(map[int64]bool, len(listed))
 	for _, id := range listed {
@@ -131,32 +131,32 @@ func (w *Webhook) forget(ctx context.Context, listed []int64) error {
 			still[t.ID] = true
 		}
 		for _, id := range gone {
-			if !still[id] && len(w.ended) < maxKnown {
-				w.ended[id] = w.delivered[id]
+			if !still[id] && len(w.resolved) < maxKnown {
+				w.resolved[id] = w.delivered[id]
 			}
 		}
 	}
 	maps.DeleteFunc(w.delivered, func(id int64, _ Task) bool { return !still[id] })
-	maps.DeleteFunc(w.paused, func(id int64, _ *pause) bool { return !still[id] && w.ended[id].ID == 0 })
+	maps.DeleteFunc(w.backoffs, func(id int64, _ *backoff) bool { return !still[id] && w.resolved[id].ID == 0 })
 	return nil
 }
 
 // refusals are the statuses that concern one request. Any other, such as 404, concerns the receiver.
 var refusals = []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
 
-// deliver posts one event and reports whether to go on with the next. A failed one backs off by itself, so it
+// deliver posts one event and reports whether to continue with the next. Each event has its own backoff, so a failed one
 // cannot block the others.
 func (w *Webhook) deliver(ctx context.Context, e Event) bool {
 	answer := e.signed(w.o.Settings, e.body).post(ctx, w.client)
 	if answer.Result == Delivered {
-		w.taken(e, answer)
+		w.markDelivered(e, answer)
 		return true
 	}
 	if ctx.Err() != nil {
 		return false
 	}
-	p := cmp.Or(w.paused[e.Task.ID], &pause{})
-	w.paused[e.Task.ID] = p
+	p := cmp.Or(w.backoffs[e.Task.ID], &backoff{})
+	w.backoffs[e.Task.ID] = p
 	refused := slices.Contains(refusals, answer.Status)
 	if refused {
 		w.o.Delivered(Refused)
@@ -174,22 +174,22 @@ func (w *Webhook) deliver(ctx context.Context, e Event) bool {
 	return refused
 }
 
-func (w *Webhook) taken(e Event, answer Answer) {
+func (w *Webhook) markDelivered(e Event, answer Answer) {
 	id := e.Task.ID
-	if w.ended[id].ID == 0 {
+	if w.resolved[id].ID == 0 {
 		w.delivered[id] = e.Task
 	}
-	delete(w.ended, id)
-	delete(w.paused, id)
+	delete(w.resolved, id)
+	delete(w.backoffs, id)
 	if answer.codes.ofChatService() {
-		w.misfit.Do(func() {
+		w.chatWarning.Do(func() {
 			w.o.Log.Warn("the webhook answers like a chat service that refuses, so nobody reads its posts: "+
 				"move the address from notify.webhook.url to the url of notify.dingtalk, notify.feishu or notify.wecom", "answer", answer.String())
 		})
 	}
 	if w.down.failures > 0 {
 		w.o.Log.Info("the webhook takes tasks again", "failures", w.down.failures)
-		w.down = pause{}
+		w.down = backoff{}
 	}
 	w.o.Delivered(Delivered)
 }
@@ -231,8 +231,8 @@ type Event struct {
 	Advice texts.Advice `json:"advice"`
 }
 
-// endEvent is the body of a request that announces the end of a task.
-type endEvent struct {
+// resolvedEvent is the body of a request that announces a resolved task.
+type resolvedEvent struct {
 	Envelope
 
 	Task Task `json:"task"`
@@ -259,7 +259,7 @@ type Task struct {
 
 // StatusSummary is a notification, as the webhook gets it.
 type StatusSummary struct {
-	Level string   `json:"level"` // good once nothing calls for an operator
+	Level string   `json:"level"` // good once nothing needs an operator
 	Lines []string `json:"lines"`
 	URL   string   `json:"url"` // of the console; empty without admin.public_url
 }
@@ -293,7 +293,7 @@ func closed(t Task) Event {
 
 func (e Event) body(stamped Envelope) any {
 	if e.Event == EventTaskClosed || e.Event == EventHaltClosed {
-		return endEvent{stamped, e.Task}
+		return resolvedEvent{stamped, e.Task}
 	}
 	return Event{stamped, e.Task, e.Advice}
 }
@@ -318,7 +318,7 @@ func Sign(secret, timestamp string, body []byte) string {
 	return "v1=" + hex.EncodeToString(mac.Sum(nil))
 }
 
-// webhookChannel posts calls to the webhook. Only a test minds a chat service's refusal: for the daemon, 2xx is delivered.
+// webhookChannel posts notifications to the webhook. Only a test checks for a chat service's refusal: otherwise 2xx means delivered.
 func webhookChannel(to config.Webhook) channel {
 	return channel{
 		name: "webhook", client: newClient(to.Timeout, nil),
