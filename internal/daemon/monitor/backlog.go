@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Backlog exports how much waits in the workable scopes. It also resolves the tasks of past outages, and
+// Backlog exports the pending work of the workable scopes. It also resolves the tasks of past outages, and
 // drops cached messages that are older than every live version.
 func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy reservation.Policy) (schedule.Result, error) {
 	observing := m.stores.Mode.Observes(ctx)

@@ -24,10 +24,10 @@ type blockedReselling struct {
 	startup     time.Duration // after a restart, blocked orders may show as being in their grace for this long
 }
 
-// Returned stores which returns have long been blocked. Call it after each pass of the job returns.
+// Returned stores the blocked reselling that is firing. Call it after each pass of the returns job.
 func (m *Monitor) Returned(ctx context.Context, out reselling.Outcome) error {
 	if out.Err != nil && len(out.Waiting) == 0 {
-		return nil // nothing was seen
+		return nil // the state is unknown
 	}
 	if err := m.inherit(ctx); err != nil {
 		return err
@@ -35,11 +35,11 @@ func (m *Monitor) Returned(ctx context.Context, out reselling.Outcome) error {
 	blocked := m.returns.follow(out.Waiting, time.Now())
 	m.impacts.mu.Lock()
 	m.impacts.blocked = unitsBySale(blocked)
-	onlyLooks := out.Count(reselling.ReasonDue) > 0
-	// After a restart every order is in its grace, which does not show that returns work.
-	unproven := m.impacts.swept.IsZero() && len(out.Returned) == 0 && out.Count(reselling.ReasonGrace) > 0
-	if !onlyLooks && !unproven {
-		m.impacts.swept = time.Now()
+	observing := out.Count(reselling.ReasonDue) > 0
+	// After a restart every order is in its grace period, which does not prove that reselling works.
+	unproven := m.impacts.resellingRanAt.IsZero() && len(out.Returned) == 0 && out.Count(reselling.ReasonGrace) > 0
+	if !observing && !unproven {
+		m.impacts.resellingRanAt = time.Now()
 	}
 	m.impacts.mu.Unlock()
 	if len(blocked) == 0 && m.returns.cleared {

@@ -24,7 +24,7 @@ type Progress struct {
 	scopes map[reservation.Scope]time.Time
 }
 
-// Reset starts over. Call it when the workers may not have been acting.
+// Reset clears the progress. Call it when the workers may not have been acting.
 func (s *Progress) Reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,7 +35,7 @@ func (s *Progress) Reset() {
 
 // Passed records a pass of a worker.
 func (s *Progress) Passed(job string, began time.Time, acting bool, tally *worker.Tally, err error) {
-	s.record(job, began, acting && leftNothing(tally, err))
+	s.record(job, began, acting && passComplete(tally, err))
 }
 
 func (s *Progress) record(job string, began time.Time, complete bool) {
@@ -84,8 +84,8 @@ func (s *Progress) track(worked []reservation.Scope) {
 	s.scopes = scopes
 }
 
-// keptUp reports whether scanner and fencer have handled all that was due in a scope since from. The zero
-// scope stands for whichever they have worked on.
+// keptUp reports whether the scanner and fencer have handled everything due in a scope since from. The zero
+// scope means every scope that they have worked on.
 func (s *Progress) keptUp(scope reservation.Scope, from time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,9 +96,9 @@ func (s *Progress) keptUp(scope reservation.Scope, from time.Time) bool {
 	return !slices.ContainsFunc(times, func(since time.Time) bool { return since.IsZero() || since.After(from) })
 }
 
-// resolveOutages resolves the tasks of outages that are over. A task names only a sample, so this goes by
-// time. A reservation that still waits reports its task again within backoff_max or recheck. If the
-// workers kept up for twice that long without a report, nothing waits.
+// resolveOutages resolves the tasks of past outages. A task lists only a sample of its reservations, so this is
+// decided by time. A waiting reservation reports its task again within backoff_max or recheck. If the
+// workers kept up for twice that long without a report, none is waiting.
 func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy, worked []reservation.Scope) error {
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
 	m.Progress.track(worked)
@@ -117,8 +117,8 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	return err
 }
 
-// leftNothing reports whether a pass handled all that was due and RocketMQ took every message.
-func leftNothing(tally *worker.Tally, err error) bool {
+// passComplete reports whether a pass handled everything due and RocketMQ accepted every message.
+func passComplete(tally *worker.Tally, err error) bool {
 	_, skipped := errors.AsType[*worker.SkippedError](err)
 	return (err == nil || skipped) && !tally.HasFailed() && tally.Complete && tally.Done[worker.DoneSendBlocked] == 0
 }

@@ -21,13 +21,13 @@ func (m *Monitor) ReadEvictions(ctx context.Context) {
 	defer m.probing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := m.noteEvictions(ctx, m.prober.Nodes(ctx, redisstore.Vital)); err != nil {
+	if err := m.recordEvictions(ctx, m.prober.Nodes(ctx, redisstore.Vital)); err != nil {
 		m.log.Debug("cannot store the eviction counters; the probe tries again", "error", err)
 	}
 }
 
-// noteEvictions stores each node's eviction counter, and which evictions no deep reconciliation has covered yet.
-func (m *Monitor) noteEvictions(ctx context.Context, nodes []servicehealth.RedisNode) error {
+// recordEvictions stores each node's eviction counter, and which evictions no deep reconciliation has covered yet.
+func (m *Monitor) recordEvictions(ctx context.Context, nodes []servicehealth.RedisNode) error {
 	seen, err := m.stores.Postgres.Observations(ctx)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ type haltedBuyer struct {
 	haltCause string
 }
 
-// countHalted moves the buyers whom a halt holds from the declined to the waiting.
+// countHalted counts the buyers held by a halt as waiting instead of declined.
 func (m *Monitor) countHalted(ctx context.Context, seen *fencer.Seen) error {
 	if seen.Declined == 0 {
 		return nil
@@ -45,7 +45,7 @@ func (m *Monitor) countHalted(ctx context.Context, seen *fencer.Seen) error {
 	return nil
 }
 
-// heldBy lists the buyers behind the halts. The release limit doubts that they were declined, so they wait from the
+// heldBy lists the buyers held by the halts. Under the release limit they may not have been declined, so they wait from the
 // start. Any other halt only delays a release, which is due at the expiry.
 func heldBy(halts []pgstore.Task, unanswered map[reservation.Scope][]worker.Unanswered) (buyers []haltedBuyer) {
 	byTag := map[string]*pgstore.Task{}

@@ -22,8 +22,8 @@ import (
 // ImpactInterval is the pause between two runs of [Monitor.MeasureImpact].
 const ImpactInterval = 20 * time.Second
 
-// stockWatch sets Redis against the shop from outside. On purpose it shares no rule with the jobs that keep the two in
-// line, so that it also sees what they get wrong.
+// stockWatch compares Redis with the shop's stock. It deliberately shares no rule with the jobs that keep the two
+// consistent, so that it also detects their mistakes.
 type stockWatch struct {
 	stranded map[reservation.VersionID]*strandedUnits
 	lacking  condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
@@ -32,15 +32,15 @@ type stockWatch struct {
 	unwatched       condition.Tracker[reservation.VersionID] // selling, but not registered
 	firingUnwatched []pgstore.SaleImpact                     // as of the last search
 
-	mu      sync.Mutex                      // other jobs write these:
-	stored  pgstore.StockImpact             // the last measurement
-	expired map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
-	waiting map[reservation.VersionID]int64 // see [expiredWithoutClaim]
-	blocked map[reservation.VersionID]int64 // cancelled orders whose return has long been blocked
-	swept   time.Time                       // when the job returns last dealt with the cancelled orders
+	mu             sync.Mutex                      // other jobs write these:
+	stored         pgstore.StockImpact             // the last measurement
+	expired        map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
+	waiting        map[reservation.VersionID]int64 // see [expiredWithoutClaim]
+	blocked        map[reservation.VersionID]int64 // cancelled orders whose reselling is blocked and firing
+	resellingRanAt time.Time                       // when the returns job last processed the cancelled orders
 }
 
-// saleStock is the numbers of one version that is on sale.
+// saleStock holds the stock counts of one version that is on sale.
 type saleStock struct {
 	granted   int64 // what operators have put on sale. The daemon's own withdrawals do not lower it
 	available int64 // in all buckets
@@ -48,26 +48,26 @@ type saleStock struct {
 	undecided int64 // reservations
 	overdue   int64 // those of them that should have been decided
 	holders   int64 // decided reservations that hold a unit
-	cameBack  int64 // units that were ever released or returned
+	freed     int64 // units that were ever released or returned
 	returned  int64 // those of them that cancelled orders had held
 
 	closed map[int64]int64 // the holders of each closed bucket. There a cancelled order keeps its unit
 
 	shop    pgstore.ShopCounter
-	visible bool // the shop's counter is
+	visible bool // the shop's counter is visible
 
-	unswept  bool  // returns are enabled, but their job has not run lately
-	accepted bool  // an operator has accepted that the numbers do not add up
-	blocked  int64 // cancelled orders whose return has long been blocked
+	resellingStale bool  // reselling is enabled, but its job has not run recently
+	accepted       bool  // an operator has accepted that the numbers do not add up
+	blocked        int64 // cancelled orders whose reselling is blocked and firing
 }
 
-// stranded is how many units the shop has free and no buyer can get, if so many are sold.
+// stranded returns how many units the shop has free but no buyer can get, given the number sold.
 func (s *saleStock) stranded(sold int64) int64 {
 	counted := max(sold, s.shop.Sold)
 	free := s.granted - counted
 	// The counter may include cancelled orders, which only the returns job reports. Without that job, rely on the
 	// order count, but only once the sale is sold out: until then the count is soon outdated.
-	if s.unswept && s.available == 0 && s.undecided <= s.overdue {
+	if s.resellingStale && s.available == 0 && s.undecided <= s.overdue {
 		free = s.granted - sold
 	}
 	if s.visible {
@@ -78,26 +78,26 @@ func (s *saleStock) stranded(sold int64) int64 {
 	return free - s.available - max(s.undecided-s.overdue, 0)
 }
 
-// strandedUnits follows a version for as long as some of its units are stranded.
+// strandedUnits tracks a version while some of its units are stranded.
 type strandedUnits struct {
 	since     time.Time
-	samples   []strandedAt // those within the patience, and one before it
-	orders    int64        // that hold a unit, as last counted
+	samples   []strandedSample // those within the window, and one before it
+	orders    int64            // that hold a unit, as last counted
 	countedAt time.Time
-	inherited bool // the previous leader has waited out the patience
+	inherited bool // it was firing under the previous leader
 }
 
-type strandedAt struct {
+type strandedSample struct {
 	at                time.Time
-	units, cameBack   int64
-	decided, returned int64 // the part of each that is not about releases
+	units, freed      int64
+	decided, returned int64 // units and freed, excluding releases
 }
 
-// lasting adds a sample. It reports whether some unit has been stranded for all of the patience: in a busy sale there are
-// always a few on their way back, but never more than soon arrive. Releases must not hide returns that stand still.
-func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
+// observe adds a sample and reports whether some unit has been stranded for the whole window. A busy sale always has a few
+// units in transit, but no more than are freed within the window. Releases must not hide stalled reselling.
+func (u *strandedUnits) observe(now strandedSample, window time.Duration) bool {
 	u.samples = append(u.samples, now)
-	recent := slices.IndexFunc(u.samples, func(s strandedAt) bool { return !lasted(s.at, now.at, patience) })
+	recent := slices.IndexFunc(u.samples, func(s strandedSample) bool { return !lasted(s.at, now.at, window) })
 	if recent == 0 && !u.inherited {
 		return false
 	}
@@ -106,7 +106,7 @@ func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 	for _, s := range u.samples {
 		units, decided = min(units, s.units), min(decided, s.decided)
 	}
-	return units > now.cameBack-first.cameBack || decided > now.returned-first.returned
+	return units > now.freed-first.freed || decided > now.returned-first.returned
 }
 
 // jitterAllowance shortens each wait, because the runs are not exactly [ImpactInterval] apart.
@@ -114,7 +114,7 @@ const jitterAllowance = ImpactInterval / 10
 
 func lasted(since, now time.Time, d time.Duration) bool { return now.Sub(since) >= d-jitterAllowance }
 
-// MeasureImpact measures the stock of the sales that are on, stores what it finds for the status summary, and exports the status summary's
+// MeasureImpact measures the stock of running sales, stores the result for the status summary, and exports the summary's
 // conditions.
 func (m *Monitor) MeasureImpact(ctx context.Context, scopes *stores.Scopes) (schedule.Result, error) {
 	from := inspect.Sources{Redis: m.stores.Redis, Allocator: m.keeper, Config: m.cfg, Mode: m.stores.Mode.Now(ctx)}
@@ -124,7 +124,7 @@ func (m *Monitor) MeasureImpact(ctx context.Context, scopes *stores.Scopes) (sch
 		from.Postgres = m.stores.Postgres
 		from.Scopes = slices.DeleteFunc(slices.Clone(registered), func(r pgstore.RegisteredScope) bool { return now.Before(r.StartsAt) || now.After(r.EndsAt) })
 		from.Snapshots = m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(from.Scopes))
-		err = m.noteStock(ctx, registered, from)
+		err = m.recordStock(ctx, registered, from)
 	}
 	conditions := map[string]string{}
 	summary := inspect.ReadStatusSummary(ctx, from)
@@ -135,7 +135,7 @@ func (m *Monitor) MeasureImpact(ctx context.Context, scopes *stores.Scopes) (sch
 	return nil, err
 }
 
-func (m *Monitor) noteStock(ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources) error {
+func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources) error {
 	if err := m.inherit(ctx); err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (m *Monitor) noteStock(ctx context.Context, registered []pgstore.Registered
 	return m.stores.Postgres.NoteStockImpact(ctx, impacts)
 }
 
-// sumBuckets leaves out the versions that have no open bucket, or one that cannot be read. The status summary names those.
+// sumBuckets omits versions with no open bucket or with an unreadable one. The status summary reports those.
 func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) map[reservation.VersionID]*saleStock {
 	sales, open, unread := map[reservation.VersionID]*saleStock{}, map[reservation.VersionID]bool{}, map[reservation.VersionID]bool{}
 	for i, r := range scopes {
@@ -165,7 +165,7 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 		s := cmp.Or(sales[id], &saleStock{closed: map[int64]int64{}})
 		sales[id] = s
 		s.granted, s.available, s.undecided = s.granted+b.Initial, s.available+b.Available, s.undecided+b.Expiry
-		s.holders, s.cameBack, s.returned = s.holders+b.Reserved-b.Expiry, s.cameBack+b.Purchases()-b.Reserved, s.returned+max(b.ReturnedTotal, 0)
+		s.holders, s.freed, s.returned = s.holders+b.Reserved-b.Expiry, s.freed+b.Purchases()-b.Reserved, s.returned+max(b.ReturnedTotal, 0)
 		if b.State == lua.StateActive {
 			open[id], s.offered = true, s.offered+b.Available
 		}
@@ -177,7 +177,7 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 	return sales
 }
 
-// readStock reads the shop after Redis, so that an order that is made in between strands nothing.
+// readStock reads the shop after Redis, so that an order created in between does not look like a stranded unit.
 func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) (map[reservation.VersionID]*saleStock, error) {
 	sales, store := sumBuckets(scopes, snapshots), m.stores.Postgres
 	if len(sales) == 0 {
@@ -211,15 +211,15 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	return sales, err
 }
 
-// mostUndecided bounds the undecided reservations that one run looks up in PostgreSQL.
-const mostUndecided = 2000
+// maxUndecided bounds the undecided reservations that one run looks up in PostgreSQL.
+const maxUndecided = 2000
 
-// readUndecided counts the overdue reservations, and takes those that have an order for decided. Until Redis learns of
+// readUndecided counts the overdue reservations, and treats those that have an order as decided. Until Redis learns of
 // such an order, its unit would count as both sold and reserved, and so hide one that is stranded.
 func (m *Monitor) readUndecided(ctx context.Context, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, sales map[reservation.VersionID]*saleStock) error {
 	var due []reservation.Scope
 	var requests []worker.PageRequest
-	room := int64(mostUndecided)
+	room := int64(maxUndecided)
 	for i, b := range snapshots {
 		switch scope := scopes[i].Scope; {
 		case sales[scope.VersionID()] == nil || b.Expiry <= 0:
@@ -240,12 +240,12 @@ func (m *Monitor) readUndecided(ctx context.Context, scopes []pgstore.Registered
 	}
 	records, err := m.stores.Postgres.Records(ctx, ids)
 	for _, page := range pages {
-		sales[page.Scope.VersionID()].sortOut(page.Page, records)
+		sales[page.Scope.VersionID()].classifyUndecided(page.Page, records)
 	}
 	return err
 }
 
-func (s *saleStock) sortOut(undecided reservation.Page, records map[string]reservation.Record) {
+func (s *saleStock) classifyUndecided(undecided reservation.Page, records map[string]reservation.Record) {
 	for _, member := range undecided.Members {
 		if len(records[member.ID].Orders) > 0 {
 			s.undecided, s.holders = s.undecided-1, s.holders+1
@@ -258,70 +258,70 @@ func (s *saleStock) sortOut(undecided reservation.Page, records map[string]reser
 	}
 }
 
-// unsoldUnits returns the sales with units that have long been stranded. Orders are counted only before it says so: a
-// shop's counter may be missing, or too low.
+// unsoldUnits returns the sales whose stranded units are firing. It counts their orders first, because a shop's counter
+// may be missing or too low.
 func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.VersionID]*saleStock) (impacts []pgstore.SaleImpact, _ error) {
-	patience, now := max(worker.LongWait, 3*m.cfg.Fencer.Every), time.Now()
+	window, now := max(worker.LongWait, 3*m.cfg.Fencer.Every), time.Now()
 	if returns := m.cfg.Returns; returns.Enabled {
-		patience = max(patience, returns.Grace+3*returns.Every)
+		window = max(window, returns.Grace+3*returns.Every)
 	}
-	if err := m.followStranded(ctx, sales, now); err != nil {
+	if err := m.trackStranded(ctx, sales, now); err != nil {
 		return nil, err
 	}
-	followed := m.impacts.stranded
-	var lasting, uncounted []reservation.VersionID
-	for id, u := range followed {
+	tracked := m.impacts.stranded
+	var firing, uncounted []reservation.VersionID
+	for id, u := range tracked {
 		s := sales[id]
 		units := s.stranded(s.holders)
-		long := u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience)
-		// Without the shop's counter, a blocked return shows here only once it has lasted.
-		if long = long || s.blocked > 0 && !s.visible; !long || s.accepted && s.blocked == 0 {
+		fires := u.observe(strandedSample{now, units, s.freed, units - min(s.overdue, s.undecided), s.returned}, window)
+		// Without the shop's counter, blocked reselling appears here only once it is firing.
+		if fires = fires || s.blocked > 0 && !s.visible; !fires || s.accepted && s.blocked == 0 {
 			continue
 		}
-		if lasting = append(lasting, id); lasted(u.countedAt, now, worker.LongWait) {
+		if firing = append(firing, id); lasted(u.countedAt, now, worker.LongWait) {
 			uncounted = append(uncounted, id)
 		}
 	}
 	if err := m.countOrders(ctx, uncounted, sales); err != nil {
 		return nil, err
 	}
-	for _, id := range lasting {
-		if units := sales[id].stranded(max(sales[id].holders, followed[id].orders)); units > 0 {
-			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: units, Lasted: now.Sub(followed[id].since), Expired: sales[id].overdue})
+	for _, id := range firing {
+		if units := sales[id].stranded(max(sales[id].holders, tracked[id].orders)); units > 0 {
+			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: units, Lasted: now.Sub(tracked[id].since), Expired: sales[id].overdue})
 		} else {
-			delete(followed, id)
+			delete(tracked, id)
 		}
 	}
 	return inOrder(impacts), nil
 }
 
-// followStranded goes on with the sales that have stranded units now, and leaves each with the holders that are not stranded.
-func (m *Monitor) followStranded(ctx context.Context, sales map[reservation.VersionID]*saleStock, now time.Time) error {
+// trackStranded keeps tracking the sales that have stranded units now, and sets each one's holders to those that are not stranded.
+func (m *Monitor) trackStranded(ctx context.Context, sales map[reservation.VersionID]*saleStock, now time.Time) error {
 	returns := m.cfg.Returns
 	m.impacts.mu.Lock()
-	unswept := now.Sub(m.impacts.swept) > returns.Grace+3*returns.Every
+	resellingStale := now.Sub(m.impacts.resellingRanAt) > returns.Grace+3*returns.Every
 	m.impacts.mu.Unlock()
-	followed := map[reservation.VersionID]*strandedUnits{}
+	tracked := map[reservation.VersionID]*strandedUnits{}
 	var partlyClosed []reservation.VersionID // only a count tells how many of their units cancelled orders keep permanently
 	for id, s := range sales {
-		s.unswept = returns.Enabled && unswept
-		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
-		if returns.Enabled && (s.visible || unswept) {
+		s.resellingStale = returns.Enabled && resellingStale
+		// With reselling off, a cancelled order keeps its unit. Without the shop's counter, only the returns job or a count reveals one.
+		if returns.Enabled && (s.visible || resellingStale) {
 			s.holders = 0
 		}
 		if s.stranded(s.holders) <= 0 {
 			continue
 		}
-		if followed[id] = cmp.Or(m.impacts.stranded[id], &strandedUnits{since: now}); len(s.closed) > 0 {
+		if tracked[id] = cmp.Or(m.impacts.stranded[id], &strandedUnits{since: now}); len(s.closed) > 0 {
 			partlyClosed = append(partlyClosed, id)
 		}
 	}
-	m.impacts.stranded = followed
+	m.impacts.stranded = tracked
 	err := m.countOrders(ctx, partlyClosed, sales)
 	for _, id := range partlyClosed {
 		s := sales[id]
-		if s.holders = max(s.holders, followed[id].orders); s.stranded(s.holders) <= 0 {
-			delete(followed, id)
+		if s.holders = max(s.holders, tracked[id].orders); s.stranded(s.holders) <= 0 {
+			delete(tracked, id)
 		}
 	}
 	return err
@@ -353,8 +353,8 @@ func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID, 
 	return nil
 }
 
-// lackingUnits returns the sales of which Redis has long offered more than the shop has free. It reads Redis again for
-// those that seem to, since buyers have taken units while the shop was read.
+// lackingUnits returns the sales for which Redis has persistently offered more than the shop has free. It rereads Redis
+// for the suspects, because buyers have taken units while the shop was read.
 func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredScope, sales map[reservation.VersionID]*saleStock) (impacts []pgstore.SaleImpact) {
 	tooMany := func(id reservation.VersionID, offered int64) int64 {
 		return offered - max(sales[id].shop.Total-sales[id].shop.Sold, 0)
@@ -415,7 +415,7 @@ func (m *Monitor) unregisteredInUse(ctx context.Context, registered []pgstore.Re
 	}
 	current, guesses := m.stores.Redis.KnownCurrentVersions(ctx, slices.Collect(maps.Keys(activities))), map[reservation.Scope]bool{}
 	for _, r := range registered {
-		guess := r.Scope // a new version mostly has the SKUs and buckets of an earlier one
+		guess := r.Scope // a new version usually has the SKUs and buckets of an earlier one
 		if version, there := current[guess.ActivityID]; there {
 			if guess.Version = version; !known[guess.VersionID()] {
 				guesses[guess] = true

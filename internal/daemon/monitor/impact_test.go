@@ -12,8 +12,8 @@ import (
 func TestUnitsAreStrandedOnlyIfMoreStayThanComeBack(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		units, cameBack []int64 // of each run
-		lasting         bool
+		units, freed []int64 // of each run
+		firing       bool
 	}{
 		"not for a minute yet":       {[]int64{5, 5, 5}, []int64{0, 0, 0}, false},
 		"for a minute":               {[]int64{5, 5, 5, 5}, []int64{0, 0, 0, 0}, true},
@@ -23,12 +23,12 @@ func TestUnitsAreStrandedOnlyIfMoreStayThanComeBack(t *testing.T) {
 		"returns that have stopped":  {[]int64{9, 9, 9, 9, 9}, []int64{0, 50, 50, 50, 50}, true},
 	} {
 		var u strandedUnits
-		lasting, now := false, time.Now()
+		firing, now := false, time.Now()
 		for i, units := range c.units {
-			lasting = u.lasting(strandedAt{now.Add(time.Duration(i) * ImpactInterval), units, c.cameBack[i], units, c.cameBack[i]}, time.Minute)
+			firing = u.observe(strandedSample{now.Add(time.Duration(i) * ImpactInterval), units, c.freed[i], units, c.freed[i]}, time.Minute)
 		}
-		if lasting != c.lasting {
-			t.Errorf("%s: lasting is %t", name, lasting)
+		if firing != c.firing {
+			t.Errorf("%s: firing is %t", name, firing)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (m *Monitor) BeginLeading() {
 	m.inherited = inheritance{}
 }
 
-// inherit reads the stored observations once. Each job that overwrites one calls it first.
+// inherit reads the stored observations once per lease. Each job that overwrites one calls it first.
 func (m *Monitor) inherit(ctx context.Context) error {
 	m.inherited.mu.Lock()
 	defer m.inherited.mu.Unlock()
@@ -70,8 +70,8 @@ func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 // speedKnownAfter is how long a new leader needs to see a working consumer commit its offsets.
 const speedKnownAfter = 20 * time.Second
 
-// continueGroups adds what takes several readings: a consumer group's speed, and how long it has been stuck.
-func (h *inheritance) continueGroups(groups []worker.Group, now time.Time) []worker.Group {
+// restoreGroups fills in what takes several readings to measure: a consumer group's speed, and how long it has been stuck.
+func (h *inheritance) restoreGroups(groups []worker.Group, now time.Time) []worker.Group {
 	groups = slices.Clone(groups)
 	for i, g := range groups {
 		at := slices.IndexFunc(h.groups, func(old worker.Group) bool { return old.Name == g.Name && old.Topic == g.Topic })

@@ -20,7 +20,7 @@ func TestARestartKeepsAConsumerGroupsState(t *testing.T) {
 		"redeployed too": {worker.Group{Lag: 9, OldestMS: 1, PerSecond: 1}, worker.Group{Lag: 9, OldestMS: 2}, true},
 	} {
 		h := inheritance{at: time.Now(), groups: []worker.Group{c.before}}
-		if g := h.continueGroups([]worker.Group{c.after}, h.at)[0]; g.Drains(time.Minute) != c.drains {
+		if g := h.restoreGroups([]worker.Group{c.after}, h.at)[0]; g.Drains(time.Minute) != c.drains {
 			t.Errorf("%s: %+v, want drains=%v", name, g, c.drains)
 		}
 	}

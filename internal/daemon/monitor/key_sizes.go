@@ -13,26 +13,26 @@ import (
 )
 
 const (
-	// sizedAtOnce bounds the scopes whose keys one probe measures, at 260 commands each.
-	sizedAtOnce = 8
-	// sampledShards is how many request shards of a resting scope are read to see whether it must be measured.
+	// maxScopesPerProbe bounds the scopes whose keys one probe measures, at 260 commands each.
+	maxScopesPerProbe = 8
+	// sampledShards is how many request shards of an idle scope are read to decide whether to measure it.
 	sampledShards = 2
-	// notableGrowth is by how many results those must have changed in all. That takes about 4,000 requests.
-	notableGrowth = 32
+	// minGrowth is the total change in those shards that triggers a measurement. It takes about 4,000 requests.
+	minGrowth = 32
 )
 
-// restingScopes are the scopes whose sale is over and that have nothing undecided, each with the time on its node.
-type restingScopes map[reservation.Scope]int64
+// idleScopes maps each scope whose sale has ended, with nothing undecided, to its node's time.
+type idleScopes map[reservation.Scope]int64
 
 // measure sizes the keys of the next few scopes, and exports the largest known sizes.
-func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope, resting restingScopes) error {
+func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope, idle idleScopes) error {
 	live := make(map[reservation.Scope]bool, len(scopes))
 	for _, scope := range scopes {
 		live[scope] = true
 	}
 	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ servicehealth.KeySizes) bool { return !live[scope] })
 	var errs []error
-	for _, k := range m.redis.KeySizes(ctx, m.withoutUnchanged(ctx, m.turn(scopes), resting)) {
+	for _, k := range m.redis.KeySizes(ctx, m.withoutUnchanged(ctx, m.nextBatch(scopes), idle)) {
 		if k.Err != nil {
 			if !redisstore.Damaged(k.Err) { // workers and reconciliations report damage
 				errs = append(errs, k.Err)
@@ -54,13 +54,13 @@ func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope, resti
 	return errors.Join(errs...)
 }
 
-// turn returns the next few scopes, round robin.
-func (m *Monitor) turn(scopes []reservation.Scope) []reservation.Scope {
-	if len(scopes) <= sizedAtOnce {
+// nextBatch returns the next few scopes, round robin.
+func (m *Monitor) nextBatch(scopes []reservation.Scope) []reservation.Scope {
+	if len(scopes) <= maxScopesPerProbe {
 		return scopes
 	}
 	begin := slices.Index(scopes, m.after) + 1 // from the first, if it has gone
-	next := make([]reservation.Scope, sizedAtOnce)
+	next := make([]reservation.Scope, maxScopesPerProbe)
 	for i := range next {
 		next[i] = scopes[(begin+i)%len(scopes)]
 	}
@@ -68,28 +68,28 @@ func (m *Monitor) turn(scopes []reservation.Scope) []reservation.Scope {
 	return next
 }
 
-// withoutUnchanged drops the resting scopes in which a sample of the request shards shows no notable change since they
+// withoutUnchanged drops the idle scopes in which a sample of the request shards shows no significant change since they
 // were measured. They can still grow, since refusals are stored too. Each probe samples other shards.
-func (m *Monitor) withoutUnchanged(ctx context.Context, scopes []reservation.Scope, resting restingScopes) []reservation.Scope {
+func (m *Monitor) withoutUnchanged(ctx context.Context, scopes []reservation.Scope, idle idleScopes) []reservation.Scope {
 	shards := make([]int, sampledShards)
 	for i := range shards {
 		m.shard = (m.shard + 1) % reservation.RequestShards
 		shards[i] = m.shard
 	}
-	sampled := slices.DeleteFunc(slices.Clone(scopes), func(scope reservation.Scope) bool { return resting[scope] == 0 })
+	sampled := slices.DeleteFunc(slices.Clone(scopes), func(scope reservation.Scope) bool { return idle[scope] == 0 })
 	counts, err := m.redis.RequestsIn(ctx, sampled, shards)
 	if err != nil {
-		return scopes // their measurement says what is wrong
+		return scopes // measuring them reports the error
 	}
-	due := slices.DeleteFunc(slices.Clone(scopes), func(scope reservation.Scope) bool { return resting[scope] != 0 })
+	due := slices.DeleteFunc(slices.Clone(scopes), func(scope reservation.Scope) bool { return idle[scope] != 0 })
 	for i, scope := range sampled {
 		last := m.sizes[scope]
-		if growth := counts[i] - last.RequestsIn(shards); max(growth, -growth) >= notableGrowth {
+		if growth := counts[i] - last.RequestsIn(shards); max(growth, -growth) >= minGrowth {
 			due = append(due, scope)
 			continue
 		}
 		if last.Fields != nil { // the next rate counts from now
-			m.sizes[scope] = servicehealth.KeySizes{Scope: scope, AtMS: max(last.AtMS, resting[scope]), Fields: last.Fields, ShardBytes: last.ShardBytes}
+			m.sizes[scope] = servicehealth.KeySizes{Scope: scope, AtMS: max(last.AtMS, idle[scope]), Fields: last.Fields, ShardBytes: last.ShardBytes}
 		}
 		delete(m.rates, scope)
 	}

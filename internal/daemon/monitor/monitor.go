@@ -22,7 +22,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Monitor holds what the jobs backlog, harms, samples and probe remember between their runs.
+// Monitor holds the state that the backlog, harms, samples and probe jobs keep between runs.
 type Monitor struct {
 	Progress Progress
 	// DriftIsOver reports whether all drift of a deep reconciliation has been disproved since.
@@ -34,11 +34,11 @@ type Monitor struct {
 	log     *slog.Logger
 	metrics *telemetry.Metrics
 	known   atomic.Pointer[knownScopes]
-	still   stillScopes
+	cache   snapshotCache
 	waits   lastWaits
 	returns blockedReselling
 	impacts stockWatch
-	halts   map[int64]bool // the tasks that the log has named
+	halts   map[int64]bool // the halts already logged
 
 	inherited inheritance
 
@@ -59,7 +59,7 @@ type Monitor struct {
 	began   time.Time
 	checked time.Time // the last search for old reports
 
-	unsoldRest time.Time // until then, sold-out sales are not searched for cancelled orders
+	nextSoldOutCheck time.Time // until then, sold-out sales are not searched for cancelled orders
 }
 
 // Open opens the probe's connections.

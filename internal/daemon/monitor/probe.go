@@ -46,12 +46,12 @@ func (m *Monitor) Probe(ctx context.Context, scopes *stores.Scopes) (schedule.Re
 	if postgresErr != nil {
 		return nil, errors.Join(postgresErr, brokersErr) // what follows would fail the same way
 	}
-	return nil, errors.Join(brokersErr, m.noteEvictions(ctx, nodes), m.noteDisks(ctx, health), m.sampleScopes(ctx, scopes), m.sampleWork(ctx))
+	return nil, errors.Join(brokersErr, m.recordEvictions(ctx, nodes), m.recordDisks(ctx, health), m.sampleScopes(ctx, scopes), m.sampleWork(ctx))
 }
 
-// noteDisks stores which brokers' disks are filling up.
-func (m *Monitor) noteDisks(ctx context.Context, health rocketmq.Health) error {
-	if answers := health.Err() == nil; health.Proxied || !answers { // a proxy does not tell, and one that hangs would use up the probe's time
+// recordDisks stores which brokers' disks are filling up.
+func (m *Monitor) recordDisks(ctx context.Context, health rocketmq.Health) error {
+	if answers := health.Err() == nil; health.Proxied || !answers { // a proxy does not report disks, and a hanging broker would use up the probe's time
 		return nil
 	}
 	filling := m.stores.Evidence.FillingDisks(ctx)
@@ -142,24 +142,24 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 	if err != nil {
 		return err
 	}
-	snapshots := m.still.snapshots(ctx, registered, m.redis.Snapshots)
+	snapshots := m.cache.snapshots(ctx, registered, m.redis.Snapshots)
 	now := time.Now()
 	m.metrics.SetStock(m.stock(registered, snapshots, now))
 	live := make([]reservation.Scope, 0, len(registered))
-	resting := restingScopes{}
+	idle := idleScopes{}
 	for i, r := range registered {
-		if !over(r, snapshots[i], now) {
+		if !pastRetention(r, snapshots[i], now) {
 			live = append(live, r.Scope)
 		}
 		if s := snapshots[i]; r.EndedBy(now) && s.Err == nil && s.Pending+s.Expiry == 0 {
-			resting[r.Scope] = s.TimeMS
+			idle[r.Scope] = s.TimeMS
 		}
 	}
-	return errors.Join(m.measure(ctx, live, resting), m.watchSoldOut(ctx, registered, snapshots))
+	return errors.Join(m.measure(ctx, live, idle), m.watchSoldOut(ctx, registered, snapshots))
 }
 
-// over reports whether a scope's retention has passed. If its node does not tell the time, ours counts.
-func over(r pgstore.RegisteredScope, snapshot redisstore.Snapshot, now time.Time) bool {
+// pastRetention reports whether a scope's retention has passed, by its node's clock or, failing that, by ours.
+func pastRetention(r pgstore.RegisteredScope, snapshot redisstore.Snapshot, now time.Time) bool {
 	if snapshot.Err != nil {
 		return !r.RetentionUntil.After(now)
 	}
@@ -174,7 +174,7 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 	available := map[reservation.Scope][]int64{} // of the buckets on sale, by the version's bucket 0
 	for i, snapshot := range snapshots {
 		switch {
-		case over(registered[i], snapshot, now):
+		case pastRetention(registered[i], snapshot, now):
 			continue
 		case snapshot.Err != nil:
 			s.States["unreadable"]++
@@ -252,7 +252,7 @@ func (m *Monitor) sampleWork(ctx context.Context) error {
 	return errors.Join(err, m.sampleReports(ctx), m.samplePurge(ctx))
 }
 
-// samplePurge exports what the last purge had to keep, also if a command made it.
+// samplePurge exports what the last purge had to keep, even if a command ran it.
 func (m *Monitor) samplePurge(ctx context.Context) error {
 	kept, err := m.stores.Postgres.Purge.ClaimsLastKept(ctx)
 	if err == nil {
@@ -261,7 +261,7 @@ func (m *Monitor) samplePurge(ctx context.Context) error {
 	return err
 }
 
-// reportsInterval is how often old reports are looked for: there may be many.
+// reportsInterval is the time between searches for old reports, of which there may be many.
 const reportsInterval = time.Hour
 
 // sampleReports exports for how long reports have outlived reconcile.retention:

@@ -22,7 +22,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	var samples []pgstore.VersionSample
 	waits := m.waits.byScope()
 	tally, answered := worker.NewTally(), true
-	for i, s := range m.still.snapshots(ctx, registered, m.stores.Redis.Snapshots) { // the buckets of a version follow each other
+	for i, s := range m.cache.snapshots(ctx, registered, m.stores.Redis.Snapshots) { // the buckets of a version follow each other
 		if s.Err != nil || !s.Configured() {
 			tally.Unread(scopes[i], s.Err, redisstore.Damaged(s.Err))
 			answered = answered && !s.Unreachable()
@@ -48,7 +48,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	return schedule.Result{"kept": len(samples)}, tally.Err()
 }
 
-// record keeps the samples. Only a round in which every node answered says that the other versions are unchanged.
+// record stores the samples. Only a round in which every node answered proves that the other versions are unchanged.
 func (m *Monitor) record(ctx context.Context, samples []pgstore.VersionSample, answered bool) error {
 	if err := m.stores.Postgres.Samples.Record(ctx, samples); err != nil || !answered {
 		return err

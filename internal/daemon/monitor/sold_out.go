@@ -16,22 +16,22 @@ import (
 )
 
 // watchSoldOut keeps a task open for each open sale that is sold out although cancelled orders hold some of its units.
-// With returns on there is none, since those units come back.
+// With reselling enabled there is no such task, because those units go back on sale.
 func (m *Monitor) watchSoldOut(ctx context.Context, registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) error {
 	var candidates map[reservation.VersionID]int64
 	if !m.cfg.Returns.Enabled {
 		began := time.Now()
-		if began.Before(m.unsoldRest) || slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
-			return nil // nothing new is known, so the tasks stay as they are
+		if began.Before(m.nextSoldOutCheck) || slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
+			return nil // the state is unknown, so the tasks stay as they are
 		}
-		defer func() { m.unsoldRest = began.Add(min(30*time.Since(began), 5*time.Minute)) }() // a warning that notifies nobody must cost little
+		defer func() { m.nextSoldOutCheck = began.Add(min(30*time.Since(began), 5*time.Minute)) }() // a warning that notifies nobody must cost little
 		candidates = soldOut(registered, snapshots)
 	}
 	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.SoldOutWatch)
 	if err != nil {
 		return err
 	}
-	firing, err := m.unsold(ctx, candidates)
+	firing, err := m.unsoldReports(ctx, candidates)
 	if err != nil {
 		return err
 	}
@@ -41,8 +41,8 @@ func (m *Monitor) watchSoldOut(ctx context.Context, registered []pgstore.Registe
 	return err
 }
 
-// unsold returns the reports for the versions whose number of unsold units no operator has accepted.
-func (m *Monitor) unsold(ctx context.Context, soldOut map[reservation.VersionID]int64) (reports []reservation.TaskReport, _ error) {
+// unsoldReports returns a report for each version whose number of unsold units no operator has accepted.
+func (m *Monitor) unsoldReports(ctx context.Context, soldOut map[reservation.VersionID]int64) (reports []reservation.TaskReport, _ error) {
 	const kind = reconcile.CheckCancelledHoldsStock
 	if len(soldOut) == 0 {
 		return nil, nil

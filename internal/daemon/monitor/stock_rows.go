@@ -12,8 +12,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// watchStockRows keeps a task open for each selling SKU that lacks its row in the shop's stock. Such a sale counts as
-// one of which the shop has no units, unless an operator has dismissed its task because its stock is kept elsewhere.
+// watchStockRows keeps a task open for each selling SKU that has no stock row. The shop is then taken to have no units
+// of it, unless an operator has dismissed the task because its stock is kept elsewhere.
 func (m *Monitor) watchStockRows(ctx context.Context, on inspect.Sources, sales map[reservation.VersionID]*saleStock) error {
 	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.StockRowWatch)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// noteUnreleased takes an early check's counts of expired reservations. If they have fallen, the stored unsold
+// recordUnreleased records an early check's counts of expired reservations. If they have fallen, the stored unsold
 // units are corrected at once: they would otherwise outlast the halt that explained them, and notify.
-func (m *Monitor) noteUnreleased(ctx context.Context, seen fencer.Seen) error {
+func (m *Monitor) recordUnreleased(ctx context.Context, seen fencer.Seen) error {
 	w := &m.impacts
 	w.mu.Lock()
 	defer w.mu.Unlock()

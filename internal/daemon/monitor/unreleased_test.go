@@ -36,7 +36,7 @@ func TestAnIncompleteCheckDoesNotHideALaterDecrease(t *testing.T) {
 	var m Monitor
 	m.impacts.stored.Unsold = []pgstore.SaleImpact{{Sale: sale, Units: 24, Expired: 24}}
 	m.impacts.waiting = map[reservation.VersionID]int64{sale: 24}
-	if err := m.noteUnreleased(t.Context(), fencer.Seen{Complete: false}); err != nil {
+	if err := m.recordUnreleased(t.Context(), fencer.Seen{Complete: false}); err != nil {
 		t.Fatal(err)
 	}
 	if unsold := stillUnsold(m.impacts.stored.Unsold, m.impacts.waiting, nil); len(unsold) != 0 {
@@ -49,7 +49,7 @@ func TestADecreaseDuringIncompleteChecksIsNotSubtractedTwice(t *testing.T) {
 	var m Monitor
 	m.impacts.waiting = map[reservation.VersionID]int64{scope.VersionID(): 100}
 	seen := fencer.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: make([]worker.Unanswered, 24)}}
-	if err := m.noteUnreleased(t.Context(), seen); err != nil {
+	if err := m.recordUnreleased(t.Context(), seen); err != nil {
 		t.Fatal(err)
 	}
 	measured := []pgstore.SaleImpact{{Sale: scope.VersionID(), Units: 24, Expired: 24}}

@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// renewAfter is how often an observation is written while there is nothing to tell.
+	// renewAfter is how often the observation is rewritten while no buyer is waiting.
 	renewAfter = pgstore.ObservationLasts / 4
-	// notedScopes bounds the scopes whose longest wait is stored for the console.
-	notedScopes = 1000
+	// maxStoredScopes bounds the scopes whose longest wait is stored for the console.
+	maxStoredScopes = 1000
 )
 
-// lastWaits is the result of the last look at the buyers.
+// lastWaits is the result of the last early check.
 type lastWaits struct {
 	mu      sync.Mutex
 	scopes  map[string]time.Duration
@@ -31,8 +31,8 @@ type lastWaits struct {
 	quietAt time.Time // when "nobody waits" was last stored; zero if something else was stored since
 }
 
-// RecordCheck exports and stores what a look at the buyers has seen, and ends the tasks whose cause has gone.
-// A check that missed some buyers may say that others wait, but never that nobody does.
+// RecordCheck exports and stores the result of an early check, and resolves the tasks whose cause has cleared.
+// An incomplete check may report waiting buyers, but never that there are none.
 func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.Seen, policy reservation.Policy) error {
 	if err := m.countHalted(ctx, &seen); err != nil {
 		m.metrics.WaitsUnknown()
@@ -45,16 +45,16 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.
 	if err := m.inherit(ctx); err != nil {
 		return err
 	}
-	seen.Groups = m.inherited.continueGroups(seen.Groups, time.Now())
+	seen.Groups = m.inherited.restoreGroups(seen.Groups, time.Now())
 	m.metrics.SetWaits(seen.Waits, seen.Ended)
-	err := errors.Join(m.noteUnreleased(ctx, seen), m.noteWaits(ctx, seen.Waits))
+	err := errors.Join(m.recordUnreleased(ctx, seen), m.recordWaits(ctx, seen.Waits))
 	if !seen.Complete {
 		return err
 	}
 	return errors.Join(err, m.resolveAnswered(ctx, began.Add(-fencer.CountedFrom(policy)), seen))
 }
 
-func (m *Monitor) noteWaits(ctx context.Context, waits worker.Waits) error {
+func (m *Monitor) recordWaits(ctx context.Context, waits worker.Waits) error {
 	last := &m.waits
 	last.mu.Lock()
 	last.scopes, last.at = waits.Scopes, time.Now()
@@ -63,7 +63,7 @@ func (m *Monitor) noteWaits(ctx context.Context, waits worker.Waits) error {
 	if quiet && time.Since(last.quietAt) < renewAfter {
 		return nil
 	}
-	waits.Scopes, waits.Waits = longest(waits.Scopes, notedScopes), bounded(waits.Waits, notedScopes)
+	waits.Scopes, waits.Waits = longest(waits.Scopes, maxStoredScopes), bounded(waits.Waits, maxStoredScopes)
 	err := m.stores.Postgres.NoteWaits(ctx, waits)
 	if last.quietAt = (time.Time{}); quiet && err == nil {
 		last.quietAt = time.Now()
@@ -113,7 +113,7 @@ func (m *Monitor) resolveAnswered(ctx context.Context, coveredUntil time.Time, s
 	if err != nil || len(evaluation.Open()) == 0 {
 		return err
 	}
-	held, err := m.stores.Postgres.Registry.HeldScopes(ctx) // whoever holds a scope wants to find it as it was
+	held, err := m.stores.Postgres.Registry.HeldScopes(ctx) // the tasks of a held scope stay as they are
 	if err != nil {
 		return err
 	}

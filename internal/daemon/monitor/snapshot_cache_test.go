@@ -15,7 +15,7 @@ import (
 func TestEndedScopesThatStandStillAreReadRarely(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		ended := time.Now().Add(-2 * endedFor)
+		ended := time.Now().Add(-2 * cacheAfterEnd)
 		registered := []pgstore.RegisteredScope{
 			{Scope: reservation.Scope{SKUID: "running"}, EndsAt: time.Now().Add(time.Hour)},
 			{Scope: reservation.Scope{SKUID: "still"}, EndsAt: ended},
@@ -33,9 +33,9 @@ func TestEndedScopesThatStandStillAreReadRarely(t *testing.T) {
 			}
 			return snapshots
 		}
-		var still stillScopes
+		var cache snapshotCache
 		for range 10 {
-			if got := still.snapshots(t.Context(), registered, read); got[1].Available != 7 {
+			if got := cache.snapshots(t.Context(), registered, read); got[1].Available != 7 {
 				t.Errorf("the still scope shows %+v", got[1])
 			}
 			time.Sleep(time.Minute)
