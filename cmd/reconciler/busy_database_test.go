@@ -45,18 +45,19 @@ func TestDoctorNamesALockAndItsHolder(t *testing.T) {
 		"a migration behind a report": {held: `TABLE sales`, queued: alter, lock: "is queued for AccessExclusiveLock on sales", timesOut: true},
 		"an index build":              {held: `CREATE INDEX ON sales (at)`, lock: "holds ShareLock on sales"},
 		"the version table":           {held: `LOCK seckill.schema_version`, lock: "on seckill.schema_version", timesOut: true},
+		"an uncommitted row":          {held: `INSERT INTO unrelated VALUES (1)`, queued: `INSERT INTO unrelated VALUES (1)`, lock: "(blocked sessions: 1)"},
 		"an unrelated table":          {held: `TABLE sales; LOCK unrelated`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newOwnShop(t, 1)
 			s.env = append(s.env, "RECONCILER_SCOPES_DISCOVER=off")
-			s.sql(`CREATE TABLE unrelated ()`)
+			s.sql(`CREATE TABLE unrelated (id int PRIMARY KEY)`)
 			holder, _ := holdOpen(t, s.db.Config().ConnString(), c.held)
 			if c.queued != "" {
 				go s.db.Exec(t.Context(), c.queued)
-				stacktest.Await(t, "the migration is queued", func() bool {
-					return s.db.QueryRow(t.Context(), `SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'`).Scan() == nil
+				stacktest.Await(t, "the statement is queued", func() bool {
+					return s.db.QueryRow(t.Context(), `SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`).Scan() == nil
 				})
 			}
 			_, stdout, _ := s.program("doctor", "--limit", "5m", "--output", "json")
