@@ -2,6 +2,7 @@ package lua
 
 import (
 	"cmp"
+
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -1,6 +1,7 @@
 package lua_test
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,9 +31,7 @@ func TestReserveStoresTheFirstExtraFields(t *testing.T) {
 		extra := with(numberedFields(5), "user", "", "a.b:c-D_"+strings.Repeat("9", 120), "北门\n\x00", "id", "7")
 		same(w, "reply", w.reserveWith(extra), lua.ReserveReply{ReservationID: rid, Remaining: 1, Status: "QUEUED"})
 		want := with(w.hash(reservation.StatusReserved), "reserved_at_ms", itoa(w.base), "updated_at_ms", itoa(w.base))
-		for name, value := range extra {
-			want[name] = value
-		}
+		maps.Copy(want, extra)
 		same(w, "reservation", w.dump()["resv:r1"].(dumped).Content, any(want))
 		w.allExpireAtRetention()
 		w.unchanged(func() { same(w, "replay", w.reserveWith(fields{"id": "8", "other": "x"}).Replay, true) })

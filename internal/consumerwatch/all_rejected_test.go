@@ -1,7 +1,7 @@
 package consumerwatch
 
 import (
-	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
@@ -11,7 +11,7 @@ import (
 // rejected returns n rejections by so many buyers, spread evenly over the period, newest first.
 func rejected(n, buyers int, over time.Duration) (all []rejection) {
 	for i := range n {
-		all = append(all, rejection{userID: fmt.Sprint(i % buyers), age: over * time.Duration(i) / time.Duration(max(n-1, 1))})
+		all = append(all, rejection{userID: strconv.Itoa(i % buyers), age: over * time.Duration(i) / time.Duration(max(n-1, 1))})
 	}
 	return all
 }

@@ -107,7 +107,8 @@ func (l lifeCycles) seed(tasks []reservation.Task, age time.Duration) {
 	}
 	l.exec(`DELETE FROM seckill.manual_task`)
 	l.exec(`INSERT INTO seckill.manual_task (kind, scope, cause, count, sample, first_seen_at, last_seen_at)
-		SELECT t.*, 1, ARRAY[$4], now() - $5::interval, now() - $5::interval FROM unnest($1::text[], $2::text[], $3::text[]) AS t`,
+		SELECT kind, scope, cause, 1, ARRAY[$4], now() - $5::interval, now() - $5::interval
+		FROM unnest($1::text[], $2::text[], $3::text[]) AS t (kind, scope, cause)`,
 		kinds, scopes, causes, l.subject, age)
 }
 

@@ -168,12 +168,13 @@ func start(t *testing.T, c config.Config) *instance {
 	t.Cleanup(func() {
 		i.http.CloseIdleConnections()
 		must(t, i.stop())
-		told := logged.String()
+		var told strings.Builder
+		told.WriteString(logged.String())
 		for _, family := range i.exported() {
-			told += family.String()
+			told.WriteString(family.String())
 		}
 		for _, secret := range []string{testToken, testKey, "alice", "buyer-", "Elm Street"} {
-			if strings.Contains(told, secret) {
+			if strings.Contains(told.String(), secret) {
 				t.Errorf("%q is in the log or the metrics:\n%s", secret, logged)
 			}
 		}

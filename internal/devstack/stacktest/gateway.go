@@ -8,7 +8,7 @@ import (
 )
 
 // GatewayToken is the token of a service from [StartGateway].
-const GatewayToken = "the-backends-token" //nolint:gosec // only tests use it
+const GatewayToken = "the-backends-token"
 
 // GatewaySettings are the variables with which `reconciler gateway` listens at addr and accepts [GatewayToken].
 func GatewaySettings(addr, key string) []string {

@@ -156,7 +156,7 @@ func (e ending) unlessChanged(ctx context.Context, tx pgx.Tx, tasks []Task) ([]T
 	for i, t := range tasks {
 		ids[i], lastSeen[i] = t.ID, t.LastSeenAt
 	}
-	return e.apply(ctx, tx, `id = ANY ($4) AND (id, last_seen_at) IN (SELECT * FROM unnest($4::bigint[], $5::timestamptz[]))`, ids, lastSeen)
+	return e.apply(ctx, tx, `id = ANY ($4) AND (id, last_seen_at) IN (SELECT unnest($4::bigint[]), unnest($5::timestamptz[]))`, ids, lastSeen)
 }
 
 // unsuppressed drops the reports whose task was dismissed permanently, or has ended during the evaluation. The detector
