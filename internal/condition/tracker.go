@@ -24,11 +24,10 @@ const (
 	Firing
 )
 
-// Rule says when a condition fires and resolves. The zero Rule follows each evaluation immediately.
+// Rule says when a condition fires. The zero Rule follows each evaluation immediately.
 type Rule struct {
-	For           time.Duration // how long it must be true before it fires
-	Evaluations   int           // how many evaluations must also find it true, with no false one in between
-	KeepFiringFor time.Duration // how long a firing condition must be false before it resolves
+	For         time.Duration // how long it must be true before it fires
+	Evaluations int           // how many evaluations must also find it true, with no false one in between
 }
 
 // Status is the state of one condition. The zero Status is inactive.
@@ -38,7 +37,6 @@ type Status struct {
 
 	evaluations int // that found it true
 	restored    bool
-	falseSince  time.Time // set while [Rule.KeepFiringFor] delays its resolution
 }
 
 // Restored returns the status of a condition that was stored as firing. Only its start is stored, so it is taken to
@@ -75,7 +73,7 @@ func (s Status) next(rule Rule, now time.Time, value Value) Status {
 	case True:
 		return s.afterTrue(rule, now)
 	case False:
-		return s.afterFalse(rule, now)
+		return Status{}
 	default:
 		return s
 	}
@@ -87,19 +85,9 @@ func (s Status) afterTrue(rule Rule, now time.Time) Status {
 		s.ActiveAt = now
 	}
 	s.evaluations++
-	s.State, s.falseSince = Pending, time.Time{}
+	s.State = Pending
 	if now.Sub(s.ActiveAt) >= rule.For && (s.restored || s.evaluations >= rule.Evaluations) {
 		s.State = Firing
-	}
-	return s
-}
-
-func (s Status) afterFalse(rule Rule, now time.Time) Status {
-	if s.falseSince.IsZero() {
-		s.falseSince = now
-	}
-	if s.State != Firing || now.Sub(s.falseSince) >= rule.KeepFiringFor {
-		return Status{}
 	}
 	return s
 }

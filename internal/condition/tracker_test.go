@@ -13,7 +13,6 @@ func TestWhenAConditionFiresAndResolves(t *testing.T) {
 	values := map[rune]Value{'T': True, 'F': False, '?': Unknown}
 	letters := map[State]string{Inactive: "-", Pending: "p", Firing: "f"}
 	wait, count := Rule{For: 2 * time.Minute}, Rule{Evaluations: 3}
-	keep := Rule{For: time.Minute, KeepFiringFor: 2 * time.Minute}
 	restored := Tracker[string]{"a": Restored(start.Add(-time.Hour))}
 	for name, c := range map[string]struct {
 		rule   Rule
@@ -30,10 +29,6 @@ func TestWhenAConditionFiresAndResolves(t *testing.T) {
 		"fires after Evaluations":          {count, nil, "TTFTTTT", "pp-ppff"},
 		"unknown is not counted":           {count, nil, "T??TT", "ppppf"},
 		"both limits apply":                {Rule{For: 3 * time.Minute, Evaluations: 2}, nil, "TTTTFT???T", "pppf-ppppf"},
-		"keeps firing":                     {keep, nil, "TTFFFT", "pfff-p"},
-		"true restarts KeepFiringFor":      {keep, nil, "TTFFTFFF", "pffffff-"},
-		"only false ends KeepFiringFor":    {keep, nil, "TTF???F", "pfffff-"},
-		"a pending one is not kept":        {keep, nil, "TF", "p-"},
 		"a restored one does not wait":     {wait, restored, "?TFT", "ff-p"},
 		"a restored one is not recounted":  {count, restored, "TFTTT", "f-ppf"},
 		"a longer For applies immediately": {Rule{For: time.Hour + time.Minute}, restored, "TT", "pf"},
