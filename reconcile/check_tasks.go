@@ -36,7 +36,7 @@ var taskKinds = []Check{
 		Compares: "first-look: an activity's Redis-only rejections with all its reservations",
 	},
 	{
-		ID: taskkind.AllRejected, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: taskkind.TaskAllRejected, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "harms: an activity's rejected buyers with its last order",
 	},
 	{

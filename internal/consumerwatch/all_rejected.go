@@ -111,7 +111,7 @@ func (d *Detector) findAllRejected(ctx context.Context, newest []pgstore.RecentC
 		if err != nil {
 			errs = append(errs, fmt.Errorf("check the rejections of activity %s: %w", id, err))
 		} else if len(buyers) > 0 {
-			task := reservation.TaskReport{Kind: taskkind.AllRejected, Cause: causeRejectedByClaim, Scope: buyers[0].Scope.Tag(), Count: len(buyers)}
+			task := reservation.TaskReport{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim, Scope: buyers[0].Scope.Tag(), Count: len(buyers)}
 			for _, r := range buyers {
 				task.Sample = append(task.Sample, r.ID)
 			}
@@ -146,7 +146,7 @@ func (d *Detector) rejectedBuyers(ctx context.Context, id string, buckets []pgst
 
 // operatorKnows reports whether the task was dismissed in any bucket of the activity, or would repeat its rejection_storm.
 func (d *Detector) operatorKnows(ctx context.Context, id string, scopes []reservation.Scope) (bool, error) {
-	dismissed, err := d.Postgres.Tasks.DismissedAgo(ctx, reservation.Task{Kind: taskkind.AllRejected, Cause: causeRejectedByClaim}, scopes)
+	dismissed, err := d.Postgres.Tasks.DismissedAgo(ctx, reservation.Task{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim}, scopes)
 	if err != nil || len(dismissed) > 0 {
 		return true, err
 	}

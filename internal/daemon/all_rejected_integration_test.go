@@ -33,7 +33,7 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 		return s, d, func(n int) []pgstore.Task {
 			t.Helper()
 			s.steps(d, daemon.JobImpact, daemon.JobEarlyCheck)
-			tasks := s.tasksOf(taskkind.AllRejected)
+			tasks := s.tasksOf(taskkind.TaskAllRejected)
 			if len(tasks) != n {
 				t.Fatalf("tasks %+v, want %d", tasks, n)
 			}
@@ -73,7 +73,7 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 			t.Parallel()
 			s, d, _ := start(t)
 			c.stage(s)
-			if s.steps(d, daemon.JobImpact); len(s.tasksOf(taskkind.AllRejected)) != c.tasks {
+			if s.steps(d, daemon.JobImpact); len(s.tasksOf(taskkind.TaskAllRejected)) != c.tasks {
 				t.Errorf("tasks %v, want %d", s.tasks(), c.tasks)
 			}
 		})

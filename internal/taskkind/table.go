@@ -1,7 +1,7 @@
 package taskkind
 
-// AllRejected is the kind of task for an activity whose consumer rejects every buyer.
-const AllRejected = "all_rejected"
+// TaskAllRejected is the kind of task for an activity whose consumer rejects every buyer.
+const TaskAllRejected = "all_rejected"
 
 // table has a row for every kind that the program raises, and each names its closer. Tests demand that. A row KIND/CAUSE
 // replaces the traits that it sets, and inherits the others.
@@ -25,7 +25,7 @@ var table = map[string]Traits{
 	"postgres_changed/timeline_changed":          {Notifies: AfterMaintenance},
 
 	// Messages.
-	AllRejected:                         {Closer: RejectionWatch, Dismissal: PermanentIfRejected, DelaysNobody: true},
+	TaskAllRejected:                         {Closer: RejectionWatch, Dismissal: PermanentIfRejected, DelaysNobody: true},
 	"dead_letter":                       {Closer: BuyerWaits, AboutWaits: true, Remedy: DeadLetter},
 	"evidence_stuck":                    {Closer: BuyerWaits, Gathered: true, AboutWaits: true, Remedy: Stuck},
 	"rejection_storm":                   {Closer: Operator, DelaysNobody: true, AllowsRecount: true},

@@ -183,6 +183,9 @@ var free = []string{
 	"Jobs.Control", "Registry.Revision", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
+	// Which closed buckets can get no further order.
+	"ClosedBuckets", "NoteDrained", "NoteNotQuiet", "NoteQuiet",
+
 	// Which imported sales Redis still holds.
 	"LatelyImported", "NoteDropped", "NoteVersionsOnSale",
 
