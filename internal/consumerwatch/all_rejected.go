@@ -1,6 +1,7 @@
 package consumerwatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -154,11 +155,11 @@ func (d *Detector) operatorKnows(ctx context.Context, id string, scopes []reserv
 	return len(storms) > 0, err
 }
 
-// readRejections finds the claims' reservations in the buckets, since a claim names no buyer. It keeps their order.
+// readRejections finds the claims' reservations in the buckets, since a claim names no buyer. It returns the newest first.
 func (d *Detector) readRejections(ctx context.Context, claims []pgstore.RecentClaim, scopes []reservation.Scope) (found []rejection, _ error) {
 	var refs []reservation.Ref
 	ages := make(map[string]time.Duration, len(claims))
-	for _, c := range claims {
+	for _, c := range fromBothEnds(claims) {
 		ages[c.ID] = c.Age
 		for _, s := range scopes {
 			if len(refs) < mostHashesRead && c.MayBeIn(s) {
@@ -171,7 +172,20 @@ func (d *Detector) readRejections(ctx context.Context, claims []pgstore.RecentCl
 			found = append(found, rejection{reservation.Ref{Scope: m.Scope, ID: m.ID}, m.Reservation.UserID, ages[m.ID]})
 		}
 	})
+	slices.SortStableFunc(found, func(a, b rejection) int { return cmp.Compare(a.age, b.age) })
 	return found, err
+}
+
+// fromBothEnds alternates between the newest and the oldest claims, so that any prefix spans their whole period.
+func fromBothEnds(claims []pgstore.RecentClaim) []pgstore.RecentClaim {
+	alternating := make([]pgstore.RecentClaim, len(claims))
+	for i := range claims {
+		alternating[i] = claims[i/2]
+		if i%2 == 1 {
+			alternating[i] = claims[len(claims)-1-i/2]
+		}
+	}
+	return alternating
 }
 
 // unexplained drops the rejections for which a healthy shop has a reason: the buyer has an order for the SKU, or its stock

@@ -2,10 +2,12 @@ package consumerwatch
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/seeded"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // rejected returns n rejections by so many buyers, spread evenly over the period, newest first.
@@ -49,6 +51,23 @@ func TestASaleThatRejectsAtRandomStaysQuiet(t *testing.T) {
 		}
 		if fires := rejectsEverybody(rejected(longest, longest, time.Hour)) != nil; fires != (percent == 100) {
 			t.Errorf("rejecting %d%%: %d buyers in a row, fires: %t", percent, longest, fires)
+		}
+	}
+}
+
+func TestTheReadLimitKeepsTheOldestRejection(t *testing.T) {
+	t.Parallel()
+	for ids, want := range map[string]string{"": "", "a": "a", "abcd": "adbc", "abcde": "aebdc"} {
+		var claims []pgstore.RecentClaim
+		for _, id := range ids {
+			claims = append(claims, pgstore.RecentClaim{ID: string(id)})
+		}
+		var got strings.Builder
+		for _, c := range fromBothEnds(claims) {
+			got.WriteString(c.ID)
+		}
+		if got.String() != want {
+			t.Errorf("%q is read as %q, want %q", ids, got.String(), want)
 		}
 	}
 }

@@ -25,7 +25,7 @@ var table = map[string]Traits{
 	"postgres_changed/timeline_changed":          {Notifies: AfterMaintenance},
 
 	// Messages.
-	TaskAllRejected:                         {Closer: RejectionWatch, Dismissal: PermanentIfRejected, DelaysNobody: true},
+	TaskAllRejected:                     {Closer: RejectionWatch, Dismissal: PermanentIfRejected, DelaysNobody: true},
 	"dead_letter":                       {Closer: BuyerWaits, AboutWaits: true, Remedy: DeadLetter},
 	"evidence_stuck":                    {Closer: BuyerWaits, Gathered: true, AboutWaits: true, Remedy: Stuck},
 	"rejection_storm":                   {Closer: Operator, DelaysNobody: true, AllowsRecount: true},
