@@ -45,11 +45,13 @@ var tableLocksSQL = usedSQL + `
 //
 // An order may wait for a table that no view reads, so a waiter is also involved if its login can write to a used
 // table. The waits of a standby for the lease, of a reconciliation for its turn, and of doctor hold up no order.
+// Neither does a vacuum, which locks indexes as a writer does.
 var sessionsSQL = usedSQL + `,
 	here AS (SELECT oid FROM pg_database WHERE datname = current_database()),
 	sessions AS (
 		SELECT coalesce(pid, 0) AS pid, min(virtualtransaction) AS transaction, bool_or(NOT granted) AS waits,
-		       bool_or(ours) AS uses, bool_or(ours AND mode = 'RowExclusiveLock') AS writes
+		       bool_or(ours) AS uses,
+		       bool_or(ours AND mode = 'RowExclusiveLock') AND NOT bool_or(ours AND mode = 'ShareUpdateExclusiveLock') AS writes
 		FROM (SELECT pid, virtualtransaction, granted, mode, (database = (TABLE here) AND relation IN (TABLE used)) IS TRUE AS ours
 		      FROM pg_locks WHERE mode <> 'SIReadLock') AS l
 		GROUP BY 1)
