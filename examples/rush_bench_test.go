@@ -81,7 +81,7 @@ func measureSale(t *testing.T, section string, startGateways front, unsent int) 
 	}
 	benchpage.Publish(t, section, fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
 
-| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |
+| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY, worst run | P99 until the last reply | orders | of these, after a resend | last order after |
 |---|---|---|---|---|---|---|---|---|
 | %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |
 `, len(runs), host, number(r.buyers), r.lag.Seconds(), number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(),
@@ -94,7 +94,7 @@ func medianSale(runs []saleResult) saleResult {
 		buyers:    runs[0].buyers,
 		won:       benchpage.Median(runs, func(r saleResult) int { return r.won }),
 		soldOut:   benchpage.Median(runs, func(r saleResult) int { return r.soldOut }),
-		busy:      benchpage.Median(runs, func(r saleResult) int { return r.busy }),
+		busy:      slices.MaxFunc(runs, func(a, b saleResult) int { return a.busy - b.busy }).busy,
 		orders:    benchpage.Median(runs, func(r saleResult) int { return r.orders }),
 		resent:    benchpage.Median(runs, func(r saleResult) int { return r.resent }),
 		lag:       benchpage.Median(runs, func(r saleResult) time.Duration { return r.lag }),

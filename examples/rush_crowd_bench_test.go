@@ -63,9 +63,13 @@ func (c *openCrowd) connect(ctx context.Context, addr string) {
 func (c *openCrowd) connectHTTP(ctx context.Context, addr, activity string) {
 	requests, service := make(chan string, len(c.visitors)), &httpPool{addr: addr}
 	c.gateways = append(c.gateways, requests)
+	const poolSize = 9000 // the two surviving instances' pools must fit the generator's 20,000 files
+	connections := make(chan struct{}, poolSize)
 	call := func(line string) {
 		user, retry, _ := strings.Cut(line, " ")
+		connections <- struct{}{}
 		code, err := service.post("/v1/reserve", purchaseJSON(activity, sku, user, retry != "true"))
+		<-connections
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			c.lose(requests)
 		}
