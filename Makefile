@@ -12,6 +12,7 @@ GOVULNCHECK   := .bin/govulncheck
 GOVULNCHECK_VERSION := v1.9.0
 # The vulnerability database as a module: it comes through the module proxy and is the same for everyone.
 VULNDB_VERSION := v0.0.0-20261105234957-e22db6528018
+RUFF_VERSION  := 0.17.8
 NFPM_VERSION  := v2.48.0
 GORELEASER_VERSION := v2.17.0
 DEVSTACK      := .bin/devstack
@@ -219,7 +220,7 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/ben
 	@$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK))
 
 .PHONY: lint
-lint: $(GOLANGCI_LINT) lint-java ## run the linters (make lint FIX=1 corrects what it can)
+lint: $(GOLANGCI_LINT) lint-java lint-python ## run the linters (make lint FIX=1 corrects what it can)
 	$(GOLANGCI_LINT) config verify
 	$(ROOMY) $(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
 	cd bench && $(ROOMY) $(abspath $(GOLANGCI_LINT)) run $(if $(FIX),--fix) ./...
@@ -228,6 +229,15 @@ lint: $(GOLANGCI_LINT) lint-java ## run the linters (make lint FIX=1 corrects wh
 lint-java: $(DEVSTACK)
 	@$(DEVSTACK) install-maven
 	mvn -q -B -f examples/java checkstyle:check
+
+.PHONY: lint-python
+lint-python: $(DEVSTACK)
+	@if ! .bin/python/bin/ruff --version 2>/dev/null | grep -qx 'ruff $(RUFF_VERSION)'; then \
+		/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || $(DEVSTACK) install-python; \
+		/usr/bin/python3 -m venv .bin/python; \
+		.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION); \
+	fi
+	.bin/python/bin/ruff check --quiet --no-cache examples/testdata/generated_client.py
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## scan for known vulnerabilities in code that the daemon calls

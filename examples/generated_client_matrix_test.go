@@ -28,7 +28,6 @@ func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
 	s.run("sh", "-c", `PATH=$0:$PATH exec "$@"`, bin, // the generator runs ruff
 		"openapi-python-client", "generate", "--fail-on-warning", "--meta", "none", "--path", "../docs/gateway.openapi.json", "--output-path", filepath.Join(dir, "gateway_client"))
 	const script = "testdata/generated_client.py"
-	s.run(bin+"/ruff", "check", "--no-cache", script)
 
 	printed := string(s.run("timeout", "600", bin+"/python", script, "http://"+s.gateway, stacktest.GatewayToken, s.ActivityID, sku, user))
 	order, created := strings.CutPrefix(strings.TrimSpace(printed), "ORDER_CREATED ")
