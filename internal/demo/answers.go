@@ -23,11 +23,20 @@ type Answers struct {
 	Excused  map[answercheck.Cause]int `json:"excused"`  // requests with a false answer that nothing could prevent
 }
 
-func (a Answers) excused() (requests int) {
-	for _, n := range a.Excused {
-		requests += n
+// summary says how many buyers were misled, and what those under a stated exception heard.
+func (a Answers) summary() []string {
+	lines := []string{fmt.Sprintf("Checked %d answers to buyers. Buyers who were misled against the guarantee: %d.", a.Answers, a.False)}
+	if n := a.Excused[answercheck.RedisLostWrite]; n > 0 {
+		lines = append(lines,
+			fmt.Sprintf(`Buyers who heard "not found" and ended up with an order: %d. The failover had erased their`, n),
+			"reservation, so the gateway could not know of it. The guarantee states this exception.")
 	}
-	return requests
+	if n := a.Excused[answercheck.OutcomeChanged]; n > 0 {
+		lines = append(lines,
+			fmt.Sprintf(`Buyers who heard "cancelled" and then paid late, which revived their order: %d.`, n),
+			"That answer was true when they heard it. The guarantee states this exception.")
+	}
+	return lines
 }
 
 // appTick is the pause between two rounds of the apps.

@@ -23,7 +23,7 @@ func TestAFalseAnswerBreaksTheVerdict(t *testing.T) {
 	}
 	outputs := report.Summary(false) + report.Markdown() + string(encoded)
 	for _, want := range []string{
-		"BROKEN", "S4: false denial: the buyer was told NOT_FOUND (misled)", "1 preventable, 1 not", "| false or missing answer | 1 |",
+		"BROKEN", "S4: false denial: the buyer was told NOT_FOUND (misled)", "against the guarantee: 1.", `heard "not found" and ended up with an order: 1.`, "| false or missing answer | 1 |",
 		`"answers":{"requests":2,"answers":2,"false":1,"excused":{"redis_lost_write":1}}`,
 	} {
 		if !strings.Contains(outputs, want) {

@@ -88,7 +88,7 @@ func (r *Report) totals() (lines []string) {
 	}
 	addf("The broker was stopped once, and the daemon was killed %d times.", r.DaemonKills)
 	addf("It moved %d spare units to sold-out buckets, and put %d cancelled units back on sale.", r.Last.Moved, r.Payments.Returned)
-	addf("Checked %d answers to buyers. Requests with a false one: %d preventable, %d not.", r.Answers.Answers, r.Answers.False, r.Answers.excused())
+	lines = append(lines, r.Answers.summary()...)
 	addf("Total: %d buyers, %d units, %d paid orders, %d units left.", r.Users, r.Units, r.Payments.Paid, r.Payments.OnSale)
 	return lines
 }
