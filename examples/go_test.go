@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// This test follows "A sale by hand" in the README.
+// This test makes the README's sale with the example gateway in place of the service.
 func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
