@@ -100,6 +100,8 @@ func leaveEveryDeadEnd(t *testing.T, startGateway func(*sale)) {
 	}
 }
 
+//
+//nolint:unqueryvet // the wrapper returns whatever the function does
 const countingSaleVersions = `
 CREATE SEQUENCE public.queries;
 CREATE FUNCTION seckill.sale_versions(text[], text[])

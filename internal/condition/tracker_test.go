@@ -2,6 +2,7 @@ package condition
 
 import (
 	"maps"
+	"strings"
 	"testing"
 	"time"
 )
@@ -33,13 +34,14 @@ func TestWhenAConditionFiresAndResolves(t *testing.T) {
 		"a restored one is not recounted":  {count, restored, "TFTTT", "f-ppf"},
 		"a longer For applies immediately": {Rule{For: time.Hour + time.Minute}, restored, "TT", "pf"},
 	} {
-		tracker, states := c.from, ""
+		tracker := c.from
+		var states strings.Builder
 		for i, letter := range c.values {
 			tracker = tracker.Next(c.rule, start.Add(time.Duration(i)*time.Minute), map[string]Value{"a": values[letter]}, False)
-			states += letters[tracker["a"].State]
+			states.WriteString(letters[tracker["a"].State])
 		}
-		if states != c.states {
-			t.Errorf("%s: %s gives %s, want %s", name, c.values, states, c.states)
+		if states.String() != c.states {
+			t.Errorf("%s: %s gives %s, want %s", name, c.values, states.String(), c.states)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,12 +16,12 @@ type sessions = []servicehealth.Session
 func running(pid int32, activity string) servicehealth.Session {
 	parts := strings.Split(activity+"//", "/")
 	return servicehealth.Session{
-		PID: pid, Transaction: fmt.Sprint(pid), Name: fmt.Sprint("pid ", pid), Writes: true, State: parts[0], WaitType: parts[1], WaitEvent: parts[2],
+		PID: pid, Transaction: strconv.Itoa(int(pid)), Name: fmt.Sprint("pid ", pid), Writes: true, State: parts[0], WaitType: parts[1], WaitEvent: parts[2],
 	}
 }
 
 func blocked(pid int32, by ...int32) servicehealth.Session {
-	return servicehealth.Session{PID: pid, Transaction: fmt.Sprint(pid), BlockedBy: by, Involved: true}
+	return servicehealth.Session{PID: pid, Transaction: strconv.Itoa(int(pid)), BlockedBy: by, Involved: true}
 }
 
 func TestAWaitIsFollowedToItsRoot(t *testing.T) {
