@@ -18,8 +18,9 @@ import "slices"
 // Version holds the facts about one version of a SKU.
 type Version struct {
 	Number    int64
-	Successor int64 // the version to which a roll has moved its unsold units; 0: none
-	Kept      int64 // the units that stay with it after that roll
+	Successor int64  // the version to which a roll has moved its unsold units; 0: none
+	Kept      int64  // the units that stay with it after that roll
+	Layout    Layout // as recorded for that roll
 
 	Units    int64 // its allocation, with all stock adjustments
 	Withheld int64 // withdrawn because the shop counts them as sold

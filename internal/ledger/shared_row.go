@@ -23,9 +23,17 @@ func (c Chain) onlyRow() (row *Row) {
 	return row
 }
 
-// SharesRow reports whether one row serves the whole chain. Rows may also be missing, or equal by chance, so it must fit
-// the chain better than it fits its versions. A single row is judged by its counter first, since totals get changed.
+// SharesRow reports whether one row serves the whole chain. Where the layout is unknown, it guesses.
 func (c Chain) SharesRow() bool {
+	if layout := c.Layout(); layout != UnknownLayout {
+		return layout == SharedLayout && c.MayShareRow()
+	}
+	return c.looksShared()
+}
+
+// looksShared guesses the layout from the numbers. Rows may also be missing, or equal by chance, so the row must fit
+// the chain better than it fits its versions. A single row is judged by its counter first, since totals get changed.
+func (c Chain) looksShared() bool {
 	row := c.onlyRow()
 	if row == nil {
 		return false
