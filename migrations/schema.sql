@@ -474,11 +474,15 @@ CREATE TABLE seckill.scope_allocation (
     bookings bigint NOT NULL DEFAULT 0,
     kept bigint,
     roll_flags text,
+    closed_total bigint,
+    closed_sold bigint,
+    stock_layout text,
     CONSTRAINT scope_allocation_pkey PRIMARY KEY (activity_id, sku_id, activity_version),
     CONSTRAINT scope_allocation_activity_version_check CHECK (activity_version >= 0 AND activity_version <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_allocated_check CHECK (allocated >= 0),
     CONSTRAINT scope_allocation_buckets_check CHECK (buckets >= 1 AND buckets <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_check CHECK (successor > activity_version),
+    CONSTRAINT scope_allocation_stock_layout_check CHECK (stock_layout = ANY (ARRAY['shared'::text, 'separate'::text])),
     CONSTRAINT scope_allocation_total_check CHECK (total >= 0 AND total <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_withheld_check CHECK (withheld >= 0)
 );

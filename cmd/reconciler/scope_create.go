@@ -117,7 +117,7 @@ func (a *app) createScopes(ctx context.Context, svc *services.Services, c config
 }
 
 func showCreated(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, list skulist.List) error {
-	err := showScopesOfList(ctx, svc, out, apitypes.OfSKUList(list), filtersOf(specs))
+	err := showScopesWith(ctx, svc, out, scopeDetails{list: apitypes.OfSKUList(list)}, filtersOf(specs))
 	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
 		fmt.Fprintln(out.a.stderr, summary.In(out.a.language()))
 	}

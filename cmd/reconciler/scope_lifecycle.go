@@ -40,7 +40,11 @@ func newScopeShow(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return showBuckets(ctx, svc, out, chosen.Scopes())
+			shown := sales.RolledSales{ActivityID: sel.activity}
+			for _, sale := range chosen.Sales {
+				shown.SKUs, shown.Version = append(shown.SKUs, sale.SKUID), &sale.VersionID.Version
+			}
+			return showScopesWith(ctx, svc, out, scopeDetails{layouts: a.readLayouts(ctx, svc, shown)}, scopeFilters(chosen.Scopes()))
 		})
 	}
 	return cmd
@@ -186,11 +190,14 @@ func (mv *move) preview(ctx context.Context, svc *services.Services, chosen sale
 }
 
 func showBuckets(ctx context.Context, svc *services.Services, out *result, scopes []reservation.Scope) error {
-	var filters []pgstore.ScopeFilter
+	return showScopes(ctx, svc, out, scopeFilters(scopes)...)
+}
+
+func scopeFilters(scopes []reservation.Scope) (filters []pgstore.ScopeFilter) {
 	for _, scope := range scopes {
 		filters = append(filters, pgstore.ScopeFilter{Selection: scope.Selection()})
 	}
-	return showScopes(ctx, svc, out, filters...)
+	return filters
 }
 
 // tellLifted says whose pauses a resume ends.
@@ -294,11 +301,16 @@ func (a *app) moveScopes(ctx context.Context, svc *services.Services, chosen sal
 // showScopes prints the selected scopes with their live numbers. A scope that
 // cannot be read is shown as such, and makes the command fail unless it is given up.
 func showScopes(ctx context.Context, svc *services.Services, out *result, filters ...pgstore.ScopeFilter) error {
-	return showScopesOfList(ctx, svc, out, nil, filters)
+	return showScopesWith(ctx, svc, out, scopeDetails{}, filters)
 }
 
-// showScopesOfList adds the SKU list that the scopes were created from, if any, to the JSON.
-func showScopesOfList(ctx context.Context, svc *services.Services, out *result, list *apitypes.SKUList, filters []pgstore.ScopeFilter) error {
+// scopeDetails is what some commands show with the scopes.
+type scopeDetails struct {
+	list    *apitypes.SKUList // that the scopes were created from; only in JSON
+	layouts []layoutView
+}
+
+func showScopesWith(ctx context.Context, svc *services.Services, out *result, details scopeDetails, filters []pgstore.ScopeFilter) error {
 	registered, err := svc.Postgres.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
 		return err
@@ -320,11 +332,13 @@ func showScopesOfList(ctx context.Context, svc *services.Services, out *result, 
 		live, rows = append(live, v), append(rows, row)
 	}
 	err = out.print(struct {
-		Schema int                  `json:"schema"`
-		Scopes []apitypes.LiveScope `json:"scopes"`
-		List   *apitypes.SKUList    `json:"list,omitempty"`
-	}{1, apitypes.NonNil(live), list}, func() error {
-		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printAdjustmentSums(out, registered), printReturned(out, scopes, live))
+		Schema  int                  `json:"schema"`
+		Scopes  []apitypes.LiveScope `json:"scopes"`
+		List    *apitypes.SKUList    `json:"list,omitempty"`
+		Layouts []layoutView         `json:"stock_layouts,omitempty"`
+	}{1, apitypes.NonNil(live), details.list, details.layouts}, func() error {
+		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
+			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out, details.layouts))
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}

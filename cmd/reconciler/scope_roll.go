@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
@@ -21,11 +22,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func newScopeRoll(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "roll",
-		Short: "Move an activity's remaining stock to a new version",
-		Long: `Closes the current version of every SKU in the activity and opens a new one with the
+const rollHelp = `Closes the current version of every SKU in the activity and opens a new one with the
 remaining units. Use it to change the number of buckets or the retention. Sold units stay
 with the old version, whose stuck reservations are still recovered. New times apply to
 every SKU unless you set --sku. To change only the times, use "scope reschedule", which
@@ -46,14 +43,22 @@ With your own stock table:
   2. In one transaction, set the old version's total to the units sold, and add the new
      version's row.
   3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
-     shows the cap.
+     shows the cap. This step records the stock layout: whether the versions share a row.
+     To correct it later, pass --stock-layout, for all SKUs or those in --sku.
 
 Closed or ended SKUs are skipped unless listed in --reopen. Checks run first, so a refused
 roll leaves the sale unchanged. An interrupted roll can be rerun. On a terminal it shows
-the plan and prompts for confirmation.`,
+the plan and prompts for confirmation.`
+
+func newScopeRoll(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "roll",
+		Short: "Move an activity's remaining stock to a new version",
+		Long:  rollHelp,
 		Example: `  reconciler scope roll --activity 10001 --sku 88001 --ends +240h --reason "ten more days"
   reconciler scope roll --activity 10001 --buckets 8 --dry-run
-  reconciler scope roll --activity 10001 --prepare --wait 30m`,
+  reconciler scope roll --activity 10001 --prepare --wait 30m
+  reconciler scope roll --activity 10001 --stock-layout shared --reason "one row per SKU"`,
 		Args: args(),
 	}
 	var r sales.Roll
@@ -76,9 +81,13 @@ the plan and prompts for confirmation.`,
 	require(cmd, "activity")
 	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")
 	cmd.MarkFlagsMutuallyExclusive("abort", "dry-run")
+	layout := addStockLayoutFlag(cmd)
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if f.Changed(stockLayoutFlag) {
+			return a.stateLayout(cmd, out, r, ledger.Layout(*layout), by)
+		}
 		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
 			if *abort {
 				return abortRoll(ctx, svc, out, r.ActivityID, by)
@@ -117,7 +126,11 @@ func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r s
 		return err
 	}
 	a.warn(svc.Sales.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
-	return printRolled(out, r, rolled)
+	var layouts []layoutView
+	if len(rolled) > 0 && rolled[0].Open {
+		layouts = a.readLayouts(ctx, svc, sales.RolledSales{ActivityID: r.ActivityID, Version: &rolled[0].To})
+	}
+	return printRolled(out, r, rolled, layouts)
 }
 
 func abortRoll(ctx context.Context, svc *services.Services, out *result, activityID string, by *act) error {
@@ -235,7 +248,7 @@ type rolledView struct {
 	Buckets     int64  `json:"buckets"`
 }
 
-func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
+func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []layoutView) error {
 	prepared := slices.ContainsFunc(rolled, func(s sales.RolledSKU) bool { return !s.Open })
 	views := make([]rolledView, len(rolled))
 	rows := make([]table.Row, len(rolled))
@@ -248,11 +261,12 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
 		ActivityID string       `json:"activity_id"`
 		Prepared   bool         `json:"prepared"` // not open yet: run it again without --prepare
 		SKUs       []rolledView `json:"skus"`
-	}{1, r.ActivityID, prepared, views}, func() error {
+		Layouts    []layoutView `json:"stock_layouts,omitempty"`
+	}{1, r.ActivityID, prepared, views, layouts}, func() error {
 		err := out.table("no SKU", table.Row{"SKU", "VERSION", "NEW VERSION", "SOLD", "AVAILABLE", "BUCKETS"}, rows)
 		if err == nil && prepared {
 			err = out.line("\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare")
 		}
-		return err
+		return errors.Join(err, printLayouts(out, layouts))
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
@@ -36,8 +37,12 @@ func init() {
 
 // whyNotRestocked is zero if the shop's sold counter equals its active orders. A surplus cannot be excused, not even a
 // recorded one: it may be this very order, archived or deleted without a restock. Equal sums are no proof, as the caveat says.
+// After a roll, the layout says which orders the counter covers. A guess would be made from the very sums that it must prove.
 func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, stockcount.Permission{})
+	if chain := count.Seen.Chain; err == nil && chain.Layout() == ledger.UnknownLayout && (count.Seen.HasRow || chain.MayShareRow()) {
+		return texts.Say("approval.layout_unknown", "flags", texts.VersionFlags(v)), nil
+	}
 	if err == nil && !count.Seen.HasRow {
 		err = stockcount.ErrNoRow
 	}

@@ -74,6 +74,15 @@ func (c Chain) Layout() Layout {
 	}
 }
 
+// WithLayout returns a copy of the chain in which every roll has recorded the layout.
+func (c Chain) WithLayout(layout Layout) Chain {
+	stated := slices.Clone(c)
+	for i := range stated.rolled() {
+		stated[i].Layout = layout
+	}
+	return stated
+}
+
 func showsRow(v Version) bool { return v.Row != nil }
 
 func (c Chain) rowsDiffer() bool { return slices.ContainsFunc(c, showsRow) && !c.MayShareRow() }

@@ -305,10 +305,15 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 	if err != nil {
 		return nil, err
 	}
+	closingRows, err := c.closingRows(ctx, steps)
+	if err != nil {
+		return nil, err
+	}
 	rolled := make([]pgstore.Rolled, len(steps))
 	warnings := make([][]string, len(steps))
 	err = c.eachSKU(old, func(i int, _ ending) error {
 		step := steps[i]
+		step.ClosingRow = closingRows[step.VersionID]
 		stock, err := c.postgres.ShopStock(ctx, step.VersionID)
 		if err != nil {
 			return err
@@ -359,6 +364,9 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 	}
 	if err := m.provision(ctx, ids...); err != nil || r.Prepare {
 		return out, err
+	}
+	if err := m.postgres.RecordLayouts(ctx, r.ActivityID, r.To); err != nil {
+		return nil, err
 	}
 	if err := m.activate(ctx, actor, ids...); err != nil {
 		return nil, err

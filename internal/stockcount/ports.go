@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -39,8 +40,9 @@ type Version struct {
 	Buckets   []Bucket
 
 	Booked    Corrections
-	Successor int64  // the version that a roll has begun after it; 0: none
-	Kept      *int64 // the units that the roll left with it; nil until the successor has the others
+	Successor int64         // the version that a roll has begun after it; 0: none
+	Kept      *int64        // the units that the roll left with it; nil until the successor has the others
+	Layout    ledger.Layout // as recorded for that roll
 }
 
 // Corrections is what registry and journal hold about a version's differences to the shop.

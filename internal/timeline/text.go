@@ -58,6 +58,7 @@ var phrases = map[string]string{
 	"version_rolled":         "timeline.rolled",
 	"version_times":          "timeline.rescheduled",
 	"roll_restored":          "timeline.roll_restored",
+	"stock_layout_stated":    "timeline.stock_layout_stated",
 	"scope_state":            "timeline.state_changed",
 	"scope_state/ACTIVE":     "timeline.resumed",
 	"scope_state/PAUSED":     "timeline.paused",

@@ -48,7 +48,7 @@ func (c *chain) id(version int64) reservation.VersionID {
 func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
-	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed
+	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed, ` + recordedLayout + `
 	FROM (
 		SELECT a.*, v.on_sale, v.adjusted, bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
 			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
@@ -67,7 +67,7 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 	versions, err := query(ctx, db, func(row pgx.CollectableRow) (v ledger.Version, err error) {
 		var id reservation.VersionID
 		var sells bool
-		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed)
+		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed, &v.Layout)
 		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
 		return v, err
 	}, rolledSQL(activityID, skuID), activityID, skuID)
@@ -92,11 +92,29 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 
 // countOrders completes the chain.
 func (c *chain) countOrders(ctx context.Context, db querier) error {
+	counts, err := query(ctx, db, scanOrderCount, countSQL, c.countArgs()...)
+	c.addOrders(counts)
+	return err
+}
+
+// queueCount is [chain.countOrders] in a batch.
+func (c *chain) queueCount(batch *pgx.Batch) {
+	batch.Queue(countSQL, c.countArgs()...).Query(func(rows pgx.Rows) error {
+		counts, err := pgx.CollectRows(rows, scanOrderCount)
+		c.addOrders(counts)
+		return err
+	})
+}
+
+func (c *chain) countArgs() []any {
 	numbers := make([]int64, len(c.Chain))
 	for i, v := range c.Chain {
 		numbers[i] = v.Number
 	}
-	counts, err := query(ctx, db, scanOrderCount, countSQL, skuArgs(reconcile.OrderWalk{ActivityID: c.last.ActivityID, SKUID: c.last.SKUID, Versions: numbers})...)
+	return skuArgs(reconcile.OrderWalk{ActivityID: c.last.ActivityID, SKUID: c.last.SKUID, Versions: numbers})
+}
+
+func (c *chain) addOrders(counts []reconcile.OrderCount) {
 	for _, n := range counts {
 		switch v := c.Find(n.Version); {
 		case v != nil:
@@ -106,7 +124,6 @@ func (c *chain) countOrders(ctx context.Context, db querier) error {
 		}
 	}
 	c.Find(c.last.Version).Unknown += c.unplaced
-	return err
 }
 
 // chainOf returns the counted chain of a version, or nil unless it has one for which wanted holds.

@@ -143,6 +143,9 @@ var free = []string{
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
+	// The layout of the shop's stock rows.
+	"ClosingRows", "OwnStockChains", "RecordLayouts", "StateLayout",
+
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "ClaimsWithoutOrder", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
 

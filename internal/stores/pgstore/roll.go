@@ -18,6 +18,8 @@ type RollStep struct {
 	reservation.VersionID        // the version that ends
 	To                    int64  // the one that begins
 	Flags                 string // see [RegisteredScope].RollFlags
+	// ClosingRow is what the stock view shows of the closed version, where the stock table is an adopter's.
+	ClosingRow *ledger.Row
 	// Registration describes the new version when so many units are left.
 	Registration func(left int64) (reservation.Version, []reservation.Bucket)
 }
@@ -192,6 +194,9 @@ func (s Registry) RegisterSuccessor(ctx context.Context, step RollStep, left int
 		if err := tx.SendBatch(ctx, &reads).Close(); err != nil || r.moved {
 			return err
 		}
+		if row := r.ClosingRow; row != nil {
+			writes.Queue(`UPDATE seckill.scope_allocation SET closed_total = $4, closed_sold = $5 WHERE `+ofVersion, versionArgs(r.VersionID, row.Total, row.Sold)...)
+		}
 		next := r.queueMoved(&writes)
 		if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
 			return err
@@ -281,5 +286,5 @@ func (r *rolling) queueMove(batch *pgx.Batch) {
 		}
 		return nil
 	})
-	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4 WHERE `+ofVersion, versionArgs(r.VersionID, r.kept)...)
+	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4, stock_layout = 'separate' WHERE `+ofVersion, versionArgs(r.VersionID, r.kept)...)
 }

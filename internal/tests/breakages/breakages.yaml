@@ -933,6 +933,13 @@
   package: internal/ledger
   test: TestTheRoomIsWhatTheShopHasLeft
 
+- name: guess the stock layout although a roll has recorded it
+  file: internal/ledger/shared_row.go
+  find: "layout != UnknownLayout {"
+  replace: "layout == SharedLayout {"
+  package: internal/ledger
+  test: TestTheRecordedLayoutHoldsUnlessTheViewContradictsIt
+
 - name: let archived orders free their units
   file: internal/ledger/ledger.go
   find: "min(v.Kept, v.Active+v.Unknown+v.Cancelled)"

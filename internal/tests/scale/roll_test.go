@@ -9,7 +9,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // Buyers are out from a roll's first change of Redis until its end.
@@ -29,6 +31,32 @@ func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 	trips := s.trips.Load() - tripsBefore()
 	if t.Logf("%d round trips for %d SKUs", trips, len(rolled)); len(rolled) != skus || trips == 0 || trips > most {
 		t.Errorf("want at most %d for %d", most, skus)
+	}
+}
+
+func TestStockLayoutsShareTheirRoundTrips(t *testing.T) {
+	s := newShop(t)
+	const skus = 200
+	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
+	manager := s.services().Sales
+	_, err := manager.Roll(t.Context(), sales.Roll{ActivityID: s.activity, Prepare: true}, "test", "a new day")
+	s.must(err)
+	// The same state in a shop whose own table has one row for each SKU.
+	s.exec(`DELETE FROM seckill.reference_version; DELETE FROM shop.stock WHERE activity_version = 2; UPDATE shop.stock SET total = 1000;
+		UPDATE seckill.scope_allocation SET stock_layout = NULL, closed_total = 1000, closed_sold = 2 WHERE activity_version = 1`)
+	var chains []pgstore.RolledChain
+	s.wantEach("recording and reading the layouts", skus, 0.1, func() {
+		s.must(s.postgres.RecordLayouts(t.Context(), s.activity, 2))
+		chains, err = manager.StockLayouts(t.Context(), sales.RolledSales{ActivityID: s.activity})
+		s.must(err)
+	})
+	if len(chains) != skus {
+		t.Fatalf("%d chains, want %d", len(chains), skus)
+	}
+	for _, c := range chains {
+		if c.Layout() != ledger.SharedLayout || c.Active() != 2 {
+			t.Fatalf("%s is %s with %d orders", c.Newest, c.Layout(), c.Active())
+		}
 	}
 }
 

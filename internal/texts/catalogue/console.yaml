@@ -237,6 +237,9 @@ audited_units_released:
 audited_version_registered:
   en: Sale created
   zh: 创建版本
+audited_stock_layout_stated:
+  en: Stock layout stated
+  zh: 声明库存布局
 audited_version_rolled:
   en: Rolled to a new version
   zh: 切换到新版本

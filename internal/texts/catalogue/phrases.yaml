@@ -745,6 +745,12 @@ approval.resend_differs:
 approval.restock_unknown:
   en: 'the restock cannot be checked without the sold counter in `seckill.stock_evidence`: {error}'
   zh: 没有 `seckill.stock_evidence` 中的已售计数，无法核对库存是否已回补：{error}
+approval.layout_unknown:
+  en: >-
+    the restock cannot be checked, because the stock layout after the roll is unknown. If each version has its own stock row, run
+    `reconciler scope roll {flags} --stock-layout separate`. If one row serves all versions, run
+    `reconciler scope roll {flags} --stock-layout shared`. Then approve again
+  zh: 切换版本后的库存布局未知，无法核对库存是否已回补。如果每个版本各有一行库存，请执行 `reconciler scope roll {flags} --stock-layout separate`；如果所有版本共用一行，请执行 `reconciler scope roll {flags} --stock-layout shared`。然后重新批准
 approval.not_restocked:
   en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
   zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
@@ -1965,6 +1971,9 @@ timeline.rolled:
 timeline.rescheduled:
   en: rescheduled {skus}
   zh: 修改了 {skus} 的时间
+timeline.stock_layout_stated:
+  en: stated the stock layout of {skus}
+  zh: 声明了 {skus} 的库存布局
 timeline.roll_restored:
   en: restored the lost roll of {skus}
   zh: 恢复了 {skus} 丢失的版本切换记录
