@@ -83,9 +83,9 @@ func (c Chain) WithLayout(layout Layout) Chain {
 	return stated
 }
 
-func showsRow(v Version) bool { return v.Row != nil }
-
-func (c Chain) rowsDiffer() bool { return slices.ContainsFunc(c, showsRow) && !c.MayShareRow() }
+func (c Chain) rowsDiffer() bool {
+	return slices.ContainsFunc(c, func(v Version) bool { return v.Row != nil }) && !c.MayShareRow()
+}
 
 // contradictsShared reports whether there are several rows, or one that leaves out orders and fits its own version better.
 func (c Chain) contradictsShared() bool {
@@ -93,8 +93,9 @@ func (c Chain) contradictsShared() bool {
 	return c.rowsDiffer() || row != nil && row.Sold < c.Active() && !c.looksShared()
 }
 
-// contradictsSeparate reports whether a rolled version shows a row that fits the whole chain. The last version's row proves
-// nothing: archived orders and deliveries can give it any numbers.
+// contradictsSeparate reports whether a rolled version shows a row that is too big for it, and fits the whole chain.
+// The last version's row proves nothing: archived orders and deliveries can give it any numbers.
 func (c Chain) contradictsSeparate() bool {
-	return slices.ContainsFunc(c.rolled(), showsRow) && c.looksShared()
+	tooBig := func(v Version) bool { return v.Row != nil && v.Row.Total > max(v.Kept, v.Active+v.Unknown) }
+	return slices.ContainsFunc(c.rolled(), tooBig) && c.looksShared()
 }

@@ -79,6 +79,21 @@ func TestTheRecordedLayoutHoldsUnlessTheViewContradictsIt(t *testing.T) {
 	}
 }
 
+func TestSeparateRowsStaySeparateWhenTheyBecomeEqual(t *testing.T) {
+	t.Parallel()
+	same := ledger.Row{Total: 2, Sold: 2}
+	chain := ledger.Chain{
+		{Number: 1, Successor: 2, Kept: 2, Units: 3, Active: 1, Row: &same}, // one order is archived
+		{Number: 2, Units: 1, Active: 1, Row: &same},                        // the shop has sold a delivery offline
+	}
+	if !chain.SharesRow() {
+		t.Fatal("these numbers no longer mislead the guess")
+	}
+	if got := chain.WithLayout(separateLayout).Layout(); got != separateLayout {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestAChainIsSharedOnlyIfEveryRollIs(t *testing.T) {
 	t.Parallel()
 	for rolls, want := range map[[2]ledger.Layout]ledger.Layout{
