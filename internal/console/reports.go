@@ -23,7 +23,7 @@ import (
 // compared is the newest reconciliation that covers a selection with every check, and its verdict on each scope.
 type compared struct {
 	Run     *pgstore.StoredRun // nil: there is none
-	scopes  map[reservation.Scope]reconcile.Verdict
+	results map[reservation.Scope]pgstore.ScopeResult
 	resting bool // it left out ended sales that were consistent and stand still
 }
 
@@ -33,11 +33,11 @@ func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection
 	if err != nil || len(runs) == 0 {
 		return compared{}, err
 	}
-	scopes, resting, err := c.Daemon.Postgres.Runs.ScopeVerdicts(ctx, runs[0].ID)
+	results, resting, err := c.Daemon.Postgres.Runs.ScopeResults(ctx, runs[0].ID)
 	if err != nil {
 		return compared{}, err
 	}
-	return compared{Run: &runs[0], resting: resting > 0, scopes: scopes}, nil
+	return compared{Run: &runs[0], resting: resting > 0, results: results}, nil
 }
 
 // verdicts are ordered worst first: an unread bucket may hide more than a known difference.
@@ -46,12 +46,12 @@ var verdicts = []reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.Verdic
 // verdict is the worst one over a version's buckets; empty: not all of them were
 // compared.
 func (c compared) verdict(v *versionRow) reconcile.Verdict {
-	if _, has := c.scopes[v.Scope(0)]; !has && c.resting && v.registeredAt.Before(c.Run.StartedAt) {
+	if _, has := c.results[v.Scope(0)]; !has && c.resting && v.registeredAt.Before(c.Run.StartedAt) {
 		return reconcile.VerdictConsistent
 	}
 	worst := len(verdicts) - 1
 	for _, b := range v.Buckets {
-		i := slices.Index(verdicts, c.scopes[v.Scope(b.BucketID)])
+		i := slices.Index(verdicts, c.results[v.Scope(b.BucketID)].Verdict)
 		if i < 0 {
 			return ""
 		}

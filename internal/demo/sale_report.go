@@ -106,7 +106,7 @@ func (p *play) ownFigures(ctx context.Context, s *State) (salereport.Figures, er
 		f.Daemon.Released += salereport.Count(scope.ReleasedTotal)
 	}
 	slices.SortFunc(entries, func(a, b entry) int {
-		return cmp.Or(cmp.Compare(cmp.Or(a.reservedAt, a.orderedAt, a.claimedAt), cmp.Or(b.reservedAt, b.orderedAt, b.claimedAt)), strings.Compare(a.id, b.id))
+		return cmp.Or(cmp.Compare(cmp.Or(a.reservedAt, a.claimedAt), cmp.Or(b.reservedAt, b.claimedAt)), strings.Compare(a.id, b.id))
 	})
 	for _, e := range entries {
 		e.countIn(&f)
@@ -144,9 +144,9 @@ func (e entry) countIn(f *salereport.Figures) {
 	case e.Claim == reservation.OutcomeRejected:
 		b.Refused++
 		b.RefusedBy[e.claimReason]++
-	case reason == "release_pending" && e.errorCode != "":
+	case reason == "release_pending":
 		b.Refused++
-		b.RefusedBy[e.errorCode]++
+		b.RefusedBy[cmp.Or(e.errorCode, reason)]++
 	case e.Claim == reservation.OutcomeFenced:
 		b.Released++
 		b.ReleasedBy[reason]++
@@ -166,7 +166,7 @@ func waitsOf(entries []entry) salereport.Waits {
 	var waits []salereport.Count
 	for _, e := range entries {
 		if e.reservedAt > 0 && e.orderedAt > 0 && e.orderedAt != e.reservedAt {
-			waits = append(waits, salereport.Count(max(e.orderedAt-e.reservedAt, 0)))
+			waits = append(waits, salereport.Count(max(e.claimedAt-e.reservedAt, 0)))
 		}
 	}
 	if len(waits) == 0 {

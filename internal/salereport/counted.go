@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -45,6 +46,7 @@ func (v *version) count() {
 		c.Units.Left, c.InMotion = c.Units.Left+v.notInRedis(), true
 	}
 	c.Daemon.Released, c.Daemon.Returned = Count(v.numbers.released), Count(v.numbers.returned)
+	v.checkClock()
 	var all []Purchase
 	for _, id := range slices.Sorted(maps.Keys(v.found)) {
 		f := v.found[id]
@@ -66,28 +68,52 @@ func (v *version) count() {
 	}
 	c.NotOrdered = placesWithoutOrder(all)
 	c.Daemon.SoldAgain = min(c.soldBeyond(v.units()), c.Daemon.Released+c.Daemon.Returned) // for releases that read no places
-	v.found, v.orders = nil, nil
+	v.found = nil
+}
+
+// checkClock holds the orders' own times against their reservations, or else against the sale's period.
+func (v *version) checkClock() {
+	now := time.Now()
+	for _, o := range v.orders {
+		from, until := v.buckets[0].StartsAt, v.buckets[0].EndsAt
+		if f := v.found[o.ReservationID]; f != nil && f.member.Reservation.ReservedAtMS != 0 {
+			from = atMS(f.member.Reservation.ReservedAtMS)
+			until = from
+		}
+		v.clock.Check(o.OrderStamps, from, until, now)
+	}
+}
+
+// countOrders counts a version whose reservations are not read.
+func (v *version) countOrders() {
+	v.checkClock()
+	for _, o := range v.orders {
+		v.counted.countOrder(o, v.clock.TimeOf(o.OrderStamps))
+	}
 }
 
 func (c *counted) countPurchase(p Purchase, f *found) {
 	switch p.Outcome {
 	case Ordered, Cancelled:
-		o := cmp.Or(f.order, &pgstore.SaleOrder{Cancelled: p.Outcome == Cancelled, CreatedAt: p.DecidedAt})
+		o := f.order
+		if o == nil { // it was made a moment ago
+			o = &pgstore.SaleOrder{Cancelled: p.Outcome == Cancelled, OrderStamps: pgstore.StampsOf(f.record)}
+		}
 		if p.Outcome == Ordered {
 			o.Active = max(o.Active, 1)
 		} else if p.HoldsUnit {
 			c.Units.HeldByCancelled++
 		}
-		c.countOrder(*o)
-		c.countWait(p)
+		c.countOrder(*o, p.DecidedAt)
+		c.countWait(p, o.CreatedAt)
 		c.countResent(p, f.member)
 		return
 	case Refused:
 		c.Buyers.Refused++
-		c.Buyers.RefusedBy = added(c.Buyers.RefusedBy, map[string]Count{p.Reason: 1})
+		c.Buyers.RefusedBy = withOneMore(c.Buyers.RefusedBy, p.Reason)
 	case Released:
 		c.Buyers.Released++
-		c.Buyers.ReleasedBy = added(c.Buyers.ReleasedBy, map[string]Count{p.Reason: 1})
+		c.Buyers.ReleasedBy = withOneMore(c.Buyers.ReleasedBy, p.Reason)
 	case Waiting:
 		c.Buyers.Waiting++
 	default:
@@ -99,7 +125,15 @@ func (c *counted) countPurchase(p Purchase, f *found) {
 	}
 }
 
-func (c *counted) countOrder(o pgstore.SaleOrder) {
+func withOneMore(reasons map[string]Count, reason string) map[string]Count {
+	if reasons == nil {
+		reasons = map[string]Count{}
+	}
+	reasons[reason]++
+	return reasons
+}
+
+func (c *counted) countOrder(o pgstore.SaleOrder, at time.Time) {
 	switch {
 	case o.Cancelled:
 		c.Buyers.Cancelled++
@@ -115,8 +149,8 @@ func (c *counted) countOrder(o pgstore.SaleOrder) {
 	}
 	c.Buyers.Ordered++
 	c.Units.Sold += Count(o.Active)
-	if !o.CreatedAt.IsZero() {
-		c.Sales = append(c.Sales, Step{o.CreatedAt, o.Active})
+	if !at.IsZero() {
+		c.Sales = append(c.Sales, Step{at, o.Active})
 	}
 }
 
@@ -127,14 +161,17 @@ func (c *counted) countResent(p Purchase, m reservation.Member) {
 	case m.Missing:
 		c.Daemon.ResentOrdered = Unknown
 	case m.Reservation.SendCount+m.Reservation.ResendCount > 0:
-		c.Daemon.ResentOrdered = sum(c.Daemon.ResentOrdered, 1)
+		c.Daemon.ResentOrdered = figures.Sum(c.Daemon.ResentOrdered, 1)
 	}
 }
 
-// countWait leaves out a reservation that was restored, which bears its order's time. An order may seem up to a second
-// older than its reservation, if its time has no fractions.
-func (c *counted) countWait(p Purchase) {
-	if wait := p.DecidedAt.UnixMilli() - p.ReservedAt.UnixMilli(); !p.ReservedAt.IsZero() && !p.DecidedAt.IsZero() && wait != 0 && wait > -1000 {
+// countWait leaves out a reservation that was restored, which bears its order's created_at. An order may seem up to a
+// second older than its reservation, if its time has no fractions.
+func (c *counted) countWait(p Purchase, createdAt time.Time) {
+	if p.ReservedAt.IsZero() || p.DecidedAt.IsZero() || p.ReservedAt.UnixMilli() == createdAt.UnixMilli() {
+		return
+	}
+	if wait := p.DecidedAt.UnixMilli() - p.ReservedAt.UnixMilli(); wait > -1000 {
 		c.WaitsMS = append(c.WaitsMS, max(wait, 0))
 	}
 }
@@ -155,7 +192,7 @@ func placesWithoutOrder(all []Purchase) (places []int) {
 // reservations counts those that took a unit.
 func (c *counted) reservations() Count {
 	b := c.Buyers
-	return sum(b.Ordered, b.Cancelled, b.Refused, b.Released, b.Waiting)
+	return figures.Sum(b.Ordered, b.Cancelled, b.Refused, b.Released, b.Waiting)
 }
 
 // soldBeyond counts the active orders that were reserved after so many other reservations. Without the units that came
@@ -186,7 +223,7 @@ func (c *counted) withOrdersOf(now *counted) counted {
 	u, b := &updated.Units, &updated.Buyers
 	u.Sold, u.Paid, u.Unpaid, updated.Sales = now.Units.Sold, now.Units.Paid, now.Units.Unpaid, now.Sales
 	b.Ordered, b.Cancelled = now.Buyers.Ordered, now.Buyers.Cancelled
-	u.HeldByCancelled = sum(u.HeldByCancelled, c.Units.Sold-u.Sold)
+	u.HeldByCancelled = figures.Sum(u.HeldByCancelled, c.Units.Sold-u.Sold)
 	switch {
 	case now.orders() > c.orders(), u.HeldByCancelled < 0 && u.HeldByCancelled != Unknown: // it sold after it was stored
 		updated.forgetRedis()

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -56,7 +57,7 @@ func PurchaseOf(m reservation.Member, record reservation.Record) Purchase {
 	claim := cmp.Or(record.Claim, &reservation.Claim{})
 	switch {
 	case len(record.Orders) > 0:
-		p.takeOrder(record.Orders[0])
+		p.takeOrder(record.Orders[0], pgstore.StampsOf(record))
 	case claim.Outcome == reservation.OutcomeOrder, r.Status == reservation.StatusOrderCreated: // its order is gone
 	case claim.Outcome != "", r.Status == reservation.StatusReleased:
 		p.takeRelease(r, *claim)
@@ -66,8 +67,11 @@ func PurchaseOf(m reservation.Member, record reservation.Record) Purchase {
 	return p
 }
 
-func (p *Purchase) takeOrder(o reservation.Order) {
-	p.OrderID, p.DecidedAt, p.UserID = o.OrderID, o.CreatedAt, cmp.Or(p.UserID, o.UserID)
+func (p *Purchase) takeOrder(o reservation.Order, stamps pgstore.OrderStamps) {
+	var clock figures.OrderClock
+	now := time.Now()
+	clock.Check(stamps, p.ReservedAt, cmp.Or(p.ReservedAt, now), now)
+	p.OrderID, p.DecidedAt, p.UserID = o.OrderID, clock.TimeOf(stamps), cmp.Or(p.UserID, o.UserID)
 	switch {
 	case !o.StatusKnown:
 	case o.Active:
@@ -83,8 +87,8 @@ func (p *Purchase) takeRelease(r reservation.Reservation, claim reservation.Clai
 	switch {
 	case claim.Outcome == reservation.OutcomeRejected:
 		p.Outcome, p.Reason = Refused, claim.Reason
-	case p.Reason == "release_pending" && r.ErrorCode != "": // a consumer that marks its refusals in Redis alone
-		p.Outcome, p.Reason = Refused, r.ErrorCode
+	case figures.IsRefusal(p.Reason):
+		p.Outcome, p.Reason = Refused, cmp.Or(r.ErrorCode, p.Reason)
 	}
 }
 
@@ -140,7 +144,7 @@ func ReasonText(outcome Outcome, reason string) texts.Text {
 	switch explained := texts.ReleaseReason(reason); {
 	case reason == "":
 		return texts.Say("reason.none")
-	case outcome == Released && !explained.IsZero():
+	case (outcome == Released || figures.IsRefusal(reason)) && !explained.IsZero():
 		return explained
 	default:
 		return texts.Verbatim(reason)
@@ -317,13 +321,16 @@ func (s *skuReading) readRequests(ctx context.Context, v *version) error {
 func (v *version) purchase(f *found) Purchase {
 	record := f.record
 	if o := f.order; o != nil {
-		record.Orders = []reservation.Order{{UserID: o.UserID, Active: o.Active > 0, StatusKnown: o.Active > 0 || o.Cancelled, CreatedAt: o.CreatedAt}}
+		record.Orders = []reservation.Order{{UserID: o.UserID, Active: o.Active > 0, StatusKnown: o.Active > 0 || o.Cancelled}}
 	}
 	p := PurchaseOf(f.member, record)
 	if f.stored != nil && f.member.Missing && !p.HoldsUnit && (p.GotNothing() || record.Claim == nil && len(record.Orders) == 0) {
 		return storedPurchase(*f.stored) // it was stored while Redis still had the reason and the times
 	}
 	p.UserID = cmp.Or(p.UserID, f.userID)
+	if f.order != nil {
+		p.DecidedAt = v.clock.TimeOf(f.order.OrderStamps)
+	}
 	if len(f.record.Orders) > 0 { // it was made a moment ago, or is counted elsewhere
 		if o := f.record.Orders[0]; o.ActivityID != v.ActivityID || o.SKUID != v.SKUID || o.Version >= 0 && o.Version != v.Version {
 			p.Outcome = Unexplained

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Reader makes sale reports. It changes nothing in Redis.
@@ -85,15 +85,14 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 		if err != nil {
 			return nil, err
 		}
-		counters, err := s.shopCounters(ctx)
-		if err != nil {
+		if err := figures.ReadShopRows(ctx, r.Postgres, []*figures.Stock{&s.stock}); err != nil {
 			return nil, err
 		}
-		sku, counted := s.sum(decisions, restores, counters)
+		sku, counted := s.sum(decisions, restores)
 		total.add(counted)
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
 	}
-	a.Total, a.Timeline = total.figures(), new(timeline.Reader).Read(ctx, r.Postgres, buckets)
+	a.Total, a.Timeline = total.figures(), new(timeline.Reader).Read(ctx, r.Postgres, buckets).Timeline
 	return a, nil
 }
 
@@ -112,7 +111,7 @@ func (r *Reader) eachSKU(ctx context.Context, q Query, do func(*skuReading) erro
 	if len(registered) == 0 {
 		return fmt.Errorf("activity %s: %w", q.ActivityID, ErrNoSale)
 	}
-	skus := split(registered, func(s reservation.Scope) string { return s.SKUID })
+	skus := pgstore.SplitScopes(registered, func(s reservation.Scope) string { return s.SKUID })
 	for some := range slices.Chunk(skus, r.Postgres.Concurrency()) {
 		readings := make([]*skuReading, len(some))
 		err := worker.Each(len(some), len(some), func(i int) (err error) {
@@ -140,16 +139,6 @@ func (r *Reader) readSKU(ctx context.Context, q Query, skuID string) (*skuReadin
 	return s, s.read(ctx, s.versions)
 }
 
-// split cuts the registry's list, which is sorted, wherever the key changes.
-func split[K comparable](all []pgstore.RegisteredScope, key func(reservation.Scope) K) (parts [][]pgstore.RegisteredScope) {
-	for i, begin := 1, 0; i <= len(all); i++ {
-		if i == len(all) || key(all[i].Scope) != key(all[begin].Scope) {
-			parts, begin = append(parts, all[begin:i]), i
-		}
-	}
-	return parts
-}
-
 // askRedisFor is how long after its registered retention Redis may still hold a version, since clocks differ.
 const askRedisFor = 48 * time.Hour
 
@@ -159,9 +148,8 @@ const page = 1000
 // skuReading reads the versions of one SKU. They share one query, because an order need not name its version.
 type skuReading struct {
 	*Reader
-	versions     []*version           // the oldest first
-	adjustments  []pgstore.Adjustment // of the same instant as the versions' buckets
-	kept         []pgstore.KeptUnits
+	versions     []*version     // the oldest first
+	stock        figures.Stock  // of the same instant as the versions' buckets
 	history      versionHistory // also of the versions that lack this SKU
 	everyRequest bool           // read the request results, even if the counters say that no reservation is missing
 	turnedAway   bool           // show how many requests got no reservation
@@ -187,11 +175,12 @@ const stockReads = 3
 func (r *Reader) newReading(ctx context.Context, activityID, skuID string) (s *skuReading, _ error) {
 	var before []Count
 	for range stockReads {
-		stock, err := r.Postgres.SaleReports.StockOfSKU(ctx, activityID, skuID)
+		stocks, err := r.Postgres.SaleReports.StockOfSKUs(ctx, activityID, []string{skuID})
 		if err != nil {
 			return nil, err
 		}
-		s = &skuReading{Reader: r, adjustments: stock.Adjustments, kept: stock.Kept, ordered: map[string]bool{}, served: map[string]bool{}}
+		stock := stocks[0]
+		s = &skuReading{Reader: r, stock: figures.Stock{SKUStock: stock}, ordered: map[string]bool{}, served: map[string]bool{}}
 		var recent []*version
 		for _, v := range versionsOf(stock.Scopes) {
 			v.moving = slices.Contains(stock.Moving, v.Version)
@@ -218,26 +207,10 @@ func (r *Reader) newReading(ctx context.Context, activityID, skuID string) (s *s
 }
 
 func versionsOf(registered []pgstore.RegisteredScope) (versions []*version) {
-	for _, buckets := range split(registered, reservation.Scope.VersionID) {
+	for _, buckets := range pgstore.SplitScopes(registered, reservation.Scope.VersionID) {
 		versions = append(versions, &version{VersionID: buckets[0].Scope.VersionID(), buckets: buckets})
 	}
 	return versions
-}
-
-// shopCounters reads the shop's stock rows of the versions that were lowered to follow them, or ended with withheld units.
-func (s *skuReading) shopCounters(ctx context.Context) (map[reservation.VersionID]pgstore.ShopCounter, error) {
-	var followed []reservation.VersionID
-	for _, v := range s.versions {
-		_, lowered := s.adjusted(v, transfer.Followed)
-		putBack, withheld := s.adjusted(v, transfer.Withheld)
-		if lowered > 0 || withheld > putBack && v.ended() {
-			followed = append(followed, v.VersionID)
-		}
-	}
-	if followed == nil {
-		return nil, nil
-	}
-	return s.Postgres.ShopCounters(ctx, followed)
 }
 
 // check reads the stock of all buckets of the versions.
@@ -343,7 +316,9 @@ func (s *skuReading) readOrders(ctx context.Context) (err error) {
 		}
 	}
 	for _, o := range unplaced {
-		s.take(s.openAt(cmp.Or(o.CreatedAt, o.ClaimedAt)), o)
+		// A sale report shows only the sum over the versions. A wrong choice matters only beside a stored one, and is then unexplained.
+		number, _ := figures.VersionOf(o.OrderStamps, s.stock.Scopes)
+		s.take(s.numbered(number), o)
 	}
 	return err
 }
@@ -353,10 +328,8 @@ func (s *skuReading) take(v *version, o pgstore.SaleOrder) {
 		s.ordered[o.ReservationID] = true
 		s.served[o.UserID] = s.served[o.UserID] || o.Active > 0
 	}
-	if v.source == Live {
+	if v.source == Live || v.countsOrdersAlone() {
 		v.orders = append(v.orders, o)
-	} else if v.countsOrdersAlone() {
-		v.counted.countOrder(o)
 	}
 }
 
@@ -379,15 +352,4 @@ func (s *skuReading) takeHeld(ctx context.Context, v *version, orders []pgstore.
 		}
 	}
 	return rest, nil
-}
-
-// openAt is the version that sold at a time. It takes the orders whose version nothing else tells. A sale report shows only
-// the sum over the versions, so a wrong choice matters only beside a stored one, and is then unexplained.
-func (s *skuReading) openAt(at time.Time) *version {
-	for _, v := range slices.Backward(s.versions) {
-		if b := v.buckets[0]; !at.Before(b.StartsAt) && (b.Imported || !at.Before(b.CreatedAt)) {
-			return v
-		}
-	}
-	return s.versions[0]
 }

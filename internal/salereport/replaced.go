@@ -69,7 +69,7 @@ func (s *skuReading) dropIfRetracted(sku *SKU, v *version, c *counted) {
 	if !untouched || !s.retracted(v) {
 		return
 	}
-	u.Left = sum(u.Left, -v.units())
+	u.Left = u.Left.Minus(v.units())
 	u.Offered, u.Added, u.Withdrawn = 0, 0, 0
 	sku.Adjustments = slices.DeleteFunc(sku.Adjustments, func(adjustment Adjustment) bool { return adjustment.Version == v.Version })
 }

@@ -6,11 +6,9 @@
 package salereport
 
 import (
-	"encoding/json"
-	"math"
-	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -51,22 +49,18 @@ type Figures struct {
 	Sales  []Step `json:"sales"` // the active orders, by when they were made
 }
 
-// Units is Offered + Added - Withdrawn = Sold + HeldByCancelled + HeldForWaiting + Left + Unexplained.
-type Units struct {
-	Offered         Count `json:"offered"`
-	Added           Count `json:"added"`
-	Withdrawn       Count `json:"withdrawn"`
-	Sold            Count `json:"sold"`
-	HeldByCancelled Count `json:"held_by_cancelled"`
-	HeldForWaiting  Count `json:"held_for_waiting"`
-	Left            Count `json:"left"`
-	Unexplained     Count `json:"unexplained"`
-	Paid            Count `json:"paid"` // of those sold
-	Unpaid          Count `json:"unpaid"`
-	// SoldWithoutOrder is the part of Withdrawn that the shop counts as sold without an active order of the sale, as
-	// when staff sold a unit. People see it as a line of its own.
-	SoldWithoutOrder Count `json:"sold_without_order"`
-}
+// The parts that a sale report shares with the console.
+type (
+	// Units accounts for every unit.
+	Units = figures.Units
+	// Buyers accounts for every reservation.
+	Buyers = figures.Buyers
+	// Count is a number that may be [Unknown].
+	Count = figures.Count
+)
+
+// Unknown is a number that was not recorded, or not asked for.
+const Unknown = figures.Unknown
 
 // Adjustment is a change of a SKU's stock, with its reason.
 type Adjustment struct {
@@ -76,20 +70,6 @@ type Adjustment struct {
 	Actor   string    `json:"actor"`
 	Reason  string    `json:"reason"`
 	Last    time.Time `json:"last_at"`
-}
-
-// Buyers is Queued = Ordered + Cancelled + Refused + Released + Waiting + Unexplained. It counts reservations.
-type Buyers struct {
-	Queued      Count            `json:"queued"`
-	Ordered     Count            `json:"ordered"`
-	Cancelled   Count            `json:"cancelled"`
-	Refused     Count            `json:"refused"`
-	Released    Count            `json:"released"`
-	Waiting     Count            `json:"waiting"`
-	Unexplained Count            `json:"unexplained"`
-	RefusedBy   map[string]Count `json:"refused_by_reason"`
-	ReleasedBy  map[string]Count `json:"released_by_reason"`
-	TurnedAway  Count            `json:"turned_away"` // requests that Redis refused, not those that a gateway answered itself; counted only on request
 }
 
 // Waits are the times from a reservation to its order.
@@ -180,41 +160,4 @@ type Unread struct {
 	Source string `json:"source"`
 	Of     string `json:"of"` // the tag of a version or a bucket
 	Reason string `json:"reason"`
-}
-
-// Count is a number that may be [Unknown]. JSON has null for that.
-type Count int64
-
-// Unknown is a number that was not recorded, or not asked for. So is every sum that has one.
-const Unknown Count = math.MinInt64
-
-func sum(counts ...Count) (total Count) {
-	for _, n := range counts {
-		if n == Unknown {
-			return Unknown
-		}
-		total += n
-	}
-	return total
-}
-
-func minus(n Count) Count {
-	if n == Unknown {
-		return Unknown
-	}
-	return -n
-}
-
-// MarshalJSON writes the number, or null.
-func (n Count) MarshalJSON() ([]byte, error) {
-	if n == Unknown {
-		return []byte("null"), nil
-	}
-	return strconv.AppendInt(nil, int64(n), 10), nil
-}
-
-// UnmarshalJSON reads what [Count.MarshalJSON] writes.
-func (n *Count) UnmarshalJSON(text []byte) error {
-	*n = Unknown
-	return json.Unmarshal(text, (*int64)(n)) // null leaves it as it is
 }

@@ -333,9 +333,9 @@ func TestRolledUnitsAreOfferedOnce(t *testing.T) {
 			t.Parallel()
 			s := newShop(t, 10)
 			s.view(versionless)
-			s.buy("ann", "PAID", time.Second)
-			s.buy("bob", "CREATED", time.Second)
-			s.buy("carl", "CANCELLED", time.Second) // its unit moves on with the roll
+			s.buy("ann", "PAID", 0)
+			s.buy("bob", "CREATED", 0)
+			s.buy("carl", "CANCELLED", 0) // its unit moves on with the roll
 			s.sql(`UPDATE seckill.scope SET state = 'CLOSED'; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now()`)
 			old := s.scope
 			s.scope.Version = 2
@@ -349,7 +349,6 @@ func TestRolledUnitsAreOfferedOnce(t *testing.T) {
 			s.scope = old
 			s.sql(`UPDATE seckill.scope SET ends_at = now() - interval '1 second' WHERE activity_version = 1`)
 			s.forget()
-			s.sql(`UPDATE shop.orders SET created_at = created_at - interval '10 seconds' WHERE activity_version = 1`) // before version 2 was made
 			same(t, "the units, with one version stored", want, s.report().Total.Units)
 		})
 	}

@@ -31,6 +31,8 @@ type shop struct {
 	redis   redis.UniversalClient
 	scripts *lua.Runner
 	reader  *salereport.Reader // with the daemon's role alone
+
+	versionless bool // neither its view nor its claims name versions
 }
 
 func newShop(t *testing.T, units int64) *shop {
@@ -82,7 +84,7 @@ func (s *shop) number(query string, args ...any) (n int64) {
 func (s *shop) view(versionless bool) {
 	s.t.Helper()
 	columns := "activity_version, bucket_id"
-	if versionless {
+	if s.versionless = versionless; versionless {
 		columns = "NULL::bigint AS activity_version, NULL::bigint AS bucket_id"
 		s.sql(`SELECT seckill.install_order_fence('shop.orders', 'reservation_id', 'order_id', '{"activity_id": "activity_id", "sku_id": "sku_id"}')`)
 	}
@@ -130,6 +132,9 @@ func (s *shop) buy(id, status string, wait time.Duration) {
 	s.queue(id)
 	reserved, err := s.redis.HGet(s.t.Context(), s.scope.ReservationKey(id), "reserved_at_ms").Int64()
 	s.must(err)
+	s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, claimed_at)
+		SELECT $1, 'ORDER', $2, $3, CASE WHEN $8 THEN $4::bigint END, CASE WHEN $8 THEN $5::bigint END, $6, 'o-' || $1, $7`,
+		id, s.scope.ActivityID, s.scope.SKUID, s.scope.Version, s.scope.Bucket, userOf(id), time.UnixMilli(reserved).Add(wait), !s.versionless)
 	s.sql(`INSERT INTO shop.orders VALUES ('o-' || $1, $1, $1, $2, $3, $4, $5, $6, $7, $8)`,
 		id, s.scope.ActivityID, s.scope.SKUID, s.scope.Version, s.scope.Bucket, userOf(id), status, time.UnixMilli(reserved).Add(wait))
 	s.sql(`UPDATE shop.stock SET sold = sold + 1 WHERE (sku_id, activity_version) = ($1, $2) AND $3 <> 'CANCELLED'`, s.scope.SKUID, s.scope.Version, status)

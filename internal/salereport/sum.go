@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // tally is figures that can still be added to others: percentiles cannot, so it has every wait.
@@ -21,40 +20,23 @@ type tally struct {
 	WaitsMS []int64 `json:"waits_ms"`
 }
 
-func (t *tally) counts() []*Count {
-	u, b, d := &t.Units, &t.Buyers, &t.Daemon
-	return []*Count{
-		&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder,
-		&b.Ordered, &b.Cancelled, &b.Refused, &b.Released, &b.Waiting, &b.Unexplained, &b.TurnedAway,
-		&d.ResentOrdered, &d.Released, &d.Returned, &d.SoldAgain, &d.Repairs, &d.Decided, &d.Restored,
-	}
+func (d *Daemon) parts() []*Count {
+	return []*Count{&d.ResentOrdered, &d.Released, &d.Returned, &d.SoldAgain, &d.Repairs, &d.Decided, &d.Restored}
 }
 
 func (t *tally) add(other tally) {
-	more := other.counts()
-	for i, n := range t.counts() {
-		*n = sum(*n, *more[i])
+	t.Units.Add(other.Units)
+	t.Buyers.Add(other.Buyers)
+	more := other.Daemon.parts()
+	for i, n := range t.Daemon.parts() {
+		*n = figures.Sum(*n, *more[i])
 	}
-	t.Buyers.RefusedBy, t.Buyers.ReleasedBy = added(t.Buyers.RefusedBy, other.Buyers.RefusedBy), added(t.Buyers.ReleasedBy, other.Buyers.ReleasedBy)
 	t.Sales, t.WaitsMS = append(t.Sales, other.Sales...), append(t.WaitsMS, other.WaitsMS...)
 }
 
-func added(to, more map[string]Count) map[string]Count {
-	if to == nil {
-		to = map[string]Count{}
-	}
-	for reason, n := range more {
-		to[reason] += n
-	}
-	return to
-}
-
-// figures draws the sums and the remainder.
+// figures thins the steps, and works out the percentiles.
 func (t *tally) figures() Figures {
 	f := Figures{Units: t.Units, Buyers: t.Buyers, Daemon: t.Daemon, Sales: thinned(t.Sales)}
-	u, b := &f.Units, &f.Buyers
-	u.Unexplained = sum(u.Offered, u.Added, minus(sum(u.Withdrawn, u.Sold, u.HeldByCancelled, u.HeldForWaiting, u.Left)))
-	b.Queued = sum(b.Ordered, b.Cancelled, b.Refused, b.Released, b.Waiting, b.Unexplained)
 	f.Waits = Waits{Count(len(t.WaitsMS)), Unknown, Unknown, Unknown}
 	if waits := slices.Sorted(slices.Values(t.WaitsMS)); len(waits) > 0 {
 		percentile := func(p int) Count { return Count(waits[(len(waits)*p+99)/100-1]) } // the nearest rank
@@ -90,30 +72,23 @@ func thinned(steps []Step) []Step {
 }
 
 // sum adds up the versions of a SKU.
-func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores, counters map[reservation.VersionID]pgstore.ShopCounter) (SKU, tally) {
+func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores) (SKU, tally) {
 	sku := SKU{SKUID: s.versions[0].SKUID, Adjustments: s.listAdjustments(), Decisions: []Decision{}}
 	total := tally{Daemon: Daemon{Repairs: Count(restores.HandedOver), Restored: Count(restores.All)}}
 	neverTaken := map[int64]Count{} // by version: of the units that a roll gave it, those that nobody had reserved yet
-	rolledInto := map[int64]ledger.Chain{}
-	for _, v := range s.versions {
+	for i, share := range figures.Join(s.stock, s.counts()) {
+		v := s.versions[i]
 		c, b := v.counted, v.buckets[0]
-		s.addStock(&c.Units, v, counters)
-		carried, _ := s.adjusted(v, transfer.Carried)
-		fresh := v.units() - carried
+		c.Units = share.Units
+		fresh := v.units() - share.Carried
 		if handedOn, rolled := neverTaken[v.Version]; rolled {
 			fresh -= max(Count(b.Total)-handedOn, 0)
 		}
 		c.Daemon.SoldAgain = v.counted.soldBeyond(fresh)
-		if next := s.numbered(b.Successor); b.Moved && next != nil {
-			handedOver := Count(next.buckets[0].Total) + s.carriedFrom(v)
-			surplus := s.followRolledRow(&c.Units, v, handedOver)
-			c.handOver(handedOver)
-			rolledInto[next.Version] = append(slices.Clone(rolledInto[v.Version]), c.facts())
-			neverTaken[next.Version] = max(fresh+surplus-max(c.reservations(), 0), 0)
-		} else if row, read := counters[v.VersionID]; read && v.ended() {
-			v.dropObsoleteWithholding(&c.Units, row)
+		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held
+			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled))
+			neverTaken[b.Successor] = max(fresh+share.Surplus-max(c.reservations(), 0), 0)
 		}
-		c.repay(rolledInto[v.Version])
 		s.dropIfRetracted(&sku, v, &c)
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Reconciliation.Verdict)
@@ -122,7 +97,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			Source: v.source, CountedAt: c.At, StoredAt: v.storedAt, InMotion: c.InMotion, Reconciliation: c.Reconciliation,
 		})
 	}
-	if putBack := sum(total.Daemon.Released, total.Daemon.Returned); putBack == 0 || putBack > 0 && total.Daemon.SoldAgain > putBack {
+	if putBack := figures.Sum(total.Daemon.Released, total.Daemon.Returned); putBack == 0 || putBack > 0 && total.Daemon.SoldAgain > putBack {
 		total.Daemon.SoldAgain = putBack
 	}
 	if !s.turnedAway {
@@ -141,82 +116,30 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 	return sku, total
 }
 
-// addStock notes what a version had to sell. Units that came from another version are not added: they were offered there.
-// Withheld units that were put back are neither added nor withdrawn.
-func (s *skuReading) addStock(u *Units, v *version, counters map[reservation.VersionID]pgstore.ShopCounter) {
-	carried, repaid := s.adjusted(v, transfer.Carried)
-	putBack, withheld := s.adjusted(v, transfer.Withheld)
-	putBack = min(putBack, withheld)
-	added, withdrawn := v.adjustments()
-	u.Offered, u.Added, u.Withdrawn = Count(v.buckets[0].Total)+carried-repaid, added-carried-putBack, withdrawn-repaid-putBack
-	u.SoldWithoutOrder = withheld - putBack
-	// With returns off nothing is withheld. Redis then follows the shop's row, whether its total fell or its counter rose.
-	if row, followed := counters[v.VersionID]; followed {
-		raised, lowered := s.adjusted(v, transfer.Followed)
-		u.SoldWithoutOrder += max(min(Count(row.Sold)-u.Sold-u.SoldWithoutOrder, lowered-raised), 0)
-	}
-}
-
-// adjusted sums a version's stock adjustments of one kind.
-func (s *skuReading) adjusted(v *version, kind transfer.SupplyKind) (in, out Count) {
-	for _, adjustment := range s.adjustments {
-		if adjustment.Version == v.Version && adjustment.Kind == kind {
-			in, out = in+Count(max(adjustment.Units, 0)), out+Count(max(-adjustment.Units, 0))
+// counts returns what was counted of each version.
+func (s *skuReading) counts() []figures.Counted {
+	counts := make([]figures.Counted, len(s.versions))
+	for i, v := range s.versions {
+		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled, NotInRedis: Unknown}
+		if v.whole() {
+			counts[i].NotInRedis = v.notInRedis()
 		}
 	}
-	return in, out
-}
-
-// followRolledRow corrects a rolled version's units by what its row in shop.stock has kept. A roll hands on the whole row, and
-// so adds the surplus that it had beyond the sale. And nothing is put back after a roll, so only the row shows that a
-// withheld unit has got its order, or was restocked.
-func (s *skuReading) followRolledRow(u *Units, v *version, handedOver Count) (surplus Count) {
-	i := slices.IndexFunc(s.kept, func(k pgstore.KeptUnits) bool { return k.Version == v.Version })
-	if i < 0 {
-		return 0
-	}
-	kept := Count(s.kept[i].Units)
-	surplus = max(kept+handedOver-u.SoldWithoutOrder-v.units(), 0)
-	back := max(u.SoldWithoutOrder-max(kept-u.Sold, 0), 0)
-	u.Added, u.Withdrawn, u.SoldWithoutOrder = u.Added+surplus, u.Withdrawn-back, u.SoldWithoutOrder-back
-	return surplus
-}
-
-// dropObsoleteWithholding corrects an ended version whose shop counted units as sold before it wrote their orders. The
-// withdrawal found no available unit, and nothing reverts it after the end, so those units would be counted twice.
-func (v *version) dropObsoleteWithholding(u *Units, row pgstore.ShopCounter) {
-	countedTwice := u.Sold + max(u.HeldByCancelled, 0) - (u.Offered + u.Added - u.Withdrawn)
-	if v.whole() {
-		countedTwice = min(countedTwice, -v.notInRedis())
-	}
-	stillWithoutOrder := max(Count(row.Sold)-u.Sold, 0)
-	obsolete := max(min(countedTwice, u.SoldWithoutOrder-stillWithoutOrder), 0)
-	u.Withdrawn -= obsolete
-	u.SoldWithoutOrder -= obsolete
-}
-
-// carriedFrom counts the units that went from a rolled version to later ones after the roll.
-func (s *skuReading) carriedFrom(v *version) (units Count) {
-	for _, adjustment := range s.adjustments {
-		if adjustment.Kind == transfer.Carried && adjustment.From == v.Version {
-			units += Count(adjustment.Units)
-		}
-	}
-	return units
+	return counts
 }
 
 // listAdjustments does not say how much an operator's withdrawal got if the sum shows that it got less than it asked for, and
 // the journal, which knew how much, is purged.
 func (s *skuReading) listAdjustments() []Adjustment {
 	unlisted := map[int64]Count{}
-	for _, v := range s.versions {
-		_, unlisted[v.Version] = v.adjustments()
+	for _, b := range s.stock.Scopes {
+		unlisted[b.Scope.Version] += Count(b.Withdrawn)
 	}
-	for _, adjustment := range s.adjustments {
+	for _, adjustment := range s.stock.Adjustments {
 		unlisted[adjustment.Version] -= Count(max(-adjustment.Units, 0))
 	}
 	list := []Adjustment{}
-	for _, adjustment := range s.adjustments {
+	for _, adjustment := range s.stock.Adjustments {
 		units := Count(adjustment.Units)
 		if units < 0 && adjustment.Kind == "" && unlisted[adjustment.Version] != 0 {
 			units = Unknown
@@ -242,34 +165,6 @@ func (s *skuReading) sellsUntil(v *version) time.Time {
 		}
 	}
 	return slices.MaxFunc([]time.Time{first.StartsAt, slices.MinFunc(stops, time.Time.Compare)}, time.Time.Compare)
-}
-
-// facts describes a rolled version to the ledger.
-func (c *counted) facts() ledger.Version {
-	u := c.Units
-	return ledger.Version{Kept: int64(u.Offered + u.Added - u.Withdrawn), Active: int64(max(u.Sold, 0)), Cancelled: int64(max(c.Buyers.Cancelled, u.HeldByCancelled, 0))}
-}
-
-// repay takes the units that late payments of the rolled versions have used out of what the last version has left. The
-// daemon withdraws them only while that version is on sale.
-func (c *counted) repay(rolled ledger.Chain) {
-	if left := int64(c.Units.Left); left > 0 {
-		c.Units.Left -= Count(ledger.Sum(append(rolled, ledger.Version{Units: left}).Repayments(left, 0)))
-	}
-}
-
-// handOver takes out of a rolled version the units that later versions got. They were offered only once.
-//
-// The old version's Redis goes on showing them, as available or as held. So it keeps only what was neither sold nor
-// handed over, and its cancelled orders can hold no more than that. The units of the others were put back on sale.
-func (c *counted) handOver(units Count) {
-	u := &c.Units
-	u.Offered -= units
-	u.Left, u.HeldForWaiting = 0, 0
-	if stayed := Count(c.facts().Leftover()); u.HeldByCancelled != Unknown || stayed == 0 {
-		u.HeldByCancelled = min(max(u.HeldByCancelled, 0), stayed)
-	}
-	c.Daemon.Returned = max(c.Daemon.Returned, sum(c.Buyers.Cancelled, minus(u.HeldByCancelled)))
 }
 
 var worstFirst = []reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.VerdictDrift, NotCompared, reconcile.VerdictConsistent, ""}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -23,6 +24,7 @@ type version struct {
 
 	source     Source
 	orders     []pgstore.SaleOrder
+	clock      figures.OrderClock
 	found      map[string]*found // by reservation
 	numbers    numbers           // as they are now
 	counted    counted
@@ -53,20 +55,7 @@ func (v *version) undecided() bool {
 	return slices.ContainsFunc(v.stocks, func(s redisstore.Snapshot) bool { return present(s) && s.Expiry > 0 })
 }
 
-// notInRedis is by how much the version's units exceed those of its buckets in Redis. It is 0 unless Redis has them all.
-func (v *version) notInRedis() Count {
-	gap := v.units()
-	for _, stock := range v.stocks {
-		if !present(stock) {
-			return 0
-		}
-		gap -= Count(stock.Initial)
-	}
-	if v.stocks == nil {
-		return 0
-	}
-	return gap
-}
+func (v *version) notInRedis() Count { return figures.NotInRedis(v.buckets, v.stocks) }
 
 // stockMark is a text that changes with the version's numbers in Redis.
 func (v *version) stockMark() string {
@@ -116,11 +105,15 @@ func (v *version) chooseSource() {
 // conclude completes the count once everything is read.
 func (v *version) conclude(hasPaid bool) {
 	c := &v.counted
+	if v.countsOrdersAlone() {
+		v.countOrders()
+	}
+	v.orders = nil
 	c.finish(hasPaid)
 	v.numbers.active, v.numbers.cancelled = int64(c.Buyers.Ordered), int64(c.Buyers.Cancelled)
 	c.Numbers = v.numbers.String()
 	// A shop archives the orders of old sales. They have not become unexplained by that.
-	if v.source == Live && v.stored != nil && v.ended() && c.orders() < v.stored.orders() && c.Buyers.Unexplained > v.stored.Buyers.Unexplained {
+	if v.source == Live && v.stored != nil && figures.Ended(v.buckets) && c.orders() < v.stored.orders() && c.Buyers.Unexplained > v.stored.Buyers.Unexplained {
 		v.source = Stored
 	}
 	switch v.source {
@@ -132,13 +125,6 @@ func (v *version) conclude(hasPaid bool) {
 	}
 }
 
-func (v *version) ended() bool {
-	open := func(b pgstore.RegisteredScope) bool {
-		return b.State != reservation.ScopeClosed && time.Now().Before(b.EndsAt)
-	}
-	return !slices.ContainsFunc(v.buckets, open)
-}
-
 // refOf is where the reservation of an order should be.
 func (v *version) refOf(o pgstore.SaleOrder) reservation.Ref {
 	bucket, buckets := o.Bucket, v.buckets[0].Buckets
@@ -148,16 +134,5 @@ func (v *version) refOf(o pgstore.SaleOrder) reservation.Ref {
 	return reservation.Ref{Scope: v.Scope(bucket), ID: o.ReservationID}
 }
 
-// adjustments are the units that were added and withdrawn.
-func (v *version) adjustments() (added, withdrawn Count) {
-	for _, b := range v.buckets {
-		added, withdrawn = added+Count(b.Added), withdrawn+Count(b.Withdrawn)
-	}
-	return added, withdrawn
-}
-
 // units are those that the version had to sell.
-func (v *version) units() Count {
-	added, withdrawn := v.adjustments()
-	return Count(v.buckets[0].Total) + added - withdrawn
-}
+func (v *version) units() Count { return figures.Allocated(v.buckets) }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -29,46 +30,54 @@ type ordersKey struct {
 }
 
 type recentOrders struct {
-	times  []pgstore.OrderTimes
+	orders map[reservation.VersionID]figures.Orders
 	readAt time.Time
+}
+
+// Activity is a timeline, with what it knows of each version.
+type Activity struct {
+	Timeline
+
+	Orders  map[reservation.VersionID]figures.Orders // nil if they could not be read. Other readers share it
+	SoldOut map[reservation.VersionID]SoldOut        // the same for all versions that rolls have joined
 }
 
 // Read makes the timeline of some buckets of one activity, in a fixed number of queries. It does not fail, so that the
 // page or report around it stays readable. Orders are read last, since only they grow with every sale.
-func (r *Reader) Read(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) Timeline {
+func (r *Reader) Read(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) Activity {
 	records, err := store.ActivityRecords(ctx, scopes)
 	if err != nil {
-		return Timeline{Events: []Event{}, Unread: err.Error()}
+		return Activity{Timeline: Timeline{Events: []Event{}, Unread: err.Error()}}
 	}
-	orders, err := r.orderTimes(ctx, store, scopes)
-	t := Timeline{Events: Of(Facts{records, scopes, orders})}
+	orders, err := r.orders(ctx, store, scopes)
+	a := Of(Facts{records, scopes, orders})
 	if err != nil {
-		t.Unread = err.Error()
+		a.Unread = err.Error()
 	}
-	return t
+	return a
 }
 
-func (r *Reader) orderTimes(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) ([]pgstore.OrderTimes, error) {
+func (r *Reader) orders(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]figures.Orders, error) {
 	key := ordersKey{scopes[0].Scope, scopes[len(scopes)-1].Scope, len(scopes)}
 	r.mu.Lock()
 	maps.DeleteFunc(r.recent, func(_ ordersKey, o recentOrders) bool { return time.Since(o.readAt) > ordersKept })
 	recent, kept := r.recent[key]
 	r.mu.Unlock()
 	if kept {
-		return recent.times, nil
+		return recent.orders, nil
 	}
-	times, err := store.OrderTimes(ctx, scopes)
-	orders := 0
-	for _, o := range times {
-		orders += len(o.Times)
+	orders, err := figures.ReadOrders(ctx, store, scopes)
+	var count int64
+	for _, o := range orders {
+		count += o.Active + o.Cancelled
 	}
-	if err == nil && orders >= manyOrders {
+	if count >= manyOrders {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.recent == nil {
 			r.recent = map[ordersKey]recentOrders{}
 		}
-		r.recent[key] = recentOrders{times, time.Now()}
+		r.recent[key] = recentOrders{orders, time.Now()}
 	}
-	return times, err
+	return orders, err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -21,7 +22,11 @@ type sale struct {
 	changes  []stockChange
 
 	opened, stopped time.Time
+	next            *sale // the version that a roll has given its unsold units
 }
+
+// SoldOut is when every unit of a SKU first had an order, and when its sale had opened.
+type SoldOut struct{ At, Opened time.Time }
 
 // stockChange is units that a sale gained or lost, other than by an order.
 type stockChange struct {
@@ -32,15 +37,46 @@ type stockChange struct {
 // orderPrecision allows for order times without fractions of a second.
 const orderPrecision = time.Second
 
-// saleEvents tells when the sales opened, sold out and ended. SKUs of one version that open within a minute are one opening.
-func saleEvents(f Facts, records []record) (events []Event) {
+// salesOnOffer lists the versions that have been on sale, the oldest first.
+func salesOnOffer(f Facts, records []record) []*sale {
 	sales := slices.DeleteFunc(salesOf(f, records), func(s *sale) bool { return s.opened.After(f.Now) || !s.opened.Before(s.stopped) })
 	slices.SortStableFunc(sales, func(a, b *sale) int {
 		return cmp.Or(cmp.Compare(a.Scope.Version, b.Scope.Version), a.opened.Compare(b.opened))
 	})
+	return sales
+}
+
+// openings leaves out the versions that only continue a sale after a roll.
+func openings(sales []*sale) (first []*sale) {
+	continues := map[*sale]bool{}
+	for _, s := range sales {
+		if continues[s] {
+			continue
+		}
+		first = append(first, s)
+		for later := s.next; later != nil; later = later.next {
+			continues[later] = true
+		}
+	}
+	return first
+}
+
+func soldOutOf(sales []*sale) map[reservation.VersionID]SoldOut {
+	soldOut := map[reservation.VersionID]SoldOut{}
+	for _, first := range openings(sales) {
+		at, ever := first.soldOutAt()
+		for s := first; ever && s != nil; s = s.next {
+			soldOut[s.Scope.VersionID()] = SoldOut{at.UTC(), first.opened.UTC()}
+		}
+	}
+	return soldOut
+}
+
+// saleEvents tells when the sales opened, sold out and ended. SKUs of one version that open within a minute are one opening.
+func saleEvents(sales []*sale, now time.Time) (events []Event) {
 	ended := map[int64]skuSet{} // by second
 	for _, s := range sales {
-		if at := s.EndsAt.Unix(); s.stopped.Equal(s.EndsAt) && !s.EndsAt.After(f.Now) {
+		if at := s.EndsAt.Unix(); s.stopped.Equal(s.EndsAt) && !s.EndsAt.After(now) {
 			if ended[at] == nil {
 				ended[at] = skuSet{}
 			}
@@ -50,7 +86,7 @@ func saleEvents(f Facts, records []record) (events []Event) {
 	for at, skus := range ended {
 		events = append(events, Event{At: time.Unix(at, 0), Kind: Sale, What: texts.Say("timeline.ended", "skus", skus.text())})
 	}
-	for len(sales) > 0 {
+	for sales = openings(sales); len(sales) > 0; {
 		first, n := sales[0], 1
 		for n < len(sales) && sales[n].Scope.Version == first.Scope.Version && sales[n].opened.Sub(first.opened) < time.Minute {
 			n++
@@ -102,7 +138,7 @@ func (s *sale) unitsAtOpening() int64 {
 	return units
 }
 
-// soldOutAt returns when every unit first had an order. PostgreSQL has no record of when the last unit was reserved.
+// soldOutAt returns when every unit first had an order, in this version or after a roll. PostgreSQL has no record of when the last unit was reserved.
 func (s *sale) soldOutAt() (_ time.Time, ever bool) {
 	left, changes := s.Total, s.changes
 	for _, at := range s.orders {
@@ -110,9 +146,11 @@ func (s *sale) soldOutAt() (_ time.Time, ever bool) {
 			left = max(left+changes[0].units, 0) // a withdrawal gets no more than is left
 		}
 		if left--; left <= 0 {
-			// An order from before the opening shows that the shop's times are dates, or in another zone.
-			return later(at, s.opened), !s.orderedBefore(s.opened)
+			return later(at, s.opened), true
 		}
+	}
+	if s.next != nil {
+		return s.next.soldOutAt()
 	}
 	return time.Time{}, false
 }
@@ -123,12 +161,12 @@ func (s *sale) orderedBefore(t time.Time) bool {
 
 // salesOf joins the facts of each version of each SKU, in the registry's order.
 func salesOf(f Facts, records []record) (sales []*sale) {
-	byID, bySKU := map[reservation.VersionID]*sale{}, map[string][]*sale{}
+	byID := map[reservation.VersionID]*sale{}
 	for _, r := range f.Scopes {
 		id := r.Scope.VersionID()
 		if byID[id] == nil {
-			byID[id] = &sale{RegisteredScope: r}
-			sales, bySKU[id.SKUID] = append(sales, byID[id]), append(bySKU[id.SKUID], byID[id])
+			byID[id] = &sale{RegisteredScope: r, orders: f.Orders[id].MadeAt}
+			sales = append(sales, byID[id])
 		}
 		byID[id].unclosed = byID[id].unclosed || r.State != reservation.ScopeClosed
 	}
@@ -137,15 +175,10 @@ func salesOf(f Facts, records []record) (sales []*sale) {
 			s.note(r)
 		}
 	}
-	for _, o := range f.Orders {
-		if s := byID[reservation.VersionID{ActivityID: sales[0].Scope.ActivityID, SKUID: o.SKUID, Version: o.Version}]; s != nil {
-			s.orders = append(s.orders, o.Times...)
-		} else if o.Version < 0 {
-			placeByTime(bySKU[o.SKUID], o.Times)
-		}
-	}
 	for _, s := range sales {
-		slices.SortFunc(s.orders, time.Time.Compare)
+		if s.Moved {
+			s.next = byID[figures.Successor(s.RegisteredScope)]
+		}
 		slices.SortStableFunc(s.changes, func(a, b stockChange) int { return a.at.Compare(b.at) })
 	}
 	setPeriods(sales)
@@ -160,18 +193,6 @@ func (s *sale) note(r record) {
 		s.changes = append(s.changes, stockChange{r.Last, -r.Amount})
 	case r.Action == "return", r.Action == "supply_begun":
 		s.changes = append(s.changes, stockChange{r.First, r.Amount})
-	}
-}
-
-// placeByTime gives each order that names no version to the last version that had begun.
-func placeByTime(versions []*sale, orders []time.Time) {
-	for _, at := range orders {
-		for _, s := range slices.Backward(versions) {
-			if !at.Add(orderPrecision).Before(s.StartsAt) && (s.Imported || !at.Before(s.CreatedAt)) {
-				s.orders = append(s.orders, at)
-				break
-			}
-		}
 	}
 }
 

@@ -43,8 +43,8 @@ func (e Event) Plain(lang texts.Language) string {
 	return b.String()
 }
 
-// phrases has the phrase of each action, or of action/variant. A phrase may use {n}, the amount of its records, and
-// {skus}, {why}, {title} and {name}.
+// phrases has the phrase of each action, action/variant or action/variant/kind. A phrase may use {n}, the amount of its
+// records, and {skus}, {why}, {title} and {name}.
 var phrases = map[string]string{
 	pgstore.ActionReleased: "timeline.released",
 	pgstore.ActionRejected: "timeline.rejected",
@@ -54,20 +54,25 @@ var phrases = map[string]string{
 	"order_lacks_unit":     "timeline.order_lacks_unit",
 	"order_got_unit":       "timeline.order_got_unit",
 
-	"version_registered":     "timeline.created",
-	"version_rolled":         "timeline.rolled",
-	"version_times":          "timeline.rescheduled",
-	"roll_restored":          "timeline.roll_restored",
-	"stock_layout_stated":    "timeline.stock_layout_stated",
-	"scope_state":            "timeline.state_changed",
-	"scope_state/ACTIVE":     "timeline.resumed",
-	"scope_state/PAUSED":     "timeline.paused",
-	"scope_state/CLOSED":     "timeline.closed",
-	"scope_hold":             "timeline.held",
-	"scope_unhold":           "timeline.unheld",
-	"supply_begun":           "timeline.added",
-	"supply_begun/withdrawn": "timeline.withdrew",
-	"transfer_planned":       "timeline.transferred",
+	"version_registered":  "timeline.created",
+	"version_rolled":      "timeline.rolled",
+	"version_times":       "timeline.rescheduled",
+	"roll_restored":       "timeline.roll_restored",
+	"stock_layout_stated": "timeline.stock_layout_stated",
+	"scope_state":         "timeline.state_changed",
+	"scope_state/ACTIVE":  "timeline.resumed",
+	"scope_state/PAUSED":  "timeline.paused",
+	"scope_state/CLOSED":  "timeline.closed",
+	"scope_hold":          "timeline.held",
+	"scope_unhold":        "timeline.unheld",
+	"transfer_planned":    "timeline.transferred",
+
+	"supply_begun":                    "timeline.added",
+	"supply_begun/withdrawn":          "timeline.withdrew",
+	"supply_begun//carried":           "timeline.returned",
+	"supply_begun/withdrawn/carried":  "timeline.repaid",
+	"supply_begun//withheld":          "timeline.put_back",
+	"supply_begun/withdrawn/withheld": "timeline.withheld",
 
 	"repair_started":         "timeline.repair_started",
 	"repair_ended":           "timeline.repaired",
@@ -98,7 +103,7 @@ type clause struct {
 }
 
 func (r record) clause() clause {
-	c := clause{phrase: cmp.Or(phrases[r.Action+"/"+r.Variant], phrases[r.Action])}
+	c := clause{phrase: cmp.Or(phrases[r.Action+"/"+r.Variant+"/"+r.Kind], phrases[r.Action+"/"+r.Variant], phrases[r.Action])}
 	switch {
 	case r.Action == pgstore.ActionResent:
 		c.phrase = texts.ResendPhrase(r.Variant)

@@ -6,9 +6,9 @@ package timeline
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -50,18 +50,19 @@ type Facts struct {
 	pgstore.ActivityRecords
 
 	Scopes []pgstore.RegisteredScope // of one activity. Records of its other SKUs and versions are ignored
-	Orders []pgstore.OrderTimes
+	Orders map[reservation.VersionID]figures.Orders
 }
 
 // Of derives the events from the facts.
-func Of(f Facts) []Event {
+func Of(f Facts) Activity {
 	wanted := map[reservation.VersionID]bool{}
 	for _, r := range f.Scopes {
 		wanted[r.Scope.VersionID()] = true
 	}
 	tasks := slices.DeleteFunc(slices.Clone(f.Tasks), func(t pgstore.Task) bool { return !concerns(t, wanted) })
 	records := f.records(wanted, tasks)
-	events := append([]Event{}, saleEvents(f, records)...)
+	sales := salesOnOffer(f, records)
+	events := append([]Event{}, saleEvents(sales, f.Now)...)
 	for _, b := range batchesOf(records, haltEnds(tasks)...) {
 		events = append(events, b.event())
 	}
@@ -70,44 +71,7 @@ func Of(f Facts) []Event {
 		events[i].At = events[i].At.UTC()
 	}
 	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
-	return events
-}
-
-// affectAllSales are the actions without an activity that a timeline shows.
-var affectAllSales = []string{"mode_switched", "job_paused", "job_resumed", "postgres_designated", "broker_forgotten", "evidence_suspended", "evidence_resumed"}
-
-// records selects the claims and audit entries that the timeline shows.
-//
-// Releases come from the claims, which older releases write too and a crash cannot lose. Their audit entries stand in
-// only for the claims that a purge has deleted.
-func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Task) (shown []record) {
-	oldestClaim := f.Now
-	for _, r := range recordsOf(f.Claims) {
-		if wanted[r.version] {
-			shown, oldestClaim = append(shown, r), earlier(oldestClaim, r.First)
-		}
-	}
-	taskIDs := map[string]bool{}
-	for _, t := range tasks {
-		taskIDs[strconv.FormatInt(t.ID, 10)] = true
-	}
-	for _, r := range recordsOf(f.Entries) {
-		show := wanted[r.version]
-		switch {
-		case r.Action == "withdrawal_booked": // it follows the withdrawal's own entry
-			show = false
-		case r.Action == pgstore.ActionReleased:
-			show = show && r.Last.Before(oldestClaim)
-		case r.closesTask(): // the end of a task is an event of its own
-			show = !r.ByDaemon && (show || taskIDs[r.Place])
-		case r.version.ActivityID == "":
-			show = slices.Contains(affectAllSales, r.Action)
-		}
-		if show {
-			shown = append(shown, r)
-		}
-	}
-	return shown
+	return Activity{Timeline{Events: events}, f.Orders, soldOutOf(sales)}
 }
 
 // AtMost returns up to n events. It drops the oldest, and the daemon's routine work before any other.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/timeline"
@@ -34,7 +35,7 @@ type facts struct{ timeline.Facts }
 
 func newFacts(skus int) *facts {
 	f := &facts{}
-	f.Now = at("21:00:00")
+	f.Now, f.Orders = at("21:00:00"), map[reservation.VersionID]figures.Orders{}
 	for sku := range skus {
 		f.Scopes = append(f.Scopes, pgstore.RegisteredScope{
 			Scope: scope(sku), Total: 2, State: reservation.ScopeActive,
@@ -45,11 +46,19 @@ func newFacts(skus int) *facts {
 }
 
 func (f *facts) orders(sku int, version int64, clocks ...string) {
-	o := pgstore.OrderTimes{SKUID: strconv.Itoa(sku), Version: version}
-	for _, clock := range clocks {
-		o.Times = append(o.Times, at(clock))
+	var o figures.Orders
+	for _, clock := range slices.Sorted(slices.Values(clocks)) {
+		o.MadeAt = append(o.MadeAt, at(clock))
 	}
-	f.Orders = append(f.Orders, o)
+	f.Orders[reservation.VersionID{ActivityID: "a", SKUID: strconv.Itoa(sku), Version: version}] = o
+}
+
+// roll moves the units that SKU 0 has left to version 2.
+func (f *facts) roll(clock string, left int64) {
+	next := f.Scopes[0]
+	next.Scope.Version, next.Total, next.CreatedAt, next.CurrentSince = 2, left, at(clock), at(clock).Add(time.Second)
+	f.Scopes[0].Successor, f.Scopes[0].Moved = 2, true
+	f.Scopes = []pgstore.RegisteredScope{f.Scopes[0], next}
 }
 
 // group takes what as action/variant/kind.
@@ -149,23 +158,51 @@ var cases = []struct {
 		},
 	},
 	{
-		name:   "order times that are only dates give no time",
-		record: func(f *facts) { f.orders(0, 1, "00:00:00", "00:00:00") }, want: []string{opened},
-	},
-	{
-		name: "a roll, with orders that name no version",
+		name: "a sale opens once, and a roll does not restart its clock",
 		record: func(f *facts) {
-			next := f.Scopes[0]
-			next.Scope.Version, next.Total, next.CreatedAt, next.CurrentSince = 2, 1, at("20:10:00"), at("20:10:01")
-			f.Scopes, f.Now = []pgstore.RegisteredScope{f.Scopes[0], next}, at("23:00:00")
-			f.orders(0, -1, "20:00:01", "20:10:04")
+			f.roll("20:10:00", 1)
+			f.Now = at("23:00:00")
+			f.orders(0, 1, "20:00:01")
+			f.orders(0, 2, "20:10:04")
 			f.alice("c", "more buckets", "20:10:00", 0, "scope_state/PAUSED", 1)
 			f.alice("c", "more buckets", "20:10:01", 0, "version_rolled", 1)
+			f.alice("interrupted", "", "20:09:00", 0, "version_registered", 1).Place = f.Scopes[1].Scope.VersionID().String()
 		},
 		want: []string{
 			"20:00:00 Opened: SKU 0, 2 units", `20:10:00 alice rolled SKU 0 to a new version ("more buckets")`,
-			"20:10:01 Opened: SKU 0, 1 unit", "20:10:04 SKU 0 sold out, after 3 s", "22:00:00 Ended: SKU 0",
+			"20:10:04 SKU 0 sold out, after 10 min 4 s", "22:00:00 Ended: SKU 0",
 		},
+	},
+	{
+		name:   "a sale that is rolled before its start opens in the new version",
+		record: func(f *facts) { f.roll("19:30:00", 2); f.orders(0, 2, "20:00:01", "20:00:02") },
+		want:   []string{"20:00:00 Opened: SKU 0, 2 units", "20:00:02 SKU 0 sold out, after 2 s"},
+	},
+	{
+		name: "units that move between versions, or that the shop has sold itself, are neither added nor withdrawn",
+		record: func(f *facts) {
+			f.daemon("20:10:00", 0, "supply_begun//carried", 3)
+			f.daemon("20:20:00", 0, "supply_begun/withdrawn/carried", 2)
+			f.daemon("20:30:00", 0, "supply_begun/withdrawn/withheld", 1)
+			f.daemon("20:40:00", 0, "supply_begun//withheld", 1)
+			f.daemon("20:50:00", 0, "supply_begun//followed", 4)
+		},
+		want: []string{
+			opened, "20:10:00 Put 3 units of cancelled orders back on sale", "20:20:00 Took 2 units of SKU 0 for orders that were paid late",
+			"20:30:00 Took 1 unit of SKU 0 off sale, which the shop counts as sold without an order",
+			"20:40:00 Put 1 unit of SKU 0 back on sale, which the shop had counted as sold", "20:50:00 Added 4 units to SKU 0",
+		},
+	},
+	{
+		name: "a refusal counts once, however the shop has recorded it",
+		record: func(f *facts) {
+			f.claims("20:01:00", 0, "buyers_rejected/rejected", 4)
+			f.claims("20:01:00", 0, "units_released/release_pending", 5) // in Redis alone
+			f.daemon("20:01:01", 0, "units_released/release_pending", 5)
+			f.UnplacedRejections = 2
+			f.daemon("20:01:01", 0, "units_released/rejected", 4+2+1) // one was released again after a failover
+		},
+		want: []string{opened, "20:01:00 The shop refused 11 buyers"},
 	},
 	{
 		name: "closed before the start, and never current",
@@ -223,7 +260,7 @@ var cases = []struct {
 			f.daemon("20:30:01", 0, "units_released/rejected", 4)
 			f.claims("20:40:00", 0, "units_released/the shop's own text", 1)
 		},
-		want: []string{opened, "20:15:00 Released 3 units: the shop refused the purchase", "20:30:00 The shop refused 4 buyers", "20:40:00 Released 1 unit: another reason"},
+		want: []string{opened, "20:15:00 The shop refused 3 buyers", "20:30:00 The shop refused 4 buyers", "20:40:00 Released 1 unit: another reason"},
 	},
 	{
 		name: "a rebuild is one decision, and ids keep alike commands apart", decisions: 1,
@@ -288,7 +325,7 @@ func TestEvents(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFacts(3)
 			c.record(f)
-			events := timeline.Of(f.Facts)
+			events := timeline.Of(f.Facts).Events
 			var got []string
 			for _, e := range events {
 				got = append(got, e.At.Format(time.TimeOnly)+" "+e.Plain(texts.English))
@@ -304,7 +341,7 @@ func TestEvents(t *testing.T) {
 			}
 			slices.Reverse(f.Entries)
 			slices.Reverse(f.Tasks)
-			if diff := cmp.Diff(events, timeline.Of(f.Facts)); diff != "" {
+			if diff := cmp.Diff(events, timeline.Of(f.Facts).Events); diff != "" {
 				t.Errorf("the order of the records matters:\n%s", diff)
 			}
 		})

@@ -41,7 +41,7 @@ var groups = []group{
 			{label: "account.offered", value: u.Offered},
 			{label: "account.added", value: u.Added},
 			{label: "account.withdrawn", value: u.Withdrawn - u.SoldWithoutOrder},
-			{label: "account.to_sell", value: toSell(u), style: sumRow},
+			{label: "account.to_sell", value: u.Total(), style: sumRow},
 			{label: "account.sold", value: u.Sold},
 			{label: "account.paid", value: u.Paid, style: partRow, extra: true},
 			{label: "account.unpaid", value: u.Unpaid, style: partRow, extra: true},
@@ -88,11 +88,6 @@ var groups = []group{
 }
 
 const soldWithoutOrder = "account.sold_without_order"
-
-// toSell counts the units that the shop sold without an order too: they were not taken off sale.
-func toSell(u salereport.Units) salereport.Count {
-	return u.Offered + u.Added - u.Withdrawn + u.SoldWithoutOrder
-}
 
 // shown reports whether a total gets a row or a column for people.
 func (f figure) shown() bool {

@@ -45,7 +45,7 @@ func Of(a *salereport.Report, lang texts.Language, zone *time.Location) *Stateme
 
 func (s *Statement) addLead(a *salereport.Report) {
 	u, b := a.Total.Units, a.Total.Buyers
-	sold := texts.Say("account.lead_sold", "sold", s.number(u.Sold), "units", s.number(toSell(u)))
+	sold := texts.Say("account.lead_sold", "sold", s.number(u.Sold), "units", s.number(u.Total()))
 	if u.SoldWithoutOrder > 0 {
 		sold = texts.Sentences(sold, texts.Say("account.lead_without_order", "n", s.number(u.SoldWithoutOrder)))
 	}

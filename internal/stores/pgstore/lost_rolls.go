@@ -8,6 +8,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// KeptUnits is what a rolled version has kept: its units at the roll, with those that were carried since.
+type KeptUnits struct{ Version, Units int64 }
+
 // RolledInto returns the version that a roll has ended for each of the given ones, with the units that it has kept.
 func (s Registry) RolledInto(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]KeptUnits, error) {
 	found := map[reservation.VersionID]KeptUnits{}

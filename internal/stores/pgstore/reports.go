@@ -131,21 +131,36 @@ func findingRow(id string, number int, f reconcile.Finding) ([]any, error) {
 	}, nil
 }
 
-// ScopeVerdicts returns a run's verdict on each bucket, and how many buckets rested and so have none.
+// ScopeResult is what a run says of one bucket.
+type ScopeResult struct {
+	Verdict reconcile.Verdict
+	Counted bool // both sides were read, so Orders is set
+	Orders  OrderCounts
+}
+
+// OrderCounts is the orders of a bucket or a version at one time.
+type OrderCounts struct {
+	Active, Cancelled int64
+	Holding           int64 // the units that Redis then held for decided reservations
+}
+
+// ScopeResults returns a run's result for each bucket, and how many buckets rested and so have none.
 // [ErrNotFound]: no such run; [ErrNoReport]: it has not finished.
-func (s Runs) ScopeVerdicts(ctx context.Context, id string) (verdicts map[reservation.Scope]reconcile.Verdict, resting int, err error) {
+func (s Runs) ScopeResults(ctx context.Context, id string) (results map[reservation.Scope]ScopeResult, resting int, err error) {
 	var finished bool
-	var activities, skus, values []string
-	var versions, buckets []int64
+	var activities, skus, verdicts []string
+	var versions, buckets, active, cancelled, holding []int64
 	// The rows of a large shop are megabytes of JSON, which would take longer to send and decode than to unpack here.
 	err = s.pool.QueryRow(ctx, `
-		SELECT report IS NOT NULL, coalesce((report ->> 'resting')::integer, 0), activities, skus, versions, buckets, verdicts
+		SELECT report IS NOT NULL, coalesce((report ->> 'resting')::integer, 0), columns.*
 		FROM seckill.reconcile_run CROSS JOIN LATERAL (
-			SELECT array_agg(activity_id), array_agg(sku_id), array_agg(activity_version), array_agg(bucket_id), array_agg(s.verdict)
+			SELECT array_agg(activity_id), array_agg(sku_id), array_agg(activity_version), array_agg(bucket_id), array_agg(s.verdict),
+			       array_agg(coalesce((postgres ->> 'active')::bigint, -1)), array_agg(coalesce((postgres ->> 'cancelled')::bigint, -1)),
+			       array_agg(coalesce((redis ->> 'reserved')::bigint - (redis ->> 'reservation_expiry')::bigint, -1))
 			FROM jsonb_to_recordset(nullif(report -> 'scopes', 'null'))
-			     AS s (activity_id text, sku_id text, activity_version bigint, bucket_id bigint, verdict text)
-		) AS columns (activities, skus, versions, buckets, verdicts)
-		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &values)
+			     AS s (activity_id text, sku_id text, activity_version bigint, bucket_id bigint, verdict text, redis jsonb, postgres jsonb)
+		) AS columns (activities, skus, versions, buckets, verdicts, active, cancelled, holding)
+		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &verdicts, &active, &cancelled, &holding)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, 0, fmt.Errorf("run %s: %w", id, ErrNotFound)
@@ -154,12 +169,12 @@ func (s Runs) ScopeVerdicts(ctx context.Context, id string) (verdicts map[reserv
 	case !finished:
 		return nil, 0, ErrNoReport
 	}
-	verdicts = make(map[reservation.Scope]reconcile.Verdict, len(values))
-	for i, value := range values {
+	results = make(map[reservation.Scope]ScopeResult, len(verdicts))
+	for i, verdict := range verdicts {
 		scope := reservation.Scope{ActivityID: activities[i], SKUID: skus[i], Version: versions[i], Bucket: buckets[i]}
-		verdicts[scope] = reconcile.Verdict(value)
+		results[scope] = ScopeResult{reconcile.Verdict(verdict), min(active[i], holding[i]) >= 0, OrderCounts{active[i], cancelled[i], holding[i]}}
 	}
-	return verdicts, resting, nil
+	return results, resting, nil
 }
 
 // Report is the stored report of a run, at most 20,000 findings of it.

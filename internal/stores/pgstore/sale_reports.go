@@ -10,7 +10,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // SaleReports holds the stored sale reports, and reads what a sale report is made from.
@@ -81,6 +80,23 @@ func (s SaleReports) List(ctx context.Context, activityID, skuID string, version
 	return collect(ctx, s, "read the stored sale reports", pgx.RowToStructByPos[StoredSaleReport], `
 		SELECT activity_version, stored_at, account FROM seckill.version_account
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = ANY ($3)`, activityID, skuID, versions)
+}
+
+// StoredOrders is the orders that a version's stored sale report counts.
+type StoredOrders struct {
+	reservation.VersionID
+	Active, Cancelled int64
+	CheckedAt         time.Time // when that was last found to be right
+}
+
+// StoredOrders reads them for those of the versions that have a stored sale report.
+func (s SaleReports) StoredOrders(ctx context.Context, versions []reservation.VersionID) ([]StoredOrders, error) {
+	return collect(ctx, s, "read the stored sale reports", pgx.RowToStructByPos[StoredOrders], `
+		SELECT v.activity_id, v.sku_id, v.activity_version, (buyers ->> 'ordered')::bigint, (buyers ->> 'cancelled')::bigint, checked_at
+		FROM `+versionsInOrder+` CROSS JOIN LATERAL (
+			SELECT account -> 'buyers' AS buyers, greatest(stored_at, looked_at) AS checked_at FROM seckill.version_account
+			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
+		WHERE buyers ->> 'ordered' IS NOT NULL AND buyers ->> 'cancelled' IS NOT NULL`, versionColumns(versions)...)
 }
 
 // DueSaleReport is a version whose sale report may have to be stored.
@@ -188,8 +204,8 @@ type SaleOrder struct {
 	Active          int64 // active orders; more than one is a fault
 	Cancelled       bool  // every line is known to be inactive
 	Paid            *bool // of its active lines; nil: the view does not say
-	CreatedAt       time.Time
-	ClaimedAt       time.Time
+
+	OrderStamps
 }
 
 // EachSaleOrder calls do for the orders of some versions of a SKU, and for those that name no version. It reports
@@ -206,22 +222,21 @@ func (s SaleReports) EachSaleOrder(ctx context.Context, activityID, skuID string
 		}
 		rows, err := tx.Query(ctx, `
 			SELECT o.reservation_id, coalesce(o.user_id, ''), coalesce(o.version, c.activity_version, -1), coalesce(o.bucket, c.bucket_id, -1),
-			       o.active, o.cancelled, o.paid, o.created_at, c.claimed_at
+			       o.active, o.cancelled, o.paid, o.created_at, c.claimed_at, coalesce(c.backfilled, false)
 			FROM (SELECT reservation_id, min(user_id) AS user_id, min(activity_version) AS version, min(bucket_id) AS bucket,
 			             count(DISTINCT coalesce(order_id, '')) FILTER (WHERE active) AS active, bool_and(active IS FALSE) AS cancelled,
-			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) AS created_at
+			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) FILTER (WHERE isfinite(created_at)) AS created_at
 			      FROM seckill.order_evidence
 			      WHERE activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL AND (activity_version = ANY ($3) OR activity_version IS NULL)
 			      GROUP BY reservation_id) AS o
-			LEFT JOIN LATERAL (SELECT activity_version, bucket_id, claimed_at FROM seckill.reservation_claim
-			                   WHERE reservation_id = o.reservation_id COLLATE "C" OFFSET 0) AS c ON true
+			`+claimOfOrder+`
 			WHERE coalesce(coalesce(o.version, c.activity_version) = ANY ($3), true)`, activityID, skuID, versions)
 		if err != nil {
 			return err
 		}
 		var o SaleOrder
 		var created, claimed *time.Time
-		_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.UserID, &o.Version, &o.Bucket, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed}, func() error {
+		_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.UserID, &o.Version, &o.Bucket, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed, &o.Backfilled}, func() error {
 			o.CreatedAt, o.ClaimedAt = moment(created), moment(claimed)
 			do(o)
 			o.Paid = nil // or the next row would be read into the same place
@@ -291,65 +306,6 @@ func (s SaleReports) Restores(ctx context.Context, scopes []reservation.Scope) (
 			GROUP BY reservation HAVING min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
 		splitScopes(scopes).tags).Scan(&r.All, &r.HandedOver)
 	return r, failed("count the restored reservations", err)
-}
-
-// SKUStock is what the registry and the journal say of one SKU's stock, at one instant.
-type SKUStock struct {
-	Scopes      []RegisteredScope
-	Adjustments []Adjustment // the oldest first
-	Moving      []int64      // the versions that have an unfinished stock adjustment or transfer
-	Kept        []KeptUnits
-}
-
-// KeptUnits is what a rolled version has kept: its units at the roll, with those that were carried since.
-type KeptUnits struct{ Version, Units int64 }
-
-// Adjustment is one stock adjustment by an operator, or the sum of alike ones that keep Redis in line with the shop.
-type Adjustment struct {
-	Version       int64
-	Kind          transfer.SupplyKind
-	From          int64 // the rolled version that carried units came from
-	Units         int64 // below zero for a withdrawal
-	Actor, Reason string
-	At            time.Time // of the last
-}
-
-// StockOfSKU reads the stock adjustments from the audit trail, since a purge deletes the journal. Only the journal knows how much
-// an operator's withdrawal got; without it, that is taken to be what was asked for.
-func (s SaleReports) StockOfSKU(ctx context.Context, activityID, skuID string) (stock SKUStock, err error) {
-	filter := ScopeFilter{Selection: reservation.Selection{ActivityID: activityID, SKUID: skuID}}
-	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		if stock.Scopes, err = query(ctx, tx, scanScope, filter.sql(), filter.args()...); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Moved }) {
-			if stock.Kept, err = query(ctx, tx, pgx.RowToStructByPos[KeptUnits], `SELECT activity_version, kept FROM seckill.scope_allocation AS a
-				WHERE activity_id = $1 AND sku_id = $2 AND kept IS NOT NULL AND ((`+referenceStock+`) OR EXISTS (
-					SELECT FROM seckill.scope WHERE activity_id = $1 AND sku_id = $2 AND activity_version = a.successor AND imported))`, activityID, skuID); err != nil {
-				return err
-			}
-		}
-		if !slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Buckets > 1 || r.Added+r.Withdrawn > 0 }) {
-			return nil
-		}
-		if stock.Moving, err = query(ctx, tx, pgx.RowTo[int64], `SELECT DISTINCT activity_version FROM `+journal+`
-			WHERE activity_id = $1 AND sku_id = $2 AND state IN ('PLANNED', 'OUT')`, activityID, skuID); err != nil {
-			return err
-		}
-		stock.Adjustments, err = query(ctx, tx, pgx.RowToStructByPos[Adjustment], `
-			SELECT split_part(scope, ':', 6)::bigint, b.kind, coalesce((detail ->> 'from_version')::bigint, 0),
-			       sum(coalesce(put_back - got, units))::bigint, actor, reason, max(at)
-			FROM seckill.audit_log
-			CROSS JOIN LATERAL (SELECT coalesce(detail ->> 'kind', '') AS kind, (detail ->> 'units')::bigint AS units) AS b
-			LEFT JOIN LATERAL (SELECT w.booked AS got, (SELECT coalesce(sum(r.booked), 0) FROM seckill.stock_supply AS r WHERE r.refund_of = w.supply_id
-			                       AND (r.activity_id, r.sku_id, r.activity_version) = (w.activity_id, w.sku_id, w.activity_version)) AS put_back
-			                   FROM seckill.stock_supply AS w WHERE w.supply_id = subject AND b.kind = '' AND units < 0) AS w ON true
-			WHERE scope = ANY ($1) AND action = 'supply_begun'
-			GROUP BY 1, 2, 3, actor, reason, units < 0, CASE b.kind WHEN '' THEN detail ->> 'request_id' END ORDER BY 7, 1`,
-			splitScopes(ScopesOf(stock.Scopes)).tags)
-		return err
-	})
-	return stock, failed("read the stock of SKU "+skuID, err)
 }
 
 // CurrentSince returns when each version of an activity first became its current one.

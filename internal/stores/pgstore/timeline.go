@@ -90,7 +90,9 @@ type ActivityRecords struct {
 	// Claims has the fences as [ActionReleased] and the rejections as [ActionRejected]. It leaves out the fences that an
 	// approval's audit entries account for, and those that only restore a lost one.
 	Claims []AuditGroup
-	Tasks  []Task
+	// UnplacedRejections counts the rejections since the activity began whose claim names no sale.
+	UnplacedRejections int64
+	Tasks              []Task
 }
 
 // ActionRejected is the action of rejections in [ActivityRecords].Claims. No audit entry has it.
@@ -125,7 +127,8 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 	var r ActivityRecords
 	span := spanOf(scopes)
 	err := s.withoutJIT(ctx, "read the records of activity "+span.activityID, func(tx pgx.Tx) error {
-		if err := tx.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&r.Now); err != nil {
+		if err := tx.QueryRow(ctx, `SELECT clock_timestamp(), count(*) FROM seckill.reservation_claim
+			WHERE outcome = 'REJECTED' AND activity_id IS NULL AND claimed_at >= $1`, span.since).Scan(&r.Now, &r.UnplacedRejections); err != nil {
 			return err
 		}
 		for _, f := range []AuditFilter{{ActivityID: span.activityID, Since: span.since}, {installation: true, Since: span.since, Until: span.until}} {
@@ -166,27 +169,4 @@ func claimGroups(ctx context.Context, db querier, span activitySpan) ([]AuditGro
 			WHERE outcome = 'REJECTED' AND `+ofSpan+`) AS c
 		GROUP BY action, cause, sku_id, activity_version, `+tenSeconds("claimed_at"),
 		span.activityID, span.skus, span.versions, span.since, ReasonRefence)
-}
-
-// OrderTimes is when the orders of one version of a SKU were made, cancelled ones included, in no order.
-type OrderTimes struct {
-	SKUID   string
-	Version int64 // -1: the orders name none
-	Times   []time.Time
-}
-
-// OrderTimes reads them for some buckets, which must be of one activity. Orders without a time are left out.
-func (s *Store) OrderTimes(ctx context.Context, scopes []RegisteredScope) (times []OrderTimes, err error) {
-	span := spanOf(scopes)
-	err = s.withoutJIT(ctx, "read the order times of activity "+span.activityID, func(tx pgx.Tx) error {
-		times, err = query(ctx, tx, pgx.RowToStructByPos[OrderTimes], `
-			SELECT sku_id, coalesce(version, -1), array_agg(created_at) FROM (
-				SELECT sku_id, min(activity_version) AS version, min(created_at) AS created_at FROM seckill.order_evidence
-				WHERE activity_id = $1 AND sku_id = ANY ($2) AND reservation_id IS NOT NULL AND isfinite(created_at)
-				  AND (activity_version = ANY ($3) OR activity_version IS NULL AND created_at >= $4)
-				GROUP BY sku_id, reservation_id) AS o
-			GROUP BY 1, 2`, span.activityID, span.skus, span.versions, span.since)
-		return err
-	})
-	return times, err
 }

@@ -35,7 +35,7 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 	scopes, err := store.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity}})
 	s.must(err)
 
-	var got timeline.Timeline
+	var got timeline.Activity
 	read := func() { got = new(timeline.Reader).Read(t.Context(), store, scopes) }
 	s.wantEach("a timeline", skus, 0.1, read)
 	var story []string
@@ -46,7 +46,7 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 		t.Errorf("%s\n%s", got.Unread, all)
 	}
 	orders := int64(skus * ordersEach)
-	for tables, most := range map[string]int64{"orders%": 2 * orders, "reservation_claim%": orders / 2, "audit_log%": 3 * orders} {
+	for tables, most := range map[string]int64{"orders%": 2 * orders, "reservation_claim%": 5 * orders / 2, "audit_log%": 3 * orders} {
 		if rows := s.rowsReadOf(tables, store, func() error { read(); return nil }); rows > most {
 			t.Errorf("%d rows of %s for %d orders", rows, tables, orders)
 		}

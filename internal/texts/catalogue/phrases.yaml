@@ -1999,6 +1999,18 @@ timeline.added:
   en: added {n} units to {skus}
   one: added {n} unit to {skus}
   zh: 为 {skus} 追加了 {n} 件库存
+timeline.repaid:
+  en: took {n} units of {skus} for orders that were paid late
+  one: took {n} unit of {skus} for an order that was paid late
+  zh: 从 {skus} 划出 {n} 件库存给逾期付款的订单
+timeline.withheld:
+  en: took {n} units of {skus} off sale, which the shop counts as sold without an order
+  one: took {n} unit of {skus} off sale, which the shop counts as sold without an order
+  zh: '{skus} 有 {n} 件库存被商城记为已售但没有订单，已停售'
+timeline.put_back:
+  en: put {n} units of {skus} back on sale, which the shop had counted as sold
+  one: put {n} unit of {skus} back on sale, which the shop had counted as sold
+  zh: '{skus} 有 {n} 件曾被商城记为已售的库存，已恢复售卖'
 timeline.withdrew:
   en: withdrew up to {n} units from {skus}
   one: withdrew up to {n} unit from {skus}

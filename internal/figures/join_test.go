@@ -1,7 +1,6 @@
-package salereport
+package figures
 
 import (
-	"io"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -19,8 +18,7 @@ func TestWithheldUnitsWithOrdersAreCountedOnce(t *testing.T) {
 		"two still have no order":     {sold: 60, soldInShop: 62, withoutOrder: 2},
 	} {
 		units := Units{Offered: 60, Withdrawn: 3, SoldWithoutOrder: 3, Sold: c.sold, HeldByCancelled: c.heldByCancelled}
-		redisDown := version{away: io.EOF}
-		redisDown.dropObsoleteWithholding(&units, pgstore.ShopCounter{Sold: c.soldInShop})
+		units.dropObsoleteWithholding(pgstore.ShopCounter{Sold: c.soldInShop}, Unknown)
 		if units.SoldWithoutOrder != c.withoutOrder || units.Withdrawn != c.withoutOrder {
 			t.Errorf("%s: %+v, want %d withdrawn and sold without an order", name, units, c.withoutOrder)
 		}

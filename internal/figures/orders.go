@@ -1,0 +1,116 @@
+package figures
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Orders is what is known of one version's orders.
+type Orders struct {
+	Active, Cancelled int64
+	Paid              Count // of the active ones
+	// Holding is the units that Redis held for decided reservations when the orders were counted, or unknown.
+	Holding   Count
+	CountedAt time.Time
+	// MadeAt and SoldAt are the sorted times of all orders, and of the active ones. Only [ReadOrders] sets them, and it
+	// leaves out the orders that have no credible time.
+	MadeAt, SoldAt []time.Time
+}
+
+// ReadOrders counts the orders of some buckets of one activity, in one query.
+func ReadOrders(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]Orders, error) {
+	now, bySKU := time.Now(), map[string][]pgstore.RegisteredScope{}
+	for _, stock := range pgstore.StocksOf(scopes) {
+		bySKU[stock.Scopes[0].Scope.SKUID] = stock.Scopes
+	}
+	found := map[reservation.VersionID][]pgstore.TimedOrder{}
+	hasPaid, err := store.EachOrderOfActivity(ctx, scopes, func(o pgstore.TimedOrder) {
+		if o.Version < 0 {
+			var begun bool
+			if o.Version, begun = VersionOf(o.OrderStamps, bySKU[o.SKUID]); !begun {
+				return // it belongs to an earlier sale
+			}
+		}
+		id := reservation.VersionID{ActivityID: scopes[0].Scope.ActivityID, SKUID: o.SKUID, Version: o.Version}
+		found[id] = append(found[id], o)
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := map[reservation.VersionID]Orders{}
+	for _, buckets := range pgstore.SplitScopes(scopes, reservation.Scope.VersionID) {
+		id := buckets[0].Scope.VersionID()
+		orders := countOrders(found[id], buckets[0], now)
+		if !hasPaid {
+			orders.Paid = Unknown
+		}
+		all[id] = orders
+	}
+	return all, nil
+}
+
+func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now time.Time) Orders {
+	var clock OrderClock
+	for _, o := range found {
+		clock.Check(o.OrderStamps, sale.StartsAt, sale.EndsAt, now)
+	}
+	orders := Orders{Holding: Unknown, CountedAt: now}
+	for _, o := range found {
+		switch {
+		case o.Active && o.Paid:
+			orders.Active++
+			orders.Paid++
+		case o.Active:
+			orders.Active++
+		case o.Cancelled:
+			orders.Cancelled++
+		}
+		if at := clock.TimeOf(o.OrderStamps); !at.IsZero() {
+			orders.MadeAt = append(orders.MadeAt, at)
+			if o.Active {
+				orders.SoldAt = append(orders.SoldAt, at)
+			}
+		}
+	}
+	slices.SortFunc(orders.MadeAt, time.Time.Compare)
+	slices.SortFunc(orders.SoldAt, time.Time.Compare)
+	return orders
+}
+
+// Reconciled returns the order counts of a reconciliation, which may be nil. It reads no orders. A reconciliation skips
+// ended versions that stand still, so those get the counts of their stored sale reports.
+func Reconciled(
+	ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope, run *pgstore.StoredRun, results map[reservation.Scope]pgstore.ScopeResult,
+) (map[reservation.VersionID]Orders, error) {
+	all := map[reservation.VersionID]Orders{}
+	var skipped []reservation.VersionID
+	for _, buckets := range pgstore.SplitScopes(scopes, reservation.Scope.VersionID) {
+		id := buckets[0].Scope.VersionID()
+		orders, counted := Orders{Paid: Unknown}, run != nil
+		for _, b := range buckets {
+			result := results[b.Scope]
+			counted = counted && result.Counted
+			orders.Active += result.Orders.Active
+			orders.Cancelled += result.Orders.Cancelled
+			orders.Holding += Count(result.Orders.Holding)
+		}
+		if counted {
+			orders.CountedAt = run.StartedAt
+			all[id] = orders
+		} else if Ended(buckets) {
+			skipped = append(skipped, id)
+		}
+	}
+	if skipped == nil {
+		return all, nil
+	}
+	stored, err := store.SaleReports.StoredOrders(ctx, skipped)
+	for _, s := range stored {
+		all[s.VersionID] = Orders{Active: s.Active, Cancelled: s.Cancelled, Paid: Unknown, Holding: Unknown, CountedAt: s.CheckedAt}
+	}
+	return all, err
+}

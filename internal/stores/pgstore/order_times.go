@@ -1,0 +1,82 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// OrderStamps are the recorded times of an order. One that is missing is zero.
+type OrderStamps struct {
+	CreatedAt  time.Time // by the shop's view
+	ClaimedAt  time.Time // of its ORDER claim
+	Backfilled bool      // the claim was written later, when the fence was installed
+}
+
+// reasonBackfilled is the reason of a claim that seckill.backfill_order_fence has written.
+const reasonBackfilled = "existing_order"
+
+// StampsOf returns the times of a record's first order.
+func StampsOf(record reservation.Record) (stamps OrderStamps) {
+	if len(record.Orders) > 0 {
+		stamps.CreatedAt = record.Orders[0].CreatedAt
+	}
+	if c := record.Claim; c != nil && c.Outcome == reservation.OutcomeOrder {
+		stamps.ClaimedAt, stamps.Backfilled = c.ClaimedAt, c.Reason == reasonBackfilled
+	}
+	return stamps
+}
+
+// claimOfOrder joins the claim c to the order o. OFFSET 0 forces one lookup for each order: a plain join reads the claims of all past sales.
+const claimOfOrder = `LEFT JOIN LATERAL (
+	SELECT activity_version, bucket_id, CASE outcome WHEN 'ORDER' THEN claimed_at END AS claimed_at, reason = '` + reasonBackfilled + `' AS backfilled
+	FROM seckill.reservation_claim WHERE reservation_id = o.reservation_id COLLATE "C" OFFSET 0) AS c ON true`
+
+// TimedOrder is the state and the times of one reservation's order, all its lines taken together.
+type TimedOrder struct {
+	OrderStamps
+
+	SKUID                   string
+	Version                 int64 // by the order or its claim; -1: neither names it
+	Active, Cancelled, Paid bool
+}
+
+// widestZone is how far a local time can be behind UTC.
+const widestZone = 12 * time.Hour
+
+// EachOrderOfActivity calls do for the orders of some buckets of one activity, and for those of their SKUs that name no
+// version and may be as young. It reports whether the view has the column paid.
+func (s *Store) EachOrderOfActivity(ctx context.Context, scopes []RegisteredScope, do func(TimedOrder)) (hasPaid bool, err error) {
+	span := spanOf(scopes)
+	err = s.withoutJIT(ctx, "read the orders of activity "+span.activityID, func(tx pgx.Tx) error {
+		var paid string
+		if paid, hasPaid, err = paidColumn(ctx, tx); err != nil {
+			return err
+		}
+		rows, err := tx.Query(ctx, `
+			SELECT o.sku_id, coalesce(o.version, c.activity_version, -1), coalesce(o.active, false), o.cancelled, coalesce(o.paid, false),
+			       o.created_at, c.claimed_at, coalesce(c.backfilled, false)
+			FROM (SELECT reservation_id, sku_id, min(activity_version) AS version, bool_or(active) AS active, bool_and(active IS FALSE) AS cancelled,
+			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) FILTER (WHERE isfinite(created_at)) AS created_at
+			      FROM seckill.order_evidence
+			      WHERE activity_id = $1 AND sku_id = ANY ($2) AND reservation_id IS NOT NULL
+			        AND (activity_version = ANY ($3) OR activity_version IS NULL AND coalesce(created_at >= $4, true))
+			      GROUP BY reservation_id, sku_id) AS o
+			`+claimOfOrder, span.activityID, span.skus, span.versions, span.since.Add(-widestZone))
+		if err != nil {
+			return err
+		}
+		var o TimedOrder
+		var created, claimed *time.Time
+		_, err = pgx.ForEachRow(rows, []any{&o.SKUID, &o.Version, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed, &o.Backfilled}, func() error {
+			o.CreatedAt, o.ClaimedAt = moment(created), moment(claimed)
+			do(o)
+			return nil
+		})
+		return err
+	})
+	return hasPaid, err
+}
