@@ -12,7 +12,7 @@ func TestChineseHasOneWordForEachThing(t *testing.T) {
 	instead := map[string]string{
 		"场次": "秒杀 (sale) or 版本 (version)", "销售": "秒杀 (sale) or 售卖 (to sell)", "停手": "停止全部修复", "围栏": "禁单标记", "栅栏": "禁单标记",
 		"冻结": "暂停自动修复", "解冻": "恢复自动修复", "未决": "待处理 (task) or 待判定 (reservation)", "你的名字": "操作人",
-		"活动期间": "秒杀期间", "活动版本": "秒杀版本",
+		"活动期间": "秒杀期间", "活动版本": "秒杀版本", "买家": "用户",
 	}
 	for _, pattern := range []string{"catalogue/*.yaml", "../../README.zh-CN.md", "../../docs/runbooks/zh-Hans/*.md"} {
 		files, _ := filepath.Glob(pattern)

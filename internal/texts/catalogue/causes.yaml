@@ -556,7 +556,7 @@ retention_changed:
   zh: 保留期被修改
 reschedule_undone:
   en: the times in Redis differ from those set by `scope reschedule`, so the sale starts or ends at the wrong time
-  zh: Redis 中的时间与 `scope reschedule` 设置的不同，买家遇到的开始或结束时间有误
+  zh: Redis 中的时间与 `scope reschedule` 设置的不同，用户遇到的开始或结束时间有误
   steps:
     - en: 'Reapply the registered times: `reconciler scope reschedule {version}`. If the times in Redis are correct, pass them as `--starts` and `--ends`.'
       zh: 重新写入登记的时间：`reconciler scope reschedule {version}`。如果 Redis 中的时间才是对的，请用 `--starts` 和 `--ends` 指定。
@@ -595,7 +595,7 @@ lasting:
   zh: 连续三次对账都发现该差异，守护进程未能修复
 lasting_surplus:
   en: three consecutive reconciliations have found reserved units without a buyer
-  zh: 连续三次对账都发现有已预占但没有买家的库存
+  zh: 连续三次对账都发现有已预占但没有用户的库存
 other_redis:
   en: new orders keep arriving whose reservations this Redis never had
   zh: 新订单不断产生，而其预占从未出现在这个 Redis 中

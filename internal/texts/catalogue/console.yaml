@@ -378,7 +378,7 @@ close_unsold:
   zh: 不再出售的件数
 close_warning:
   en: Selling stops immediately, and this version cannot be reopened. Existing orders are kept. If you may want to reopen the sale, pause it or change its end time instead.
-  zh: 买家将立即无法下单，此版本也无法重新开启。已有订单不受影响。如果以后还想恢复，请改为暂停秒杀或调整结束时间。
+  zh: 用户将立即无法下单，此版本也无法重新开启。已有订单不受影响。如果以后还想恢复，请改为暂停秒杀或调整结束时间。
 colon:
   en: ': '
   zh: ：
@@ -605,7 +605,7 @@ first_seen:
   zh: 首次出现
 for_buyers:
   en: What buyers will see
-  zh: 买家将看到什么
+  zh: 用户将看到什么
 for_skus:
   en: For {n} SKUs
   one: For 1 SKU
@@ -1308,7 +1308,7 @@ refused_time:
   zh: 时间无法识别，未做任何更改。
 refused_times:
   en: The schedule was not changed. The end must be after the start and at least a day before the keys expire. A sale with buyers cannot be postponed, and a closed or rolled sale cannot be rescheduled. A form cannot be submitted twice.
-  zh: 时间未修改。结束时间必须晚于开始时间，并且比数据过期至少早一天。已有买家的秒杀不能推迟开始；已关闭或已换版的秒杀不能调整。已提交过的表单不会再次生效。
+  zh: 时间未修改。结束时间必须晚于开始时间，并且比数据过期至少早一天。已有用户的秒杀不能推迟开始；已关闭或已换版的秒杀不能调整。已提交过的表单不会再次生效。
 refused_token:
   en: Invalid token.
   zh: 令牌错误。

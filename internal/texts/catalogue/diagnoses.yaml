@@ -41,12 +41,12 @@ run doctor again when the server is less busy, or with a longer --limit: 请在�
 run doctor again after the lock is released: 请在锁释放后重新运行 doctor
 '{session} holds {mode} on {tables}': '{session} 持有 {tables} 上的 {mode}'
 '{session} is queued for {mode} on {tables}, behind {others}': '{session} 正在排队等待 {tables} 上的 {mode}，被 {others} 阻塞'
-'writes are blocked, so buyers may be waiting: {lock}': 写入被阻塞，买家可能正在等待：{lock}
-'reads and writes are blocked, so buyers may be waiting: {lock}': 读写均被阻塞，买家可能正在等待：{lock}
+'writes are blocked, so buyers may be waiting: {lock}': 写入被阻塞，用户可能正在等待：{lock}
+'reads and writes are blocked, so buyers may be waiting: {lock}': 读写均被阻塞，用户可能正在等待：{lock}
 let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically: 请等该事务结束，或用 `SELECT pg_terminate_backend(PID)` 终止它。之后守护进程会自动恢复
 this session is itself waiting, so resolve the wait that the other rows name: 该会话自身也在等待，请先解决其他检查结果指出的等待
-'buyers may be waiting, because {cause} (blocked sessions: {n})': 买家可能正在等待，原因：{cause}（被阻塞的会话：{n} 个）
-'buyers may be waiting, because {cause}': 买家可能正在等待，原因：{cause}
+'buyers may be waiting, because {cause} (blocked sessions: {n})': 用户可能正在等待，原因：{cause}（被阻塞的会话：{n} 个）
+'buyers may be waiting, because {cause}': 用户可能正在等待，原因：{cause}
 '{session} has a long write transaction that blocks nobody, and this login cannot see whether it is waiting': '{session} 有一个长时间的写事务，未阻塞其他会话；当前账号看不到它是否在等待'
 '{session} has left a transaction open': '{session} 的事务一直未提交'
 have its owner commit or roll back, or end it with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或用 `SELECT pg_terminate_backend(PID)` 终止它。重启或增加消费者没有用

@@ -770,7 +770,7 @@ times_changed:
       Either Redis lost a `scope reschedule`, or the shop's own tool changed the retention, moved the end
       time out of range, or gave the buckets different schedules. Purchases follow the schedule in Redis, while the
       reconciler uses the registered one. Keys may expire during the sale.
-    zh: Redis 丢失了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。买家遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
+    zh: Redis 丢失了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。用户遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
   steps:
     - en: 'List the differences: `reconciler reconcile {version}`.'
       zh: 查看差异：`reconciler reconcile {version}`。

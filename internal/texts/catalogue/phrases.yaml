@@ -1136,7 +1136,7 @@ status.held_back:
   en: >-
     Buyer traffic is high, so the daemon is throttling its Redis usage, and a backlog drains more slowly ({jobs}). If it
     keeps growing, raise redis.busy_percent.
-  zh: 买家正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请调高 redis.busy_percent。
+  zh: 用户正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请调高 redis.busy_percent。
 status.never_fenced:
   en: >-
     {scope} released units before the daemon knew it. Its expired reservations wait until those units are fenced, which
@@ -2540,7 +2540,7 @@ unregistered.unsearched:
 waiting.overdue:
   en: '{n} reservations are overdue: they hold units, and their buyers have no answer. The daemon decides them, in `mode: act`:'
   one: '1 reservation is overdue: it holds a unit, and its buyer has no answer. The daemon decides it, in `mode: act`:'
-  zh: '{n} 条预占已超时：仍占用库存，买家也没有得到结果。守护进程在 `mode: act` 下会处理：'
+  zh: '{n} 条预占已超时：仍占用库存，用户也没有得到结果。守护进程在 `mode: act` 下会处理：'
 waiting.group:
   en: '{n} for up to {longest}: {why}. Next: {next}.'
   zh: '{n} 条，最久 {longest}：{why}。下一步：{next}。'
@@ -2572,10 +2572,10 @@ check.none_without_unit:
 check.buyers:
   en: '{n} buyers are waiting for an order, the longest for {longest}. What the daemon would do:'
   one: '1 buyer has waited {longest} for an order. What the daemon would do:'
-  zh: '{n} 位买家在等待订单，最久已等 {longest}。守护进程会这样处理：'
+  zh: '{n} 位用户在等待订单，最久已等 {longest}。守护进程会这样处理：'
 check.no_buyers:
   en: No buyers are waiting for an order.
-  zh: 没有买家在等待订单。
+  zh: 没有用户在等待订单。
 check.item:
   en: '  {text}'
   zh: '  {text}'
@@ -2719,13 +2719,13 @@ check.standby_behind:
   en: >-
     PostgreSQL is a standby that lags by up to {lag}: its last commit was at {until}. A buyer who appears to be waiting may
     have a newer order.
-  zh: PostgreSQL 是备库，最多落后 {lag}：最后一次提交在 {until}。看似在等待的买家可能已有更新的订单。
+  zh: PostgreSQL 是备库，最多落后 {lag}：最后一次提交在 {until}。看似在等待的用户可能已有更新的订单。
 check.standby_behind_unknown:
   en: PostgreSQL is a standby that lags by an unknown time. A buyer who appears to be waiting may have a newer order.
-  zh: PostgreSQL 是备库，落后时间未知。看似在等待的买家可能已有更新的订单。
+  zh: PostgreSQL 是备库，落后时间未知。看似在等待的用户可能已有更新的订单。
 check.no_rocketmq:
   en: Messages were not searched. Add `--rocketmq HOST:PORT` to trace the messages of waiting buyers.
-  zh: 未查找消息。加上 `--rocketmq HOST:PORT` 可以查看等待中买家的消息去向。
+  zh: 未查找消息。加上 `--rocketmq HOST:PORT` 可以查看等待中用户的消息去向。
 check.topic:
   en: 'Found the gateway''s messages on topic {topic}. Its consumer groups: {groups}'
   zh: 在主题 {topic} 上找到网关的消息。消费组：{groups}
