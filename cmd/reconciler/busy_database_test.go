@@ -63,16 +63,15 @@ func TestDoctorNamesALockAndItsHolder(t *testing.T) {
 			_, stdout, _ := s.program("doctor", "--limit", "5m", "--output", "json")
 			var report doctor.Report
 			wantJSON(t, stdout, &report)
-			var locks string
-			var locksSb64 strings.Builder
+			var lockRows []string
 			for _, row := range report.Rows {
 				if row.Check == "locks" {
-					locksSb64.WriteString(row.Why)
+					lockRows = append(lockRows, row.Why)
 				} else if row.Area == doctor.AreaPostgres && row.State == doctor.Broken || strings.Contains(row.Remedy, "migrate") {
 					t.Errorf("a wrong diagnosis: %+v", row)
 				}
 			}
-			locks += locksSb64.String()
+			locks := strings.Join(lockRows, "\n")
 			if !strings.Contains(locks, c.lock) || strings.Contains(locks, holder) != (c.lock != "") {
 				t.Errorf("locks: %q, want %q of %s", locks, c.lock, holder)
 			}

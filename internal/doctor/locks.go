@@ -18,6 +18,8 @@ func (r *rows) locks(p servicehealth.Postgres) {
 		remedy := endTransaction
 		if slices.ContainsFunc(p.Locks.Roots, func(root servicehealth.WaitRoot) bool { return isVictim(lock.PID, root) }) {
 			remedy = "this session is itself waiting, so resolve the wait that the other rows name"
+		} else if lock.PID == 0 { // a prepared transaction has no session to end
+			remedy = finishPrepared
 		}
 		tables := strings.Join(lock.Tables, ", ")
 		what := fmt.Sprintf("%s holds %s on %s", lock.Session, lock.Mode, tables)
@@ -59,7 +61,10 @@ func (r *rows) waits(check string, locks servicehealth.Locks) {
 	}
 }
 
-const endTransaction = "let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
+const (
+	endTransaction = "let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
+	finishPrepared = "find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`"
+)
 
 // explainWait advises ending a session only if the session is known to be the cause.
 func explainWait(root servicehealth.WaitRoot) (what, remedy string) {
@@ -70,8 +75,7 @@ func explainWait(root servicehealth.WaitRoot) (what, remedy string) {
 	case servicehealth.WaitBusy:
 		return root.Name + " is running a long statement", endTransaction
 	case servicehealth.WaitPrepared:
-		return "a prepared transaction holds a lock",
-			"find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`"
+		return "a prepared transaction holds a lock", finishPrepared
 	case servicehealth.WaitReconciler:
 		return root.Name + " is a session of the reconciler with a long transaction",
 			"let a running command finish. A daemon's session ends after postgres.statement_timeout. If this recurs, check whether its host is suspended or overloaded"

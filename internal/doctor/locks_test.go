@@ -84,3 +84,11 @@ func TestATableLocksHolderIsEndedOnlyIfItIsTheRoot(t *testing.T) {
 		}
 	}
 }
+
+func TestAPreparedTransactionsTableLockHasNoSessionToEnd(t *testing.T) {
+	var r rows
+	r.locks(servicehealth.Postgres{Locks: servicehealth.Locks{Tables: []servicehealth.TableLock{{Mode: "ShareLock"}}}})
+	if len(r.list) != 1 || !strings.Contains(r.list[0].Remedy, "COMMIT PREPARED") {
+		t.Errorf("%+v", r.list)
+	}
+}

@@ -119,3 +119,21 @@ func TestSummaryOfWhatBuyersSuffer(t *testing.T) {
 		}
 	}
 }
+
+// A wait in PostgreSQL makes a consumer hang, fall behind or time out. In each case the consumer is only a victim.
+func TestAdviceForAConsumerThatMayBeBlockedNamesDoctor(t *testing.T) {
+	groups := []worker.Group{{Online: 2, Lag: 80, Stuck: 2 * time.Minute}, {Online: 2, Lag: 6000, PerSecond: 1}, {Online: -1, Lag: 80}}
+	for _, cause := range []string{worker.WaitQueued, worker.WaitRetrying, worker.WaitDead} {
+		for _, group := range groups {
+			f := healthy()
+			f.addWait(cause, "", 10*time.Minute, group)
+			for _, known := range []int{0, -1} { // the index of the wait's group
+				wait := f.seen.Waits.Waits[0]
+				wait.Group = known
+				if step := f.explain(wait).step.EN; !strings.Contains(step, "`reconciler doctor`") || !strings.Contains(step, "wait in PostgreSQL") {
+					t.Errorf("%s with %+v: the advice is %q", cause, group, step)
+				}
+			}
+		}
+	}
+}

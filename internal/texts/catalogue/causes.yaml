@@ -90,8 +90,10 @@ message_retrying:
   en: the consumer failed to process its message, which will be retried
   zh: 消费失败，消息等待重试
   steps:
-    - en: Fix the error shown in the consumer's log. The next retry will then create the order.
-      zh: 根据消费者日志修复问题，下次重试即可成单。
+    - en: >-
+        Run `reconciler doctor` first: if it names a wait in PostgreSQL, resolve that and leave the consumers running.
+        If not, fix the error shown in the consumer's log. The next retry will then create the order.
+      zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，根据消费者日志修复问题。下次重试即可成单。
     - en: >-
         Behind a proxy or with POP, a retry that was acknowledged without an order also shows this cause. If the log
         confirms that, approve the task or set `rocketmq.longest_hold`.

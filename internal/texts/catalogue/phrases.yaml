@@ -212,8 +212,10 @@ wait.dead:
   en: The consumer failed on their messages, and RocketMQ has stopped retrying
   zh: 消费者反复处理失败，RocketMQ 已停止重试
 wait.dead_step:
-  en: Fix the error in the consumer's log. Once the reservations have expired, a task `dead_letter` offers to send the messages again.
-  zh: 先修复消费者日志中的错误。预占过期后，会有 `dead_letter` 任务供你重新发送这些消息。
+  en: >-
+    Run `reconciler doctor` first: if it names a wait in PostgreSQL, resolve that. If not, fix the error in the consumer's log.
+    Once the reservations have expired, a task `dead_letter` offers to send the messages again.
+  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待。如果没有，修复消费者日志中的错误。预占过期后，会有 `dead_letter` 任务供你重新发送这些消息。
 wait.silent:
   en: The consumer took their messages but created no orders
   zh: 消费者已取走他们的消息，但没有建单
