@@ -12,10 +12,10 @@ import (
 // listed by [Plan.Impact]. What this shop's schema or data make likely is a question, which blocks `adopt apply`.
 // What they only make possible is a warning, so that unattended installations keep working.
 
-// What the trigger adds to a statement, in microseconds. A plan only reads, so these are the benchmark's figures.
+// What the trigger adds, in microseconds. A plan only reads, so these are the benchmark's figures.
 const (
-	insertCost = 50
-	updateCost = 10
+	orderCost   = 250 // to the whole transaction
+	paymentCost = 10
 )
 
 // acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
@@ -42,7 +42,7 @@ func (p Plan) Impact() []texts.Text {
 	if columns := unparsedJSON(m); columns != "" {
 		lines = append(lines, texts.Say("adopt.impact_json", "columns", columns))
 	}
-	return append(lines, texts.Say("adopt.impact_cost", "insert", insertCost, "update", updateCost))
+	return append(lines, texts.Say("adopt.impact_cost", "order", orderCost, "payment", paymentCost))
 }
 
 // unparsedJSON names the columns of type json that the plan reads. Unlike jsonb, it stores text that its operators reject.

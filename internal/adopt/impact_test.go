@@ -19,13 +19,13 @@ func page(t *testing.T, name string) string {
 }
 
 func TestThePlanQuotesTheBenchmark(t *testing.T) {
-	for row, quoted := range map[string]float64{"Order insert": insertCost, "Order payment update": updateCost} {
-		found := regexp.MustCompile(`\| ` + row + ` \| ([\d.]+) µs.*\n.*without the order trigger \| ([\d.]+) µs`).FindStringSubmatch(page(t, "contribute/benchmarks.md"))
+	for row, quoted := range map[string]float64{"Order transaction": orderCost, "Order payment update": paymentCost} {
+		found := regexp.MustCompile(`\| ` + row + ` \| ([\d,.]+) µs.*\n.*without the order trigger \| ([\d,.]+) µs`).FindStringSubmatch(page(t, "contribute/benchmarks.md"))
 		if found == nil {
 			t.Fatalf("benchmarks.md has no row %q", row)
 		}
-		with, _ := strconv.ParseFloat(found[1], 64)
-		without, _ := strconv.ParseFloat(found[2], 64)
+		with, _ := strconv.ParseFloat(strings.ReplaceAll(found[1], ",", ""), 64)
+		without, _ := strconv.ParseFloat(strings.ReplaceAll(found[2], ",", ""), 64)
 		if math.Abs(with-without-quoted) > with/4 { // runs differ by that much
 			t.Errorf("%s: the trigger adds %.0f µs, but impact.go says %.0f", row, with-without, quoted)
 		}
