@@ -48,6 +48,24 @@ func scannedTables(ctx context.Context, tx pgx.Tx, sql string, args []any) (tabl
 	if _, err := tx.Exec(ctx, fewestRows); err != nil {
 		return nil, err
 	}
+	reads, err := plannedReads(ctx, tx, sql, args...)
+	for _, read := range reads {
+		if read.whole {
+			tables = append(tables, read.table)
+		}
+	}
+	slices.Sort(tables)
+	return slices.Compact(tables), err
+}
+
+// plannedRead is how a statement would read one table.
+type plannedRead struct {
+	table     string
+	whole     bool   // no index serves it
+	condition string // on the index
+}
+
+func plannedReads(ctx context.Context, tx pgx.Tx, sql string, args ...any) (reads []plannedRead, _ error) {
 	var plans []struct {
 		Plan planNode `json:"Plan"`
 	}
@@ -55,18 +73,15 @@ func scannedTables(ctx context.Context, tx pgx.Tx, sql string, args []any) (tabl
 		return nil, err
 	}
 	for _, plan := range plans {
-		for _, read := range plan.Plan.reads() {
-			table, whole, err := readsWhole(ctx, tx, read)
+		for _, node := range plan.Plan.reads() {
+			table, whole, err := readsWhole(ctx, tx, node)
 			if err != nil {
 				return nil, err
 			}
-			if whole {
-				tables = append(tables, table)
-			}
+			reads = append(reads, plannedRead{table: table, whole: whole, condition: node.Cond})
 		}
 	}
-	slices.Sort(tables)
-	return slices.Compact(tables), nil
+	return reads, nil
 }
 
 // indexChoiceSQL describes the index that a plan uses: its table, its first column, whether it is an empty partition's,

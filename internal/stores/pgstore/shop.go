@@ -243,20 +243,11 @@ func (o *ShopOrders) ReadWhole(ctx context.Context, of reservation.VersionID, id
 }
 
 func wholeReads(ctx context.Context, tx pgx.Tx, sql string, args ...any) (tables []string, _ error) {
-	var plans []struct {
-		Plan planNode `json:"Plan"`
-	}
-	if err := tx.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args...).Scan(&plans); err != nil {
-		return nil, err
-	}
-	for _, read := range plans[0].Plan.reads() {
-		table, whole, err := readsWhole(ctx, tx, read)
-		if err != nil {
-			return nil, err
-		}
-		if whole || !strings.ContainsAny(read.Cond, "=@") { // IS NOT NULL, for one, leaves out next to nothing
-			tables = append(tables, table)
+	reads, err := plannedReads(ctx, tx, sql, args...)
+	for _, read := range reads {
+		if read.whole || !strings.ContainsAny(read.condition, "=@") { // IS NOT NULL, for one, leaves out next to nothing
+			tables = append(tables, read.table)
 		}
 	}
-	return tables, nil
+	return tables, err
 }
