@@ -272,8 +272,9 @@ fencer:
   # silent reservations would exceed it on expiry, the bucket's releases halt and a
   # release_storm task opens. Their share is also limited per activity and consumer group.
   max_release:
-    # Percentage of the bucket's reserved and resold units. Of recent buyers, min plus this share
-    # plus as much again (at most 5 points) may be silent, but no majority unless it is above 50.
+    # Percentage of the bucket's reserved and resold units, including those released in the window.
+    # Of recent buyers, min plus this share plus as much again (at most 5 points) may be silent,
+    # but no majority unless it is above 50.
     # Reloadable.
     percent: 5
     # Number of releases always allowed, however few units are reserved.

@@ -379,8 +379,9 @@ type Fencer struct {
 
 // MaxRelease bounds the releases of one scope in a window.
 type MaxRelease struct {
-	// Percentage of the bucket's reserved and resold units. Of recent buyers, min plus this share
-	// plus as much again (at most 5 points) may be silent, but no majority unless it is above 50.
+	// Percentage of the bucket's reserved and resold units, including those released in the window.
+	// Of recent buyers, min plus this share plus as much again (at most 5 points) may be silent,
+	// but no majority unless it is above 50.
 	Percent float64 `yaml:"percent" reload:"yes"`
 	// Number of releases always allowed, however few units are reserved.
 	Min int64 `yaml:"min" reload:"yes"`
