@@ -36,6 +36,9 @@ func (l *problemLog) observe(now time.Time, problems []string, healthy, notified
 	if !healthy {
 		l.postpone(now.Add(tooLong))
 	}
+	for _, s := range l.seen { // an operator may end a problem between its notification and the next poll
+		s.notified = s.notified || notified && s.last.Equal(l.polledAt)
+	}
 	for _, name := range problems {
 		s := l.seen[name]
 		// The daemon polls at other moments than the test, so its gap may be shorter.
@@ -74,22 +77,24 @@ func TestOnlyARecurringProblemDelaysItsAllClear(t *testing.T) {
 	for _, tc := range []struct {
 		name     string
 		minutes  string // one problem per minute; a dot is none
-		notified bool
+		notified int    // the first minute in which a notification is open
 		recurs   bool
 	}{
-		{"once", "aaa", true, false},
-		{"again", "aa..a", true, true},
-		{"again after ten minutes", "a.........a", true, true},
-		{"again much later", "a............a", true, false},
-		{"another problem", "aa..b", true, false},
-		{"again without a notification", "aa..a", false, false},
+		{"once", "aaa", 0, false},
+		{"again", "aa..a", 0, true},
+		{"again after ten minutes", "a.........a", 0, true},
+		{"again much later", "a............a", 0, false},
+		{"another problem", "aa..b", 0, false},
+		{"again without a notification", "aa..a", 5, false},
+		{"ended as soon as it was notified", "aa..a", 2, true},
+		{"ended before another's notification", "aa..a", 3, false},
 	} {
 		var log problemLog
 		now := time.Unix(0, 0)
-		for _, name := range tc.minutes {
+		for minute, name := range tc.minutes {
 			now = now.Add(time.Minute)
 			problems := slices.DeleteFunc([]string{string(name)}, func(s string) bool { return s == "." })
-			log.observe(now, problems, len(problems) == 0, tc.notified)
+			log.observe(now, problems, len(problems) == 0, minute >= tc.notified)
 		}
 		if wait := log.dueAt.Sub(now); (wait > tooLong) != tc.recurs {
 			t.Errorf("%s: the all-clear may wait %s", tc.name, wait)
