@@ -14,7 +14,7 @@ func TestChineseHasOneWordForEachThing(t *testing.T) {
 		"冻结": "暂停自动修复", "解冻": "恢复自动修复", "未决": "待处理 (task) or 待判定 (reservation)", "你的名字": "操作人",
 		"活动期间": "秒杀期间", "活动版本": "秒杀版本", "买家": "用户",
 	}
-	for _, pattern := range []string{"catalogue/*.yaml", "../../README.zh-CN.md", "../../docs/runbooks/zh-Hans/*.md"} {
+	for _, pattern := range []string{"catalogue/*.yaml", "../../README.zh-CN.md", "../../docs/runbooks/zh-Hans/*.md", "../../docs/*/*.zh-CN.md"} {
 		files, _ := filepath.Glob(pattern)
 		if len(files) == 0 {
 			t.Errorf("no file is %s", pattern)
