@@ -169,6 +169,7 @@ func TestRepeatedStepsOfARollKeepItsFirstReading(t *testing.T) {
 	s.run(exitFailed, "scope roll $ACTIVITY --stock-layout shared", "version 2 is not open yet")
 	s.sql(dropOldRow, 1)
 	s.run(exitDone, "scope roll $ACTIVITY --prepare", "prepared")
+	s.run(exitFailed, "scope roll $ACTIVITY", "--old-stock-capped if", "shows no row for the old version")
 	s.open("separate")
 
 	s.sell(2) // the row now has the counter that the old one had

@@ -273,7 +273,8 @@ func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) erro
 // ErrNotCapped means that an adopter's stock table could still sell units of the
 // old version, which the new one has now.
 var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
-	"then open it, with --old-stock-capped if there is no seckill.stock_evidence view. If one row serves all versions, make the view show it under the new version, and pass that flag too")
+	"then open it, with --old-stock-capped if seckill.stock_evidence is missing or shows no row for the old version. " +
+	"If one row serves all versions, make the view show it under the new version, and pass that flag too")
 
 // abandonLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
 func (m *Manager) abandonLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {

@@ -90,18 +90,52 @@ func planTransfer(w *world, s step, donor []reservation.Scope) string {
 func (w *world) roll(s step) string {
 	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		prepared := column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope WHERE state = 'PREPARED'`)
+		var capIsHidden bool // the manual then asks for --old-stock-capped
 		for _, version := range prepared {
 			if w.has("orders", "versionless") || w.has("table", "own") {
 				w.moveOwnStock(version-1, version)
 			}
+			capIsHidden = w.has("view", "none") || w.hasOneRow() || !slices.ContainsFunc(w.shelves(), func(s shelf) bool { return s.Version == version-1 })
 		}
 		rolled, err := manager(d).Roll(ctx, sales.Roll{
 			Reopen:     strings.Fields(s.option("reopen")),
-			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && (w.has("view", "none") || w.hasOneRow()),
+			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: capIsHidden,
 			Reconcile: w.settings.Reconcile,
 		}, operatorName, reason)
 		return fmt.Sprintf("%+v", rolled), err
 	})
+}
+
+// carry runs the commands that `status` shows for the units that rolled versions have left.
+func (w *world) carry(s step) string {
+	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		leftovers, err := d.Postgres.Leftovers(ctx)
+		w.must(err)
+		if w.has("orders", "versionless") { // carried units are no delivery
+			w.exec(`ALTER TABLE seckill.scope DISABLE TRIGGER follow`)
+			defer w.exec(`ALTER TABLE seckill.scope ENABLE TRIGGER follow`)
+		}
+		var carried int64
+		for _, l := range leftovers {
+			if !l.Reference {
+				w.moveFreeUnits(l.From.Version, l.To.Version, l.Units)
+			}
+			done, err := manager(d).Adjustment(ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
+				Key: l.To, Units: l.Units, From: &l.From.Version, Actor: operatorName, Reason: fmt.Sprint("carried at step ", len(w.played)),
+			}})
+			if carried += done.Units; err != nil {
+				return carried, err
+			}
+		}
+		return carried, nil
+	})
+}
+
+// moveFreeUnits moves units between the totals of an own stock table, as far as the old row still has them.
+func (w *world) moveFreeUnits(from, to, units int64) {
+	w.exec(`UPDATE shop.stock SET total = total + CASE activity_version WHEN $1 THEN -free ELSE free END
+		FROM (SELECT least(total - sold, $3) AS free FROM shop.stock WHERE activity_version = $1) AS old
+		WHERE activity_version IN ($1, $2) AND EXISTS (SELECT FROM shop.stock WHERE activity_version = $2)`, from, to, units)
 }
 
 // switchMode turns the switch in every daemon, since each believes its last reading for a moment.

@@ -37,7 +37,7 @@ func (w *world) comeToRest() {
 			break
 		}
 		if round > 1 {
-			chores = append(w.releaseLostOrders(), chores...)
+			chores = slices.Concat(w.releaseLostOrders(), w.carryForDeficits(), chores)
 		}
 		w.play(chores...)
 	}
@@ -117,6 +117,14 @@ func (w *world) releaseLostOrders() (steps history) {
 		}
 	}
 	return steps
+}
+
+// carryForDeficits follows the advice for an order without a unit, where a rolled version may have one left.
+func (w *world) carryForDeficits() history {
+	if slices.ContainsFunc(w.tasks(), func(t task) bool { return t.Kind == reconcile.CheckDeficit }) {
+		return history{{"carry"}}
+	}
+	return nil
 }
 
 // recounted are the tasks that a recount ends.

@@ -36,6 +36,7 @@ var verbs = map[string]func(*world, step) string{
 	"transfer": ofScopes(planTransfer), // v1b0 to=1 units=2
 	"supply":   ofScopes(adjustment),   // v1 units=-2 [delivery=1]; the same words again repeat it
 	"roll":     (*world).roll,          // [buckets=2] [reopen=sku]
+	"carry":    (*world).carry,         // the units that rolled versions have left
 	"place":    (*world).placeOrders,   // v1b0: names the versions that its task order_without_version asks for
 	"mode":     (*world).switchMode,    // observe|act
 

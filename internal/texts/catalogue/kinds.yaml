@@ -1149,6 +1149,8 @@ deficit:
   steps:
     - en: 'Retry, in case a unit has become available: `reconciler reconcile {bucket} --repair`.'
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
+    - en: 'If the SKU was rolled, an earlier version may have units left. `reconciler status` then shows the command that moves them here.'
+      zh: 如果该 SKU 切换过版本，旧版本可能还有剩余库存。`reconciler status` 会给出把这些库存转到当前版本的命令。
     - en: If none becomes available, ask the sale's owner to add stock or cancel the order.
       zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
     - en: >-
