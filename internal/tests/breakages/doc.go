@@ -1,4 +1,3 @@
-// Package breakages proves that the tests have teeth. breakages.yaml lists deliberate faults in
-// the product, each with the test that has to catch it. `make breakages` plants them one by one
-// in a copy of the checkout.
+// Package breakages tests the tests. breakages.yaml lists deliberate faults in the product, each with the test that
+// must catch it. `make breakages` plants them in copies of the checkout, and runs each test with one fault active.
 package breakages

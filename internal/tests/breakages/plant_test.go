@@ -14,19 +14,28 @@ import (
 
 func TestBreakagesAreCaught(t *testing.T) {
 	t.Setenv(stacktest.DirVariable, stacktest.Shared(t).Dir())
-	root := copyCheckout(t)
-	sound := map[[2]string]string{} // the output of each test without a breakage; some catch several
-	for _, b := range list(t) {
+	all := list(t)
+	switched, edited := copyCheckout(t), copyCheckout(t)
+	isSwitched := plantSwitched(t, switched, all)
+	programs := map[string]string{} // the switched copy's test programs, by package
+	passed := map[[2]string]bool{}  // the tests that pass without a breakage; some catch several
+	for _, b := range all {
 		t.Run(b.Name, func(t *testing.T) {
-			test := [2]string{b.Package, b.Test}
-			if sound[test] == "" {
-				sound[test] = b.runTest(t, root)
+			if programs[b.Package] == "" {
+				programs[b.Package] = b.compile(t, switched)
 			}
-			if out := sound[test]; !strings.Contains(out, "--- PASS: "+b.Test+" ") {
-				t.Fatalf("%s does not pass without the breakage, so its failure would prove nothing:\n%s", b.Test, out)
+			if test := [2]string{b.Package, b.Test}; !passed[test] {
+				if out := b.runTest(t, switched, programs[b.Package], ""); !strings.Contains(out, "--- PASS: "+b.Test+" ") {
+					t.Fatalf("%s does not pass without the breakage, so its failure would prove nothing:\n%s", b.Test, out)
+				}
+				passed[test] = true
 			}
-			b.plant(t, root)
-			if out := b.runTest(t, root); !strings.Contains(out, "--- FAIL: "+b.Test+" ") || !strings.Contains(out, b.Reports) {
+			root, program := switched, programs[b.Package]
+			if !isSwitched[b.Name] {
+				b.plant(t, edited)
+				root, program = edited, b.compile(t, edited)
+			}
+			if out := b.runTest(t, root, program, b.Name); !strings.Contains(out, "--- FAIL: "+b.Test+" ") || !strings.Contains(out, b.Reports) {
 				t.Fatalf("%s does not catch it:\n%s", b.Test, out)
 			}
 			t.Logf("caught by %s of %s", b.Test, b.Package)
@@ -47,27 +56,41 @@ func copyCheckout(t *testing.T) string {
 	return root
 }
 
+func write(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // plant changes the copy until the test ends.
 func (b breakage) plant(t *testing.T, root string) {
 	t.Helper()
 	path := lastWith(t, filepath.Join(root, b.File), b.Find)
-	write := func(text string) {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
 	sound := read(t, path)
-	write(strings.Replace(sound, b.Find, b.Replace, 1))
-	t.Cleanup(func() { write(sound) })
+	write(t, path, strings.Replace(sound, b.Find, b.Replace, 1))
+	t.Cleanup(func() { write(t, path, sound) })
 }
 
-// runTest returns the test's output. The exit status would not tell a failed test from a failed build.
-func (b breakage) runTest(t *testing.T, root string) string {
+// compile builds the test program of the breakage's package beside [stacktest.Program], and returns its path.
+func (b breakage) compile(t *testing.T, root string) string {
 	t.Helper()
-	const unoptimized = "-gcflags=./...=-N -l -dwarf=false" // recompiling takes longer than the tests
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", unoptimized,
-		"-count=1", "-v", "-failfast", "-tags=integration,slow", "-run=^"+b.Test+"$", "./"+b.Package)
+	const unoptimized = "-gcflags=./...=-N -l -dwarf=false" // compiling takes longer than the tests
+	program := filepath.Join(root, ".run", "program", strings.ReplaceAll(b.Package, "/", "_")+".test")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-o", program, "-trimpath", "-vet=off", unoptimized, "-tags=integration,slow", "./"+b.Package)
 	cmd.Dir = root
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("compile %s: %v\n%s", b.Package, err, out)
+	}
+	return program
+}
+
+// runTest returns the test's output. The exit status would not tell a failed test from a crash.
+func (b breakage) runTest(t *testing.T, root, program, active string) string {
+	t.Helper()
+	write(t, filepath.Join(filepath.Dir(program), switchFile), active)
+	cmd := exec.CommandContext(t.Context(), program, "-test.v", "-test.failfast", "-test.timeout=10m", "-test.run=^"+b.Test+"$")
+	cmd.Dir = filepath.Join(root, b.Package)
 	out, _ := cmd.CombinedOutput()
 	return string(out)
 }
