@@ -449,9 +449,9 @@ dead_letter:
     zh: 消费者反复处理失败，RocketMQ 已停止重试。用户抢到了库存，却没有订单。
   steps:
     - en: >-
-        Find the error in the consumer's log and fix it. Then resend the messages: `reconciler task approve {task}
-        --action resend --reason "why"`. Add `--max N` for more than 100.
-      zh: 根据消费者日志定位并修复问题，然后重发消息：`reconciler task approve {task} --action resend --reason "理由"`。超过 100 条时加上 `--max N`。
+        Find the error in the consumer's log and fix it. If it is a timeout, check whether `reconciler doctor` names a wait in PostgreSQL.
+        Then resend the messages: `reconciler task approve {task} --action resend --reason "why"`. Add `--max N` for more than 100.
+      zh: 根据消费者日志定位并修复问题。如果是超时，请查看 `reconciler doctor` 是否指出 PostgreSQL 中存在等待。然后重发消息：`reconciler task approve {task} --action resend --reason "理由"`。超过 100 条时加上 `--max N`。
     - en: >-
         Release the units now only if these buyers should not get an order: `reconciler task approve {task} --action
         release --reason "why"`.
