@@ -35,6 +35,7 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 			oldestStart = r.StartsAt
 		}
 	}
+	m.peaks.noteBacklogs(backlogs)
 	tally := worker.NewTally()
 	read := make([]reservation.Scope, 0, len(backlogs))
 	var pending, pendingDue, due int64

@@ -36,6 +36,7 @@ type Monitor struct {
 	known   atomic.Pointer[knownScopes]
 	cache   snapshotCache
 	waits   lastWaits
+	peaks   peaks
 	returns blockedReselling
 	impacts stockWatch
 	halts   map[int64]bool // the halts already logged

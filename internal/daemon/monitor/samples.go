@@ -42,6 +42,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 		v.ReturnedTotal += max(s.ReturnedTotal, 0)
 		v.OldestWaitMS = max(v.OldestWaitMS, s.OldestWait(waits[of.Tag()]).Milliseconds())
 	}
+	m.peaks.addTo(samples, true)
 	if len(samples) > 0 {
 		tally.Failed(m.record(ctx, samples, answered))
 	}

@@ -55,6 +55,9 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.
 }
 
 func (m *Monitor) recordWaits(ctx context.Context, waits worker.Waits) error {
+	for _, w := range waits.Waits {
+		m.peaks.noteWait(w.Sale, w.Longest)
+	}
 	last := &m.waits
 	last.mu.Lock()
 	last.scopes, last.at = waits.Scopes, time.Now()

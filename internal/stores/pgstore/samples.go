@@ -27,10 +27,12 @@ type VersionSample struct {
 	SendPending   int64     `json:"send_pending"`
 	Undecided     int64     `json:"undecided"` // members of reservation_expiry
 	ReturnedTotal int64     `json:"returned_total"`
-	OldestWaitMS  int64     `json:"oldest_wait_ms"` // the longest wait of a buyer, or of due work
+	OldestWaitMS  int64     `json:"oldest_wait_ms"` // the longest wait of a buyer, or of due work, since the previous sample
+	// UndecidedAtPeak is Undecided when the shop had most since the previous sample. Nil: the same as now.
+	UndecidedAtPeak *int64 `json:"undecided_at_peak"`
 }
 
-// Record keeps those samples that differ from their version's newest, at the server's time.
+// Record keeps those samples that have a peak or differ from their version's newest, at the server's time.
 func (s Samples) Record(ctx context.Context, samples []VersionSample) error {
 	encoded, err := json.Marshal(samples)
 	if err != nil {
@@ -40,13 +42,13 @@ func (s Samples) Record(ctx context.Context, samples []VersionSample) error {
 	// scan, which would also pass over the rows inserted so far.
 	_, err = s.pool.Exec(ctx, `
 		INSERT INTO seckill.version_sample (activity_id, sku_id, activity_version, buckets_read,
-		                                    available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms, at, routine)
+		                                    available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms, undecided_at_peak, at, routine)
 		SELECT activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided,
-		       returned_total, oldest_wait_ms, statement_timestamp(), true
+		       returned_total, oldest_wait_ms, undecided_at_peak, statement_timestamp(), true
 		FROM jsonb_to_recordset($1::jsonb) AS s (activity_id text, sku_id text, activity_version bigint, buckets_read integer,
 			available bigint, reserved bigint, released_total bigint, send_pending bigint, undecided bigint,
-			returned_total bigint, oldest_wait_ms bigint)
-		WHERE ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms) IS DISTINCT FROM (
+			returned_total bigint, oldest_wait_ms bigint, undecided_at_peak bigint)
+		WHERE undecided_at_peak IS NOT NULL OR ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms) IS DISTINCT FROM (
 			SELECT ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms)
 			FROM seckill.version_sample AS v WHERE (v.activity_id, v.sku_id, v.activity_version) = (s.activity_id, s.sku_id, s.activity_version)
 			ORDER BY at DESC LIMIT 1)
@@ -93,8 +95,8 @@ type TrendPoint struct {
 	At         time.Time
 	Sold       *float64 // units that got their order since the previous point
 	Available  *float64
-	Undecided  *float64
-	OldestWait *float64 // seconds
+	Undecided  *float64 // at the peak since the previous point
+	OldestWait *float64 // the longest since the previous point, in seconds
 }
 
 // Trend sums the recent numbers of the selected versions, oldest first. It has a point for each minute in which samples
@@ -115,7 +117,8 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 	if err != nil {
 		return nil, failed("encode samples", err)
 	}
-	const numbers = `buckets_read, greatest(reserved - undecided, 0) + returned_total AS sold, available, undecided, oldest_wait_ms`
+	const numbers = `buckets_read, greatest(reserved - undecided, 0) + returned_total AS sold, available, undecided,
+		undecided_at_peak - undecided AS above, oldest_wait_ms`
 	const stored = `SELECT date_trunc('minute', at) AS minute, at, ` + numbers + ` FROM ` + samplesOfVersion
 	everything := of == reservation.Selection{}
 	//nolint:unqueryvet // the outer query names the columns
@@ -143,12 +146,13 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 			       sold - coalesce(max(sold) OVER earlier, CASE WHEN from_zero THEN 0 END) AS gained
 			FROM samples WINDOW earlier AS (PARTITION BY version, whole ORDER BY at ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
 		), changes AS (
-			SELECT minute, at, 1 AS versions, available, undecided, greatest(gained, 0) AS gained, oldest_wait_ms FROM spans WHERE whole
-			UNION ALL SELECT until, NULL, -1, -available, -undecided, 0, NULL FROM spans WHERE whole
-			UNION ALL SELECT date_trunc('minute', at), at, 0, 0, 0, 0, 0 FROM seckill.sample_round WHERE at > now() - $4::interval
+			SELECT minute, at, 1 AS versions, available, undecided, above, greatest(gained, 0) AS gained, oldest_wait_ms FROM spans WHERE whole
+			UNION ALL SELECT until, NULL, -1, -available, -undecided, 0, 0, NULL FROM spans WHERE whole
+			UNION ALL SELECT date_trunc('minute', at), at, 0, 0, 0, 0, 0, 0 FROM seckill.sample_round WHERE at > now() - $4::interval
 		), minutes AS (
 			SELECT max(at) AS at, sum(sum(versions)) OVER so_far AS versions, sum(sum(available)) OVER so_far AS available,
-			       sum(sum(undecided)) OVER so_far AS undecided, sum(gained) FILTER (WHERE at > now() - $4::interval) AS gained,
+			       sum(sum(undecided)) OVER so_far + greatest(sum(above) FILTER (WHERE at > now() - $4::interval), 0) AS undecided,
+			       sum(gained) FILTER (WHERE at > now() - $4::interval) AS gained,
 			       max(oldest_wait_ms) AS oldest_wait_ms
 			FROM changes GROUP BY minute WINDOW so_far AS (ORDER BY minute)
 		)

@@ -3,6 +3,8 @@
 package pgstore_test
 
 import (
+	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -196,5 +198,34 @@ func TestFirstSamplesOfALargeShopAreStored(t *testing.T) {
 	var stored int
 	if err := conn.QueryRow(t.Context(), `SELECT count(*) FROM seckill.version_sample`).Scan(&stored); err != nil || stored != len(samples) {
 		t.Errorf("%d of %d samples are stored: %v", stored, len(samples), err)
+	}
+}
+
+func TestAPeakIsChartedInItsOwnMinuteOnly(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	now, id := time.Now(), db.scope.VersionID()
+	err := db.store.Registry.RegisterVersion(t.Context(), reservation.Version{
+		VersionID: id, Total: 100, Buckets: 1, StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
+	}, []reservation.Bucket{{Initial: 100, Confirmed: true}}, "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := connect(t, db.url)
+	for _, peak := range []*int64{nil, new(int64(80)), nil, new(int64(1))} {
+		sample := pgstore.VersionSample{ActivityID: id.ActivityID, SKUID: id.SKUID, Version: id.Version, BucketsRead: 1, Reserved: 5, Undecided: 2, UndecidedAtPeak: peak}
+		if err := errors.Join(db.store.Samples.Record(t.Context(), []pgstore.VersionSample{sample}), db.store.Samples.NoteRound(t.Context(), 0)); err != nil {
+			t.Fatal(err)
+		}
+		exec(t, conn, `UPDATE seckill.version_sample SET at = date_trunc('minute', at) - interval '2 minutes';
+			WITH old AS (DELETE FROM seckill.sample_round RETURNING at) INSERT INTO seckill.sample_round (at) SELECT at - interval '2 minutes' FROM old`)
+	}
+	points, err := db.store.Samples.Trend(t.Context(), id.Selection(), time.Hour)
+	var undecided []float64
+	for _, p := range points {
+		undecided = append(undecided, *p.Undecided)
+	}
+	if !cmp.Equal(slices.Compact(undecided), []float64{2, 80, 2}) || err != nil {
+		t.Errorf("undecided: %v, %v", undecided, err)
 	}
 }

@@ -109,7 +109,8 @@ type Backlog struct {
 	Pending    int64         // members of send_pending, due or not
 	PendingDue int64         // those of them that are due
 	PendingAge time.Duration // how long the oldest of them has been due
-	ExpiryDue  int64         // members of reservation_expiry whose check is due
+	Undecided  int64         // members of reservation_expiry
+	ExpiryDue  int64         // those of them whose check is due
 	ExpiryAge  time.Duration // how long the oldest of them has been due
 	Err        error
 }
@@ -122,8 +123,8 @@ func (s *Store) Backlogs(ctx context.Context, scopes []reservation.Scope) []Back
 	}
 	s.readTimes(ctx, replies)
 	type commands struct {
-		pending, pendingDue, due    *redis.IntCmd
-		oldestPending, oldestExpiry *redis.ZSliceCmd
+		pending, pendingDue, undecided, due *redis.IntCmd
+		oldestPending, oldestExpiry         *redis.ZSliceCmd
 	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]commands, len(scopes))
@@ -132,6 +133,7 @@ func (s *Store) Backlogs(ctx context.Context, scopes []reservation.Scope) []Back
 		cmds[i] = commands{
 			pending:       pipe.ZCard(ctx, pendingKey),
 			pendingDue:    pipe.ZCount(ctx, pendingKey, "-inf", strconv.FormatInt(replies[i].NowMS, 10)),
+			undecided:     pipe.ZCard(ctx, expiryKey),
 			due:           pipe.ZCount(ctx, expiryKey, "-inf", strconv.FormatInt(replies[i].NowMS, 10)),
 			oldestPending: pipe.ZRangeWithScores(ctx, pendingKey, 0, 0),
 			oldestExpiry:  pipe.ZRangeWithScores(ctx, expiryKey, 0, 0),
@@ -140,8 +142,11 @@ func (s *Store) Backlogs(ctx context.Context, scopes []reservation.Scope) []Back
 	s.exec(ctx, pipe)
 	backlogs := make([]Backlog, len(scopes))
 	for i, scope := range scopes {
-		b := Backlog{Scope: scope, Pending: cmds[i].pending.Val(), PendingDue: cmds[i].pendingDue.Val(), ExpiryDue: cmds[i].due.Val(), Err: replies[i].Err}
-		for _, cmd := range []redis.Cmder{cmds[i].pending, cmds[i].pendingDue, cmds[i].due, cmds[i].oldestPending, cmds[i].oldestExpiry} {
+		b := Backlog{
+			Scope: scope, Pending: cmds[i].pending.Val(), PendingDue: cmds[i].pendingDue.Val(),
+			Undecided: cmds[i].undecided.Val(), ExpiryDue: cmds[i].due.Val(), Err: replies[i].Err,
+		}
+		for _, cmd := range []redis.Cmder{cmds[i].pending, cmds[i].pendingDue, cmds[i].undecided, cmds[i].due, cmds[i].oldestPending, cmds[i].oldestExpiry} {
 			if b.Err == nil && cmd.Err() != nil {
 				b.Err = fmt.Errorf("measure the backlog of %s: %w", scope, cmd.Err())
 			}
