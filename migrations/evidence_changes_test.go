@@ -56,7 +56,7 @@ func TestWhoseViewAndWhoseStock(t *testing.T) {
 		// An upgrade of PostgreSQL keeps the mark, but prints the view differently.
 		upgraded = `COMMENT ON VIEW seckill.order_evidence IS 'seckill-reconciler shipped view 0123456789abcdef0123456789abcdef';`
 		from     = `CREATE OR REPLACE VIEW seckill.order_evidence AS
-			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at FROM `
+			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at, false AS paid FROM `
 	)
 	a := newAdopter(t)
 	exec(t, a.super, `CREATE TABLE adopter.orders (LIKE shop.orders); CREATE TABLE adopter.names (user_id text);

@@ -101,7 +101,7 @@ func TestInstallEvidenceRefusals(t *testing.T) {
 // The view is ours only while it is exactly what was shipped.
 func TestAdoptersViewIsNeverReplaced(t *testing.T) {
 	t.Parallel()
-	const own = `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at FROM shop.orders`
+	const own = `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at, false AS paid FROM shop.orders`
 	reference := migrations.Options{WithReference: true}
 	for name, change := range map[string]string{
 		"replaced, the mark is left": `CREATE OR REPLACE VIEW seckill.order_evidence AS ` + own,

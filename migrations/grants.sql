@@ -41,6 +41,7 @@ GRANT EXECUTE ON ROUTINE seckill.replaced_order_tables() TO PUBLIC, seckill_daem
 GRANT EXECUTE ON ROUTINE seckill.restart_backfill(regclass) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.resume_evidence() TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.sale_versions(text[],text[]) TO PUBLIC;
+GRANT EXECUTE ON ROUTINE seckill.shipped_words() TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.sku_versions(text,text) TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.stored_orders(text[]) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.suspend_evidence() TO seckill_installer;

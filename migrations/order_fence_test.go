@@ -384,19 +384,19 @@ func TestFenceProblems(t *testing.T) {
 			"a table behind the view that nobody vouches for", `CREATE TABLE shop.names (user_id text, name text);
 			CREATE VIEW shop.named AS SELECT o.* FROM shop.orders o LEFT JOIN shop.names USING (user_id);
 			CREATE OR REPLACE VIEW seckill.order_evidence AS
-			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at FROM shop.named`,
+			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at, false AS paid FROM shop.named`,
 			"shop.names is read by order_evidence",
 		},
 		{
 			"a function behind the view", `CREATE FUNCTION shop.hidden() RETURNS SETOF shop.orders LANGUAGE sql AS 'SELECT * FROM shop.orders';
 			CREATE OR REPLACE VIEW seckill.order_evidence AS
-			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at FROM shop.hidden()`,
+			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at, false AS paid FROM shop.hidden()`,
 			"shop.hidden()",
 		},
 		{
 			"a materialized view behind the view", `CREATE MATERIALIZED VIEW shop.old AS SELECT * FROM shop.orders;
 			CREATE OR REPLACE VIEW seckill.order_evidence AS
-			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at FROM shop.old`,
+			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at, false AS paid FROM shop.old`,
 			"shop.old is read by order_evidence",
 		},
 	}
@@ -420,7 +420,7 @@ func TestFenceProblems(t *testing.T) {
 	t.Run("a lookup table is vouched for", func(t *testing.T) {
 		exec(t, a.super, `CREATE TABLE shop.names (user_id text, name text);
 			CREATE OR REPLACE VIEW seckill.order_evidence AS
-			SELECT o.reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, o.user_id, true AS active, created_at
+			SELECT o.reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, o.user_id, true AS active, created_at, false AS paid
 			FROM shop.orders o LEFT JOIN shop.names USING (user_id);
 			INSERT INTO seckill.lookup_table (relation, reason) VALUES ('shop.names', 'names only')`)
 		if problems := all(t, a.super, `SELECT seckill.fence_problems()`); len(problems) > 0 {

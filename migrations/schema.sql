@@ -602,6 +602,7 @@ CREATE TABLE seckill.version_sample (
     oldest_wait_ms bigint,
     returned_total bigint NOT NULL DEFAULT 0,
     routine boolean NOT NULL DEFAULT false,
+    undecided_at_peak bigint,
     CONSTRAINT version_sample_pkey PRIMARY KEY (id),
     CONSTRAINT version_sample_buckets_read_check CHECK (buckets_read > 0)
 );
@@ -1919,33 +1920,22 @@ BEGIN
     RETURN pg_catalog.md5(pg_catalog.pg_get_viewdef(pg_catalog.to_regclass('seckill.order_evidence')::oid));
 END $$;
 
--- The mark holds the hash of the view's text, and from PostgreSQL 16 on that text
--- has no table names before its columns. So the two views that were shipped are
--- also known by their words.
--- In force since 00018_evidence_view.sql.
+-- The mark holds the hash of the view's text, which an upgrade of PostgreSQL can change.
+-- In force since 00570_reference_paid.sql.
 CREATE OR REPLACE FUNCTION seckill.evidence_is_shipped() RETURNS boolean
 LANGUAGE plpgsql STABLE SET search_path = '' SET quote_all_identifiers = off AS $$
 DECLARE
-    evidence CONSTANT regclass := to_regclass('seckill.order_evidence');
-    mark     CONSTANT text := substring(obj_description(evidence, 'pg_class') FROM '^seckill-reconciler shipped view (.+)$');
-    head     CONSTANT text := 'SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, ';
+    mark CONSTANT text := substring(obj_description(to_regclass('seckill.order_evidence'), 'pg_class') FROM '^seckill-reconciler shipped view (.+)$');
 BEGIN
     IF mark IS NULL THEN
         RETURN false;
     END IF;
-    RETURN mark = seckill.evidence_hash()
-        OR btrim(regexp_replace(regexp_replace(pg_get_viewdef(evidence), '\m(orders|no_evidence)\.', '', 'g'), '\s+', ' ', 'g')) IN (
-            head || 'active, created_at FROM seckill.no_evidence() no_evidence(reservation_id, order_id, request_id, '
-                    'activity_id, sku_id, activity_version, bucket_id, user_id, active, created_at);',
-            head || 'CASE WHEN (status = ANY (ARRAY[''CREATED''::text, ''PAID''::text])) THEN true '
-                    'WHEN (status = ''CANCELLED''::text) THEN false ELSE NULL::boolean END AS active, '
-                    'created_at FROM shop.orders WHERE (reservation_id IS NOT NULL);');
+    RETURN mark = seckill.evidence_hash() OR seckill.shipped_words() IS NOT NULL;
 END $$;
 
--- Installs a view of ours, unless the one in force is an adopter's. Replies
--- whether it did.
--- In force since 00003_order_fence.sql.
-CREATE FUNCTION seckill.ship_evidence(definition text) RETURNS boolean
+-- Installs a view of ours, unless the one in force is an adopter's. Replies whether it did.
+-- In force since 00570_reference_paid.sql.
+CREATE OR REPLACE FUNCTION seckill.ship_evidence(definition text) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SET search_path = seckill, pg_temp AS $$
 BEGIN
     IF to_regclass('seckill.order_evidence') IS NOT NULL THEN
@@ -1958,6 +1948,7 @@ BEGIN
     EXECUTE 'CREATE VIEW seckill.order_evidence AS ' || definition;
     EXECUTE format('COMMENT ON VIEW seckill.order_evidence IS %L', 'seckill-reconciler shipped view ' || evidence_hash());
     GRANT SELECT ON seckill.order_evidence TO seckill_daemon, seckill_operator;
+    PERFORM ship_paid_column();
     RETURN true;
 END $$;
 
@@ -2468,4 +2459,42 @@ BEGIN
         WHERE a.activity_id = w.activity AND a.sku_id = w.sku
         ORDER BY a.activity_version DESC LIMIT 100) AS v ON true
     ORDER BY w.activity, w.sku, v.activity_version DESC;
+END $$;
+
+-- Which of our views is in force, by its words: 'none', 'reference' or 'reference with paid'. NULL for any other.
+-- Before PostgreSQL 16, a view's text names the table before each column.
+-- In force since 00570_reference_paid.sql.
+CREATE FUNCTION seckill.shipped_words() RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = '' SET quote_all_identifiers = off AS $$
+DECLARE
+    head   CONSTANT text := 'SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, ';
+    active CONSTANT text := 'CASE WHEN (status = ANY (ARRAY[''CREATED''::text, ''PAID''::text])) THEN true '
+                            'WHEN (status = ''CANCELLED''::text) THEN false ELSE NULL::boolean END AS active, created_at';
+    tail   CONSTANT text := ' FROM shop.orders WHERE (reservation_id IS NOT NULL);';
+BEGIN
+    RETURN CASE btrim(regexp_replace(regexp_replace(pg_get_viewdef(to_regclass('seckill.order_evidence')), '\m(orders|no_evidence)\.', '', 'g'), '\s+', ' ', 'g'))
+        WHEN head || 'active, created_at FROM seckill.no_evidence() no_evidence(reservation_id, order_id, request_id, '
+                     'activity_id, sku_id, activity_version, bucket_id, user_id, active, created_at);' THEN 'none'
+        WHEN head || active || tail THEN 'reference'
+        WHEN head || active || ', (status = ''PAID''::text) AS paid' || tail THEN 'reference with paid' END;
+END $$;
+
+-- Appends the column paid to the reference shop's view, which keeps its readers and the views built on it.
+-- An adopter's view stays as it is, and so does one that belongs to another role.
+-- In force since 00570_reference_paid.sql.
+CREATE FUNCTION seckill.ship_paid_column() RETURNS void
+LANGUAGE plpgsql VOLATILE SET search_path = seckill, pg_temp AS $$
+BEGIN
+    IF NOT evidence_is_shipped() OR shipped_words() IS DISTINCT FROM 'reference' THEN
+        RETURN;
+    END IF;
+    CREATE OR REPLACE VIEW seckill.order_evidence AS
+        SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id,
+               CASE WHEN status IN ('CREATED', 'PAID') THEN true WHEN status = 'CANCELLED' THEN false END AS active,
+               created_at, status = 'PAID' AS paid
+        FROM shop.orders
+        WHERE reservation_id IS NOT NULL;
+    EXECUTE format('COMMENT ON VIEW seckill.order_evidence IS %L', 'seckill-reconciler shipped view ' || evidence_hash());
+EXCEPTION WHEN insufficient_privilege THEN
+    RAISE NOTICE 'seckill.order_evidence gets no column paid: %', SQLERRM;
 END $$;

@@ -13,7 +13,7 @@ import (
 func (s *shop) addSoftDeletes() {
 	s.exec(`ALTER TABLE shop.orders ADD deleted boolean NOT NULL DEFAULT false;
 		CREATE OR REPLACE VIEW seckill.order_evidence AS
-		SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at
+		SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at, false AS paid
 		FROM shop.orders WHERE reservation_id IS NOT NULL AND NOT deleted`)
 }
 

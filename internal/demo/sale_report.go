@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,26 +20,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-const (
-	saleReportFile = "account.html"
-	viewFile       = "orders.sql"
-	// viewWithPaid is the reference shop's view, with the optional column.
-	viewWithPaid = `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id,
-       CASE WHEN status IN ('CREATED', 'PAID') THEN true WHEN status = 'CANCELLED' THEN false END AS active,
-       status = 'PAID' AS paid, created_at
-FROM shop.orders
-`
-)
+const saleReportFile = "account.html"
 
 // closeBooks asks for the sale report as finance would, and checks each of its numbers against the demo's own count.
 func (p *play) closeBooks(ctx context.Context) error {
-	view := filepath.Join(p.stage.dir, viewFile)
-	if err := writeFile(view, []byte(viewWithPaid)); err != nil {
-		return err
-	}
-	if err := p.command(ctx, "migrate", "evidence", viewFile); err != nil {
-		return err
-	}
 	args := []string{"report", "sale", "--activity", p.stage.activity.ActivityID, "--turned-away", "--output", "json"}
 	p.screen.showCommand(args)
 	out, err := p.stage.daemon.command(ctx, args...).Output()

@@ -24,7 +24,7 @@ func TestARebuildFreesNoUnitOfAHiddenOrder(t *testing.T) {
 			s.exec(`SELECT seckill.install_order_fence('shop.orders', 'reservation_id', 'order_id', $1)`, c.claimed)
 			s.exec(`ALTER TABLE shop.orders ADD deleted boolean NOT NULL DEFAULT false;
 				CREATE OR REPLACE VIEW seckill.order_evidence AS
-				SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at
+				SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at, false AS paid
 				FROM shop.orders WHERE reservation_id IS NOT NULL AND NOT deleted`)
 			scope := s.create("tee", 1)[0]
 			hidden := s.sell(scope, 2)[0]

@@ -163,7 +163,7 @@ func (s *sale) view(version, lines string) {
 	s.t.Helper()
 	s.sql(`CREATE OR REPLACE VIEW seckill.order_evidence AS
 		SELECT reservation_id, order_id, request_id, activity_id, sku_id, ` + version + `::bigint AS activity_version, NULL::bigint AS bucket_id,
-		       user_id, active, created_at FROM shop.orders, unnest(ARRAY[` + lines + `]) AS active`)
+		       user_id, active, created_at, false AS paid FROM shop.orders, unnest(ARRAY[` + lines + `]) AS active`)
 }
 
 func (s *sale) equal(what string, got, want any) {

@@ -87,7 +87,7 @@ func TestARemainderIsNeverSpread(t *testing.T) {
 	s.sql(`DELETE FROM shop.orders WHERE user_id = 'bob'`)
 	s.must(s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", -2).Err())
 	got := s.report()
-	same(t, "the units", salereport.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: unknown, Unpaid: unknown}, got.Total.Units)
+	same(t, "the units", salereport.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: 1}, got.Total.Units)
 	if b := got.Total.Buyers; b.Queued != 2 || b.Unexplained != 1 || got.Verdict != reconcile.VerdictDrift {
 		t.Errorf("%s: %+v", got.Verdict, b)
 	}
@@ -156,7 +156,7 @@ func TestOrdersCountAfterRedisHasLostTheSale(t *testing.T) {
 	s.wantStored(1)
 	s.loseKeys()
 	s.sql(`SELECT shop.cancel_order('o-bob')`)
-	want := salereport.Units{Offered: 5, Sold: 2, HeldByCancelled: 1, Left: 2, Paid: unknown, Unpaid: unknown}
+	want := salereport.Units{Offered: 5, Sold: 2, HeldByCancelled: 1, Left: 2, Unpaid: 2}
 	if got := s.report(); got.Final || got.Total.Units != want || got.Total.Buyers.Cancelled != 1 {
 		t.Errorf("before the daemon has looked: %+v", got)
 	}
@@ -190,7 +190,7 @@ func TestWhatTheShopSoldItselfIsNotWithdrawn(t *testing.T) {
 			s.adjustment("", 4, "delivery 4711")
 			s.adjustment(kind, -2, "staff")
 			s.sql(`UPDATE shop.stock SET sold = sold + 2`)
-			want := salereport.Units{Offered: 10, Added: 4, Withdrawn: 2, SoldWithoutOrder: 2, Left: 12, Paid: unknown, Unpaid: unknown}
+			want := salereport.Units{Offered: 10, Added: 4, Withdrawn: 2, SoldWithoutOrder: 2, Left: 12}
 			got := s.report()
 			same(t, "the units", want, got.Total.Units)
 			same(t, "the supplies", []salereport.Adjustment{{Kind: "supply", Units: 4, Reason: "delivery 4711"}, {Kind: string(kind), Units: -2, Reason: "staff"}},
@@ -368,7 +368,7 @@ func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
 	s.must(operator.Postgres.BeginAdjustment(t.Context(), request, []transfer.Transfer{{
 		ID: "row", Key: request.Key, Donor: transfer.Shop, Amount: 1, Booked: 1, State: transfer.Out, RequestID: request.ID, Kind: transfer.Carried,
 	}}, false))
-	want := salereport.Units{Offered: 10, Sold: 1, Left: 9, Paid: unknown, Unpaid: unknown}
+	want := salereport.Units{Offered: 10, Sold: 1, Left: 9, Paid: 1}
 	same(t, "while the unit is on its way", want, s.report().Total.Units)
 	s.must(operator.Redis.MoveUnits(t.Context(), []transfer.Move{{Scope: s.scope, TransferID: "row", Leg: transfer.LegIn, Target: 1}})[0].Err)
 	same(t, "the units", want, s.report().Total.Units)
@@ -390,7 +390,17 @@ func TestWhatARollFindsInTheShopsRowIsAdded(t *testing.T) {
 	s.sql(`UPDATE seckill.scope SET state = 'CLOSED'; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now(), kept = 1; UPDATE shop.stock SET total = sold`)
 	s.scope.Version = 2
 	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 14) // the row had 15
-	same(t, "the units", salereport.Units{Offered: 10, Added: 5, Sold: 1, Left: 14, Paid: unknown, Unpaid: unknown}, s.report().Total.Units)
+	same(t, "the units", salereport.Units{Offered: 10, Added: 5, Sold: 1, Left: 14, Paid: 1}, s.report().Total.Units)
+}
+
+func TestPaymentsAreUnknownUnlessTheViewTells(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 10)
+	s.buy("ann", "PAID", time.Second)
+	_, err := migrations.InstallEvidence(t.Context(), s.owner, `SELECT reservation_id, order_id, request_id, activity_id, sku_id,
+		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`)
+	s.must(err)
+	same(t, "the units", salereport.Units{Offered: 10, Sold: 1, Left: 9, Paid: unknown, Unpaid: unknown}, s.report().Total.Units)
 }
 
 // A shard of the wrong type shows whether the request results were read.
