@@ -26,7 +26,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -65,7 +64,7 @@ func startBrowser(t *testing.T, chromium string) context.Context {
 	// may be later than the main process.
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, // it shows our own pages only, and root has no sandbox
-		chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("lang", "en-US"),
+		chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("lang", "en-US"), chromedp.Flag("disable-lcd-text", true),
 		chromedp.WSURLReadTimeout(eventual), chromedp.WindowSize(wide, 900))
 	limited, cancelLimit := context.WithTimeout(context.WithoutCancel(t.Context()), browserLimit)
 	t.Cleanup(cancelLimit)
@@ -347,7 +346,6 @@ func TestMatrixConsole(t *testing.T) {
 		name string
 		run  func(*staged, *tab)
 	}{
-		{"screenshots", (*staged).screenshots}, // first, while the samples are fresh
 		{"the watch sees a violation", (*staged).watchSees},
 		{"every page", (*staged).everyPage},
 		{"phone", (*staged).phone},
@@ -441,46 +439,6 @@ func (s *staged) examine(b *tab, language, path string) {
 	}
 	if heard := b.heard(); len(heard) > 0 {
 		b.t.Errorf("%s in %s: %q", path, language, heard)
-	}
-}
-
-// screenshots writes the pictures of docs/images, with -update.
-func (s *staged) screenshots(b *tab) {
-	root, err := devstack.ModuleRoot()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	b.speak("en")
-	b.signIn(changeToken, "/")
-	for _, shot := range []struct {
-		file, path, language, scheme string
-		width                        int64
-	}{
-		{"overview", "/", "en", "light", wide},
-		{"overview-zh", "/", "zh-CN", "light", wide},
-		{"phone", "/", "en", "light", narrow},
-		{"phone-zh", "/", "zh-CN", "dark", narrow},
-		{"version", s.versionPath(), "en", "dark", wide},
-		{"activity", "/activities/10003", "en", "light", wide},
-		{"task-zh", fmt.Sprintf("/tasks/%d", s.task), "zh-CN", "light", wide},
-	} {
-		b.do(chromedp.EmulateViewport(shot.width, 900))
-		b.speak(shot.language)
-		b.scheme(shot.scheme)
-		b.visit(shot.path)
-		picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		if len(picture) > 200<<10 {
-			b.t.Errorf("the picture of %s is large: %d bytes", shot.path, len(picture))
-		}
-		if !*console.Update {
-			continue
-		}
-		if err := os.WriteFile(filepath.Join(root, "docs", "images", shot.file+".png"), picture, 0o644); err != nil {
-			b.t.Fatal(err)
-		}
 	}
 }
 

@@ -24,8 +24,8 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	lost := s.sellToo("bread", "milk", "lost")[2]
 	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
 	v, page := s.browser(changeToken), s.activityPath()
-	reads(t, v.page("/"), "Activities with several SKUs", "selling 3 cannot sell 1 ≥ 0 ≥ 299")
-	reads(t, v.page(page), "1 sale cannot sell", "Close lost buckets", "to all 4", "lost cannot sell", "– –", "sku selling 0 199")
+	reads(t, v.page("/"), "Activities", "selling 3 cannot sell 1 ≥ 0 ≥ 299")
+	reads(t, v.page(page), "1 sale cannot sell", "Close lost buckets", "to all 4", "lost cannot sell", "– –", "sku selling 0 0 199")
 	reads(t, s.browser(readToken).page(page), "bread selling", "!Pause")
 	preview := func(action string, form url.Values) string {
 		form.Set("dry_run", "true")

@@ -174,7 +174,7 @@ func (c *Console) secure(next http.Handler) http.Handler {
 }
 
 func (c *Console) serveAsset(w http.ResponseWriter, r *http.Request) {
-	made := map[string]string{"/assets/palette.css": chart.Palette, "/assets/chart.css": chart.CSS + statement.CSS}
+	made := map[string]string{"/assets/palette.css": chart.Palette, "/assets/chart.css": chart.CSS + chart.CumulativeCSS + statement.CSS}
 	if css, ok := made[r.URL.Path]; ok {
 		w.Header().Set("Content-Type", "text/css; charset=utf-8")
 		_, _ = w.Write([]byte(css)) // the client may be gone

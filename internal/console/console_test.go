@@ -127,20 +127,26 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 // sell puts a SKU on sale as an operator does.
 func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) sales.Spec {
 	s.t.Helper()
-	registry, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.operator))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer registry.Close()
 	now := time.Now()
 	spec := sales.Spec{
 		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: version, Total: total, Buckets: buckets,
 		StartsAt: now.Add(-time.Minute), EndsAt: now.Add(time.Hour), Retention: sales.DefaultRetention,
 	}
-	if err := servicetest.New(s.t, s.daemon.Redis, registry).Sales.CreateAll(s.t.Context(), []sales.Spec{spec}, "test", nil); err != nil {
+	s.operate(func(m *sales.Manager) error { return m.CreateAll(s.t.Context(), []sales.Spec{spec}, "test", nil) })
+	return spec
+}
+
+// operate runs one command with an operator's login.
+func (s *shop) operate(command func(*sales.Manager) error) {
+	s.t.Helper()
+	registry, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.operator))
+	if err != nil {
 		s.t.Fatal(err)
 	}
-	return spec
+	defer registry.Close()
+	if err := command(servicetest.New(s.t, s.daemon.Redis, registry).Sales); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 func (s *shop) serve(c config.Config) {

@@ -54,6 +54,7 @@ func functions(s translator, changes bool) template.FuncMap {
 		"when":         func(t *time.Time) template.HTML { return stamp(*cmp.Or(t, &time.Time{})) },
 		"lasted":       s.duration,
 		"fromNow":      s.fromNow,
+		"age":          func(t time.Time) string { return s.duration(max(time.Since(t), 1)) },
 		"list":         func(items ...string) []string { return items },
 		"num":          number,
 		"maybe":        maybe,

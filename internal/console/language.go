@@ -41,11 +41,11 @@ func chosenLanguage(r *http.Request) string {
 }
 
 // word is a sentence of the pages by its id; count chooses its plural. An unknown id fails the page.
-func (s translator) word(id string, count ...int) (string, error) {
-	text := texts.Word(id)
-	if len(count) > 0 {
-		text = texts.Word(id, "n", count[0])
+func (s translator) word(id string, args ...any) (string, error) {
+	if len(args) == 1 { // a count needs no name
+		args = []any{"n", args[0]}
 	}
+	text := texts.Word(id, args...)
 	if text.IsZero() {
 		return "", fmt.Errorf("console.yaml has no word %q", id)
 	}

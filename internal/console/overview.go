@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -27,12 +28,20 @@ type overviewData struct {
 	Known         *knownData // nil if PostgreSQL cannot be read
 }
 
-// Pausable returns the first activities that are on sale. They get a pause button at the top of the page.
+// Pausable returns the first activities with several SKUs that are on sale. They get a pause button at the top of the page.
 func (d overviewData) Pausable() []activityRow {
 	onSale := only(d.Campaigns, func(a activityRow) bool {
-		return slices.ContainsFunc(a.Statuses, func(s statusCount) bool { return s.Status == inspect.SaleSelling || s.Status == inspect.SaleSoldOut })
+		return len(a.Sales) > 1 && slices.ContainsFunc(a.Statuses, func(s statusCount) bool { return s.Status == inspect.SaleSelling || s.Status == inspect.SaleSoldOut })
 	})
 	return onSale[:min(len(onSale), overviewCampaigns)]
+}
+
+// Counted sums up the listed activities, for the age of their counts.
+func (d overviewData) Counted() (sum figures.Figures) {
+	for _, a := range d.Campaigns {
+		sum.Add(a.Sum.Figures)
+	}
+	return sum
 }
 
 // postgresOutage is why a page shows only what Redis knows.
@@ -83,8 +92,10 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	asked.Wait()
 	from.PostgresErr = data.Outage
 	var last compared
+	var orders orderCounts
 	if data.Outage == nil {
 		last = data.Known.Compared
+		orders = c.reconciledOrders(r.Context(), from.Scopes, last)
 		scopes := withUndecided(from)
 		asked.Go(func() {
 			counting, cancel := c.withPatience(r.Context())
@@ -97,7 +108,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 			from.RocketMQErr = a.Err
 		}
 	}
-	rows, h := c.readSales(r.Context(), from)
+	rows, h := c.readSales(r.Context(), from, orders)
 	if data.Outage == nil {
 		data.Known.Trends = c.trends(r, trendQuery{page: "/", rows: rows, within: overviewTrend, series: []series{soldSeries, backlogSeries, waitSeries}})
 	}

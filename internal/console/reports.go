@@ -43,6 +43,11 @@ func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection
 // verdicts are ordered worst first: an unread bucket may hide more than a known difference.
 var verdicts = []reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.VerdictDrift, reconcile.VerdictConsistent}
 
+// verdictRank is lower for a worse verdict. None at all ranks between a difference and a clean result.
+func verdictRank(v reconcile.Verdict) int {
+	return slices.Index([]reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.VerdictDrift, "", reconcile.VerdictConsistent}, v)
+}
+
 // verdict is the worst one over a version's buckets; empty: not all of them were
 // compared.
 func (c compared) verdict(v *versionRow) reconcile.Verdict {

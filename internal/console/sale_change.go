@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 )
@@ -177,10 +178,13 @@ func (c *Console) applyTimes(f *form, d *saleChange) (err error) {
 // Page is the address of the change.
 func (d *saleChange) Page() string { return d.r.URL.EscapedPath() }
 
-// Back is the page that shows the sales.
+// Back is the page that shows the sales. For the version on sale, that is the whole campaign's.
 func (d *saleChange) Back() string {
 	page := strings.TrimSuffix(d.Page(), "/"+d.Action)
-	if d.Single || d.Choice.Version == nil {
+	current := slices.ContainsFunc(d.Sales, func(s sales.Sale) bool {
+		return slices.ContainsFunc(s.Live, func(b stores.LiveBucket) bool { return b.Current == b.Scope.Version })
+	})
+	if d.Single || d.Choice.Version == nil || current {
 		return page
 	}
 	return fmt.Sprint(page, "?version=", *d.Choice.Version)

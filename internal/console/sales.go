@@ -10,18 +10,23 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// versionRow is one version of one SKU, summed over its buckets.
+// versionRow is one version of one SKU, summed over its buckets. [chainOf] makes one of all its versions.
 type versionRow struct {
 	reservation.VersionID
+	figures.Figures
 
+	Last             reservation.VersionID // the newest version of its chain
+	SoldOut          timeline.SoldOut      // only on the activity's page
 	Status           string
 	Stopped          *inspect.Stopped  // why it cannot sell
 	Task             *inspect.SaleTask // the worst that is open
@@ -31,8 +36,9 @@ type versionRow struct {
 	Buckets          []bucketRow
 	Unread           int // buckets that are in none of the sums
 
-	Initial, Available, Reserved, Released, Returned, Undecided int64
-	OldestWait                                                  time.Duration
+	// These are the counters in Redis. A rolled version keeps there the units that it has passed on.
+	Available, Reserved, Released, Returned, Undecided int64
+	OldestWait                                         time.Duration
 
 	registeredAt time.Time
 }
@@ -41,11 +47,12 @@ type bucketRow struct {
 	apitypes.LiveScope
 
 	OldestWait time.Duration
+	version    reservation.VersionID
 	lost       bool // Redis answers, and has no keys of it
 }
 
 // readSales reads the versions of from.Scopes, and the status summary that rests on the same numbers.
-func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versionRow, inspect.StatusSummary) {
+func (c *Console) readSales(ctx context.Context, from inspect.Sources, orders orderCounts) ([]*versionRow, inspect.StatusSummary) {
 	if from.Snapshots == nil {
 		from.Snapshots = c.Daemon.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(from.Scopes), c.Patience)
 	}
@@ -63,7 +70,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 			row = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt, registeredAt: s.CreatedAt}
 			byID[id], rows = row, append(rows, row)
 		}
-		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
+		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), id, live.Err == nil && !live.Configured()})
 	}
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
@@ -72,6 +79,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 		v.Status = h.Sales[v.VersionID]
 		v.Task = h.Tasks[v.VersionID]
 	}
+	c.addFigures(ctx, rows, from, orders)
 	return rows, h
 }
 
@@ -85,7 +93,9 @@ func oldestWait(live redisstore.Snapshot, ofBuyers time.Duration) time.Duration 
 
 // readChosen is [Console.readSales] for a page about some sales. Its status summary speaks only of those. Give it all versions
 // of their SKUs, since whether one sells depends on the others. away is why PostgreSQL cannot be read, if so.
-func (c *Console) readChosen(ctx context.Context, scopes []pgstore.RegisteredScope, chosen reservation.Selection, away error) ([]*versionRow, inspect.StatusSummary) {
+func (c *Console) readChosen(
+	ctx context.Context, scopes []pgstore.RegisteredScope, chosen reservation.Selection, orders orderCounts, away error,
+) ([]*versionRow, inspect.StatusSummary) {
 	from := inspect.Sources{Scopes: scopes, PostgresErr: away, Only: func(id reservation.VersionID) bool { return chosen.Matches(id.Scope(0)) }}
 	if away == nil {
 		asking, cancel := c.withPatience(ctx)
@@ -93,7 +103,7 @@ func (c *Console) readChosen(ctx context.Context, scopes []pgstore.RegisteredSco
 		from.Postgres, from.Mode = c.Daemon.Postgres, c.Daemon.Mode(asking)
 		from.RocketMQErr = c.Daemon.RocketMQErr(asking)
 	}
-	return c.readSales(ctx, from)
+	return c.readSales(ctx, from, orders)
 }
 
 func (v *versionRow) add(b bucketRow) {
@@ -103,7 +113,6 @@ func (v *versionRow) add(b bucketRow) {
 		v.Unread++
 		return
 	}
-	v.Initial += b.Redis.Initial
 	v.Available += b.Redis.Available
 	v.Reserved += b.Redis.Reserved
 	v.Released += b.Redis.ReleasedTotal
@@ -128,9 +137,6 @@ func (v *versionRow) AtLeast(sum string) string {
 func (v *versionRow) Any(state string) bool {
 	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.Redis != nil && b.Redis.State == state })
 }
-
-// Sold counts the units whose order Redis knows, and has not taken back.
-func (v *versionRow) Sold() int64 { return max(v.Reserved-v.Undecided, 0) }
 
 // Closable reports whether a bucket is not closed permanently yet. One that Redis has lost can be closed too.
 func (v *versionRow) Closable() bool {
@@ -269,13 +275,17 @@ var salesOrders = map[string]func(a, b *versionRow) int{
 		return a.StartsAt.Compare(b.StartsAt)
 	},
 	"sku":      func(a, b *versionRow) int { return cmp.Compare(a.SKUID, b.SKUID) },
-	"sold":     func(a, b *versionRow) int { return cmp.Compare(a.Sold(), b.Sold()) },
+	"sold":     func(a, b *versionRow) int { return cmp.Compare(a.Units.Sold, b.Units.Sold) },
+	"paid":     func(a, b *versionRow) int { return cmp.Compare(a.Units.Paid, b.Units.Paid) },
 	"starts":   func(a, b *versionRow) int { return a.StartsAt.Compare(b.StartsAt) },
-	"left":     func(a, b *versionRow) int { return cmp.Compare(a.Available, b.Available) },
+	"left":     func(a, b *versionRow) int { return cmp.Compare(a.Units.Left, b.Units.Left) },
 	"reserved": func(a, b *versionRow) int { return cmp.Compare(a.Reserved, b.Reserved) },
 	"backlog":  func(a, b *versionRow) int { return cmp.Compare(a.Undecided, b.Undecided) },
 	"wait":     func(a, b *versionRow) int { return cmp.Compare(a.OldestWait, b.OldestWait) },
 	"ends":     func(a, b *versionRow) int { return a.EndsAt.Compare(b.EndsAt) },
+	"sold_out": func(a, b *versionRow) int { // never comes last
+		return cmp.Or(a.SoldOut.At, a.EndsAt).Compare(cmp.Or(b.SoldOut.At, b.EndsAt))
+	},
 }
 
 // foldAbove is how many quiet sales of one kind still get rows: somebody who has just created or closed one wants to see it.
@@ -345,7 +355,7 @@ func (l salesList) Column(name, class string) columnHead {
 		return columnHead{name, class, "ascending", l.With("sort", "-"+name)}
 	case sort == "-"+name:
 		return columnHead{name, class, "descending", l.With("sort", name)}
-	case name == "reserved" || name == "sold" || name == "backlog" || name == "wait": // people look for the largest
+	case name == "reserved" || name == "sold" || name == "paid" || name == "backlog" || name == "wait": // people look for the largest
 		return columnHead{name, class, "", l.With("sort", "-"+name)}
 	default:
 		return columnHead{name, class, "", l.With("sort", name)}

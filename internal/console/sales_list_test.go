@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -16,7 +17,7 @@ func TestManySales(t *testing.T) {
 	t.Parallel()
 	var all []*versionRow
 	for i := range int64(1000) {
-		all = append(all, &versionRow{VersionID: reservation.VersionID{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i)}, Status: inspect.SaleSelling, Available: 1000 - i})
+		all = append(all, &versionRow{VersionID: reservation.VersionID{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i)}, Status: inspect.SaleSelling, Figures: figures.Figures{Units: figures.Units{Left: figures.Count(1000 - i)}}})
 	}
 	all[100].Undecided, all[200].Verdict = 5, reconcile.VerdictDrift
 	all[900].Status, all[900].Stopped = inspect.SaleStopped, &inspect.Stopped{}

@@ -61,7 +61,7 @@ func (s series) text(words translator, value *float64) string {
 	}
 }
 
-// liveSamples converts the page's own reading, so that the charts end at the numbers of its tables. Sales that ended
+// liveSamples converts the page's own reading, so that the charts reach the present. Sales that ended
 // before the period and have no undecided reservations keep their stored sample: a large shop has thousands of them.
 func liveSamples(rows []*versionRow, since time.Time) (samples []pgstore.VersionSample) {
 	for _, v := range rows {
@@ -75,25 +75,27 @@ func liveSamples(rows []*versionRow, since time.Time) (samples []pgstore.Version
 	return samples
 }
 
-// caption is the number next to a chart's title: the sum of the points for units sold, otherwise the current value.
-func (s series) caption(words translator, points []chart.Point, sum *versionRow, live bool) string {
-	current := s.value(pgstore.TrendPoint{Available: new(float64(sum.Available)), Undecided: new(float64(sum.Undecided)), OldestWait: new(sum.OldestWait.Seconds())})
-	if current != nil {
+// caption is the number next to a chart's title: the period's total of units sold, its longest wait, or else the current value.
+func (s series) caption(words translator, points []chart.Point, sum *versionRow) string {
+	if current := s.value(pgstore.TrendPoint{Available: new(float64(sum.Available)), Undecided: new(float64(sum.Undecided))}); current != nil {
 		text := sum.AtLeast(s.text(words, current))
-		if live || text == dash {
-			return text
+		if text == dash {
+			return dash
 		}
 		return words.must("chart_now", "value", text)
 	}
-	var total float64
+	var total, most float64
 	for _, p := range points {
-		total += p.Value
+		total, most = total+p.Value, max(most, p.Value)
 	}
-	text := sum.AtLeast(s.text(words, &total))
-	if len(points) == 0 || text == dash {
+	switch text := sum.AtLeast(s.text(words, &total)); {
+	case len(points) == 0 || text == dash:
 		return dash
+	case s.seconds:
+		return sum.AtLeast(s.text(words, &most))
+	default:
+		return words.must("chart_total", "units", text)
 	}
-	return words.must("chart_total", "units", text)
 }
 
 // trendQuery says what a page's charts are about.
@@ -115,7 +117,9 @@ func (c *Console) readTrend(ctx context.Context, q trendQuery, last time.Duratio
 		}
 		last = max(span, periodWithoutSales)
 	}
-	points, err := samples.Trend(ctx, q.of, last, liveSamples(q.rows, time.Now().Add(-last))...)
+	live := liveSamples(q.rows, time.Now().Add(-last))
+	c.Daemon.Monitor.AddPeaks(live)
+	points, err := samples.Trend(ctx, q.of, last, live...)
 	if chosen {
 		return points, upTo(time.Now(), last), err
 	}
@@ -145,7 +149,7 @@ func (c *Console) trends(r *http.Request, q trendQuery) trends {
 				line.Points = append(line.Points, chart.Point{At: p.At, Value: *v})
 			}
 		}
-		one.Caption = s.caption(words, line.Points, sum, shown.Live)
+		one.Caption = s.caption(words, line.Points, sum)
 		one.SVG = template.HTML(line.SVG()) //nolint:gosec // the chart escapes its texts
 		t.Charts = append(t.Charts, one)
 	}

@@ -59,7 +59,7 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		scopes, data.KnownAt, data.Outage = c.Daemon.Monitor.LiveScopes(listing)
 	}
-	rows, summary := c.readChosen(r.Context(), only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) }), id.Selection(), data.Outage)
+	rows, summary := c.readChosen(r.Context(), only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) }), id.Selection(), nil, data.Outage)
 	data.StatusSummary = summary
 	i := slices.IndexFunc(rows, func(v *versionRow) bool { return v.VersionID == id })
 	if i < 0 {
@@ -71,9 +71,11 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	}
 	if data.Outage == nil {
 		c.addReturns(r.Context(), &data)
-		data.Trends = c.trends(r, trendQuery{
-			page: versionPath(id), of: id.Selection(), rows: rows[i : i+1], within: versionTrend, series: []series{soldSeries, leftSeries, backlogSeries},
-		})
+		charted := []series{soldSeries, leftSeries, backlogSeries}
+		if data.Rolled() { // its samples still count the units that have moved on
+			charted = []series{soldSeries, backlogSeries}
+		}
+		data.Trends = c.trends(r, trendQuery{page: versionPath(id), of: id.Selection(), rows: rows[i : i+1], within: versionTrend, series: charted})
 		if err := c.addHistory(r.Context(), &data); err != nil {
 			return err
 		}

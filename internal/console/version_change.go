@@ -145,6 +145,6 @@ func (c *Console) readVersion(r *http.Request) (*versionRow, error) {
 	if len(scopes) == 0 {
 		return nil, fmt.Errorf("version %s: %w", id, pgstore.ErrNotFound)
 	}
-	rows, _ := c.readSales(r.Context(), inspect.Sources{Scopes: scopes})
+	rows, _ := c.readSales(r.Context(), inspect.Sources{Scopes: scopes}, nil)
 	return rows[0], nil
 }

@@ -10,7 +10,10 @@
       const at = new Date(time.dateTime);
       time.textContent = `${day(at)} ${clock(at)}:${two(at.getSeconds())}`;
     }
-    for (const tick of document.querySelectorAll("[data-clock]")) tick.textContent = clock(new Date(tick.dataset.clock));
+    for (const tick of document.querySelectorAll("[data-clock]")) {
+      const at = new Date(tick.dataset.clock);
+      tick.textContent = { second: `${clock(at)}:${two(at.getSeconds())}`, day: `${day(at).slice(5)} ${clock(at)}` }[tick.dataset.form] ?? clock(at);
+    }
     for (const told of document.querySelectorAll("[data-zone]")) told[told.matches("input") ? "value" : "textContent"] = zone;
     for (const button of document.querySelectorAll(".picked button")) button.hidden = !("showPicker" in HTMLInputElement.prototype);
   };

@@ -280,14 +280,17 @@ by:
   en: By
   zh: 执行者
 campaigns:
-  en: Activities with several SKUs
-  zh: 含多个 SKU 的活动
+  en: Activities
+  zh: 活动
 can_wait:
   en: Can it wait?
   zh: 能否暂缓？
 cancelled:
   en: cancelled
   zh: 已取消
+cancelled_orders:
+  en: Cancelled orders
+  zh: 已取消订单
 cannot_sell:
   en: Buyers are being turned away
   zh: 用户当前无法下单
@@ -328,8 +331,8 @@ chart_backlog:
   en: Undecided
   zh: 待判定
 chart_backlog_note:
-  en: Reservations that have no order yet and are not released
-  zh: 尚未成单、也未释放的预占
+  en: Peak per minute of reservations that are neither ordered nor released
+  zh: 每分钟的峰值：尚未成单、也未释放的预占
 chart_left:
   en: Available
   zh: 可用
@@ -352,8 +355,8 @@ chart_wait:
   en: Longest wait
   zh: 最长等待
 chart_wait_note:
-  en: Among buyers waiting for an order and overdue reservations
-  zh: 用户等待出单，或到期预占等待处理的时长
+  en: Peak per minute, for buyers without an order and overdue reservations
+  zh: 每分钟的峰值：用户等待出单，或到期预占等待处理
 choose_action:
   en: Choose what to do
   zh: 选择处理方式
@@ -391,6 +394,9 @@ column_ends:
 column_left:
   en: Available
   zh: 可用
+column_paid:
+  en: Paid
+  zh: 已付款
 column_reserved:
   en: Reserved
   zh: 已占
@@ -403,6 +409,9 @@ column_sku:
 column_sold:
   en: Sold
   zh: 已售
+column_sold_out:
+  en: Sold out after
+  zh: 售罄用时
 column_starts:
   en: Starts
   zh: 开始时间
@@ -424,6 +433,9 @@ count:
 count_turned_away:
   en: Also count requests that got no reservation
   zh: 同时统计未抢到的请求
+counted_ago:
+  en: Orders were counted {time} ago. Later sales are added from Redis.
+  zh: 订单统计于 {time}前，此后的销量取自 Redis。
 create_anyway:
   en: Create anyway
   zh: 确认无误，仍然创建
@@ -977,6 +989,9 @@ nothing_left:
 nothing_yet:
   en: Nothing has changed yet. Check the numbers, then confirm.
   zh: 尚未生效。请核对数字后确认。
+nth_rush:
+  en: No. {n}
+  zh: 第 {n} 波
 offer_closed:
   en: closed
   zh: 已关闭
@@ -1065,6 +1080,9 @@ orders_REJECTED:
 orders_UNKNOWN:
   en: Could not be read
   zh: 无法读取
+other_rounds:
+  en: 'Not counted, because no roll joins them with this campaign:'
+  zh: 以下版本不是由本场活动切换而来，未计入：
 outcome:
   en: Outcome
   zh: 结果
@@ -1413,6 +1431,12 @@ returns_off:
 returns_wait:
   en: Cancelled orders that still hold a unit
   zh: 仍占用库存的已取消订单
+rolled_note:
+  en: 'This version was rolled, and its unsold units have moved on. The sale continues in:'
+  zh: 此版本已切换，未售出的库存已转走。秒杀继续于：
+rolled_to:
+  en: rolled to v{n}
+  zh: 已切换到 v{n}
 row:
   en: Row
   zh: 规则行
@@ -1431,6 +1455,12 @@ run_now:
 run_running:
   en: running
   zh: 进行中
+rush:
+  en: Rush
+  zh: 抢购高峰
+rush_note:
+  en: The shaded period, enlarged
+  zh: 阴影时段的放大图
 sale_ended:
   en: ended
   zh: 已结束
@@ -1567,6 +1597,21 @@ skus:
   en: '{n} SKUs'
   one: 1 SKU
   zh: '{n} 个 SKU'
+sold_by_then:
+  en: '{units} sold'
+  zh: 已售 {units}
+sold_chart:
+  en: Units sold
+  zh: 累计售出
+sold_chart_description:
+  en: Units sold by each moment, without cancelled orders. The timeline below lists the numbered events, with the units sold by then.
+  zh: 各时刻的累计售出件数，不含已取消的订单。带编号的事件及当时的售出件数见下方的时间线。
+sold_from_redis:
+  en: Orders have not been counted, so Sold comes from Redis and includes cancelled orders that still hold a unit.
+  zh: 订单尚未统计，“已售”取自 Redis，包含仍占用库存的已取消订单。
+sold_in:
+  en: '{units} in {time}'
+  zh: '{time}售出 {units}'
 something_left:
   en: The task stays open because there may be more to do.
   zh: 可能还有未处理的内容，任务保持待处理。
@@ -1603,6 +1648,9 @@ status_RESERVED:
 status_SEND_UNKNOWN:
   en: Message may not have been sent
   zh: 消息发送结果未知
+still_hold_units:
+  en: Still holding a unit
+  zh: 仍占用库存
 still_paused:
   en: The sale is still paused
   zh: 秒杀仍处于暂停状态
@@ -1784,9 +1832,16 @@ units:
 units_of_each:
   en: Units per SKU
   zh: 各 SKU 的数量
+unpaid:
+  en: Unpaid
+  zh: 未付款
 unreadable:
   en: unreadable
   zh: 不可读
+untimed_orders:
+  en: '{n} orders have no usable time, so they are not charted.'
+  one: '{n} order has no usable time, so it is not charted.'
+  zh: '{n} 个订单没有可用的时间，未画入图表。'
 unverified:
   en: name not verified
   zh: 操作人未经验证
@@ -1832,6 +1887,9 @@ what_next:
 what_was_done:
   en: What was done
   zh: 已执行的内容
+whole_campaign:
+  en: Whole campaign
+  zh: 整场活动
 whole_report:
   en: the full report
   zh: 完整报告

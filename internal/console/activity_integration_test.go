@@ -1,0 +1,114 @@
+//go:build integration
+
+package console_test
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// sellUnits makes orders that Redis knows of.
+func (s *shop) sellUnits(scope reservation.Scope, n int) {
+	s.t.Helper()
+	scripts := saletest.Scripts(s.t, s.redis)
+	for i := range n {
+		user := fmt.Sprint("buyer-", scope.Version, "-", i)
+		p := saletest.NewPurchase(scope, user, "q-"+user)
+		p.Reserve(s.t, scripts, time.Hour, reservation.StatusEnqueued, reservation.StatusOrderCreated)
+		if err := p.Sell(s.t.Context(), s.db); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}
+
+func TestARollChangesNoFigureOfThePages(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	scopes := s.sellToo("gone", "tee")
+	gone, tee := scopes[0], scopes[1]
+	s.sellUnits(gone, 50)
+	s.sellUnits(tee, 12)
+	s.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE sku_id = 'gone' OR user_id = 'buyer-7-0'`)
+	v := s.browser(changeToken)
+	shows := func(sold, teeSold int) {
+		t.Helper()
+		s.daemon.Once(t.Context())
+		reads(t, v.page("/"), "Activities", fmt.Sprintf("selling 2 sold out 1 %d %d", sold, 300-sold), "Orders were counted")
+		page := v.page(s.activityPath() + "?sort=sku")
+		reads(t, page, fmt.Sprintf("Sold %d Total: 300 Paid 51 Unpaid: %d Available %d", sold, sold-51, 300-sold), fmt.Sprint("Units sold ", sold),
+			"gone sold out", "Sold out after:", "50 50 0", "tee selling", fmt.Sprintf("%d 1 %d –", teeSold, 50-teeSold))
+		if rows := strings.Count(page, `<tr class="level-`); rows != 3 {
+			t.Errorf("%d rows for 3 SKUs", rows)
+		}
+	}
+	shows(62, 12)
+	s.operate(func(m *sales.Manager) error {
+		_, err := m.Roll(t.Context(), sales.Roll{ActivityID: tee.ActivityID, To: 8}, "alice", "new prices")
+		return err
+	})
+	shows(62, 12)
+	rolled := versionPath(tee)
+	tee.Version = 8
+	s.sellUnits(tee, 5)
+	shows(67, 17)
+
+	reads(t, v.page(s.activityPath()+"?version=7"), "Version 7", "Sold 62 Total: 62", "Available 0", "Units sold 62", "tee rolled to v8")
+	reads(t, v.page(s.activityPath()+"?version=8"), "Version 8", "Sold 5 Total: 238", "Available 233", "Units sold 5")
+	reads(t, v.page(rolled), "rolled to v8", "Available 0 Total: 12", "!38")
+	reads(t, v.page("/?show=ended&q=tee"), "tee · v7 rolled to v8", "0 12 0", "!38 12")
+	_, preview := v.submit(s.activityPath(), s.activityPath()+"/pause", url.Values{"dry_run": {"true"}, "version": {"8"}})
+	reads(t, v.press(preview, "pause", "a break"), "Paused.", "Sold 67")
+
+	if _, err := migrations.InstallEvidence(t.Context(), s.db.Config().ConnString(), `SELECT reservation_id, order_id, request_id, activity_id, sku_id,
+		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`); err != nil {
+		t.Fatal(err)
+	}
+	reads(t, v.page(s.activityPath()), "Sold 67", "!Paid")
+	s.exec(`ALTER VIEW seckill.order_evidence RENAME TO gone`)
+	reads(t, v.page("/"), "67 233")
+	reads(t, v.page(s.activityPath()), "Sold 67", "events may be missing", "!Units sold")
+}
+
+func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	v, scripts := s.browser(readToken), saletest.Scripts(t, s.redis)
+	var ids []string
+	for i := range 7 {
+		ids = append(ids, s.reserveFor(fmt.Sprint(i), time.Hour))
+	}
+	step := func(job string) {
+		t.Helper()
+		if _, err := s.daemon.Step(t.Context(), job); err != nil {
+			t.Fatal(err)
+		}
+	}
+	step(daemon.JobBacklog)
+	seen := fencer.Seen{Waits: worker.Waits{Waits: []worker.Wait{{Cause: worker.WaitUnsent, Buyers: 7, Longest: 45 * time.Second, Sale: s.spec.ID()}}}}
+	if err := errors.Join(
+		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), seen, reservation.Policy{}),
+		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), fencer.Seen{Complete: true}, reservation.Policy{}),
+	); err != nil {
+		t.Fatal(err)
+	}
+	for i, id := range ids {
+		s.buy(t, fmt.Sprint(i), id)
+		saletest.Take(t, scripts, id, saletest.Walking(s.scopeOf(fmt.Sprint(i)), reservation.StatusEnqueued, reservation.StatusOrderCreated)...)
+	}
+	for range 2 { // before the next sample, and after it
+		reads(t, v.page("/"), "Undecided 0 now", "Longest wait 45 s", "Charts as a table", " 7 45 s")
+		step(daemon.JobSamples)
+	}
+}

@@ -1,0 +1,55 @@
+package console
+
+import (
+	"context"
+
+	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// orderCounts are the orders of each version, as far as they were counted.
+type orderCounts = map[reservation.VersionID]figures.Orders
+
+// reconciledOrders returns the counts of the last reconciliation. Without them, a page says that its numbers are Redis's.
+func (c *Console) reconciledOrders(ctx context.Context, scopes []pgstore.RegisteredScope, last compared) orderCounts {
+	ctx, cancel := c.withPatience(ctx)
+	defer cancel()
+	orders, err := figures.Reconciled(ctx, c.Daemon.Postgres, scopes, last.Run, last.results)
+	if err != nil {
+		c.Log.DebugContext(ctx, "the counted orders could not be read", "error", err)
+	}
+	return orders
+}
+
+// addFigures gives each row its figures.
+func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from inspect.Sources, orders orderCounts) {
+	ctx, cancel := c.withPatience(ctx)
+	defer cancel()
+	store := from.Postgres
+	if from.PostgresErr != nil {
+		store = nil
+	}
+	table, err := figures.Read(ctx, store, figures.Sources{Scopes: from.Scopes, Snapshots: from.Snapshots, Orders: orders})
+	if err != nil {
+		c.Log.DebugContext(ctx, "the figures are incomplete", "error", err)
+	}
+	for _, v := range rows {
+		v.Figures, v.Last = table.Version(v.VersionID), table.Last(v.VersionID)
+	}
+}
+
+// Rolled reports whether a roll has moved the version's unsold units on.
+func (v *versionRow) Rolled() bool { return v.Last.Version > v.Version }
+
+// Figure writes one of the row's figures.
+func (v *versionRow) Figure(n figures.Count) string {
+	if n == figures.Unknown {
+		return dash
+	}
+	return v.AtLeast(number(int64(n)))
+}
+
+// TellsPaid reports whether the order view tells which orders are paid.
+func (v *versionRow) TellsPaid() bool { return v.Units.Paid != figures.Unknown }
