@@ -86,7 +86,9 @@ func runBesideTheNewDaemon(t *testing.T, from release) {
 	s.await("the new daemon returns a unit", func() bool { return s.stock() == stock{Initial: 25, Available: 18, Reserved: 7} })
 	s.run(current, "reconcile --deep --wait 5m")
 	if from != firstRelease { // which refuses to start on a newer schema
+		s.run(old, "migrate up --with-reference")
 		s.run(old, "reconcile --deep --wait 5m")
+		s.run(old, "report sale --activity "+s.activity.ActivityID)
 		s.expectNoTasks()
 	}
 }
