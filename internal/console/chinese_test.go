@@ -30,6 +30,7 @@ func english(page string) (found []string) {
 		case n.Type != html.TextNode:
 			check(attribute(n, "placeholder") + " " + attribute(n, "aria-label") + " " + attribute(n, "data-label"))
 		case n.Parent.Data == "samp" && attribute(n.Parent.Parent, "class") == "raw":
+		case n.Parent.Data == "title" && strings.HasPrefix(attribute(n.Parent.Parent, "class"), "c-mark"): // the timeline's sentences, without their markup
 		case n.Parent.Data != "code" && n.Parent.Parent.Data != "code":
 			check(n.Data)
 		case threeWords.MatchString(n.Data) && !command.MatchString(textOf(n.Parent)):

@@ -10,14 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -55,11 +54,6 @@ func newEvening(t *testing.T, browser context.Context, axe, language string) *ev
 // play runs the campaign. It calls withTask while a task is open.
 func (e *evening) play(withTask func(path string)) {
 	ctx, reasons := e.t.Context(), eveningReasons[e.language]
-	lease, err := e.daemon.Acquire(ctx)
-	if err != nil {
-		e.t.Fatal(err)
-	}
-	e.t.Cleanup(func() { lease.Release(context.WithoutCancel(ctx)) })
 	e.at(-10*time.Minute, e.create)
 
 	e.sell(1, 120, 0, 4*time.Second)
@@ -84,7 +78,7 @@ func (e *evening) play(withTask func(path string)) {
 	e.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE sku_id > '88002' AND substring(user_id FROM '\d+')::int % 16 = 0`)
 	e.at(30*time.Minute, func() {
 		e.operate(func(m *sales.Manager) error {
-			_, err := m.Roll(ctx, sales.Roll{ActivityID: eveningActivity, To: 2, Starts: &sales.Instant{At: e.opening.Add(30 * time.Minute)}}, "alice", reasons["roll"])
+			_, err := m.Roll(pgstore.WithCommand(ctx), sales.Roll{ActivityID: eveningActivity, To: 2, Starts: &sales.Instant{At: e.opening.Add(30 * time.Minute)}}, "alice", reasons["roll"])
 			return err
 		})
 	})
@@ -104,11 +98,16 @@ func (e *evening) play(withTask func(path string)) {
 	e.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE status = 'CREATED' AND created_at < $1`, e.opening.Add(45*time.Minute))
 	e.sample()
 	e.work(e.t)
-	for _, job := range []string{daemon.JobReconcileDeep, daemon.JobImpact} {
+	for _, job := range []string{daemon.JobReconcileDeep, daemon.JobImpact, daemon.JobEarlyCheck} {
 		if _, err := e.daemon.Step(ctx, job); err != nil {
 			e.t.Fatal(err)
 		}
 	}
+	lease, err := e.daemon.Acquire(ctx)
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	e.t.Cleanup(func() { lease.Release(context.WithoutCancel(ctx)) })
 }
 
 func (e *evening) create() {
@@ -129,24 +128,21 @@ func (e *evening) at(after time.Duration, do func()) {
 		e.t.Fatal(err)
 	}
 	do()
+	defer e.unguardClaims()()
 	for table, columns := range map[string][]string{
 		"audit_log": {"at"}, "reservation_claim": {"claimed_at"}, "manual_task": {"first_seen_at", "last_seen_at", "decided_at"},
 		"scope": {"created_at", "updated_at"}, "scope_allocation": {"created_at", "moved_at", "current_since"}, "stock_supply": {"created_at", "updated_at"},
 	} {
 		for _, column := range columns {
-			e.redate(fmt.Sprintf(`UPDATE seckill.%s SET %[2]s = $2::timestamptz + (%[2]s - $1) / 10 WHERE %[2]s >= $1`, table, column), began, e.opening.Add(after))
+			e.exec(fmt.Sprintf(`UPDATE seckill.%s SET %[2]s = $2::timestamptz + (%[2]s - $1) / 10 WHERE %[2]s >= $1`, table, column), began, e.opening.Add(after))
 		}
 	}
 }
 
-// redate gets past the triggers that keep claims final.
-func (e *evening) redate(sql string, args ...any) {
-	batch := &pgx.Batch{}
-	batch.Queue(`SET LOCAL session_replication_role = replica`)
-	batch.Queue(sql, args...)
-	if err := pgx.BeginFunc(e.t.Context(), e.db, func(tx pgx.Tx) error { return tx.SendBatch(e.t.Context(), batch).Close() }); err != nil {
-		e.t.Fatal(err)
-	}
+// unguardClaims allows claims to get other times, until guard is called.
+func (e *evening) unguardClaims() (guard func()) {
+	e.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row`)
+	return func() { e.exec(`ALTER TABLE seckill.reservation_claim ENABLE ALWAYS TRIGGER guard_row`) }
 }
 
 func (e *evening) scope(sku int) reservation.Scope {
@@ -180,7 +176,8 @@ func (e *evening) order(purchases []saletest.Purchase, after, within, wait time.
 		ids[i], times[i] = p.ID, e.opening.Add(after+time.Duration(share*float64(within))+200*time.Millisecond)
 		e.redis.HSet(e.t.Context(), p.Scope.ReservationKey(p.ID), "reserved_at_ms", times[i].Add(-wait+time.Duration(i%17)*10*time.Millisecond).UnixMilli())
 	}
-	e.redate(`WITH dated AS (SELECT id, at FROM unnest($1::text[], $2::timestamptz[]) AS d (id, at)),
+	defer e.unguardClaims()()
+	e.exec(`WITH dated AS (SELECT id, at FROM unnest($1::text[], $2::timestamptz[]) AS d (id, at)),
 		orders AS (UPDATE shop.orders SET created_at = at FROM dated WHERE reservation_id = id)
 		UPDATE seckill.reservation_claim SET claimed_at = at FROM dated WHERE reservation_id = id`, ids, times)
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"time"
 
 	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/inspect"
@@ -50,6 +51,9 @@ func (v *versionRow) Figure(n figures.Count) string {
 	}
 	return v.AtLeast(number(int64(n)))
 }
+
+// JustCounted reports whether the orders were counted for this very page, so that their age needs no mention.
+func (v *versionRow) JustCounted() bool { return time.Since(v.CountedAt) < 3*time.Second }
 
 // TellsPaid reports whether the order view tells which orders are paid.
 func (v *versionRow) TellsPaid() bool { return v.Units.Paid != figures.Unknown }

@@ -137,7 +137,7 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '9 hours'; UPDATE seckill.sample_round SET at = at - interval '9 hours'`)
 	for _, page := range []string{"/", s.versionPath()} { // last night's rush
 		reads(t, v.page(page), "Period with sales", "Sold per minute 13 in total", "Undecided 0 now")
-		reads(t, v.page(page+"?range=6h"), "Sold per minute 0 in total", "Undecided 0", "!0 now")
+		reads(t, v.page(page+"?range=6h"), "Sold per minute 0 in total", "Undecided 0 now")
 		reads(t, v.page(page+"?range=24h"), "Sold per minute 13 in total")
 	}
 	s.exec(`REVOKE SELECT ON seckill.version_sample FROM seckill_daemon`)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -147,7 +146,7 @@ func (c *campaign) awaitNextStep(text string) {
 // wantOneReading compares the summary, the tiles and the rows of the overview during the outage.
 func (c *campaign) wantOneReading() {
 	tiles := evaluate[[]string](c.b, `[...document.querySelectorAll("figcaption b")].map(e => e.innerText)`)
-	if tiles[1] != strconv.Itoa(lateBuyers) {
+	if tiles[1] != c.word("chart_now", "value", lateBuyers) {
 		c.t.Errorf("the backlog is %s, want %d", tiles[1], lateBuyers)
 	}
 	wait := regexp.MustCompile(`\b` + tiles[2])

@@ -36,14 +36,14 @@ func TestMatrixScreenshots(t *testing.T) {
 	const activity, report = "/activities/" + eveningActivity, "/account?activity=" + eveningActivity
 	for language, pictures := range map[string][]screenshot{
 		"en": {
-			{"activity", activity, "light", wide, 1100},
+			{"activity", activity, "light", wide, 1050},
 			{"overview", "/", "light", wide, 900},
 			{"account", report, "light", wide, 1100},
 			{"version", "/scopes/" + eveningActivity + "/88003/2", "dark", wide, 900},
-			{"phone", activity, "light", narrow, 1100},
+			{"phone", activity, "light", narrow, 1130},
 		},
 		"zh-CN": {
-			{"activity-zh", activity, "light", wide, 1100},
+			{"activity-zh", activity, "light", wide, 1050},
 			{"overview-zh", "/", "light", wide, 900},
 			{"account-zh", report, "light", wide, 1100},
 		},

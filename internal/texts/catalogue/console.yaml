@@ -331,7 +331,7 @@ chart_backlog:
   en: Undecided
   zh: 待判定
 chart_backlog_note:
-  en: Peak per minute of reservations that are neither ordered nor released
+  en: Peak per minute: neither ordered nor released yet
   zh: 每分钟的峰值：尚未成单、也未释放的预占
 chart_left:
   en: Available
@@ -355,8 +355,8 @@ chart_wait:
   en: Longest wait
   zh: 最长等待
 chart_wait_note:
-  en: Peak per minute, for buyers without an order and overdue reservations
-  zh: 每分钟的峰值：用户等待出单，或到期预占等待处理
+  en: Peak per minute, for an order or for overdue work
+  zh: 每分钟的峰值：等待出单，或到期后等待处理
 choose_action:
   en: Choose what to do
   zh: 选择处理方式
@@ -1432,8 +1432,8 @@ returns_wait:
   en: Cancelled orders that still hold a unit
   zh: 仍占用库存的已取消订单
 rolled_note:
-  en: 'This version was rolled, and its unsold units have moved on. The sale continues in:'
-  zh: 此版本已切换，未售出的库存已转走。秒杀继续于：
+  en: 'This version was rolled, and its unsold units have moved on. The totals of its buckets still include them. The sale continues in:'
+  zh: 此版本已切换，未售出的库存已转走，但仍计在各库存桶的总量中。秒杀继续于：
 rolled_to:
   en: rolled to v{n}
   zh: 已切换到 v{n}

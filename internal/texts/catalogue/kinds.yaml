@@ -1336,8 +1336,8 @@ order_missing:
     en: The order was created, but its row is missing or not visible. The buyer may have paid.
     zh: 订单确实创建过，现在却查不到，用户可能已经付款。
   steps:
-    - en: If it was archived, make `seckill.order_evidence` include the archive. If it was soft-deleted, make the view show it with `active` false.
-      zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。如果是软删除，让视图返回该行，并令 `active` 为 false。
+    - en: If it was archived, make `seckill.order_evidence` include the archive. If it was soft-deleted, make the view show it with `active = false`.
+      zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。如果是软删除，让视图返回该行，并令 `active = false`。
     - en: If it was deleted by mistake, restore the row.
       zh: 如果是误删，请恢复该行。
     - en: >-
