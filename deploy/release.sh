@@ -8,32 +8,7 @@ VERSION=$(<VERSION)
 export VERSION
 stage=.run/release
 
-# A fault of a library stops the release, since go.mod can mend it. One of the standard library does not:
-# the Go that mends it may not be at hand yet.
-check_vulnerabilities() {
-	local report mending
-	report=$(make vuln 2>&1) && return
-	printf '%s\n\n' "$report" >&2
-	if ! grep -q '^ *Found in: ' <<<"$report"; then
-		echo 'release: make vuln could not run, so nothing is known about vulnerabilities. Mend what it says above.' >&2
-		return 1
-	fi
-	if grep '^ *Found in: ' <<<"$report" | grep -qv '@go[0-9]'; then
-		echo 'release: a library has a known vulnerability. Raise it in go.mod to the version that is named above.' >&2
-		return 1
-	fi
-	mending=$(sed -n 's/^ *Fixed in: .*@\(go[0-9].*\)$/\1/p' <<<"$report" | sort -V)
-	warning="warning: the program can reach $(grep -c '^Vulnerability #' <<<"$report") known vulnerabilities in the standard library of $("${GO:-go}" env GOVERSION)."
-	if [[ -n $mending ]]; then
-		warning+=" $(tail -1 <<<"$mending") mends $(wc -l <<<"$mending") of them: build again with that Go."
-	else
-		warning+=' No Go mends them yet.'
-	fi
-	echo "$warning" >&2
-}
-
-warning=
-check_vulnerabilities
+warning=$(deploy/vulnerabilities.sh)
 
 rm -rf "$stage"
 deploy/manual.sh "$stage"
