@@ -331,7 +331,7 @@ chart_backlog:
   en: Undecided
   zh: 待判定
 chart_backlog_note:
-  en: Peak per minute: neither ordered nor released yet
+  en: 'Peak per minute: neither ordered nor released yet'
   zh: 每分钟的峰值：尚未成单、也未释放的预占
 chart_left:
   en: Available
