@@ -50,53 +50,69 @@ func (r *Reader) comparer(limit time.Duration) *comparer {
 // judge gives versions of one activity their verdicts. Those that need a new reconciliation share one, which would otherwise
 // wait reconcile.settle for each of them.
 func (c *comparer) judge(ctx context.Context, versions []*version) error {
-	var open []*version
-	for _, v := range versions {
-		judged, err := c.reuse(ctx, v)
-		if err != nil {
-			return err
-		}
-		if !judged {
-			open = append(open, v)
-		}
-	}
+	open := slices.DeleteFunc(slices.Clone(versions), (*version).keepsVerdict)
 	if len(open) == 0 {
 		return nil
 	}
-	return c.compare(ctx, open)
+	reports, err := c.lastReports(ctx, open)
+	if err != nil {
+		return err
+	}
+	var unjudged []*version
+	for i, v := range open {
+		if reports[i] != nil && v.whole() && v.agreesWith(reports[i]) {
+			v.counted.Reconciliation = v.reconciliationIn(reports[i])
+		} else {
+			unjudged = append(unjudged, v)
+		}
+	}
+	if unjudged == nil {
+		return nil
+	}
+	return c.compare(ctx, unjudged)
 }
 
-// reuse takes an earlier reconciliation if that was consistent and saw the same numbers.
-func (c *comparer) reuse(ctx context.Context, v *version) (judged bool, _ error) {
+// keepsVerdict reports whether the version cannot be reconciled, or need not be: it then takes the verdict of its stored
+// sale report, which was consistent and saw the same numbers.
+func (v *version) keepsVerdict() bool {
 	if !v.inRedis() || v.source == Stored && !v.whole() {
-		return true, nil
+		return true
 	}
-	if s := v.stored; s != nil && s.Reconciliation.Verdict == reconcile.VerdictConsistent && s.Numbers == v.numbers.String() {
+	s := v.stored
+	same := s != nil && s.Reconciliation.Verdict == reconcile.VerdictConsistent && s.Numbers == v.numbers.String()
+	if same {
 		v.counted.Reconciliation = s.Reconciliation
-		return true, nil
 	}
-	report, err := c.lastReport(ctx, v)
-	if err != nil || report == nil || !v.whole() || !v.agreesWith(report) {
-		return false, err
-	}
-	v.counted.Reconciliation = v.reconciliationIn(report)
-	return true, nil
+	return same
 }
 
-// lastReport is that of the newest deep reconciliation that covered the version, or nil.
-func (c *comparer) lastReport(ctx context.Context, v *version) (_ *reconcile.Report, err error) {
-	found, err := c.Postgres.Runs.List(ctx, pgstore.RunFilter{
-		Mode: reconcile.ModeDeep, States: []pgstore.RunState{pgstore.RunFinished}, Since: v.buckets[0].CreatedAt, Limit: 1,
-		Covers: &pgstore.RunSelection{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version},
-	})
-	if err != nil || len(found) == 0 {
+// lastReports returns for each version the report of the newest deep reconciliation that covered it, or nil.
+func (c *comparer) lastReports(ctx context.Context, versions []*version) ([]*reconcile.Report, error) {
+	filters := make([]pgstore.RunFilter, len(versions))
+	for i, v := range versions {
+		filters[i] = pgstore.RunFilter{
+			Mode: reconcile.ModeDeep, States: []pgstore.RunState{pgstore.RunFinished}, Since: v.buckets[0].CreatedAt, Limit: 1,
+			Covers: &pgstore.RunSelection{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version},
+		}
+	}
+	found, err := c.Postgres.Runs.ListEach(ctx, filters)
+	if err != nil {
 		return nil, err
 	}
-	id := found[0].ID
-	if c.reports[id] == nil {
-		c.reports[id], err = c.Postgres.Runs.Report(ctx, id)
+	reports := make([]*reconcile.Report, len(versions))
+	for i, runs := range found {
+		if len(runs) == 0 {
+			continue
+		}
+		id := runs[0].ID
+		if c.reports[id] == nil {
+			if c.reports[id], err = c.Postgres.Runs.Report(ctx, id); err != nil {
+				return nil, err
+			}
+		}
+		reports[i] = c.reports[id]
 	}
-	return c.reports[id], err
+	return reports, nil
 }
 
 // agreesWith reports whether the reconciliation found every bucket consistent, with the numbers of now.

@@ -169,18 +169,36 @@ func (v *version) meet(ref reservation.Ref) *found {
 	return v.found[ref.ID]
 }
 
-func (s *skuReading) readIndexes(ctx context.Context, v *version) error {
-	v.found = map[string]*found{}
-	for i, b := range v.buckets {
-		for next := (reconcile.PageRequest{Scope: b.Scope, Limit: page}); v.stocks[i].Expiry > 0 && !next.Cursor.End; {
-			reply := s.Redis.ExpiryPages(ctx, []reconcile.PageRequest{next})[0]
+// readIndexes meets the undecided reservations. Each round trip reads about a page of them.
+func (r *Reader) readIndexes(ctx context.Context, versions []*version) error {
+	var requests []reconcile.PageRequest
+	byID := map[reservation.VersionID]*version{}
+	for _, v := range versions {
+		v.found, byID[v.VersionID] = map[string]*found{}, v
+		for i, b := range v.buckets {
+			if v.stocks[i].Expiry > 0 {
+				requests = append(requests, reconcile.PageRequest{Scope: b.Scope})
+			}
+		}
+	}
+	const smallestPage = 100
+	for len(requests) > 0 {
+		some := requests[:min(len(requests), page/smallestPage)]
+		requests = requests[len(some):]
+		for i := range some {
+			some[i].Limit = page / len(some)
+		}
+		for i, reply := range r.Redis.ExpiryPages(ctx, some) {
 			if reply.Err != nil {
 				return reply.Err
 			}
+			scope := some[i].Scope
 			for _, id := range reply.IDs {
-				v.meet(reservation.Ref{Scope: b.Scope, ID: id})
+				byID[scope.VersionID()].meet(reservation.Ref{Scope: scope, ID: id})
 			}
-			next.Cursor = reply.Cursor
+			if !reply.Cursor.End {
+				requests = append(requests, reconcile.PageRequest{Scope: scope, Cursor: reply.Cursor})
+			}
 		}
 	}
 	return nil
@@ -188,63 +206,101 @@ func (s *skuReading) readIndexes(ctx context.Context, v *version) error {
 
 // readPurchases finds and counts the reservations. Nearly each has an order, a claim or a member of an index. The request
 // results name them all, but lie among a hundred times as many refusals: they are read if the counters miss one.
-func (s *skuReading) readPurchases(ctx context.Context, v *version) error {
-	if err := s.meetDecided(ctx, v); err != nil {
+func (r *Reader) readPurchases(ctx context.Context, versions []*version) error {
+	if err := r.meetDecided(ctx, versions); err != nil {
 		return err
 	}
-	if err := s.load(ctx, v); err != nil {
+	if err := r.load(ctx, versions); err != nil {
 		return err
 	}
-	v.counted.Buyers.TurnedAway = Unknown
-	if s.everyRequest || v.missesSome() {
-		if err := s.readRequests(ctx, v); err != nil {
-			return err
-		}
-		if err := s.load(ctx, v); err != nil {
-			return err
+	var searched []*version
+	for _, v := range versions {
+		v.counted.Buyers.TurnedAway = Unknown
+		if v.sku.everyRequest || v.missesSome() {
+			if err := r.readRequests(ctx, v); err != nil {
+				return err
+			}
+			searched = append(searched, v)
 		}
 	}
-	v.count()
+	if err := r.load(ctx, searched); err != nil {
+		return err
+	}
+	for _, v := range versions {
+		v.count()
+	}
 	return nil
 }
 
-func (s *skuReading) meetDecided(ctx context.Context, v *version) error {
-	for i, o := range v.orders {
-		v.meet(v.refOf(o)).order = &v.orders[i]
-	}
-	claimed, err := s.Postgres.SaleReports.UnorderedClaims(ctx, v.VersionID)
-	for _, ref := range claimed {
-		ref.Scope.Bucket = max(ref.Scope.Bucket, 0)
-		v.meet(ref)
-	}
-	if err != nil || v.stored == nil {
+func (r *Reader) meetDecided(ctx context.Context, versions []*version) error {
+	claimed, err := r.Postgres.SaleReports.UnorderedClaims(ctx, idsOf(versions)...)
+	if err != nil {
 		return err
 	}
-	stored, err := s.Postgres.SaleReports.ReleasedOfVersion(ctx, v.VersionID)
-	for i, row := range stored {
-		f := v.meet(reservation.Ref{Scope: v.Scope(row.Bucket), ID: row.ReservationID})
-		f.userID, f.stored = row.UserID, &stored[i]
+	for i, v := range versions {
+		for j, o := range v.orders {
+			v.meet(v.refOf(o)).order = &v.orders[j]
+		}
+		for _, ref := range claimed[i] {
+			ref.Scope.Bucket = max(ref.Scope.Bucket, 0)
+			v.meet(ref)
+		}
 	}
-	return err
+	versions = only(versions, func(v *version) bool { return v.stored != nil })
+	stored, err := r.Postgres.SaleReports.ReleasedOfVersions(ctx, idsOf(versions)...)
+	if err != nil {
+		return err
+	}
+	for i, v := range versions {
+		for j, row := range stored[i] {
+			f := v.meet(reservation.Ref{Scope: v.Scope(row.Bucket), ID: row.ReservationID})
+			f.userID, f.stored = row.UserID, &stored[i][j]
+		}
+	}
+	return nil
+}
+
+// unloaded is a reservation of which only the id is known so far.
+type unloaded struct {
+	*found
+	id string
 }
 
 // load reads both sides of the reservations that are new, and then looks whether the stock has changed meanwhile.
-func (s *skuReading) load(ctx context.Context, v *version) error {
-	var refs []reservation.Ref
-	for _, id := range slices.Sorted(maps.Keys(v.found)) {
-		switch f := v.found[id]; {
-		case f.order == nil && s.ordered[id]: // its order is counted in another version
-			delete(v.found, id)
-		case !f.loaded:
-			refs = append(refs, reservation.Ref{Scope: f.scope, ID: id})
+func (r *Reader) load(ctx context.Context, versions []*version) error {
+	var all []unloaded
+	var scopes []reservation.Scope
+	for _, v := range versions {
+		scopes = append(scopes, pgstore.ScopesOf(v.buckets)...)
+		for _, id := range slices.Sorted(maps.Keys(v.found)) {
+			switch f := v.found[id]; {
+			case f.order == nil && v.sku.ordered[id]: // its order is counted in another version
+				delete(v.found, id)
+			case !f.loaded:
+				all = append(all, unloaded{f, id})
+			}
 		}
 	}
-	for some := range slices.Chunk(refs, page) {
-		if err := s.loadPage(ctx, v, some); err != nil {
+	if scopes == nil {
+		return nil
+	}
+	for some := range slices.Chunk(all, page) {
+		if err := r.loadPage(ctx, some); err != nil {
 			return err
 		}
 	}
-	for i, now := range s.Redis.Snapshots(ctx, pgstore.ScopesOf(v.buckets)) {
+	stocks := r.Redis.Snapshots(ctx, scopes)
+	for _, v := range versions {
+		if err := v.noteMotion(stocks[:len(v.buckets)]); err != nil {
+			return err
+		}
+		stocks = stocks[len(v.buckets):]
+	}
+	return nil
+}
+
+func (v *version) noteMotion(stocks []redisstore.Snapshot) error {
+	for i, now := range stocks {
 		if before := v.stocks[i]; present(before) && !present(now) {
 			return fmt.Errorf("read the stock of %s again: %w", v.buckets[i].Scope, cmp.Or(now.Err, redisstore.ErrNoStock))
 		} else if numbersOf(before) != numbersOf(now) {
@@ -254,20 +310,26 @@ func (s *skuReading) load(ctx context.Context, v *version) error {
 	return nil
 }
 
-func (s *skuReading) loadPage(ctx context.Context, v *version, refs []reservation.Ref) error {
+func (r *Reader) loadPage(ctx context.Context, some []unloaded) error {
+	refs := make([]reservation.Ref, len(some))
+	for i, f := range some {
+		refs[i] = reservation.Ref{Scope: f.scope, ID: f.id}
+	}
 	var unordered []string
-	for i, reply := range s.Redis.Members(ctx, refs) {
+	for i, reply := range r.Redis.Members(ctx, refs) {
 		if reply.Err != nil {
 			return reply.Err
 		}
-		f := v.found[refs[i].ID]
-		if f.member, f.loaded = reply.Member, true; f.order == nil && reservation.ValidateID(refs[i].ID) == nil {
-			unordered = append(unordered, refs[i].ID)
+		f := some[i]
+		if f.member, f.loaded = reply.Member, true; f.order == nil && reservation.ValidateID(f.id) == nil {
+			unordered = append(unordered, f.id)
 		}
 	}
-	records, err := s.Postgres.Records(ctx, unordered)
-	for id, record := range records {
-		v.found[id].record = record
+	records, err := r.Postgres.Records(ctx, slices.Compact(slices.Sorted(slices.Values(unordered))))
+	for _, f := range some {
+		if f.order == nil {
+			f.record = records[f.id]
+		}
 	}
 	return err
 }
@@ -296,16 +358,16 @@ func accepted(r reservation.RequestResult) bool {
 	return r.Accepted() || r.ReservationID != "" && r.Status == returnedStatus
 }
 
-func (s *skuReading) readRequests(ctx context.Context, v *version) error {
+func (r *Reader) readRequests(ctx context.Context, v *version) error {
 	v.counted.Buyers.TurnedAway = 0
 	for _, b := range v.buckets {
-		err := s.Redis.EachResult(ctx, b.Scope, func(r reservation.RequestResult) {
-			if !accepted(r) {
+		err := r.Redis.EachResult(ctx, b.Scope, func(result reservation.RequestResult) {
+			if !accepted(result) {
 				v.counted.Buyers.TurnedAway++
 				return
 			}
-			f := v.meet(reservation.Ref{Scope: b.Scope, ID: r.ReservationID})
-			if f.userID = r.UserID; f.scope != b.Scope && f.member.Missing {
+			f := v.meet(reservation.Ref{Scope: b.Scope, ID: result.ReservationID})
+			if f.userID = result.UserID; f.scope != b.Scope && f.member.Missing {
 				f.scope, f.loaded = b.Scope, false
 			}
 		})

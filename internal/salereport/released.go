@@ -56,7 +56,7 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 	list := &ReleasedList{Schema: 1, ActivityID: q.ActivityID, MadeAt: time.Now().UTC(), Buyers: []pgstore.ReleasedReservation{}, Unread: []Unread{}}
 	var scopes []reservation.Scope
 	err := r.eachSKU(ctx, q, func(s *skuReading) error {
-		scopes = append(scopes, s.scopes()...)
+		scopes = append(scopes, pgstore.ScopesOf(s.stock.Scopes)...)
 		for _, v := range s.versions {
 			rows, err := s.released(ctx, v)
 			if err != nil {
@@ -128,8 +128,9 @@ func (s *skuReading) released(ctx context.Context, v *version) (rows []pgstore.R
 	purchases := v.gotNothing
 	switch v.source {
 	case Stored:
-		purchases = nil
-		rows, err = s.Postgres.SaleReports.ReleasedOfVersion(ctx, v.VersionID)
+		var stored [][]pgstore.ReleasedReservation
+		stored, err = s.Postgres.SaleReports.ReleasedOfVersions(ctx, v.VersionID)
+		purchases, rows = nil, slices.Concat(stored...)
 	case OrdersOnly:
 		purchases, err = s.releasedByClaims(ctx, v.VersionID)
 	default:
@@ -153,7 +154,7 @@ func (r *Reader) releasedByClaims(ctx context.Context, v reservation.VersionID) 
 	if err != nil {
 		return nil, err
 	}
-	return r.byClaims(ctx, refs)
+	return r.byClaims(ctx, refs[0])
 }
 
 // byClaims is [Reader.gotNothing] for reservations that Redis no longer holds.

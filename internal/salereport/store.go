@@ -87,11 +87,8 @@ func (r *Reader) ready(ctx context.Context, due []pgstore.DueSaleReport) (ready 
 	if len(versions) == 0 {
 		return nil, nil
 	}
-	var ids, unchanged []reservation.VersionID
-	for _, v := range versions {
-		ids = append(ids, v.VersionID)
-	}
-	orders, err := r.Postgres.SaleReports.OrderMarks(ctx, ids)
+	var unchanged []reservation.VersionID
+	orders, err := r.Postgres.SaleReports.OrderMarks(ctx, idsOf(versions))
 	if err != nil {
 		return nil, err
 	}
@@ -169,13 +166,14 @@ func (r *Reader) storeSome(ctx context.Context, due []pgstore.DueSaleReport, com
 }
 
 func (r *Reader) countDue(ctx context.Context, d pgstore.DueSaleReport) (unsaved, error) {
-	s, err := r.newReading(ctx, d.ActivityID, d.SKUID)
+	skus, err := r.newReadings(ctx, d.ActivityID, []string{d.SKUID})
 	if err != nil {
 		return unsaved{}, err
 	}
+	s := skus[0]
 	s.everyRequest = true
 	v := s.numbered(d.Version)
-	if err := s.read(ctx, []*version{v}); err != nil {
+	if err := r.count(ctx, skus, []*version{v}); err != nil {
 		return unsaved{}, err
 	}
 	if v.source == OrdersOnly {

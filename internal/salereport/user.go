@@ -68,11 +68,11 @@ func withNew(known, more []Purchase) []Purchase {
 
 // releasedIn goes by the claims. It reads the bucket's requests only if its counter knows of more releases, or is damaged.
 func (r *Reader) releasedIn(ctx context.Context, bucket reservation.Scope, userID string, damaged bool, released int64) ([]Purchase, error) {
-	refs, err := r.Postgres.SaleReports.UnorderedClaims(ctx, bucket.VersionID())
+	claimed, err := r.Postgres.SaleReports.UnorderedClaims(ctx, bucket.VersionID())
 	if err != nil {
 		return nil, err
 	}
-	refs = slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return ref.Scope != bucket })
+	refs := slices.DeleteFunc(claimed[0], func(ref reservation.Ref) bool { return ref.Scope != bucket })
 	own, met, err := r.ofUser(ctx, refs, userID)
 	if err == nil && (damaged || met < released) {
 		refs = nil

@@ -15,6 +15,7 @@ import (
 // version is one version while it is read.
 type version struct {
 	reservation.VersionID
+	sku      *skuReading // nil while it is only checked for being due
 	buckets  []pgstore.RegisteredScope
 	stocks   []redisstore.Snapshot // of each bucket; nil if Redis was not asked
 	away     error                 // Redis did not answer
@@ -76,6 +77,8 @@ func (v *version) final() bool {
 func (v *version) countsOrdersAlone() bool {
 	return v.source == OrdersOnly || v.source == Stored && !v.final()
 }
+
+func (v *version) needsOrders() bool { return v.source == Live || v.countsOrdersAlone() || v.inRedis() }
 
 // lostBucket is stored, so its wording must stay. The catalogue translates it.
 const lostBucket = "Redis has lost it before its account was stored"

@@ -161,7 +161,7 @@ var free = []string{
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
 	// The sale reports.
-	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.OrderMarks", "SaleReports.StockOfSKUs", "StockOfScopes", "SaleReports.StoredOrders", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
+	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.OrderMarks", "SaleReports.StockOfSKUs", "StockOfScopes", "SaleReports.StoredOrders", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersions",
 	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.
@@ -205,7 +205,7 @@ var free = []string{
 
 	// Runs of reconciliations, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",
-	"ProposedIDs", "Proposals", "Runs.RecordProgress", "Report", "Runs.Get", "Runs.List", "SaveProposals", "ScopeResults",
+	"ProposedIDs", "Proposals", "Runs.RecordProgress", "Report", "Runs.Get", "Runs.List", "Runs.ListEach", "SaveProposals", "ScopeResults",
 
 	// Transfers, read or given up.
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",

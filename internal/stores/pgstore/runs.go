@@ -207,6 +207,31 @@ const runsSQL = `seckill.reconcile_run AS r CROSS JOIN LATERAL (
 
 // List lists runs, the newest first.
 func (s Runs) List(ctx context.Context, f RunFilter) ([]StoredRun, error) {
+	args, err := f.args()
+	if err != nil {
+		return nil, err
+	}
+	return collect(ctx, s, "list runs", scanRun, f.sql(), args...)
+}
+
+// ListEach is [Runs.List] for each of some filters, in one round trip.
+func (s Runs) ListEach(ctx context.Context, filters []RunFilter) ([][]StoredRun, error) {
+	var batch pgx.Batch
+	found := make([][]StoredRun, len(filters))
+	for i, f := range filters {
+		args, err := f.args()
+		if err != nil {
+			return nil, err
+		}
+		batch.Queue(f.sql(), args...).Query(func(rows pgx.Rows) (err error) {
+			found[i], err = pgx.CollectRows(rows, scanRun)
+			return err
+		})
+	}
+	return found, failed("list runs", s.runBatch(ctx, &batch))
+}
+
+func (f RunFilter) args() ([]any, error) {
 	var encoded [2][]byte
 	for i, selection := range []*RunSelection{f.Selection, f.Covers} {
 		if selection == nil {
@@ -222,16 +247,21 @@ func (s Runs) List(ctx context.Context, f RunFilter) ([]StoredRun, error) {
 	if f.Before != nil {
 		beforeAt, beforeID = &f.Before.StartedAt, f.Before.ID
 	}
-	return collect(ctx, s, "list runs", scanRun, `
-		SELECT `+runColumns+` FROM `+runsSQL+`
+	return []any{
+		silentAfter, f.Mode, append([]RunState{}, f.States...), append([]reconcile.Verdict{}, f.Verdicts...), encoded[0],
+		f.ActivityID, f.Since, beforeAt, beforeID, f.Limit, encoded[1],
+	}, nil
+}
+
+func (f RunFilter) sql() string {
+	return `
+		SELECT ` + runColumns + ` FROM ` + runsSQL + `
 		WHERE ($2 = '' OR mode = $2) AND (cardinality($3::text[]) = 0 OR state = ANY ($3))
 		  AND (cardinality($4::text[]) = 0 OR verdict = ANY ($4)) AND ($5::jsonb IS NULL OR selection = $5)
 		  AND ($6 = '' OR selection ->> 'activity_id' = $6) AND started_at >= $7
-		  AND `+onlyIf(f.Before != nil, `(started_at, run_id) < ($8, $9)`)+`
+		  AND ` + onlyIf(f.Before != nil, `(started_at, run_id) < ($8, $9)`) + `
 		  AND ($11::jsonb IS NULL OR $11 @> selection)
-		ORDER BY started_at DESC, run_id DESC LIMIT nullif($10, 0)`,
-		silentAfter, f.Mode, append([]RunState{}, f.States...), append([]reconcile.Verdict{}, f.Verdicts...), encoded[0],
-		f.ActivityID, f.Since, beforeAt, beforeID, f.Limit, encoded[1])
+		ORDER BY started_at DESC, run_id DESC LIMIT nullif($10, 0)`
 }
 
 // Get is one run, or [ErrNotFound].

@@ -17,7 +17,6 @@ type SaleReports struct{ database }
 
 // StoredSaleReport is what was stored of one version's sale report.
 type StoredSaleReport struct {
-	Version    int64
 	StoredAt   time.Time
 	SaleReport json.RawMessage
 }
@@ -75,11 +74,19 @@ func insertReleased(ctx context.Context, tx pgx.Tx, page []ReleasedReservation) 
 	return err
 }
 
-// List reads the sale reports of some versions of a SKU.
-func (s SaleReports) List(ctx context.Context, activityID, skuID string, versions []int64) ([]StoredSaleReport, error) {
-	return collect(ctx, s, "read the stored sale reports", pgx.RowToStructByPos[StoredSaleReport], `
-		SELECT activity_version, stored_at, account FROM seckill.version_account
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = ANY ($3)`, activityID, skuID, versions)
+// List reads the stored sale report of each version: one, or none.
+func (s SaleReports) List(ctx context.Context, versions []reservation.VersionID) ([][]StoredSaleReport, error) {
+	return forEachVersion(ctx, s, "read the stored sale reports", versions, pgx.RowToStructByPos[StoredSaleReport],
+		`SELECT stored_at, account FROM seckill.version_account WHERE `+ofVersion)
+}
+
+// forEachVersion runs a query for each version, which is in $1 to $3, in one round trip.
+func forEachVersion[T any](ctx context.Context, s SaleReports, action string, versions []reservation.VersionID, scan pgx.RowToFunc[T], sql string) ([][]T, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+	found, err := forEach(ctx, s.runBatch, versions, sql, func(v reservation.VersionID) []any { return versionArgs(v) }, scan)
+	return found, failed(action, err)
 }
 
 // StoredOrders is the orders that a version's stored sale report counts.
@@ -180,9 +187,9 @@ func (s SaleReports) Decided(ctx context.Context) ([]reservation.VersionID, erro
 const releasedSQL = `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, coalesce(user_id, ''), outcome, reason,
 	reserved_at, decided_at, has_order FROM seckill.released_reservation WHERE `
 
-// ReleasedOfVersion reads the released reservations that were stored with a version's sale report.
-func (s SaleReports) ReleasedOfVersion(ctx context.Context, v reservation.VersionID) ([]ReleasedReservation, error) {
-	return collect(ctx, s, "read the released reservations", pgx.RowToStructByPos[ReleasedReservation], releasedSQL+ofVersion, versionArgs(v)...)
+// ReleasedOfVersions reads the released reservations that were stored with each version's sale report.
+func (s SaleReports) ReleasedOfVersions(ctx context.Context, versions ...reservation.VersionID) ([][]ReleasedReservation, error) {
+	return forEachVersion(ctx, s, "read the released reservations", versions, pgx.RowToStructByPos[ReleasedReservation], releasedSQL+ofVersion)
 }
 
 // ReleasedOfUser reads those of one user, in all stored sale reports.
@@ -208,11 +215,17 @@ type SaleOrder struct {
 	OrderStamps
 }
 
-// EachSaleOrder calls do for the orders of some versions of a SKU, and for those that name no version. It reports
-// whether the view has the column paid. It refuses a standby.
-func (s SaleReports) EachSaleOrder(ctx context.Context, activityID, skuID string, versions []int64, do func(SaleOrder)) (hasPaid bool, err error) {
-	// Compiling the query would take longer than running it.
-	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
+// OrdersWanted asks for the orders of some versions of a SKU, and for those that name no version.
+type OrdersWanted struct {
+	SKUID    string
+	Versions []int64
+	Take     func(SaleOrder)
+}
+
+// EachSaleOrder reads the wanted orders of an activity, in a fixed number of round trips. It reports whether the view
+// has the column paid. It refuses a standby.
+func (s SaleReports) EachSaleOrder(ctx context.Context, activityID string, wanted []OrdersWanted) (hasPaid bool, err error) {
+	err = s.withoutJIT(ctx, "read the orders of the sale", func(tx pgx.Tx) error {
 		if err := mustBePrimary(ctx, tx); err != nil {
 			return err
 		}
@@ -220,42 +233,40 @@ func (s SaleReports) EachSaleOrder(ctx context.Context, activityID, skuID string
 		if paid, hasPaid, err = paidColumn(ctx, tx); err != nil {
 			return err
 		}
-		rows, err := tx.Query(ctx, `
+		sql := `
 			SELECT o.reservation_id, coalesce(o.user_id, ''), coalesce(o.version, c.activity_version, -1), coalesce(o.bucket, c.bucket_id, -1),
 			       o.active, o.cancelled, o.paid, o.created_at, c.claimed_at, coalesce(c.backfilled, false)
 			FROM (SELECT reservation_id, min(user_id) AS user_id, min(activity_version) AS version, min(bucket_id) AS bucket,
 			             count(DISTINCT coalesce(order_id, '')) FILTER (WHERE active) AS active, bool_and(active IS FALSE) AS cancelled,
-			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) FILTER (WHERE isfinite(created_at)) AS created_at
+			             bool_and(` + paid + `) FILTER (WHERE active) AS paid, min(created_at) FILTER (WHERE isfinite(created_at)) AS created_at
 			      FROM seckill.order_evidence
 			      WHERE activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL AND (activity_version = ANY ($3) OR activity_version IS NULL)
 			      GROUP BY reservation_id) AS o
-			`+claimOfOrder+`
-			WHERE coalesce(coalesce(o.version, c.activity_version) = ANY ($3), true)`, activityID, skuID, versions)
-		if err != nil {
-			return err
-		}
+			` + claimOfOrder + `
+			WHERE coalesce(coalesce(o.version, c.activity_version) = ANY ($3), true)`
+		var batch pgx.Batch
 		var o SaleOrder
 		var created, claimed *time.Time
-		_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.UserID, &o.Version, &o.Bucket, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed, &o.Backfilled}, func() error {
-			o.CreatedAt, o.ClaimedAt = moment(created), moment(claimed)
-			do(o)
-			o.Paid = nil // or the next row would be read into the same place
-			return nil
-		})
-		return err
+		columns := []any{&o.ReservationID, &o.UserID, &o.Version, &o.Bucket, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed, &o.Backfilled}
+		for _, w := range wanted {
+			eachRow(batch.Queue(sql, activityID, w.SKUID, w.Versions), columns, func() {
+				o.CreatedAt, o.ClaimedAt = moment(created), moment(claimed)
+				w.Take(o)
+				o.Paid = nil // or the next row would be read into the same place
+			})
+		}
+		return tx.SendBatch(ctx, &batch).Close()
 	})
-	return hasPaid, failed("read the orders of the sale", err)
+	return hasPaid, err
 }
 
-// UnorderedClaims lists the reservations whose claim names the version and excludes an order. Their bucket may be -1.
-func (s SaleReports) UnorderedClaims(ctx context.Context, v reservation.VersionID) ([]reservation.Ref, error) {
-	return collect(ctx, s, "read the refusals and releases of "+v.String(), func(row pgx.CollectableRow) (reservation.Ref, error) {
-		ref := reservation.Ref{Scope: v.Scope(0)}
-		err := row.Scan(&ref.ID, &ref.Scope.Bucket)
+// UnorderedClaims lists for each version the reservations whose claim names it and excludes an order. Their bucket may be -1.
+func (s SaleReports) UnorderedClaims(ctx context.Context, versions ...reservation.VersionID) ([][]reservation.Ref, error) {
+	const claims = `SELECT reservation_id, activity_id, sku_id, activity_version, coalesce(bucket_id, -1) FROM seckill.reservation_claim WHERE ` + ofVersion
+	return forEachVersion(ctx, s, "read the refusals and releases", versions, func(row pgx.CollectableRow) (ref reservation.Ref, _ error) {
+		err := row.Scan(&ref.ID, &ref.Scope.ActivityID, &ref.Scope.SKUID, &ref.Scope.Version, &ref.Scope.Bucket)
 		return ref, err
-	}, `SELECT reservation_id, coalesce(bucket_id, -1) FROM seckill.reservation_claim WHERE outcome = 'FENCED' AND `+ofVersion+`
-		UNION ALL
-		SELECT reservation_id, coalesce(bucket_id, -1) FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND `+ofVersion, versionArgs(v)...)
+	}, claims+` AND outcome = 'FENCED' UNION ALL `+claims+` AND outcome = 'REJECTED'`)
 }
 
 // Decision counts alike entries of the audit trail: repairs that were carried out, and tasks that were ended.
@@ -268,17 +279,20 @@ type Decision struct {
 	Last   time.Time
 }
 
-// Decisions reads them for some scopes, the newest first.
-func (s SaleReports) Decisions(ctx context.Context, scopes []reservation.Scope) ([]Decision, error) {
-	return collect(ctx, s, "read the audit trail", pgx.RowToStructByPos[Decision], `
+// Decisions reads them for each group of scopes, the newest first.
+func (s SaleReports) Decisions(ctx context.Context, groups [][]reservation.Scope) ([][]Decision, error) {
+	found, err := forEach(ctx, s.runBatch, groups, `
 		SELECT CASE WHEN action <> 'repair_ended' THEN substr(action, length('task_') + 1) WHEN detail ? 'task' THEN 'approved' ELSE 'repaired' END,
 		       coalesce(detail ->> 'kind', detail ->> 'check', ''),
 		       actor, CASE WHEN detail ? 'check' THEN '' ELSE reason END, count(*), max(at)
 		FROM seckill.audit_log
 		WHERE scope = ANY ($1) AND action IN ('repair_ended', 'task_resolved', 'task_rejected')
 		  AND (action <> 'repair_ended' OR detail ->> 'outcome' = 'applied' OR detail ->> 'outcome' LIKE 'done:%')
-		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, splitScopes(scopes).tags)
+		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, tagsArgument, pgx.RowToStructByPos[Decision])
+	return found, failed("read the audit trail", err)
 }
+
+func tagsArgument(scopes []reservation.Scope) []any { return []any{splitScopes(scopes).tags} }
 
 // Restores counts the reservations that Redis had lost and that were restored from their orders.
 type Restores struct {
@@ -290,10 +304,10 @@ type Restores struct {
 const restoredByRepair = `action = 'repair_ended' AND (detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%'
 	OR detail ->> 'action' IN ('restore', 'restore_released') AND detail ->> 'outcome' = 'applied')`
 
-// Restores counts each reservation of the scopes once, however many entries name it. One that was returned first is a
-// late payment, not a loss.
-func (s SaleReports) Restores(ctx context.Context, scopes []reservation.Scope) (r Restores, err error) {
-	err = s.pool.QueryRow(ctx, `
+// Restores counts them for each group of scopes. A reservation counts once, however many entries name it. One that was
+// returned first is a late payment, not a loss.
+func (s SaleReports) Restores(ctx context.Context, groups [][]reservation.Scope) ([]Restores, error) {
+	found, err := forEach(ctx, s.runBatch, groups, `
 		WITH entries (reservation, id, action) AS (
 			SELECT subject, id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND `+restoredByRepair+`
 			UNION ALL
@@ -304,8 +318,8 @@ func (s SaleReports) Restores(ctx context.Context, scopes []reservation.Scope) (
 		SELECT count(*), count(*) FILTER (WHERE NOT repaired) FROM (
 			SELECT bool_or(action = 'repair_ended') AS repaired FROM entries
 			GROUP BY reservation HAVING min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
-		splitScopes(scopes).tags).Scan(&r.All, &r.HandedOver)
-	return r, failed("count the restored reservations", err)
+		tagsArgument, pgx.RowToStructByPos[Restores])
+	return slices.Concat(found...), failed("count the restored reservations", err)
 }
 
 // CurrentSince returns when each version of an activity first became its current one.
