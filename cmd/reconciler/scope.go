@@ -149,17 +149,25 @@ func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter 
 	if len(scopes) == 0 {
 		out.a.explainEmpty(ctx, store, filter.Selection)
 	}
-	sale := out.a.availabilities(ctx, store, scopes)
+	live := out.a.liveBuckets(ctx, store, scopes)
 	views := make([]listedScope, 0, len(scopes))
 	rows := make([]table.Row, 0, len(scopes))
 	for i, r := range scopes {
-		views = append(views, listedScope{apitypes.OfScope(r), sale[i]})
+		// Only Redis knows the units that transfers have moved between buckets.
+		sale, total := stores.Unknown, r.Initial+r.Added-r.Withdrawn
+		if live != nil {
+			sale = live[i].Availability()
+			if stock := live[i].Redis; stock.Err == nil && stock.Configured() {
+				total = stock.Initial
+			}
+		}
+		views = append(views, listedScope{apitypes.OfScope(r), sale})
 		held := "-"
 		if r.Hold != nil {
 			held = "by " + r.Hold.By
 		}
 		s := r.Scope
-		rows = append(rows, table.Row{s.ActivityID, s.SKUID, s.Version, s.Bucket, r.State, r.Initial, out.a.stamp(r.StartsAt), out.a.stamp(r.EndsAt), out.a.stamp(r.RetentionUntil), sale[i].Words(), held})
+		rows = append(rows, table.Row{s.ActivityID, s.SKUID, s.Version, s.Bucket, r.State, total, out.a.stamp(r.StartsAt), out.a.stamp(r.EndsAt), out.a.stamp(r.RetentionUntil), sale.Words(), held})
 	}
 	return out.print(struct {
 		Schema int           `json:"schema"`

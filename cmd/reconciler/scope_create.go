@@ -226,18 +226,17 @@ func roughly(d time.Duration) string {
 	}
 }
 
-// availabilities asks Redis whether buyers can buy. Without Redis the registry is still worth listing.
-func (a *app) availabilities(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) []stores.Availability {
+// liveBuckets asks Redis for the state of the scopes. It returns nil without Redis: the registry is still worth listing.
+func (a *app) liveBuckets(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (all []stores.LiveBucket) {
 	if len(scopes) == 0 {
 		return nil
 	}
-	all := slices.Repeat([]stores.Availability{stores.Unknown}, len(scopes))
 	redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
 	if err == nil {
 		defer redis.Close()
 		var svc *services.Services
 		if svc, err = a.services(redis.Store, store); err == nil {
-			all, err = svc.Sales.Availabilities(ctx, scopes)
+			all, err = svc.Sales.LiveBuckets(ctx, scopes)
 		}
 	}
 	if err != nil {

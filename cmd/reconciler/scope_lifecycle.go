@@ -44,7 +44,7 @@ func newScopeShow(a *app) *cobra.Command {
 			for _, sale := range chosen.Sales {
 				shown.SKUs, shown.Version = append(shown.SKUs, sale.SKUID), &sale.VersionID.Version
 			}
-			return showScopesWith(ctx, svc, out, scopeDetails{layouts: a.readLayouts(ctx, svc, shown)}, scopeFilters(chosen.Scopes()))
+			return showScopesWith(ctx, svc, out, scopeDetails{layouts: a.readLayouts(ctx, svc, shown), acrossVersions: true}, scopeFilters(chosen.Scopes()))
 		})
 	}
 	return cmd
@@ -308,6 +308,8 @@ func showScopes(ctx context.Context, svc *services.Services, out *result, filter
 type scopeDetails struct {
 	list    *apitypes.SKUList // that the scopes were created from; only in JSON
 	layouts []layoutView
+	// acrossVersions adds the figures of rolled SKUs to the table. That reads their orders.
+	acrossVersions bool
 }
 
 func showScopesWith(ctx context.Context, svc *services.Services, out *result, details scopeDetails, filters []pgstore.ScopeFilter) error {
@@ -337,8 +339,12 @@ func showScopesWith(ctx context.Context, svc *services.Services, out *result, de
 		List    *apitypes.SKUList    `json:"list,omitempty"`
 		Layouts []layoutView         `json:"stock_layouts,omitempty"`
 	}{1, apitypes.NonNil(live), details.list, details.layouts}, func() error {
-		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
+		err := errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
 			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out, details.layouts))
+		if err != nil || !details.acrossVersions {
+			return err
+		}
+		return printRolledSKUs(ctx, svc, out, registered)
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}

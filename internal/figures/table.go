@@ -21,6 +21,10 @@ type Table struct {
 	last             map[reservation.VersionID]reservation.VersionID
 }
 
+func newTable() Table {
+	return Table{map[reservation.VersionID]Figures{}, map[reservation.VersionID]Figures{}, map[reservation.VersionID]reservation.VersionID{}}
+}
+
 // Version returns one version's share of its SKU's figures.
 func (t Table) Version(id reservation.VersionID) Figures { return t.versions[id] }
 
@@ -39,7 +43,7 @@ func (t Table) Last(id reservation.VersionID) reservation.VersionID {
 // nil while PostgreSQL is down. Then, and beside an error, the table only lacks where the units of adjusted SKUs came from.
 func Read(ctx context.Context, store *pgstore.Store, from Sources) (Table, error) {
 	stocks, err := readStocks(ctx, store, from.Scopes)
-	t := Table{map[reservation.VersionID]Figures{}, map[reservation.VersionID]Figures{}, map[reservation.VersionID]reservation.VersionID{}}
+	t := newTable()
 	snapshots := from.Snapshots
 	for _, stock := range stocks {
 		t.add(*stock, snapshots[:len(stock.Scopes)], from.Orders)

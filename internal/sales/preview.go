@@ -137,18 +137,18 @@ func (m *Manager) readActivity(ctx context.Context, id string, numbers ...int64)
 	if !slices.ContainsFunc(scopes, func(r pgstore.RegisteredScope) bool { return r.Scope.Version == a.current && !r.ConfirmedAt.IsZero() }) {
 		a.foreign = a.current
 	}
-	availabilities, err := m.Availabilities(ctx, scopes)
+	buckets, err := m.LiveBuckets(ctx, scopes)
 	for i, r := range scopes { // a version's buckets follow each other
 		a.newest = max(a.newest, r.Scope.Version, r.Successor)
 		if !r.CurrentSince.IsZero() && time.Since(r.EndsAt) < currentVersionKept {
 			a.current = max(a.current, r.Scope.Version)
 		}
 		if i == 0 || r.Scope.VersionID() != scopes[i-1].Scope.VersionID() {
-			a.versions = append(a.versions, Offer{Before: availabilities[i], Version: reservation.Version{
+			a.versions = append(a.versions, Offer{Before: buckets[i].Availability(), Version: reservation.Version{
 				VersionID: r.Scope.VersionID(), Total: r.Total, Buckets: r.Buckets,
 				StartsAt: r.StartsAt, EndsAt: r.EndsAt, RetentionUntil: r.RetentionUntil,
 			}})
-		} else if availabilities[i] == stores.OnSale {
+		} else if buckets[i].Availability() == stores.OnSale {
 			a.versions[len(a.versions)-1].Before = stores.OnSale
 		}
 	}

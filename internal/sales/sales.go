@@ -71,17 +71,17 @@ func (m *Manager) currentVersion(ctx context.Context, activityID string) (int64,
 	return current, nil
 }
 
-// Availabilities returns one result for each scope. The error explains the first that is [stores.Unknown].
-func (m *Manager) Availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) (all []stores.Availability, first error) {
+// LiveBuckets returns each scope with its state in Redis. The error explains the first whose availability is [stores.Unknown].
+func (m *Manager) LiveBuckets(ctx context.Context, scopes []pgstore.RegisteredScope) (_ []stores.LiveBucket, first error) {
 	buckets, versionErrs := m.liveBuckets(ctx, scopes)
-	all = make([]stores.Availability, len(buckets))
-	for i, b := range buckets {
+	for i := range buckets {
+		b := &buckets[i]
 		b.Redis.Err = cmp.Or(b.Redis.Err, versionErrs[b.Scope.ActivityID])
-		if all[i] = b.Availability(); all[i] == stores.Unknown {
+		if b.Availability() == stores.Unknown {
 			first = cmp.Or(first, b.Redis.Err)
 		}
 	}
-	return all, first
+	return buckets, first
 }
 
 // liveBuckets reads the scopes from Redis. versionErrs says, by activity, why its current version could not be read.

@@ -16,14 +16,9 @@ var affectAllSales = []string{"mode_switched", "job_paused", "job_resumed", "pos
 
 // records selects the claims and audit entries that the timeline shows.
 func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Task) []record {
-	taskIDs, rolledInto := map[string]bool{}, map[reservation.VersionID]bool{}
+	taskIDs, rolledInto := map[string]bool{}, successorsOf(f.Scopes)
 	for _, t := range tasks {
 		taskIDs[strconv.FormatInt(t.ID, 10)] = true
-	}
-	for _, r := range f.Scopes {
-		if r.Successor != 0 {
-			rolledInto[figures.Successor(r)] = true
-		}
 	}
 	var shown, releases []record
 	for _, r := range recordsOf(f.Entries) {
@@ -44,14 +39,29 @@ func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Ta
 			shown = append(shown, r)
 		}
 	}
-	claims := slices.DeleteFunc(recordsOf(f.Claims), func(r record) bool { return !wanted[r.version] })
-	for _, r := range slices.Concat(claims, f.standIns(releases, claims)) {
-		if figures.IsRefusal(r.Variant) {
-			r.Action = pgstore.ActionRejected
+	return append(shown, f.withoutOrder(wanted, releases)...)
+}
+
+func successorsOf(scopes []pgstore.RegisteredScope) map[reservation.VersionID]bool {
+	successors := map[reservation.VersionID]bool{}
+	for _, r := range scopes {
+		if r.Successor != 0 {
+			successors[figures.Successor(r)] = true
 		}
-		shown = append(shown, r)
 	}
-	return shown
+	return successors
+}
+
+// withoutOrder returns the records of the buyers who got nothing. Each is either refused or released, as in the sale report.
+func (f Facts) withoutOrder(wanted map[reservation.VersionID]bool, audited []record) []record {
+	claims := slices.DeleteFunc(recordsOf(f.Claims), func(r record) bool { return !wanted[r.version] })
+	all := slices.Concat(claims, f.standIns(audited, claims))
+	for i, r := range all {
+		if figures.IsRefusal(r.Variant) {
+			all[i].Action = pgstore.ActionRejected
+		}
+	}
+	return all
 }
 
 // standIns picks the audited releases that the claims do not show: a purge has deleted their claims, or the shop has

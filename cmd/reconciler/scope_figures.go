@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// printRolledSKUs adds the figures of the shown SKUs that were rolled, since the table has only one of their versions.
+func printRolledSKUs(ctx context.Context, svc *services.Services, out *result, shown []pgstore.RegisteredScope) error {
+	scopes, err := rolledVersions(ctx, svc.Postgres, shown)
+	var table figures.Table
+	if err == nil && scopes != nil {
+		table, err = readFigures(ctx, svc, scopes)
+	}
+	if err != nil {
+		out.a.warn("cannot add up the versions of rolled SKUs: " + err.Error())
+		return nil
+	}
+	var lines []string
+	for _, buckets := range pgstore.SplitScopes(shown, reservation.Scope.VersionID) {
+		id := buckets[0].Scope.VersionID()
+		if !slices.ContainsFunc(scopes, func(b pgstore.RegisteredScope) bool { return b.Scope.VersionID() == id }) {
+			continue
+		}
+		u := table.Chain(id).Units
+		line := fmt.Sprintf("SKU %s over all its versions: %d in total, %d sold, %d available.", id.SKUID, u.Total(), u.Sold, u.Left)
+		if last := table.Last(id); last != id {
+			line += fmt.Sprintf(" The unsold units of version %d have moved to version %d.", id.Version, last.Version)
+		}
+		lines = append(lines, line)
+	}
+	if lines == nil {
+		return nil
+	}
+	return out.line("\n%s", strings.Join(capped(lines), "\n"))
+}
+
+// rolledVersions lists the buckets of the SKUs' versions that rolls have joined.
+func rolledVersions(ctx context.Context, store *pgstore.Store, shown []pgstore.RegisteredScope) (rolled []pgstore.RegisteredScope, _ error) {
+	var filters []pgstore.ScopeFilter
+	for _, stock := range pgstore.StocksOf(shown) {
+		s := stock.Scopes[0].Scope
+		filters = append(filters, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.ActivityID, SKUID: s.SKUID}})
+	}
+	scopes, err := store.Registry.ScopesOfAll(ctx, filters)
+	successors := map[reservation.VersionID]bool{}
+	for _, b := range scopes {
+		if b.Moved {
+			successors[figures.Successor(b)] = true
+		}
+		if b.Moved || successors[b.Scope.VersionID()] {
+			rolled = append(rolled, b)
+		}
+	}
+	return rolled, err
+}
+
+// readFigures counts some buckets of one activity, with their orders.
+func readFigures(ctx context.Context, svc *services.Services, scopes []pgstore.RegisteredScope) (_ figures.Table, err error) {
+	from := figures.Sources{Scopes: scopes, Snapshots: svc.Redis.Snapshots(ctx, pgstore.ScopesOf(scopes))}
+	for _, snapshot := range from.Snapshots {
+		if snapshot.Err != nil {
+			return figures.Table{}, snapshot.Err
+		}
+	}
+	if from.Orders, err = figures.ReadOrders(ctx, svc.Postgres, scopes); err != nil {
+		return figures.Table{}, err
+	}
+	return figures.Read(ctx, svc.Postgres, from)
+}

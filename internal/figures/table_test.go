@@ -1,0 +1,146 @@
+package figures
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// modelSKU is a shop that knows the truth, and keeps the records that the product would.
+type modelSKU struct {
+	stock     Stock
+	snapshots []redisstore.Snapshot
+	orders    []Orders
+
+	added, sold, cancelled, available int64
+}
+
+const modelUnits = 3
+
+func (m *modelSKU) open(units int64) {
+	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: int64(len(m.orders) + 1)}
+	m.stock.Scopes = append(m.stock.Scopes, pgstore.RegisteredScope{Scope: scope, Total: units, ConfirmedAt: time.Now(), EndsAt: time.Now().Add(time.Hour)})
+	m.snapshots = append(m.snapshots, redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{State: lua.StateActive, Initial: units, Available: units}})
+	m.orders = append(m.orders, Orders{Holding: Unknown, CountedAt: time.Now()})
+}
+
+func (m *modelSKU) supply(kind transfer.SupplyKind, from int64) {
+	last := len(m.orders) - 1
+	m.stock.Scopes[last].Added++
+	m.stock.Adjustments = append(m.stock.Adjustments, pgstore.Adjustment{Version: int64(last + 1), Kind: kind, From: from, Units: 1})
+	m.snapshots[last].Initial++
+	m.snapshots[last].Available++
+	m.available++
+}
+
+// play reports whether the event was possible.
+func (m *modelSKU) play(event string) bool {
+	last := len(m.orders) - 1
+	redis := &m.snapshots[last]
+	switch event {
+	case "sell":
+		if redis.Available == 0 {
+			return false
+		}
+		redis.Available, redis.Reserved = redis.Available-1, redis.Reserved+1
+		m.orders[last].Active++
+		m.sold, m.available = m.sold+1, m.available-1
+	case "deliver":
+		m.supply("", 0)
+		m.added++
+	case "roll":
+		m.stock.Scopes[last].Successor, m.stock.Scopes[last].Moved = int64(last+2), true
+		m.open(redis.Available)
+	default:
+		return m.cancelOldest(event == "resell")
+	}
+	return true
+}
+
+func (m *modelSKU) cancelOldest(resell bool) bool {
+	for i := range m.orders {
+		if m.orders[i].Active == 0 {
+			continue
+		}
+		m.orders[i].Active, m.orders[i].Cancelled = m.orders[i].Active-1, m.orders[i].Cancelled+1
+		m.sold, m.cancelled = m.sold-1, m.cancelled+1
+		if resell && i < len(m.orders)-1 {
+			m.supply(transfer.Carried, int64(i+1))
+		} else if resell {
+			m.snapshots[i].Available, m.snapshots[i].Reserved = m.snapshots[i].Available+1, m.snapshots[i].Reserved-1
+			m.available++
+		}
+		return true
+	}
+	return false
+}
+
+func (m *modelSKU) table() Table {
+	orders := map[reservation.VersionID]Orders{}
+	for i, b := range m.stock.Scopes {
+		orders[b.Scope.VersionID()] = m.orders[i]
+	}
+	t := newTable()
+	t.add(m.stock, m.snapshots, orders)
+	return t
+}
+
+func TestARollChangesNoFigure(t *testing.T) {
+	t.Parallel()
+	const longest = 6
+	var explore func(history []string)
+	explore = func(history []string) {
+		m := &modelSKU{available: modelUnits}
+		m.open(modelUnits)
+		for _, event := range history {
+			if !m.play(event) {
+				return
+			}
+		}
+		want := Units{Offered: modelUnits, Added: Count(m.added), Sold: Count(m.sold), Unpaid: Count(m.sold), Left: Count(m.available)}
+		want.HeldByCancelled = want.Total() - want.Sold - want.Left
+		table, first := m.table(), m.stock.Scopes[0].Scope.VersionID()
+		if got := table.Chain(first); got.Units != want || got.Buyers.Cancelled != Count(m.cancelled) {
+			t.Fatalf("%v: %+v, want %+v", history, got, want)
+		}
+		if left := table.Version(table.Last(first)).Units.Left; left != want.Left {
+			t.Fatalf("%v: the last version has %d of the %d available units", history, left, want.Left)
+		}
+		if len(history) < longest {
+			for _, event := range []string{"sell", "cancel", "resell", "deliver", "roll"} {
+				explore(append(history[:len(history):len(history)], event))
+			}
+		}
+	}
+	explore(nil)
+}
+
+func TestSoldFollowsRedisBetweenOrderCounts(t *testing.T) {
+	t.Parallel()
+	counted := func(active, cancelled int64, holding Count) Orders {
+		return Orders{Active: active, Cancelled: cancelled, Holding: holding, CountedAt: time.Now()}
+	}
+	for name, c := range map[string]struct {
+		reserved, undecided int64
+		orders              Orders
+		sold, held, waiting Count
+	}{
+		"no count":                          {reserved: 10, undecided: 2, sold: 8, waiting: 2},
+		"cancelled orders hold units":       {reserved: 10, orders: counted(7, 3, 10), sold: 7, held: 3},
+		"more were sold since":              {reserved: 30, orders: counted(7, 5, 10), sold: 27, held: 3},
+		"held units were returned since":    {reserved: 7, orders: counted(7, 3, 10), sold: 7},
+		"orders that Redis does not know":   {reserved: 10, undecided: 4, orders: counted(9, 0, 6), sold: 9, waiting: 1},
+		"archived orders are not cancelled": {reserved: 10, orders: counted(0, 0, 10), sold: 10},
+	} {
+		snapshot := lua.SnapshotReply{State: lua.StateActive, Initial: 100, Available: 100 - c.reserved, Reserved: c.reserved, Expiry: c.undecided}
+		f, _ := estimate([]pgstore.RegisteredScope{{Total: 100}}, []redisstore.Snapshot{{SnapshotReply: snapshot}}, c.orders)
+		if u := f.Units; u.Sold != c.sold || u.HeldByCancelled != c.held || u.HeldForWaiting != c.waiting {
+			t.Errorf("%s: %+v", name, u)
+		}
+	}
+}
