@@ -131,7 +131,7 @@ func (c *campaign) declineFew(s step) {
 	buyers := c.crowd(s.with("expiry", cmp.Or(s.option("expiry"), "90s")), run)
 	for _, r := range buyers[:min(len(buyers), run)] {
 		c.mishandle(r, shop.Fault(s.option("fault")))
-		c.declined[r] = true
+		c.declined[r], c.rejected[r] = true, shop.Fault(s.option("fault")) == shop.RejectUnclaimed
 	}
 }
 

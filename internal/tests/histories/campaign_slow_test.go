@@ -29,6 +29,7 @@ type campaign struct {
 	articles       []*article
 	ended          map[string]bool    // by activity
 	declined       map[*purchase]bool // by the consumer, permanently
+	rejected       map[*purchase]bool // those of them that it marked as rejected
 	forgotten      map[*purchase]bool // lost by Redis, and not restored by a rebuild
 	lockout        time.Duration      // for which the last roll stopped its activity
 	warningsJudged int64
@@ -42,9 +43,9 @@ type campaign struct {
 
 // An article is one SKU, with its own ledger.
 type article struct {
-	activity, sku string
-	granted       int64
-	pausedAt      time.Time
+	activity, sku   string
+	opened, granted int64
+	pausedAt        time.Time
 	pauses
 }
 
@@ -117,7 +118,7 @@ func (d *dice) campaignSteps(sku int) history {
 }
 
 func playCampaign(d *simulation, h history) {
-	c := &campaign{simulation: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
+	c := &campaign{simulation: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, rejected: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
 	c.open(h[0])
 	c.openGateways()
 	d.startDaemon()
@@ -137,6 +138,7 @@ func playCampaign(d *simulation, h history) {
 	c.awaitApps()
 	c.judgeAtRest()
 	c.judgeAnswers()
+	c.judgeFigures()
 }
 
 func (c *campaign) open(s step) {
@@ -149,7 +151,7 @@ func (c *campaign) open(s step) {
 	}
 	specs := map[string][]sales.Spec{}
 	for i := range s.number("skus") {
-		a := &article{activity: fmt.Sprint("a", i%2), sku: fmt.Sprint("s", i), granted: 3 + i%5}
+		a := &article{activity: fmt.Sprint("a", i%2), sku: fmt.Sprint("s", i), opened: 3 + i%5, granted: 3 + i%5}
 		spec := saleOf(1, a.granted, 1+a.granted/6)
 		spec.ActivityID, spec.SKUID = a.activity, a.sku
 		c.articles = append(c.articles, a)
