@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,9 +50,9 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	var answer response
 	switch path, reads := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead; {
 	case path == pathReserve:
-		route, answer = routeReserve, s.call(w, r, s.reserve)
+		route, answer = routeReserve, s.call(w, r, s.backend.reserve)
 	case path == pathLookup:
-		route, answer = routeLookup, s.call(w, r, s.lookup)
+		route, answer = routeLookup, s.call(w, r, s.backend.lookup)
 	case path == pathHealth && reads:
 		serveHealth(w, r)
 		return
@@ -73,7 +74,7 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 }
 
 // call does what both routes share.
-func (s *Service) call(w http.ResponseWriter, r *http.Request, handle func(*http.Request, client.Request) (client.Reply, error)) response {
+func (s *Service) call(w http.ResponseWriter, r *http.Request, handle func(context.Context, client.Request) (client.Reply, error)) response {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
 		return reject(http.StatusMethodNotAllowed, "use POST, with the ids in a JSON body")
@@ -98,22 +99,11 @@ func (s *Service) call(w http.ResponseWriter, r *http.Request, handle func(*http
 	if err != nil {
 		return reject(http.StatusBadRequest, err.Error())
 	}
-	reply, err := handle(r, request)
+	reply, err := handle(r.Context(), request)
 	if err == nil {
 		return response{Reply: reply, status: http.StatusOK}
 	}
 	return s.explain(reply, err)
-}
-
-func (s *Service) reserve(r *http.Request, request client.Request) (client.Reply, error) {
-	result, err := s.backend.reserve(r.Context(), request)
-	return client.ReplyToReserve(result, err), err
-}
-
-func (s *Service) lookup(r *http.Request, request client.Request) (client.Reply, error) {
-	query := client.Query{ActivityID: request.ActivityID, SKUID: request.SKUID, UserID: request.UserID, RequestID: request.RequestID}
-	found, err := s.backend.lookup(r.Context(), query)
-	return client.ReplyToLookup(query, found, err), err
 }
 
 // explain tells an error of package client to whoever can fix it: the caller, or the operator.

@@ -127,25 +127,35 @@ func notConnected(requestID string) error {
 	return &client.BusyError{RequestID: requestID, Kind: lua.KindName(lua.ErrUnreachable), Err: redisstore.ErrUnreachable}
 }
 
-// reserve queues the message of a new reservation, even if the caller has left.
-func (b *backend) reserve(ctx context.Context, r client.Request) (client.Result, error) {
-	gateway := b.gateway.Load()
-	if gateway == nil {
-		return client.Result{Request: r}, notConnected(r.RequestID)
+// reserve's frame stays on the stack of every waiting buyer, and each copy of a [client.Result] adds 500 bytes to it.
+// A few more would double those stacks, so all work on the result belongs in [backend.finishPurchase].
+func (b *backend) reserve(ctx context.Context, r client.Request) (_ client.Reply, err error) {
+	var result client.Result
+	if gateway := b.gateway.Load(); gateway != nil {
+		result, err = gateway.Reserve(ctx, r)
+	} else {
+		result.Request, err = r, notConnected(r.RequestID)
 	}
-	result, err := gateway.Reserve(ctx, r)
+	return b.finishPurchase(&result, err), err
+}
+
+// finishPurchase queues the message of a new reservation, even if the caller has left.
+func (b *backend) finishPurchase(result *client.Result, err error) client.Reply {
 	if err == nil && result.Unsent() {
 		b.sends.add(result.Reservation, result.ReservedAt())
 	}
-	return result, err
+	return client.ReplyToReserve(*result, err)
 }
 
-func (b *backend) lookup(ctx context.Context, q client.Query) (client.Found, error) {
-	gateway := b.gateway.Load()
-	if gateway == nil {
-		return client.Found{}, notConnected(q.RequestID)
+func (b *backend) lookup(ctx context.Context, r client.Request) (_ client.Reply, err error) {
+	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}
+	var found client.Found
+	if gateway := b.gateway.Load(); gateway != nil {
+		found, err = gateway.Lookup(ctx, query)
+	} else {
+		err = notConnected(r.RequestID)
 	}
-	return gateway.Lookup(ctx, q)
+	return client.ReplyToLookup(query, found, err), err
 }
 
 func (b *backend) mark(ctx context.Context, sent []client.Sent) error {
