@@ -50,9 +50,9 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	var answer response
 	switch path, reads := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead; {
 	case path == pathReserve:
-		route, answer = routeReserve, s.call(w, r, s.backend.reserve)
+		route, answer = routeReserve, s.call(w, r, s.backend.reserve, client.NextRepeat)
 	case path == pathLookup:
-		route, answer = routeLookup, s.call(w, r, s.backend.lookup)
+		route, answer = routeLookup, s.call(w, r, s.backend.lookup, client.NextPoll)
 	case path == pathHealth && reads:
 		serveHealth(w, r)
 		return
@@ -73,8 +73,11 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(&answer) //nolint:errchkjson // the caller may be gone, and will then repeat the call
 }
 
-// call does what both routes share.
-func (s *Service) call(w http.ResponseWriter, r *http.Request, handle func(context.Context, client.Request) (client.Reply, error)) response {
+// handleFunc answers the requests of one route.
+type handleFunc func(context.Context, client.Request) (client.Reply, error)
+
+// call does what both routes share. An app that follows again makes the same call once more.
+func (s *Service) call(w http.ResponseWriter, r *http.Request, handle handleFunc, again client.Next) response {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
 		return reject(http.StatusMethodNotAllowed, "use POST, with the ids in a JSON body")
@@ -91,7 +94,10 @@ func (s *Service) call(w http.ResponseWriter, r *http.Request, handle func(conte
 	case errors.Is(err, errTooLarge):
 		return reject(http.StatusRequestEntityTooLarge, err.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return reject(http.StatusRequestTimeout, fmt.Sprintf("the request did not arrive within %s", readTimeout))
+		// The network may be at fault, and an earlier call may hold a unit, so the app must not stop.
+		timeout := reject(http.StatusRequestTimeout, fmt.Sprintf("the request did not arrive within %s", readTimeout))
+		timeout.Next = again
+		return timeout
 	case err != nil:
 		return reject(http.StatusBadRequest, "the body is incomplete, or its transfer encoding is broken")
 	}

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"sync"
@@ -16,6 +17,11 @@ import (
 const (
 	markers      = 2
 	marksPerCall = 256
+)
+
+var (
+	errLate    = errors.New("the send could not start within half of scanner.send_grace")
+	errDropped = errors.New("the send queue is full or closed")
 )
 
 type (
@@ -103,7 +109,7 @@ func (q *sendQueue) room() int {
 // add never waits.
 func (q *sendQueue) add(r reservation.Reservation, reservedAt time.Time) {
 	if !q.enqueue(&message{r, reservedAt.Add(q.window)}) {
-		q.leaveToDaemon(outcomeDropped, nil)
+		q.leaveToDaemon(outcomeDropped, errDropped)
 	}
 }
 
@@ -127,7 +133,7 @@ func (q *sendQueue) sendOne(m *message) {
 	began := time.Now()
 	if began.After(m.startBy) {
 		q.ended(false, 0)
-		q.leaveToDaemon(outcomeLate, nil)
+		q.leaveToDaemon(outcomeLate, errLate)
 		return
 	}
 	q.beginning(began)

@@ -5,6 +5,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -305,8 +306,19 @@ func TestALookupFindsAnOrderThatRedisHasLost(t *testing.T) {
 func TestCallersThatStallAreCutOff(t *testing.T) {
 	t.Parallel()
 	s := start(t, withoutStores(t))
-	silent, noBody := dial(t, s.Addr(), ""), dial(t, s.Addr(), headersOf(anyPurchase)+"{")
-	if got := fmt.Sprint(statusOn(t, silent), statusOn(t, noBody)); got != "0 408" {
-		t.Errorf("the statuses are %s", got)
+	silent := dial(t, s.Addr(), "")
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for path, want := range map[string]string{pathReserve: "408 REQUEST_TIMEOUT repeat", pathLookup: "408 REQUEST_TIMEOUT poll"} {
+		calls.Go(func() {
+			rest, stalled := io.Pipe()
+			defer stalled.Close()
+			if got := s.do(http.MethodPost, path, "Bearer "+testToken, io.MultiReader(strings.NewReader("{"), rest)).summary(); got != want {
+				t.Errorf("%s: %s, want %s", path, got, want)
+			}
+		})
+	}
+	if status := statusOn(t, silent); status != 0 {
+		t.Errorf("a caller that sends nothing gets status %d", status)
 	}
 }
