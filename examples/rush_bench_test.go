@@ -25,7 +25,7 @@ import (
 
 var (
 	thousands = flag.Int("thousands", 30, "of buyers")
-	maxLag    = flag.Duration("max-lag", 250*time.Millisecond, "of the load generator in a whole sale")
+	maxLag    = flag.Duration("max-lag", 250*time.Millisecond, "of the load generator, up to which a whole sale's timings are valid")
 )
 
 const (
@@ -34,16 +34,25 @@ const (
 )
 
 type saleResult struct {
-	buyers, won, soldOut, busy, orders, resent int
+	host string
+
+	buyers, won, soldOut, busy, orders, resent, mostWaiting int
 
 	lag, p99, lastOrder time.Duration
 }
+
+// onTime reports whether the crowd kept its schedule. If not, the timings describe the load generator.
+func (r saleResult) onTime() bool { return r.lag <= *maxLag }
 
 // front starts a sale's gateways, one of which is killed during the sale, and connects the crowd to them.
 type front func(*sale, *openCrowd)
 
 func TestBenchSale(t *testing.T) {
-	r := measureSale(t, "sale", (*sale).startLineGateways, unsentAtKill)
+	r := measureSale(t, (*sale).startLineGateways, unsentAtKill)
+	if !r.onTime() {
+		t.Fatal("the crowd was not generated on time: repeat on an idle machine, or with fewer -thousands")
+	}
+	r.publish(t, "sale")
 	benchpage.Headline(t, "rush buyers", benchpage.Number(r.buyers))
 	benchpage.Headline(t, "rush unanswered", benchpage.Number(r.busy))
 	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
@@ -52,18 +61,24 @@ func TestBenchSale(t *testing.T) {
 	}
 }
 
+// TestBenchServiceSale has no target for time, so a late crowd costs it only its timings.
 func TestBenchServiceSale(t *testing.T) {
-	r := measureSale(t, "http-sale", (*sale).startServices, 0)
+	r := measureSale(t, (*sale).startServices, 0)
+	r.publish(t, "http-sale")
+	timing := fmt.Sprintf("The last order came after %.0f s.", r.lastOrder.Seconds())
+	if !r.onTime() {
+		timing = fmt.Sprintf("The load generator was %.1f s late (P99), so the crowd was less sudden than planned, and there are no timings.", r.lag.Seconds())
+	}
 	benchpage.PublishOn(t, benchpage.PerformancePage, "http-sale", fmt.Sprintf(
-		"In a whole sale over HTTP, with one of three instances killed, %s of %s buyers got no answer and none got a false one. The last order came after %.0f s.\n",
-		benchpage.Number(r.busy), benchpage.Number(r.buyers), r.lastOrder.Seconds()))
+		"In a whole sale over HTTP, with one of three instances killed, %s of %s buyers got no answer and none got a false one. Up to %s waited at the same time.\n%s\n",
+		benchpage.Number(r.busy), benchpage.Number(r.buyers), benchpage.Number(r.mostWaiting), timing))
 	if r.busy > 0 {
 		t.Errorf("%d buyers without an answer", r.busy)
 	}
 }
 
-// measureSale publishes the medians of several sales. In each, the killed gateway must leave that many messages unsent.
-func measureSale(t *testing.T, section string, startGateways front, unsent int) saleResult {
+// measureSale returns the medians of several sales. In each, the killed gateway must leave that many messages unsent.
+func measureSale(t *testing.T, startGateways front, unsent int) saleResult {
 	t.Helper()
 	host := benchpage.Host()
 	runs := make([]saleResult, *benchpage.Runs)
@@ -75,31 +90,38 @@ func measureSale(t *testing.T, section string, startGateways front, unsent int) 
 			t.Fatalf("%d orders after a resend, but the killed gateway should have held %d", runs[i].resent, unsent)
 		}
 	}
-	r, number := medianSale(runs), benchpage.Number
-	if r.lag > *maxLag {
-		t.Error("the crowd was not generated on time: repeat on an idle machine, or with fewer -thousands")
+	return medianSale(host, runs)
+}
+
+func (r saleResult) publish(t *testing.T, section string) {
+	t.Helper()
+	number := benchpage.Number
+	p99, lastOrder := "not valid", "not valid"
+	if r.onTime() {
+		p99, lastOrder = fmt.Sprintf("%.2f s", r.p99.Seconds()), fmt.Sprintf("%.1f s", r.lastOrder.Seconds())
 	}
 	benchpage.Publish(t, section, fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
 
-| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY, worst run | P99 until the last reply | orders | of these, after a resend | last order after |
-|---|---|---|---|---|---|---|---|---|
-| %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |
-`, len(runs), host, number(r.buyers), r.lag.Seconds(), number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(),
-		number(r.orders), number(r.resent), r.lastOrder.Seconds()))
-	return r
+| buyers | generator lag, P99 | most waiting at once | told they won | told SOLD_OUT | only SYSTEM_BUSY, worst run | P99 until the last reply | orders | of these, after a resend | last order after |
+|---|---|---|---|---|---|---|---|---|---|
+| %s | %.2f s | %s | %s | %s | %s | %s | %s | %s | %s |
+`, *benchpage.Runs, r.host, number(r.buyers), r.lag.Seconds(), number(r.mostWaiting), number(r.won), number(r.soldOut), number(r.busy), p99,
+		number(r.orders), number(r.resent), lastOrder))
 }
 
-func medianSale(runs []saleResult) saleResult {
+func medianSale(host string, runs []saleResult) saleResult {
 	return saleResult{
-		buyers:    runs[0].buyers,
-		won:       benchpage.Median(runs, func(r saleResult) int { return r.won }),
-		soldOut:   benchpage.Median(runs, func(r saleResult) int { return r.soldOut }),
-		busy:      slices.MaxFunc(runs, func(a, b saleResult) int { return a.busy - b.busy }).busy,
-		orders:    benchpage.Median(runs, func(r saleResult) int { return r.orders }),
-		resent:    benchpage.Median(runs, func(r saleResult) int { return r.resent }),
-		lag:       benchpage.Median(runs, func(r saleResult) time.Duration { return r.lag }),
-		p99:       benchpage.Median(runs, func(r saleResult) time.Duration { return r.p99 }),
-		lastOrder: benchpage.Median(runs, func(r saleResult) time.Duration { return r.lastOrder }),
+		host:        host,
+		buyers:      runs[0].buyers,
+		won:         benchpage.Median(runs, func(r saleResult) int { return r.won }),
+		soldOut:     benchpage.Median(runs, func(r saleResult) int { return r.soldOut }),
+		busy:        slices.MaxFunc(runs, func(a, b saleResult) int { return a.busy - b.busy }).busy,
+		orders:      benchpage.Median(runs, func(r saleResult) int { return r.orders }),
+		resent:      benchpage.Median(runs, func(r saleResult) int { return r.resent }),
+		mostWaiting: benchpage.Median(runs, func(r saleResult) int { return r.mostWaiting }),
+		lag:         benchpage.Median(runs, func(r saleResult) time.Duration { return r.lag }),
+		p99:         benchpage.Median(runs, func(r saleResult) time.Duration { return r.p99 }),
+		lastOrder:   benchpage.Median(runs, func(r saleResult) time.Duration { return r.lastOrder }),
 	}
 }
 
@@ -119,9 +141,10 @@ func wholeSale(t *testing.T, buyers int, startGateways front) saleResult {
 		t.Fatalf("%d of %d gateways served to the end, want all but one", len(crowd.gateways), rushGateways)
 	}
 	r := saleResult{
-		buyers: buyers,
-		lag:    crowd.p99(func(v visitor) time.Duration { return v.sent - v.due }),
-		p99:    crowd.p99(func(v visitor) time.Duration { return v.answered - v.due }),
+		buyers:      buyers,
+		mostWaiting: crowd.mostUnanswered,
+		lag:         crowd.p99(func(v visitor) time.Duration { return v.sent - v.due }),
+		p99:         crowd.p99(func(v visitor) time.Duration { return v.answered - v.due }),
 	}
 	s.awaitGuarantees()
 	var lastOrder time.Time

@@ -36,6 +36,8 @@ type openCrowd struct {
 	mu       sync.Mutex
 	visitors []visitor
 	gateways []chan string
+
+	unanswered, mostUnanswered int // buyers who have asked, and still lack their last reply
 }
 
 func (c *openCrowd) connect(ctx context.Context, addr string) {
@@ -129,6 +131,10 @@ func (c *openCrowd) ask(user int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	v := &c.visitors[user]
+	if v.repeats == 0 {
+		c.unanswered++
+		c.mostUnanswered = max(c.mostUnanswered, c.unanswered)
+	}
 	v.waitsAt = c.gateways[(user+v.repeats)%len(c.gateways)]
 	v.waitsAt <- strconv.Itoa(user) + " " + strconv.FormatBool(v.repeats > 0)
 }
@@ -144,6 +150,7 @@ func (c *openCrowd) tell(user int, code string) {
 	}
 	v.code = code
 	v.answered = time.Since(c.began)
+	c.unanswered--
 	c.waiting.Done()
 }
 
