@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -62,7 +61,11 @@ func root(ctx context.Context) (string, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
-	if err := installDebootstrap(ctx); err != nil {
+	installer, err := devstack.NewInstaller(cache, io.Discard)
+	if err != nil {
+		return "", err
+	}
+	if err := again(ctx, func() error { return installer.EnsurePackages(ctx, devstack.Packages{"debootstrap": "debootstrap"}) }); err != nil {
 		return "", err
 	}
 	fresh := dir + ".new"
@@ -105,17 +108,6 @@ func mirror(ctx context.Context) []string {
 		return nil
 	}
 	return []string{uri}
-}
-
-func installDebootstrap(ctx context.Context) error {
-	if _, err := exec.LookPath("debootstrap"); err == nil {
-		return nil
-	}
-	install := []string{"env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-y", "-q", "install", "--no-install-recommends", "debootstrap"}
-	if host(ctx, install...) == nil {
-		return nil
-	}
-	return again(ctx, func() error { return errors.Join(host(ctx, "apt-get", "-q", "update"), host(ctx, install...)) })
 }
 
 // host runs a command outside the machine; its output is part of the error.
