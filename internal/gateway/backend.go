@@ -128,7 +128,7 @@ func notConnected(requestID string) error {
 }
 
 // reserve's frame stays on the stack of every waiting buyer, and each copy of a [client.Result] adds 500 bytes to it.
-// A few more would double those stacks, so all work on the result belongs in [backend.finishPurchase].
+// Go starts new goroutines with stacks of the average size, so all work on the result belongs in [backend.finishPurchase].
 func (b *backend) reserve(ctx context.Context, r client.Request) (_ client.Reply, err error) {
 	var result client.Result
 	if gateway := b.gateway.Load(); gateway != nil {
