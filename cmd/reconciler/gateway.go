@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -18,10 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 )
-
-// gatewayGCPercent is the service's default for GOGC. In a crowd, most of the heap is the buffers of connections, which
-// live long and cost the collector little. Go's default of 100 would keep as much memory again for garbage.
-const gatewayGCPercent = 40
 
 func newGateway(a *app) *cobra.Command {
 	cmd := &cobra.Command{
@@ -59,9 +54,6 @@ func (a *app) serveGateway(cmd *cobra.Command) error {
 		return err
 	}
 	c := loaded.Config
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gatewayGCPercent)
-	}
 	interval, err := systemd.WatchdogInterval()
 	if err != nil {
 		return err

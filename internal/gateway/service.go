@@ -40,6 +40,7 @@ type Service struct {
 	metrics  *metrics
 	tokens   tokens
 	backend  *backend
+	headroom *headroom
 
 	api, monitor *server // monitor is nil without gateway.metrics_listen
 	failed       chan error
@@ -55,7 +56,7 @@ type server struct {
 
 // Start listens and serves in the background, whether or not the stores answer. End it with [Service.Stop].
 func Start(ctx context.Context, c config.Config, version string, logger *slog.Logger) (*Service, error) {
-	s := &Service{settings: c.Gateway, log: newThrottledLog(logger), metrics: newMetrics(version), failed: make(chan error, 2)}
+	s := &Service{settings: c.Gateway, log: newThrottledLog(logger), metrics: newMetrics(version), headroom: newHeadroom(), failed: make(chan error, 2)}
 	if err := s.Reload(c); err != nil {
 		return nil, err
 	}
@@ -122,10 +123,15 @@ func (s *Service) serve(server *server) {
 
 // limitConnections closes a connection beyond the limit. Left in the kernel's backlog, its caller would only time out.
 func (s *Service) limitConnections(conn net.Conn, state http.ConnState) {
-	switch {
-	case state == http.StateClosed:
-		s.connections.Add(-1)
-	case state == http.StateNew && s.connections.Add(1) > int64(s.settings.MaxConnections):
+	if state == http.StateClosed {
+		s.headroom.fit(s.connections.Add(-1))
+	}
+	if state != http.StateNew {
+		return
+	}
+	open := s.connections.Add(1)
+	s.headroom.fit(open)
+	if open > int64(s.settings.MaxConnections) {
 		_ = conn.Close() // nothing was written
 		s.metrics.refusedConnections.Inc()
 		if s.log.due("connections") {
