@@ -35,6 +35,8 @@ type Options struct {
 	Terminal bool      // Progress is a terminal: one picture instead of many lines
 	Colour   bool      // titles are bold
 	Verbose  bool      // the progress includes commands, counters and timings
+
+	afterwards func(context.Context, *play) error // lets a test look at the services before they stop
 }
 
 // Default is the demo at full size.
@@ -115,6 +117,9 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 	p := &play{o: o, screen: newScreen(o), report: newReport(o)}
 	err := p.run(ctx)
+	if err == nil && o.afterwards != nil {
+		err = o.afterwards(ctx, p)
+	}
 	if p.stage != nil {
 		err = errors.Join(err, p.stage.close())
 	}

@@ -29,7 +29,11 @@ func small(t *testing.T) demo.Options {
 // TestSlowDemo plays the whole demo at a small size.
 func TestSlowDemo(t *testing.T) {
 	t.Parallel()
-	o := small(t)
+	o := small(t).WithFigureCheck(func(differences []string) {
+		for _, d := range differences {
+			t.Error(d)
+		}
+	})
 	var progress bytes.Buffer
 	o.Progress = &progress
 	report, err := demo.Run(t.Context(), o)

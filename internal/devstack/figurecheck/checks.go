@@ -80,12 +80,10 @@ func (c *checker) checkActivityPage() {
 	}
 }
 
-// checkOverview expects a row for the activity if that has several SKUs. Its versions' rows must offer each unit once.
+// checkOverview expects a row for the activity. Its versions' rows must offer each unit once.
 func (c *checker) checkOverview() {
 	p := c.open("/?show=all&all=1")
-	if len(c.skus) > 1 {
-		c.want("the overview", p.row(c.ActivityID), map[string]int64{"Sold": c.all.sold, "Available": c.all.available})
-	}
+	c.want("the overview", p.row(c.ActivityID), map[string]int64{"Sold": c.all.sold, "Available": c.all.available})
 	for sku, n := range c.skus {
 		versions := p.sum(func(name string) bool { return strings.HasPrefix(name, c.ActivityID+" / "+sku+" ") })
 		c.want("the overview of "+sku, versions, map[string]int64{"Available": n.available, "Undecided": 0})

@@ -22,6 +22,7 @@ type Shop struct {
 	ActivityID string
 	Opened     map[string]int64 // by SKU: the units that it opened with
 	OnSale     map[string]int64 // by SKU: the units that buyers can still get, or could at the end
+	Ended      bool
 	Clicks     []answercheck.Click
 	Refused    int64 // reservations that the shop's consumer refused
 	Forgotten  int64 // reservations that Redis lost. Those without an order or a claim are in no figure
@@ -78,7 +79,10 @@ func (c *checker) countShop(ctx context.Context) error {
 		FROM (SELECT activity_id, sku_id, sum(total)::bigint AS total FROM shop.stock WHERE activity_id = $1 GROUP BY 1, 2) AS stock
 		LEFT JOIN shop.orders USING (activity_id, sku_id) GROUP BY 1, 2`, c.ActivityID)
 	_, err := pgx.ForEachRow(rows, []any{&sku, &n.total, &n.sold, &n.paid, &n.cancelled}, func() error {
-		n.opened, n.available = c.Opened[sku], min(c.OnSale[sku], n.total-n.sold)
+		n.opened, n.available = c.Opened[sku], c.OnSale[sku]
+		if c.Ended { // a late payment may since have used a unit that was left
+			n.available = min(n.available, n.total-n.sold)
+		}
 		a := c.all
 		c.skus[sku], c.all = n, count{a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled, a.available + n.available}
 		return nil

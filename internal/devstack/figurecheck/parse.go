@@ -29,8 +29,11 @@ func (f figures) note(label, text string) {
 	}
 }
 
+// digitGroups removes what separates groups of digits, once white space is normalized.
+var digitGroups = strings.NewReplacer(",", "", " ", "")
+
 func number(text string) (int64, bool) {
-	n, err := strconv.ParseInt(strings.ReplaceAll(text, ",", ""), 10, 64)
+	n, err := strconv.ParseInt(digitGroups.Replace(text), 10, 64)
 	return n, err == nil
 }
 
