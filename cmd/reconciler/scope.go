@@ -154,7 +154,7 @@ func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter 
 	rows := make([]table.Row, 0, len(scopes))
 	for i, r := range scopes {
 		// Only Redis knows the units that transfers have moved between buckets.
-		sale, total := stores.Unknown, r.Initial+r.Added-r.Withdrawn
+		sale, total := stores.Unknown, max(r.Initial+r.Added-r.Withdrawn, 0)
 		if live != nil {
 			sale = live[i].Availability()
 			if stock := live[i].Redis; stock.Err == nil && stock.Configured() {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -26,10 +28,10 @@ func printRolledSKUs(ctx context.Context, svc *services.Services, out *result, s
 	var lines []string
 	for _, buckets := range pgstore.SplitScopes(shown, reservation.Scope.VersionID) {
 		id := buckets[0].Scope.VersionID()
-		if !slices.ContainsFunc(scopes, func(b pgstore.RegisteredScope) bool { return b.Scope.VersionID() == id }) {
+		u := table.Chain(id).Units
+		if u.Total() == figures.Unknown || !slices.ContainsFunc(scopes, func(b pgstore.RegisteredScope) bool { return b.Scope.VersionID() == id }) {
 			continue
 		}
-		u := table.Chain(id).Units
 		line := fmt.Sprintf("SKU %s over all its versions: %d in total, %d sold, %d available.", id.SKUID, u.Total(), u.Sold, u.Left)
 		if last := table.Last(id); last != id {
 			line += fmt.Sprintf(" The unsold units of version %d have moved to version %d.", id.Version, last.Version)
@@ -65,9 +67,9 @@ func rolledVersions(ctx context.Context, store *pgstore.Store, shown []pgstore.R
 // readFigures counts some buckets of one activity, with their orders.
 func readFigures(ctx context.Context, svc *services.Services, scopes []pgstore.RegisteredScope) (_ figures.Table, err error) {
 	from := figures.Sources{Scopes: scopes, Snapshots: svc.Redis.Snapshots(ctx, pgstore.ScopesOf(scopes))}
-	for _, snapshot := range from.Snapshots {
-		if snapshot.Err != nil {
-			return figures.Table{}, snapshot.Err
+	for i, snapshot := range from.Snapshots {
+		if b := scopes[i]; !b.Moved && !b.ConfirmedAt.IsZero() && (snapshot.Err != nil || !snapshot.Configured()) {
+			return figures.Table{}, fmt.Errorf("%s: %w", b.Scope, cmp.Or(snapshot.Err, redisstore.ErrNoStock))
 		}
 	}
 	if from.Orders, err = figures.ReadOrders(ctx, svc.Postgres, scopes); err != nil {

@@ -108,8 +108,8 @@ func (s Stock) explainsAdjustments() bool {
 	return true
 }
 
-// estimate counts a version without reading its reservations. Redis cannot tell an active order from a cancelled one that
-// still holds its unit, so the order counts say how many of those there are. Whatever Redis has sold since counts as sold.
+// estimate counts a version without reading its reservations. Redis cannot tell an active order from a cancelled or deleted
+// one that still holds its unit, so the order counts decide. What Redis has sold since a reconciliation is added to them.
 func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) (f Figures, notInRedis Count) {
 	u, notInRedis := &f.Units, NotInRedis(buckets, snapshots)
 	var reserved, undecided Count
@@ -127,13 +127,13 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 	u.Sold, u.Paid, u.Unpaid = holding, Unknown, Unknown
 	f.Buyers = Buyers{Cancelled: Unknown, Refused: Unknown, Released: Unknown, Unexplained: Unknown, TurnedAway: Unknown}
 	if f.CountedAt = orders.CountedAt; !f.CountedAt.IsZero() {
-		active, heldThen := Count(orders.Active), holding
+		active, heldThen, soldSince := Count(orders.Active), holding, Count(0)
 		if orders.Holding != Unknown {
-			heldThen = min(orders.Holding, holding)
+			heldThen, soldSince = min(orders.Holding, holding), max(holding-max(orders.Holding, active), 0)
 		}
 		f.Buyers.Cancelled = Count(orders.Cancelled)
 		u.HeldByCancelled = min(max(heldThen-active, 0), f.Buyers.Cancelled)
-		u.Sold = max(holding-u.HeldByCancelled, active)
+		u.Sold = active + soldSince
 		u.Paid, u.Unpaid = orders.Paid, u.Sold.Minus(orders.Paid)
 	}
 	u.HeldForWaiting = min(undecided, max(reserved-u.Sold-u.HeldByCancelled, 0))

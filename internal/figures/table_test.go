@@ -130,12 +130,12 @@ func TestSoldFollowsRedisBetweenOrderCounts(t *testing.T) {
 		orders              Orders
 		sold, held, waiting Count
 	}{
-		"no count":                          {reserved: 10, undecided: 2, sold: 8, waiting: 2},
-		"cancelled orders hold units":       {reserved: 10, orders: counted(7, 3, 10), sold: 7, held: 3},
-		"more were sold since":              {reserved: 30, orders: counted(7, 5, 10), sold: 27, held: 3},
-		"held units were returned since":    {reserved: 7, orders: counted(7, 3, 10), sold: 7},
-		"orders that Redis does not know":   {reserved: 10, undecided: 4, orders: counted(9, 0, 6), sold: 9, waiting: 1},
-		"archived orders are not cancelled": {reserved: 10, orders: counted(0, 0, 10), sold: 10},
+		"no count":                        {reserved: 10, undecided: 2, sold: 8, waiting: 2},
+		"cancelled orders hold units":     {reserved: 10, orders: counted(7, 3, 10), sold: 7, held: 3},
+		"more were sold since":            {reserved: 30, orders: counted(7, 5, 10), sold: 27, held: 3},
+		"held units were returned since":  {reserved: 7, orders: counted(7, 3, 10), sold: 7},
+		"orders that Redis does not know": {reserved: 10, undecided: 4, orders: counted(9, 0, 6), sold: 9, waiting: 1},
+		"deleted orders are not sold":     {reserved: 10, orders: counted(6, 0, Unknown), sold: 6},
 	} {
 		snapshot := lua.SnapshotReply{State: lua.StateActive, Initial: 100, Available: 100 - c.reserved, Reserved: c.reserved, Expiry: c.undecided}
 		f, _ := estimate([]pgstore.RegisteredScope{{Total: 100}}, []redisstore.Snapshot{{SnapshotReply: snapshot}}, c.orders)

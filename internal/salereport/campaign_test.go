@@ -34,6 +34,15 @@ func TestTheTimelineAndTheTableCountRefusalsAlike(t *testing.T) {
 	if b := got.Total.Buyers; b.Refused != 3 || b.Released != 1 || !strings.Contains(told, "The shop refused 3 buyers") || !strings.Contains(told, "Released 1 unit:") {
 		t.Errorf("%+v\n%s", b, told)
 	}
+
+	s.end()
+	s.wantStored(1)
+	s.forget()
+	s.sql(`UPDATE seckill.version_account SET account = jsonb_set(account, '{buyers}', (account -> 'buyers') ||
+		'{"refused": 2, "released": 2, "refused_by_reason": {"risk_control": 1, "NO_ADDRESS": 1}, "released_by_reason": {"message_lost": 1, "release_pending": 1}}')`)
+	stored := s.report().Total.Buyers
+	stored.TurnedAway = got.Total.Buyers.TurnedAway
+	same(t, "the buyers as release 0.7.0 stored them", got.Total.Buyers, stored)
 }
 
 func TestLocalOrderTimesShiftNothing(t *testing.T) {

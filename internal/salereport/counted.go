@@ -29,6 +29,17 @@ type counted struct {
 
 func (c *counted) orders() Count { return c.Buyers.Ordered + c.Buyers.Cancelled }
 
+// reclassify counts as refused the buyers that an earlier release stored as released, because the shop gave no reason.
+func (c *counted) reclassify() {
+	b := &c.Buyers
+	for reason, n := range b.ReleasedBy {
+		if figures.IsRefusal(reason) {
+			delete(b.ReleasedBy, reason)
+			b.Add(Buyers{Refused: n, Released: -n, RefusedBy: map[string]Count{reason: n}})
+		}
+	}
+}
+
 // count counts the purchases as they were when the stock was read.
 func (v *version) count() {
 	c := &v.counted
@@ -76,12 +87,17 @@ func (v *version) checkClock() {
 	now := time.Now()
 	for _, o := range v.orders {
 		from, until := v.buckets[0].StartsAt, v.buckets[0].EndsAt
-		if f := v.found[o.ReservationID]; f != nil && f.member.Reservation.ReservedAtMS != 0 {
+		if f := v.found[o.ReservationID]; f != nil && !restoredOrMissing(atMS(f.member.Reservation.ReservedAtMS), o.CreatedAt) {
 			from = atMS(f.member.Reservation.ReservedAtMS)
 			until = from
 		}
 		v.clock.Check(o.OrderStamps, from, until, now)
 	}
+}
+
+// restoredOrMissing reports whether a reservation's time is not its own. A restored one bears its order's created_at.
+func restoredOrMissing(reservedAt, createdAt time.Time) bool {
+	return reservedAt.IsZero() || reservedAt.UnixMilli() == createdAt.UnixMilli()
 }
 
 // countOrders counts a version whose reservations are not read.
@@ -165,10 +181,9 @@ func (c *counted) countResent(p Purchase, m reservation.Member) {
 	}
 }
 
-// countWait leaves out a reservation that was restored, which bears its order's created_at. An order may seem up to a
-// second older than its reservation, if its time has no fractions.
+// countWait allows an order to seem up to a second older than its reservation, since its time may have no fractions.
 func (c *counted) countWait(p Purchase, createdAt time.Time) {
-	if p.ReservedAt.IsZero() || p.DecidedAt.IsZero() || p.ReservedAt.UnixMilli() == createdAt.UnixMilli() {
+	if p.DecidedAt.IsZero() || restoredOrMissing(p.ReservedAt, createdAt) {
 		return
 	}
 	if wait := p.DecidedAt.UnixMilli() - p.ReservedAt.UnixMilli(); wait > -1000 {

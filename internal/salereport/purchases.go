@@ -95,9 +95,17 @@ func (p *Purchase) takeRelease(r reservation.Reservation, claim reservation.Clai
 func storedPurchase(row pgstore.ReleasedReservation) Purchase {
 	scope := reservation.Scope{ActivityID: row.ActivityID, SKUID: row.SKUID, Version: row.Version, Bucket: row.Bucket}
 	return Purchase{
-		Ref: reservation.Ref{Scope: scope, ID: row.ReservationID}, UserID: row.UserID, Outcome: Outcome(row.Outcome), Reason: row.Reason,
+		Ref: reservation.Ref{Scope: scope, ID: row.ReservationID}, UserID: row.UserID, Outcome: storedOutcome(row), Reason: row.Reason,
 		ReservedAt: orZero(row.ReservedAt), DecidedAt: orZero(row.DecidedAt),
 	}
+}
+
+// storedOutcome is [counted.reclassify] for one buyer.
+func storedOutcome(row pgstore.ReleasedReservation) Outcome {
+	if figures.IsRefusal(row.Reason) {
+		return Refused
+	}
+	return Outcome(row.Outcome)
 }
 
 func atMS(ms int64) time.Time {

@@ -142,6 +142,7 @@ func (s *skuReading) released(ctx context.Context, v *version) (rows []pgstore.R
 		})
 	}
 	for i, row := range rows {
+		rows[i].Outcome = string(storedOutcome(row))
 		rows[i].HasOrder = row.HasOrder || row.UserID != "" && s.served[row.UserID]
 		rows[i].ReservedAt, rows[i].DecidedAt = orNull(orZero(row.ReservedAt)), orNull(orZero(row.DecidedAt)) // in UTC
 	}

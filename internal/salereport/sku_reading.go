@@ -176,6 +176,7 @@ func (r *Reader) readStored(ctx context.Context, versions []*version) error {
 			if err := json.Unmarshal(row.SaleReport, v.stored); err != nil {
 				return fmt.Errorf("read the stored sale report of %s: %w", v, err)
 			}
+			v.stored.reclassify()
 		}
 	}
 	return nil

@@ -44,8 +44,8 @@ type TimedOrder struct {
 	Active, Cancelled, Paid bool
 }
 
-// widestZone is how far a local time can be behind UTC.
-const widestZone = 12 * time.Hour
+// earliestStamp is how far created_at can be behind the truth: as a date, in the westernmost zone.
+const earliestStamp = 36 * time.Hour
 
 // EachOrderOfActivity calls do for the orders of some buckets of one activity, and for those of their SKUs that name no
 // version and may be as young. It reports whether the view has the column paid.
@@ -65,7 +65,7 @@ func (s *Store) EachOrderOfActivity(ctx context.Context, scopes []RegisteredScop
 			      WHERE activity_id = $1 AND sku_id = ANY ($2) AND reservation_id IS NOT NULL
 			        AND (activity_version = ANY ($3) OR activity_version IS NULL AND coalesce(created_at >= $4, true))
 			      GROUP BY reservation_id, sku_id) AS o
-			`+claimOfOrder, span.activityID, span.skus, span.versions, span.since.Add(-widestZone))
+			`+claimOfOrder, span.activityID, span.skus, span.versions, span.since.Add(-earliestStamp))
 		if err != nil {
 			return err
 		}

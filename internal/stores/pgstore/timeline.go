@@ -90,7 +90,7 @@ type ActivityRecords struct {
 	// Claims has the fences as [ActionReleased] and the rejections as [ActionRejected]. It leaves out the fences that an
 	// approval's audit entries account for, and those that only restore a lost one.
 	Claims []AuditGroup
-	// UnplacedRejections counts the rejections since the activity began whose claim names no sale.
+	// UnplacedRejections counts the rejections during the activity whose claim names no sale.
 	UnplacedRejections int64
 	Tasks              []Task
 }
@@ -128,7 +128,7 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 	span := spanOf(scopes)
 	err := s.withoutJIT(ctx, "read the records of activity "+span.activityID, func(tx pgx.Tx) error {
 		if err := tx.QueryRow(ctx, `SELECT clock_timestamp(), count(*) FROM seckill.reservation_claim
-			WHERE outcome = 'REJECTED' AND activity_id IS NULL AND claimed_at >= $1`, span.since).Scan(&r.Now, &r.UnplacedRejections); err != nil {
+			WHERE outcome = 'REJECTED' AND activity_id IS NULL AND claimed_at BETWEEN $1 AND $2`, span.since, span.until).Scan(&r.Now, &r.UnplacedRejections); err != nil {
 			return err
 		}
 		for _, f := range []AuditFilter{{ActivityID: span.activityID, Since: span.since}, {installation: true, Since: span.since, Until: span.until}} {
