@@ -107,7 +107,11 @@ func (r *run) oneRound(ctx context.Context) error {
 		readings = r.withoutResting(ctx, readings)
 		r.inTurn(readings)
 	}
-	return r.readAll(ctx, readings)
+	if err := r.readAll(ctx, readings); err != nil {
+		return err
+	}
+	r.clearContradictedLayouts(ctx, readings)
+	return nil
 }
 
 func (r *run) readAll(ctx context.Context, readings []*skuReading) error {

@@ -3,9 +3,16 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 const (
@@ -129,11 +136,10 @@ func TestAnUnknownLayoutRefusesAReleaseUntilItIsStated(t *testing.T) {
 			s.sql(`UPDATE seckill.scope_allocation SET stock_layout = NULL`)
 			s.run(exitDone, "scope roll $ACTIVITY --version 2 --old-stock-capped", "Stock layout unknown")
 		},
-		"the shop split its row after the roll": func(s *stockShop) {
+		"the shop replaced its row after the roll": func(s *stockShop) {
 			s.sell(2)
 			s.roll(keepOneRow, "shared")
-			s.sql(`UPDATE stock SET v = 1`)
-			s.sql(capOldRow, 1)
+			s.sql(`UPDATE stock SET total = 8, sold = 0`)
 			s.run(exitFailed, "scope roll $ACTIVITY --stock-layout shared", "contradicts")
 		},
 	} {
@@ -190,4 +196,114 @@ func TestOneRowStaysSharedOverSeveralRolls(t *testing.T) {
 	s.open("shared")
 	s.run(exitDone, "scope show $ACTIVITY --output json", `"stock_layouts"`, `"shared"`)
 	s.run(exitDone, "reconcile --deep")
+}
+
+func TestRowsThatAreSplitLaterBecomeSeparate(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.sell(2)
+	s.roll(keepOneRow, "shared")
+	s.sql(`UPDATE stock SET v = 1`)
+	s.sql(capOldRow, 1)
+	s.run(exitFailed, "scope roll $ACTIVITY --stock-layout shared", "contradicts")
+	s.run(exitDone, "scope show $ACTIVITY", "Stock layout unknown")
+	s.run(exitDone, "reconcile")
+	s.run(exitDone, "scope show $ACTIVITY", "Stock layout separate")
+}
+
+func TestAContradictedLayoutStaysUnknown(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.sell(2)
+	s.roll(keepOneRow, "shared")
+	s.sql(`UPDATE stock SET total = 8, sold = 0`)
+	s.sell(3)
+	s.run(exitDone, "reconcile --no-store")
+	s.run(exitDone, "scope show $ACTIVITY", "Stock layout shared")
+	s.run(exitDone, "reconcile")
+
+	s.sql(`UPDATE stock SET total = 10`) // with this delivery and the archived orders, both numbers fit a shared row again
+	s.deleteNewestOrders(2, 0)
+	s.run(exitDone, "scope show $ACTIVITY", "Stock layout unknown")
+	s.run(exitFailed, releaseMissing, "--stock-layout")
+	s.wantStock(s.at(2, 0), "ACTIVE", 5, 3)
+}
+
+// lock begins a transaction that keeps all readers out of a table.
+func (s *stockShop) lock(table string) pgx.Tx {
+	s.t.Helper()
+	tx, err := s.db.Begin(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = tx.Rollback(context.WithoutCancel(s.t.Context())) })
+	if _, err := tx.Exec(s.t.Context(), `LOCK `+table); err != nil {
+		s.t.Fatal(err)
+	}
+	return tx
+}
+
+func TestOrdersThatCommitDuringTheCheckDoNotContradictASharedRow(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.sell(1)
+	s.roll(keepOneRow, "shared")
+	tx := s.lock("public.sales")
+	_, err := tx.Exec(t.Context(), `WITH counted AS (UPDATE stock SET sold = sold + 1 RETURNING act, sku)
+		INSERT INTO public.sales SELECT 'late', 'late', act, sku, 2, 0 FROM counted`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var status int
+	var stderr string
+	var command sync.WaitGroup
+	command.Go(func() {
+		status, _, stderr = s.program("scope", "roll", "--activity", s.scope.ActivityID, "--stock-layout", "shared")
+	})
+	stacktest.Await(t, "the command has read the row, and waits for the orders", func() (waits bool) {
+		return s.db.QueryRow(t.Context(), `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'`).
+			Scan(&waits) == nil && waits
+	})
+	err = tx.Commit(t.Context())
+	command.Wait()
+	if err != nil || status != exitDone {
+		t.Errorf("status %d, %v: %s", status, err, stderr)
+	}
+}
+
+func TestShowingTheLayoutWaitsForNoTableOfTheShop(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.sell(2)
+	s.roll(keepOneRow, "shared")
+	if stdout := s.run(exitDone, "scope show $ACTIVITY", "Stock layout shared"); strings.Contains(stdout, "layout") {
+		t.Errorf("the layout is among the table's rows:\n%s", stdout)
+	}
+	s.lock("public.sales")
+	s.run(exitDone, "scope show $ACTIVITY --output json", `"stock_layouts"`, `"shared"`)
+	s.lock("public.stock")
+	s.run(exitDone, "scope show $ACTIVITY --output json", "ACTIVE", "the stock layout is not shown", "lock timeout")
+}
+
+func TestAShopWithoutAStockViewHearsOfNoLayout(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	s.sql(`DROP VIEW IF EXISTS seckill.stock_evidence`)
+	s.run(exitDone, "scope roll $ACTIVITY", "prepared")
+	for _, command := range [][]string{{"roll", "--old-stock-capped"}, {"show"}, {"show", "--output", "json"}} {
+		status, stdout, stderr := s.program(slices.Concat([]string{"scope"}, command, []string{"--activity", s.scope.ActivityID})...)
+		if status != exitDone || strings.Contains(stdout+stderr, "layout") {
+			t.Errorf("%s: status %d\n%s%s", command, status, stdout, stderr)
+		}
+	}
+}
+
+func TestResumingAPreparedVersionRecordsItsLayout(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.sell(2)
+	s.run(exitDone, "scope roll $ACTIVITY", "prepared")
+	s.sql(dropOldRow, 1)
+	s.run(exitDone, "scope resume $SKU --version 2")
+	s.run(exitDone, "scope show $SKU --version 2", "Stock layout separate")
 }

@@ -340,7 +340,7 @@ func showScopesWith(ctx context.Context, svc *services.Services, out *result, de
 		Layouts []layoutView         `json:"stock_layouts,omitempty"`
 	}{1, apitypes.NonNil(live), details.list, details.layouts}, func() error {
 		err := errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
-			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out, details.layouts))
+			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out.a.stderr, details.layouts))
 		if err != nil || !details.acrossVersions {
 			return err
 		}

@@ -267,6 +267,6 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 		if err == nil && prepared {
 			err = out.line("\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare")
 		}
-		return errors.Join(err, printLayouts(out, layouts))
+		return errors.Join(err, printLayouts(out.a.stderr, layouts))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
 const stockLayoutFlag = "stock-layout"
@@ -47,7 +49,7 @@ func (a *app) stateLayout(cmd *cobra.Command, out *result, r sales.Roll, layout 
 			Schema     int          `json:"schema"`
 			ActivityID string       `json:"activity_id"`
 			Layouts    []layoutView `json:"stock_layouts"`
-		}{1, r.ActivityID, layouts}, func() error { return printLayouts(out, layouts) })
+		}{1, r.ActivityID, layouts}, func() error { return printLayouts(a.stdout, layouts) })
 	})
 }
 
@@ -61,7 +63,7 @@ type layoutView struct {
 func layoutsOf(chains []pgstore.RolledChain) []layoutView {
 	views := make([]layoutView, len(chains))
 	for i, c := range chains {
-		views[i] = layoutView{SKUID: c.Newest.SKUID, Layout: c.Layout().String()}
+		views[i] = layoutView{SKUID: c.Newest.SKUID, Layout: c.RecordedLayout().String()}
 		for _, v := range c.Chain {
 			views[i].Versions = append(views[i].Versions, v.Number)
 		}
@@ -79,8 +81,8 @@ func (a *app) readLayouts(ctx context.Context, svc *services.Services, choice sa
 	return layoutsOf(chains)
 }
 
-// printLayouts prints one line for each layout that occurs.
-func printLayouts(out *result, layouts []layoutView) (err error) {
+// printLayouts prints one line for each layout that occurs. After a table it goes to standard error, because scripts read the rows.
+func printLayouts(w io.Writer, layouts []layoutView) (err error) {
 	skus := map[string][]string{}
 	for _, v := range layouts {
 		skus[v.Layout] = append(skus[v.Layout], v.SKUID)
@@ -94,7 +96,8 @@ func printLayouts(out *result, layouts []layoutView) (err error) {
 		{ledger.UnknownLayout, "you can state it with `scope roll --stock-layout`"},
 	} {
 		if ids := skus[line.layout.String()]; len(ids) > 0 {
-			err = errors.Join(err, out.line("Stock layout %s (%s): SKU %s", line.layout, line.meaning, strings.Join(capped(ids), ", ")))
+			_, failure := fmt.Fprintf(w, "Stock layout %s (%s): SKU %s\n", line.layout, line.meaning, tabular.PrintableLines(strings.Join(capped(ids), ", ")))
+			err = errors.Join(err, failure)
 		}
 	}
 	return err

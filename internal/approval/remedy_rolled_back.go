@@ -37,11 +37,10 @@ func init() {
 
 // whyNotRestocked is zero if the shop's sold counter equals its active orders. A surplus cannot be excused, not even a
 // recorded one: it may be this very order, archived or deleted without a restock. Equal sums are no proof, as the caveat says.
-// After a roll, the layout says which orders the counter covers. A guess would be made from the very sums that it must prove.
-func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID) (texts.Text, error) {
+func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, stockcount.Permission{})
-	if chain := count.Seen.Chain; err == nil && chain.Layout() == ledger.UnknownLayout && (count.Seen.HasRow || chain.MayShareRow()) {
-		return texts.Say("approval.layout_unknown", "flags", texts.VersionFlags(v)), nil
+	if why := whyLayoutInDoubt(count.Seen.Chain, task, v); err == nil && !why.IsZero() {
+		return why, nil
 	}
 	if err == nil && !count.Seen.HasRow {
 		err = stockcount.ErrNoRow
@@ -59,6 +58,24 @@ func (a *Approver) whyNotRestocked(ctx context.Context, v reservation.VersionID)
 	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil
 }
 
+// whyLayoutInDoubt is zero unless a roll has left it open which orders the counter covers. A guess would be made from the
+// very sums that it must prove.
+func whyLayoutInDoubt(chain ledger.Chain, task int64, v reservation.VersionID) texts.Text {
+	flags := texts.VersionFlags(v)
+	switch {
+	case chain.RowMayBeReplaced():
+		return texts.Say("approval.row_replaced", "total", chain.Last().Row.Total, "flags", flags, "task", task)
+	case chain.Layout() != ledger.UnknownLayout:
+		return texts.Text{}
+	case chain.Find(v.Version).Row != nil:
+		return texts.Say("approval.layout_unknown", "flags", flags)
+	case chain.MayShareRow():
+		return texts.Say("approval.layout_unknown_without_row", "flags", flags, "task", task)
+	default: // no layout gives the version a counter
+		return texts.Text{}
+	}
+}
+
 func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }
 
 // releasedAsRolledBack means that PostgreSQL has lost an earlier approval. Fencing again frees no unit, so it needs no restock.
@@ -66,7 +83,7 @@ func (s subject) releasedAsRolledBack() bool {
 	return s.Reservation.Status == reservation.StatusReleased && s.Reservation.ReleaseReason == claims.ReasonOrderRolledBack
 }
 
-func (a *Approver) readRollback(ctx context.Context, _ pgstore.Task, scope reservation.Scope, subjects []subject) error {
+func (a *Approver) readRollback(ctx context.Context, t pgstore.Task, scope reservation.Scope, subjects []subject) error {
 	if a.chosen != Release || !slices.ContainsFunc(subjects, subject.orderMissing) {
 		return nil
 	}
@@ -74,7 +91,7 @@ func (a *Approver) readRollback(ctx context.Context, _ pgstore.Task, scope reser
 	if err != nil {
 		return err
 	}
-	why, err := a.whyNotRestocked(ctx, scope.VersionID())
+	why, err := a.whyNotRestocked(ctx, t.ID, scope.VersionID())
 	for i, s := range subjects {
 		subjects[i].notRestocked = why
 		if h, may := hidden[s.ID]; may {
@@ -141,7 +158,7 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 		if !needsRestock {
 			return nil
 		}
-		if notRestocked, err = a.whyNotRestocked(ctx, w.plan.Scope.VersionID()); !notRestocked.IsZero() {
+		if notRestocked, err = a.whyNotRestocked(ctx, w.plan.Task.ID, w.plan.Scope.VersionID()); !notRestocked.IsZero() {
 			return errNotRestocked
 		}
 		return err

@@ -53,25 +53,63 @@ func (r Row) continues(closed Row) bool {
 	return r.Sold > 0 && (r.Total == closed.Total || r.Sold == closed.Sold && r.Total != closed.Total-closed.Sold)
 }
 
-// Layout returns the layout of the whole chain: shared, separate or unknown. It is what the rolls have recorded, unless they
-// disagree or the stock view contradicts them. It needs the orders if [Chain.MayShareRow] holds.
+// Layout returns the layout of the whole chain: shared, separate or unknown. It is [Chain.RecordedLayout], unless the
+// stock view contradicts that. It needs the orders if [Chain.MayShareRow] holds.
 func (c Chain) Layout() Layout {
-	recorded := func(layout Layout) bool {
-		return slices.ContainsFunc(c.rolled(), func(v Version) bool { return v.Layout == layout })
+	if c.ContradictedLayout() != UnknownLayout {
+		return UnknownLayout
 	}
+	return c.RecordedLayout()
+}
+
+// RecordedLayout returns what the rolls have recorded, unless they disagree. Rows that differ need no record. It needs no orders.
+func (c Chain) RecordedLayout() Layout {
 	switch {
-	case len(c) < 2 || recorded(ReferenceLayout):
+	case len(c) < 2 || c.recorded(ReferenceLayout):
 		return SeparateLayout
-	case recorded(SharedLayout):
-		if recorded(SeparateLayout) || recorded(UnknownLayout) || c.contradictsShared() {
+	case c.recorded(SharedLayout):
+		if c.recorded(SeparateLayout) || c.recorded(UnknownLayout) || c.rowsDiffer() {
 			return UnknownLayout
 		}
 		return SharedLayout
-	case c.rowsDiffer(), recorded(SeparateLayout) && !c.contradictsSeparate():
+	case c.rowsDiffer(), c.recorded(SeparateLayout):
 		return SeparateLayout
 	default:
 		return UnknownLayout
 	}
+}
+
+// ContradictedLayout returns the record that the stock view contradicts, or [UnknownLayout] if there is none. That record
+// must be cleared, because archived orders can make the numbers fit it again.
+func (c Chain) ContradictedLayout() Layout {
+	shared, separate := c.recorded(SharedLayout), c.recorded(SeparateLayout)
+	switch {
+	case shared && !separate && c.contradictsShared():
+		return SharedLayout
+	case separate && !shared && c.contradictsSeparate():
+		return SeparateLayout
+	default:
+		return UnknownLayout
+	}
+}
+
+// RowMayBeReplaced reports whether the row that is recorded as shared has the total of the last version alone. Either the
+// shop has replaced it, or it has lowered the total by exactly the units of the rolled versions.
+func (c Chain) RowMayBeReplaced() bool {
+	if c.Layout() != SharedLayout || slices.ContainsFunc(c.rolled(), Version.hasRow) {
+		return false
+	}
+	last := c.Last()
+	return last.hasRow() && last.Row.Total == last.Units+last.Withheld && slices.ContainsFunc(c.rolled(), func(v Version) bool { return v.Kept > 0 })
+}
+
+// HasRow reports whether the stock view shows a row for any version.
+func (c Chain) HasRow() bool { return slices.ContainsFunc(c, Version.hasRow) }
+
+func (v Version) hasRow() bool { return v.Row != nil }
+
+func (c Chain) recorded(layout Layout) bool {
+	return slices.ContainsFunc(c.rolled(), func(v Version) bool { return v.Layout == layout })
 }
 
 // WithLayout returns a copy of the chain in which every roll has recorded the layout.
@@ -83,9 +121,7 @@ func (c Chain) WithLayout(layout Layout) Chain {
 	return stated
 }
 
-func (c Chain) rowsDiffer() bool {
-	return slices.ContainsFunc(c, func(v Version) bool { return v.Row != nil }) && !c.MayShareRow()
-}
+func (c Chain) rowsDiffer() bool { return c.HasRow() && !c.MayShareRow() }
 
 // contradictsShared reports whether there are several rows, or one that leaves out orders and fits its own version better.
 func (c Chain) contradictsShared() bool {

@@ -76,6 +76,13 @@ func TestTheRecordedLayoutHoldsUnlessTheViewContradictsIt(t *testing.T) {
 		if got, shares := chain.Layout(), chain.SharesRow(); got != c.want || shares != c.shares {
 			t.Errorf("%s: got %s and shares=%t, want %s and %t", name, got, shares, c.want, c.shares)
 		}
+		contradicted := unknownLayout
+		if c.want == unknownLayout {
+			contradicted = c.recorded
+		}
+		if got := chain.ContradictedLayout(); got != contradicted {
+			t.Errorf("%s: the contradicted record is %s, want %s", name, got, contradicted)
+		}
 	}
 }
 
@@ -110,6 +117,9 @@ func TestAChainIsSharedOnlyIfEveryRollIs(t *testing.T) {
 		}
 		if got := chain.Layout(); got != want {
 			t.Errorf("%s: got %s, want %s", rolls, got, want)
+		}
+		if got := chain.ContradictedLayout(); got != unknownLayout { // or an unfinished roll would clear the earlier records
+			t.Errorf("%s: %s counts as contradicted", rolls, got)
 		}
 	}
 }

@@ -366,7 +366,7 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 	if err := m.provision(ctx, ids...); err != nil || r.Prepare {
 		return out, err
 	}
-	if err := m.postgres.RecordLayouts(ctx, r.ActivityID, r.To); err != nil {
+	if err := m.postgres.RecordLayouts(ctx, ids); err != nil {
 		return nil, err
 	}
 	if err := m.activate(ctx, actor, ids...); err != nil {

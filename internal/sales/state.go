@@ -87,6 +87,9 @@ func (m *Manager) writeState(
 	lost := byState[stateLost]
 	delete(byState, stateLost)
 	if target == lua.StateActive {
+		if prepared := byState[lua.StatePrepared]; len(prepared) > 0 {
+			_ = m.postgres.RecordLayouts(ctx, versionIDs(prepared)) // an unknown layout is safe, and no reason to keep a sale closed
+		}
 		return m.postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
 	}
 	if err := m.setStates(ctx, byState, target); err != nil {

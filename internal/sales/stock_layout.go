@@ -26,17 +26,26 @@ type RolledSales struct {
 	Version    *int64   // one of the versions that rolls have joined; nil: any
 }
 
-// StockLayouts returns the chosen chains, which know their layout. With shop.stock there are none.
-func (m *Manager) StockLayouts(ctx context.Context, choice RolledSales) ([]pgstore.RolledChain, error) {
-	var onlySKU string
-	if len(choice.SKUs) == 1 {
-		onlySKU = choice.SKUs[0]
+// onlySKU is empty unless exactly one SKU is chosen.
+func (r RolledSales) onlySKU() string {
+	if len(r.SKUs) == 1 {
+		return r.SKUs[0]
 	}
-	chains, err := m.postgres.OwnStockChains(ctx, choice.ActivityID, onlySKU)
-	named := setOf(choice.SKUs)
+	return ""
+}
+
+func (r RolledSales) filter(chains []pgstore.RolledChain) []pgstore.RolledChain {
+	named := setOf(r.SKUs)
 	return slices.DeleteFunc(chains, func(c pgstore.RolledChain) bool {
-		return len(named) > 0 && !named[c.Newest.SKUID] || choice.Version != nil && c.Find(*choice.Version) == nil
-	}), err
+		return len(named) > 0 && !named[c.Newest.SKUID] || r.Version != nil && c.Find(*r.Version) == nil
+	})
+}
+
+// StockLayouts returns the chosen chains, for [ledger.Chain.RecordedLayout]. It counts no orders. It leaves out shop.stock
+// and chains without a stock row, whose layout changes nothing.
+func (m *Manager) StockLayouts(ctx context.Context, choice RolledSales) ([]pgstore.RolledChain, error) {
+	chains, err := m.postgres.OwnStockChains(ctx, choice.ActivityID, choice.onlySKU())
+	return slices.DeleteFunc(choice.filter(chains), func(c pgstore.RolledChain) bool { return !c.HasRow() }), err
 }
 
 // StateLayout replaces the layout that rolls have recorded, for all the chosen SKUs or none, and returns their chains.
@@ -50,10 +59,11 @@ func (m *Manager) StateLayout(ctx context.Context, choice RolledSales, layout le
 	if err := m.authority.Verify(ctx); err != nil {
 		return nil, err
 	}
-	chains, err := m.StockLayouts(ctx, choice)
+	chains, err := m.postgres.CountedOwnStockChains(ctx, choice.ActivityID, choice.onlySKU())
 	if err != nil {
 		return nil, err
 	}
+	chains = choice.filter(chains)
 	if err := m.refuseUnrolled(ctx, choice, chains); err != nil {
 		return nil, err
 	}

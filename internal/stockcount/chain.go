@@ -13,7 +13,7 @@ func Facts(v Version) ledger.Version {
 		facts.Units += b.Supplied
 	}
 	if v.Kept != nil {
-		facts.Successor, facts.Kept, facts.Layout = v.Successor, *v.Kept, v.Layout
+		facts.Successor, facts.Kept, facts.Layout = v.Successor, *v.Kept, v.layout
 	}
 	return facts
 }

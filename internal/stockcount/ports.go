@@ -42,8 +42,12 @@ type Version struct {
 	Booked    Corrections
 	Successor int64         // the version that a roll has begun after it; 0: none
 	Kept      *int64        // the units that the roll left with it; nil until the successor has the others
-	Layout    ledger.Layout // as recorded for that roll
+	layout    ledger.Layout // as recorded for that roll
 }
+
+// LayoutField returns the layout that a version's roll has recorded, for the registry to set. It is no exported field or
+// method, because package reconcile publishes those.
+func LayoutField(v *Version) *ledger.Layout { return &v.layout }
 
 // Corrections is what registry and journal hold about a version's differences to the shop.
 type Corrections struct {
@@ -147,6 +151,12 @@ type HeldReply struct {
 type Orders interface {
 	// Freeze prepares a snapshot of the orders, which Fix takes. The caller closes it.
 	Freeze(ctx context.Context) (Frozen, error)
+}
+
+// LayoutClearer is an optional part of [Orders].
+type LayoutClearer interface {
+	// ClearLayouts makes the stock layout of each version's roll unknown, if it is still the given one.
+	ClearLayouts(ctx context.Context, contradicted map[reservation.VersionID]ledger.Layout) error
 }
 
 // Frozen is a snapshot of the orders. It is not safe for concurrent use. Several rows of one reservation count

@@ -144,7 +144,7 @@ var free = []string{
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// The layout of the shop's stock rows.
-	"ClosingRows", "OwnStockChains", "RecordLayouts", "StateLayout",
+	"ClearLayouts", "ClosingRows", "CountedOwnStockChains", "OwnStockChains", "RecordLayouts", "StateLayout",
 
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "ClaimsWithoutOrder", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",

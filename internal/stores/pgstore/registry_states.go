@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -215,7 +216,7 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]r
 	var b reconcile.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
-		&v.Booked.Difference, &v.Booked.Withheld, &v.Booked.Offset, &v.Booked.Revision, &v.Booked.Followed, &v.Successor, &v.Kept, &v.Layout,
+		&v.Booked.Difference, &v.Booked.Withheld, &v.Booked.Offset, &v.Booked.Revision, &v.Booked.Followed, &v.Successor, &v.Kept, stockcount.LayoutField(&v),
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -34,20 +35,22 @@ type unrecordedRoll struct {
 	closed   *ledger.Row
 }
 
-// RecordLayouts decides the layouts of the rolls to a version that is about to open. It leaves out those that have one,
+// RecordLayouts decides the layouts of the rolls to versions that are about to open. It leaves out those that have one,
 // and those whose version has opened before, since its sales would spoil the comparison.
-func (s *Store) RecordLayouts(ctx context.Context, activityID string, to int64) error {
+func (s *Store) RecordLayouts(ctx context.Context, opening []reservation.VersionID) error {
 	const action = "record the layout of the stock rows"
 	rolls, err := collect(ctx, s, action, func(row pgx.CollectableRow) (r unrecordedRoll, err error) {
 		var total, sold *int64
-		if err = row.Scan(&r.from.ActivityID, &r.from.SKUID, &r.from.Version, &total, &sold); total != nil && sold != nil {
+		if err = row.Scan(&r.from.ActivityID, &r.from.SKUID, &r.from.Version, &r.to.Version, &total, &sold); total != nil && sold != nil {
 			r.closed = &ledger.Row{Total: *total, Sold: *sold}
 		}
-		r.to = reservation.VersionID{ActivityID: activityID, SKUID: r.from.SKUID, Version: to}
+		r.to.ActivityID, r.to.SKUID = r.from.ActivityID, r.from.SKUID
 		return r, err
-	}, `SELECT a.activity_id, a.sku_id, a.activity_version, a.closed_total, a.closed_sold FROM seckill.scope_allocation AS a
-		WHERE a.activity_id = $1 AND a.successor = $2 AND a.moved_at IS NOT NULL AND a.stock_layout IS NULL
-		AND (SELECT bool_and(state = 'PREPARED') FROM seckill.scope WHERE (activity_id, sku_id, activity_version) = ($1, a.sku_id, $2))`, activityID, to)
+	}, `SELECT a.activity_id, a.sku_id, a.activity_version, a.successor, a.closed_total, a.closed_sold
+		FROM `+versionsInOrder+` JOIN seckill.scope_allocation AS a USING (activity_id, sku_id)
+		WHERE a.successor = v.activity_version AND a.moved_at IS NOT NULL AND a.stock_layout IS NULL
+		AND (SELECT bool_and(state = 'PREPARED') FROM seckill.scope
+		     WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version))`, versionColumns(opening)...)
 	if err != nil || len(rolls) == 0 {
 		return err
 	}
@@ -85,28 +88,72 @@ func (s *Store) openingRows(ctx context.Context, rolls []unrecordedRoll) (oldRow
 
 const setLayout = `UPDATE seckill.scope_allocation SET stock_layout = $4 WHERE ` + ofVersion
 
-// RolledChain is the versions of a SKU that rolls have joined. Its orders are counted only if its layout depends on them.
+var _ stockcount.LayoutClearer = (*Store)(nil)
+
+// ClearLayouts makes the layout of each version's roll unknown, unless an operator has stated another one meanwhile.
+func (s *Store) ClearLayouts(ctx context.Context, contradicted map[reservation.VersionID]ledger.Layout) error {
+	var batch pgx.Batch
+	for v, layout := range contradicted {
+		batch.Queue(`UPDATE seckill.scope_allocation SET stock_layout = NULL WHERE stock_layout = $4 AND `+ofVersion, versionArgs(v, string(layout))...)
+	}
+	return s.write(ctx, "clear the layout of the stock rows", func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })
+}
+
+// RolledChain is the versions of a SKU that rolls have joined.
 type RolledChain struct {
 	ledger.Chain
 	Newest reservation.VersionID
 }
 
-// OwnStockChains lists the retained chains of an activity whose stock table is the shop's own. An empty SKU matches all.
+// OwnStockChains lists the retained chains of an activity whose stock table is the shop's own, without their orders.
+// An empty SKU matches all. It waits only briefly for a lock, because operators need their commands during an incident.
 func (s *Store) OwnStockChains(ctx context.Context, activityID, skuID string) ([]RolledChain, error) {
-	const action = "read the layout of the stock rows"
-	chains, err := readChains(ctx, s.pool, activityID, skuID)
-	chains = slices.DeleteFunc(chains, func(c *chain) bool { return c.Chain[0].Layout == ledger.ReferenceLayout })
-	if err != nil || len(chains) == 0 {
-		return nil, failed(action, err)
+	return s.readOwnChains(ctx, func(tx *yieldingTx) ([]*chain, error) {
+		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '1s'`); err != nil {
+			return nil, err
+		}
+		return ownChains(ctx, tx, activityID, skuID)
+	})
+}
+
+// CountedOwnStockChains is [Store.OwnStockChains] with the orders of the chains whose layout depends on them.
+func (s *Store) CountedOwnStockChains(ctx context.Context, activityID, skuID string) ([]RolledChain, error) {
+	return s.readOwnChains(ctx, func(tx *yieldingTx) ([]*chain, error) {
+		chains, err := ownChains(ctx, tx, activityID, skuID)
+		if err != nil {
+			return nil, err
+		}
+		var batch pgx.Batch
+		for _, c := range chains {
+			if c.MayShareRow() {
+				c.queueCount(&batch)
+			}
+		}
+		return chains, tx.runBatch(ctx, &batch)
+	})
+}
+
+func ownChains(ctx context.Context, db querier, activityID, skuID string) ([]*chain, error) {
+	chains, err := readChains(ctx, db, activityID, skuID)
+	return slices.DeleteFunc(chains, func(c *chain) bool { return c.Chain[0].Layout == ledger.ReferenceLayout }), err
+}
+
+// readOwnChains reads in one snapshot. Otherwise orders that commit in between would seem to be missing from a shared row.
+func (s *Store) readOwnChains(ctx context.Context, read func(*yieldingTx) ([]*chain, error)) ([]RolledChain, error) {
+	snapshot, err := s.freeze(ctx)
+	if err != nil {
+		return nil, err
 	}
-	var batch pgx.Batch
+	defer snapshot.Close()
+	chains, err := read(snapshot.tx)
+	if err != nil {
+		return nil, failed("read the layout of the stock rows", err)
+	}
 	found := make([]RolledChain, len(chains))
 	for i, c := range chains {
-		if found[i] = (RolledChain{c.Chain, c.last}); c.MayShareRow() {
-			c.queueCount(&batch)
-		}
+		found[i] = RolledChain{c.Chain, c.last}
 	}
-	return found, failed(action, s.runBatch(ctx, &batch))
+	return found, nil
 }
 
 // StateLayout records an operator's word on the layout of the chains, for all their rolls.

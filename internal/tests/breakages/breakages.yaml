@@ -142,6 +142,20 @@
   package: internal/approval
   test: TestARolledBackOrderIsReleasedOnlyAfterItsRestock
 
+- name: release a deleted order's unit on a guessed stock layout
+  file: internal/approval/remedy_rolled_back.go
+  find: "chain.Layout() != ledger.UnknownLayout"
+  replace: "len(chain) >= 0"
+  package: internal/approval
+  test: TestAReleaseAfterARollNeedsACertainLayout
+
+- name: trust the counter of a shared row that the shop has replaced
+  file: internal/approval/remedy_rolled_back.go
+  find: "chain.RowMayBeReplaced()"
+  replace: "len(chain) < 0"
+  package: internal/approval
+  test: TestAReleaseAfterARollNeedsACertainLayout
+
 - name: fence a deleted order while the shop inserts it again
   file: migrations/sql/00480_rolled_back_orders.sql
   find: " FOR KEY SHARE;"

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Buyers are out from a roll's first change of Redis until its end.
@@ -39,15 +40,19 @@ func TestStockLayoutsShareTheirRoundTrips(t *testing.T) {
 	const skus = 200
 	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
 	manager := s.services().Sales
-	_, err := manager.Roll(t.Context(), sales.Roll{ActivityID: s.activity, Prepare: true}, "test", "a new day")
+	rolled, err := manager.Roll(t.Context(), sales.Roll{ActivityID: s.activity, Prepare: true}, "test", "a new day")
 	s.must(err)
 	// The same state in a shop whose own table has one row for each SKU.
 	s.exec(`DELETE FROM seckill.reference_version; DELETE FROM shop.stock WHERE activity_version = 2; UPDATE shop.stock SET total = 1000;
 		UPDATE seckill.scope_allocation SET stock_layout = NULL, closed_total = 1000, closed_sold = 2 WHERE activity_version = 1`)
+	var opening []reservation.VersionID
+	for _, r := range rolled {
+		opening = append(opening, reservation.VersionID{ActivityID: s.activity, SKUID: r.SKUID, Version: r.To})
+	}
 	var chains []pgstore.RolledChain
 	s.wantEach("recording and reading the layouts", skus, 0.1, func() {
-		s.must(s.postgres.RecordLayouts(t.Context(), s.activity, 2))
-		chains, err = manager.StockLayouts(t.Context(), sales.RolledSales{ActivityID: s.activity})
+		s.must(s.postgres.RecordLayouts(t.Context(), opening))
+		chains, err = s.postgres.CountedOwnStockChains(t.Context(), s.activity, "")
 		s.must(err)
 	})
 	if len(chains) != skus {

@@ -753,6 +753,19 @@ approval.layout_unknown:
     `reconciler scope roll {flags} --stock-layout separate`. If one row serves all versions, run
     `reconciler scope roll {flags} --stock-layout shared`. Then approve again
   zh: 切换版本后的库存布局未知，无法核对库存是否已回补。如果每个版本各有一行库存，请执行 `reconciler scope roll {flags} --stock-layout separate`；如果所有版本共用一行，请执行 `reconciler scope roll {flags} --stock-layout shared`。然后重新批准
+approval.layout_unknown_without_row:
+  en: >-
+    the restock cannot be checked, because this version has no stock row and the stock layout after the roll is unknown. If one row serves
+    all versions, run `reconciler scope roll {flags} --stock-layout shared` and approve again. If each version had its own row, stating that
+    does not allow the release. Keep the units reserved instead: `reconciler task approve {task} --action accept --reason "why"`
+  zh: 该版本没有库存行，且切换版本后的库存布局未知，无法核对库存是否已回补。如果所有版本共用一行，请执行 `reconciler scope roll {flags} --stock-layout shared`，然后重新批准。如果每个版本原本各有一行，即使声明该布局也无法释放，请改为保持库存占用：`reconciler task approve {task} --action accept --reason "理由"`
+approval.row_replaced:
+  en: >-
+    the restock cannot be checked, because the stock layout is recorded as shared, but the row's total of {total} is that of the newest version
+    alone. If the shop has replaced the row, run `reconciler scope roll {flags} --stock-layout separate`. If it has lowered the total, run
+    `reconciler reconcile` and follow its advice until Redis matches the row. Then approve again. If the row was replaced, the units of an
+    earlier version cannot be released. Keep them reserved: `reconciler task approve {task} --action accept --reason "why"`
+  zh: 库存布局记录为共用一行，但该行的总量 {total} 只等于最新版本的库存，无法核对库存是否已回补。如果商城已替换该行，请执行 `reconciler scope roll {flags} --stock-layout separate`；如果商城调低了总量，请执行 `reconciler reconcile` 并按其建议操作，直到 Redis 与该行一致。然后重新批准。如果该行已被替换，较早版本的库存无法释放，请保持其占用：`reconciler task approve {task} --action accept --reason "理由"`
 approval.not_restocked:
   en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
   zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
