@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -50,7 +51,7 @@ func (k *skuReading) offerOf(v Version) (stockcount.Offer, *scopeReading) {
 func tooManyOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
-		unasked := o.Change(k.returns, stockcount.Permission{})
+		unasked := o.Plan(k.returns, ledger.Permission{})
 		if at == nil || unasked.Lacks() == 0 {
 			continue
 		}
@@ -60,7 +61,7 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		if v.Booked.Withheld < 0 {
 			c.message = fmt.Sprintf("Redis offers %d units too many: an earlier release has put back %d more than it had withheld", c.lo, -v.Booked.Withheld)
 		}
-		if unasked.Repaid == unasked.Lacks() {
+		if unasked.Repaid() == unasked.Lacks() {
 			c.cause = causePaidAfterRoll
 			c.message = fmt.Sprintf("Redis offers %d units that orders of an earlier version have taken, which were paid after its roll", c.lo)
 			c.pg = map[string]any{"active": o.Chain.Active(), "allocated": o.Chain.Stock()}
@@ -68,8 +69,8 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		switch {
 		case unasked.TooMany == 0 && k.follows && o.Unknown == 0:
 			c.unasked, c.severity, c.message = true, SeverityInfo, c.message+"; a repair withholds them"
-		case unasked.Repaid > 0:
-		case o.Change(k.returns, stockcount.Permission{Book: true}).TooMany == 0:
+		case unasked.Repaid() > 0:
+		case o.Plan(k.returns, ledger.Permission{Book: true}).TooMany == 0:
 			k.leaveToReselling(&c, v)
 		}
 		out = append(out, c)
@@ -81,7 +82,8 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 func tooFewOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
-		taken, more := o.Change(k.returns, stockcount.Permission{}).TooFew, o.Change(k.returns, stockcount.Permission{Grant: true}).Followed
+		unasked, followed := o.Plan(k.returns, ledger.Permission{}), o.Plan(k.returns, ledger.Permission{Grant: true})
+		taken, more := unasked.TooFew, followed.Carried()+followed.Followed-(followed.Repaid()-unasked.Repaid())
 		switch {
 		case o.LacksRow && k.onSale(v) != nil:
 			out = append(out, contradiction{
@@ -93,6 +95,9 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 			c := offerContradiction(CheckOffersTooFew, at, o, taken)
 			c.cause = CauseFreeAgain
 			c.message = fmt.Sprintf("%d units were taken off sale to follow the shop, which has them free again: its total is %d, and %d are sold", taken, o.Total, o.Sold)
+			if unasked.Twice > 0 {
+				c.message += fmt.Sprintf("; %d of them went to late payments, for which an operator may already have withdrawn units", unasked.Twice)
+			}
 			out = append(out, c)
 		case more > 0:
 			c := offerContradiction(CheckOffersTooFew, at, o, more)
@@ -121,7 +126,7 @@ func (k *skuReading) leaveToReselling(c *contradiction, v Version) {
 		return
 	}
 	c.noTask = true
-	if k.repairs && stockcount.MayCorrectAutomatically(difference, v.Booked.Difference, sold.Counter.Total) {
+	if k.repairs && ledger.MayCorrectAutomatically(difference, v.Booked.Difference, sold.Counter.Total) {
 		c.severity, c.message = SeverityInfo, c.message+"; the job `returns` books that after returns.grace"
 	}
 }

@@ -122,5 +122,6 @@ var setChecks = []Check{
 		ID: CheckCancelledHoldsStock, Severity: SeverityInfo, Level: LevelSet,
 		Compares: "each cancelled order with its reservation",
 		Cost:     costScanned, Repair: RepairAutomatic,
+		needs: needs{orders: true, sold: true}, // they show which units have left a rolled version
 	},
 }

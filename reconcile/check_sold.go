@@ -1,6 +1,10 @@
 package reconcile
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/seckill/reconciler/internal/ledger"
+)
 
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
 
@@ -14,8 +18,8 @@ func mismatchedSold(k *skuReading) []contradiction {
 			continue
 		}
 		counter, n := sold.Counter, sold.Orders
-		corrections := at.Version.Booked.Difference
-		least, most := n.Active+min(corrections, 0), max(n.Active+n.Cancelled+n.Unknown, n.Active+n.Unknown+corrections)
+		orders := ledger.Version{Number: version, Active: n.Active, Cancelled: n.Cancelled, Unknown: n.Unknown}
+		least, most := k.Chain(version).SoldRange(orders, at.Version.Booked.Difference)
 		c := contradiction{
 			check: CheckSoldMismatch, scope: at.Scope,
 			pg: map[string]any{"total": counter.Total, "sold": counter.Sold, "active": n.Active, "cancelled": n.Cancelled, "unknown_status": n.Unknown},

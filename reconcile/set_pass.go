@@ -70,8 +70,9 @@ type setPass struct {
 
 	mu       sync.Mutex // lanes hold it to change the targets and what follows
 	accepted acceptances
-	archived map[reservation.Scope]int64 // orders of closed buckets that are gone, and whose units are reserved
-	paidLate map[Ref]bool                // late payments that were without a unit in any round
+	archived map[reservation.Scope]int64     // orders of closed buckets that are gone, and whose units are reserved
+	paidLate map[Ref]bool                    // late payments that were without a unit in any round
+	stranded map[reservation.VersionID]int64 // of rolled versions: units that cancelled orders may hold, and no suspect has yet
 	suspects map[origin]*suspects
 	noTTL    []contradiction // keys of the scopes themselves that never expire
 	kept     map[checkIn]int // suspects of the first round
@@ -88,7 +89,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, counter: source.counter(),
 		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
-		archived: map[reservation.Scope]int64{}, paidLate: map[Ref]bool{},
+		archived: map[reservation.Scope]int64{}, paidLate: map[Ref]bool{}, stranded: map[reservation.VersionID]int64{},
 	}
 	p.members = memberReader{source.Members, source.Claims, p.targets}
 	for _, c := range checks {
@@ -101,6 +102,9 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 	}
 	for _, s := range scopes {
 		p.targets[s.Scope] = &s
+		if v := s.Scope.VersionID(); s.Stranded != nil { // an order that waits in the bucket can still get a cancelled one's unit
+			p.stranded[v] = max(p.stranded[v], *s.Stranded) + max(-s.Deviation(), 0)
+		}
 	}
 	if o.Rate > 0 {
 		p.limiter = rate.NewLimiter(rate.Limit(o.Rate), max(o.Rate/10, o.Batch))
@@ -188,6 +192,9 @@ func (p *setPass) note(found []contradiction, of suspects) {
 		if !p.reports(c) || (at != nil && at.open[key] != nil) {
 			continue
 		}
+		if c.check == CheckCancelledHoldsStock && !p.takeStranded(c.scope) {
+			continue
+		}
 		in := checkIn{c.check, c.scope}
 		if p.kept[in] == maxSuspects {
 			p.beyond[in]++
@@ -201,6 +208,16 @@ func (p *setPass) note(found []contradiction, of suspects) {
 		c.redis, c.pg, c.message = nil, nil, ""
 		at.open[key] = newStreak(c)
 	}
+}
+
+// takeStranded reports whether one more cancelled order of the scope can hold a unit. In a rolled version, reservations
+// stay although their units have moved on. Units are alike, so it does not matter which orders are named.
+func (p *setPass) takeStranded(scope reservation.Scope) bool {
+	left, rolled := p.stranded[scope.VersionID()]
+	if left > 0 {
+		p.stranded[scope.VersionID()]--
+	}
+	return left > 0 || !rolled
 }
 
 // findKeysWithoutTTL finds keys of the scopes themselves that never expire.

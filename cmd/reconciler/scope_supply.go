@@ -49,7 +49,7 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	f.Int64Var(&add, "add", 0, "`units` to add")
 	f.Int64Var(&withdraw, "withdraw", 0, "`units` to withdraw")
 	f.BoolVar(&follow, "follow", false, "change only Redis, to match the shop's available stock")
-	f.Int64Var(&from, "from-version", 0, "with --add: the rolled `version` whose cancelled orders had the units")
+	f.Int64Var(&from, "from-version", 0, "with --add: the rolled `version` whose cancelled or deleted orders had the units")
 	f.StringVar(&s.ID, "id", "", "`name` to use as the idempotency key (default: derived from units, bucket and reason)")
 	f.BoolVar(&s.TotalRaised, "total-raised", false, "confirm that your stock table includes the added units; required without the seckill.stock_evidence view")
 	f.BoolVar(&s.DryRun, "dry-run", false, "validate and show the plan without applying it")
@@ -105,6 +105,10 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 	}
 	if done.Recovered {
 		a.warn("Redis already has these units, and PostgreSQL had lost their record, so they are recorded without being added again")
+	}
+	if done.Doubtful > 0 {
+		a.warn(fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them. "+
+			"If they are in stock after all, add them with --add %[1]d; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
 	}
 	if err := printAdjusted(out, s, done, unfinished); err != nil {
 		return err

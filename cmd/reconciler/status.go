@@ -250,8 +250,11 @@ func addLeftovers(sheet *tabular.Sheet, s inspect.Status, all bool) {
 	for _, l := range leftovers {
 		sheet.Gap()
 		sheet.Line(texts.Say("status.leftover", "name", l.From.String(), "units", l.Units))
-		if !l.Reference {
-			sheet.Line(texts.Say("status.leftover_own", "units", l.Units, "from", l.From.Version, "to", l.To.Version))
+		if l.Unproven > 0 {
+			sheet.Line(texts.Say("status.leftover_unproven", "units", l.Unproven))
+		}
+		if !l.Reference && l.Units > l.Arrived {
+			sheet.Line(texts.Say("status.leftover_own", "units", l.Units-l.Arrived, "from", l.From.Version, "to", l.To.Version))
 		}
 		sheet.Line(texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
 	}

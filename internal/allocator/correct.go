@@ -17,11 +17,9 @@ import (
 
 // Plan is a change of Redis alone, with the reading that it rests on.
 type Plan struct {
-	stockcount.Change
+	ledger.Plan
 	Version reservation.VersionID
 	Seen    stockcount.Offer
-
-	repayments []ledger.Move
 }
 
 // Refused reports whether an error of this package says that nothing was changed, for a reason that it names.
@@ -30,7 +28,7 @@ func Refused(err error) bool {
 }
 
 // Plan counts a version, and plans to bring Redis in line with the shop as far as is permitted.
-func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcount.Permission) (Plan, error) {
+func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may ledger.Permission) (Plan, error) {
 	counter := k.Counter()
 	counter.Authority = k.guard
 	r, err := k.Read(ctx, counter, v, nil)
@@ -43,7 +41,7 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may stockcou
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{r.Change(k.resells(), may), v, r.Offer, r.Repayments(k.resells(), may)}
+	p := Plan{r.Plan(k.resells(), may), v, r.Offer}
 	if len(r.Short) > 0 {
 		p.Withheld = min(p.Withheld, 0)
 	}
@@ -57,16 +55,16 @@ func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) ([]
 }
 
 func allRows(c pgstore.StockCorrection) (rows []transfer.Transfer) {
-	for _, version := range slices.Sorted(maps.Keys(c.Repayments)) {
-		rows = append(rows, c.Repayments[version]...)
+	for _, version := range slices.Sorted(maps.Keys(c.Carried)) {
+		rows = append(rows, c.Carried[version]...)
 	}
 	return append(rows, c.Rows...)
 }
 
 // correction divides a plan's units among the buckets.
 func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyRequest) (pgstore.StockCorrection, error) {
-	c := pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Change: p.Change, Repayments: map[int64][]transfer.Transfer{}}
-	if p.Units() == 0 {
+	c := pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Plan: p.Plan, Carried: map[int64][]transfer.Transfer{}}
+	if !p.Moves() {
 		return c, nil
 	}
 	books, err := k.Books(ctx, p.Version)
@@ -82,9 +80,13 @@ func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyReques
 		return rows
 	}
 	c.Rows = append(propose(transfer.Withheld, p.Withheld), propose(transfer.Followed, p.Followed)...)
-	for _, m := range p.repayments {
+	for _, m := range p.Carries {
+		r.Reason = carryReason(m.Version)
+		c.Carried[m.Version] = propose(transfer.Carried, m.Units)
+	}
+	for _, m := range p.Repayments {
 		r.Reason = fmt.Sprintf("orders of version %d were paid after its roll", m.Version)
-		c.Repayments[m.Version] = propose(transfer.Carried, -m.Units)
+		c.Carried[m.Version] = append(c.Carried[m.Version], propose(transfer.Carried, -m.Units)...)
 	}
 	return c, err
 }
@@ -92,7 +94,7 @@ func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyReques
 // Correct records a plan, and moves the units that are available. Those that are not are taken as they come free.
 // It returns the new rows. A plan that is out of date is [pgstore.ErrCorrectedMeanwhile].
 func (k *Keeper) Correct(ctx context.Context, p Plan, reason string) ([]transfer.Transfer, error) {
-	if p.Units() == 0 && p.Difference == p.Seen.Corrections.Difference {
+	if !p.Moves() && p.Difference == p.Seen.Corrections.Difference {
 		return nil, nil
 	}
 	r := transfer.SupplyRequest{Key: p.Version, Units: p.Units(), ID: transfer.NewID(), Actor: k.actor, Reason: reason}
@@ -146,7 +148,7 @@ func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
 
 // FollowDown is part of [reconcile.Follower]. It never adds a unit.
 func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, _ error) {
-	p, err := k.Plan(ctx, v, stockcount.Permission{Lower: k.settings().Stock.Follow == config.FollowDown})
+	p, err := k.Plan(ctx, v, ledger.Permission{Lower: k.settings().Stock.Follow == config.FollowDown})
 	if err != nil || p.Units() >= 0 {
 		return 0, err
 	}
@@ -160,9 +162,13 @@ func (k *Keeper) PlanRepayment(ctx context.Context, v reservation.VersionID, add
 	if err != nil || chain.Debt() == 0 {
 		return Plan{}, err
 	}
-	p, err := k.Plan(ctx, v, stockcount.Permission{Adding: adding})
-	p.Change = stockcount.Change{Difference: p.Difference, Repaid: p.Repaid}
+	p, err := k.Plan(ctx, v, ledger.Permission{Adding: adding})
+	p.Plan = p.OnlyRepayments()
 	return p, err
+}
+
+func carryReason(from int64) string {
+	return fmt.Sprintf("orders of version %d were cancelled after its roll", from)
 }
 
 // Carry moves the units that a rolled version has left to the version on sale, in shop.stock and in Redis.
@@ -173,7 +179,7 @@ func (k *Keeper) Carry(ctx context.Context, l pgstore.Leftover) error {
 	}
 	r := transfer.SupplyRequest{
 		Key: l.To, Units: l.Units, From: &l.From.Version, ID: transfer.NewID(), Actor: k.actor,
-		Reason: fmt.Sprintf("orders of version %d were cancelled after its roll", l.From.Version),
+		Reason: carryReason(l.From.Version),
 	}
 	rows, err := k.Filler().Planner.ProposeSupply(ctx, books, r)
 	if err == nil {

@@ -55,7 +55,7 @@ func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, 
 	for i, b := range v.Buckets {
 		buckets[i] = scope.VersionID().Scope(b.ID)
 	}
-	spare := stockcount.Facts(v).Usable()
+	var taken int64
 	for i, stock := range a.redis.Snapshots(ctx, buckets) {
 		if stock.Err != nil {
 			return 0, fmt.Errorf("read the stock of %s: %w", buckets[i], stock.Err)
@@ -63,10 +63,10 @@ func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, 
 		if !stock.Configured() {
 			return 0, nil
 		}
-		spare -= stock.Reserved
+		taken += stock.Reserved
 		if buckets[i] == scope {
-			spare -= stock.Available
+			taken += stock.Available
 		}
 	}
-	return spare, nil
+	return stockcount.Facts(v).Spare(taken), nil
 }

@@ -38,7 +38,7 @@ func init() {
 // whyNotRestocked is zero if the shop's sold counter equals its active orders. A surplus cannot be excused, not even a
 // recorded one: it may be this very order, archived or deleted without a restock. Equal sums are no proof, as the caveat says.
 func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
-	count, err := a.keeper().Plan(ctx, v, stockcount.Permission{})
+	count, err := a.keeper().Plan(ctx, v, ledger.Permission{})
 	if why := whyLayoutInDoubt(count.Seen.Chain, task, v); err == nil && !why.IsZero() {
 		return why, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -65,7 +66,7 @@ func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *P
 	if p.Action == Book { // the daemon that opened the task resells
 		keeper = keeper.WithReselling()
 	}
-	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), stockcount.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
+	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), ledger.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
 	switch {
 	case allocator.Refused(err):
 		p.Action, p.Why, p.Expected.Offer = None, refusalOfOffer(err, plan.Scope), &OfferChange{}

@@ -45,7 +45,7 @@ type Status struct {
 	Truncated   bool                  // there are more than it looked at
 	Reselling   []reselling.Wait      // cancelled orders that hold a unit; only with returns.enabled
 	Adjustments []servicehealth.AdjustedVersion
-	Leftovers   []pgstore.Leftover // units of orders that were cancelled after a roll
+	Leftovers   []pgstore.Leftover // units of orders that were cancelled or deleted after a roll
 	Incomplete  []string
 }
 
@@ -161,8 +161,11 @@ func (i *Inspector) readLeftovers(ctx context.Context, s *Status) {
 		s.Incomplete = append(s.Incomplete, err.Error())
 	}
 	paused := slices.ContainsFunc(s.Jobs, func(j pgstore.Job) bool { return j.Name == "returns" && j.Paused })
-	if i.Config.Returns.Enabled && s.Lease.Held && s.Mode.Mode() == config.ModeAct && !paused { // the daemon moves these itself
-		s.Leftovers = slices.DeleteFunc(s.Leftovers, func(l pgstore.Leftover) bool { return l.Reference })
+	if i.Config.Returns.Enabled && s.Lease.Held && s.Mode.Mode() == config.ModeAct && !paused { // the daemon moves some itself
+		for i, l := range s.Leftovers {
+			s.Leftovers[i].Units -= l.Automatic
+		}
+		s.Leftovers = slices.DeleteFunc(s.Leftovers, func(l pgstore.Leftover) bool { return l.Units == 0 })
 	}
 }
 

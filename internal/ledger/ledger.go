@@ -1,13 +1,16 @@
 // Package ledger works out how many units a SKU has, across the versions that rolls have joined. It does no I/O.
 //
-// Each version bounds the stock from below with the units that it certainly has, and from above with those that were
-// withdrawn only to match the shop. Between the sums of those bounds, the shop's stock rows decide:
+// Each version bounds the stock from below with the units that it certainly has, and from above with those that it may have,
+// such as units that were withdrawn only to match the shop. Between the sums of those bounds, the shop's stock rows decide:
 //
 //	stock = max(Σlow, min(Σhigh, Σ(total − sold without an order)))
 //	room  = stock − Σactive
 //
 // A negative room is an oversale, and the last version may offer no more than the room. A roll that moves exactly the
 // unsold units changes neither.
+//
+// [Sale.Plan] lists the moves that make the last version offer what the shop has: carry, repay and follow. All advice and
+// all stock corrections come from that plan. [Chain.Carries] is the part of it that needs no Redis.
 //
 // The ledger cannot tell which order lacks its unit, whether a raised total is real stock, or that an archived order
 // cancels out against a payment which the shop's counter missed.
@@ -26,10 +29,17 @@ type Version struct {
 	Withheld int64 // withdrawn because the shop counts them as sold
 	Followed int64 // withdrawn because the shop has fewer
 
+	Withdrawn   int64 // by operators
+	Delivered   int64 // added to follow the shop's total
+	RepaidInRow int64 // given back to rolled versions while its row still had them
+
 	Active, Cancelled int64 // orders
 	Unknown           int64 // orders that may be active; they never cause an oversale, and never free a unit
 
 	Row *Row // nil: the stock view shows none
+
+	unplaced int64 // see [Chain.AddUnplaced]
+	setAside int64 // see [Chain.books]
 }
 
 // Row is a row of the shop's stock table.
@@ -73,24 +83,20 @@ func (c Chain) Find(number int64) *Version {
 
 func (c Chain) rolled() []Version { return c[:max(len(c)-1, 0)] }
 
-// Stock is how many active orders the chain can serve.
-func (c Chain) Stock() int64 {
-	var sumLow, sumHigh, inShop int64
-	for i, v := range c.Shares() {
-		low, high := v.Units, v.Granted()
+// AddUnplaced adds orders that name no version. They count as unknown ones of the last version, and may hold the units of a
+// rolled one.
+func (c Chain) AddUnplaced(orders int64) {
+	for i := range c {
 		if i < len(c)-1 {
-			low, high = v.Capacity(), v.had()+v.Followed
-		}
-		sumLow += low
-		sumHigh += high
-		if v.Row == nil {
-			inShop += low
+			c[i].unplaced += orders
 		} else {
-			inShop += v.Row.Total - v.soldWithoutOrder()
+			c[i].Unknown += orders
 		}
 	}
-	return max(sumLow, min(sumHigh, inShop))
 }
+
+// Stock is how many active orders the chain can serve.
+func (c Chain) Stock() int64 { return c.books().stock() }
 
 // Active counts the active orders of all versions.
 func (c Chain) Active() (orders int64) {
@@ -114,6 +120,12 @@ func (v Version) soldWithoutOrder() int64 {
 	return max(v.Row.Sold-v.Active-v.Unknown, 0)
 }
 
+// free is the unsold units of the version's row. A counter below the orders is not believed.
+func (v Version) free() int64 { return max(v.Row.Total-max(v.Row.Sold, v.orders()), 0) }
+
+// orders counts those that hold a unit, or may.
+func (v Version) orders() int64 { return v.Active + v.Unknown }
+
 // had is the kept units of a rolled version that its orders account for. An archived order frees none.
 func (v Version) had() int64 { return min(v.Kept, v.Active+v.Unknown+v.Cancelled) }
 
@@ -136,4 +148,30 @@ func (c Chain) Shortfall(number int64) int64 {
 	default:
 		return 0
 	}
+}
+
+// SoldRange returns the values that the counter of a version's row may have. It may or may not include cancelled orders,
+// also those of rolled versions that share the row, and it may differ from the orders by what is booked.
+func (c Chain) SoldRange(v Version, booked int64) (least, most int64) {
+	cancelled := v.Cancelled
+	if c.SharesRow() && v.Number == c.Last().Number {
+		for _, earlier := range c.rolled() {
+			cancelled += earlier.Cancelled
+		}
+	}
+	return v.Active + min(booked, 0), v.orders() + max(cancelled, booked)
+}
+
+// Stranded is how many units the cancelled orders of a rolled version can still hold. Redis shows more of them, because a
+// unit that moves to a later version keeps its reservation in the old one.
+func (v Version) Stranded() int64 { return max(v.Kept-v.Active, 0) }
+
+// Spare is how many more units the buckets of a rolled version may use, beyond those that are taken. Redis still shows
+// the successor's units there.
+func (v Version) Spare(taken int64) int64 { return v.Usable() - taken }
+
+// HeldByCancelled is how many of a version's units its cancelled orders may hold: those that the shop's row does not have
+// free, and that no other order holds.
+func (r Row) HeldByCancelled(units, heldByOthers int64) int64 {
+	return max(r.Sold+max(units-r.Total, 0)-heldByOthers, 0)
 }

@@ -29,6 +29,13 @@ func paidLate(change func(old, next *ledger.Version)) ledger.Chain {
 	})
 }
 
+func carried(c ledger.Chain) (all moves) {
+	for _, carry := range c.Carries() {
+		all = append(all, carry.Move)
+	}
+	return all
+}
+
 func TestRoomAndMoves(t *testing.T) {
 	t.Parallel()
 	type v = ledger.Version
@@ -85,6 +92,18 @@ func TestRoomAndMoves(t *testing.T) {
 			chain: rolled(func(old, next *v) { old.Row, next.Row, next.Active = row(100, 50), row(100, 50), 30 }), room: 50,
 		},
 
+		"an order that names no version may hold the unit": {
+			chain: func() ledger.Chain {
+				chain := rolled(func(old, _ *v) { old.Active, old.Cancelled = 17, 13 })
+				chain.AddUnplaced(1)
+				return chain
+			}(),
+			room: 83, leftovers: moves{{1, 2}},
+		},
+		"deleted, and free in the old row": {
+			chain: rolled(func(old, next *v) { old.Active, old.Cancelled, old.Row, next.Row = 17, 0, row(20, 18), row(80, 0) }),
+			room:  82, leftovers: moves{{1, 2}},
+		},
 		"a leftover covers the debt of another version": {
 			chain: ledger.Chain{
 				{Number: 1, Successor: 2, Kept: 2, Active: 3},
@@ -99,7 +118,7 @@ func TestRoomAndMoves(t *testing.T) {
 		},
 	} {
 		last := c.chain.Last()
-		got := []any{c.chain.Room(), c.chain.Leftovers(), c.chain.Repayments(last.Units-last.Active, 0)}
+		got := []any{c.chain.Room(), carried(c.chain), c.chain.Repayments(last.Units-last.Active, 0)}
 		if diff := cmp.Diff([]any{c.room, c.leftovers, c.repayments}, got); diff != "" {
 			t.Errorf("%s: room, leftovers and repayments (-want +got):\n%s", name, diff)
 		}
@@ -110,7 +129,7 @@ func TestAddedStockPaysADebtFirst(t *testing.T) {
 	t.Parallel()
 	soldOut := paidLate(func(_, next *ledger.Version) { next.Active = 80 })
 	for added, want := range map[int64]int64{0: 0, 4: 4, 10: 10, 25: 10} {
-		if got := ledger.Sum(soldOut.Repayments(0, added)); got != want {
+		if got := (ledger.Sale{Version: soldOut.Last(), Chain: soldOut}).Plan(false, ledger.Permission{Adding: added}).Repaid(); got != want {
 			t.Errorf("%d added: %d repaid, want %d", added, got, want)
 		}
 	}

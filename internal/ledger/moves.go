@@ -23,71 +23,124 @@ func (v Version) Leftover() int64 { return max(v.Capacity()-v.Active-v.Unknown, 
 func (v Version) debt() int64 { return max(v.Active-v.Capacity(), 0) }
 
 // Debt adds up what the rolled versions lack.
-func (c Chain) Debt() (units int64) {
-	for _, v := range c.Shares().rolled() {
-		units += v.debt()
-	}
-	return units
-}
-
-// MayHaveLeftovers reports whether the rows leave that possible. It needs no orders.
-func (c Chain) MayHaveLeftovers() bool {
-	return c.MayShareRow() || slices.ContainsFunc(c.rolled(), func(v Version) bool { return v.Row == nil || v.Row.Sold < v.Kept })
-}
-
-// Leftovers returns the units that can be carried forward to the last version. Those that cover a debt stay.
-func (c Chain) Leftovers() []Move {
-	if len(c) == 0 {
-		return nil
-	}
-	spare := c.Stock() - c.Last().Units
-	for _, v := range c.rolled() {
-		spare -= v.Active + v.Unknown
-	}
-	return c.divide(spare, Version.Leftover)
-}
+func (c Chain) Debt() int64 { return c.books().debt() }
 
 // Repayments returns the units that the last version must give back, so that it offers no more than the room. It offers
 // its available and undecided units, less its orders that wait for one. added is stock that it is about to get.
 func (c Chain) Repayments(offered, added int64) []Move {
-	return c.divide(min(offered-c.Room(), offered+added), Version.debt)
+	b := c.books()
+	return b.divide(min(offered-b.certainRoom(), offered+added), Version.debt)
+}
+
+// RepaidInRow is the repaid units that the last version's row may still show, and that must not go on sale again.
+func (c Chain) RepaidInRow() int64 {
+	b := c.books()
+	return max(b.repaidInRow()-b.withdrawnForPayments(), 0)
+}
+
+// Carry is units of a rolled version whose orders were cancelled or deleted, and that the last version can sell.
+type Carry struct {
+	Move
+	// Arrived is the part that the last version's row already has. The shop's table must first move the others to that row.
+	Arrived int64
+	// Unproven is the part that no cancelled order accounts for. Its orders are gone and may be archived, so only an operator
+	// may carry it.
+	Unproven int64
+	// Automatic is the part that the daemon may carry. It can change only shop.stock.
+	Automatic int64
+}
+
+// MayCarry reports whether the rows leave that possible. It needs no orders.
+func (c Chain) MayCarry() bool {
+	return c.MayShareRow() || slices.ContainsFunc(c.rolled(), func(v Version) bool {
+		return v.Row == nil || v.Row.Sold < max(v.Kept, v.Row.Total)
+	})
+}
+
+// Carries returns the units that can go forward to the last version, oldest first. Those that cover a debt stay.
+func (c Chain) Carries() []Carry { return c.books().carries() }
+
+func (b books) carries() (carries []Carry) {
+	if len(b.versions) < 2 {
+		return nil
+	}
+	spare, surplus, delivered := b.spare(), b.surplus(), b.versions.Last().Delivered
+	for _, v := range b.versions.rolled() {
+		units := min(spare, v.unused())
+		var inOldRow int64
+		if v.Row != nil {
+			inOldRow = min(units, v.free())
+		}
+		c := Carry{Arrived: min(units-inOldRow, surplus)}
+		c.Move = Move{v.Number, inOldRow + c.Arrived}
+		// No row shows the rest. A shop with rows of its own may still have it, unless it was offered as a delivery.
+		switch unseen := max(min(units, v.Leftover())-c.Units, 0); {
+		case v.Row == nil:
+			c.Units += unseen
+		case !b.shared && v.Layout != ReferenceLayout:
+			c.Units += max(unseen-delivered, 0)
+			delivered = max(delivered-unseen, 0)
+		}
+		c.Unproven = max(c.Units-v.Leftover(), 0)
+		if v.Layout == ReferenceLayout {
+			c.Automatic = c.Units - max(c.Arrived, c.Unproven)
+		}
+		if c.Units > 0 {
+			carries = append(carries, c)
+			spare, surplus = spare-c.Units, surplus-c.Arrived
+		}
+	}
+	return carries
+}
+
+// unused is the units of a rolled version that no order has. Only a row can tell a deleted order from an archived one.
+func (v Version) unused() int64 {
+	if v.Row == nil {
+		return max(v.Leftover()-v.unplaced, 0)
+	}
+	return max(min(v.Usable()+v.setAside-v.orders(), v.Kept), 0)
+}
+
+// spare is the unused units of the rolled versions that no debt needs.
+func (b books) spare() int64 {
+	inRoom, unused := b.stock()-b.versions.Last().Units, int64(0)
+	for _, v := range b.versions.rolled() {
+		inRoom, unused = inRoom-v.orders(), unused+v.unused()
+	}
+	return max(min(max(inRoom, unused-b.debt()), unused-b.notRestocked()), 0)
+}
+
+// notRestocked is the unused units of rolled versions that a shared row still counts as sold. They are in the last version's
+// share, like those of orders that name no version.
+func (b books) notRestocked() (units int64) {
+	if !b.shared {
+		return 0
+	}
+	for _, v := range b.versions.rolled() {
+		units += v.unused()
+	}
+	last := b.versions.Last()
+	return min(units, max(last.soldWithoutOrder()-last.Withheld-last.Followed-b.idle, 0)+b.versions[0].unplaced)
+}
+
+// surplus is the units that the last version's row has beyond its own.
+func (b books) surplus() int64 {
+	last := b.versions.Last()
+	if last.Row == nil {
+		return 0
+	}
+	// With reselling off, units that are sold without an order count as followed.
+	sold := last.Withheld + min(max(last.soldWithoutOrder()-last.Withheld, 0), last.Followed)
+	return max(last.Row.Total-last.Units-sold-b.notRestocked()-b.paidLateInRow(), 0)
 }
 
 // divide spreads up to the given units over the rolled versions, oldest first.
-func (c Chain) divide(units int64, most func(Version) int64) (moves []Move) {
-	for _, v := range c.Shares().rolled() {
+func (b books) divide(units int64, most func(Version) int64) (moves []Move) {
+	for _, v := range b.versions.rolled() {
 		if part := min(units, most(v)); part > 0 {
 			moves = append(moves, Move{v.Number, part})
 			units -= part
 		}
 	}
 	return moves
-}
-
-// Ending holds the facts about a version that a roll has stopped, where the stock table is the shop's own.
-type Ending struct {
-	Version
-
-	Available  int64 // in Redis
-	Owed       int64 // units that withdrawals still wait for
-	Unheld     int64 // the units of its buckets by the journal, less those that orders hold
-	Registered int64 // what the total of its row should be
-}
-
-// Unsold is how many units the successor gets. Owed units stay behind, unless the shop's counter shows them as free:
-// then cancelled orders hold the ones that are owed. The journal caps the result, since Redis may have accepted damage.
-func (e Ending) Unsold() int64 {
-	units := e.Available - e.Owed
-	if e.Row != nil {
-		units = max(units, min(e.Available, min(e.Row.Total, e.Registered)-e.Row.Sold))
-	}
-	return max(min(units, e.Unheld, e.Granted()-e.Active-e.Unknown), 0)
-}
-
-// Split divides a version's row of shop.stock at a roll. The successor gets all that the row has free, except for repaid
-// units that are still in it: a repayment leaves the row alone, which then exceeds the registered total.
-func (r Row) Split(registered, repaid int64) (kept, moved int64) {
-	units := r.Total - min(repaid, max(r.Total-registered, 0))
-	moved = max(units-r.Sold, 0)
-	return units - moved, moved
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -73,7 +74,7 @@ func (b *Rebuilder) dropRestocked(ctx context.Context, v *Version) (visible bool
 	if err != nil || !stock.Visible {
 		return false, err
 	}
-	offSale := stock.Sold + max(units-stock.Total, 0) // what the shop does not have in stock
-	v.holders[cancelledOrder] = v.holders[cancelledOrder][:min(max(offSale-held, 0), v.held(cancelledOrder))]
+	holding := ledger.Row{Total: stock.Total, Sold: stock.Sold}.HeldByCancelled(units, held)
+	v.holders[cancelledOrder] = v.holders[cancelledOrder][:min(holding, v.held(cancelledOrder))]
 	return true, nil
 }

@@ -51,7 +51,8 @@ func (s *sale) unitsInReport() []salereport.Count {
 
 func TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments(t *testing.T) {
 	oneRow := func(version string) string {
-		return `DELETE FROM seckill.reference_version; CREATE OR REPLACE VIEW seckill.stock_evidence AS
+		return `DELETE FROM seckill.reference_version; UPDATE seckill.scope_allocation SET stock_layout = NULL;
+			CREATE OR REPLACE VIEW seckill.stock_evidence AS
 			SELECT activity_id, sku_id, ` + version + ` AS activity_version, sum(total)::bigint AS total, sum(sold)::bigint AS sold FROM shop.stock GROUP BY 1, 2`
 	}
 	for name, shop := range map[string]string{

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -100,7 +100,7 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 	difference, counted := differences[v.VersionID]
 	if !counted && !last.unclear {
 		var plan allocator.Plan
-		plan, err = s.keeper.Plan(ctx, v.VersionID, stockcount.Permission{})
+		plan, err = s.keeper.Plan(ctx, v.VersionID, ledger.Permission{})
 		difference, counted = plan.Seen.Difference(), err == nil
 	}
 	switch {
@@ -125,7 +125,7 @@ func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.Shop
 	u := unbooked{version: v.VersionID, obstacle: obstacleOfCounter(c.Sold, difference, c.Difference)}
 	if s.stood(v.VersionID, difference) {
 		var corrections bool
-		if u.needsOperator = !stockcount.MayCorrectAutomatically(difference, c.Difference, c.Total); !u.needsOperator {
+		if u.needsOperator = !ledger.MayCorrectAutomatically(difference, c.Difference, c.Total); !u.needsOperator {
 			corrections, err = s.correct(ctx, v, difference)
 			u.needsOperator = errors.Is(err, allocator.ErrNeedsOperator)
 		}
@@ -147,7 +147,7 @@ func (s *sweep) correct(ctx context.Context, v *version, difference int64) (corr
 	written := s.timeWriting()
 	defer written()
 	for again := true; again; corrections = true {
-		plan, err := s.keeper.Plan(ctx, v.VersionID, stockcount.Permission{Book: true})
+		plan, err := s.keeper.Plan(ctx, v.VersionID, ledger.Permission{Book: true})
 		if err != nil || plan.Difference != difference {
 			return corrections, err
 		}

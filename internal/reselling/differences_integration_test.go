@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -104,7 +104,7 @@ func TestTheDefaultLimitHaltsOnlyAfterAnApprovedCorrection(t *testing.T) {
 	s.want(s.twice(), "returned=1", 24)
 
 	s.refund(buyers[25:30]...)
-	s.approve(stockcount.Permission{Book: true})
+	s.approve(ledger.Permission{Book: true})
 	s.want(s.twice(), "max_return=5", 19)
 }
 
@@ -123,7 +123,7 @@ func TestARefundedOrderThatIsActiveAgainIsNotOversold(t *testing.T) {
 func TestAWithdrawalThatWaitsForAUnitIsNotStuck(t *testing.T) {
 	s := newSelling(t, 1)
 	s.refund(s.sell(1)...)
-	plan, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), stockcount.Permission{Book: true})
+	plan, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), ledger.Permission{Book: true})
 	s.must(err)
 	s.must(s.keeper().CorrectAutomatically(t.Context(), plan))
 	stuck := func() []string {
@@ -151,7 +151,7 @@ func TestAutomaticCorrectionsLeaveRoomForOperators(t *testing.T) {
 	s.want(s.twice(), "", 4)
 	s.equal("the task", s.text(`SELECT kind || ' ' || cause FROM seckill.manual_task`), "returns_waiting sold_above_orders")
 
-	approved, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), stockcount.Permission{Book: true})
+	approved, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), ledger.Permission{Book: true})
 	s.must(err)
 	_, err = s.keeper().Correct(t.Context(), approved, "test")
 	s.must(err)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -54,7 +54,7 @@ func TestAUnitThatStaffSoldIsWithheld(t *testing.T) {
 func TestTwoPassesCorrectADifferenceOnce(t *testing.T) {
 	s := newSelling(t, 3)
 	s.sql(`UPDATE shop.stock SET sold = 1`)
-	stale, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), stockcount.Permission{Book: true})
+	stale, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), ledger.Permission{Book: true})
 	s.must(err)
 	s.want(s.twice(), "", 2)
 	s.sql(`UPDATE shop.stock SET sold = 0`) // the numbers are again those that the stale pass saw
@@ -70,7 +70,7 @@ func TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected(t *testing.T
 	s.refund(buyers[0])
 	s.want(s.twice(), "returned=1", 0)
 	s.sql(`UPDATE shop.stock SET sold = sold - 1`)
-	plan, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), stockcount.Permission{Book: true})
+	plan, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), ledger.Permission{Book: true})
 	s.must(err)
 	s.refund(buyers[1])
 	s.job.SetEffects(delayed{s.redis, sync.OnceFunc(func() {

@@ -3,8 +3,8 @@ package reselling_test
 import (
 	"testing"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -49,7 +49,7 @@ func TestRedisFollowsTheShopsTotal(t *testing.T) {
 	_, err := s.keeper().FollowDown(t.Context(), s.scope.VersionID())
 	s.must(err)
 	s.equal("only a person raises", s.available(), int64(1))
-	s.approve(stockcount.Permission{Raise: true})
+	s.approve(ledger.Permission{Raise: true})
 	s.equal("an approval offers what was granted", s.available(), int64(7))
 	report = s.repair()
 	s.equal("the rest is a warning without a task", append(findings(report), kindsAndCauses(report)...), []string{"warning offers_too_few"})
@@ -59,7 +59,7 @@ func TestRedisFollowsTheShopsTotal(t *testing.T) {
 	s.sql(`UPDATE shop.stock SET total = 3`)
 	s.followDown()
 	s.sql(`UPDATE shop.stock SET total = 20`)
-	s.approve(stockcount.Permission{Raise: true})
+	s.approve(ledger.Permission{Raise: true})
 	s.equal("what was followed up is granted too", s.available(), int64(9))
 
 	s.sql(`DELETE FROM shop.stock`)

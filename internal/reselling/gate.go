@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -31,7 +32,7 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 	if err != nil || now[v.VersionID].Revision != r.Corrections.Revision {
 		return nil, err
 	}
-	v.proven = stockcount.MayCorrectAutomatically(r.Corrections.Difference, 0, r.Total)
+	v.proven = ledger.MayCorrectAutomatically(r.Corrections.Difference, 0, r.Total)
 	return &r, nil
 }
 
@@ -99,7 +100,7 @@ func obstacleInClosed(scope reservation.Scope, r *allocator.Reading) obstacle {
 
 func obstacleInRedis(scope reservation.Scope, r *allocator.Reading) obstacle {
 	switch {
-	case r.Change(true, stockcount.Permission{}).Lacks() > 0:
+	case r.Plan(true, ledger.Permission{}).Lacks() > 0:
 		return obstacle{reason: ReasonOffersTooMany}
 	case slices.Contains(r.Short, scope.Bucket):
 		return obstacle{reason: ReasonShort}

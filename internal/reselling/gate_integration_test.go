@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -100,7 +100,7 @@ func TestASaleGoesOnAfterTheUpgrade(t *testing.T) {
 		s.sql(`UPDATE shop.stock SET total = 10`)
 		s.want(s.twice(), "", 3)
 		s.equal("followed units take a person", kindsAndCauses(s.repair()), []string{"offers_too_few followed_units_free"})
-		s.approve(stockcount.Permission{Raise: true})
+		s.approve(ledger.Permission{Raise: true})
 		s.equal("available", s.available(), int64(7))
 		stock, err := s.postgres.ShopStock(t.Context(), s.scope.VersionID())
 		s.must(err)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -89,7 +89,7 @@ func TestResellingWaitsWhileTheShopsTotalIsTooLow(t *testing.T) {
 	s.sql(`UPDATE shop.stock SET total = 3`)
 	s.want(s.twice(), "offers_too_many=2", 0)
 	s.equal("the task", kindsAndCauses(s.repair()), []string{"offers_too_many shop_has_fewer"})
-	s.approve(stockcount.Permission{Lower: true})
+	s.approve(ledger.Permission{Lower: true})
 	s.want(s.twice(), "returned=2", 1)
 	s.wantClean()
 }

@@ -72,7 +72,7 @@ func (s *sweep) repayDebts(ctx context.Context, versions []*version) {
 		}
 		v.mayOwe = false
 		plan, err := s.keeper.PlanRepayment(ctx, v.VersionID, 0)
-		if s.fail(unlessRefused(err)); plan.Repaid == 0 {
+		if s.fail(unlessRefused(err)); plan.Repaid() == 0 {
 			continue
 		}
 		may, err := s.mayChangeStock(ctx, v)

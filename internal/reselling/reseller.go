@@ -342,13 +342,16 @@ func (s *sweep) wait(reason Reason, detail string, members ...reservation.Member
 }
 
 // carryLeftovers moves the units of orders that were cancelled after a roll to the version on sale. Only shop.stock
-// can be changed from here. For another stock table `status` names them.
+// can be changed from here. `status` names the other units.
 func (s *sweep) carryLeftovers(ctx context.Context, versions []*version) error {
 	if reference, err := s.postgres.HasReferenceStock(ctx); err != nil || !reference {
 		return err
 	}
 	leftovers, err := s.postgres.Leftovers(ctx)
 	for _, l := range leftovers {
+		if l.Units = l.Automatic; l.Units == 0 {
+			continue
+		}
 		if earlier, known := s.standing[l.From]; known { // later cancellations have a grace of their own
 			l.Units = min(l.Units, earlier.units)
 		}

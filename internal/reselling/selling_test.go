@@ -8,9 +8,9 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
@@ -49,7 +49,7 @@ func (s *sale) keeper() *allocator.Keeper {
 }
 
 // approve does what an operator's approval does.
-func (s *sale) approve(may stockcount.Permission) {
+func (s *sale) approve(may ledger.Permission) {
 	s.t.Helper()
 	plan, err := s.keeper().Plan(s.t.Context(), s.scope.VersionID(), may)
 	s.must(err)

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/allocator"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -33,6 +33,7 @@ type Adjusted struct {
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	ShopTotal int64 // what the shop's total should be afterwards: Total and the withheld units
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
+	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
 
 	repayment allocator.Plan
 }
@@ -86,7 +87,7 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 
 // beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.
 func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adjusted) error {
-	if planned.repayment.Repaid > 0 {
+	if planned.Repaid() > 0 {
 		if _, err := m.repayer(s).Correct(ctx, planned.repayment, s.Reason); err != nil {
 			return err
 		}
@@ -100,7 +101,7 @@ func (m *Manager) repayer(s Adjustment) *allocator.Keeper {
 }
 
 // Repaid is how many of the version's units go to orders of a rolled version, which were paid after its roll.
-func (s Adjusted) Repaid() int64 { return s.repayment.Repaid }
+func (s Adjusted) Repaid() int64 { return s.repayment.Repaid() }
 
 // indebted makes a version count as short of units, so that stock can be added for its debt after the sale has ended.
 type indebted int64
@@ -231,8 +232,8 @@ func waitsFor(p transfer.Pair) error {
 	return fmt.Errorf("%s (`reconciler transfer show %s`)", p.Step().Why, p.Transfer.ID)
 }
 
-// FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone. The request's
-// units and bucket are ignored. Repeating it finds nothing to do.
+// FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone. Units that came
+// from a rolled version are recorded as carried. The request's units and bucket are ignored. Repeating it finds nothing to do.
 func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error) {
 	if err := s.Key.Scope(0).Validate(); err != nil {
 		return Adjusted{}, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
@@ -241,7 +242,7 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 		return Adjusted{}, err
 	}
 	keeper := m.allocator.As(s.Actor)
-	plan, err := keeper.Plan(ctx, s.Key, stockcount.Permission{Lower: true, Raise: true, Grant: true})
+	plan, err := keeper.Plan(ctx, s.Key, ledger.Permission{Lower: true, Raise: true, Grant: true})
 	if err != nil {
 		return Adjusted{}, err
 	}
@@ -254,13 +255,13 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil && len(rows) == 0 {
 		return Adjusted{}, err
 	}
-	result := Adjusted{Rows: rows, Units: plan.Units()}
+	result := Adjusted{Rows: rows, Units: plan.Units(), Doubtful: plan.Doubtful}
 	books, readErr := m.allocator.Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
 	}
 	if len(rows) > 0 && !s.DryRun {
-		return Adjusted{ID: rows[0].RequestID}.from(books), nil
+		return Adjusted{ID: rows[0].RequestID, Doubtful: plan.Doubtful}.from(books), nil
 	}
 	now := Adjusted{ID: transfer.NewID()}.from(books)
 	result.Total, result.Available = now.Total+plan.Units(), max(now.Available+plan.Units(), 0)

@@ -149,7 +149,6 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	old := plan.old
 	steps := make([]pgstore.RollStep, len(old))
 	for i, v := range old {
-		r.noteDoubts(v, plan.left[i])
 		steps[i] = pgstore.RollStep{
 			VersionID: v.last.VersionID, To: r.To, Flags: r.flags(),
 			Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
@@ -180,6 +179,9 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	rolled, err := c.moveStock(ctx, old, steps)
 	if err != nil {
 		return nil, c.withWayOut(ctx, err)
+	}
+	for i, v := range old {
+		r.noteDoubts(v, rolled[i])
 	}
 	if r.Prepare, err = m.mustPrepare(ctx, r, plan); err != nil {
 		return nil, err
@@ -334,7 +336,7 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 			warnings[i] = append(warnings[i], fmt.Sprintf("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged",
 				step.SKUID, available-now, step.Version))
 		}
-		if now < left {
+		if now < left && !slices.ContainsFunc(pgstore.ScopesOf(old[i].buckets), proved.lacks) { // a lost bucket shows nothing
 			warnings[i] = append(warnings[i], fmt.Sprintf("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
 				step.SKUID, step.To, left, step.Version, now))
 		}

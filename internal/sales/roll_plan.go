@@ -228,17 +228,22 @@ func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]p
 	return versions, nil
 }
 
-// noteDoubts warns where the new version may not be what was meant.
-func (r Roll) noteDoubts(v ending, left int64) {
+// noteDoubts warns where the new version may not be what was meant. It judges the units that have moved, which can differ
+// from what Redis had available before the roll.
+func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled) {
 	if v.moved {
 		if r.Starts != nil || r.Ends != nil || r.LongerBy > 0 || r.Retention > 0 || r.Buckets > 0 {
 			r.notef("SKU %s: version %d was prepared earlier and keeps its times and buckets; roll again to change them", v.last.SKUID, r.To)
 		}
 		return
 	}
-	next := r.successor(v.last, left)
+	next := r.successor(v.last, rolled.Left)
+	if rolled.Repaid > 0 {
+		r.notef("%s: %d free units of the old row are left out, because late payments of an earlier version took them. If they are in stock after all, add them with `scope supply --add %d`",
+			next, rolled.Repaid, rolled.Repaid)
+	}
 	if next.Buckets < r.Buckets {
-		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, left, MinPerBucket)
+		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, rolled.Left, MinPerBucket)
 	}
 	for _, doubt := range next.warnings(time.Now()) {
 		r.notef("%s: %s", next, doubt)

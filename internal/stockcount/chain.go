@@ -8,7 +8,10 @@ import (
 
 // Facts returns what the registry tells the ledger about a version.
 func Facts(v Version) ledger.Version {
-	facts := ledger.Version{Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed}
+	facts := ledger.Version{
+		Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed,
+		Withdrawn: v.Booked.Withdrawn, Delivered: v.Booked.Delivered, RepaidInRow: v.Booked.RepaidInRow,
+	}
 	for _, b := range v.Buckets {
 		facts.Units += b.Supplied
 	}
@@ -60,11 +63,14 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 	}
 	for _, number := range k.versions() {
 		chain := chainOf(k.SKU.SKU, number)
+		var unplaced int64
 		for i := range chain {
 			v := &chain[i]
 			orders := k.byVersion[v.Number]
-			v.Active, v.Cancelled, v.Unknown, v.Row = orders.Active, orders.Cancelled, orders.Unknown, rows[v.Number]
+			v.Active, v.Cancelled, v.Unknown, v.Row = orders.Active, orders.Cancelled, orders.Unknown-k.unplaced[v.Number], rows[v.Number]
+			unplaced = max(unplaced, k.unplaced[v.Number])
 		}
+		chain.AddUnplaced(unplaced)
 		for _, v := range chain.Shares() {
 			k.SKU.chains[v.Number] = chain
 			if v.Row != nil {
@@ -75,6 +81,9 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 	for _, s := range k.Scopes {
 		chain := k.SKU.chains[s.Scope.Version]
 		s.Covered = len(chain) > 0 && chain.Last().Number != s.Scope.Version && chain.Room() >= 0
+		if v := chain.Find(s.Scope.Version); v != nil && v.Successor != 0 {
+			s.Stranded = new(v.Stranded())
+		}
 	}
 }
 

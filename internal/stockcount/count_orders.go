@@ -245,6 +245,7 @@ func (c *count) readInactive(ctx context.Context) {
 func (c *count) countUnplaced(k *skuCount, o Order) {
 	for _, v := range k.SKU.begun(o) {
 		k.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
+		k.unplaced[v.Number]++
 	}
 	if _, accepted := c.accepted[o.ReservationID]; accepted { // it is counted where Redis holds its unit
 		return

@@ -21,8 +21,7 @@ type Offer struct {
 	Units       int64 // the allocation, with all stock adjustments
 	Corrections Corrections
 	Chain       ledger.Chain // of the version, from the snapshot of the orders
-	Repaid      int64        // units that it has given back to rolled versions
-	rolled      bool
+	number      int64
 
 	HasRow, LacksRow bool  // in seckill.stock_evidence; both are false without that view
 	Total, Sold      int64 // of the row
@@ -52,9 +51,23 @@ type BucketCount struct {
 // Difference is the shop's counter minus its active orders.
 func (o Offer) Difference() int64 { return o.Sold - o.Active }
 
-// Facts returns the version's units and orders for the ledger.
+// Facts returns what the ledger knows of the version.
 func (o Offer) Facts() ledger.Version {
-	return ledger.Version{Units: o.Units, Withheld: o.Corrections.Withheld, Followed: o.Corrections.Followed, Active: o.Active - o.Unknown, Unknown: o.Unknown}
+	facts := ledger.Version{Units: o.Units, Withheld: o.Corrections.Withheld, Followed: o.Corrections.Followed, Active: o.Active - o.Unknown, Unknown: o.Unknown}
+	if own := o.Chain.Find(o.number); own != nil {
+		facts.Successor = own.Successor
+	}
+	if o.HasRow {
+		facts.Row = &ledger.Row{Total: o.Total, Sold: o.Sold}
+	}
+	return facts
+}
+
+// Plan asks the ledger what follows from the reading. resells says that the units of cancelled orders are sold again.
+func (o Offer) Plan(resells bool, may ledger.Permission) ledger.Plan {
+	return ledger.Sale{
+		Version: o.Facts(), Chain: o.Chain, Booked: o.Corrections.Difference, Idle: o.Idle, Holding: o.Holding, Moved: o.Moved, Unsteady: o.Unsteady,
+	}.Plan(resells, may)
 }
 
 // ErrNoOffer means that a version cannot be set against the shop's row.
@@ -83,17 +96,11 @@ func (o Offer) Check() error {
 func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 	sold, hasRow := k.Sold[v.Number]
 	o := Offer{
-		Units: units, Corrections: v.Booked, Chain: k.Chain(v.Number), HasRow: hasRow, LacksRow: !hasRow && k.StockView,
+		number: v.Number, Units: units, Corrections: v.Booked, Chain: k.Chain(v.Number), HasRow: hasRow, LacksRow: !hasRow && k.StockView,
 		Total: sold.Counter.Total, Sold: sold.Counter.Sold, Buckets: map[int64]BucketCount{}, Records: k.Records,
 	}
 	if own := o.Chain.Find(v.Number); own != nil {
 		own.Units = units
-		o.rolled = own.Successor != 0
-	}
-	for _, t := range books.Version.Transfers {
-		if t.Kind == transfer.Carried {
-			o.Repaid += max(-t.Units(), 0)
-		}
 	}
 	if int64(len(v.Buckets)) != v.Count {
 		o.Unread = fmt.Errorf("%d of its %d buckets are registered", len(v.Buckets), v.Count)

@@ -56,6 +56,10 @@ type Corrections struct {
 	Offset     int64 // what the shop's total should have beyond Redis's units and the withheld ones
 	Revision   int64 // counts the stock corrections
 	Followed   int64 // units that were taken out to follow the shop's total, and are not offered again yet
+
+	Withdrawn   int64 // units that operators have withdrawn
+	Delivered   int64 // units that were added to follow the shop's total
+	RepaidInRow int64 // units that went back to rolled versions, and that the shop's row may still have
 }
 
 // Bucket is a registered bucket.

@@ -106,6 +106,8 @@ type ScopeReading struct {
 
 	SoldCompared bool // the counter of the version's sold units was there
 	Covered      bool // its version was rolled, and the SKU has a unit for each of its orders
+
+	Stranded *int64 // of a rolled version: see [ledger.Version.Stranded]
 }
 
 // Fail makes the scope incomplete. It keeps the first reason of each source, as one line.

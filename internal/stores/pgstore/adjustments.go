@@ -38,7 +38,13 @@ func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest, t
 	return failed("check the stock adjustment", err)
 }
 
-func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (ShopStock, error) {
+// adjustable is what the checks of a stock adjustment have read.
+type adjustable struct {
+	ShopStock
+	leftover Leftover // of the version that the units come from, if any
+}
+
+func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
 	var successor int64
 	var repeated, unopened bool
 	err := db.QueryRow(ctx, `
@@ -46,9 +52,9 @@ func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, 
 		       current_since IS NULL AND EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
 		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated, &unopened)
 	if err != nil {
-		return ShopStock{}, err
+		return stock, err
 	}
-	stock, err := readShopStock(ctx, db, r.Key)
+	stock.ShopStock, err = readShopStock(ctx, db, r.Key)
 	switch {
 	case err != nil:
 	case successor != 0:
@@ -58,15 +64,15 @@ func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, 
 	case repeated:
 		err = fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
 	case r.Units > 0:
-		err = checkAddition(ctx, db, r, stock, totalRaised)
+		err = stock.checkAddition(ctx, db, r, totalRaised)
 	}
 	return stock, err
 }
 
 // checkAddition makes sure that the shop has the units, or will get them.
-func checkAddition(ctx context.Context, db querier, r transfer.SupplyRequest, stock ShopStock, totalRaised bool) (err error) {
+func (stock *adjustable) checkAddition(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (err error) {
 	if r.From != nil {
-		if err := checkLeftover(ctx, db, r); err != nil || stock.Reference {
+		if stock.leftover, err = checkLeftover(ctx, db, r); err != nil || stock.Reference {
 			return err
 		}
 	}
@@ -99,7 +105,7 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 			}
 		}
 		if r.From != nil {
-			return carry(ctx, tx, r, stock.Reference)
+			return carry(ctx, tx, r, stock.leftover)
 		}
 		if !stock.Reference || r.Units < 0 {
 			return nil

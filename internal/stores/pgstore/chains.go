@@ -2,7 +2,6 @@ package pgstore
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -10,7 +9,6 @@ import (
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // keptByRoll is the units that a roll left with the version a, or NULL if it was not rolled. Unless they were recorded,
@@ -30,9 +28,8 @@ func changeKept(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units i
 // chain holds the ledger's facts about several versions that rolls have joined.
 type chain struct {
 	ledger.Chain
-	last     reservation.VersionID
-	onSale   bool  // the last version is
-	unplaced int64 // orders that name no version. They count as unknown ones of the last
+	last   reservation.VersionID
+	onSale bool // the last version is
 }
 
 func (c *chain) id(version int64) reservation.VersionID {
@@ -48,7 +45,8 @@ func (c *chain) id(version int64) reservation.VersionID {
 func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
-	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed, ` + recordedLayout + `
+	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
+	       t.by_operators, t.delivered, t.repaid_in_row, ` + recordedLayout + `
 	FROM (
 		SELECT a.*, v.on_sale, v.adjusted, bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
 			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
@@ -67,7 +65,8 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 	versions, err := query(ctx, db, func(row pgx.CollectableRow) (v ledger.Version, err error) {
 		var id reservation.VersionID
 		var sells bool
-		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed, &v.Layout)
+		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
+			&v.Withdrawn, &v.Delivered, &v.RepaidInRow, &v.Layout)
 		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
 		return v, err
 	}, rolledSQL(activityID, skuID), activityID, skuID)
@@ -120,10 +119,9 @@ func (c *chain) addOrders(counts []reconcile.OrderCount) {
 		case v != nil:
 			v.Active, v.Cancelled, v.Unknown = v.Active+n.Active, v.Cancelled+n.Cancelled, v.Unknown+n.Unknown
 		case n.Version < 0:
-			c.unplaced += n.Active + n.Unknown
+			c.AddUnplaced(n.Active + n.Unknown)
 		}
 	}
-	c.Find(c.last.Version).Unknown += c.unplaced
 }
 
 // chainOf returns the counted chain of a version, or nil unless it has one for which wanted holds.
@@ -141,80 +139,4 @@ func chainOf(ctx context.Context, db querier, v reservation.VersionID, wanted fu
 func (s *Store) Chain(ctx context.Context, v reservation.VersionID) (ledger.Chain, error) {
 	found, err := chainOf(ctx, s.pool, v, func(ledger.Chain) bool { return true })
 	return found, failed("count the orders of rolled versions", err)
-}
-
-// Leftover is the units of a rolled version whose orders were cancelled. Nobody can buy them there.
-type Leftover struct {
-	From      reservation.VersionID
-	To        reservation.VersionID // the version at the end of the rolls; it is on sale
-	Units     int64
-	Reference bool // the stock table is shop.stock, so the units can be moved there too
-}
-
-// Leftovers lists the rolled versions that have units left for a version on sale.
-func (s *Store) Leftovers(ctx context.Context) ([]Leftover, error) {
-	found, err := leftovers(ctx, s.pool, "", "")
-	return found, failed("look for units that rolls have left behind", err)
-}
-
-func leftovers(ctx context.Context, db querier, activityID, skuID string) (found []Leftover, _ error) {
-	chains, err := readChains(ctx, db, activityID, skuID)
-	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.onSale || !c.MayHaveLeftovers() })
-	if err != nil || len(chains) == 0 {
-		return nil, err
-	}
-	var reference bool
-	if err := db.QueryRow(ctx, referenceStock).Scan(&reference); err != nil {
-		return nil, err
-	}
-	for _, c := range chains {
-		if err := c.countOrders(ctx, db); err != nil {
-			return nil, err
-		}
-		for _, m := range c.Leftovers() {
-			v := c.Find(m.Version)
-			if v.Row == nil { // otherwise the counter includes them
-				m.Units -= c.unplaced
-			} else if reference { // an adopter may lower the old total before or after the stock adjustment
-				m.Units = min(m.Units, v.Row.Total-max(v.Row.Sold, v.Active))
-			}
-			if m.Units > 0 {
-				found = append(found, Leftover{c.id(m.Version), c.last, m.Units, reference})
-			}
-		}
-	}
-	return found, nil
-}
-
-// checkLeftover refuses more units than the rolled version has left for this one. Only one version can be at the end
-// of its rolls, so the lock of that one keeps two stock adjustments apart.
-func checkLeftover(ctx context.Context, db querier, r transfer.SupplyRequest) error {
-	found, err := leftovers(ctx, db, r.Key.ActivityID, r.Key.SKUID)
-	if err != nil {
-		return err
-	}
-	var units int64
-	if at := slices.IndexFunc(found, func(l Leftover) bool { return l.From.Version == *r.From && l.To == r.Key }); at >= 0 {
-		units = found[at].Units
-	}
-	if units < r.Units {
-		return fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status`",
-			transfer.ErrSupplyRefused, *r.From, units, r.Key.Version, r.Units)
-	}
-	return nil
-}
-
-// carry takes a stock adjustment's units from the rolled version. In shop.stock it also moves them.
-func carry(ctx context.Context, tx pgx.Tx, r transfer.SupplyRequest, reference bool) error {
-	from := r.Key
-	from.Version = *r.From
-	if err := changeKept(ctx, tx, from, -r.Units); err != nil || !reference {
-		return err
-	}
-	var moved bool
-	err := tx.QueryRow(ctx, `SELECT seckill.carry_reference_stock($1, $2, $3, $4, $5)`, versionArgs(from, r.Key.Version, r.Units)...).Scan(&moved)
-	if err == nil && !moved {
-		return fmt.Errorf("%w: a payment has just taken units of version %d", transfer.ErrSupplyRefused, from.Version)
-	}
-	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -16,30 +17,34 @@ import (
 // StockCorrection brings Redis into line with the shop's row. It never changes that row.
 type StockCorrection struct {
 	transfer.SupplyRequest
-	Seen   stockcount.Offer // what it was decided on
-	Change stockcount.Change
-	Rows   []transfer.Transfer
-	// Repayments are further rows, by the rolled version that gets their units.
-	Repayments map[int64][]transfer.Transfer
+	Seen stockcount.Offer // what it was decided on
+	Plan ledger.Plan
+	Rows []transfer.Transfer
+	// Carried are further rows, by the rolled version that gets or gives their units.
+	Carried map[int64][]transfer.Transfer
 }
 
-// takenOut selects withheld and followed of [stockcount.Corrections] for the version a. Followed units are counted from the
+// takenOut selects the journal's sums of [stockcount.Corrections] for the version a. Followed units are counted from the
 // highest that those rows ever reached, since an operator has granted all up to there.
 const takenOut = `
 	SELECT coalesce(-sum(amount) FILTER (WHERE kind = 'withheld'), 0)::bigint AS withheld,
-	       (greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0) - coalesce(sum(amount) FILTER (WHERE kind = 'followed'), 0))::bigint AS followed
-	FROM (SELECT kind, amount, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
-	      WHERE a.bookings > 0 AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)) AS journal`
+	       (greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0) - coalesce(sum(amount) FILTER (WHERE kind = 'followed'), 0))::bigint AS followed,
+	       coalesce(sum(CASE WHEN amount < 0 THEN booked WHEN refund_of IS NOT NULL THEN -amount END) FILTER (WHERE kind = 'supply'), 0)::bigint AS by_operators,
+	       greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0)::bigint AS delivered,
+	       coalesce(-sum(amount) FILTER (WHERE kind = 'carried' AND amount < 0), 0)::bigint - a.repaid_from_row AS repaid_in_row
+	FROM (SELECT kind, amount, booked, refund_of, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
+	      WHERE a.allocated IS NOT NULL AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)) AS journal`
 
 // columns returns scope_allocation's withheld and total_offset after the stock correction. With the version's units they add up
 // to what the shop's total should be, which rolls, stock adjustments and release 0.3.0 go by.
 func (b StockCorrection) columns() (withheld, offset int64) {
-	before, c := b.Seen.Corrections, b.Change
-	total := b.Seen.Units - c.Repaid + before.Withheld + before.Offset
+	before, c := b.Seen.Corrections, b.Plan
+	carried := c.Carried() - c.Repaid()
+	total := b.Seen.Units + carried + before.Withheld + before.Offset
 	if c.Followed != 0 {
 		total = b.Seen.Total
 	}
-	total = min(total, b.Seen.Facts().Granted()-c.Repaid+max(c.Followed-before.Followed, 0))
+	total = min(total, b.Seen.Facts().Granted()+carried+max(c.Followed-before.Followed, 0))
 	withheld = max(before.Withheld-c.Withheld, 0)
 	return withheld, total - (b.Seen.Units + c.Units()) - withheld
 }
@@ -58,9 +63,10 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 			return err
 		}
 		withheld, offset := b.columns()
-		tag, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET sold_difference = $4, withheld = $5, total_offset = $8, bookings = bookings + 1
+		tag, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET sold_difference = $4, withheld = $5, total_offset = $8, bookings = bookings + 1,
+			repaid_from_row = repaid_from_row + $9
 			WHERE `+ofVersion+` AND bookings = $6 AND allocated + (SELECT sum(added - withdrawn) FROM seckill.scope WHERE `+ofVersion+`) = $7::bigint`,
-			versionArgs(b.Key, b.Change.Difference, withheld, b.Seen.Corrections.Revision, b.Seen.Units, offset)...)
+			versionArgs(b.Key, b.Plan.Difference, withheld, b.Seen.Corrections.Revision, b.Seen.Units, offset, b.Plan.RepaidFromRow)...)
 		if err != nil {
 			return err
 		}
@@ -70,25 +76,25 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 		if err := b.beginRows(ctx, tx); err != nil {
 			return err
 		}
-		if b.Change.Difference == b.Seen.Corrections.Difference {
+		if b.Plan.Difference == b.Seen.Corrections.Difference {
 			return nil
 		}
 		return addAudit(ctx, tx, AuditEntry{
 			Actor: b.Actor, Action: "difference_booked", Scope: b.Key.Scope(0).Tag(), Reason: b.Reason,
-			Detail: map[string]any{"before": b.Seen.Corrections.Difference, "after": b.Change.Difference, "sold": b.Seen.Sold, "active": b.Seen.Active, "units": b.Units},
+			Detail: map[string]any{"before": b.Seen.Corrections.Difference, "after": b.Plan.Difference, "sold": b.Seen.Sold, "active": b.Seen.Active, "units": b.Units},
 		})
 	})
 }
 
 // beginRows records a repayment as units that are carried backwards. Older daemons finish such a row and never undo it.
 func (b StockCorrection) beginRows(ctx context.Context, tx pgx.Tx) error {
-	for _, version := range slices.Sorted(maps.Keys(b.Repayments)) {
+	for _, version := range slices.Sorted(maps.Keys(b.Carried)) {
 		rolled := b.Key
 		rolled.Version = version
-		if err := changeKept(ctx, tx, rolled, -transfer.Supplied(b.Repayments[version])); err != nil {
+		if err := changeKept(ctx, tx, rolled, -transfer.Supplied(b.Carried[version])); err != nil {
 			return err
 		}
-		for _, row := range b.Repayments[version] {
+		for _, row := range b.Carried[version] {
 			if err := beginRow(ctx, tx, row, &version); err != nil {
 				return err
 			}

@@ -28,6 +28,8 @@ type RollStep struct {
 type Rolled struct {
 	Sold int64 // units of the old version that are sold
 	Left int64 // units of the new version
+	// Repaid is the free units of the old row of shop.stock that the new version did not get, because late payments took them.
+	Repaid int64
 }
 
 // ErrRolling means that a roll, a stock adjustment or a rescheduling of the activity is under way.
@@ -130,6 +132,8 @@ type rolling struct {
 	Rolled
 	moved       bool  // the successor had its units before
 	total, kept int64 // of the old row of shop.stock, before the roll, and what is left of that for the old version
+	registered  int64 // what that total should be
+	repaidInRow int64 // see [ledger.Version].RepaidInRow
 }
 
 // read makes the errors of a queued query name the SKU.
@@ -232,6 +236,9 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 	var next []Registration
 	var entries []AuditEntry
 	for i, r := range all {
+		if err := r.split(ctx, tx); err != nil {
+			return nil, r.named(err)
+		}
 		if rolled[i] = r.Rolled; r.moved {
 			continue
 		}
@@ -254,9 +261,9 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 // queueStock locks and reads the old version's row of shop.stock, so that no order comes in between. It refuses a
 // counter of sold units that is below the active orders: the difference to the total would be sold again.
 func (r *rolling) queueStock(batch *pgx.Batch) {
-	var active, registered, repaid int64
-	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT coalesce(-sum(amount), 0)::bigint FROM seckill.stock_supply WHERE `+ofVersion+` AND kind = 'carried' AND amount < 0)
-		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&registered, &repaid) })
+	var active int64
+	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT repaid_in_row FROM (`+takenOut+`) AS t) FROM seckill.scope_allocation AS a WHERE `+ofVersion,
+		versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&r.registered, &r.repaidInRow) })
 	r.read(batch.Queue(`SELECT total, sold FROM shop.stock WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
 		if err := row.Scan(&r.total, &r.Sold); !errors.Is(err, pgx.ErrNoRows) {
 			return err
@@ -268,12 +275,31 @@ func (r *rolling) queueStock(batch *pgx.Batch) {
 		if err := row.Scan(&active); err != nil || r.moved {
 			return err
 		}
-		r.kept, r.Left = ledger.Row{Total: r.total, Sold: r.Sold}.Split(registered, repaid)
 		if active > r.Sold {
 			return fmt.Errorf("shop.stock has sold %d, and there are %d orders: put the counter right first (sold_mismatch in `reconciler reconcile`)", r.Sold, active)
 		}
 		return nil
 	})
+}
+
+// split divides the old row, unless its units have moved. Only a version that has repaid units costs further round trips.
+func (r *rolling) split(ctx context.Context, tx pgx.Tx) error {
+	if r.moved {
+		return nil
+	}
+	repaid := max(r.repaidInRow, 0)
+	if repaid > 0 {
+		joined, err := chainOf(ctx, tx, r.VersionID, func(ledger.Chain) bool { return true })
+		if err != nil {
+			return err
+		}
+		if joined != nil {
+			repaid = joined.RepaidInRow()
+		}
+	}
+	r.kept, r.Left = ledger.Row{Total: r.total, Sold: r.Sold}.Split(r.registered, repaid)
+	r.Repaid = max(r.total-r.Sold-r.Left, 0)
+	return nil
 }
 
 // queueMove caps the old row of shop.stock, and gives a new one what is left.

@@ -24,10 +24,10 @@
   test: TestDecideEarly
 
 - name: book a difference of 10 % without asking
-  file: internal/stockcount/offer_change.go
+  file: internal/ledger/plan.go
   find: total/100
   replace: total/10
-  package: internal/stockcount
+  package: internal/ledger
   test: TestMayCorrectAutomatically
 
 - name: lift the shop's own pause when an activity resumes
@@ -52,18 +52,18 @@
   test: TestAResumeOutlastsARepair
 
 - name: believe a counter that is below the orders
-  file: internal/stockcount/offer_change.go
-  find: max(o.Sold, o.Active)
-  replace: o.Sold
-  package: internal/stockcount
-  test: TestOfferChange
+  file: internal/ledger/ledger.go
+  find: max(v.Row.Sold, v.orders()), 0)
+  replace: v.Row.Sold, 0)
+  package: internal/ledger
+  test: TestPlan
 
 - name: put units back after an unsteady reading
-  file: internal/stockcount/offer_change.go
-  find: "case o.Unsteady:"
+  file: internal/ledger/plan.go
+  find: "case p.Unsteady:"
   replace: "case false:"
-  package: internal/stockcount
-  test: TestOfferChange
+  package: internal/ledger
+  test: TestPlan
 
 - name: ignore the unsold units of a sold-out sale
   file: internal/inspect/summary_symptoms.go
@@ -815,15 +815,15 @@
   test: TestTwoPassesCorrectADifferenceOnce
 
 - name: put withheld units back with the first stock correction
-  file: internal/stockcount/offer_change.go
-  find: "case returns && o.Difference() == o.Corrections.Difference:"
-  replace: "case returns:"
+  file: internal/ledger/plan.go
+  find: "return p.difference() == p.Booked"
+  replace: "return true"
   package: internal/reselling
   test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected
 
 - name: raise Redis without an operator
-  file: internal/stockcount/offer_change.go
-  find: "case may.Raise:"
+  file: internal/ledger/plan.go
+  find: "case p.may.Raise:"
   replace: "case true:"
   package: internal/reselling
   test: TestRedisFollowsTheShopsTotal
@@ -857,8 +857,8 @@
   test: TestOrdersAndCounterAreOfOneSnapshot
 
 - name: put back what was never withheld
-  file: internal/stockcount/offer_change.go
-  find: "min(free, max(o.Corrections.Withheld, 0))"
+  file: internal/ledger/plan.go
+  find: "min(free, max(p.Withheld, 0))"
   replace: "free"
   package: internal/reselling
   test: TestOnlyWhatWasWithheldIsPutBack
@@ -913,7 +913,7 @@
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: roll damaged stock on
-  file: internal/ledger/moves.go
+  file: internal/ledger/roll.go
   find: "min(units, e.Unheld, e.Granted()-e.Active-e.Unknown)"
   replace: "units"
   package: internal/sales
@@ -927,15 +927,15 @@
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 
 - name: let a rolled version's debt stay on sale
-  file: internal/ledger/moves.go
-  find: "min(offered-c.Room(), offered+added)"
-  replace: "min(offered, added)"
+  file: internal/ledger/plan.go
+  find: "lacking := offered - p.books.certainRoom()"
+  replace: "lacking := int64(0)"
   package: internal/ledger
-  test: TestTheRoomIsWhatTheShopHasLeft
+  test: TestARollChangesNothingThatAShopCanSee
 
 - name: put added stock on sale during an oversale
-  file: internal/ledger/moves.go
-  find: "offered+added)"
+  file: internal/ledger/plan.go
+  find: "offered+p.may.Adding)"
   replace: "offered)"
   package: internal/ledger
   test: TestAddedStockPaysADebtFirst
@@ -945,7 +945,7 @@
   find: "if !c.SharesRow() {"
   replace: "if len(c) >= 0 {"
   package: internal/ledger
-  test: TestTheRoomIsWhatTheShopHasLeft
+  test: TestARollChangesNothingThatAShopCanSee
 
 - name: guess the stock layout although a roll has recorded it
   file: internal/ledger/shared_row.go
@@ -961,23 +961,45 @@
   package: internal/ledger
   test: TestRoomAndMoves
 
-- name: roll repaid units on
+- name: follow the units of a rolled version as a delivery
+  file: internal/ledger/plan.go
+  find: "arrived := p.carry(gap)"
+  replace: "arrived := p.carry(0)"
+  package: internal/ledger
+  test: TestARollChangesNothingThatAShopCanSee
+
+- name: let the daemon carry the unit of a missing order
   file: internal/ledger/moves.go
+  find: "max(c.Arrived, c.Unproven)"
+  replace: "c.Arrived"
+  package: internal/reselling
+  test: TestOnlyAnOperatorCarriesTheUnitsOfDeletedOrders
+  tier: integration
+
+- name: trust a total that was raised after a withdrawal
+  file: internal/ledger/books.go
+  find: "high -= v.setAside"
+  replace: "_ = v"
+  package: internal/ledger
+  test: TestTheLedgerErrsTowardsNotSelling
+
+- name: roll repaid units on
+  file: internal/ledger/roll.go
   find: "min(repaid, max(r.Total-registered, 0))"
   replace: "0"
   package: internal/ledger
   test: TestWhatARollMoves
 
 - name: grant repaid units again
-  file: internal/stockcount/offer_change.go
-  find: " - o.Repaid - "
-  replace: " - "
-  package: internal/stockcount
-  test: TestOfferChange
+  file: internal/ledger/plan.go
+  find: "rest -= p.plan.Doubtful"
+  replace: ""
+  package: internal/ledger
+  test: TestPlan
 
 - name: repay a debt without crediting the rolled version
   file: internal/stores/pgstore/corrections.go
-  find: "-transfer.Supplied(b.Repayments[version])"
+  find: "-transfer.Supplied(b.Carried[version])"
   replace: "0"
   package: internal/reselling
   test: TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments
@@ -1008,9 +1030,9 @@
   tier: integration
 
 - name: carry more than a rolled version has left
-  file: internal/stores/pgstore/chains.go
-  find: "if units < r.Units {"
-  replace: "if units < 0 {"
+  file: internal/stores/pgstore/carries.go
+  find: "if l.Units < r.Units {"
+  replace: "if l.Units < 0 {"
   package: internal/reselling
   test: TestAShopWithItsOwnTableMovesLeftoversByAnAdjustment
 

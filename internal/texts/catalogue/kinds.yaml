@@ -977,8 +977,9 @@ offers_too_few/followed_units_free:
   means:
     en: >-
       Units were taken off sale when the shop ran short. The shop now has them available again, for example because its
-      total was only briefly too low. They cannot be sold until an operator puts them back on sale.
-    zh: 商城库存不足时撤回过一部分库存，现在商城又有剩余了，例如库存总量曾短暂偏低。这部分库存无人能买到，只有人工才能重新放出。
+      total was only briefly too low, or because both an operator and the daemon withdrew them for the same late payments.
+      They cannot be sold until an operator puts them back on sale.
+    zh: 商城库存不足时撤回过一部分库存，现在商城又有剩余了，例如库存总量曾短暂偏低，或人工和守护进程为同一批延迟支付各撤回了一次。这部分库存无人能买到，只有人工才能重新放出。
   steps:
     - en: 'If the units are in stock, put them back on sale: `reconciler task approve {task} --reason "why"`.'
       zh: 确有货源则重新放出售卖：`reconciler task approve {task} --reason "理由"`。

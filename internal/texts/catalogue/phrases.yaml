@@ -1204,8 +1204,13 @@ unsold.more:
   one: Another activity has 1 such unit. Its console page has the details.
   zh: 其他活动还有 {n} 件此类库存，详见控制台中各活动的页面。
 status.leftover:
-  en: '{name} was rolled, and has {units} units of cancelled orders that nobody can buy there.'
-  zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消订单的库存，无人能够购买。'
+  en: '{name} was rolled, and has {units} units of cancelled or deleted orders that nobody can buy there.'
+  zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消或已删除订单的库存，无人能够购买。'
+status.leftover_unproven:
+  en: >-
+    For {units} of them, the stock view shows a free unit but no cancelled order is left. Sell these only if they are really
+    in stock, and not if their orders were archived or are about to be paid.
+  zh: 其中 {units} 件在库存视图中显示为可用，但找不到对应的已取消订单。请确认确有货源再售卖；若订单只是被归档或即将支付，请勿售卖。
 status.leftover_own:
   en: >-
     If your shop has restocked them, first move {units} units in your stock table from the total of version {from} to that

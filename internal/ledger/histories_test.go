@@ -1,0 +1,269 @@
+package ledger_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// maxLength is the most events that a test plays after the first two sales.
+const maxLength = 6
+
+type event struct {
+	name string
+	do   func(*shop) bool // false: it cannot happen now
+}
+
+var (
+	advice = []event{
+		{"--follow", (*shop).follow},
+		{"--from-version", (*shop).carryAsAdvised},
+		{"move the totals", (*shop).moveAsAdvised},
+		{"approve", (*shop).approve},
+		{"release", (*shop).release},
+	}
+	events = allEvents()
+)
+
+func allEvents() []event {
+	all := append([]event{{"roll", (*shop).roll}, {"sell", (*shop).sell}, {"deliver", (*shop).deliver}, {"withdraw", (*shop).withdraw}}, advice...)
+	for i := range int8(maxVersions) {
+		in := func(name string, do func(*shop, int8) bool) event {
+			return event{fmt.Sprintf("%s v%d", name, i+1), func(s *shop) bool { return i <= s.last && do(s, i) }}
+		}
+		all = append(all, in("undo", (*shop).undo), in("archive", (*shop).archive), in("pay late", (*shop).payLate), in("withdraw and pay", (*shop).withdrawAndPay))
+	}
+	return all
+}
+
+func allHabits() (all []habits) {
+	for t := range noView + 1 {
+		for bits := range 8 {
+			h := habits{table: t, deletes: bits&1 > 0, restocks: bits&2 > 0, resells: bits&4 > 0}
+			if t != noView || h.restocks || !h.resells { // without a view, reselling requires restocking
+				all = append(all, h)
+			}
+		}
+	}
+	return append(all,
+		habits{table: referenceStock, restocks: true, inflates: true},
+		habits{table: referenceStock, restocks: true, resells: true, inflates: true},
+		habits{table: rowPerVersion, restocks: true, resells: true, inflates: true})
+}
+
+// after returns the state after an event and the daemon's response.
+func (s *shop) after(e event) (shop, bool) {
+	next := *s
+	happened := e.do(&next)
+	if happened {
+		next.runDaemon()
+	}
+	return next, happened
+}
+
+func afterTwoSales(h habits) shop {
+	s := newShop(h)
+	s.sell()
+	s.sell()
+	return s
+}
+
+func play(t *testing.T, h habits, history string) shop {
+	t.Helper()
+	s := afterTwoSales(h)
+	for name := range strings.SplitSeq(history, ", ") {
+		var happened bool
+		if s, happened = s.after(events[slices.IndexFunc(events, func(e event) bool { return e.name == name })]); !happened {
+			t.Fatalf("%s: %q cannot happen in %q", h, name, history)
+		}
+	}
+	return s
+}
+
+// fault is a set of violations of the property.
+type fault uint8
+
+const (
+	offersTooMany fault = 1 << iota
+	advisesTooMany
+	offersTooFew
+	offersTooFewSilently
+	wrongTotal
+	needlessAdvice
+	needlessTask
+	silentOversale
+)
+
+func (f fault) String() string {
+	var names []string
+	for i, name := range []string{
+		"offers more than the shop has", "the advice offers more than the shop has", "offers too few, and says so", "silently offers too few",
+		"counts a unit twice or not at all", "advises what cannot be done", "opens a needless task", "hides an oversale",
+	} {
+		if f&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, "; ")
+}
+
+func faultIf(violated bool, f fault) fault {
+	if violated {
+		return f
+	}
+	return 0
+}
+
+// outcome is what went wrong in a state, or after following its advice.
+type outcome struct {
+	faults  fault
+	limits  uint8 // a bit for each of the limits that explain some of them
+	unknown fault // those that no limit explains
+}
+
+func (o outcome) and(more outcome) outcome {
+	return outcome{o.faults | more.faults, o.limits | more.limits, o.unknown | more.unknown}
+}
+
+func (s *shop) explain(faults fault) outcome {
+	o := outcome{faults: faults, unknown: faults}
+	for i, l := range limits {
+		if o.unknown&l.faults != 0 && l.applies(s) {
+			o.limits, o.unknown = o.limits|1<<i, o.unknown&^l.faults
+		}
+	}
+	return o
+}
+
+// explorer judges the states of one shop by its shelf, which no roll changes.
+type explorer map[shop]*state
+
+type state struct {
+	shop
+	history   string               // one that leads here
+	histories [maxLength + 1]int64 // how many lead here, by their length
+	tasks     []string
+	advised   bool
+	ends      outcome // of following the advice
+}
+
+func (x explorer) state(s shop) *state {
+	if x[s] == nil {
+		x[s] = &state{shop: s, tasks: s.tasks()}
+	}
+	return x[s]
+}
+
+func (s *state) faults() fault {
+	healthy := s.past&(deletedOrder|archivedOrder) == 0 && s.shelf >= 0
+	return faultIf(s.available() > max(s.shelf, 0) && !slices.Contains(s.tasks, "offers_too_many"), offersTooMany) |
+		faultIf(s.counted > s.owned, wrongTotal) |
+		faultIf(healthy && len(s.tasks) > 0, needlessTask) |
+		faultIf(s.shelf < 0 && !slices.Contains(s.tasks, "oversold"), silentOversale)
+}
+
+// followAdvice runs the advised commands in every order, until none is left.
+func (x explorer) followAdvice(s *state) outcome {
+	if s.advised {
+		return s.ends
+	}
+	s.advised, s.ends = true, outcome{faults: needlessAdvice, unknown: needlessAdvice} // seen only if the advice goes in a circle
+	var ends outcome
+	finished := true
+	for _, command := range advice {
+		if next, changed := s.after(command); changed {
+			ends, finished = ends.and(x.followAdvice(x.state(next))), false
+		}
+	}
+	if finished {
+		ends = s.explain(s.finalFaults())
+	}
+	s.ends = ends
+	return ends
+}
+
+func (s *state) finalFaults() fault {
+	faults := faultIf(s.available() > max(s.shelf, 0), advisesTooMany) | faultIf(s.counted > s.owned, wrongTotal)
+	if !s.resells || s.table == noView {
+		return faults
+	}
+	// With or without a roll, a deleted order's unit waits under its task while the shop has sold others without an order.
+	if max(s.available(), 0)+s.onSale().deleted < s.shelf {
+		said := s.plan(everything).Doubtful > 0 || s.past&warnedOfRepaid != 0 || len(s.tasks) > 0
+		return faults | faultIf(said, offersTooFew) | faultIf(!said, offersTooFewSilently)
+	}
+	allRestocked := s.restocks && s.past&archivedOrder == 0 // otherwise a delivery may replace a unit without being recorded
+	return faults | faultIf(allRestocked && s.counted < s.owned, wrongTotal) | faultIf(len(s.chain().Carries()) > 0, needlessAdvice)
+}
+
+// step plays one event, and returns nil if it cannot happen.
+func (x explorer) step(from *state, e event) (*state, outcome) {
+	reached, happened := from.after(e)
+	if !happened {
+		return nil, outcome{}
+	}
+	to := x.state(reached)
+	if to.history == "" {
+		to.history = strings.TrimPrefix(from.history+", "+e.name, ", ")
+	}
+	opened := e.name == "roll" && slices.ContainsFunc(to.tasks, func(kind string) bool { return !slices.Contains(from.tasks, kind) })
+	return to, to.explain(to.faults() | faultIf(opened, needlessTask)).and(x.followAdvice(to))
+}
+
+// explore plays all histories up to a length. Those that end in the same state are judged together.
+func explore(h habits, maxEvents int, judge func(s *state, o outcome, histories int64)) {
+	x := explorer{}
+	level := []*state{x.state(afterTwoSales(h))}
+	level[0].histories[0] = 1
+	for length := 1; length <= maxEvents; length++ {
+		var next []*state
+		for _, from := range level {
+			for _, e := range events {
+				to, o := x.step(from, e)
+				if to == nil {
+					continue
+				}
+				if to.histories[length] == 0 {
+					next = append(next, to)
+				}
+				to.histories[length] += from.histories[length-1]
+				judge(to, o, from.histories[length-1])
+			}
+		}
+		level = next
+	}
+}
+
+func checkHistories(t *testing.T, maxEvents int) {
+	t.Helper()
+	var played int64
+	limited := make([]int64, len(limits))
+	for _, h := range allHabits() {
+		var reported fault
+		explore(h, maxEvents, func(s *state, o outcome, histories int64) {
+			played += histories
+			for i := range limits {
+				limited[i] += histories * int64(o.limits>>i&1)
+			}
+			if o.unknown&^reported != 0 {
+				reported |= o.unknown
+				t.Errorf("%s: sell, sell, %s: %s", h, s.history, o.unknown)
+			}
+		})
+	}
+	t.Logf("%d histories of up to %d events in %d shops", played, maxEvents, len(allHabits()))
+	for i, l := range limits {
+		t.Logf("%d meet a limit: %s", limited[i], l.name)
+		if limited[i] == 0 {
+			t.Errorf("no history meets the limit %q", l.name)
+		}
+	}
+}
+
+// After any history, with rolls anywhere, and the advice followed in any order: no shop offers more than it has, no unit
+// counts twice, and a healthy shop has no task. With reselling and a stock view, exactly the shelf is on sale.
+func TestARollChangesNothingThatAShopCanSee(t *testing.T) {
+	t.Parallel()
+	checkHistories(t, 5)
+}

@@ -1,0 +1,167 @@
+//go:build integration
+
+package reselling_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func (s *sale) followIn(scope reservation.Scope) sales.Adjusted {
+	s.t.Helper()
+	done, err := s.operator().FollowShop(s.t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID(), Actor: "alice"}})
+	s.must(err)
+	return done
+}
+
+func (s *sale) carryTo(scope reservation.Scope, units int64) error {
+	_, err := s.operator().Adjustment(s.t.Context(), sales.Adjustment{
+		SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID(), Units: units, From: &s.scope.Version, Actor: "alice"},
+	})
+	return err
+}
+
+func (s *sale) changeTotal(scope reservation.Scope, units int64) {
+	s.t.Helper()
+	s.sql(`UPDATE shop.stock SET total = total + $2 WHERE activity_version = $1`, scope.Version, units)
+}
+
+// holdingCancelled counts the cancelled orders whose units a deep reconciliation reports as unsold.
+func (s *sale) holdingCancelled() int {
+	s.t.Helper()
+	o := reconcile.Options{Deep: true, Checks: []string{reconcile.CheckCancelledHoldsStock}}
+	return s.compare(o).Summary[reconcile.CheckCancelledHoldsStock]
+}
+
+func TestEitherCommandOffersCancelledUnitsOnce(t *testing.T) {
+	const ownTable = `DELETE FROM seckill.reference_version;`
+	const moveTotals = `UPDATE shop.stock SET total = CASE WHEN activity_version = (SELECT min(activity_version) FROM shop.stock) THEN total - 2 ELSE total + 2 END`
+	for name, shop := range map[string]string{
+		"one row": ownTable + `UPDATE seckill.scope_allocation SET stock_layout = 'shared' WHERE moved_at IS NOT NULL;
+			CREATE OR REPLACE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, max(activity_version) AS activity_version,
+			sum(total)::bigint AS total, sum(sold)::bigint AS sold FROM shop.stock GROUP BY 1, 2`,
+		"a row per version":         ownTable + moveTotals,
+		"shop.stock, moved by hand": moveTotals,
+	} {
+		for _, first := range []string{"--follow", "--from-version"} {
+			t.Run(name+" "+first, func(t *testing.T) {
+				s := newSelling(t, 10)
+				buyers := s.sell(4)
+				next := s.roll()
+				s.cancel(buyers[:2]...)
+				s.sql(shop)
+				s.equal("advised, and reported as unsold", []int64{s.leftover(), int64(s.holdingCancelled())}, []int64{2, 2})
+				if first == "--from-version" {
+					s.must(s.carryTo(next, 2))
+				}
+				s.followIn(next)
+				s.equal("carrying again is refused", errors.Is(s.carryTo(next, 2), transfer.ErrSupplyRefused), true)
+				s.equal("on sale, advised, reported", append(s.availableIn(next), s.leftover(), int64(s.holdingCancelled())), []int64{8, 0, 0})
+				s.equal("the journal", s.adjustments(), "carried 2")
+				s.equal("the report", s.unitsInReport(), []salereport.Count{10, 2, 8, 0})
+				s.wantClean()
+			})
+		}
+	}
+}
+
+func TestUnitsThatWereWithdrawnTwiceGoBackOnSale(t *testing.T) {
+	for name, putBack := range map[string]func(*sale, reservation.Scope) reservation.Scope{
+		"--follow": func(s *sale, next reservation.Scope) reservation.Scope {
+			s.followIn(next)
+			return next
+		},
+		"an approval": func(s *sale, next reservation.Scope) reservation.Scope {
+			plan, err := s.keeper().Plan(s.t.Context(), next.VersionID(), ledger.Permission{Raise: true})
+			s.must(err)
+			_, err = s.keeper().Correct(s.t.Context(), plan, "test")
+			s.must(err)
+			return next
+		},
+		"a roll": func(s *sale, _ reservation.Scope) reservation.Scope { return s.roll() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, late, next := rolledWithCancelled(t)
+			_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: -3, Actor: "alice"}})
+			s.must(err)
+			s.changeTotal(s.scope, 3)
+			s.pay(late...)
+			s.must(s.twice().Err)
+			s.equal("on sale until an operator confirms the units", s.availableIn(next), []int64{3})
+			s.equal("the task", kindsAndCauses(s.repair()), []string{"offers_too_few followed_units_free"})
+			next = putBack(s, next)
+			s.must(s.twice().Err)
+			s.equal("on sale", s.availableIn(next), []int64{6})
+			s.equal("the report", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+			s.changeTotal(next, 1)
+			s.equal("a delivery opens no task", kindsAndCauses(s.repair()), []string(nil))
+			s.equal("and can be followed", s.followIn(next).Available, int64(7))
+		})
+	}
+}
+
+func TestWithdrawingTheLastUnitsForLatePaymentsIsNoOversale(t *testing.T) {
+	s, late, next := rolledWithCancelled(t)
+	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: -9, Actor: "alice"}})
+	s.must(err)
+	s.changeTotal(s.scope, 3)
+	s.pay(late...)
+	s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 0)
+	s.changeTotal(next, 2)
+	s.followIn(next)
+	s.must(s.twice().Err)
+	s.equal("a delivery stays on sale", s.availableIn(next), []int64{2})
+}
+
+func TestADeliveryAfterARepayment(t *testing.T) {
+	for name, lowered := range map[string]int64{"the shop has moved the units": 3, "its row still shows them": 0} {
+		t.Run(name, func(t *testing.T) {
+			s, late, next := rolledWithCancelled(t)
+			s.changeTotal(s.scope, 3)
+			s.changeTotal(next, -lowered)
+			s.pay(late...)
+			s.must(s.twice().Err)
+			s.changeTotal(next, 2)
+			done := s.followIn(next)
+			s.equal("on sale, and left in doubt", []int64{done.Available, done.Doubtful}, []int64{8, 3 - lowered})
+			s.equal("after a roll", s.availableIn(s.roll()), []int64{8})
+		})
+	}
+}
+
+func TestOnlyAnOperatorCarriesTheUnitsOfDeletedOrders(t *testing.T) {
+	s := newSelling(t, 10)
+	buyers := s.sell(4)
+	next := s.roll()
+	s.sql(`DELETE FROM shop.orders WHERE order_id = ANY ($1)`, buyers[:3])
+	s.equal("archived orders free nothing", s.leftover(), int64(0))
+	s.sql(`UPDATE shop.stock SET sold = sold - 2 WHERE activity_version = $1`, s.scope.Version)
+	s.must(s.twice().Err)
+	s.equal("on sale, and advised", append(s.availableIn(next), s.leftover()), []int64{6, 2})
+	s.equal("more than the view shows is refused", errors.Is(s.carryTo(next, 3), transfer.ErrSupplyRefused), true)
+	s.must(s.carryTo(next, 2))
+	s.must(s.twice().Err)
+	s.equal("after the command", append(s.availableIn(next), s.leftover()), []int64{8, 0})
+	s.equal("the shop's totals", s.shopTotals(), "2 8")
+	s.wantQuiet(s.compare(reconcile.Options{Deep: true}))
+}
+
+func TestARollWarnsAboutTheUnitsThatItMoves(t *testing.T) {
+	s := newSelling(t, 2)
+	s.cancel(s.sell(2)...)
+	var warnings []string
+	rolled, err := s.operator().Roll(t.Context(), sales.Roll{
+		ActivityID: s.scope.ActivityID, Retention: sales.DefaultRetention, Note: func(text string) { warnings = append(warnings, text) },
+	}, "alice", "test")
+	s.must(err)
+	s.equal("moved, although Redis was sold out", rolled[0].Left, int64(2))
+	s.equal("warnings", warnings, []string(nil))
+	s.equal("reported as unsold", s.holdingCancelled(), 0)
+}
