@@ -253,8 +253,11 @@ func addLeftovers(sheet *tabular.Sheet, s inspect.Status, all bool) {
 		if l.Unproven > 0 {
 			sheet.Line(texts.Say("status.leftover_unproven", "units", l.Unproven))
 		}
-		if !l.Reference && l.Units > l.Arrived {
-			sheet.Line(texts.Say("status.leftover_own", "units", l.Units-l.Arrived, "from", l.From.Version, "to", l.To.Version))
+		if !l.Reference && l.InOldRow() > 0 {
+			sheet.Line(texts.Say("status.leftover_own", "units", l.InOldRow(), "from", l.From.Version, "to", l.To.Version))
+		}
+		if l.Unseen > 0 {
+			sheet.Line(texts.Say("status.leftover_unseen", "units", l.Unseen, "to", l.To.Version))
 		}
 		sheet.Line(texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
 	}

@@ -125,6 +125,33 @@ func TestRoomAndMoves(t *testing.T) {
 	}
 }
 
+func TestACarrySaysWhichRowHasItsUnits(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		old, next *ledger.Row
+		delivered int64
+		want      []int64 // in the old row, arrived, unseen
+	}{
+		"the old one":                {row(20, 17), row(80, 0), 0, []int64{3, 0, 0}},
+		"the new one":                {row(17, 17), row(83, 0), 0, []int64{0, 3, 0}},
+		"each has one, one is lost":  {row(18, 17), row(81, 0), 0, []int64{1, 1, 1}},
+		"followed as a delivery":     {row(17, 17), row(83, 0), 3, nil},
+		"the view lacks the old row": {nil, row(80, 0), 0, []int64{3, 0, 0}},
+	} {
+		chain := rolled(func(old, next *ledger.Version) {
+			old.Active, old.Cancelled, old.Row, old.Layout = 17, 13, c.old, ledger.SeparateLayout
+			next.Row, next.Units, next.Delivered = c.next, 80+c.delivered, c.delivered
+		})
+		var got []int64
+		for _, carry := range chain.Carries() {
+			got = append(got, carry.InOldRow(), carry.Arrived, carry.Unseen)
+		}
+		if diff := cmp.Diff(c.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 func TestAddedStockPaysADebtFirst(t *testing.T) {
 	t.Parallel()
 	soldOut := paidLate(func(_, next *ledger.Version) { next.Active = 80 })

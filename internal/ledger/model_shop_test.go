@@ -404,7 +404,7 @@ func (s *shop) runDaemon() {
 // moveAsAdvised is the first step that `status` names for a shop's own table.
 func (s *shop) moveAsAdvised() bool {
 	for _, c := range s.chain().Carries() {
-		if s.table == rowPerVersion && !s.inflates && c.Units > c.Arrived && s.moveTotal(c.Version, int8(c.Units-c.Arrived)) {
+		if s.table == rowPerVersion && !s.inflates && c.InOldRow() > 0 && s.moveTotal(c.Version, int8(c.InOldRow())) {
 			return true
 		}
 	}

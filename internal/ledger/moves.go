@@ -41,14 +41,20 @@ func (c Chain) RepaidInRow() int64 {
 // Carry is units of a rolled version whose orders were cancelled or deleted, and that the last version can sell.
 type Carry struct {
 	Move
-	// Arrived is the part that the last version's row already has. The shop's table must first move the others to that row.
+	// Arrived is the part that the last version's row already has.
 	Arrived int64
+	// Unseen is the part that the view shows in neither row. The shop must raise the last version's total, if it has them.
+	Unseen int64
 	// Unproven is the part that no cancelled order accounts for. Its orders are gone and may be archived, so only an operator
 	// may carry it.
 	Unproven int64
 	// Automatic is the part that the daemon may carry. It can change only shop.stock.
 	Automatic int64
 }
+
+// InOldRow is the part that the shop's table must first move to the last version's row. If the view lacks the old row, only an
+// operator can tell whether the units are there.
+func (c Carry) InOldRow() int64 { return c.Units - c.Arrived - c.Unseen }
 
 // MayCarry reports whether the rows leave that possible. It needs no orders.
 func (c Chain) MayCarry() bool {
@@ -78,7 +84,8 @@ func (b books) carries() (carries []Carry) {
 		case v.Row == nil:
 			c.Units += unseen
 		case !b.shared && v.Layout != ReferenceLayout:
-			c.Units += max(unseen-delivered, 0)
+			c.Unseen = max(unseen-delivered, 0)
+			c.Units += c.Unseen
 			delivered = max(delivered-unseen, 0)
 		}
 		c.Unproven = max(c.Units-v.Leftover(), 0)

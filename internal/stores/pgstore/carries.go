@@ -64,7 +64,7 @@ func checkLeftover(ctx context.Context, db querier, r transfer.SupplyRequest) (l
 
 // carry takes a stock adjustment's units from the rolled version. In shop.stock it also moves those that are still in the old row.
 func carry(ctx context.Context, tx pgx.Tx, r transfer.SupplyRequest, l Leftover) error {
-	inOldRow := min(r.Units, l.Units-l.Arrived)
+	inOldRow := min(r.Units, l.InOldRow())
 	if err := changeKept(ctx, tx, l.From, -r.Units); err != nil || !l.Reference || inOldRow == 0 {
 		return err
 	}

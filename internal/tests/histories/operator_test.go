@@ -118,7 +118,7 @@ func (w *world) carry(s step) string {
 		var carried int64
 		for _, l := range leftovers {
 			if !l.Reference {
-				w.moveFreeUnits(l.From.Version, l.To.Version, l.Units)
+				w.moveTotals(l.From.Version, l.To.Version, l.InOldRow())
 			}
 			done, err := manager(d).Adjustment(ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
 				Key: l.To, Units: l.Units, From: &l.From.Version, Actor: operatorName, Reason: fmt.Sprint("carried at step ", len(w.played)),
@@ -131,11 +131,12 @@ func (w *world) carry(s step) string {
 	})
 }
 
-// moveFreeUnits moves units between the totals of an own stock table, as far as the old row still has them.
-func (w *world) moveFreeUnits(from, to, units int64) {
-	w.exec(`UPDATE shop.stock SET total = total + CASE activity_version WHEN $1 THEN -free ELSE free END
-		FROM (SELECT least(total - sold, $3) AS free FROM shop.stock WHERE activity_version = $1) AS old
-		WHERE activity_version IN ($1, $2) AND EXISTS (SELECT FROM shop.stock WHERE activity_version = $2)`, from, to, units)
+// moveTotals moves units between the totals of an own stock table. Without a view, the advice is to move only those that
+// the old row has restocked.
+func (w *world) moveTotals(from, to, units int64) {
+	w.exec(`UPDATE shop.stock SET total = total + CASE activity_version WHEN $1 THEN -moved ELSE moved END
+		FROM (SELECT least(CASE WHEN $4 THEN total - sold END, $3) AS moved FROM shop.stock WHERE activity_version = $1) AS old
+		WHERE activity_version IN ($1, $2) AND EXISTS (SELECT FROM shop.stock WHERE activity_version = $2)`, from, to, units, w.has("view", "none"))
 }
 
 // switchMode turns the switch in every daemon, since each believes its last reading for a moment.

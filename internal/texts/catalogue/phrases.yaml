@@ -1216,6 +1216,11 @@ status.leftover_own:
     If your shop has restocked them, first move {units} units in your stock table from the total of version {from} to that
     of version {to}.
   zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}。
+status.leftover_unseen:
+  en: >-
+    The stock view shows {units} of them in neither version's row. If they are in stock, first add them to the total of
+    version {to} in your stock table.
+  zh: 其中 {units} 件在库存视图的新旧两行中都没有显示。若确有货源，请先在库存表中把它们加到版本 {to} 的总量中。
 status.leftover_supply:
   en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "cancelled after the roll"`'
   zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
