@@ -117,7 +117,7 @@ func (r *run) needsStockView(c Check) bool {
 	rolled := slices.ContainsFunc(r.skus, func(sku SKU) bool {
 		return slices.ContainsFunc(sku.Versions, func(v Version) bool { return v.Kept != nil })
 	})
-	return c.needs.sold && c.ID != CheckOversold && (c.ID != CheckOffersTooMany || !rolled)
+	return c.needs.sold && c.ID != CheckOversold && c.ID != CheckCancelledHoldsStock && (c.ID != CheckOffersTooMany || !rolled)
 }
 
 func (r *run) finds(check string) bool {

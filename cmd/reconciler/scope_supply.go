@@ -106,6 +106,9 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 	if done.Recovered {
 		a.warn("Redis already has these units, and PostgreSQL had lost their record, so they are recorded without being added again")
 	}
+	if done.Twice > 0 {
+		a.warn(sales.WithdrawnTwice(done.Twice))
+	}
 	if done.Doubtful > 0 {
 		a.warn(fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them. "+
 			"If they are in stock after all, add them with --add %[1]d; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
@@ -129,6 +132,9 @@ func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinis
 		rows[i] = table.Row{t.Scope().Bucket, fmt.Sprintf("%+d", t.Units()), orDash(string(t.State)), orDash(t.ID), orDash(t.Reason)}
 	}
 	return out.print(apitypes.OfAdjusted(done, s.DryRun), func() error {
+		if len(rows) == 0 && done.Doubtful > 0 {
+			return out.line("Nothing was changed.")
+		}
 		if len(rows) == 0 {
 			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and has all that the shop could give it.")
 		}
@@ -150,7 +156,7 @@ func adjustmentSummary(s sales.Adjustment, done sales.Adjusted, planned bool) st
 	case done.OwnStock && done.Units < 0:
 		return fmt.Sprintf("The version now has %s\nNext, lower its total in your stock table to %d.", numbers, done.ShopTotal)
 	case done.OwnStock && s.From != nil:
-		return fmt.Sprintf("The version now has %s\nIf the row of version %d in your stock table still has these %d units, take them out of its total.", numbers, *s.From, done.Units)
+		return fmt.Sprintf("The version now has %s\nIf version %d has a row of its own in your stock table, and that still has these %d units, take them out of its total.", numbers, *s.From, done.Units)
 	default:
 		return "The version now has " + numbers
 	}

@@ -28,6 +28,8 @@ type Status struct {
 	// NeverFenced are the scopes whose releases wait for their first fencing.
 	NeverFenced []string   `json:"awaits_first_fencing,omitempty"`
 	Leftovers   []Leftover `json:"leftovers,omitempty"`
+	// Unproven are further leftovers that no cancelled order accounts for. An operator must check that they are in stock.
+	Unproven []Leftover `json:"leftovers_unproven,omitempty"`
 }
 
 // Adjustments sums up how a version's stock was changed.
@@ -104,7 +106,12 @@ func OfStatus(s inspect.Status) Status {
 		v.Reselling = append(v.Reselling, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})
 	}
 	for _, l := range s.Leftovers {
-		v.Leftovers = append(v.Leftovers, Leftover{l.From.String(), l.To.String(), l.Units})
+		if units := l.Units - l.Unproven; units > 0 {
+			v.Leftovers = append(v.Leftovers, Leftover{l.From.String(), l.To.String(), units})
+		}
+		if l.Unproven > 0 {
+			v.Unproven = append(v.Unproven, Leftover{l.From.String(), l.To.String(), l.Unproven})
+		}
 	}
 	for _, u := range s.Adjustments {
 		v.Adjustments = append(v.Adjustments, Adjustments{u.String(), u.Added, u.Withdrawn, u.Total, u.Unfinished})

@@ -23,7 +23,7 @@ func (c Chain) books() books {
 		if i < len(c)-1 && v.Row != nil {
 			b.versions[i].setAside = min(max(v.Row.Total-v.Kept, 0), withdrawn)
 		}
-		withdrawn += v.Withdrawn - b.versions[i].setAside
+		withdrawn += v.unclaimed() - b.versions[i].setAside
 	}
 	return b
 }
@@ -113,7 +113,10 @@ func (b books) withdrawnForPayments() int64 {
 			return 0
 		}
 		raised -= max(max(v.Row.Sold, v.Active)-v.Row.Total, 0)
-		withdrawn += b.versions[i+1].Withdrawn
+		if v.Layout == ReferenceLayout { // that roll has offered what was withdrawn twice before it
+			withdrawn = 0
+		}
+		withdrawn += b.versions[i+1].unclaimed()
 	}
 	return max(min(raised, withdrawn), 0)
 }

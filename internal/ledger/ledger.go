@@ -29,9 +29,10 @@ type Version struct {
 	Withheld int64 // withdrawn because the shop counts them as sold
 	Followed int64 // withdrawn because the shop has fewer
 
-	Withdrawn   int64 // by operators
-	Delivered   int64 // added to follow the shop's total
-	RepaidInRow int64 // given back to rolled versions while its row still had them
+	Withdrawn     int64 // by operators
+	Delivered     int64 // added to follow the shop's total
+	RepaidInRow   int64 // given back to rolled versions while its row still had them
+	RepaidFromRow int64 // given back to them, and known to have left its row
 
 	Active, Cancelled int64 // orders
 	Unknown           int64 // orders that may be active; they never cause an oversale, and never free a unit
@@ -119,6 +120,10 @@ func (v Version) soldWithoutOrder() int64 {
 	}
 	return max(v.Row.Sold-v.Active-v.Unknown, 0)
 }
+
+// unclaimed is the withdrawn units that may be meant for late payments. Those that were withdrawn twice and restored are not:
+// restoring counts them both as delivered and as having left the row.
+func (v Version) unclaimed() int64 { return max(v.Withdrawn-min(v.Delivered, v.RepaidFromRow), 0) }
 
 // free is the unsold units of the version's row. A counter below the orders is not believed.
 func (v Version) free() int64 { return max(v.Row.Total-max(v.Row.Sold, v.orders()), 0) }

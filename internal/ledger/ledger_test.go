@@ -142,6 +142,9 @@ func TestACarrySaysWhichRowHasItsUnits(t *testing.T) {
 			old.Active, old.Cancelled, old.Row, old.Layout = 17, 13, c.old, ledger.SeparateLayout
 			next.Row, next.Units, next.Delivered = c.next, 80+c.delivered, c.delivered
 		})
+		if c.old != nil { // an earlier repayment must not hide the units that have arrived
+			chain[1].RepaidInRow = 3
+		}
 		var got []int64
 		for _, carry := range chain.Carries() {
 			got = append(got, carry.InOldRow(), carry.Arrived, carry.Unseen)

@@ -38,7 +38,7 @@ var limits = []limit{
 	},
 	// In the last two, the shop's own records are wrong, and the ledger cannot err on the safe side. The manual names them.
 	{
-		name: "the shop has inflated a total after a withdrawal, and an operator confirms that the unit exists",
+		name: "the shop has inflated a total beside a withdrawal, and an operator approves, follows or rolls",
 		applies: func(s *shop) bool {
 			return s.past&inflatedTotal != 0 && slices.ContainsFunc(s.versions[1:], func(v version) bool { return v.withdrawn > 0 })
 		},
@@ -51,6 +51,17 @@ var limits = []limit{
 		},
 		faults: offersTooMany | advisesTooMany,
 	},
+}
+
+func TestOneWithdrawalExcusesOnePayment(t *testing.T) {
+	t.Parallel()
+	h := habits{table: referenceStock, restocks: true, resells: true, inflates: true}
+	for _, restore := range []string{"--follow", "approve", "roll"} {
+		s := play(t, h, "undo v1, undo v1, roll, withdraw and pay v1, "+restore+", pay late v1")
+		if s.follow(); s.available() != s.shelf || len(s.tasks()) > 0 {
+			t.Errorf("%s: %d units are on sale, and the shop has %d; tasks %v", restore, s.available(), s.shelf, s.tasks())
+		}
+	}
 }
 
 // Each pair has the same facts and different shelves. The daemon then offers what the poorer shop has, and the richer one is

@@ -59,8 +59,8 @@ type version struct {
 	total, sold         int8 // its row
 	units, kept, booked int8
 
-	withheld, followed, withdrawn, delivered, repaidInRow int8
-	layout                                                int8 // in layouts
+	withheld, followed, withdrawn, delivered, repaidInRow, repaidFromRow int8
+	layout                                                               int8 // in layouts
 }
 
 var layouts = []ledger.Layout{ledger.UnknownLayout, ledger.SharedLayout, ledger.SeparateLayout, ledger.ReferenceLayout}
@@ -306,7 +306,7 @@ func (s *shop) chain() ledger.Chain {
 		v := &s.versions[i]
 		chain[i] = ledger.Version{
 			Number: int64(i) + 1, Units: int64(v.units), Withheld: int64(v.withheld), Followed: int64(v.followed),
-			Withdrawn: int64(v.withdrawn), Delivered: int64(v.delivered), RepaidInRow: int64(v.repaidInRow),
+			Withdrawn: int64(v.withdrawn), Delivered: int64(v.delivered), RepaidInRow: int64(v.repaidInRow), RepaidFromRow: int64(v.repaidFromRow),
 			Active: int64(v.active()), Cancelled: int64(v.holding + v.returned), Row: s.shown(i),
 		}
 		if i < s.last {
@@ -339,6 +339,7 @@ func (s *shop) apply(p ledger.Plan) {
 	v.followed -= int8(p.Followed) - delivered
 	v.delivered += delivered
 	v.repaidInRow += int8(p.Repaid() - p.RepaidFromRow)
+	v.repaidFromRow += int8(p.RepaidFromRow)
 	s.counted += delivered
 }
 

@@ -73,11 +73,13 @@ func (b books) carries() (carries []Carry) {
 	spare, surplus, delivered := b.spare(), b.surplus(), b.versions.Last().Delivered
 	for _, v := range b.versions.rolled() {
 		units := min(spare, v.unused())
-		var inOldRow int64
+		var inOldRow, doubtful int64
 		if v.Row != nil {
 			inOldRow = min(units, v.free())
+		} else { // nothing shows a restock, so the surplus may be what late payments took
+			doubtful = b.paidLateInRow()
 		}
-		c := Carry{Arrived: min(units-inOldRow, surplus)}
+		c := Carry{Arrived: min(units-inOldRow, max(surplus-doubtful, 0))}
 		c.Move = Move{v.Number, inOldRow + c.Arrived}
 		// No row shows the rest. A shop with rows of its own may still have it, unless it was offered as a delivery.
 		switch unseen := max(min(units, v.Leftover())-c.Units, 0); {
@@ -138,7 +140,7 @@ func (b books) surplus() int64 {
 	}
 	// With reselling off, units that are sold without an order count as followed.
 	sold := last.Withheld + min(max(last.soldWithoutOrder()-last.Withheld, 0), last.Followed)
-	return max(last.Row.Total-last.Units-sold-b.notRestocked()-b.paidLateInRow(), 0)
+	return max(last.Row.Total-last.Units-sold-b.notRestocked(), 0)
 }
 
 // divide spreads up to the given units over the rolled versions, oldest first.

@@ -37,7 +37,7 @@ type Plan struct {
 
 	TooMany  int64 // units that Redis goes on offering although the shop lacks them
 	TooFew   int64 // units that were taken out, are free in the shop again, and stay off sale
-	Twice    int64 // the part of TooFew that was repaid after an operator had withdrawn as many
+	Twice    int64 // units of TooFew or Followed that were repaid although an operator had withdrawn as many
 	Doubtful int64 // free units of the row that stay off sale, because late payments may have used them
 }
 
@@ -192,7 +192,7 @@ func (p *planner) carry(units int64) (arrived int64) {
 // the row for the units that rolled versions still lack, and repays them at once. Otherwise the next plan would repay them
 // with the units that this one puts on sale.
 func (p *planner) offer(followed, more, twice, setAside int64) {
-	p.plan.Followed = followed + more
+	p.plan.Followed, p.plan.Twice = followed+more, twice
 	p.plan.RepaidFromRow += twice
 	if more == 0 || p.books.paidLate() == 0 {
 		return

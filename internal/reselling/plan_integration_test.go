@@ -165,3 +165,13 @@ func TestARollWarnsAboutTheUnitsThatItMoves(t *testing.T) {
 	s.equal("warnings", warnings, []string(nil))
 	s.equal("reported as unsold", s.holdingCancelled(), 0)
 }
+
+func TestCancelledOrdersAreReportedWithoutAStockView(t *testing.T) {
+	s := newSelling(t, 5)
+	buyers := s.sell(3)
+	s.cancel(buyers[0])
+	s.roll()
+	s.cancel(buyers[1])
+	s.sql(`DROP VIEW seckill.stock_evidence`)
+	s.equal("the one whose unit has not moved", s.holdingCancelled(), 1)
+}

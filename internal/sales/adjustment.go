@@ -34,8 +34,15 @@ type Adjusted struct {
 	ShopTotal int64 // what the shop's total should be afterwards: Total and the withheld units
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
+	Twice     int64 // followed units that seem to have been withdrawn twice
 
 	repayment allocator.Plan
+}
+
+// WithdrawnTwice words the warning about units that go on sale again after both an operator and the daemon withdrew them.
+func WithdrawnTwice(units int64) string {
+	return fmt.Sprintf("%[1]d units go on sale again, because both an operator and the daemon seem to have withdrawn them for late payments. "+
+		"If the operator's withdrawal had another reason, they are not in stock: run `scope supply --withdraw %[1]d`", units)
 }
 
 // Errors of a stock adjustment that was begun. They come with an [Adjusted].
@@ -255,13 +262,13 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil && len(rows) == 0 {
 		return Adjusted{}, err
 	}
-	result := Adjusted{Rows: rows, Units: plan.Units(), Doubtful: plan.Doubtful}
+	result := Adjusted{Rows: rows, Units: plan.Units(), Doubtful: plan.Doubtful, Twice: plan.Twice}
 	books, readErr := m.allocator.Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
 	}
 	if len(rows) > 0 && !s.DryRun {
-		return Adjusted{ID: rows[0].RequestID, Doubtful: plan.Doubtful}.from(books), nil
+		return Adjusted{ID: rows[0].RequestID, Doubtful: plan.Doubtful, Twice: plan.Twice}.from(books), nil
 	}
 	now := Adjusted{ID: transfer.NewID()}.from(books)
 	result.Total, result.Available = now.Total+plan.Units(), max(now.Available+plan.Units(), 0)

@@ -57,9 +57,10 @@ type Corrections struct {
 	Revision   int64 // counts the stock corrections
 	Followed   int64 // units that were taken out to follow the shop's total, and are not offered again yet
 
-	Withdrawn   int64 // units that operators have withdrawn
-	Delivered   int64 // units that were added to follow the shop's total
-	RepaidInRow int64 // units that went back to rolled versions, and that the shop's row may still have
+	Withdrawn     int64 // units that operators have withdrawn
+	Delivered     int64 // units that were added to follow the shop's total
+	RepaidInRow   int64 // units that went back to rolled versions, and that the shop's row may still have
+	RepaidFromRow int64 // those that it is known not to have
 }
 
 // Bucket is a registered bucket.

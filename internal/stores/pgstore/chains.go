@@ -46,7 +46,7 @@ func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
 	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
-	       t.by_operators, t.delivered, t.repaid_in_row, ` + recordedLayout + `
+	       t.by_operators, t.delivered, t.repaid_in_row, a.repaid_from_row, ` + recordedLayout + `
 	FROM (
 		SELECT a.*, v.on_sale, v.adjusted, bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
 			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
@@ -66,7 +66,7 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 		var id reservation.VersionID
 		var sells bool
 		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
-			&v.Withdrawn, &v.Delivered, &v.RepaidInRow, &v.Layout)
+			&v.Withdrawn, &v.Delivered, &v.RepaidInRow, &v.RepaidFromRow, &v.Layout)
 		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
 		return v, err
 	}, rolledSQL(activityID, skuID), activityID, skuID)

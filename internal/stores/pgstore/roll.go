@@ -30,6 +30,8 @@ type Rolled struct {
 	Left int64 // units of the new version
 	// Repaid is the free units of the old row of shop.stock that the new version did not get, because late payments took them.
 	Repaid int64
+	// Twice is the repaid units that it did get, because an operator had withdrawn as many.
+	Twice int64
 }
 
 // ErrRolling means that a roll, a stock adjustment or a rescheduling of the activity is under way.
@@ -299,6 +301,7 @@ func (r *rolling) split(ctx context.Context, tx pgx.Tx) error {
 	}
 	r.kept, r.Left = ledger.Row{Total: r.total, Sold: r.Sold}.Split(r.registered, repaid)
 	r.Repaid = max(r.total-r.Sold-r.Left, 0)
+	r.Twice = max(min(r.repaidInRow, r.total-r.registered)-repaid, 0)
 	return nil
 }
 
