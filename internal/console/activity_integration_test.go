@@ -78,7 +78,29 @@ func TestARollChangesNoFigureOfThePages(t *testing.T) {
 	reads(t, v.page(s.activityPath()), "Sold 67", "!Paid")
 	s.exec(`ALTER VIEW seckill.order_evidence RENAME TO gone`)
 	reads(t, v.page("/"), "67 233")
-	reads(t, v.page(s.activityPath()), "Sold 67", "events may be missing", "!Units sold")
+	reads(t, v.page(s.activityPath()), "Sold 67", "The orders could not be read", "events may be missing", "!Units sold", "!Sold out after")
+}
+
+// The old version's Redis goes on counting the cancelled orders whose units a roll has moved.
+func TestARollAfterCancellationsShowsTheUnitsOnSale(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	tee := s.sellToo("tee")[0]
+	s.sellUnits(tee, 12)
+	v := s.browser(readToken)
+	s.daemon.Once(t.Context())
+	s.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id IN ('buyer-7-0', 'buyer-7-1')`)
+	s.operate(func(m *sales.Manager) error {
+		_, err := m.Roll(t.Context(), sales.Roll{ActivityID: tee.ActivityID, To: 8}, "alice", "resell")
+		return err
+	})
+	tee.Version = 8
+	for range 2 { // before a reconciliation has seen the cancellations, and after
+		reads(t, v.page("/"), "selling 2 10 240")
+		reads(t, v.page(s.activityPath()), "Sold 10 Total: 250", "Available 240")
+		reads(t, v.page(versionPath(tee)), "Available 40 Total: 40")
+		s.daemon.Once(t.Context())
+	}
 }
 
 func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {

@@ -24,6 +24,7 @@ const (
 type timelineData struct {
 	Earlier, Recent []eventRow
 	Incomplete      bool
+	OrdersRead      bool
 
 	Whole, Rush *salesChart // nil without orders, and without a rush
 	Rushes      []tab       // if there are several
@@ -72,7 +73,7 @@ func timelineOf(story timeline.Activity, shown activityRow, query url.Values, wo
 		marks = append(marks, chart.Mark{At: e.At, Number: i + 1, Text: e.Plain(words.lang), Tone: eventTones[e.Kind]})
 	}
 	fold := max(len(rows)-recentEvents, 0)
-	t := timelineData{Earlier: rows[:fold], Recent: rows[fold:], Incomplete: story.Unread != "", Untimed: untimed}
+	t := timelineData{Earlier: rows[:fold], Recent: rows[fold:], Incomplete: story.Unread != "", OrdersRead: story.Orders != nil, Untimed: untimed}
 	if len(times) == 0 {
 		return t
 	}

@@ -1,7 +1,9 @@
 package figures
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -79,6 +81,7 @@ func (t Table) add(stock Stock, snapshots []redisstore.Snapshot, orders map[rese
 		versions, own = append(versions, Counted{buckets, f.Units, f.Buyers.Cancelled, notInRedis}), append(own, f)
 		snapshots = snapshots[len(buckets):]
 	}
+	capUncounted(stock, versions, own)
 	shares, originsKnown := Join(stock, versions), stock.explainsAdjustments()
 	for i := len(versions) - 1; i >= 0; i-- {
 		first := versions[i].Buckets[0]
@@ -95,6 +98,25 @@ func (t Table) add(stock Stock, snapshots []redisstore.Snapshot, orders map[rese
 		chain := t.Chain(id)
 		chain.Add(version)
 		t.versions[id], t.chains[t.Last(id)] = version, chain
+	}
+}
+
+// capUncounted limits what a rolled version has sold to the units that stayed with it, unless its orders were counted after
+// the roll. Redis still shows the cancelled orders whose units have moved on, which would look like late payments.
+func capUncounted(stock Stock, versions []Counted, own []Figures) {
+	for i, share := range Join(stock, versions) {
+		if !share.Rolled {
+			continue
+		}
+		next := slices.IndexFunc(versions, func(v Counted) bool { return v.Buckets[0].Scope.Version == versions[i].Buckets[0].Successor })
+		successor := versions[next].Buckets[0]
+		if own[i].CountedAt.After(cmp.Or(successor.CurrentSince, successor.CreatedAt)) {
+			continue
+		}
+		u := &versions[i].Units
+		u.Sold = min(u.Sold, max(share.Units.forOrders(), 0))
+		u.Paid = min(u.Paid, u.Sold)
+		u.Unpaid, own[i].Buyers.Ordered = u.Sold.Minus(u.Paid), u.Sold
 	}
 }
 

@@ -434,8 +434,8 @@ count_turned_away:
   en: Also count requests that got no reservation
   zh: 同时统计未抢到的请求
 counted_ago:
-  en: Orders were counted {time} ago. Later sales are added from Redis.
-  zh: 订单统计于 {time}前，此后的销量取自 Redis。
+  en: Orders were counted {time} ago. Later sales are estimated from Redis.
+  zh: 订单统计于 {time}前，此后的销量按 Redis 估算。
 create_anyway:
   en: Create anyway
   zh: 确认无误，仍然创建
@@ -1080,6 +1080,9 @@ orders_REJECTED:
 orders_UNKNOWN:
   en: Could not be read
   zh: 无法读取
+orders_unread:
+  en: The orders could not be read, so this page lacks the sales chart, payments and sell-out times.
+  zh: 无法读取订单，因此本页缺少销量图、付款数和售罄时间。
 other_rounds:
   en: 'Not counted, because no roll joins them with this campaign:'
   zh: 以下版本不是由本场活动切换而来，未计入：
