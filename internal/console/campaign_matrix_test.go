@@ -143,7 +143,7 @@ func (c *campaign) create() {
 	c.b.heard() // discard the browser's own complaint about the HTTP status
 	c.sees("wrong", "Asia/Shanghai", "#N/A", c.scope(0).SKUID)
 	c.upload("100")
-	c.sees("create", c.word("skus", "n", campaignSKUs), "20\u202f000", c.local(starts), c.local(c.ends))
+	c.sees("create", c.word("skus", "n", campaignSKUs), "20,000", c.local(starts), c.local(c.ends))
 	c.pickColumns()
 	c.follow(`button[value="create"]`)
 	c.sees("created", `"Variant ID"`, `"Promo quota"`, "20000")
@@ -191,7 +191,7 @@ func (c *campaign) pickColumns() {
 	c.b.do(chromedp.SendKeys(chromedp.CSS("#units_column"), "6."))
 	c.b.until(`document.querySelector("#confirm button").disabled`) // it would sell the warehouse's stock
 	c.follow(`.columns button`)
-	c.sees("columns-chosen", "20\u202f000")
+	c.sees("columns-chosen", "20,000")
 }
 
 func (c *campaign) previewFile(content string) {
@@ -242,7 +242,7 @@ func (c *campaign) decideGroup() {
 func (c *campaign) end() {
 	c.b.visit("/activities/" + c.activity)
 	c.follow(`button[formaction$="/close"]`)
-	c.sees("close", c.word("close_warning"), "19\u202f706")
+	c.sees("close", c.word("close_warning"), "19,706")
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow("#reason", "the evening is over")
 	c.wantInRedis(lua.StateClosed, campaignSKUs)

@@ -184,7 +184,7 @@ func number(n int64) string {
 		digits--
 	}
 	for i := len(text) - 3; digits > 3; i, digits = i-3, digits-3 {
-		text = text[:i] + "\u202f" + text[i:]
+		text = text[:i] + "," + text[i:]
 	}
 	return text
 }

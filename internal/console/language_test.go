@@ -71,7 +71,7 @@ func TestNamed(t *testing.T) {
 
 func TestNumber(t *testing.T) {
 	t.Parallel()
-	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1\u202f000", -1234567: "-1\u202f234\u202f567", 123456: "123\u202f456"} {
+	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", -1234567: "-1,234,567", 123456: "123,456"} {
 		if got := number(n); got != want {
 			t.Errorf("%d is %q, want %q", n, got, want)
 		}

@@ -36,14 +36,15 @@ func TestMatrixScreenshots(t *testing.T) {
 	const activity, report = "/activities/" + eveningActivity, "/account?activity=" + eveningActivity
 	for language, pictures := range map[string][]screenshot{
 		"en": {
-			{"activity", activity, "light", wide, 1050},
+			{"activity", activity, "light", wide, 1036},
+			{"activity-skus", activity + "#sales", "light", wide, 480},
 			{"overview", "/", "light", wide, 900},
 			{"account", report, "light", wide, 1100},
 			{"version", "/scopes/" + eveningActivity + "/88003/2", "dark", wide, 900},
 			{"phone", activity, "light", narrow, 1130},
 		},
 		"zh-CN": {
-			{"activity-zh", activity, "light", wide, 1050},
+			{"activity-zh", activity, "light", wide, 1036},
 			{"overview-zh", "/", "light", wide, 900},
 			{"account-zh", report, "light", wide, 1100},
 		},
@@ -58,6 +59,10 @@ func TestMatrixScreenshots(t *testing.T) {
 					b.save(screenshot{"task", task, "light", wide, 900})
 				}
 			})
+			b.visit(activity)
+			if !evaluate[bool](b, `[...document.querySelector("#headline").children].every(line => line.matches(".good"))`) {
+				t.Errorf("the campaign does not end calmly: %s", evaluate[string](b, `document.querySelector("#headline").innerText`))
+			}
 			for _, picture := range pictures {
 				b.save(picture)
 			}
