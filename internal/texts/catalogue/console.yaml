@@ -434,8 +434,8 @@ count_turned_away:
   en: Also count requests that got no reservation
   zh: 同时统计未抢到的请求
 counted_ago:
-  en: Orders were counted {time} ago. Later sales are estimated from Redis.
-  zh: 订单统计于 {time}前，此后的销量按 Redis 估算。
+  en: Orders were counted {time} ago.
+  zh: 订单统计于 {time}前。
 create_anyway:
   en: Create anyway
   zh: 确认无误，仍然创建
@@ -1609,6 +1609,9 @@ sold_chart:
 sold_chart_description:
   en: Units sold by each moment, without cancelled orders. The timeline below lists the numbered events, with the units sold by then.
   zh: 各时刻的累计售出件数，不含已取消的订单。带编号的事件及当时的售出件数见下方的时间线。
+sold_since:
+  en: Later sales are estimated from Redis.
+  zh: 此后的销量按 Redis 估算。
 sold_from_redis:
   en: Orders have not been counted, so Sold comes from Redis and includes cancelled orders that still hold a unit.
   zh: 订单尚未统计，“已售”取自 Redis，包含仍占用库存的已取消订单。
