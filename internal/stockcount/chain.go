@@ -10,7 +10,7 @@ import (
 func Facts(v Version) ledger.Version {
 	facts := ledger.Version{
 		Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed,
-		Withdrawn: v.Booked.Withdrawn, Delivered: v.Booked.Delivered, RepaidInRow: v.Booked.RepaidInRow, RepaidFromRow: v.Booked.RepaidFromRow,
+		Withdrawn: v.journal.Withdrawn, Delivered: v.journal.Delivered, RepaidInRow: v.journal.RepaidInRow, RepaidFromRow: v.journal.RepaidFromRow,
 	}
 	for _, b := range v.Buckets {
 		facts.Units += b.Supplied

@@ -43,6 +43,7 @@ type Version struct {
 	Successor int64         // the version that a roll has begun after it; 0: none
 	Kept      *int64        // the units that the roll left with it; nil until the successor has the others
 	layout    ledger.Layout // as recorded for that roll
+	journal   JournalSums
 }
 
 // LayoutField returns the layout that a version's roll has recorded, for the registry to set. It is no exported field or
@@ -56,12 +57,18 @@ type Corrections struct {
 	Offset     int64 // what the shop's total should have beyond Redis's units and the withheld ones
 	Revision   int64 // counts the stock corrections
 	Followed   int64 // units that were taken out to follow the shop's total, and are not offered again yet
+}
 
+// JournalSums are further sums of a version's stock adjustments, which only the ledger reads.
+type JournalSums struct {
 	Withdrawn     int64 // units that operators have withdrawn
 	Delivered     int64 // units that were added to follow the shop's total
 	RepaidInRow   int64 // units that went back to rolled versions, and that the shop's row may still have
 	RepaidFromRow int64 // those that it is known not to have
 }
+
+// JournalField returns a version's sums for the registry to set, like [LayoutField].
+func JournalField(v *Version) *JournalSums { return &v.journal }
 
 // Bucket is a registered bucket.
 type Bucket = reservation.Bucket

@@ -215,10 +215,11 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]r
 	var anyAccepted bool
 	var v reconcile.Version
 	var b reconcile.Bucket
+	journal := stockcount.JournalField(&v)
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
 		&v.Booked.Difference, &v.Booked.Withheld, &v.Booked.Offset, &v.Booked.Revision, &v.Booked.Followed,
-		&v.Booked.Withdrawn, &v.Booked.Delivered, &v.Booked.RepaidInRow, &v.Booked.RepaidFromRow, &v.Successor, &v.Kept, stockcount.LayoutField(&v),
+		&journal.Withdrawn, &journal.Delivered, &journal.RepaidInRow, &journal.RepaidFromRow, &v.Successor, &v.Kept, stockcount.LayoutField(&v),
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {
