@@ -281,7 +281,9 @@ func TestShowingTheLayoutWaitsForNoTableOfTheShop(t *testing.T) {
 	}
 	s.lock("public.sales")
 	s.run(exitDone, "scope show $ACTIVITY --output json", `"stock_layouts"`, `"shared"`)
+	s.run(exitDone, "scope show $ACTIVITY", "Stock layout shared", "cannot add up the versions", "lock timeout")
 	s.lock("public.stock")
+	s.run(exitDone, "scope show $ACTIVITY", "ACTIVE", "the stock layout is not shown")
 	s.run(exitDone, "scope show $ACTIVITY --output json", "ACTIVE", "the stock layout is not shown", "lock timeout")
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/services"
@@ -15,15 +14,16 @@ import (
 )
 
 // printRolledSKUs adds the figures of the shown SKUs that were rolled, since the table has only one of their versions.
-func printRolledSKUs(ctx context.Context, svc *services.Services, out *result, shown []pgstore.RegisteredScope) error {
+// They go to standard error, because scripts read the table's rows.
+func (a *app) printRolledSKUs(ctx context.Context, svc *services.Services, shown []pgstore.RegisteredScope) {
 	scopes, err := rolledVersions(ctx, svc.Postgres, shown)
 	var table figures.Table
 	if err == nil && scopes != nil {
 		table, err = readFigures(ctx, svc, scopes)
 	}
 	if err != nil {
-		out.a.warn("cannot add up the versions of rolled SKUs: " + err.Error())
-		return nil
+		a.warn("cannot add up the versions of rolled SKUs: " + err.Error())
+		return
 	}
 	var lines []string
 	for _, buckets := range pgstore.SplitScopes(shown, reservation.Scope.VersionID) {
@@ -38,10 +38,9 @@ func printRolledSKUs(ctx context.Context, svc *services.Services, out *result, s
 		}
 		lines = append(lines, line)
 	}
-	if lines == nil {
-		return nil
+	for _, line := range capped(lines) {
+		a.sayf("%s", line)
 	}
-	return out.line("\n%s", strings.Join(capped(lines), "\n"))
 }
 
 // rolledVersions lists the buckets of the SKUs' versions that rolls have joined.

@@ -341,10 +341,10 @@ func showScopesWith(ctx context.Context, svc *services.Services, out *result, de
 	}{1, apitypes.NonNil(live), details.list, details.layouts}, func() error {
 		err := errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
 			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out.a.stderr, details.layouts))
-		if err != nil || !details.acrossVersions {
-			return err
+		if details.acrossVersions {
+			out.a.printRolledSKUs(ctx, svc, registered)
 		}
-		return printRolledSKUs(ctx, svc, out, registered)
+		return err
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}

@@ -31,7 +31,7 @@ type Shop struct {
 // Product gives access to what people see.
 type Product struct {
 	Page    func(path string) (html string, err error)
-	Command func(args ...string) (stdout string, err error)
+	Command func(args ...string) (printed string, err error)
 	// Reconciles says that `reconcile` can run. It cannot on a simulation's clock.
 	Reconciles bool
 }

@@ -48,10 +48,14 @@ type TimedOrder struct {
 const earliestStamp = 36 * time.Hour
 
 // EachOrderOfActivity calls do for the orders of some buckets of one activity, and for those of their SKUs that name no
-// version and may be as young. It reports whether the view has the column paid.
+// version and may be as young. It reports whether the view has the column paid. It waits only briefly for a lock,
+// because its callers can do without the orders.
 func (s *Store) EachOrderOfActivity(ctx context.Context, scopes []RegisteredScope, do func(TimedOrder)) (hasPaid bool, err error) {
 	span := spanOf(scopes)
 	err = s.withoutJIT(ctx, "read the orders of activity "+span.activityID, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '1s'`); err != nil {
+			return err
+		}
 		var paid string
 		if paid, hasPaid, err = paidColumn(ctx, tx); err != nil {
 			return err

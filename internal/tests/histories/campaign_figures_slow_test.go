@@ -59,5 +59,5 @@ func (c *campaign) runProgram(args ...string) (string, error) {
 	if err != nil {
 		err = fmt.Errorf("%w: %s", err, &stderr)
 	}
-	return string(out), err
+	return string(out) + stderr.String(), err
 }
