@@ -86,6 +86,11 @@ func (c *Console) readActivity(ctx context.Context, d *activityData, scopes []pg
 	return story, nil
 }
 
+// AnySoldOut reports whether a SKU is known to have sold out.
+func (d *activityData) AnySoldOut() bool {
+	return slices.ContainsFunc(d.Sales, func(v *versionRow) bool { return !v.SoldOut.At.IsZero() })
+}
+
 // Narrowed lists the SKUs that the filter lets through, or none if it lets all through.
 func (d *activityData) Narrowed() []string {
 	if len(d.List.Matching) == len(d.Sales) {

@@ -66,8 +66,8 @@ func TestARollChangesNoFigureOfThePages(t *testing.T) {
 
 	reads(t, v.page(s.activityPath()+"?version=7"), "Version 7", "Sold 62 Total: 62", "Available 0", "Units sold 62", "tee rolled to v8")
 	reads(t, v.page(s.activityPath()+"?version=8"), "Version 8", "Sold 5 Total: 238", "Available 233", "Units sold 5")
-	reads(t, v.page(rolled), "rolled to v8", "Available 0 Total: 12", "!38")
-	reads(t, v.page("/?show=ended&q=tee"), "tee · v7 rolled to v8", "0 12 0", "!38 12")
+	reads(t, v.page(rolled), "rolled to v8", "Available 0 Total: 12", "closed 50 0 12")
+	reads(t, v.page("/?show=ended&q=tee"), "tee · v7 rolled to v8", " 0 12 0 ")
 	_, preview := v.submit(s.activityPath(), s.activityPath()+"/pause", url.Values{"dry_run": {"true"}, "version": {"8"}})
 	reads(t, v.press(preview, "pause", "a break"), "Paused.", "Sold 67")
 
