@@ -81,6 +81,29 @@ func TestARollChangesNoFigureOfThePages(t *testing.T) {
 	reads(t, v.page(s.activityPath()), "Sold 67", "The orders could not be read", "events may be missing", "!Units sold", "!Sold out after")
 }
 
+func TestSalesAfterAReusedOrderCountAreSold(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	tee := s.sellToo("tee")[0]
+	s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
+		SELECT id, id, id, $1, 'tee', 7, 0, id, 'CANCELLED' FROM generate_series(1, 5000) AS n, concat('resold-', n) AS id`, tee.ActivityID)
+	v := s.browser(readToken)
+	reads(t, v.page(s.activityPath()), "Sold 0 Total: 250", "5,000 Still holding a unit: 0")
+	s.sellUnits(tee, 3)
+	reads(t, v.page(s.activityPath()), "Sold 3 Total: 250", "Available 247", "5,000 Still holding a unit: 0")
+}
+
+func TestPaidAndCancelledOrdersAreShownWithoutRedis(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	tee := s.sellToo("tee")[0]
+	s.sellUnits(tee, 5)
+	s.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id = 'buyer-7-0'`)
+	s.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE user_id IN ('buyer-7-1', 'buyer-7-2')`)
+	s.redis.Del(t.Context(), tee.MetaKey(), tee.StockKey())
+	reads(t, s.browser(readToken).page(s.activityPath()), "Paid 2 Unpaid", "Available ≥ 200", "Cancelled orders 1 Still", "– 2 –")
+}
+
 // The old version's Redis goes on counting the cancelled orders whose units a roll has moved.
 func TestARollAfterCancellationsShowsTheUnitsOnSale(t *testing.T) {
 	t.Parallel()

@@ -45,7 +45,7 @@ type Console struct {
 
 	saleReportTurn chan struct{} // held while a page reads a whole sale
 	rebuilds       rebuilds
-	timelines      timeline.Reader
+	timelines      *timeline.Reader
 }
 
 // New prepares a console; [Console.Register] puts it on a server.
@@ -56,7 +56,7 @@ func New(o Options) (*Console, error) {
 	if o.Patience <= 0 {
 		o.Patience = 3 * time.Second
 	}
-	c := &Console{saleReportTurn: make(chan struct{}, 1), Options: o}
+	c := &Console{saleReportTurn: make(chan struct{}, 1), timelines: timeline.NewReader(o.Patience), Options: o}
 	var err error
 	if c.pages, err = listPages(); err != nil {
 		return nil, err

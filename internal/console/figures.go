@@ -44,12 +44,15 @@ func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from inspe
 // Rolled reports whether a roll has moved the version's unsold units on.
 func (v *versionRow) Rolled() bool { return v.Last.Version > v.Version }
 
-// Figure writes one of the row's figures.
-func (v *versionRow) Figure(n figures.Count) string {
+// Figure writes one of the row's figures that need Redis.
+func (v *versionRow) Figure(n figures.Count) string { return v.AtLeast(v.OrderFigure(n)) }
+
+// OrderFigure writes a figure that comes from the orders alone, and so is whole even if buckets are unreadable.
+func (*versionRow) OrderFigure(n figures.Count) string {
 	if n == figures.Unknown {
 		return dash
 	}
-	return v.AtLeast(number(int64(n)))
+	return number(int64(n))
 }
 
 // JustCounted reports whether the orders were counted for this very page, so that their age needs no mention.

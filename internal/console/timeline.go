@@ -56,7 +56,7 @@ type salesChart struct {
 func (c *Console) readTimeline(ctx context.Context, scopes []pgstore.RegisteredScope) timeline.Activity {
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
-	story := c.timelines.Read(ctx, c.Daemon.SaleReports().Postgres, scopes)
+	story := c.timelines.Read(ctx, c.Daemon.SaleReports().Postgres, c.Daemon.Redis, scopes)
 	if story.Unread != "" {
 		c.Log.DebugContext(ctx, "the timeline is incomplete", "activity", scopes[0].Scope.ActivityID, "error", story.Unread)
 	}

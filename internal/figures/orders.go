@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -79,6 +80,22 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 	slices.SortFunc(orders.MadeAt, time.Time.Compare)
 	slices.SortFunc(orders.SoldAt, time.Time.Compare)
 	return orders
+}
+
+// NoteHolding adds to the result of [ReadOrders] what Redis held at that time. There is a snapshot of each scope.
+func NoteHolding(orders map[reservation.VersionID]Orders, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {
+	holding := map[reservation.VersionID]Count{}
+	for i, s := range snapshots {
+		id, units := scopes[i].Scope.VersionID(), Unknown
+		if s.Err == nil && s.Configured() {
+			units = Count(max(s.Reserved-s.Expiry, 0))
+		}
+		holding[id] = Sum(holding[id], units)
+	}
+	for id, o := range orders {
+		o.Holding = holding[id]
+		orders[id] = o
+	}
 }
 
 // Reconciled returns the order counts of a reconciliation, which may be nil. It reads no orders. A reconciliation skips

@@ -94,7 +94,7 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 		total.add(counted)
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
 	}
-	a.Total, a.Timeline = total.figures(), new(timeline.Reader).Read(ctx, r.Postgres, buckets).Timeline
+	a.Total, a.Timeline = total.figures(), timeline.Read(ctx, r.Postgres, buckets).Timeline
 	return a, nil
 }
 

@@ -36,7 +36,7 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 	s.must(err)
 
 	var got timeline.Activity
-	read := func() { got = new(timeline.Reader).Read(t.Context(), store, scopes) }
+	read := func() { got = timeline.Read(t.Context(), store, scopes) }
 	s.wantEach("a timeline", skus, 0.1, read)
 	var story []string
 	for _, e := range got.Events {
@@ -51,8 +51,8 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 			t.Errorf("%d rows of %s for %d orders", rows, tables, orders)
 		}
 	}
-	var page timeline.Reader
-	refresh := func() error { page.Read(t.Context(), store, scopes); return nil }
+	page := timeline.NewReader(time.Minute)
+	refresh := func() error { page.Read(t.Context(), store, s.redis, scopes); return nil }
 	s.must(refresh())
 	if rows := s.rowsReadOf("orders%", store, func() error { return errors.Join(refresh(), refresh(), refresh()) }); rows >= 3*orders {
 		t.Errorf("three refreshes of a page read %d orders", rows)
