@@ -52,12 +52,11 @@ func (m *Monitor) inherit(ctx context.Context) error {
 func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 	*w = stockWatch{
 		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: condition.Tracker[reservation.VersionID]{},
-		unwatched: condition.Tracker[reservation.VersionID]{}, expired: map[reservation.VersionID]int64{}, waiting: map[reservation.VersionID]int64{},
+		unwatched: condition.Tracker[reservation.VersionID]{}, expired: map[reservation.VersionID]int64{},
 	}
 	for _, h := range stored.Unsold {
 		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
 		w.expired[h.Sale] = h.Expired
-		w.waiting[h.Sale] = h.Expired
 	}
 	for _, h := range stored.Lacking {
 		w.lacking[h.Sale] = condition.Restored(now.Add(-h.Lasted))

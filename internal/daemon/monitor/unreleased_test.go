@@ -1,7 +1,9 @@
 package monitor
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -55,5 +57,15 @@ func TestADecreaseDuringIncompleteChecksIsNotSubtractedTwice(t *testing.T) {
 	measured := []pgstore.SaleImpact{{Sale: scope.VersionID(), Units: 24, Expired: 24}}
 	if unsold := stillUnsold(measured, m.impacts.waiting, expiredWithoutClaim(seen)); len(unsold) != 1 || unsold[0].Units != 24 {
 		t.Errorf("got %+v, want 24 unsold units", unsold)
+	}
+}
+
+// Overdue reservations include those that the shop has rejected. They have a claim, so no early check counts them.
+func TestTheFirstCheckAfterARestartKeepsTheUnsoldUnits(t *testing.T) {
+	measured := []pgstore.SaleImpact{{Sale: reservation.VersionID{ActivityID: "1", SKUID: "2", Version: 1}, Units: 30, Expired: 30}}
+	var w stockWatch
+	w.inherit(pgstore.StockImpact{Unsold: measured}, time.Now())
+	if unsold := stillUnsold(measured, w.waiting, expiredWithoutClaim(fencer.Seen{Complete: true})); !slices.Equal(unsold, measured) {
+		t.Errorf("got %+v, want %+v", unsold, measured)
 	}
 }
