@@ -83,7 +83,7 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
 		unasked, followed := o.Plan(k.returns, ledger.Permission{}), o.Plan(k.returns, ledger.Permission{Grant: true})
-		taken, more := unasked.TooFew, followed.Carried()+followed.Followed-(followed.Repaid()-unasked.Repaid())
+		taken, more := unasked.TooFew, followed.Unoffered(unasked)
 		switch {
 		case o.LacksRow && k.onSale(v) != nil:
 			out = append(out, contradiction{
@@ -104,9 +104,23 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 			c.cause = CauseShopHasMore
 			c.message = fmt.Sprintf("the shop has %d units that Redis does not offer: its total is %d, and Redis has %d", more, o.Total, o.Units)
 			out = append(out, c)
+		case followed.Doubtful+followed.InOldRows > 0:
+			c := offerContradiction(CheckOffersTooFew, at, o, followed.Doubtful+followed.InOldRows)
+			c.cause, c.severity, c.message = CauseShopHasMore, SeverityInfo, unprovenUnits(followed)
+			out = append(out, c)
 		}
 	}
 	return out
+}
+
+// unprovenUnits says what to do about free units that only a count of the goods can prove.
+func unprovenUnits(p ledger.Plan) string {
+	if p.Doubtful > 0 {
+		return fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them: "+
+			"if they are in stock, run `scope supply --add %[1]d` (in shop.stock, lower the row's total by %[1]d first); otherwise only lower the total", p.Doubtful)
+	}
+	return fmt.Sprintf("%d free units in the rows of earlier versions stay off sale, because they may have moved to this version already: "+
+		"take them out of those totals; if they are in stock besides those on sale, also add them to this version's total and run `scope supply --follow`", p.InOldRows)
 }
 
 func offerContradiction(check string, at *scopeReading, o stockcount.Offer, units int64) contradiction {

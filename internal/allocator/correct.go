@@ -94,7 +94,7 @@ func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyReques
 // Correct records a plan, and moves the units that are available. Those that are not are taken as they come free.
 // It returns the new rows. A plan that is out of date is [pgstore.ErrCorrectedMeanwhile].
 func (k *Keeper) Correct(ctx context.Context, p Plan, reason string) ([]transfer.Transfer, error) {
-	if !p.Moves() && p.Difference == p.Seen.Corrections.Difference {
+	if !p.Moves() && p.RepaidFromRow == 0 && p.Difference == p.Seen.Corrections.Difference {
 		return nil, nil
 	}
 	r := transfer.SupplyRequest{Key: p.Version, Units: p.Units(), ID: transfer.NewID(), Actor: k.actor, Reason: reason}
@@ -156,13 +156,17 @@ func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken
 }
 
 // PlanRepayment plans only the withdrawal of the units that rolled versions lack for their late payments. adding is
-// stock that the version is about to get. Without a debt, it does not read Redis.
+// stock that the version is about to get. That may also settle units that were repaid earlier. Without
+// either, it does not read Redis.
 func (k *Keeper) PlanRepayment(ctx context.Context, v reservation.VersionID, adding int64) (Plan, error) {
 	chain, err := k.postgres.Chain(ctx, v)
-	if err != nil || chain.Debt() == 0 {
+	if err != nil || chain.Debt() == 0 && min(adding, chain.RepaidInRow()) == 0 {
 		return Plan{}, err
 	}
 	p, err := k.Plan(ctx, v, ledger.Permission{Adding: adding})
+	if chain.Debt() == 0 && Refused(err) { // the addition does not depend on the count
+		return Plan{}, nil
+	}
 	p.Plan = p.OnlyRepayments()
 	return p, err
 }

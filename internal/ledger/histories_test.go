@@ -20,6 +20,7 @@ var (
 		{"--follow", (*shop).follow},
 		{"--from-version", (*shop).carryAsAdvised},
 		{"move the totals", (*shop).moveAsAdvised},
+		{"--add", (*shop).addDoubtful},
 		{"approve", (*shop).approve},
 		{"release", (*shop).release},
 	}
@@ -27,12 +28,20 @@ var (
 )
 
 func allEvents() []event {
-	all := append([]event{{"roll", (*shop).roll}, {"sell", (*shop).sell}, {"deliver", (*shop).deliver}, {"withdraw", (*shop).withdraw}}, advice...)
+	all := append([]event{
+		{"roll", (*shop).roll},
+		{"sell", (*shop).sell},
+		{"deliver", (*shop).deliver},
+		{"withdraw", (*shop).withdraw},
+		{"sell offline", (*shop).sellOffline},
+		{"write off", (*shop).writeOff},
+	}, advice...)
 	for i := range int8(maxVersions) {
 		in := func(name string, do func(*shop, int8) bool) event {
 			return event{fmt.Sprintf("%s v%d", name, i+1), func(s *shop) bool { return i <= s.last && do(s, i) }}
 		}
-		all = append(all, in("undo", (*shop).undo), in("archive", (*shop).archive), in("pay late", (*shop).payLate), in("withdraw and pay", (*shop).withdrawAndPay))
+		all = append(all, in("undo", (*shop).undo), in("delete", (*shop).deleteInstead), in("archive", (*shop).archive),
+			in("pay late", (*shop).payLate), in("withdraw and pay", (*shop).withdrawAndPay))
 	}
 	return all
 }
@@ -49,7 +58,11 @@ func allHabits() (all []habits) {
 	return append(all,
 		habits{table: referenceStock, restocks: true, inflates: true},
 		habits{table: referenceStock, restocks: true, resells: true, inflates: true},
-		habits{table: rowPerVersion, restocks: true, resells: true, inflates: true})
+		habits{table: rowPerVersion, restocks: true, resells: true, inflates: true},
+		habits{table: rowPerVersion, restocks: true, resells: true, forgets: true},
+		habits{table: referenceStock, restocks: true, resells: true, mixes: true},
+		habits{table: rowPerVersion, restocks: true, resells: true, mixes: true},
+		habits{table: oneRowUnderEach, restocks: true, resells: true, mixes: true})
 }
 
 // after returns the state after an event and the daemon's response.
@@ -82,7 +95,7 @@ func play(t *testing.T, h habits, history string) shop {
 }
 
 // fault is a set of violations of the property.
-type fault uint8
+type fault uint16
 
 const (
 	offersTooMany fault = 1 << iota
@@ -93,6 +106,8 @@ const (
 	needlessAdvice
 	needlessTask
 	silentOversale
+	exceedsAuthority
+	carriesDeleted
 )
 
 func (f fault) String() string {
@@ -100,6 +115,7 @@ func (f fault) String() string {
 	for i, name := range []string{
 		"offers more than the shop has", "the advice offers more than the shop has", "offers too few, and says so", "silently offers too few",
 		"counts a unit twice or not at all", "advises what cannot be done", "opens a needless task", "hides an oversale",
+		"the daemon offers what no operator has put on sale", "the daemon carries the unit of a missing order",
 	} {
 		if f&(1<<i) != 0 {
 			names = append(names, name)
@@ -118,7 +134,7 @@ func faultIf(violated bool, f fault) fault {
 // outcome is what went wrong in a state, or after following its advice.
 type outcome struct {
 	faults  fault
-	limits  uint8 // a bit for each of the limits that explain some of them
+	limits  uint16 // a bit for each of the limits that explain some of them
 	unknown fault // those that no limit explains
 }
 
@@ -156,11 +172,13 @@ func (x explorer) state(s shop) *state {
 }
 
 func (s *state) faults() fault {
-	healthy := s.past&(deletedOrder|archivedOrder) == 0 && s.shelf >= 0
+	healthy := s.past&(deletedOrder|archivedOrder|lostUnit) == 0 && s.shelf >= 0
 	return faultIf(s.available() > max(s.shelf, 0) && !slices.Contains(s.tasks, "offers_too_many"), offersTooMany) |
 		faultIf(s.counted > s.owned, wrongTotal) |
 		faultIf(healthy && len(s.tasks) > 0, needlessTask) |
-		faultIf(s.shelf < 0 && !slices.Contains(s.tasks, "oversold"), silentOversale)
+		faultIf(s.shelf < 0 && !slices.Contains(s.tasks, "oversold"), silentOversale) |
+		faultIf(s.past&overreached != 0, exceedsAuthority) |
+		faultIf(s.past&carriedUncancelled != 0, carriesDeleted)
 }
 
 // followAdvice runs the advised commands in every order, until none is left.
@@ -172,6 +190,9 @@ func (x explorer) followAdvice(s *state) outcome {
 	var ends outcome
 	finished := true
 	for _, command := range advice {
+		if s.available() > s.owned+firstUnits { // the advice would go on for ever
+			break
+		}
 		if next, changed := s.after(command); changed {
 			ends, finished = ends.and(x.followAdvice(x.state(next))), false
 		}
@@ -190,10 +211,11 @@ func (s *state) finalFaults() fault {
 	}
 	// With or without a roll, a deleted order's unit waits under its task while the shop has sold others without an order.
 	if max(s.available(), 0)+s.onSale().deleted < s.shelf {
-		said := s.plan(everything).Doubtful > 0 || s.past&warnedOfRepaid != 0 || len(s.tasks) > 0
+		p := s.plan(everything)
+		said := p.Doubtful+p.InOldRows > 0 || s.past&warnedOfRepaid != 0 || len(s.tasks) > 0
 		return faults | faultIf(said, offersTooFew) | faultIf(!said, offersTooFewSilently)
 	}
-	allRestocked := s.restocks && s.past&archivedOrder == 0 // otherwise a delivery may replace a unit without being recorded
+	allRestocked := s.restocks && s.past&(archivedOrder|lostUnit) == 0 // otherwise a delivery may replace a unit without being recorded
 	return faults | faultIf(allRestocked && s.counted < s.owned, wrongTotal) | faultIf(len(s.chain().Carries()) > 0, needlessAdvice)
 }
 
@@ -235,11 +257,12 @@ func explore(h habits, maxEvents int, judge func(s *state, o outcome, histories 
 	}
 }
 
-func checkHistories(t *testing.T, maxEvents int) {
+// checkHistories returns how many histories meet each limit.
+func checkHistories(t *testing.T, shops []habits, maxEvents int) []int64 {
 	t.Helper()
 	var played int64
 	limited := make([]int64, len(limits))
-	for _, h := range allHabits() {
+	for _, h := range shops {
 		var reported fault
 		explore(h, maxEvents, func(s *state, o outcome, histories int64) {
 			played += histories
@@ -252,18 +275,18 @@ func checkHistories(t *testing.T, maxEvents int) {
 			}
 		})
 	}
-	t.Logf("%d histories of up to %d events in %d shops", played, maxEvents, len(allHabits()))
+	t.Logf("%d histories of up to %d events in %d shops", played, maxEvents, len(shops))
 	for i, l := range limits {
 		t.Logf("%d meet a limit: %s", limited[i], l.name)
-		if limited[i] == 0 {
-			t.Errorf("no history meets the limit %q", l.name)
-		}
 	}
+	return limited
 }
 
 // After any history, with rolls anywhere, and the advice followed in any order: no shop offers more than it has, no unit
 // counts twice, and a healthy shop has no task. With reselling and a stock view, exactly the shelf is on sale.
 func TestARollChangesNothingThatAShopCanSee(t *testing.T) {
 	t.Parallel()
-	checkHistories(t, 5)
+	if i := slices.Index(checkHistories(t, append(allHabits(), habits{table: rowPerVersion, restocks: true, resells: true, loses: true}), 5), 0); i >= 0 {
+		t.Errorf("no history meets the limit %q", limits[i].name)
+	}
 }

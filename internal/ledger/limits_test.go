@@ -34,23 +34,100 @@ var limits = []limit{
 	{
 		name:    "the layout is unknown",
 		applies: func(s *shop) bool { return s.past&guessedLayout != 0 },
-		faults:  needlessTask | offersTooFew,
+		faults:  needlessTask | offersTooFew | wrongTotal,
 	},
-	// In the last two, the shop's own records are wrong, and the ledger cannot err on the safe side. The manual names them.
 	{
-		name: "the shop has inflated a total beside a withdrawal, and an operator approves, follows or rolls",
+		name:    "a write-off or an offline sale has met the units of a rolled version",
+		applies: func(s *shop) bool { return s.past&lostUnit != 0 && s.last > 0 },
+		faults:  needlessAdvice | offersTooFew,
+	},
+	// In the rest, the ledger cannot err on the safe side. The manual names them.
+	{
+		name:    "an inflated total beside a withdrawal passes for a unit that was withdrawn for a late payment",
+		applies: (*shop).withdrawalsCoverExcess,
+		faults:  needlessTask | silentOversale,
+	},
+	{
+		name:    "an operator has then approved, followed or rolled despite the warning",
+		applies: func(s *shop) bool { return s.past&restoredTwice != 0 && s.withdrawalsCoverExcess() },
+		faults:  advisesTooMany | offersTooMany | wrongTotal,
+	},
+	{
+		name: "a deleted order passes for a cancelled one whose unit has already moved",
 		applies: func(s *shop) bool {
-			return s.past&inflatedTotal != 0 && slices.ContainsFunc(s.versions[1:], func(v version) bool { return v.withdrawn > 0 })
+			return s.mixes && slices.ContainsFunc(s.versions[:s.last], func(v version) bool { return v.deleted > 0 && v.holding+v.returned+v.paid > 0 })
 		},
-		faults: needlessTask | advisesTooMany | offersTooMany | wrongTotal | silentOversale,
+		faults: carriesDeleted,
 	},
 	{
-		name: "without a view, an archived order hides a late payment",
+		name: "a late payment has inflated a total after its unit had moved to the new row, which passes for a delivery",
 		applies: func(s *shop) bool {
-			return s.table == noView && s.past&archivedOrder != 0 && slices.ContainsFunc(s.versions[:s.last], func(v version) bool { return v.paid > 0 && v.deleted > 0 })
+			return s.past&movedAhead != 0 && s.past&inflatedTotal != 0 && s.excess() <= s.inRolled(func(v version) int8 { return v.paid })
+		},
+		faults: advisesTooMany | offersTooMany | wrongTotal,
+	},
+	{
+		name: "without a view, an archived order hides a late payment or passes for a cancelled one",
+		applies: func(s *shop) bool {
+			return s.table == noView && s.past&archivedOrder != 0 &&
+				s.excess() <= s.inRolled(func(v version) int8 { return v.deleted * min(v.paid+v.holding+v.returned, 1) })
 		},
 		faults: offersTooMany | advisesTooMany,
 	},
+}
+
+// withdrawalsCoverExcess reports whether a total was inflated, and no more units are in excess than were withdrawn after a roll.
+func (s *shop) withdrawalsCoverExcess() bool {
+	var withdrawn int8
+	for _, v := range s.versions[1:] {
+		withdrawn += v.withdrawn
+	}
+	return s.past&inflatedTotal != 0 && withdrawn > 0 && s.excess() <= withdrawn
+}
+
+// excess is how many units too many are sold, offered or counted.
+func (s *shop) excess() int8 { return max(max(s.available(), 0)-s.shelf, s.counted-s.owned) }
+
+func (s *shop) inRolled(count func(version) int8) (sum int8) {
+	for _, v := range s.versions[:s.last] {
+		sum += count(v)
+	}
+	return sum
+}
+
+func TestCarriedUnitsAreNotAdvisedAgainAfterAWithdrawal(t *testing.T) {
+	t.Parallel()
+	s := play(t, habits{table: rowPerVersion, restocks: true, resells: true, forgets: true}, "roll, undo v1, --from-version, withdraw")
+	if carries := s.chain().Carries(); len(carries) > 0 {
+		t.Errorf("all %d units of the shop are on sale, and status advises %+v", s.shelf, carries)
+	}
+	if named := s.plan(everything).InOldRows; named != 1 {
+		t.Errorf("the plan names %d units of the old row, want 1", named)
+	}
+}
+
+func TestAddingDoubtfulUnitsEndsTheDoubt(t *testing.T) {
+	t.Parallel()
+	for _, table := range []table{referenceStock, rowPerVersion} {
+		s := play(t, habits{table: table, restocks: true, resells: true}, "undo v1, roll, deliver, pay late v1, --add, deliver")
+		if s.follow(); s.available() != s.shelf {
+			t.Errorf("%s: %d units are on sale after the next delivery, and the shop has %d", table, s.available(), s.shelf)
+		}
+	}
+}
+
+func TestAddingADeliveryLeavesTheDoubt(t *testing.T) {
+	t.Parallel()
+	for _, table := range []table{referenceStock, rowPerVersion} {
+		s := play(t, habits{table: table, restocks: true, resells: true, inflates: true}, "undo v1, roll, pay late v1")
+		if s.shelf++; table != referenceStock {
+			s.onSale().total++
+		}
+		s.add(1)
+		if s.follow(); s.available() != s.shelf {
+			t.Errorf("%s: %d units are on sale, and the shop has %d", table, s.available(), s.shelf)
+		}
+	}
 }
 
 func TestOneWithdrawalExcusesOnePayment(t *testing.T) {

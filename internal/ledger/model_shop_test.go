@@ -40,10 +40,14 @@ type habits struct {
 	// inflates means that a late payment raises the old version's total without lowering the new one's. Such a shop archives
 	// nothing here: an archived order would hide the payment.
 	inflates bool
+	forgets  bool // to lower the old version's total when units move to the new one
+	mixes    bool // it cancels some unpaid orders, and deletes others
+	loses    bool // it also sells offline, and writes units off
 }
 
 func (h habits) String() string {
-	return fmt.Sprintf("%s, deletes=%t restocks=%t resells=%t inflates=%t", h.table, h.deletes, h.restocks, h.resells, h.inflates)
+	return fmt.Sprintf("%s, deletes=%t restocks=%t resells=%t inflates=%t forgets=%t mixes=%t loses=%t",
+		h.table, h.deletes, h.restocks, h.resells, h.inflates, h.forgets, h.mixes, h.loses)
 }
 
 const (
@@ -56,6 +60,7 @@ type version struct {
 	unpaid, paid        int8 // active orders
 	holding, returned   int8 // cancelled orders, by whether Redis still reserves their unit
 	deleted             int8 // orders that are gone, and whose unit Redis still reserves
+	stranded            int8 // orders that were cancelled after the roll, less the units that the daemon has carried
 	total, sold         int8 // its row
 	units, kept, booked int8
 
@@ -68,7 +73,7 @@ var layouts = []ledger.Layout{ledger.UnknownLayout, ledger.SharedLayout, ledger.
 func (v *version) active() int8 { return v.unpaid + v.paid }
 
 // past notes events that the facts may not show.
-type past uint8
+type past uint16
 
 const (
 	deletedOrder past = 1 << iota
@@ -77,7 +82,12 @@ const (
 	inflatedTotal
 	paidBeforeFollowing // an order was paid late while a delivery was not recorded
 	guessedLayout
-	warnedOfRepaid // a roll has said that it leaves repaid units out
+	warnedOfRepaid     // a roll has said that it leaves repaid units out
+	restoredTwice      // an approval, --follow or a roll has offered units as withdrawn twice, with a warning
+	movedAhead         // a shop that inflates totals has moved units between its rows before they were carried
+	lostUnit           // a unit was sold offline or written off
+	overreached        // the daemon has offered a unit that no operator had put on sale
+	carriedUncancelled // the daemon has carried a unit that no cancellation had left behind
 )
 
 // shop is one state of the model.
@@ -131,17 +141,24 @@ func (s *shop) sell() bool {
 }
 
 // undo cancels or deletes an unpaid order.
-func (s *shop) undo(i int8) bool {
+func (s *shop) undo(i int8) bool { return s.dropOrder(i, s.deletes) }
+
+func (s *shop) deleteInstead(i int8) bool { return s.mixes && s.dropOrder(i, true) }
+
+func (s *shop) dropOrder(i int8, deletes bool) bool {
 	v := &s.versions[i]
 	if v.unpaid == 0 {
 		return false
 	}
 	v.unpaid--
-	if s.deletes {
+	if deletes {
 		v.deleted++
 		s.past |= deletedOrder
 	} else {
 		v.holding++
+		if i < s.last && s.table == referenceStock {
+			v.stranded++
+		}
 	}
 	if !s.restocks {
 		return true
@@ -157,7 +174,7 @@ func (s *shop) undo(i int8) bool {
 
 func (s *shop) archive(i int8) bool {
 	v := &s.versions[i]
-	if v.unpaid == 0 || s.inflates {
+	if v.unpaid == 0 || s.inflates || s.forgets {
 		return false
 	}
 	v.unpaid--
@@ -245,6 +262,23 @@ func (s *shop) withdraw() bool {
 	return true
 }
 
+func (s *shop) sellOffline() bool { return s.lose(0, 1) }
+
+func (s *shop) writeOff() bool { return s.lose(-1, 0) }
+
+// lose takes a unit off the shelf and changes the row for it. Redis follows, as with `stock.follow: down`.
+func (s *shop) lose(total, sold int8) bool {
+	r := s.row(s.last)
+	if !s.loses || s.available() <= 0 || r.sold >= r.total {
+		return false
+	}
+	r.total, r.sold = r.total+total, r.sold+sold
+	s.shelf--
+	s.past |= lostUnit
+	s.apply(s.plan(ledger.Permission{Book: true, Lower: true}))
+	return true
+}
+
 func (s *shop) roll() bool {
 	if s.last == maxVersions-1 {
 		return false
@@ -256,6 +290,9 @@ func (s *shop) roll() bool {
 		old.kept, next.units, next.total = int8(kept), int8(moved), int8(moved)
 		if next.units < r.total-r.sold {
 			s.past |= warnedOfRepaid
+		}
+		if int64(old.repaidInRow) > sale.Chain.RepaidInRow() {
+			s.past |= restoredTwice
 		}
 		s.counted += max(old.kept+next.units-old.units-old.withheld, 0)
 	} else {
@@ -341,20 +378,21 @@ func (s *shop) apply(p ledger.Plan) {
 	v.repaidInRow += int8(p.Repaid() - p.RepaidFromRow)
 	v.repaidFromRow += int8(p.RepaidFromRow)
 	s.counted += delivered
+	if p.Twice > 0 && p.Followed > 0 {
+		s.past |= restoredTwice
+	}
 }
 
-// moveTotal moves units from the row of a rolled version to the newest one, if the shop has them there.
+// moveTotal moves units from the row of a rolled version to the newest one, unless the old row lacks them.
 func (s *shop) moveTotal(from int64, units int8) bool {
 	r := s.row(int8(from - 1))
-	switch {
-	case units == 0:
-		return true
-	case s.table == noView: // the operator counts the shelf
-		return s.shelf-s.available()-s.restockedOnSale() >= units
-	case r != nil && !s.table.oneRow() && r.total-r.sold >= units:
-		r.total -= units
-	default:
+	if r == nil || s.table.oneRow() || r.total-r.sold < units {
 		return false
+	}
+	if s.forgets {
+		s.past |= inflatedTotal
+	} else {
+		r.total -= units
 	}
 	s.row(s.last).total += units
 	return true
@@ -382,6 +420,9 @@ func (s *shop) runDaemon() {
 			s.past |= guessedLayout
 		}
 		p := sale.Plan(s.resells, ledger.Permission{Book: true})
+		if p.Followed > 0 || p.Carried() > 0 || p.Withheld > int64(s.onSale().withheld) {
+			s.past |= overreached
+		}
 		s.apply(p)
 		if !s.resells {
 			continue
@@ -389,40 +430,94 @@ func (s *shop) runDaemon() {
 		if v := s.onSale(); p.Lacks() == 0 {
 			v.holding, v.returned = 0, v.returned+v.holding
 		}
-		if s.table != referenceStock {
-			continue
-		}
-		for _, c := range s.chain().Carries() {
-			if c.Automatic > 0 && s.moveTotal(c.Version, int8(c.Automatic)) {
-				s.carry(c.Version, int8(c.Automatic))
-			}
+		if s.table == referenceStock {
+			s.carryAutomatically()
 		}
 	}
 }
 
-// The operator's commands. Each reports whether it was advised and has changed something.
+func (s *shop) carryAutomatically() {
+	for _, c := range s.chain().Carries() {
+		v, units := &s.versions[c.Version-1], int8(c.Automatic)
+		if units == 0 || !s.moveTotal(c.Version, units) {
+			continue
+		}
+		s.carry(c.Version, units)
+		if units > v.stranded {
+			s.past |= carriedUncancelled
+		}
+		v.stranded = max(v.stranded-units, 0)
+	}
+}
+
+// The operator's commands. Each reports whether it was advised and has changed something. The operator obeys, and
+// knows only whether the shop restocks. The shelf is counted only where the advice asks for that.
 
 // moveAsAdvised is the first step that `status` names for a shop's own table.
 func (s *shop) moveAsAdvised() bool {
 	for _, c := range s.chain().Carries() {
-		if s.table == rowPerVersion && !s.inflates && c.InOldRow() > 0 && s.moveTotal(c.Version, int8(c.InOldRow())) {
+		if s.table == rowPerVersion && !s.forgets && c.InOldRow() > 0 && s.moveTotal(c.Version, int8(c.InOldRow())) {
+			if s.inflates {
+				s.past |= movedAhead
+			}
 			return true
 		}
 	}
 	return false
 }
 
-// carryAsAdvised is `scope supply --from-version`, for as many of the advised units as the shop can find.
+// carryAsAdvised takes all steps that `status` names, up to `scope supply --from-version`.
 func (s *shop) carryAsAdvised() bool {
 	for _, c := range s.chain().Carries() {
-		for units := int8(c.Units); units > 0; units-- {
-			if s.moveTotal(c.Version, max(units-int8(c.Arrived), 0)) {
-				s.carry(c.Version, units)
-				return true
-			}
+		units := c.Arrived
+		if c.InOldRow() > 0 && (s.table == noView && s.restocks || s.moveTotal(c.Version, int8(c.InOldRow()))) {
+			units += c.InOldRow()
+		}
+		if s.restocks && (!s.loses || int64(s.inStock()) >= units+c.Unseen) { // a write-off may have taken them
+			s.row(s.last).total += int8(c.Unseen)
+			units += c.Unseen
+		}
+		if units > 0 {
+			s.carry(c.Version, int8(units))
+			return true
 		}
 	}
 	return false
+}
+
+// inStock counts the units on the shelf that Redis neither offers nor reserves, and that no rolled version's row has free.
+func (s *shop) inStock() int8 {
+	units := s.shelf - s.available() - s.restockedOnSale()
+	for i := range s.last {
+		if r := s.row(i); r != nil && !s.table.oneRow() {
+			units -= r.total - r.sold
+		}
+	}
+	return units
+}
+
+// addDoubtful is `scope supply --add` for the units that --follow leaves off sale, if they are in stock.
+func (s *shop) addDoubtful() bool {
+	p := s.plan(everything)
+	units := int8(p.Doubtful)
+	if units == 0 || p.Moves() || s.inStock() < units {
+		return false
+	}
+	if s.table == referenceStock {
+		s.onSale().total -= units
+	}
+	s.add(units)
+	return true
+}
+
+// add is `scope supply --add`, which raises only the total of shop.stock itself.
+func (s *shop) add(units int8) {
+	s.apply(s.sale().Plan(true, ledger.Permission{Adding: int64(units)}).OnlyRepayments())
+	if s.table == referenceStock {
+		s.onSale().total += units
+	}
+	s.onSale().units += units
+	s.counted += units
 }
 
 // everything is the permission of `scope supply --follow`.

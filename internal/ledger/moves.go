@@ -103,11 +103,23 @@ func (b books) carries() (carries []Carry) {
 }
 
 // unused is the units of a rolled version that no order has. Only a row can tell a deleted order from an archived one.
+// Set-aside units are not among them: the row looks the same if they were carried and its total was never lowered.
 func (v Version) unused() int64 {
 	if v.Row == nil {
 		return max(v.Leftover()-v.unplaced, 0)
 	}
-	return max(min(v.Usable()+v.setAside-v.orders(), v.Kept), 0)
+	return max(min(v.Usable()-v.orders(), v.Kept), 0)
+}
+
+// inOldRows is the free units of rolled versions' rows that no carry names, although a withdrawal or a sale without an order
+// may explain them.
+func (b books) inOldRows() (units int64) {
+	for _, v := range b.versions.rolled() {
+		if v.Row != nil {
+			units += min(max(v.free()-v.unused(), 0), v.setAside+v.soldWithoutOrder())
+		}
+	}
+	return units
 }
 
 // spare is the unused units of the rolled versions that no debt needs.

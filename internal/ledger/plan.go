@@ -35,10 +35,11 @@ type Plan struct {
 	Difference    int64 // the booked difference afterwards
 	RepaidFromRow int64 // repaid units, of this plan or earlier ones, that turn out to have left the shop's rows
 
-	TooMany  int64 // units that Redis goes on offering although the shop lacks them
-	TooFew   int64 // units that were taken out, are free in the shop again, and stay off sale
-	Twice    int64 // units of TooFew or Followed that were repaid although an operator had withdrawn as many
-	Doubtful int64 // free units of the row that stay off sale, because late payments may have used them
+	TooMany   int64 // units that Redis goes on offering although the shop lacks them
+	TooFew    int64 // units that were taken out, are free in the shop again, and stay off sale
+	Twice     int64 // units of TooFew or Followed that were repaid although an operator had withdrawn as many
+	Doubtful  int64 // free units of the row that stay off sale, because late payments may have used them
+	InOldRows int64 // free units of rolled versions' rows that stay off sale, because they may have been carried already
 }
 
 // Carried is the sum of the plan's carries.
@@ -58,6 +59,11 @@ func (p Plan) OnlyRepayments() Plan {
 	return Plan{Repayments: p.Repayments, Difference: p.Difference, RepaidFromRow: p.RepaidFromRow}
 }
 
+// Unoffered is the units that the plan puts on sale, beyond the repayments of another plan for the same facts.
+func (p Plan) Unoffered(unasked Plan) int64 {
+	return p.Carried() + p.Followed - (p.Repaid() - unasked.Repaid())
+}
+
 // Lacks is how many units Redis must give up, with or without permission.
 func (p Plan) Lacks() int64 { return p.TooMany + max(-p.Units(), 0) }
 
@@ -73,6 +79,8 @@ func (s Sale) Plan(resells bool, may Permission) Plan {
 	if s.Successor == 0 && len(s.Chain) > 0 {
 		p.books = s.Chain.books()
 		p.books.idle = s.Idle
+		p.plan.InOldRows = p.books.inOldRows()
+		p.confirmAdded()
 		p.repayDebts()
 	}
 	if s.Row != nil {
@@ -88,6 +96,21 @@ type planner struct {
 	resells bool
 	may     Permission
 	plan    Plan
+}
+
+// confirmAdded books the repaid units that the row no longer shows once an operator has added stock. Otherwise they would
+// make every later delivery doubtful.
+func (p *planner) confirmAdded() {
+	if p.may.Adding == 0 || p.Row == nil || len(p.books.versions) < 2 {
+		return
+	}
+	last, left := len(p.books.versions)-1, p.surplus()
+	if p.books.versions[last-1].Layout != ReferenceLayout { // the shop's own total has the added units already
+		left -= p.may.Adding
+	}
+	units := min(max(p.books.repaidInRow()-max(left, 0), 0), p.may.Adding)
+	p.books.versions[last].RepaidInRow -= units
+	p.plan.RepaidFromRow += units
 }
 
 // repayDebts takes back what the room lacks, and what the shop has moved to the rows of rolled versions. Idle units cover no

@@ -136,6 +136,22 @@ func TestADeliveryAfterARepayment(t *testing.T) {
 	}
 }
 
+func TestDoubtfulUnitsAreReportedUntilTheyAreAdded(t *testing.T) {
+	s, late, next := rolledWithCancelled(t)
+	s.changeTotal(s.scope, 3)
+	s.pay(late...)
+	s.must(s.twice().Err)
+	report := s.repair()
+	s.equal("a finding without a task", append(findings(report), kindsAndCauses(report)...), []string{"info offers_too_few"})
+	s.changeTotal(next, -3)
+	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: 3, Actor: "alice"}})
+	s.must(err)
+	s.changeTotal(next, 2)
+	done := s.followIn(next)
+	s.equal("on sale after a delivery, and left in doubt", []int64{done.Available, done.Doubtful}, []int64{11, 0})
+	s.wantQuiet(s.compare(reconcile.Options{}))
+}
+
 func TestOnlyAnOperatorCarriesTheUnitsOfDeletedOrders(t *testing.T) {
 	s := newSelling(t, 10)
 	buyers := s.sell(4)

@@ -94,7 +94,7 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 
 // beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.
 func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adjusted) error {
-	if planned.Repaid() > 0 {
+	if planned.Repaid() > 0 || planned.repayment.RepaidFromRow > 0 {
 		if _, err := m.repayer(s).Correct(ctx, planned.repayment, s.Reason); err != nil {
 			return err
 		}

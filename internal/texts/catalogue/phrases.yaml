@@ -1214,8 +1214,8 @@ status.leftover_unproven:
 status.leftover_own:
   en: >-
     If your shop has restocked them, first move {units} units in your stock table from the total of version {from} to that
-    of version {to}.
-  zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}。
+    of version {to}. If orders of version {from} were archived, count the goods first.
+  zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}。若版本 {from} 有订单已归档，请先清点实物。
 status.leftover_unseen:
   en: >-
     The stock view shows {units} of them in neither version's row. If they are in stock, first add them to the total of
