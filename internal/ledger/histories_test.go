@@ -135,7 +135,7 @@ func faultIf(violated bool, f fault) fault {
 type outcome struct {
 	faults  fault
 	limits  uint16 // a bit for each of the limits that explain some of them
-	unknown fault // those that no limit explains
+	unknown fault  // those that no limit explains
 }
 
 func (o outcome) and(more outcome) outcome {
@@ -286,7 +286,10 @@ func checkHistories(t *testing.T, shops []habits, maxEvents int) []int64 {
 // counts twice, and a healthy shop has no task. With reselling and a stock view, exactly the shelf is on sale.
 func TestARollChangesNothingThatAShopCanSee(t *testing.T) {
 	t.Parallel()
-	if i := slices.Index(checkHistories(t, append(allHabits(), habits{table: rowPerVersion, restocks: true, resells: true, loses: true}), 5), 0); i >= 0 {
-		t.Errorf("no history meets the limit %q", limits[i].name)
+	shops := append(allHabits(), habits{table: rowPerVersion, restocks: true, resells: true, loses: true})
+	for i, histories := range checkHistories(t, shops, 5) {
+		if histories == 0 && !limits[i].long {
+			t.Errorf("no history meets the limit %q", limits[i].name)
+		}
 	}
 }

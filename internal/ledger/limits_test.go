@@ -11,6 +11,7 @@ type limit struct {
 	name    string
 	applies func(*shop) bool
 	faults  fault
+	long    bool // only the slow tier's histories meet it
 }
 
 var limits = []limit{
@@ -35,6 +36,12 @@ var limits = []limit{
 		name:    "the layout is unknown",
 		applies: func(s *shop) bool { return s.past&guessedLayout != 0 },
 		faults:  needlessTask | offersTooFew | wrongTotal,
+	},
+	{
+		name:    "an old total that was never lowered equals the new one, and passes for a shared row",
+		applies: func(s *shop) bool { return s.forgets && s.past&guessedLayout != 0 },
+		faults:  offersTooFewSilently,
+		long:    true,
 	},
 	{
 		name:    "a write-off or an offline sale has met the units of a rolled version",
