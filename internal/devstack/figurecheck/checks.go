@@ -73,8 +73,11 @@ func (c *checker) checkActivityPage() {
 	p, all := c.open("/activities/"+c.ActivityID), c.all
 	c.want(where, p.cards, map[string]int64{
 		"Total": all.total, "Sold": all.sold, "Paid": all.paid, "Unpaid": all.sold - all.paid, "Available": all.available, "Undecided": 0,
-		"Cancelled orders": all.cancelled, "Still holding a unit": all.held(), "Units sold": all.sold,
+		"Cancelled orders": all.cancelled, "Still holding a unit": all.held(),
 	})
+	if all.sold > 0 { // otherwise there may be no chart
+		c.want(where, p.cards, map[string]int64{"Units sold": all.sold})
+	}
 	for sku, n := range c.skus {
 		c.want(where+" of "+sku, p.row(sku), map[string]int64{"Sold": n.sold, "Paid": n.paid, "Available": n.available})
 	}

@@ -37,7 +37,7 @@ func TestAPagesFiguresReadNoOrders(t *testing.T) {
 	s := newShop(t)
 	const n = 100
 	s.reserve(s.create(n, 1), "sold", 2, ordered...)
-	s.exec(`UPDATE seckill.scope SET state = 'CLOSED', added = 1; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now()`)
+	s.exec(`UPDATE seckill.scope SET state = 'CLOSED', added = 2; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now()`) // it keeps its two sold units
 	s.skus = 0
 	s.create(n, 2)
 	store := s.onlySession()
