@@ -43,6 +43,13 @@ END $$;
 CREATE FUNCTION seckill.ship_paid_column() RETURNS void
 LANGUAGE plpgsql VOLATILE SET search_path = seckill, pg_temp AS $$
 BEGIN
+    -- Reading a view's text locks its tables, so first ask the catalog whether this can be the reference shop's view.
+    PERFORM FROM pg_rewrite AS r JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid
+        JOIN pg_class AS t ON d.refclassid = 'pg_class'::regclass AND t.oid = d.refobjid
+    WHERE r.ev_class = to_regclass('seckill.order_evidence') AND t.relname = 'orders' AND t.relnamespace = to_regnamespace('shop');
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
     IF NOT evidence_is_shipped() OR shipped_words() IS DISTINCT FROM 'reference' THEN
         RETURN;
     END IF;
