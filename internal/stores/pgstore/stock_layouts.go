@@ -47,10 +47,10 @@ func (s *Store) RecordLayouts(ctx context.Context, opening []reservation.Version
 		r.to.ActivityID, r.to.SKUID = r.from.ActivityID, r.from.SKUID
 		return r, err
 	}, `SELECT a.activity_id, a.sku_id, a.activity_version, a.successor, a.closed_total, a.closed_sold
-		FROM `+versionsInOrder+`, LATERAL ( -- newest first, so that the search ends before the SKU's earlier versions
+		FROM `+versionsInOrder+`, LATERAL ( -- a daily sale has thousands of versions, and the rolled one is among the newest
 			SELECT activity_id, sku_id, activity_version, successor, closed_total, closed_sold, moved_at, stock_layout FROM seckill.scope_allocation
-			WHERE (activity_id, sku_id, successor) = (v.activity_id, v.sku_id, v.activity_version) ORDER BY activity_version DESC LIMIT 1) AS a
-		WHERE a.moved_at IS NOT NULL AND a.stock_layout IS NULL
+			WHERE (activity_id, sku_id) = (v.activity_id, v.sku_id) AND activity_version < v.activity_version ORDER BY activity_version DESC LIMIT 20) AS a
+		WHERE a.successor = v.activity_version AND a.moved_at IS NOT NULL AND a.stock_layout IS NULL
 		AND (SELECT bool_and(state = 'PREPARED') FROM seckill.scope
 		     WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version))`, versionColumns(opening)...)
 	if err != nil || len(rolls) == 0 {
