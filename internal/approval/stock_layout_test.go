@@ -1,7 +1,7 @@
 package approval_test
 
 import (
-	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -50,7 +50,7 @@ func TestAReleaseAfterARollNeedsACertainLayout(t *testing.T) {
 			if len(report.Results) != 1 || report.Results[0].Outcome != approval.Nothing {
 				t.Fatalf("want one refusal: %+v", report.Results)
 			}
-			if why := report.Results[0].Why.EN; !strings.Contains(why, strings.ReplaceAll(c.advice, "$TASK", fmt.Sprint(task.ID))) {
+			if why := report.Results[0].Why.EN; !strings.Contains(why, strings.ReplaceAll(c.advice, "$TASK", strconv.FormatInt(task.ID, 10))) {
 				t.Errorf("want %q in: %s", c.advice, why)
 			}
 		})

@@ -157,8 +157,9 @@ func (c Cumulative) timeAxis(s *strings.Builder) {
 	if c.Length() > day {
 		steps, form, layout = 5, "day", "01-02 15:04"
 	}
-	step := (c.Length()/steps/day + 1) * day
-	if i := slices.IndexFunc(timeSteps, func(d time.Duration) bool { return d*steps >= c.Length() }); i >= 0 {
+	shortest := c.Length() / steps
+	step := shortest.Truncate(day) + day
+	if i := slices.IndexFunc(timeSteps, func(d time.Duration) bool { return d >= shortest }); i >= 0 {
 		step = timeSteps[i]
 	}
 	if step < time.Minute {

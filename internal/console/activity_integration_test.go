@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -132,7 +133,7 @@ func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {
 	v, scripts := s.browser(readToken), saletest.Scripts(t, s.redis)
 	var ids []string
 	for i := range 7 {
-		ids = append(ids, s.reserveFor(fmt.Sprint(i), time.Hour))
+		ids = append(ids, s.reserveFor(strconv.Itoa(i), time.Hour))
 	}
 	step := func(job string) {
 		t.Helper()
@@ -149,8 +150,8 @@ func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, id := range ids {
-		s.buy(t, fmt.Sprint(i), id)
-		saletest.Take(t, scripts, id, saletest.Walking(s.scopeOf(fmt.Sprint(i)), reservation.StatusEnqueued, reservation.StatusOrderCreated)...)
+		s.buy(t, strconv.Itoa(i), id)
+		saletest.Take(t, scripts, id, saletest.Walking(s.scopeOf(strconv.Itoa(i)), reservation.StatusEnqueued, reservation.StatusOrderCreated)...)
 	}
 	for range 2 { // before the next sample, and after it
 		reads(t, v.page("/"), "Undecided 0 now", "Longest wait 45 s", "Charts as a table", " 7 45 s")

@@ -47,7 +47,7 @@ var statuses = []string{
 func sumOf(sales []*versionRow) *versionRow {
 	sum := &versionRow{Buckets: make([]bucketRow, 0, len(sales))}
 	for _, v := range sales {
-		sum.Figures.Add(v.Figures)
+		sum.Add(v.Figures)
 		for _, b := range v.Buckets {
 			sum.add(b)
 		}

@@ -41,7 +41,7 @@ var eveningReasons = map[string]map[string]string{
 	"zh-CN": {"lost": "Redis 故障切换时丢失", "roll": "第二轮", "delivery": "第二批到货"},
 }
 
-func newEvening(t *testing.T, browser context.Context, axe, language string) *evening {
+func newEvening(browser context.Context, t *testing.T, axe, language string) *evening {
 	t.Helper()
 	own := stacktest.Own(t, devstack.Options{Redis: true}) // so that the activity can have the same id as in the guides
 	s := &staged{shop: newShop(t, asOperator(t), func(c *config.Config) { c.Redis.Addrs = []string{own.Redis().Addr()} }), browser: browser, axe: axe}
@@ -128,7 +128,8 @@ func (e *evening) at(after time.Duration, do func()) {
 		e.t.Fatal(err)
 	}
 	do()
-	defer e.unguardClaims()()
+	guardClaims := e.unguardClaims()
+	defer guardClaims()
 	for table, columns := range map[string][]string{
 		"audit_log": {"at"}, "reservation_claim": {"claimed_at"}, "manual_task": {"first_seen_at", "last_seen_at", "decided_at"},
 		"scope": {"created_at", "updated_at"}, "scope_allocation": {"created_at", "moved_at", "current_since"}, "stock_supply": {"created_at", "updated_at"},
@@ -176,7 +177,8 @@ func (e *evening) order(purchases []saletest.Purchase, after, within, wait time.
 		ids[i], times[i] = p.ID, e.opening.Add(after+time.Duration(share*float64(within))+200*time.Millisecond)
 		e.redis.HSet(e.t.Context(), p.Scope.ReservationKey(p.ID), "reserved_at_ms", times[i].Add(-wait+time.Duration(i%17)*10*time.Millisecond).UnixMilli())
 	}
-	defer e.unguardClaims()()
+	guardClaims := e.unguardClaims()
+	defer guardClaims()
 	e.exec(`WITH dated AS (SELECT id, at FROM unnest($1::text[], $2::timestamptz[]) AS d (id, at)),
 		orders AS (UPDATE shop.orders SET created_at = at FROM dated WHERE reservation_id = id)
 		UPDATE seckill.reservation_claim SET claimed_at = at FROM dated WHERE reservation_id = id`, ids, times)

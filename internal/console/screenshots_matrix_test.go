@@ -50,7 +50,7 @@ func TestMatrixScreenshots(t *testing.T) {
 		},
 	} {
 		t.Run(language, func(t *testing.T) {
-			e := newEvening(t, browser, axe, language)
+			e := newEvening(browser, t, axe, language)
 			b := e.open(t)
 			b.speak(language)
 			b.signIn(changeToken, "/")

@@ -29,7 +29,7 @@ func (f *Figures) Add(other Figures) {
 }
 
 // Units is Offered + Added - Withdrawn = Sold + HeldByCancelled + HeldForWaiting + Left + Unexplained.
-type Units struct {
+type Units struct { //nolint:recvcheck // templates call Total on values
 	Offered         Count `json:"offered"`
 	Added           Count `json:"added"`
 	Withdrawn       Count `json:"withdrawn"`

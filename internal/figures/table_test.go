@@ -1,6 +1,7 @@
 package figures
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -113,7 +114,7 @@ func TestARollChangesNoFigure(t *testing.T) {
 		}
 		if len(history) < longest {
 			for _, event := range []string{"sell", "cancel", "resell", "deliver", "roll"} {
-				explore(append(history[:len(history):len(history)], event))
+				explore(append(slices.Clip(history), event))
 			}
 		}
 	}

@@ -36,15 +36,21 @@ func (r RollReadings) Layout() Layout {
 		return SeparateLayout
 	case r.Closed == nil || r.Closed.Sold <= 0:
 		return UnknownLayout
-	case r.New != nil && r.New.continues(*r.Closed):
-		return SharedLayout
-	case r.New == nil && r.Old != nil && r.Old.Total > r.Old.Sold && r.Old.continues(*r.Closed): // a row of its own is capped
+	case r.showClosedRow():
 		return SharedLayout
 	case r.New != nil && r.Old == nil && r.New.Sold == 0 && r.New.Total != r.Closed.Total:
 		return SeparateLayout
 	default:
 		return UnknownLayout
 	}
+}
+
+// showClosedRow reports whether the closed row is still in use as the new version opens.
+func (r RollReadings) showClosedRow() bool {
+	if r.New != nil {
+		return r.New.continues(*r.Closed)
+	}
+	return r.Old != nil && r.Old.Total > r.Old.Sold && r.Old.continues(*r.Closed) // a row of its own is capped
 }
 
 // continues reports whether r is the closed row. The shop may have changed its counter or its total between the readings,
