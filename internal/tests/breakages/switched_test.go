@@ -19,6 +19,9 @@ import (
 // not reach the daemons that tests start.
 const switchFile = "active_breakage"
 
+// copiesItsProgram is the package whose tests run a copy of their program, away from the switch file.
+const copiesItsProgram = "cmd/reconciler"
+
 const switchSource = `package %s
 
 import (
@@ -97,7 +100,7 @@ func plantSwitched(t *testing.T, root string, all []breakage) (planted map[strin
 	for _, b := range all {
 		path := lastWith(t, filepath.Join(root, b.File), b.Find)
 		f, found := enclosingFunction(t, path, b.Find)
-		if !found {
+		if !found || b.Package == copiesItsProgram {
 			continue
 		}
 		if branches[path] == nil {
