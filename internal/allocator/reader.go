@@ -43,15 +43,17 @@ type Reading struct {
 	Unreachable bool
 }
 
-// Read counts a version with the given counter. records are those of [stockcount.Counter.Offer].
+// Read counts a version with the given counter. records are those of [stockcount.OfferAsk].
 func (rd *Reader) Read(ctx context.Context, counter *stockcount.Counter, v reservation.VersionID, records []string) (r Reading, _ error) {
 	books, err := rd.Books(ctx, v)
 	if err != nil {
 		return r, err
 	}
-	if r.Offer, err = counter.Offer(ctx, v, books, records); err != nil {
+	offers, err := counter.Offers(ctx, stockcount.OfferAsk{VersionID: v, Books: books, Records: records})
+	if err != nil {
 		return r, err
 	}
+	r.Offer = offers[0]
 	r.Unreachable = books.Check() == nil && books.Version.Count > 1 && slices.ContainsFunc(books.Pairs(), func(p transfer.Pair) bool {
 		return owes(p) && (p.Held || !books.Version.MayTransfer(p.Transfer.Donor, p.Transfer.Donor))
 	})
@@ -114,16 +116,46 @@ func (rd *Reader) shortBuckets(ctx context.Context, v reservation.VersionID, o s
 // ErrNotLive means that a version has no books.
 var ErrNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")
 
+// NotLive is the [ErrNotLive] of a version.
+func NotLive(v reservation.VersionID) error {
+	return fmt.Errorf("%w: version %s %w", transfer.ErrSupplyRefused, v, ErrNotLive)
+}
+
 // Books reads a version's journal, stocks and markers. Without the version, it refuses with [ErrNotLive].
 func (rd *Reader) Books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
-	live, err := rd.postgres.Versions(ctx, transfer.FilterOf(v))
+	all, err := rd.LiveBooks(ctx, []reservation.VersionID{v})
+	books, live := all[v]
+	if err == nil && !live {
+		err = NotLive(v)
+	}
+	return books, err
+}
+
+// booksAtOnce is how many versions share a round trip to Redis.
+const booksAtOnce = 50
+
+// LiveBooks is [Reader.Books] for several versions. It leaves out those that are not live.
+func (rd *Reader) LiveBooks(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]transfer.Books, error) {
+	all := make(map[reservation.VersionID]transfer.Books, len(versions))
+	if len(versions) == 0 {
+		return all, nil
+	}
+	covering := stockcount.Covering(versions)
+	live, err := rd.postgres.Versions(ctx, transfer.Filter{ActivityID: covering.ActivityID, SKUID: covering.SKUID, Version: covering.Version})
 	if err != nil {
-		return transfer.Books{}, err
+		return nil, err
 	}
-	if len(live) == 0 {
-		return transfer.Books{}, fmt.Errorf("%w: version %s %w", transfer.ErrSupplyRefused, v, ErrNotLive)
+	wanted := make(map[reservation.VersionID]bool, len(versions))
+	for _, v := range versions {
+		wanted[v] = true
 	}
-	return transfer.Reader{Journal: rd.postgres, Stocks: rd.redis}.Books(ctx, live)[0], nil
+	live = slices.DeleteFunc(live, func(v transfer.Version) bool { return !wanted[v.Key] })
+	for page := range slices.Chunk(live, booksAtOnce) {
+		for _, books := range (transfer.Reader{Journal: rd.postgres, Stocks: rd.redis}).Books(ctx, page) {
+			all[books.Version.Key] = books
+		}
+	}
+	return all, nil
 }
 
 // readOrders sorts reservations into those whose active order lacks a unit, those that have a hash, and the others.

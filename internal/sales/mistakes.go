@@ -144,17 +144,23 @@ func (m *Manager) previewPurchaseLimit(ctx context.Context, p *Preview) {
 
 // previewUnits notes a slip where shop.stock has more units than the version was given, since the roll hands on all.
 func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) error {
+	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || !ours {
+		return err
+	}
+	var current []reservation.VersionID
 	for _, old := range a.versions {
-		if old.VersionID.Version != a.current {
-			continue
+		if old.VersionID.Version == a.current {
+			current = append(current, old.VersionID)
 		}
-		stock, err := m.postgres.ShopStock(ctx, old.VersionID)
-		if err != nil || !stock.Reference {
-			return err
-		}
+	}
+	stocks, err := m.postgres.ShopStocks(ctx, current)
+	if err != nil {
+		return err
+	}
+	for i, stock := range stocks {
 		if stock.Total > max(stock.Registered, stock.Sold) {
 			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. If that is not intended, lower the total first",
-				old.SKUID, stock.Registered, stock.Total, stock.Total-stock.Sold))
+				current[i].SKUID, stock.Registered, stock.Total, stock.Total-stock.Sold))
 		}
 	}
 	return nil

@@ -195,9 +195,13 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 
 // noteSuccessors ends the stock adjustments of the old versions, and keeps new ones from beginning.
 func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
+	before, err := m.readBooks(ctx, idsOfEndings(old)...)
+	if err != nil {
+		return err
+	}
 	books := make([]transfer.Books, len(old))
-	err := m.eachSKU(old, func(i int, v ending) (err error) { // all of them first, so that a refusal here cancels nothing
-		if books[i], err = m.driveAdjustments(ctx, r, v.last.VersionID); err != nil {
+	err = m.eachSKU(old, func(i int, v ending) (err error) { // all of them first, so that a refusal here cancels nothing
+		if books[i], err = m.driveAdjustments(ctx, r, before[v.last.VersionID]); err != nil {
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 		return nil
@@ -260,12 +264,12 @@ func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (boo
 }
 
 func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) error {
-	for _, v := range old {
-		capped, known, err := m.postgres.StockCapped(ctx, v.last.VersionID, r.To)
-		switch {
-		case err != nil:
-			return err
-		case known && !capped, !known && !r.OldCapped:
+	caps, err := m.postgres.StockCaps(ctx, idsOfEndings(old), r.To)
+	if err != nil {
+		return err
+	}
+	for i, v := range old {
+		if row := caps[i]; row.Known && !row.Capped || !row.Known && !r.OldCapped {
 			return fmt.Errorf("%w: SKU %s, version %d", ErrNotCapped, v.last.SKUID, v.last.Version)
 		}
 	}
@@ -308,45 +312,47 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 	if err != nil {
 		return nil, err
 	}
-	closingRows, err := c.closingRows(ctx, steps)
+	return c.registerSuccessors(ctx, old, steps, proved)
+}
+
+// registerSuccessors gives the new versions the units that the closed ones are proved to have left.
+func (c closing) registerSuccessors(ctx context.Context, old []ending, steps []pgstore.RollStep, proved proof) ([]pgstore.Rolled, error) {
+	ids := idsOfEndings(old)
+	closingRows, err := c.postgres.ClosingRows(ctx, ids) // the first of the two readings that decide the stock layout
 	if err != nil {
 		return nil, err
 	}
-	rolled := make([]pgstore.Rolled, len(steps))
-	warnings := make([][]string, len(steps))
-	err = c.eachSKU(old, func(i int, _ ending) error {
-		step := steps[i]
-		step.ClosingRow = closingRows[step.VersionID]
-		stock, err := c.postgres.ShopStock(ctx, step.VersionID)
-		if err != nil {
-			return err
-		}
-		available := proved.available(step.SKUID)
-		facts := proved.endings[step.SKUID]
-		facts.Available, facts.Registered = available, stock.Registered
-		if stock.Visible {
-			facts.Row = &ledger.Row{Total: stock.Total, Sold: stock.Sold}
-		}
-		now := facts.Unsold()
-		left, err := c.postgres.Registry.RegisterSuccessor(ctx, step, now, c.actor)
-		if err != nil {
-			return err
-		}
-		if now < available {
-			warnings[i] = append(warnings[i], fmt.Sprintf("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged",
-				step.SKUID, available-now, step.Version))
-		}
-		if now < left && !slices.ContainsFunc(pgstore.ScopesOf(old[i].buckets), proved.lacks) { // a lost bucket shows nothing
-			warnings[i] = append(warnings[i], fmt.Sprintf("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
-				step.SKUID, step.To, left, step.Version, now))
-		}
-		rolled[i] = pgstore.Rolled{Sold: stock.Registered - left, Left: left}
-		return nil
-	})
-	for _, warning := range slices.Concat(warnings...) {
-		c.roll.notef("%s", warning)
+	stocks, err := c.postgres.ShopStocks(ctx, ids)
+	if err != nil {
+		return nil, err
 	}
-	return rolled, err
+	unsold := make([]int64, len(old))
+	for i, v := range old {
+		steps[i].ClosingRow = closingRows[ids[i]]
+		facts := proved.endings[v.last.SKUID]
+		facts.Available, facts.Registered = proved.available(v), stocks[i].Registered
+		if stocks[i].Visible {
+			facts.Row = &ledger.Row{Total: stocks[i].Total, Sold: stocks[i].Sold}
+		}
+		unsold[i] = facts.Unsold()
+	}
+	given, err := c.postgres.Registry.RegisterSuccessors(ctx, steps, unsold, c.actor)
+	if err != nil {
+		return nil, err
+	}
+	rolled := make([]pgstore.Rolled, len(old))
+	for i, v := range old {
+		if available := proved.available(v); unsold[i] < available {
+			c.roll.notef("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged",
+				v.last.SKUID, available-unsold[i], v.last.Version)
+		}
+		if unsold[i] < given[i] && !slices.ContainsFunc(pgstore.ScopesOf(v.buckets), proved.lacks) { // a lost bucket shows nothing
+			c.roll.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
+				v.last.SKUID, c.roll.To, given[i], v.last.Version, unsold[i])
+		}
+		rolled[i] = pgstore.Rolled{Sold: stocks[i].Registered - given[i], Left: given[i]}
+	}
+	return rolled, nil
 }
 
 // begin opens the new versions as they are registered, and makes them current.
@@ -369,7 +375,8 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		return out, err
 	}
 	if err := m.postgres.RecordLayouts(ctx, ids); err != nil {
-		return nil, err
+		r.notef("the stock layout is not recorded: %v. Version %d opens anyway. With your own stock table, state the layout with `reconciler scope roll --activity %s --stock-layout LAYOUT`",
+			err, r.To, r.ActivityID)
 	}
 	if err := m.activate(ctx, actor, ids...); err != nil {
 		return nil, err

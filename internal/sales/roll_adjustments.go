@@ -3,40 +3,56 @@ package sales
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
-// driveAdjustments finishes what it can of a version's begun stock adjustments, and returns the books as they
-// are then. Past the retention no marker is left, so the pairs hold only their rows.
-func (m *Manager) driveAdjustments(ctx context.Context, r Roll, v reservation.VersionID) (transfer.Books, error) {
-	rows, err := m.postgres.Transfers(ctx, pgstore.TransferFilter{Selection: v.Selection(), Adjustments: true})
-	if err != nil || len(rows) == 0 {
-		return transfer.Books{}, err
+// readBooks reads the books of the versions. Past the retention no marker is left, so those have only the rows of their
+// stock adjustments.
+func (m *Manager) readBooks(ctx context.Context, versions ...reservation.VersionID) (map[reservation.VersionID]transfer.Books, error) {
+	all, err := m.allocator.LiveBooks(ctx, versions)
+	if err != nil {
+		return nil, err
 	}
-	guarded := cmp.Or(r.Guarded, m)
-	worker := guarded.allocator.As(r.actor).Filler().Worker
-	worker.Only = adjustmentUnderWay
-	for drives := 0; ; drives++ {
-		books, err := m.allocator.Books(ctx, v)
-		if errors.Is(err, allocator.ErrNotLive) {
-			return transfer.Books{Version: transfer.Version{Key: v, Transfers: rows}}, nil
+	for _, v := range versions {
+		if _, live := all[v]; live {
+			continue
 		}
-		if err != nil || drives == maxDrives || !slices.ContainsFunc(books.Pairs(), adjustmentUnderWay) {
-			return books, err
+		rows, err := m.postgres.Transfers(ctx, pgstore.TransferFilter{Selection: v.Selection(), Adjustments: true})
+		if err != nil {
+			return nil, err
+		}
+		all[v] = transfer.Books{Version: transfer.Version{Key: v, Transfers: rows}}
+	}
+	return all, nil
+}
+
+// driveAdjustments finishes what it can of a version's begun stock adjustments, and returns the books as they
+// are then. It makes no round trip unless one is under way.
+func (m *Manager) driveAdjustments(ctx context.Context, r Roll, books transfer.Books) (transfer.Books, error) {
+	v, guarded := books.Version.Key, cmp.Or(r.Guarded, m)
+	for range maxDrives {
+		if live := len(books.Buckets) > 0; !live || !slices.ContainsFunc(books.Pairs(), adjustmentUnderWay) {
+			break
 		}
 		if why := guarded.postgres.MayChange(ctx); why != nil {
 			return books, refuseUnderWay(books, why)
 		}
+		worker := guarded.allocator.As(r.actor).Filler().Worker
+		worker.Only = adjustmentUnderWay
 		_, _ = worker.Drive(ctx, transfer.FilterOf(v)) // what fails stays unfinished, which the callers report
+		now, err := m.readBooks(ctx, v)
+		if err != nil {
+			return books, err
+		}
+		books = now[v]
 	}
+	return books, nil
 }
 
 // adjustmentUnderWay reports whether p is an unfinished stock adjustment. A withdrawal that has moved nothing does not count,
@@ -87,12 +103,9 @@ func (m *Manager) cancelAdjustments(ctx context.Context, r Roll, books transfer.
 // proveMoves makes sure that the numbers include every stock adjustment and transfer. With an adopter's stock table the new
 // version gets what Redis has left, and a failover may have undone a stock adjustment there. It returns the units that
 // withdrawals still wait for in sold-out buckets: a stopped version may never free them.
-func (c closing) proveMoves(ctx context.Context, v ending, present numbers) (owed int64, _ error) {
-	books, err := c.driveAdjustments(ctx, c.roll, v.last.VersionID)
-	if err == nil && len(books.Version.Transfers) == 0 { // it has no stock adjustments, but may have transfers
-		books, err = c.allocator.Books(ctx, v.last.VersionID)
-	}
-	if err != nil && !errors.Is(err, allocator.ErrNotLive) {
+func (c closing) proveMoves(ctx context.Context, books transfer.Books, present numbers) (owed int64, _ error) {
+	books, err := c.driveAdjustments(ctx, c.roll, books)
+	if err != nil {
 		return 0, err
 	}
 	for _, p := range books.Pairs() {

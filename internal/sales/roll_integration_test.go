@@ -238,7 +238,7 @@ func TestOneSuccessor(t *testing.T) {
 	if _, err := b.Postgres.RollReferenceStock(t.Context(), []pgstore.RollStep{late}, "late", ""); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
 		t.Errorf("shop.stock: %v, want ErrRolledMeanwhile", err)
 	}
-	if _, err := b.Postgres.Registry.RegisterSuccessor(t.Context(), late, 5, "late"); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
+	if _, err := b.Postgres.Registry.RegisterSuccessors(t.Context(), []pgstore.RollStep{late}, []int64{5}, "late"); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
 		t.Errorf("an adopter's: %v, want ErrRolledMeanwhile", err)
 	}
 	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: new(int64(9))}})

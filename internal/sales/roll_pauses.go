@@ -76,7 +76,7 @@ func (c closing) pausedBefore(ctx context.Context, versions []ending) (longest t
 
 // refuseNewPause aborts the roll if somebody has paused a SKU since it began. The new version would sell that SKU.
 func (c closing) refuseNewPause(ctx context.Context, versions []ending) error {
-	buckets, err := c.registered(ctx, versionIDs(scopesOf(versions))...)
+	buckets, err := c.registered(ctx, idsOfEndings(versions)...)
 	if err != nil {
 		return err
 	}

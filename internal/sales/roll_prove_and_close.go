@@ -1,7 +1,6 @@
 package sales
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -36,11 +37,9 @@ type bucketNumbers struct{ initial, available, reserved, released, undecided int
 // numbers are those of the old versions' buckets that Redis has.
 type numbers map[reservation.Scope]bucketNumbers
 
-func (n numbers) available(skuID string) (units int64) {
-	for scope, bucket := range n {
-		if scope.SKUID == skuID {
-			units += bucket.available
-		}
+func (n numbers) available(v ending) (units int64) {
+	for _, b := range v.buckets {
+		units += n[b.Scope].available
 	}
 	return units
 }
@@ -71,6 +70,8 @@ func scopesOf(versions []ending) (scopes []reservation.Scope) {
 	}
 	return scopes
 }
+
+func idsOfEndings(versions []ending) []reservation.VersionID { return versionIDs(scopesOf(versions)) }
 
 // closeAll closes the versions, with the lost buckets that were abandoned.
 func (c closing) closeAll(ctx context.Context, versions []ending) error {
@@ -141,7 +142,7 @@ func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 func (c closing) stopBuckets(ctx context.Context, versions []ending, scopes []reservation.Scope) error {
 	// Read Redis first. A resume calls off the roll in the registry before it changes Redis.
 	snapshots := c.redis.Snapshots(ctx, scopes)
-	buckets, err := c.registered(ctx, versionIDs(scopesOf(versions))...)
+	buckets, err := c.registered(ctx, idsOfEndings(versions)...)
 	if err != nil {
 		return err
 	}
@@ -193,10 +194,14 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 // prove checks every version before any is closed. A version whose units have moved was proved
 // before. It cannot be recounted any more, so later drift must not keep its successor closed.
 func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]ledger.Ending, error) {
+	books, err := c.readBooks(ctx, idsOfEndings(versions)...)
+	if err != nil {
+		return nil, unproved(versions[0].last.VersionID, err)
+	}
 	endings := make([]ledger.Ending, len(versions))
-	err := c.eachSKU(versions, func(i int, v ending) (err error) {
+	err = c.eachSKU(versions, func(i int, v ending) (err error) {
 		if !v.moved {
-			endings[i].Owed, err = c.proveMoves(ctx, v, present)
+			endings[i].Owed, err = c.proveMoves(ctx, books[v.last.VersionID], present)
 		}
 		return unproved(v.last.VersionID, err)
 	})
@@ -217,26 +222,56 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	if err := c.proveConsistent(ctx, c.roll, versions, scopes, false); err != nil {
 		return nil, err
 	}
-	err = c.eachSKU(versions, func(i int, v ending) (err error) {
-		if len(scopes[i]) > 0 {
-			endings[i].Version, endings[i].Unheld, err = c.unheld(ctx, v.last.VersionID, scopes[i])
-		}
-		return unproved(v.last.VersionID, err)
-	})
+	offers, err := c.countOffers(ctx, versionIDs(slices.Concat(scopes...)))
+	if err != nil {
+		return nil, err
+	}
 	bySKU := map[string]ledger.Ending{}
 	for i, v := range versions {
+		if offer, counted := offers[v.last.VersionID]; counted {
+			endings[i].Version = offer.Facts()
+			if endings[i].Unheld, err = unheld(offer, scopes[i]); err != nil {
+				return nil, unproved(v.last.VersionID, err)
+			}
+		}
 		bySKU[v.last.SKUID] = endings[i]
 	}
-	return bySKU, err
+	return bySKU, nil
+}
+
+// countOffers counts all the versions, or fails.
+func (c closing) countOffers(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]stockcount.Offer, error) {
+	books, err := c.allocator.LiveBooks(ctx, versions)
+	if err != nil {
+		return nil, unproved(versions[0], err)
+	}
+	asks := make([]stockcount.OfferAsk, len(versions))
+	for i, v := range versions {
+		if _, live := books[v]; !live {
+			return nil, unproved(v, allocator.NotLive(v))
+		}
+		asks[i] = stockcount.OfferAsk{VersionID: v, Books: books[v]}
+	}
+	counted, err := c.allocator.Counter().Offers(ctx, asks...)
+	if err != nil {
+		return nil, unproved(versions[0], err)
+	}
+	offers := make(map[reservation.VersionID]stockcount.Offer, len(versions))
+	for i, v := range versions {
+		offers[v] = counted[i]
+	}
+	return offers, nil
 }
 
 // unheld is how many units the buckets have by registry and journal, less those that orders hold. A reconciliation passes
 // over damage that an operator has accepted, so the available units may be more.
-func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []reservation.Scope) (_ ledger.Version, units int64, _ error) {
-	reader := c.allocator
-	r, err := reader.Read(ctx, reader.Counter(), v, nil)
+func unheld(offer stockcount.Offer, scopes []reservation.Scope) (units int64, _ error) {
 	for _, s := range scopes {
-		units, err = units+r.Buckets[s.Bucket].Unheld, cmp.Or(err, r.Buckets[s.Bucket].Unread)
+		bucket := offer.Buckets[s.Bucket]
+		if bucket.Unread != nil {
+			return 0, bucket.Unread
+		}
+		units += bucket.Unheld
 	}
-	return r.Facts(), units, err
+	return units, nil
 }

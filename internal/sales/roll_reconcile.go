@@ -65,7 +65,7 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 		// A whole version includes the buckets that only an order names.
 		Only:   func(s reservation.Scope) bool { return wanted[s] || wholeVersions && wanted[s.VersionID().Scope(0)] },
 		Checks: driftChecks(), Settle: r.Reconcile.Settle, Batch: r.Reconcile.Batch, Deep: true,
-		AwaitLatePayments: true, // [closing.unheld] keeps their units in the old version
+		AwaitLatePayments: true, // [unheld] keeps their units in the old version
 	}
 	if selling {
 		o.Rate = r.Reconcile.Rate

@@ -10,15 +10,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// closingRows takes the first of the two readings that decide a roll's stock layout.
-func (m *Manager) closingRows(ctx context.Context, steps []pgstore.RollStep) (map[reservation.VersionID]*ledger.Row, error) {
-	versions := make([]reservation.VersionID, len(steps))
-	for i, step := range steps {
-		versions[i] = step.VersionID
-	}
-	return m.postgres.ClosingRows(ctx, versions)
-}
-
 // RolledSales chooses the SKUs of an activity that have been rolled.
 type RolledSales struct {
 	ActivityID string

@@ -174,29 +174,92 @@ func unitsOf(b Bucket, books transfer.Books) (arrived, due int64) {
 	return arrived, due
 }
 
-// Offer counts one version. books may be empty if it has one bucket. The claims and orders of the given reservations
-// are read in the snapshot of the shop's row.
-func (c *Counter) Offer(ctx context.Context, id reservation.VersionID, books transfer.Books, records []string) (Offer, error) {
-	skus, err := c.Registry.SKUs(ctx, id.ActivityID, id.SKUID)
-	if err != nil {
-		return Offer{}, err
-	}
-	for _, sku := range skus {
-		if at := slices.IndexFunc(sku.Versions, func(v Version) bool { return v.Number == id.Version }); at >= 0 {
-			k := NewReading(sku)
-			k.wanted = records
-			return c.offerOf(ctx, k, sku.Versions[at], books), nil
-		}
-	}
-	return Offer{}, fmt.Errorf("%w: %s is not registered, or its retention is over: see `reconciler scope list`", ErrNoOffer, id)
+// OfferAsk names a version to count.
+type OfferAsk struct {
+	reservation.VersionID
+	Books   transfer.Books // may be empty if the version has one bucket
+	Records []string       // reservations whose claims and orders are read in the snapshot of the shop's row
 }
 
-func (c *Counter) offerOf(ctx context.Context, k *SKUReading, v Version, books transfer.Books) Offer {
-	for _, b := range v.Buckets {
-		k.Add(&ScopeReading{Scope: k.SKU.Scope(v, b), Version: v, Bucket: b, Abandoned: books.Buckets[b.ID].State == transfer.StateGivenUp})
+// offersAtOnce is how many versions share a snapshot and its round trips.
+const offersAtOnce = 50
+
+// Offers counts the versions, and returns their offers in the same order.
+func (c *Counter) Offers(ctx context.Context, asks ...OfferAsk) ([]Offer, error) {
+	if len(asks) == 0 {
+		return nil, nil
 	}
-	if c.Sold = true; c.ReadAuthority(ctx, k) {
-		c.Count(ctx, Ask{SKU: k, Scopes: slices.DeleteFunc(slices.Clone(k.Scopes), func(s *ScopeReading) bool { return s.Abandoned })})
+	ids := make([]reservation.VersionID, len(asks))
+	for i, a := range asks {
+		ids[i] = a.VersionID
 	}
-	return k.Offer(v, Facts(v).Units, books)
+	covering := Covering(ids)
+	skus, err := c.Registry.SKUs(ctx, covering.ActivityID, covering.SKUID)
+	if err != nil {
+		return nil, err
+	}
+	registered := map[reservation.VersionID]offerCount{}
+	for _, sku := range skus {
+		for _, v := range sku.Versions {
+			registered[reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: v.Number}] = offerCount{sku: sku, version: v}
+		}
+	}
+	counts := make([]offerCount, len(asks))
+	for i, a := range asks {
+		count, known := registered[a.VersionID]
+		if !known {
+			return nil, fmt.Errorf("%w: %s is not registered, or its retention is over: see `reconciler scope list`", ErrNoOffer, a.VersionID)
+		}
+		count.OfferAsk = a
+		counts[i] = count
+	}
+	var offers []Offer
+	for page := range slices.Chunk(counts, offersAtOnce) {
+		offers = append(offers, c.offersOf(ctx, page)...)
+	}
+	return offers, nil
+}
+
+// offerCount is an [OfferAsk] with what the registry has of it.
+type offerCount struct {
+	OfferAsk
+	sku     SKU
+	version Version
+}
+
+func (c *Counter) offersOf(ctx context.Context, page []offerCount) []Offer {
+	readings, asks := make([]*SKUReading, len(page)), make([]Ask, len(page))
+	for i, o := range page {
+		k := NewReading(o.sku)
+		k.wanted = o.Records
+		for _, b := range o.version.Buckets {
+			k.Add(&ScopeReading{Scope: o.Scope(b.ID), Version: o.version, Bucket: b, Abandoned: o.Books.Buckets[b.ID].State == transfer.StateGivenUp})
+		}
+		readings[i], asks[i] = k, Ask{SKU: k, Scopes: slices.DeleteFunc(slices.Clone(k.Scopes), func(s *ScopeReading) bool { return s.Abandoned })}
+	}
+	if c.Sold = true; c.ReadAuthority(ctx, readings...) {
+		c.Count(ctx, asks...)
+	}
+	offers := make([]Offer, len(page))
+	for i, o := range page {
+		offers[i] = readings[i].Offer(o.version, Facts(o.version).Units, o.Books)
+	}
+	return offers
+}
+
+// Covering returns the narrowest selection that has all the versions, of which there must be at least one.
+func Covering(versions []reservation.VersionID) reservation.Selection {
+	covering := versions[0].Selection()
+	for _, v := range versions[1:] {
+		if v.ActivityID != covering.ActivityID {
+			return reservation.Selection{}
+		}
+		if v.SKUID != covering.SKUID {
+			covering.SKUID = ""
+		}
+		if v.Version != versions[0].Version {
+			covering.Version = nil
+		}
+	}
+	return covering
 }

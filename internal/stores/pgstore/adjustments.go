@@ -44,7 +44,7 @@ type adjustable struct {
 	leftover Leftover // of the version that the units come from, if any
 }
 
-func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
+func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
 	var successor int64
 	var repeated, unopened bool
 	err := db.QueryRow(ctx, `
@@ -70,7 +70,7 @@ func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest, 
 }
 
 // checkAddition makes sure that the shop has the units, or will get them.
-func (stock *adjustable) checkAddition(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (err error) {
+func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (err error) {
 	if r.From != nil {
 		if stock.leftover, err = checkLeftover(ctx, db, r); err != nil || stock.Reference {
 			return err
@@ -95,7 +95,7 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 		if err := markAdjusted(ctx, tx, r.Key); err != nil {
 			return err
 		}
-		stock, err := checkAdjustment(ctx, tx, r, totalRaised)
+		stock, err := checkAdjustment(ctx, batchTx{tx}, r, totalRaised)
 		if err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func (s *Store) BookWithdrawal(ctx context.Context, w transfer.Transfer, out int
 // lowerTotal returns how many of the units are unsold in PostgreSQL, and takes those out of
 // shop.stock. An adopter lowers the total afterwards.
 func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64) (lowered int64, err error) {
-	stock, err := readShopStock(ctx, tx, w.Key)
+	stock, err := readShopStock(ctx, batchTx{tx}, w.Key)
 	switch {
 	case err != nil:
 		return 0, err

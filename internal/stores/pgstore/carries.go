@@ -26,18 +26,16 @@ func (s *Store) Leftovers(ctx context.Context) ([]Leftover, error) {
 	return found, failed("look for units that rolls have left behind", err)
 }
 
-func leftovers(ctx context.Context, db querier, activityID, skuID string) (found []Leftover, _ error) {
+func leftovers(ctx context.Context, db batchQuerier, activityID, skuID string) (found []Leftover, _ error) {
 	chains, err := readChains(ctx, db, activityID, skuID)
 	if err != nil {
 		return nil, err
 	}
+	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.onSale || !c.MayCarry() })
+	if err := countOrders(ctx, db, chains); err != nil {
+		return nil, err
+	}
 	for _, c := range chains {
-		if !c.onSale || !c.MayCarry() {
-			continue
-		}
-		if err := c.countOrders(ctx, db); err != nil {
-			return nil, err
-		}
 		for _, carry := range c.Carries() {
 			found = append(found, Leftover{carry, c.id(carry.Version), c.last, c.Find(carry.Version).Layout == ledger.ReferenceLayout})
 		}
@@ -47,7 +45,7 @@ func leftovers(ctx context.Context, db querier, activityID, skuID string) (found
 
 // checkLeftover refuses more units than the rolled version has left for this one. Only one version can be at the end
 // of its rolls, so the lock of that one keeps two stock adjustments apart.
-func checkLeftover(ctx context.Context, db querier, r transfer.SupplyRequest) (l Leftover, _ error) {
+func checkLeftover(ctx context.Context, db batchQuerier, r transfer.SupplyRequest) (l Leftover, _ error) {
 	found, err := leftovers(ctx, db, r.Key.ActivityID, r.Key.SKUID)
 	if err != nil {
 		return l, err

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -89,14 +90,11 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 	return chains, err
 }
 
-// countOrders completes the chain.
-func (c *chain) countOrders(ctx context.Context, db querier) error {
-	counts, err := query(ctx, db, scanOrderCount, countSQL, c.countArgs()...)
-	c.addOrders(counts)
-	return err
+// countOrders completes the chains.
+func countOrders(ctx context.Context, db batchQuerier, chains []*chain) error {
+	return inBatches(ctx, db, chains, (*chain).queueCount)
 }
 
-// queueCount is [chain.countOrders] in a batch.
 func (c *chain) queueCount(batch *pgx.Batch) {
 	batch.Queue(countSQL, c.countArgs()...).Query(func(rows pgx.Rows) error {
 		counts, err := pgx.CollectRows(rows, scanOrderCount)
@@ -124,19 +122,44 @@ func (c *chain) addOrders(counts []reconcile.OrderCount) {
 	}
 }
 
-// chainOf returns the counted chain of a version, or nil unless it has one for which wanted holds.
-func chainOf(ctx context.Context, db querier, v reservation.VersionID, wanted func(ledger.Chain) bool) (ledger.Chain, error) {
-	chains, err := readChains(ctx, db, v.ActivityID, v.SKUID)
-	at := slices.IndexFunc(chains, func(c *chain) bool { return c.Find(v.Version) != nil && wanted(c.Chain) })
-	if err != nil || at < 0 {
+// chainsOf returns the counted chain of each version that has one for which wanted holds.
+func chainsOf(ctx context.Context, db batchQuerier, versions []reservation.VersionID, wanted func(ledger.Chain) bool) (map[reservation.VersionID]ledger.Chain, error) {
+	found := make(map[reservation.VersionID]ledger.Chain, len(versions))
+	if len(versions) == 0 {
+		return found, nil
+	}
+	covering := stockcount.Covering(versions)
+	chains, err := readChains(ctx, db, covering.ActivityID, covering.SKUID)
+	if err != nil {
 		return nil, err
 	}
-	err = chains[at].countOrders(ctx, db)
-	return chains[at].Chain, err
+	ofVersions := map[reservation.VersionID]*chain{}
+	for _, c := range slices.Backward(chains) { // the oldest chain of a version wins
+		if wanted(c.Chain) {
+			for _, v := range c.Chain {
+				ofVersions[c.id(v.Number)] = c
+			}
+		}
+	}
+	needed := map[*chain]bool{}
+	for _, v := range versions {
+		needed[ofVersions[v]] = true
+	}
+	if err := countOrders(ctx, db, slices.DeleteFunc(chains, func(c *chain) bool { return !needed[c] })); err != nil {
+		return nil, err
+	}
+	for _, v := range versions {
+		if c := ofVersions[v]; c != nil {
+			found[v] = c.Chain
+		}
+	}
+	return found, nil
 }
+
+func anyChain(ledger.Chain) bool { return true }
 
 // Chain returns the versions that rolls have joined to v, or nil if there are none. Its facts are not of one snapshot.
 func (s *Store) Chain(ctx context.Context, v reservation.VersionID) (ledger.Chain, error) {
-	found, err := chainOf(ctx, s.pool, v, func(ledger.Chain) bool { return true })
-	return found, failed("count the orders of rolled versions", err)
+	found, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, anyChain)
+	return found[v], failed("count the orders of rolled versions", err)
 }

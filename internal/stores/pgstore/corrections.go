@@ -59,7 +59,7 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 		if err := markAdjusted(ctx, tx, b.Key); err != nil {
 			return err
 		}
-		if _, err := checkAdjustment(ctx, tx, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, true); err != nil {
+		if _, err := checkAdjustment(ctx, batchTx{tx}, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, true); err != nil {
 			return err
 		}
 		withheld, offset := b.columns()
@@ -207,18 +207,16 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 }
 
 // useShares corrects the differences of the versions that share a row with rolled ones.
-func useShares(ctx context.Context, db querier, versions []reservation.VersionID, differences map[reservation.VersionID]int64) error {
+func useShares(ctx context.Context, db batchQuerier, versions []reservation.VersionID, differences map[reservation.VersionID]int64) error {
 	chains, err := readChains(ctx, db, "", "")
 	if err != nil {
 		return err
 	}
+	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.MayShareRow() || !slices.Contains(versions, c.last) })
+	if err := countOrders(ctx, db, chains); err != nil {
+		return err
+	}
 	for _, c := range chains {
-		if !c.MayShareRow() || !slices.Contains(versions, c.last) {
-			continue
-		}
-		if err := c.countOrders(ctx, db); err != nil {
-			return err
-		}
 		if last := c.Shares().Last(); c.SharesRow() && last.Unknown == 0 {
 			differences[c.last] = last.Row.Sold - last.Active
 		}

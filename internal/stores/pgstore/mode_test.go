@@ -136,7 +136,7 @@ var free = []string{
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which an operator changes.
-	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",
+	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessors", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
 	"AnnounceRollPause", "PausesWithAnnounced", "PurchaseLimits", "EverPausedAsActivity", "PauseScopes", "RollRunning", "NoteRollProgress",
 
@@ -180,7 +180,7 @@ var free = []string{
 	"FreeStock", "LackingStockRows", "SharingRow", "StockRows",
 
 	// The reference stock.
-	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",
+	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",
 
 	// Jobs, the lease and the mode.
 	"Jobs.Control", "Registry.Revision", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",

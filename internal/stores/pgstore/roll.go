@@ -190,26 +190,36 @@ func (r *rolling) queueMoved(batch *pgx.Batch) Registration {
 	return Registration{version, buckets}
 }
 
-// RegisterSuccessor registers the new version where the stock table is an adopter's, and returns
-// its units. One that is registered already keeps its own. Errors: [ErrRolledMeanwhile].
-func (s Registry) RegisterSuccessor(ctx context.Context, step RollStep, left int64, actor string) (units int64, err error) {
-	r := &rolling{RollStep: step, Rolled: Rolled{Left: left}}
-	err = s.write(ctx, "register the new version", func(tx pgx.Tx) error {
+// RegisterSuccessors registers the new versions where the stock table is an adopter's, all or none. left has the units
+// for each step. It returns those that each got: a version that is registered already keeps its own. Errors: [ErrRolledMeanwhile].
+func (s Registry) RegisterSuccessors(ctx context.Context, steps []RollStep, left []int64, actor string) ([]int64, error) {
+	units := make([]int64, len(steps))
+	err := s.write(ctx, "register the new version", func(tx pgx.Tx) error {
 		var reads, writes pgx.Batch
-		r.queueLock(&reads)
-		if err := tx.SendBatch(ctx, &reads).Close(); err != nil || r.moved {
+		all := make([]rolling, len(steps))
+		for i, step := range steps {
+			all[i].RollStep, all[i].Left = step, left[i]
+			all[i].queueLock(&reads)
+		}
+		if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
 			return err
 		}
-		if row := r.ClosingRow; row != nil {
-			writes.Queue(`UPDATE seckill.scope_allocation SET closed_total = $4, closed_sold = $5 WHERE `+ofVersion, versionArgs(r.VersionID, row.Total, row.Sold)...)
+		var next []Registration
+		for i, r := range all {
+			if units[i] = r.Left; r.moved {
+				continue
+			}
+			if row := r.ClosingRow; row != nil {
+				writes.Queue(`UPDATE seckill.scope_allocation SET closed_total = $4, closed_sold = $5 WHERE `+ofVersion, versionArgs(r.VersionID, row.Total, row.Sold)...)
+			}
+			next = append(next, r.queueMoved(&writes))
 		}
-		next := r.queueMoved(&writes)
 		if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
 			return err
 		}
-		return r.named(registerVersions(ctx, tx, []Registration{next}, actor))
+		return registerVersions(ctx, tx, next, actor)
 	})
-	return r.Left, err
+	return units, err
 }
 
 // RollReferenceStock moves the unsold units to the new versions, in shop.stock and the registry,
@@ -234,13 +244,15 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 	if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
 		return nil, err
 	}
+	chains, err := chainsOf(ctx, batchTx{tx}, withRepaidUnits(all), anyChain)
+	if err != nil {
+		return nil, err
+	}
 	rolled := make([]Rolled, len(steps))
 	var next []Registration
 	var entries []AuditEntry
 	for i, r := range all {
-		if err := r.split(ctx, tx); err != nil {
-			return nil, r.named(err)
-		}
+		r.split(chains[r.VersionID])
 		if rolled[i] = r.Rolled; r.moved {
 			continue
 		}
@@ -284,25 +296,28 @@ func (r *rolling) queueStock(batch *pgx.Batch) {
 	})
 }
 
-// split divides the old row, unless its units have moved. Only a version that has repaid units costs further round trips.
-func (r *rolling) split(ctx context.Context, tx pgx.Tx) error {
+// withRepaidUnits names the versions whose split depends on the orders of their chain.
+func withRepaidUnits(all []rolling) (versions []reservation.VersionID) {
+	for _, r := range all {
+		if !r.moved && r.repaidInRow > 0 {
+			versions = append(versions, r.VersionID)
+		}
+	}
+	return versions
+}
+
+// split divides the old row, unless its units have moved. joined is its chain, if it has one and has repaid units.
+func (r *rolling) split(joined ledger.Chain) {
 	if r.moved {
-		return nil
+		return
 	}
 	repaid := max(r.repaidInRow, 0)
-	if repaid > 0 {
-		joined, err := chainOf(ctx, tx, r.VersionID, func(ledger.Chain) bool { return true })
-		if err != nil {
-			return err
-		}
-		if joined != nil {
-			repaid = joined.RepaidInRow()
-		}
+	if joined != nil {
+		repaid = joined.RepaidInRow()
 	}
 	r.kept, r.Left = ledger.Row{Total: r.total, Sold: r.Sold}.Split(r.registered, repaid)
 	r.Repaid = max(r.total-r.Sold-r.Left, 0)
 	r.Twice = max(min(r.repaidInRow, r.total-r.registered)-repaid, 0)
-	return nil
 }
 
 // queueMove caps the old row of shop.stock, and gives a new one what is left.

@@ -164,41 +164,104 @@ func (s *Store) ShopStock(ctx context.Context, v reservation.VersionID) (ShopSto
 	return stock, failed("read the shop's stock of "+v.String(), err)
 }
 
+// ShopStocks is [Store.ShopStock] for several versions, in their order.
+func (s *Store) ShopStocks(ctx context.Context, versions []reservation.VersionID) ([]ShopStock, error) {
+	stocks, err := readShopStocks(ctx, s.pool, versions)
+	return stocks, failed("read the shop's stock", err)
+}
+
 // registeredTotal selects [ShopStock].Registered from the row of scope_allocation that [ofVersion] names.
 const registeredTotal = `coalesce(allocated, total) + withheld + total_offset + (SELECT sum(added - withdrawn)::bigint FROM seckill.scope WHERE ` + ofVersion + `)`
 
-func readShopStock(ctx context.Context, db querier, v reservation.VersionID) (s ShopStock, _ error) {
-	var hasView, rolled bool
-	err := db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL, `+registeredTotal+`,
-		       moved_at IS NOT NULL OR EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
-		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Reference, &hasView, &s.Registered, &rolled)
-	if err != nil || !hasView {
-		return s, err
+func readShopStock(ctx context.Context, db batchQuerier, v reservation.VersionID) (ShopStock, error) {
+	stocks, err := readShopStocks(ctx, db, []reservation.VersionID{v})
+	if err != nil {
+		return ShopStock{}, err
 	}
-	err = db.QueryRow(ctx, `SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
-		FROM seckill.stock_evidence WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Visible, &s.Total, &s.Sold)
-	if err != nil || !rolled || s.Reference {
-		return s, err
-	}
-	joined, err := chainOf(ctx, db, v, ledger.Chain.MayShareRow)
-	if joined.SharesRow() {
-		share := joined.Shares().Find(v.Version).Row
-		s.Visible, s.Total, s.Sold = true, share.Total, share.Sold
-	}
-	return s, err
+	return stocks[0], nil
 }
 
-// StockCapped reports whether an adopter's stock row has nothing left to sell. known is false without a row in
-// seckill.stock_evidence, and if the next version shows the same row, which then cannot be capped.
-func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID, next int64) (capped, known bool, err error) {
-	successor := v
-	successor.Version = next
-	rows, err := shopCounters(ctx, s.pool, ownRow, []reservation.VersionID{v, successor})
-	old, known := rows[v]
-	following, visible := rows[successor]
-	capped = known && old.Total <= old.Sold
-	same := visible && following.Total == old.Total && following.Sold == old.Sold
-	return capped, capped || known && !same, failed("read the stock of the old version", err)
+func readShopStocks(ctx context.Context, db batchQuerier, versions []reservation.VersionID) ([]ShopStock, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+	var reference, hasView bool
+	if err := db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&reference, &hasView); err != nil {
+		return nil, err
+	}
+	stocks, readings := make([]ShopStock, len(versions)), make([]*stockReading, len(versions))
+	for i, v := range versions {
+		stocks[i].Reference = reference
+		readings[i] = &stockReading{ShopStock: &stocks[i], id: v, hasView: hasView}
+	}
+	if err := inBatches(ctx, db, readings, (*stockReading).queue); err != nil || reference || !hasView {
+		return stocks, err
+	}
+	var rolled []reservation.VersionID
+	for _, r := range readings {
+		if r.rolled {
+			rolled = append(rolled, r.id)
+		}
+	}
+	chains, err := chainsOf(ctx, db, rolled, ledger.Chain.MayShareRow)
+	for _, r := range readings {
+		if joined := chains[r.id]; joined.SharesRow() {
+			share := joined.Shares().Find(r.id.Version).Row
+			r.Visible, r.Total, r.Sold = true, share.Total, share.Sold
+		}
+	}
+	return stocks, err
+}
+
+// stockReading fills in a version's [ShopStock] from the registry and from its own row.
+type stockReading struct {
+	*ShopStock
+	id      reservation.VersionID
+	hasView bool // seckill.stock_evidence exists
+	rolled  bool // a roll has joined it to another version
+}
+
+func (r *stockReading) queue(batch *pgx.Batch) {
+	batch.Queue(`SELECT `+registeredTotal+`,
+		       moved_at IS NOT NULL OR EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.id)...).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&r.Registered, &r.rolled) })
+	if r.hasView {
+		batch.Queue(`SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
+			FROM seckill.stock_evidence WHERE `+ofVersion, versionArgs(r.id)...).
+			QueryRow(func(row pgx.Row) error { return row.Scan(&r.Visible, &r.Total, &r.Sold) })
+	}
+}
+
+// StockCap tells whether an adopter's stock row has nothing left to sell.
+type StockCap struct {
+	Capped bool
+	// Known is false without a row in seckill.stock_evidence, and if the next version shows the same row, which then
+	// cannot be capped.
+	Known bool
+}
+
+// StockCaps reads the rows of versions that are rolled to the version next. The result is in their order.
+func (s *Store) StockCaps(ctx context.Context, versions []reservation.VersionID, next int64) ([]StockCap, error) {
+	var caps []StockCap
+	for page := range slices.Chunk(versions, subjectsPerBatch) {
+		successors := slices.Clone(page)
+		for i := range successors {
+			successors[i].Version = next
+		}
+		rows, err := shopCounters(ctx, s.pool, ownRow, slices.Concat(page, successors))
+		if err != nil {
+			return nil, failed("read the stock of the old version", err)
+		}
+		for i, v := range page {
+			old, known := rows[v]
+			following, visible := rows[successors[i]]
+			capped := known && old.Total <= old.Sold
+			same := visible && following.Total == old.Total && following.Sold == old.Sold
+			caps = append(caps, StockCap{Capped: capped, Known: capped || known && !same})
+		}
+	}
+	return caps, nil
 }
 
 func raiseReferenceStock(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units int64) error {

@@ -36,7 +36,8 @@ type unrecordedRoll struct {
 }
 
 // RecordLayouts decides the layouts of the rolls to versions that are about to open. It leaves out those that have one,
-// and those whose version has opened before, since its sales would spoil the comparison.
+// and those whose version has opened before, since its sales would spoil the comparison. A failure must not keep the
+// versions closed: it leaves the layouts unknown, which is safe and which an operator can correct.
 func (s *Store) RecordLayouts(ctx context.Context, opening []reservation.VersionID) error {
 	const action = "record the layout of the stock rows"
 	rolls, err := collect(ctx, s, action, func(row pgx.CollectableRow) (r unrecordedRoll, err error) {
@@ -125,13 +126,7 @@ func (s *Store) CountedOwnStockChains(ctx context.Context, activityID, skuID str
 		if err != nil {
 			return nil, err
 		}
-		var batch pgx.Batch
-		for _, c := range chains {
-			if c.MayShareRow() {
-				c.queueCount(&batch)
-			}
-		}
-		return chains, tx.runBatch(ctx, &batch)
+		return chains, countOrders(ctx, tx, slices.DeleteFunc(slices.Clone(chains), func(c *chain) bool { return !c.MayShareRow() }))
 	})
 }
 

@@ -26,7 +26,8 @@ func (s *Store) StockRows(ctx context.Context, activityIDs ...string) ([]reserva
 
 // SharingRow returns the versions whose orders draw on the same stock row as those of v, including v.
 func (s *Store) SharingRow(ctx context.Context, v reservation.VersionID) ([]reservation.VersionID, error) {
-	joined, err := chainOf(ctx, s.pool, v, ledger.Chain.MayShareRow)
+	chains, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, ledger.Chain.MayShareRow)
+	joined := chains[v]
 	if err != nil || !joined.SharesRow() {
 		return []reservation.VersionID{v}, failed("count the orders of rolled versions", err)
 	}

@@ -4,8 +4,10 @@ package scale_test
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -33,6 +35,84 @@ func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 	if t.Logf("%d round trips for %d SKUs", trips, len(rolled)); len(rolled) != skus || trips == 0 || trips > most {
 		t.Errorf("want at most %d for %d", most, skus)
 	}
+}
+
+func TestARollOfAnOwnStockTableSharesItsRoundTrips(t *testing.T) {
+	s := newShop(t)
+	const skus = 200
+	scopes := s.create(skus, 1)
+	s.reserve(scopes, "sold", 97, ordered...)
+	sold := map[string]int64{} // it differs between SKUs, so that none can get another's numbers unnoticed
+	for i, scope := range scopes {
+		s.reserve(scopes[i:i+1], "more", i%7, ordered...)
+		sold[scope.SKUID] = int64(97 + i%7)
+	}
+	s.returned(scopes)
+	s.exec(`ALTER TABLE shop.stock RENAME TO quota; ANALYZE`)
+	roll := func(opens bool) {
+		rolled, err := s.services().Sales.Roll(t.Context(), sales.Roll{ActivityID: s.activity, Buckets: 2}, "test", "a new day")
+		s.must(err)
+		for _, r := range rolled {
+			if len(rolled) != skus || r.Open != opens || r.Sold != sold[r.SKUID] || r.Left != 1000-r.Sold {
+				t.Fatalf("of %d SKUs: %+v, want %d sold", len(rolled), r, sold[r.SKUID])
+			}
+		}
+	}
+	s.wantEach("the first step", skus, 42, func() { roll(false) })
+	s.exec(`INSERT INTO shop.quota (activity_id, sku_id, activity_version, total) SELECT activity_id, sku_id, 2, total - sold FROM shop.quota;
+		UPDATE shop.quota SET total = sold WHERE activity_version = 1`)
+	s.wantEach("the last step", skus, 1.8, func() { roll(true) })
+}
+
+// rolledOnce is a shop whose SKUs have sold 2 units in version 1, and offer the other 998 in version 2.
+func rolledOnce(t *testing.T, skus int) (*shop, []sales.RolledSKU) {
+	t.Helper()
+	s := newShop(t)
+	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
+	rolled, err := s.services().Sales.Roll(t.Context(), sales.Roll{ActivityID: s.activity}, "test", "a new day")
+	s.must(err)
+	return s, rolled
+}
+
+func TestLeftoversShareTheirRoundTrips(t *testing.T) {
+	const skus = 60
+	s, _ := rolledOnce(t, skus)
+	s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id LIKE '%-0'; UPDATE shop.stock SET sold = 1 WHERE activity_version = 1`)
+	s.wantEach("the leftovers", skus, 0.1, func() {
+		found, err := s.postgres.Leftovers(t.Context())
+		s.must(err)
+		if len(found) != skus || slices.ContainsFunc(found, func(l pgstore.Leftover) bool { return l.Units != 1 || l.Unproven != 0 }) {
+			t.Errorf("want a cancelled order's unit for each of %d SKUs: %+v", skus, found)
+		}
+	})
+}
+
+func TestRepaidSKUsShareTheRoundTripsOfARoll(t *testing.T) {
+	const skus = 60
+	s, first := rolledOnce(t, skus)
+	// Version 2 has repaid a unit, which its row still shows.
+	s.exec(`UPDATE seckill.scope_allocation SET allocated = total, total = 0 WHERE activity_version = 2;
+		UPDATE seckill.scope SET withdrawn = 1 WHERE activity_version = 2;
+		INSERT INTO seckill.stock_supply (activity_id, sku_id, activity_version, bucket_id, supply_id, amount, booked, state, request_id, reason, created_by, kind)
+		SELECT activity_id, sku_id, 2, 0, 'repaid-' || sku_id, -1, 1, 'DONE', 'repaid', '', 'test', 'carried' FROM seckill.scope WHERE activity_version = 2`)
+	var steps []pgstore.RollStep
+	for _, r := range first {
+		old := reservation.VersionID{ActivityID: s.activity, SKUID: r.SKUID, Version: 2}
+		steps = append(steps, pgstore.RollStep{VersionID: old, To: 3, Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
+			now := time.Now().Truncate(time.Second)
+			next := reservation.Version{VersionID: old, Total: left, Buckets: 1, StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(sales.DefaultRetention)}
+			next.Version = 3
+			return next, []reservation.Bucket{{Initial: left}}
+		}})
+	}
+	s.must(s.postgres.Registry.BeginRoll(t.Context(), steps))
+	s.wantEach("moving the stock", skus, 0.25, func() {
+		rolled, err := s.postgres.RollReferenceStock(t.Context(), steps, "test", "a new day")
+		s.must(err)
+		if len(rolled) != skus || slices.ContainsFunc(rolled, func(r pgstore.Rolled) bool { return r != pgstore.Rolled{Left: 997, Repaid: 1} }) {
+			t.Errorf("want the repaid unit left out for each of %d SKUs: %+v", skus, rolled)
+		}
+	})
 }
 
 func TestStockLayoutsShareTheirRoundTrips(t *testing.T) {
