@@ -95,7 +95,7 @@ func (all acceptances) cover(c contradiction) bool {
 // It returns the scopes in which one of them has a new difference.
 func (r *run) rereadAccepted(ctx context.Context) (changed map[reservation.Scope]bool) {
 	changed = map[reservation.Scope]bool{}
-	reader := memberReader{r.source.Members, r.source.Claims, r.latest}
+	reader := memberReader{redis: r.source.Members, claims: r.source.Claims, scopes: r.latest}
 	for page := range slices.Chunk(r.acceptedReservations(), r.options.Batch) {
 		queries := make([]MemberQuery, len(page))
 		for i, a := range page {

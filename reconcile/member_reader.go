@@ -3,6 +3,8 @@ package reconcile
 import (
 	"context"
 	"iter"
+	"maps"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
@@ -24,6 +26,48 @@ type memberReader struct {
 	redis  Members
 	claims Claims
 	scopes map[reservation.Scope]*scopeReading
+
+	sparesOthers bool
+}
+
+// sparingOthers returns a reader with which a scope whose records cannot be read does not fail the others of its page.
+// That costs a statement for each scope while PostgreSQL is down.
+func (r memberReader) sparingOthers() memberReader {
+	r.sparesOthers = true
+	return r
+}
+
+// failsWith names the queries whose records fail together.
+func (r memberReader) failsWith(q MemberQuery) reservation.Scope {
+	if r.sparesOthers {
+		return q.Scope
+	}
+	return reservation.Scope{}
+}
+
+// recordsOf reads the records of several sets of reservations in one statement. If that fails, it reads each set alone.
+func recordsOf[K comparable](ctx context.Context, claims Claims, sets map[K][]string) (records map[string]reservation.Record, unread map[K]error) {
+	all := slices.Concat(slices.Collect(maps.Values(sets))...)
+	if len(all) == 0 {
+		return nil, nil
+	}
+	records, err := claims.Records(ctx, all)
+	if err == nil {
+		return records, nil
+	}
+	records, unread = map[string]reservation.Record{}, map[K]error{}
+	for key, ids := range sets {
+		switch {
+		case len(ids) == 0:
+		case len(ids) == len(all) || ctx.Err() != nil:
+			unread[key] = err
+		default:
+			var own map[string]reservation.Record
+			own, unread[key] = claims.Records(ctx, ids)
+			maps.Copy(records, own)
+		}
+	}
+	return records, unread
 }
 
 // read returns one view for each query.
@@ -44,17 +88,13 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery, results 
 	} else {
 		states = r.redis.MemberStates(ctx, queries)
 	}
-	ids := make([]string, 0, len(queries))
+	ids := map[reservation.Scope][]string{}
 	for _, q := range queries {
 		if reservation.ValidateID(q.ID) == nil { // PostgreSQL cannot be asked for other ids
-			ids = append(ids, q.ID)
+			ids[r.failsWith(q)] = append(ids[r.failsWith(q)], q.ID)
 		}
 	}
-	var records map[string]reservation.Record
-	var err error
-	if len(ids) > 0 {
-		records, err = r.claims.Records(ctx, ids)
-	}
+	records, unread := recordsOf(ctx, r.claims, ids)
 	elsewhere := r.inOtherBuckets(ctx, states, records)
 	return func(yield func(int, view) bool) {
 		for i, query := range queries {
@@ -62,8 +102,8 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery, results 
 			switch state := &states[i]; {
 			case state.Err != nil:
 				v.err = stockcount.FromRedis(state.Err)
-			case err != nil:
-				v.err = err
+			case unread[r.failsWith(query)] != nil:
+				v.err = unread[r.failsWith(query)]
 			case elsewhere[i].Err != nil:
 				v.err = stockcount.FromRedis(elsewhere[i].Err)
 			default:

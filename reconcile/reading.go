@@ -128,6 +128,8 @@ type skuName struct{ activityID, skuID string }
 
 func nameOf(sku SKU) skuName { return skuName{sku.ActivityID, sku.SKUID} }
 
+func skuOf(s reservation.Scope) skuName { return skuName{s.ActivityID, s.SKUID} }
+
 // This file holds what is normal in a closed bucket and would be a fault in any other: its keys may be lost, and its
 // orders archived.
 

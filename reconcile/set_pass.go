@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -79,7 +80,7 @@ type setPass struct {
 	beyond   map[checkIn]int // suspects beyond maxSuspects
 	done     int64           // members looked at
 	walked   *walked
-	met      *metMembers      // of the current SKU, until its orders are read
+	met      *metMembers      // of the current SKUs, until their orders are read
 	until    time.Time        // when the walk over the current SKU must end; zero: no limit
 	cut      map[skuName]bool // SKUs whose walk ran out of time
 }
@@ -91,7 +92,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
 		archived: map[reservation.Scope]int64{}, paidLate: map[Ref]bool{}, stranded: map[reservation.VersionID]int64{},
 	}
-	p.members = memberReader{source.Members, source.Claims, p.targets}
+	p.members = memberReader{redis: source.Members, claims: source.Claims, scopes: p.targets}
 	for _, c := range checks {
 		if c.Level == LevelSet {
 			p.checks[c.ID] = c
@@ -142,8 +143,7 @@ func (p *setPass) compare(ctx context.Context, skus []SKU) error {
 }
 
 // read calls found for each member that could be read. The others make their scopes incomplete.
-func (p *setPass) read(ctx context.Context, queries []MemberQuery, results []string, found func(MemberQuery, []contradiction)) error {
-	views := p.members.views(ctx, queries, results)
+func (p *setPass) read(ctx context.Context, queries []MemberQuery, views iter.Seq2[int, view], found func(MemberQuery, []contradiction)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, v := range views {
@@ -231,7 +231,7 @@ func (p *setPass) findKeysWithoutTTL(ctx context.Context) error {
 			scopes = append(scopes, s)
 		}
 	}
-	for page := range slices.Chunk(scopes, shardsAtOnce) {
+	for page := range slices.Chunk(scopes, scopesAtOnce) {
 		for i, reply := range p.source.Members.Immortal(ctx, page) {
 			switch s := page[i]; {
 			case reply.Err != nil:
@@ -284,7 +284,8 @@ func (p *setPass) rereadSuspects(ctx context.Context) error {
 		}
 	}
 	for page := range slices.Chunk(queries, p.options.Batch) {
-		if err := p.read(ctx, page, nil, func(q MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
+		views := p.members.views(ctx, page, nil)
+		if err := p.read(ctx, page, views, func(q MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
 			return err
 		}
 	}

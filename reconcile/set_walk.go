@@ -3,14 +3,11 @@ package reconcile
 import (
 	"context"
 	"hash/maphash"
-	"iter"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -18,27 +15,78 @@ import (
 // them.
 const walkShare = 3
 
-// walk reads the SKUs one after another. If time is limited, each gets an equal share, and the next run
-// continues where it ended.
+const (
+	// groupPages is how many pages of orders the SKUs of a group have together.
+	groupPages = 2
+	// headroom is added to what a SKU or an index held when it was counted. It allows for a few newcomers, and bounds
+	// how many empty ones share a page.
+	headroom = 8
+	// scopesAtOnce is how many scopes share a pipeline that has a command for each request shard.
+	scopesAtOnce = 32
+)
+
+// skuWalk is the walk over one SKU.
+type skuWalk struct {
+	*stockcount.SKUReading
+
+	scopes []reservation.Scope // those that are compared
+	orders *SKUProgress
+}
+
+// walk reads the SKUs in groups that share their round trips. If time is limited, each SKU is alone and gets an
+// equal share, and the next run continues where it ended.
 func (p *setPass) walk(ctx context.Context, all []SKU) error {
-	chosen := map[skuName]bool{}
-	for s := range p.targets {
-		chosen[skuName{s.ActivityID, s.SKUID}] = true
+	most := groupPages * p.options.Batch
+	if p.options.limited(ctx) {
+		most = 0
 	}
-	skus := slices.DeleteFunc(slices.Clone(all), func(k SKU) bool { return !chosen[skuName{k.ActivityID, k.SKUID}] })
+	groups := gather(p.skusToWalk(all), most, p.expectedOrders)
 	deadline, _ := ctx.Deadline()
 	began := p.source.now()
 	end := began.Add(deadline.Sub(began) / walkShare)
-	for i, sku := range skus {
+	for i, g := range groups {
 		if p.options.limited(ctx) {
 			now := p.source.now()
-			p.until = now.Add(end.Sub(now) / time.Duration(len(skus)-i))
+			p.until = now.Add(end.Sub(now) / time.Duration(len(groups)-i))
 		}
-		if err := p.walkSKU(ctx, sku); err != nil {
+		if err := p.walkGroup(ctx, g); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (p *setPass) skusToWalk(all []SKU) (walks []*skuWalk) {
+	for _, sku := range all {
+		var scopes []reservation.Scope
+		for _, v := range sku.Versions {
+			for _, b := range v.Buckets {
+				if s := sku.Scope(v, b); p.targets[s] != nil {
+					scopes = append(scopes, s)
+				}
+			}
+		}
+		if scopes != nil {
+			walks = append(walks, &skuWalk{SKUReading: &stockcount.SKUReading{SKU: sku, ByName: p.targets}, scopes: scopes})
+		}
+	}
+	return walks
+}
+
+// gather cuts items into runs whose sizes add up to no more than most. A larger item is alone.
+func gather[T any](items []T, most int, size func(T) int) (runs [][]T) {
+	first, sum := 0, 0
+	for i, item := range items {
+		n := size(item)
+		if i > first && sum+n > most {
+			runs, first, sum = append(runs, items[first:i]), i, 0
+		}
+		sum += n
+	}
+	if first < len(items) {
+		runs = append(runs, items[first:])
+	}
+	return runs
 }
 
 // outOfTime reports whether the SKU's share of the time is used up, and remembers that.
@@ -54,56 +102,29 @@ func (p *setPass) partly(sku skuName) bool {
 	return continued || p.cut[sku]
 }
 
-// walkSKU reads a SKU's orders, and what Redis holds of its scopes.
-func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
-	k := &stockcount.SKUReading{SKU: sku, ByName: p.targets}
+// walkGroup reads the orders of some SKUs, then what is left of their request shards, then their indexes.
+func (p *setPass) walkGroup(ctx context.Context, g []*skuWalk) error {
 	var scopes []reservation.Scope
-	for _, v := range sku.Versions {
-		for _, b := range v.Buckets {
-			if s := sku.Scope(v, b); p.targets[s] != nil {
-				scopes = append(scopes, s)
-			}
-		}
+	for _, w := range g {
+		w.orders, scopes = p.walked.orders(w.SKU, w.scopes), append(scopes, w.scopes...)
 	}
-	if len(scopes) == 0 {
-		return nil
-	}
-	orders := p.walked.orders(sku, scopes)
-	p.restartOnOtherServers(ctx, scopes, orders)
+	p.restartOnOtherServers(ctx, scopes)
 	if err := p.walkLargeScopes(ctx, scopes); err != nil {
 		return err
 	}
-	if err := p.walkOrders(ctx, k, orders); err != nil {
+	if err := p.walkOrders(ctx, g); err != nil {
 		return err
 	}
 	p.met = nil
-	return p.walkScopes(ctx, sku, scopes)
-}
-
-// walkScopes reads what is left of the request shards, and the indexes.
-func (p *setPass) walkScopes(ctx context.Context, sku SKU, scopes []reservation.Scope) error {
-	for _, s := range scopes {
-		for _, walk := range []func(context.Context, reservation.Scope) error{p.walkResults, p.walkIndexes} {
-			if p.targets[s].Failed() {
-				break
-			}
-			if err := walk(ctx, s); err != nil {
-				return err
-			}
-			if cancelled(ctx) { // reads that a stop cut off are no failure of the scope
-				return context.Cause(ctx)
-			}
-			if p.outOfTime(nameOf(sku)) {
-				return nil
-			}
-		}
+	if err := p.walkResults(ctx, scopes); err != nil || p.outOfTime(nameOf(g[0].SKU)) {
+		return err
 	}
-	return nil
+	return p.walkIndexes(ctx, scopes)
 }
 
 // restartOnOtherServers resets the progress of scopes that have changed servers. A failover may have lost data
 // that was already compared.
-func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope, orders *SKUProgress) {
+func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope) {
 	requests := make([]PageRequest, len(scopes))
 	for i, s := range scopes {
 		requests[i] = PageRequest{Scope: s, Limit: 1}
@@ -116,213 +137,87 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 		}
 		if at := p.walked.scope(s); at.Server != reply.Cursor.Server {
 			*at = ScopeProgress{Scope: jsonScope(s), Server: reply.Cursor.Server}
+			orders := p.walked.skus[skuOf(s)]
 			orders.After, orders.Done = "", false
 			maps.DeleteFunc(p.beyond, func(in checkIn, _ int) bool { return in.scope == s }) // they are counted again
 		}
 	}
 }
 
-// walkOrders reads every order's reservation, from the position on.
-func (p *setPass) walkOrders(ctx context.Context, k *stockcount.SKUReading, at *SKUProgress) error {
-	if at.Done {
-		return nil
+// walkIndexes reads both indexes of the scopes. Nothing else names a member that has lost its request result.
+func (p *setPass) walkIndexes(ctx context.Context, scopes []reservation.Scope) error {
+	scopes = slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
+		stock := p.targets[s].Stock
+		return stock != nil && stock.Expiry+stock.SendPending == 0 // whatever is in them by now is in motion
+	})
+	for _, some := range gather(scopes, p.options.Batch, p.expectedInIndex) {
+		for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
+			if err := p.walkIndex(ctx, index, some); err != nil {
+				return err
+			}
+		}
+		if p.outOfTime(skuOf(some[0])) {
+			break
+		}
 	}
-	pages := p.orderPages(ctx, k.SKU, at.After)
-	if slices.ContainsFunc(at.Scopes, func(s Scope) bool { return p.large(s.Reservation()) }) {
-		pages = worker.ReadAhead(pages, 1)
+	return stopCause(ctx)
+}
+
+// expectedInIndex is a little more than the scope's longer index is likely to hold, or a page if it was not counted.
+func (p *setPass) expectedInIndex(s reservation.Scope) int {
+	if stock := p.targets[s].Stock; stock != nil {
+		return int(max(stock.Expiry, stock.SendPending, 0)) + headroom
 	}
-	for page := range pages {
+	return p.options.Batch
+}
+
+// walkIndex reads one index of some scopes side by side.
+func (p *setPass) walkIndex(ctx context.Context, index reservation.Index, scopes []reservation.Scope) error {
+	scopes = slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
+		return p.targets[s].Failed() || slices.Contains(p.walked.scope(s).Indexes, index)
+	})
+	requests := make([]PageRequest, len(scopes))
+	for i, s := range scopes {
+		requests[i].Scope = s
+	}
+	for len(requests) > 0 {
 		var queries []MemberQuery
-		err := page.err
-		if err == nil {
-			queries, err = p.orderQueries(ctx, k, p.needDeepCheck(ctx, k, page))
-		}
-		if cancelled(ctx) {
-			return context.Cause(ctx)
-		}
-		if err != nil {
-			p.failSKU(k.SKU, err)
-			return nil
-		}
+		queries, requests = p.indexPage(ctx, index, requests)
 		if err := p.check(ctx, p.unnamed(ctx, queries), nil); err != nil {
 			return err
 		}
-		if p.anyFailed(at.Scopes) { // its members were not compared, so a resumed run must begin here
-			at = &SKUProgress{After: at.After}
-		}
-		at.After, at.Done = page.last, page.end
-		p.checkpoint(ctx)
-		if !at.Done && p.outOfTime(nameOf(k.SKU)) {
-			return nil
+		if p.outOfTime(skuOf(scopes[0])) { // the rest is for the deep pass: a cursor is not kept
+			break
 		}
 	}
+	for _, s := range scopes {
+		if at := p.walked.scope(s); !p.targets[s].Failed() {
+			at.Indexes = append(at.Indexes, index)
+		}
+	}
+	p.checkpoint(ctx)
 	return nil
 }
 
-// anyFailed reports whether a scope could not be read. Without a count, orders of an unknown version are a
-// failure too, since a resumed run would miss them.
-func (p *setPass) anyFailed(scopes []Scope) bool {
-	return slices.ContainsFunc(scopes, func(s Scope) bool {
-		reading := p.targets[s.Reservation()]
-		return reading != nil && (reading.Failed() || !reading.Counted && reading.UnplacedInWalk.Orders > 0)
-	})
-}
-
-// orderPage is a page of a SKU's orders, or why it could not be read.
-type orderPage struct {
-	rows []Order  // if the source has [OrderRows]
-	ids  []string // otherwise
-	last string   // the next page begins after this reservation
-	end  bool
-	err  error
-}
-
-// orderPages reads a SKU's orders after a reservation. A page only says where to look, so it may be read early.
-func (p *setPass) orderPages(ctx context.Context, sku SKU, after string) iter.Seq[orderPage] {
-	return func(yield func(orderPage) bool) {
-		page := p.orderPage(ctx, sku, after)
-		for yield(page) && page.err == nil && !page.end {
-			page = p.orderPage(ctx, sku, page.last)
-		}
+// indexPage shares one page among the requests, and returns its members and the requests that follow.
+func (p *setPass) indexPage(ctx context.Context, index reservation.Index, requests []PageRequest) (queries []MemberQuery, next []PageRequest) {
+	for i := range requests {
+		requests[i].Limit = max(p.options.Batch/len(requests), 1)
 	}
-}
-
-func (p *setPass) orderPage(ctx context.Context, sku SKU, after string) orderPage {
-	page, limit := orderPage{last: after}, p.options.Batch
-	if source, ok := p.source.Claims.(OrderRows); ok {
-		page.rows, page.err = source.OrderRows(ctx, sku.ActivityID, sku.SKUID, after, limit)
-	} else {
-		page.ids, page.err = p.source.Claims.OrderPage(ctx, sku.ActivityID, sku.SKUID, after, limit)
-	}
-	switch {
-	case len(page.rows) > 0:
-		page.last = page.rows[len(page.rows)-1].ReservationID
-	case len(page.ids) > 0:
-		page.last = page.ids[len(page.ids)-1]
-	}
-	page.end = len(page.rows)+len(page.ids) < limit
-	return page
-}
-
-// needDeepCheck returns a page's reservations without those that the walk over the request shards compares.
-// The last one stays if another page follows, because this one may end among its rows.
-func (p *setPass) needDeepCheck(ctx context.Context, k *stockcount.SKUReading, page orderPage) (ids []string) {
-	if len(page.rows) == 0 {
-		return page.ids
-	}
-	queries := make([]MemberQuery, 0, len(page.rows))
-	for _, o := range page.rows {
-		if owner, _ := k.OwnerOf(o); owner == nil || o.ReservationID == page.last && !page.end {
-			ids = append(ids, o.ReservationID)
-		} else {
-			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
-		}
-	}
-	for _, q := range p.unnamed(ctx, slices.Compact(queries)) {
-		ids = append(ids, q.ID)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
-}
-
-// orderQueries reads the orders of reservations, and says in which scopes to look for them.
-func (p *setPass) orderQueries(ctx context.Context, k *stockcount.SKUReading, ids []string) (queries []MemberQuery, err error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	records, err := p.source.Claims.Records(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	var orders []Order
-	for _, id := range ids {
-		for _, o := range records[id].Orders {
-			if o.ActivityID == k.SKU.ActivityID && o.SKUID == k.SKU.SKUID {
-				order := Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Bucket: o.Bucket, Version: o.Version}
-				if claim := records[id].Claim; claim != nil {
-					order.Version, order.ClaimedAt = versionBy(o, *claim), claim.ClaimedAt
-				}
-				orders = append(orders, order)
-			}
-		}
-	}
-	if err := p.counter.FindVersions(ctx, k, orders); err != nil {
-		return nil, err
-	}
-	for _, o := range orders {
-		owner, ok := k.OwnerOf(o)
-		if _, edited := records[o.ReservationID].EditedFrom(); !ok && !edited {
-			k.NoteUnplaced(o, p.unplacedIn)
-		}
-		if owner != nil {
-			buyer := purchase.Of(records[o.ReservationID]).UserID
-			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: buyer, RequestID: o.RequestID})
-		}
-	}
-	return queries, nil
-}
-
-// versionBy is the version that an order names, or else its claim.
-func versionBy(o reservation.Order, claim reservation.Claim) int64 {
-	ofSKU := (claim.ActivityID == "" || claim.ActivityID == o.ActivityID) && (claim.SKUID == "" || claim.SKUID == o.SKUID)
-	if o.Version >= 0 || !ofSKU {
-		return o.Version
-	}
-	return claim.Version
-}
-
-// unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
-// is not walked.
-func (p *setPass) unplacedIn(s reservation.Scope) *stockcount.Unplaced {
-	if reading := p.targets[s]; reading != nil {
-		return &reading.UnplacedInWalk
-	}
-	return nil
-}
-
-func (p *setPass) failSKU(sku SKU, err error) {
-	for s, reading := range p.targets {
-		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
-			reading.Fail(stockcount.SourceOf(err), err.Error())
-		}
-	}
-}
-
-// walkIndexes reads both indexes. Nothing else names a member that has lost its request result.
-func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
-	if stock := p.targets[s].Stock; stock != nil && stock.Expiry+stock.SendPending == 0 {
-		return nil // whatever is in them by now is in motion
-	}
-	at := p.walked.scope(s)
-	for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
-		if slices.Contains(at.Indexes, index) {
+	for i, reply := range p.source.Members.IndexPages(ctx, index, requests) {
+		s := requests[i].Scope
+		if reply.Err != nil {
+			p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			continue
 		}
-		for cursor := (Cursor{}); !cursor.End; {
-			reply := p.source.Members.IndexPages(ctx, index, []PageRequest{{Scope: s, Cursor: cursor, Limit: p.options.Batch}})[0]
-			if reply.Err != nil {
-				p.targets[s].Fail(SourceRedis, reply.Err.Error())
-				return nil //nolint:nilerr // the report says it
-			}
-			queries := make([]MemberQuery, len(reply.IDs))
-			for i, id := range reply.IDs {
-				queries[i].Ref = Ref{Scope: s, ID: id}
-			}
-			if err := p.check(ctx, p.unnamed(ctx, queries), nil); err != nil {
-				return err
-			}
-			cursor = reply.Cursor
-			if p.outOfTime(skuName{s.ActivityID, s.SKUID}) { // the rest is for the deep pass: a cursor is not kept
-				break
-			}
+		for _, id := range reply.IDs {
+			queries = append(queries, MemberQuery{Ref: Ref{Scope: s, ID: id}})
 		}
-		if p.targets[s].Failed() {
-			return nil
+		if !reply.Cursor.End {
+			next = append(next, PageRequest{Scope: s, Cursor: reply.Cursor})
 		}
-		at.Indexes = append(at.Indexes, index)
-		p.checkpoint(ctx)
 	}
-	return nil
+	return queries, next
 }
 
 // unnamed drops the members that their own request result names, since the walk over the request shards compares
@@ -350,7 +245,8 @@ func (p *setPass) check(ctx context.Context, queries []MemberQuery, results []st
 			break
 		}
 		n := min(len(page), len(results))
-		if err := p.read(ctx, page, results[:n], func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
+		views := p.members.sparingOthers().views(ctx, page, results[:n])
+		if err := p.read(ctx, page, views, func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
 			return err
 		}
 		results = results[n:]
@@ -422,7 +318,7 @@ func (p *setPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scop
 	for _, s := range scopes {
 		if p.large(s) && p.size(s) <= room && !p.targets[s].Failed() {
 			room -= p.size(s)
-			if err := p.walkResults(ctx, s); err != nil {
+			if err := p.walkResults(ctx, []reservation.Scope{s}); err != nil {
 				return err
 			}
 		}

@@ -6,74 +6,127 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// walkResults reads the 256 request shards of a scope, and every reservation
-// that they name.
-func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
-	at := p.walked.scope(s)
-	walk := p.walkInOneLane
-	if p.large(s) {
-		walk = p.walkInLanes
-	}
-	for at.Shard < reservation.RequestShards {
-		next := walk(ctx, s, at.Shard)
-		if cancelled(ctx) {
-			return context.Cause(ctx)
+// walkResults reads the 256 request shards of each scope, and every reservation that they name.
+func (p *setPass) walkResults(ctx context.Context, scopes []reservation.Scope) error {
+	scopes = p.withShardsLeft(scopes)
+	parts := gather(scopes, scopesAtOnce, func(s reservation.Scope) int {
+		if p.large(s) {
+			return scopesAtOnce // so it is alone
 		}
-		if p.targets[s].Failed() {
-			return nil
-		}
-		at.Shard = next
-		p.checkpoint(ctx)
-		if p.outOfTime(skuName{s.ActivityID, s.SKUID}) {
-			return nil
+		return 1
+	})
+	for _, some := range parts {
+		step := p.shardStep(ctx, some)
+		for left := some; len(left) > 0; left = p.withShardsLeft(left) {
+			reached := step(left)
+			if cancelled(ctx) { // reads that a stop cut off are no failure of the scope
+				return context.Cause(ctx)
+			}
+			for s, next := range reached {
+				if !p.targets[s].Failed() {
+					p.walked.scope(s).Shard = next
+				}
+			}
+			p.checkpoint(ctx)
+			if p.outOfTime(skuOf(some[0])) {
+				return nil
+			}
 		}
 	}
 	return nil
 }
 
-// walkInOneLane reads shards from first on, and returns the first that is left. Nearly empty shards are gathered
-// to half a page, so that their reservations share the round trips.
-func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first int) int {
-	var held []MemberQuery
-	var sizes []int
-	if counter, ok := p.source.Members.(ShardSizes); ok {
-		sizes = counter.ShardSizes(ctx, s)
-	}
-	next := first
-	for results := 0; results <= p.options.Batch/2 && next < reservation.RequestShards && !p.targets[s].Failed(); {
-		var requests []ShardRequest
-		requests, next = p.nextShards(s, next, sizes)
-		for page := range p.shardPages(ctx, s, requests) {
-			held, results = append(held, page.accepted...), results+page.results
-			if len(held) > p.options.Batch/2 {
-				_ = p.check(ctx, held, nil) // the caller notices a stop
-				held = nil
-			}
-		}
-	}
-	_ = p.check(ctx, held, nil)
-	return next
+func (p *setPass) withShardsLeft(scopes []reservation.Scope) []reservation.Scope {
+	return slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
+		return p.targets[s].Failed() || p.walked.scope(s).Shard >= reservation.RequestShards
+	})
 }
 
-// nextShards asks for the next few shards. With their sizes it leaves out the empty ones, and goes on to half a page.
-func (p *setPass) nextShards(s reservation.Scope, first int, sizes []int) (requests []ShardRequest, next int) {
-	if sizes == nil {
-		return p.shardRequests(s, first, shardsAtOnce), first + shardsAtOnce
+// nextShard has the first shard that is left, for each scope that a step has read in.
+type nextShard map[reservation.Scope]int
+
+// shardStep returns how to get from one position to the next, in one large scope or in some small ones.
+func (p *setPass) shardStep(ctx context.Context, scopes []reservation.Scope) func(left []reservation.Scope) nextShard {
+	if s := scopes[0]; p.large(s) {
+		return func([]reservation.Scope) nextShard {
+			return nextShard{s: p.walkInLanes(ctx, s, p.walked.scope(s).Shard)}
+		}
 	}
-	results := 0
-	for next = first; results <= p.options.Batch/2 && next < reservation.RequestShards; next += shardsAtOnce {
-		for _, r := range p.shardRequests(s, next, shardsAtOnce) {
-			if size := sizes[r.Shard]; size > 0 {
-				r.Limit = min(r.Limit, size+1) // one more, so that the scan reaches its end
-				requests, results = append(requests, r), results+size
+	sizes := p.shardSizes(ctx, scopes)
+	return func(left []reservation.Scope) nextShard { return p.walkInOneLane(ctx, left, sizes) }
+}
+
+// shardSizes counts the results in each request shard. A scope has none if they cannot be counted.
+func (p *setPass) shardSizes(ctx context.Context, scopes []reservation.Scope) map[reservation.Scope][]int {
+	sizes := map[reservation.Scope][]int{}
+	switch source := p.source.Members.(type) {
+	case stockcount.ShardCounter:
+		for i, own := range source.ShardSizesOfAll(ctx, scopes) {
+			sizes[scopes[i]] = own
+		}
+	case ShardSizes:
+		for _, s := range scopes {
+			sizes[s] = source.ShardSizes(ctx, s)
+		}
+	}
+	return sizes
+}
+
+// walkInOneLane reads the scopes' next shards. Nearly empty shards are gathered to at least half a page, so that their
+// reservations share the round trips.
+func (p *setPass) walkInOneLane(ctx context.Context, scopes []reservation.Scope, sizes map[reservation.Scope][]int) nextShard {
+	reached := nextShard{}
+	var held shardPage
+	for held.results <= p.options.Batch/2 && !cancelled(ctx) {
+		requests := p.nextShards(scopes, sizes, reached)
+		if len(requests) == 0 {
+			break
+		}
+		for page := range p.shardPages(ctx, requests) {
+			held = shardPage{held.results + page.results, append(held.accepted, page.accepted...), append(held.values, page.values...)}
+			if len(held.accepted) > p.options.Batch/2 {
+				_ = p.check(ctx, held.accepted, held.values) // the caller notices a stop
+				held.accepted, held.values = nil, nil
 			}
 		}
 	}
-	return requests, next
+	_ = p.check(ctx, held.accepted, held.values)
+	return reached
+}
+
+// nextShards asks for as many of the next shards as fit a page, and notes in reached how far that is.
+func (p *setPass) nextShards(scopes []reservation.Scope, sizes map[reservation.Scope][]int, reached nextShard) (requests []ShardRequest) {
+	results := 0
+	for _, s := range scopes {
+		for next := max(reached[s], p.walked.scope(s).Shard); next < reservation.RequestShards && !p.targets[s].Failed(); next += shardsAtOnce {
+			more, size := p.usedShards(s, next, sizes[s])
+			if results += size; results > p.options.Batch && len(requests) > 0 {
+				return requests
+			}
+			requests, reached[s] = append(requests, more...), next+shardsAtOnce
+		}
+	}
+	return requests
+}
+
+// usedShards asks for a few shards from first on, without the empty ones. If their sizes are unknown, they count as a page.
+func (p *setPass) usedShards(s reservation.Scope, first int, sizes []int) (requests []ShardRequest, results int) {
+	all := p.shardRequests(s, first, shardsAtOnce)
+	if sizes == nil {
+		return all, p.options.Batch
+	}
+	for _, r := range all {
+		if size := sizes[r.Shard]; size > 0 {
+			r.Limit = min(r.Limit, size+1) // one more, so that the scan reaches its end
+			requests, results = append(requests, r), results+size
+		}
+	}
+	return requests, results
 }
 
 func (p *setPass) shardRequests(s reservation.Scope, first, n int) []ShardRequest {
@@ -123,7 +176,7 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 	}
 	worker.SideBySide(lanes, func() {
 		for shard, ok := take(); ok; shard, ok = take() {
-			for page := range p.shardPages(ctx, s, p.shardRequests(s, shard, laneShards)) {
+			for page := range p.shardPages(ctx, p.shardRequests(s, shard, laneShards)) {
 				_ = p.check(ctx, page.accepted, page.values) // the caller notices a stop
 			}
 		}
@@ -139,11 +192,11 @@ type shardPage struct {
 }
 
 // shardPages reads shards to their ends, or until the run is stopped.
-func (p *setPass) shardPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) iter.Seq[shardPage] {
+func (p *setPass) shardPages(ctx context.Context, requests []ShardRequest) iter.Seq[shardPage] {
 	return func(yield func(shardPage) bool) {
 		for len(requests) > 0 && !cancelled(ctx) {
 			var page shardPage
-			if page, requests = p.shardPage(ctx, s, requests); !yield(page) {
+			if page, requests = p.shardPage(ctx, requests); !yield(page) {
 				return
 			}
 		}
@@ -151,11 +204,12 @@ func (p *setPass) shardPages(ctx context.Context, s reservation.Scope, requests 
 }
 
 // shardPage reads a page of each shard, notes the malformed results, and returns the requests that follow.
-func (p *setPass) shardPage(ctx context.Context, s reservation.Scope, requests []ShardRequest) (page shardPage, next []ShardRequest) {
+func (p *setPass) shardPage(ctx context.Context, requests []ShardRequest) (page shardPage, next []ShardRequest) {
 	replies := p.source.Members.ResultPages(ctx, requests)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, reply := range replies {
+		s := requests[i].Scope
 		if reply.Err != nil {
 			p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			continue

@@ -366,3 +366,21 @@ func each[T any](walks []OrderWalk, read func(OrderWalk) ([]T, error)) (all [][]
 	}
 	return all, nil
 }
+
+// OrderPageRequest asks for up to Limit rows of a SKU's orders, after a reservation id.
+type OrderPageRequest struct {
+	ActivityID, SKUID, After string
+	Limit                    int
+}
+
+// OrderPager is a source of orders that reads pages of several SKUs in one round trip.
+type OrderPager interface {
+	// OrderRowsOfAll returns a page for each request, or fails as a whole.
+	OrderRowsOfAll(ctx context.Context, requests []OrderPageRequest) ([][]Order, error)
+}
+
+// ShardCounter is a source of members that measures the request shards of several scopes in one pipeline.
+type ShardCounter interface {
+	// ShardSizesOfAll counts the results in each shard of each scope. A scope's are nil if any could not be counted.
+	ShardSizesOfAll(ctx context.Context, scopes []reservation.Scope) [][]int
+}

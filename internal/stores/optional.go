@@ -34,10 +34,12 @@ var (
 	_ reconcile.ImportRegistry = pgstore.Registry{}
 	_ reconcile.OrderRows      = (*pgstore.Store)(nil)
 	_ reconcile.OrderRows      = (*pgstore.ShopOrders)(nil)
+	_ stockcount.OrderPager    = (*pgstore.Store)(nil)
 	_ transfer.SupplyJournal   = CheckedJournal{}
 
 	_ pgauthority.ReleaseAccounts = (*redisstore.Store)(nil)
 	_ stockcount.VersionFinder    = (*redisstore.Store)(nil)
+	_ stockcount.ShardCounter     = (*redisstore.Store)(nil)
 	_ fencer.ReleaseCounters      = (*redisstore.Store)(nil)
 	_ reconcile.OwnerReader       = (*redisstore.Store)(nil)
 	_ reconcile.ScannedMembers    = (*redisstore.Store)(nil)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -85,17 +86,38 @@ func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, 
 	return orders, failed(action, err)
 }
 
-func orderRows(ctx context.Context, db querier, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
-	rows, err := db.Query(ctx, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
+// OrderRowsOfAll implements [stockcount.OrderPager].
+func (s *Store) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderPageRequest) ([][]reconcile.Order, error) {
+	const action = "read pages of the orders"
+	if err := mustBePrimary(ctx, s.pool); err != nil {
+		return nil, failed(action, err)
+	}
+	pages, err := forEach(ctx, s.runBatch, requests, orderRowsSQL,
+		func(r stockcount.OrderPageRequest) []any { return []any{r.ActivityID, r.SKUID, r.After, r.Limit} },
+		func(row pgx.CollectableRow) (o reconcile.Order, err error) {
+			err = row.Scan(orderRowColumns(&o)...)
+			return o, err
+		})
+	return pages, failed(action, err)
+}
+
+const orderRowsSQL = `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
 		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
-		ORDER BY reservation_id LIMIT $4`, activityID, skuID, after, limit)
+		ORDER BY reservation_id LIMIT $4`
+
+func orderRowColumns(o *reconcile.Order) []any {
+	return []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}
+}
+
+func orderRows(ctx context.Context, db querier, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+	rows, err := db.Query(ctx, orderRowsSQL, activityID, skuID, after, limit)
 	if err != nil {
 		return nil, err
 	}
 	var o reconcile.Order
 	const usualPage = 1000
 	orders := make([]reconcile.Order, 0, min(limit, usualPage))
-	_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}, func() error {
+	_, err = pgx.ForEachRow(rows, orderRowColumns(&o), func() error {
 		orders = append(orders, o)
 		return nil
 	})

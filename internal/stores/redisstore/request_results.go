@@ -21,7 +21,7 @@ func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardReque
 		pages[i] = page{r.Scope, s.keys.RequestShard(r.Scope, r.Shard), lua.ScanHash, r.Cursor, r.Limit}
 	}
 	replies := make([]reconcile.ShardReply, len(requests))
-	for i, reply := range s.scan(ctx, pages) {
+	for i, reply := range s.scanHashes(ctx, pages) {
 		r := requests[i]
 		if reply.err != nil {
 			replies[i].Err = fmt.Errorf("read request shard %03d of %s: %w", r.Shard, r.Scope, reply.err)
@@ -40,12 +40,28 @@ func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardReque
 
 // ShardSizes is part of [reconcile.ShardSizes].
 func (s *Store) ShardSizes(ctx context.Context, scope reservation.Scope) []int {
+	return s.ShardSizesOfAll(ctx, []reservation.Scope{scope})[0]
+}
+
+// ShardSizesOfAll implements [stockcount.ShardCounter].
+func (s *Store) ShardSizesOfAll(ctx context.Context, scopes []reservation.Scope) [][]int {
 	pipe := s.reading.Pipeline()
-	lengths := make([]*redis.IntCmd, reservation.RequestShards)
-	for shard := range lengths {
-		lengths[shard] = pipe.HLen(ctx, s.keys.RequestShard(scope, shard))
+	lengths := make([]*redis.IntCmd, 0, len(scopes)*reservation.RequestShards)
+	for _, scope := range scopes {
+		for shard := range reservation.RequestShards {
+			lengths = append(lengths, pipe.HLen(ctx, s.keys.RequestShard(scope, shard)))
+		}
 	}
 	s.exec(ctx, pipe)
+	sizes := make([][]int, 0, len(scopes))
+	for own := range slices.Chunk(lengths, reservation.RequestShards) {
+		sizes = append(sizes, sizesOf(own))
+	}
+	return sizes
+}
+
+// sizesOf is nil if any command has failed.
+func sizesOf(lengths []*redis.IntCmd) []int {
 	sizes := make([]int, len(lengths))
 	for shard, n := range lengths {
 		if n.Err() != nil {

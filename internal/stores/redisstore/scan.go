@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -58,6 +60,49 @@ func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 		}
 	}
 	return replies
+}
+
+// tinyPage is the longest page that suggests a hash of a few fields.
+const tinyPage = 8
+
+// scanHashes is scan for hashes. A hash that fits one page needs no cursor, and so no server's name, which costs the
+// script more than a few fields do. So a tiny first page is tried without the script, and kept if it is the whole hash.
+func (s *Store) scanHashes(ctx context.Context, pages []page) []scanned {
+	pipe := s.reading.Pipeline()
+	tries := make([]*redis.ScanCmd, len(pages))
+	for i, p := range pages {
+		if p.cursor == (reconcile.Cursor{}) && p.limit <= tinyPage {
+			tries[i] = pipe.HScan(ctx, p.key, 0, "", int64(max(p.limit, 1)))
+		}
+	}
+	s.exec(ctx, pipe)
+	replies := make([]scanned, len(pages))
+	var rest []page
+	var of []int
+	for i, try := range tries {
+		var final bool
+		if replies[i], final = wholeHash(try); !final {
+			rest, of = append(rest, pages[i]), append(of, i)
+		}
+	}
+	for i, reply := range s.scan(ctx, rest) {
+		replies[of[i]] = reply
+	}
+	return replies
+}
+
+// wholeHash returns the reply to a first page, unless the script must be asked: for a longer hash, or to
+// say why the server refuses. A server that does not answer is not asked twice.
+func wholeHash(try *redis.ScanCmd) (_ scanned, final bool) {
+	if try == nil {
+		return scanned{}, false
+	}
+	items, position, err := try.Result()
+	if err != nil {
+		_, answered := errors.AsType[redis.Error](err)
+		return scanned{err: err}, !answered
+	}
+	return scanned{items: items, cursor: reconcile.Cursor{End: true}}, position == 0
 }
 
 // ExpiryPages reads pages of reservation_expiry. ZSCAN and not a range by

@@ -537,7 +537,7 @@
   test: TestAnOrphanIsRestoredForItsBuyer
 
 - name: look for the user key of an edited order under its new owner
-  file: reconcile/set_walk.go
+  file: reconcile/set_walk_orders.go
   find: "purchase.Of(records[o.ReservationID]).UserID"
   replace: "purchase.Of(reservation.Record{Orders: records[o.ReservationID].Orders}).UserID"
   package: cmd/reconciler

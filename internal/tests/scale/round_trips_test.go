@@ -44,7 +44,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 
 func TestADeepReconciliationOfSmallScopes(t *testing.T) {
 	s := newShop(t)
-	const n = 16
+	const n = 40
 	s.reserve(s.create(n, 1), "sold", 100, ordered...)
-	s.wantEach("deep comparison", n, 15, func() { s.compare(reconcile.Options{Deep: true}, n) })
+	s.wantEach("deep comparison", n, 5.3, func() { s.compare(reconcile.Options{Deep: true}, n) })
 }

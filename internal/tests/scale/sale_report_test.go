@@ -30,7 +30,7 @@ func TestTheSKUsOfASaleReportShareTheirRoundTrips(t *testing.T) {
 		}
 	}
 	s.wantEach("counting", n, 1.5, read(time.Nanosecond, salereport.NotCompared))
-	s.wantEach("with a deep reconciliation", n, 22, read(0, reconcile.VerdictConsistent))
+	s.wantEach("with a deep reconciliation", n, 3.2, read(0, reconcile.VerdictConsistent))
 }
 
 func TestAPagesFiguresReadNoOrders(t *testing.T) {
