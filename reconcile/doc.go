@@ -25,7 +25,8 @@
 // pair of statuses. The rounds after the walk read exactly the suspicious
 // members again, Redis and PostgreSQL. A reservation in motion has moved on by
 // then: its statuses only go forward, so the same contradiction does not come
-// back.
+// back. A run without repairs does not wait if its only suspects are cancelled
+// orders that hold a unit.
 //
 // # Repairs
 //

@@ -131,7 +131,7 @@ func (p *setPass) compare(ctx context.Context, skus []SKU) error {
 		return err
 	}
 	for round := 2; round <= p.options.Rounds && p.unsettled(); round++ {
-		if err := pause(ctx, p.options.Settle); err != nil {
+		if err := pause(ctx, p.settleTime()); err != nil {
 			return err
 		}
 		if err := p.rereadSuspects(ctx); err != nil {
@@ -268,6 +268,19 @@ func (p *setPass) unsettled() bool {
 		}
 	}
 	return false
+}
+
+// settleTime is the wait before the next round, in which work in flight can end. That a cancelled order holds a unit is
+// a lasting state and no drift. So it is confirmed at once, unless a repair may follow.
+func (p *setPass) settleTime() time.Duration {
+	for at, s := range p.suspects {
+		for key, st := range s.open {
+			if !st.same && !p.targets[at.Scope].Failed() && (key.check != CheckCancelledHoldsStock || p.options.Repair != nil) {
+				return p.options.Settle
+			}
+		}
+	}
+	return 0
 }
 
 // rereadSuspects reads what is suspicious, and nothing else, from both sides again.
