@@ -50,6 +50,11 @@ CREATE TABLE seckill.audit_log (
     CONSTRAINT audit_log_pkey PRIMARY KEY (id)
 );
 CREATE INDEX audit_log_activity ON seckill.audit_log USING btree ("left"(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 2), 128), at);
+CREATE INDEX audit_log_by_action ON seckill.audit_log USING btree (hashtext(action), (id + 0));
+CREATE INDEX audit_log_by_activity ON seckill.audit_log USING btree (hashtext(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 2)), (id + 0));
+CREATE INDEX audit_log_by_actor ON seckill.audit_log USING btree (hashtext(actor), (id + 0));
+CREATE INDEX audit_log_by_hour ON seckill.audit_log USING btree (date_bin('01:00:00'::interval, at, '1970-01-01 00:00:00+00'::timestamp with time zone), id);
+CREATE INDEX audit_log_by_sku ON seckill.audit_log USING btree (hashtext(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 4)), (id + 0));
 CREATE INDEX audit_log_decisions ON seckill.audit_log USING btree (scope) WHERE action = ANY (ARRAY['repair_ended'::text, 'task_resolved'::text, 'task_rejected'::text, 'supply_begun'::text]);
 CREATE INDEX audit_log_purges ON seckill.audit_log USING btree (id) WHERE action = 'purge_ended'::text;
 CREATE INDEX audit_log_recreated ON seckill.audit_log USING btree (scope, at) WHERE action = 'repair_started'::text AND (detail ->> 'kind'::text) = 'order_created_without_order'::text AND (detail ->> 'action'::text) = 'resend'::text;

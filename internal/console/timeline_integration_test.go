@@ -110,6 +110,12 @@ func TestTheTimelineCountsEachReturnOnce(t *testing.T) {
 	v := s.browser(readToken)
 	reads(t, v.page(s.activityPath()), "Put 5 units of cancelled orders back on sale", "!of those returns")
 	reads(t, v.page("/audit"), "Put up to 8 units of cancelled orders back on sale; skipped 2 of those returns")
+
+	// A restore between two returns has taken a unit again.
+	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope, subject, detail) VALUES
+		('reconciler', 'repair_ended', $1, 'once', '{"check": "lost_reservation", "outcome": "done: restore"}'),
+		('reconciler', 'return', $1, '', '{"reservations": ["once"]}')`, s.scopeOf("ann").Tag())
+	reads(t, v.page(s.activityPath()), "Put 6 units of cancelled orders back on sale")
 }
 
 func TestACommandIsOneRowOfTheAuditPage(t *testing.T) {

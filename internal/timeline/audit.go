@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -22,15 +21,10 @@ type AuditRow struct {
 	exampleIDs []int64
 }
 
-// The bounds of a page of the audit trail.
-const (
-	fewestEntries = 2_000 // read at first, then ten times as many until the page is full
-	mostEntries   = 200_000
-	mostExamples  = 5
-)
+const mostExamples = 5
 
-// ReadAudit sums up the newest of the selected entries in about size rows, the newest first. The next page has the
-// entries before the id older, which is 0 on the last page. Each entry is counted on exactly one page.
+// ReadAudit sums up the newest of the selected entries in at most about size rows, the newest first. The next page has
+// the entries before the id older, which is 0 on the last page. Each entry is counted on exactly one page.
 func ReadAudit(ctx context.Context, store *pgstore.Store, f pgstore.AuditFilter, size int) (rows []AuditRow, older int64, err error) {
 	batches, older, err := readBatches(ctx, store, f, size)
 	if err != nil || len(batches) == 0 {
@@ -52,31 +46,6 @@ func ReadAudit(ctx context.Context, store *pgstore.Store, f pgstore.AuditFilter,
 		}
 	}
 	return rows, older, err
-}
-
-func readBatches(ctx context.Context, store *pgstore.Store, f pgstore.AuditFilter, size int) (_ []*batch, older int64, _ error) {
-	for f.Limit = fewestEntries; ; f.Limit *= 10 {
-		groups, err := store.AuditGroups(ctx, f)
-		if err != nil || len(groups) == 0 {
-			return nil, 0, err
-		}
-		var read int64
-		oldest := groups[0].FirstID
-		for _, g := range groups {
-			read, oldest = read+g.Entries, min(oldest, g.FirstID)
-		}
-		switch batches := batchesOf(recordsOf(groups)); {
-		case len(batches) > size: // read again, without the entries that the next page will count
-			slices.SortFunc(batches, func(a, b *batch) int { return cmp.Compare(b.lastID, a.lastID) })
-			f.After = batches[size].lastID
-			groups, err = store.AuditGroups(ctx, f)
-			return batchesOf(recordsOf(groups)), f.After + 1, err
-		case read < int64(f.Limit):
-			return batches, 0, nil
-		case f.Limit >= mostEntries:
-			return batches, oldest, nil
-		}
-	}
 }
 
 func (b *batch) auditRow() AuditRow {

@@ -1,13 +1,11 @@
 package pgstore
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -85,49 +83,16 @@ func commandID(ctx context.Context) *string {
 	return id
 }
 
-// AuditFilter selects entries. Its zero values select all.
-type AuditFilter struct {
-	After, Before             int64 // ids
-	IDs                       []int64
-	Since, Until              time.Time
-	Actor, Action, ActivityID string
-	SKUID, CommandID          string
-	Limit                     int // of the newest
-
-	installation bool // instead of an activity's entries, those that name none
-}
-
-// Reversed reports whether the period ends before it begins.
-func (f AuditFilter) Reversed() bool { return !f.Until.IsZero() && f.Until.Before(f.Since) }
-
-const (
-	// auditPlace is the bucket or version that an entry is about, or else its subject.
-	auditPlace = `coalesce(nullif(scope, ''), subject)`
-	// auditActivity is the expression of the index audit_log_activity.
-	auditActivity = `left(split_part(` + auditPlace + `, ':', 2), 128)`
-)
-
-func (f AuditFilter) sql() string {
-	newest := `ORDER BY id DESC LIMIT $6`
-	if f.Limit == 0 {
-		newest = `LIMIT nullif($6, 0)`
-	}
-	return `SELECT id, at, login, actor, action, scope, subject, reason, detail, command_id FROM seckill.audit_log
-		WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
-		  AND ` + onlyIf(f.SKUID != "", `split_part(`+auditPlace+`, ':', 4) = $7`) + ` AND id > $8 AND ` + onlyIf(!f.Until.IsZero(), `at < $9`) + `
-		  AND ` + onlyIf(f.CommandID != "", `command_id = $10`) + ` AND ` + onlyIf(f.IDs != nil, `id = ANY ($11)`) + ` ` + newest
-}
-
-func (f AuditFilter) args() []any {
-	return []any{cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit, f.SKUID, f.After, f.Until, f.CommandID, f.IDs}
-}
-
 // auditVerified is [AuditRecord].verified.
 const auditVerified = `detail -> '` + verifiedKey + `' = 'true'`
 
 // AuditTrail lists the selected entries, the newest first.
 func (s *Store) AuditTrail(ctx context.Context, f AuditFilter) ([]AuditRecord, error) {
-	return collect(ctx, s, "read the audit trail", func(row pgx.CollectableRow) (AuditRecord, error) {
+	return readAudit(ctx, s, f, auditRecords)
+}
+
+func auditRecords(ctx context.Context, db querier, f AuditFilter) ([]AuditRecord, error) {
+	return query(ctx, db, func(row pgx.CollectableRow) (AuditRecord, error) {
 		var r AuditRecord
 		err := row.Scan(&r.ID, &r.At, &r.Login, &r.Actor, &r.Action, &r.Scope, &r.Subject, &r.Reason, &r.Detail, &r.verified)
 		r.At = r.At.UTC()

@@ -60,27 +60,15 @@ func (s *Store) EachOrderOfActivity(ctx context.Context, scopes []RegisteredScop
 		if paid, hasPaid, err = paidColumn(ctx, tx); err != nil {
 			return err
 		}
-		rows, err := tx.Query(ctx, `
-			SELECT o.sku_id, coalesce(o.version, c.activity_version, -1), coalesce(o.active, false), o.cancelled, coalesce(o.paid, false),
-			       o.created_at, c.claimed_at, coalesce(c.backfilled, false)
-			FROM (SELECT reservation_id, sku_id, min(activity_version) AS version, bool_or(active) AS active, bool_and(active IS FALSE) AS cancelled,
-			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) FILTER (WHERE isfinite(created_at)) AS created_at
-			      FROM seckill.order_evidence
-			      WHERE activity_id = $1 AND sku_id = ANY ($2) AND reservation_id IS NOT NULL
-			        AND (activity_version = ANY ($3) OR activity_version IS NULL AND coalesce(created_at >= $4, true))
-			      GROUP BY reservation_id, sku_id) AS o
-			`+claimOfOrder, span.activityID, span.skus, span.versions, span.since.Add(-earliestStamp))
+		orders, err := readActivityOrders(ctx, tx, span, paid)
 		if err != nil {
 			return err
 		}
-		var o TimedOrder
-		var created, claimed *time.Time
-		_, err = pgx.ForEachRow(rows, []any{&o.SKUID, &o.Version, &o.Active, &o.Cancelled, &o.Paid, &created, &claimed, &o.Backfilled}, func() error {
-			o.CreatedAt, o.ClaimedAt = moment(created), moment(claimed)
-			do(o)
-			return nil
-		})
-		return err
+		if err := orders.addClaims(ctx, tx, span); err != nil {
+			return err
+		}
+		orders.each(do)
+		return nil
 	})
 	return hasPaid, err
 }

@@ -73,13 +73,16 @@ func (s database) withoutJIT(ctx context.Context, action string, read func(pgx.T
 	return failed(action, pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, read))
 }
 
+// withoutSorts runs queries of the audit trail, whose statistics mislead the planner. It expects a group for each entry,
+// and would sort them all on disk. And it would sort all entries of a name that it takes for rare, to find the newest.
+func (s database) withoutSorts(ctx context.Context, action string, read func(pgx.Tx) error) error {
+	const begin = `BEGIN READ ONLY; SET LOCAL jit = off; SET LOCAL enable_sort = off; SET LOCAL plan_cache_mode = force_custom_plan`
+	return failed(action, pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: begin}, read))
+}
+
 // AuditGroups sums up the selected entries, in no order.
-func (s *Store) AuditGroups(ctx context.Context, f AuditFilter) (groups []AuditGroup, err error) {
-	err = s.withoutJIT(ctx, "read the audit trail", func(tx pgx.Tx) error {
-		groups, err = auditGroups(ctx, tx, f)
-		return err
-	})
-	return groups, err
+func (s *Store) AuditGroups(ctx context.Context, f AuditFilter) ([]AuditGroup, error) {
+	return readAudit(ctx, s, f, auditGroups)
 }
 
 // ActivityRecords is what PostgreSQL has recorded of an activity and of the whole installation during it. It may
@@ -104,18 +107,22 @@ type activitySpan struct {
 	skus         []string
 	versions     []int64
 	since, until time.Time
+	opens        time.Time // the earliest start of a sale
 }
 
 // afterEnd is how long after a sale's end the installation's events can still concern its buyers.
 const afterEnd = time.Hour
 
 func spanOf(scopes []RegisteredScope) activitySpan {
-	span := activitySpan{activityID: scopes[0].Scope.ActivityID}
+	span := activitySpan{activityID: scopes[0].Scope.ActivityID, opens: scopes[0].StartsAt}
 	skus, versions := map[string]bool{}, map[int64]bool{}
 	var times []time.Time
 	for _, r := range scopes {
 		skus[r.Scope.SKUID], versions[r.Scope.Version] = true, true
 		times = append(times, r.CreatedAt, r.StartsAt, r.EndsAt)
+		if r.StartsAt.Before(span.opens) {
+			span.opens = r.StartsAt
+		}
 	}
 	span.skus, span.versions = slices.Collect(maps.Keys(skus)), slices.Collect(maps.Keys(versions))
 	span.since, span.until = slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare).Add(afterEnd)
@@ -126,7 +133,7 @@ func spanOf(scopes []RegisteredScope) activitySpan {
 func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (ActivityRecords, error) {
 	var r ActivityRecords
 	span := spanOf(scopes)
-	err := s.withoutJIT(ctx, "read the records of activity "+span.activityID, func(tx pgx.Tx) error {
+	err := s.withoutSorts(ctx, "read the records of activity "+span.activityID, func(tx pgx.Tx) error {
 		if err := tx.QueryRow(ctx, `SELECT clock_timestamp(), count(*) FROM seckill.reservation_claim
 			WHERE outcome = 'REJECTED' AND activity_id IS NULL AND claimed_at BETWEEN $1 AND $2`, span.since, span.until).Scan(&r.Now, &r.UnplacedRejections); err != nil {
 			return err

@@ -7,10 +7,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// voidReturns is how many returns of one audit entry did not last.
+// voidReturns is the returns of one audit entry that did not last.
 type voidReturns struct {
-	Scope          string
-	EntryID, Units int64
+	Scope        string
+	EntryID      int64
+	Reservations []string
 }
 
 // withExactReturns corrects the amounts of an activity's returns, and drops the entries that only say what was skipped.
@@ -27,17 +28,31 @@ func withExactReturns(ctx context.Context, db querier, span activitySpan, groups
 	if len(returns) == 0 {
 		return groups, nil
 	}
-	void, err := query(ctx, db, pgx.RowToStructByPos[voidReturns], `
-		SELECT scope, id, count(*) FROM (
-			SELECT scope, id, action, lead(action) OVER (PARTITION BY reservation COLLATE "C" ORDER BY id) AS next
-			FROM seckill.audit_log, jsonb_array_elements_text(
-				CASE WHEN jsonb_typeof(detail -> 'reservations') = 'array' THEN detail -> 'reservations' ELSE jsonb_build_array(subject) END) AS reservation
-			WHERE `+auditActivity+` = $1 AND at >= $2 AND (action IN ('return', 'return_skipped', 'order_got_unit') OR `+restoredByRepair+`)) AS e
-		WHERE action = 'return' AND next IN ('return', 'return_skipped') GROUP BY scope, id`, span.activityID, span.since)
+	// A rebuild has restored every order, so restores are read only for the returns that look void without them.
+	void, err := readVoidReturns(ctx, db, span, nil)
+	if len(void) > 0 && err == nil {
+		var doubted []string
+		for _, v := range void {
+			doubted = append(doubted, v.Reservations...)
+		}
+		void, err = readVoidReturns(ctx, db, span, doubted)
+	}
 	for _, v := range void {
 		if i := slices.IndexFunc(returns[v.Scope], func(g *AuditGroup) bool { return g.FirstID <= v.EntryID && v.EntryID <= g.LastID }); i >= 0 {
-			returns[v.Scope][i].Amount -= v.Units
+			returns[v.Scope][i].Amount -= int64(len(v.Reservations))
 		}
 	}
 	return slices.DeleteFunc(groups, func(g AuditGroup) bool { return g.Action == "return_skipped" || g.Action == "return" && g.Amount <= 0 }), err
+}
+
+// readVoidReturns considers the restores of the given reservations only.
+func readVoidReturns(ctx context.Context, db querier, span activitySpan, restored []string) ([]voidReturns, error) {
+	return query(ctx, db, pgx.RowToStructByPos[voidReturns], `
+		SELECT scope, id, array_agg(reservation) FROM (
+			SELECT scope, id, action, reservation, lead(action) OVER (PARTITION BY reservation COLLATE "C" ORDER BY id) AS next
+			FROM seckill.audit_log, jsonb_array_elements_text(
+				CASE WHEN jsonb_typeof(detail -> 'reservations') = 'array' THEN detail -> 'reservations' ELSE jsonb_build_array(subject) END) AS reservation
+			WHERE `+auditActivity+` = $1 AND at >= $2
+			  AND (action IN ('return', 'return_skipped', 'order_got_unit') OR subject = ANY ($3) AND `+restoredByRepair+`)) AS e
+		WHERE action = 'return' AND next IN ('return', 'return_skipped') GROUP BY scope, id`, span.activityID, span.since, restored)
 }
