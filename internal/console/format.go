@@ -60,6 +60,7 @@ func functions(s translator, changes bool) template.FuncMap {
 		"maybe":        maybe,
 		"tone":         tone,
 		"named":        named,
+		"orderedAt":    orderedAt,
 		"path":         versionPath,
 		"scopeOf":      scopeOf,
 		"spans":        func(text texts.Text) []markup.Span { return markup.Spans(text.In(s.lang)) },
