@@ -51,7 +51,7 @@ func TestMatrixDemoTimeline(t *testing.T) {
 	}
 	reads(t, page.String(), "Timeline", "Opened: SKU 88001", "600 units", "that Redis had lost", "cancelled orders back on sale")
 	for _, part := range []string{"lost order messages", "that no broker had confirmed", "The shop refused", "the shop made no order", "sold out"} {
-		reads(t, page.String(), "Timeline", part, "To sell")
+		reads(t, page.String(), "Timeline", part, "Offered")
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(page.Bytes()) }))
 	defer server.Close()

@@ -28,8 +28,8 @@ func (c *checker) checkSaleReport() {
 
 func (c count) inSaleReport() map[string]int64 {
 	return map[string]int64{
-		"Offered": c.opened, "Added": c.total - c.opened, "Withdrawn": 0, "To sell": c.total,
-		"Sold": c.sold, "Held by cancelled orders": c.held(), "Held for waiting buyers": 0, "Left": c.available, "Unexplained units": 0,
+		"Offered": c.opened, "Added": c.total - c.opened, "Withdrawn": 0, "Total": c.total,
+		"Sold": c.sold, "Held by cancelled orders": c.held(), "Held for waiting buyers": 0, "Available": c.available, "Unexplained units": 0,
 		"Ordered": c.sold, "Ordered and cancelled": c.cancelled,
 	}
 }

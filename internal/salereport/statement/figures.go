@@ -41,14 +41,14 @@ var groups = []group{
 			{label: "account.offered", value: u.Offered},
 			{label: "account.added", value: u.Added},
 			{label: "account.withdrawn", value: u.Withdrawn - u.SoldWithoutOrder},
-			{label: "account.to_sell", value: u.Total(), style: sumRow},
+			{label: "account.total_units", value: u.Total(), style: sumRow},
 			{label: "account.sold", value: u.Sold},
 			{label: "account.paid", value: u.Paid, style: partRow, extra: true},
 			{label: "account.unpaid", value: u.Unpaid, style: partRow, extra: true},
 			{label: soldWithoutOrder, value: u.SoldWithoutOrder},
 			{label: "account.held_by_cancelled", value: u.HeldByCancelled},
 			{label: "account.held_for_waiting", value: u.HeldForWaiting},
-			{label: "account.left", value: u.Left},
+			{label: "account.available", value: u.Left},
 			{label: "account.units_unexplained", value: u.Unexplained, style: oddIf(u.Unexplained)},
 		}
 	}},
@@ -144,7 +144,7 @@ func (s *Statement) unitsPicture(u salereport.Units) string {
 		colour int
 	}{
 		{"account.sold", u.Sold, 1},
-		{"account.left", u.Left, 0},
+		{"account.available", u.Left, 0},
 		{soldWithoutOrder, u.SoldWithoutOrder, 1},
 		{"account.held_by_cancelled", u.HeldByCancelled, 2},
 		{"account.held_for_waiting", u.HeldForWaiting, 2},

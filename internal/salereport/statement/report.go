@@ -293,12 +293,15 @@ func (s *Statement) addVersions(a *salereport.Report) {
 }
 
 // fillCSV makes a row for each SKU and one for the total. The columns of the reasons come last, since they vary.
+// csvLabels are the released names of the columns that other formats call otherwise.
+var csvLabels = map[string]string{"account.total_units": "account.to_sell", "account.available": "account.left"}
+
 func (s *Statement) fillCSV(a *salereport.Report) {
 	totals := csvFigures(a.Total)
 	header := slices.Concat(s.words("account.activity"), []string{"SKU"}, s.words("account.comparison_column"))
 	var reasonColumns []string
 	for _, f := range totals {
-		label := texts.Say(f.label)
+		label := texts.Say(cmp.Or(csvLabels[f.label], f.label))
 		for _, reason := range f.commonestFirst()[:min(len(f.reasons), mostRows)] {
 			reasonColumns = append(reasonColumns, s.say(texts.Say("labelled", "label", label, "text", salereport.ReasonText(f.outcome, reason))))
 		}

@@ -166,7 +166,7 @@ func TestOperatorsReadTheirOwnZoneAndWhatStaffSold(t *testing.T) {
 	written := write(t, statement.Of(a, texts.English, time.FixedZone("UTC+08:00", 8*3600)), "table")
 	for _, want := range []string{
 		`as of 2026-11-11 22:00:00 UTC\+08:00\. They can still change`, `20:00:00 – 2026-11-11 20:30:00`,
-		`Withdrawn +33\n`, `To sell +10,467\n`, `without an order +7\n`, `olga +delivery 4711 .* \+250\n`,
+		`Withdrawn +33\n`, `Total +10,467\n`, `without an order +7\n`, `olga +delivery 4711 .* \+250\n`,
 	} {
 		if !regexp.MustCompile(want).MatchString(written) {
 			t.Errorf("no %s in\n%s", want, written)
@@ -178,7 +178,7 @@ func TestPeopleSeeOneDecisionForEachCommand(t *testing.T) {
 	a := example("olga")
 	s := statement.Of(a, texts.English, time.UTC)
 	for format, want := range map[string]string{
-		"table": `(?s)13:00:00 +olga resent 4 messages \("olga"\).*Decisions by people +1\n`, "json": `"decided_by_people": 4`, "csv": `,24,4,`,
+		"table": `(?s)13:00:00 +olga resent 4 messages \("olga"\).*Decisions by people +1\n`, "json": `"decided_by_people": 4`, "csv": `(?s),To sell,.*,24,4,`,
 	} {
 		if written := write(t, s, format); !regexp.MustCompile(want).MatchString(written) {
 			t.Errorf("no %s in\n%s", want, written)

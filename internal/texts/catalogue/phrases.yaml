@@ -1759,6 +1759,9 @@ account.added:
 account.withdrawn:
   en: Withdrawn
   zh: 撤回
+account.total_units:
+  en: Total
+  zh: 总量
 account.to_sell:
   en: To sell
   zh: 可售合计
@@ -1777,6 +1780,9 @@ account.held_by_cancelled:
 account.held_for_waiting:
   en: Held for waiting buyers
   zh: 排队用户占用
+account.available:
+  en: Available
+  zh: 可用
 account.left:
   en: Left
   zh: 剩余
