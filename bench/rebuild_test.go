@@ -83,6 +83,7 @@ func measureRebuild(t *testing.T, orders int) (cost rebuildCost) {
 			t.Fatalf("%s is %q, want %s units on sale", scope, got, left)
 		}
 	}
+	s.measureTimeline(activity, orders)
 	t.Logf("%+v", cost)
 	return cost
 }
