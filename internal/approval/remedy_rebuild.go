@@ -85,10 +85,12 @@ func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
 
 // rebuild replaces the report's plan with the one that was carried out, since queued buyers get their orders meanwhile.
 // The rebuild writes the audit trail and resolves the tasks itself.
-func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) error {
-	done, err := a.rebuilder.Run(ctx, report.Plan.Scope.ActivityID, by.Actor, by.Reason)
-	if err != nil {
-		return err
+func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) (err error) {
+	done := report.Plan.Rebuild
+	if done.Approvable() { // a refusal need not wait for the consumer
+		if done, err = a.rebuilder.Run(ctx, done.ActivityID, by.Actor, by.Reason); err != nil {
+			return err
+		}
 	}
 	plan := &report.Plan
 	plan.Rebuild, plan.Proposals, plan.Warning = done, nil, texts.Text{}

@@ -25,8 +25,28 @@ const (
 
 // holder is a reservation to restore. It is all that a rebuild keeps in memory for an order.
 type holder struct {
-	id, userID string
-	bucket     int64
+	scope                          *reservation.Scope
+	id, userID, requestID, orderID string
+	createdAt                      time.Time
+}
+
+func newHolder(scope *reservation.Scope, id string, record reservation.Record) *holder {
+	o, kind, _ := purchaseOf(record)
+	if kind == missingOrder { // the reservation id stands in for what only the order knew
+		o.RequestID = id
+		if reservation.ValidateBuyerID(o.UserID) != nil {
+			o.UserID = id
+		}
+	}
+	return &holder{scope: scope, id: id, userID: o.UserID, requestID: o.RequestID, orderID: o.OrderID, createdAt: o.CreatedAt}
+}
+
+// request takes a unit, even if the order was cancelled meanwhile: reselling returns that as usual.
+func (h *holder) request() reservation.RestoreRequest {
+	return reservation.RestoreRequest{
+		Ref:   reservation.Ref{Scope: *h.scope, ID: h.id},
+		Order: reservation.Order{OrderID: h.orderID, RequestID: h.requestID, UserID: h.userID, CreatedAt: h.createdAt, Active: true},
+	}
 }
 
 // purchaseOf returns an order as it was reserved, and why it holds a unit.
@@ -83,14 +103,12 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 	if err != nil {
 		return err
 	}
-	for _, sku := range skus {
-		if planned[sku.SKUID] == nil {
-			continue
-		}
-		s := skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}
-		if err := s.read(ctx, withoutOrder[sku.SKUID]); err != nil {
-			return err
-		}
+	skus = slices.DeleteFunc(skus, func(sku stockcount.SKU) bool { return planned[sku.SKUID] == nil })
+	err = inLanes(lanes, skus, func(sku stockcount.SKU) error {
+		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}.read(ctx, withoutOrder[sku.SKUID])
+	})
+	if err != nil {
+		return err
 	}
 	return b.refuseHiddenOrders(ctx, p, since, withoutOrder)
 }
@@ -179,7 +197,7 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 			continue
 		}
 		v := s.versions[owner.Scope.Version]
-		v.add(holder{o.ReservationID, o.UserID, owner.Scope.Bucket}, records[o.ReservationID])
+		v.add(newHolder(&owner.Scope, o.ReservationID, records[o.ReservationID]), records[o.ReservationID])
 		if slices.Contains(v.lost, owner.Scope) && !s.DiscardKeys {
 			lost = append(lost, stockcount.MemberQuery{Ref: reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
 		}
@@ -211,7 +229,7 @@ func (s skuOrders) unplacedIn(scope reservation.Scope) *stockcount.Unplaced {
 	return nil
 }
 
-func (v *Version) add(h holder, record reservation.Record) {
+func (v *Version) add(h *holder, record reservation.Record) {
 	_, kind, _ := purchaseOf(record)
 	v.holders[kind] = append(v.holders[kind], h)
 	v.Left = max(v.Left-1, 0)
@@ -227,6 +245,9 @@ func (v *Version) add(h holder, record reservation.Record) {
 
 // refuseSurvivors finds reservations that have outlived their bucket's stock. restore.lua would take no unit for them.
 func (s skuOrders) refuseSurvivors(ctx context.Context, queries []stockcount.MemberQuery) error {
+	if found, err := s.redis.AnyMemberKey(ctx, queries); err != nil || !found {
+		return err
+	}
 	for i, state := range s.redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return state.Err

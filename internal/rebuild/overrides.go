@@ -80,7 +80,7 @@ func (r *run) discardKeys(ctx context.Context) error {
 }
 
 // everOrdered adds the orders that hold no unit to a version's holders. A negative bucket is unknown.
-func (r *run) everOrdered(ctx context.Context, v *Version) ([]holder, error) {
+func (r *run) everOrdered(ctx context.Context, v *Version) ([]*holder, error) {
 	ids, err := r.postgres.OrderedReservations(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (r *run) everOrdered(ctx context.Context, v *Version) ([]holder, error) {
 		}
 		for _, id := range page {
 			if o, kind, _ := purchaseOf(records[id]); kind == cancelledOrder {
-				all = append(all, holder{id, o.UserID, o.Bucket})
+				all = append(all, newHolder(new(v.Scope(o.Bucket)), id, records[id]))
 			}
 		}
 	}
@@ -101,9 +101,9 @@ func (r *run) everOrdered(ctx context.Context, v *Version) ([]holder, error) {
 }
 
 // keyIDs lists what PostgreSQL knows of a bucket's keys.
-func keyIDs(scope reservation.Scope, buyers []holder, books transfer.Books) (ids redisstore.KeyIDs) {
+func keyIDs(scope reservation.Scope, buyers []*holder, books transfer.Books) (ids redisstore.KeyIDs) {
 	for _, h := range buyers {
-		if purchase.KnownOr(h.bucket, scope.Bucket) == scope.Bucket {
+		if purchase.KnownOr(h.scope.Bucket, scope.Bucket) == scope.Bucket {
 			ids.Reservations, ids.Users = append(ids.Reservations, h.id), append(ids.Users, h.userID)
 		}
 	}

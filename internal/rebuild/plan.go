@@ -47,7 +47,7 @@ type Version struct {
 
 	buckets []pgstore.RegisteredScope // including those that have survived
 	lost    []reservation.Scope       // those of Scopes that have no keys yet
-	holders [holderKinds][]holder
+	holders [holderKinds][]*holder
 	// cancelled lists all cancelled orders, whether or not they hold a unit.
 	cancelled []reservation.Ref
 
@@ -105,6 +105,22 @@ func (p *Plan) lost() (all []reservation.Scope) {
 
 // Preview says what [Rebuilder.Run] would do with the orders that exist now. It changes nothing.
 func (b *Rebuilder) Preview(ctx context.Context, activityID string) (*Plan, error) {
+	p, err := b.readPlan(ctx, activityID)
+	if err != nil {
+		return nil, err
+	}
+	return p.withoutOrders(), nil
+}
+
+// withoutOrders frees the memory that grows with the orders. Callers keep a plan, but need only its numbers.
+func (p *Plan) withoutOrders() *Plan {
+	for _, v := range p.Versions {
+		v.holders, v.cancelled = [holderKinds][]*holder{}, nil
+	}
+	return p
+}
+
+func (b *Rebuilder) readPlan(ctx context.Context, activityID string) (*Plan, error) {
 	p, err := b.findLost(ctx, activityID)
 	if err != nil || !p.Approvable() {
 		return p, err

@@ -118,12 +118,13 @@ type run struct {
 	keeper            *allocator.Keeper
 
 	moved      []string // see [pgstore.Registry.BeginRebuild]
-	restored   int
+	restored   int      // holders, for the progress
 	ignoredLag int64
 }
 
 // Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
-// version does not stop the others. Errors: [*RefusedError], [pgstore.ErrRebuilding], and those of the mode and the guard.
+// version does not stop the others. The orders are read only after the wait, so call [Rebuilder.Preview] first to see
+// refusals at once. Errors: [*RefusedError], [pgstore.ErrRebuilding], and those of the mode and the guard.
 func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (*Plan, error) {
 	if err := b.postgres.MayChange(ctx); err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	}
 	defer unlock()
 	r := &run{Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, keeper: b.allocator.As(actor)}
-	if r.plan, err = b.Preview(ctx, activityID); err != nil || !r.plan.Approvable() {
+	if r.plan, err = b.findLost(ctx, activityID); err != nil || !r.plan.Approvable() {
 		return r.plan, err
 	}
 	if err := r.mayStart(ctx); err != nil {
@@ -152,7 +153,7 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 		}
 		return nil, err
 	}
-	return r.plan, nil
+	return r.plan.withoutOrders(), nil
 }
 
 // mayStart also consults the authority records of other sales, because the lost buckets have none.
@@ -203,10 +204,10 @@ func (r *run) write(ctx context.Context) error {
 	return nil
 }
 
-// replan reads the orders that were created during the wait. The wait does not cover a bucket that was lost meanwhile.
+// replan reads the orders, including those of the queued buyers. The wait does not cover a bucket that was lost meanwhile.
 func (r *run) replan(ctx context.Context) (err error) {
 	awaited := setOf(r.plan.lost())
-	if r.plan, err = r.Preview(ctx, r.plan.ActivityID); err != nil {
+	if r.plan, err = r.readPlan(ctx, r.plan.ActivityID); err != nil {
 		return err
 	}
 	for _, scope := range r.plan.lost() {

@@ -3,6 +3,7 @@
 package rebuild_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
@@ -31,6 +33,22 @@ func TestALossDuringTheRebuildReopensNothing(t *testing.T) {
 		s.rebuild(rebuild.Rebuilt)
 		s.wantStock(busyStock, b...)
 	}
+}
+
+// At this rate, the verification would take over ten minutes.
+func TestTheRateOfReconciliationsDoesNotDelayARebuild(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, func(c *config.Config) { c.Reconcile.Rate, c.Reconcile.Batch = 1, 16 })
+	b := s.create("sku", 1)
+	s.adjustment(b[0], 390)
+	s.sell(b[0], 350)
+	s.lose(b...)
+	var interrupt context.CancelFunc
+	s.ctx, interrupt = context.WithCancel(s.ctx) // the rate limiter does not wait past a deadline
+	defer interrupt()
+	s.before(rebuild.Verify, func() { time.AfterFunc(stacktest.Patience, interrupt) })
+	s.rebuild(rebuild.Rebuilt)
+	s.wantStock("ACTIVE 50/400", b...)
 }
 
 func TestATransferInFlightIsFinished(t *testing.T) {

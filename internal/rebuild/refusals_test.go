@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/stores/mode"
@@ -69,6 +71,50 @@ func TestARefusedSKUDoesNotStopTheOthers(t *testing.T) {
 		}
 	}
 	s.wantRows(1, started)
+}
+
+func TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	keys := s.Redis.Keys()
+	for sku, keyOf := range map[string]func(saletest.Purchase) string{
+		"hash":   func(p saletest.Purchase) string { return keys.Reservation(p.Scope, p.ID) },
+		"marker": func(p saletest.Purchase) string { return keys.User(p.Scope, p.UserID) },
+		"result": func(p saletest.Purchase) string {
+			return keys.RequestShard(p.Scope, reservation.RequestShard(p.RequestID))
+		},
+	} {
+		b := s.create(sku, 2)
+		s.sell(b[0], 2)
+		key := keyOf(s.sell(b[1], 2)[1])
+		kept := s.redis.Dump(s.ctx, key).Val()
+		s.lose(b...)
+		s.must(s.redis.Restore(s.ctx, key, time.Hour, kept).Err())
+	}
+	for _, v := range s.rebuild(rebuild.Refused, rebuild.Refused, rebuild.Refused).Versions {
+		s.wantText(v.Detail, "only some of the keys")
+	}
+	s.wantRows(0, started)
+}
+
+func TestARefusedApprovalDoesNotWaitForTheConsumer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	b := s.create("sku", 1)
+	s.sell(b[0], 1)
+	s.hideColumn("request_id", "sku")
+	s.lose(b...)
+	approver := s.daemon.Approver()
+	approver.Rebuilder().SetConsumers(s)
+	approver.Rebuilder().Progress = func(p rebuild.Progress) { t.Errorf("it has begun %s", p.Text()) }
+	tasks, err := s.Postgres.Tasks.List(s.ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
+	s.must(err)
+	plan, err := approver.Propose(s.ctx, tasks[0], approval.Selection{})
+	s.must(err)
+	report, err := approver.Apply(s.ctx, plan, approval.Act{Actor: "alice", Reason: "Redis is empty"})
+	s.must(err)
+	s.wantText(report.Results[0].Detail, "`request_id`")
+	s.wantRows(1, openTasks)
 }
 
 func TestOrdersNeedAVersionOnlyIfThereAreSeveral(t *testing.T) {

@@ -51,7 +51,7 @@ func (v *Version) dropRepeatBuyers() {
 	for _, h := range slices.Concat(v.holders[activeOrder], v.holders[missingOrder]) {
 		holding[h.userID] = true
 	}
-	v.holders[cancelledOrder] = slices.DeleteFunc(v.holders[cancelledOrder], func(h holder) bool {
+	v.holders[cancelledOrder] = slices.DeleteFunc(v.holders[cancelledOrder], func(h *holder) bool {
 		repeated := holding[h.userID]
 		holding[h.userID] = true
 		return repeated

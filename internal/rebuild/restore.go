@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -53,7 +54,11 @@ func (r *run) restoreOrders(ctx context.Context) error {
 // restoreResults covers the orders that have got no unit, and so no record. Without a request result, a retry of theirs
 // would be refused permanently, or take a unit as a new request.
 func (r *run) restoreResults(ctx context.Context, refs []reservation.Ref) error {
-	records, err := r.records(ctx, refs)
+	ids := make([]string, len(refs))
+	for i, ref := range refs {
+		ids[i] = ref.ID
+	}
+	records, err := r.postgres.Records(ctx, ids)
 	if err != nil {
 		return err
 	}
@@ -77,58 +82,40 @@ func (r *run) restoreResults(ctx context.Context, refs []reservation.Ref) error 
 
 // restoreAll returns the reservations whose bucket has run out of units.
 func (r *run) restoreAll(ctx context.Context, kind holderKind) (waiting []reservation.Ref, _ error) {
-	var refs []reservation.Ref
-	total := 0
+	var holders []*holder
+	var total int64
 	for _, v := range r.plan.with(Planned) {
-		for _, h := range v.holders[kind] {
-			refs = append(refs, reservation.Ref{Scope: v.Scope(h.bucket), ID: h.id})
-		}
-		for _, holders := range v.holders {
-			total += len(holders)
-		}
+		holders = append(holders, v.holders[kind]...)
+		total += v.held(activeOrder, missingOrder, cancelledOrder)
 	}
-	for page := range slices.Chunk(refs, pageSize) {
+	n := lanes
+	if kind != activeOrder { // a page must see the buyers of the earlier ones
+		n = 1
+	}
+	var mu sync.Mutex
+	err := inLanes(n, slices.Collect(slices.Chunk(holders, pageSize)), func(page []*holder) error {
 		requests, err := r.requests(ctx, page, kind)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		deficits, err := r.restore(ctx, requests)
 		if err != nil {
-			return nil, err
+			return err
 		}
+		mu.Lock()
+		defer mu.Unlock()
 		waiting = append(waiting, deficits...)
 		r.restored += len(page)
 		r.report(RestoreOrders, texts.Say("rebuild.count", "done", r.restored, "total", total))
-	}
-	return waiting, nil
+		return nil
+	})
+	return waiting, err
 }
 
-func (r *run) records(ctx context.Context, refs []reservation.Ref) (map[string]reservation.Record, error) {
-	ids := make([]string, len(refs))
-	for i, ref := range refs {
-		ids[i] = ref.ID
-	}
-	return r.postgres.Records(ctx, ids)
-}
-
-// requests rereads the orders. Each takes a unit, even if it was cancelled meanwhile: reselling returns that as usual.
-func (r *run) requests(ctx context.Context, refs []reservation.Ref, kind holderKind) ([]reservation.RestoreRequest, error) {
-	records, err := r.records(ctx, refs)
-	if err != nil {
-		return nil, err
-	}
-	var requests []reservation.RestoreRequest
-	for _, ref := range refs {
-		o, now, ordered := purchaseOf(records[ref.ID])
-		if now == missingOrder { // the reservation id stands in for what only the order knew
-			o.RequestID = ref.ID
-			if reservation.ValidateBuyerID(o.UserID) != nil {
-				o.UserID = ref.ID
-			}
-		}
-		if o.Active = true; ordered {
-			requests = append(requests, reservation.RestoreRequest{Ref: ref, Order: o})
-		}
+func (r *run) requests(ctx context.Context, holders []*holder, kind holderKind) ([]reservation.RestoreRequest, error) {
+	requests := make([]reservation.RestoreRequest, len(holders))
+	for i, h := range holders {
+		requests[i] = h.request()
 	}
 	if kind == activeOrder {
 		return requests, nil
@@ -170,7 +157,7 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
 	defer cancel()
 	var notes []reconcile.RepairNote
-	for i, reply := range (redisstore.Mender{Mendable: r.redis}).Restore(ctx, requests) {
+	for i, reply := range r.runScripts(ctx, requests) {
 		switch request := requests[i]; {
 		case reply.Err != nil:
 			err = fmt.Errorf("restore reservation %s: %w", request.ID, reply.Err)
@@ -184,4 +171,16 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 		}
 	}
 	return deficits, cmp.Or(err, r.postgres.NoteRepairs(ctx, notes))
+}
+
+// runScripts splits a page, so that all lanes together queue only one. Next to buyers, the limiter could hold more back
+// for longer than redis.command_timeout. It stops after a part with an error.
+func (r *run) runScripts(ctx context.Context, requests []reservation.RestoreRequest) (replies []redisstore.Restored) {
+	for part := range slices.Chunk(requests, pageSize/lanes) {
+		replies = append(replies, redisstore.Mender{Mendable: r.redis}.Restore(ctx, part)...)
+		if slices.ContainsFunc(replies, func(reply redisstore.Restored) bool { return reply.Err != nil }) {
+			break
+		}
+	}
+	return replies
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -18,12 +19,13 @@ func (r *run) repairOptions() *reconcile.RepairOptions {
 }
 
 // repair makes one unlimited deep repair of the versions. It skips the checks that say nothing about stock, because
-// confirming a finding keeps buyers waiting for reconcile.settle.
+// confirming a finding keeps buyers waiting for reconcile.settle. So would reconcile.rate, which it ignores: the Redis
+// limiter protects the buyers of other buckets, as it does during the restore.
 func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Report, error) {
 	wanted := idsOf(versions)
 	o := reconcilerun.Options(r.config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
-	o.Repair, o.AwaitLatePayments = r.repairOptions(), false
+	o.Repair, o.AwaitLatePayments, o.Rate = r.repairOptions(), false, 0
 	for _, check := range reconcile.Checks() {
 		if check.Severity.Drift() && check.ID != reconcile.CheckOrderRenumbered {
 			o.Checks = append(o.Checks, check.ID)
@@ -33,10 +35,37 @@ func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Repor
 	return report, errors.Join(err, context.Cause(ctx))
 }
 
+// repairInLanes returns a report for each version. A SKU's versions share their stock, so they stay in one repair.
+func (r *run) repairInLanes(ctx context.Context, versions []*Version) (map[*Version]*reconcile.Report, error) {
+	parts, laneOf := make([][]*Version, lanes), map[string]int{}
+	for _, v := range versions {
+		lane, seen := laneOf[v.SKUID]
+		if !seen {
+			lane = len(laneOf) % lanes
+		}
+		laneOf[v.SKUID], parts[lane] = lane, append(parts[lane], v)
+	}
+	var mu sync.Mutex
+	reports := map[*Version]*reconcile.Report{}
+	err := inLanes(lanes, parts[:min(lanes, len(laneOf))], func(part []*Version) error {
+		report, err := r.repair(ctx, part)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, v := range part {
+			reports[v] = report.OfVersion(v.VersionID)
+		}
+		return nil
+	})
+	return reports, err
+}
+
 // verify stops the versions that must not reopen. It repeats the repair for those in which it has made progress.
 func (r *run) verify(ctx context.Context) error {
 	for pending := r.plan.with(Planned); len(pending) > 0; {
-		report, err := r.repair(ctx, pending)
+		reports, err := r.repairInLanes(ctx, pending)
 		if err != nil {
 			return err
 		}
@@ -48,7 +77,7 @@ func (r *run) verify(ctx context.Context) error {
 			return err
 		}
 		pending = slices.DeleteFunc(pending, func(v *Version) bool {
-			own := report.OfVersion(v.VersionID)
+			own := reports[v]
 			outcome, why := judge(own, books[v.VersionID])
 			if outcome == Blocked && restoredSome(own) {
 				return false

@@ -130,13 +130,13 @@ func (s Registry) OnceLost(ctx context.Context) ([]RegisteredScope, error) {
 
 // ClaimsWithoutOrder lists, by SKU, an activity's ORDER claims since a time whose order is gone or now names another SKU.
 func (s *Store) ClaimsWithoutOrder(ctx context.Context, activityID string, since time.Time) (map[string][]string, error) {
-	type claim struct{ SKUID, ID string }
-	// EXCEPT reads each side once, however outdated the statistics of a new sale are.
+	type claim struct{ ID, SKUID string }
+	// EXCEPT reads each side once, however outdated the statistics of a new sale are. The id comes first, which sorts faster.
 	claims, err := collect(ctx, s, "look for claims without an order", pgx.RowToStructByPos[claim], `
-		SELECT sku_id COLLATE "C", reservation_id FROM seckill.reservation_claim
+		SELECT reservation_id, sku_id COLLATE "C" FROM seckill.reservation_claim
 		WHERE outcome = 'ORDER' AND claimed_at >= $2 AND activity_id = $1 AND sku_id IS NOT NULL
 		EXCEPT
-		SELECT sku_id COLLATE "C", reservation_id COLLATE "C" FROM seckill.order_evidence WHERE activity_id = $1 AND reservation_id IS NOT NULL`,
+		SELECT reservation_id COLLATE "C", sku_id COLLATE "C" FROM seckill.order_evidence WHERE activity_id = $1 AND reservation_id IS NOT NULL`,
 		activityID, since)
 	bySKU := map[string][]string{}
 	for _, c := range claims {

@@ -69,6 +69,29 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 	return states
 }
 
+// AnyMemberKey reports whether any key exists that could hold the members' hashes, user markers or request results.
+// It takes one command for each scope, so it spares [Store.MemberStates] where none is expected.
+func (s *Store) AnyMemberKey(ctx context.Context, queries []reconcile.MemberQuery) (bool, error) {
+	keys := map[reservation.Scope][]string{}
+	for _, q := range queries {
+		keys[q.Scope] = append(keys[q.Scope],
+			s.keys.Reservation(q.Scope, q.ID), s.keys.User(q.Scope, q.UserID), s.keys.RequestShard(q.Scope, reservation.RequestShard(q.RequestID)))
+	}
+	pipe, counts := s.reading.Pipeline(), map[reservation.Scope]*redis.IntCmd{}
+	for scope, ofScope := range keys {
+		counts[scope] = pipe.Exists(ctx, ofScope...)
+	}
+	s.exec(ctx, pipe)
+	found := false
+	for scope, count := range counts {
+		if err := count.Err(); err != nil {
+			return false, fmt.Errorf("look for the reservations of %s: %w", scope, err)
+		}
+		found = found || count.Val() > 0
+	}
+	return found, nil
+}
+
 // hashStates is the first half of MemberStates: the hashes with their expiries and index entries.
 func (s *Store) hashStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
 	drained := s.drained(ctx, queries)
