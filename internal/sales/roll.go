@@ -375,6 +375,9 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		return out, err
 	}
 	if err := m.postgres.RecordLayouts(ctx, ids); err != nil {
+		if ctx.Err() != nil {
+			return nil, err
+		}
 		r.notef("the stock layout is not recorded: %v. Version %d opens anyway. With your own stock table, state the layout with `reconciler scope roll --activity %s --stock-layout LAYOUT`",
 			err, r.To, r.ActivityID)
 	}

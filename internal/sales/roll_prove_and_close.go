@@ -196,7 +196,7 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]ledger.Ending, error) {
 	books, err := c.readBooks(ctx, idsOfEndings(versions)...)
 	if err != nil {
-		return nil, unproved(versions[0].last.VersionID, err)
+		return nil, c.roll.unprovedActivity(err)
 	}
 	endings := make([]ledger.Ending, len(versions))
 	err = c.eachSKU(versions, func(i int, v ending) (err error) {
@@ -243,7 +243,7 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 func (c closing) countOffers(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]stockcount.Offer, error) {
 	books, err := c.allocator.LiveBooks(ctx, versions)
 	if err != nil {
-		return nil, unproved(versions[0], err)
+		return nil, c.roll.unprovedActivity(err)
 	}
 	asks := make([]stockcount.OfferAsk, len(versions))
 	for i, v := range versions {
@@ -254,7 +254,7 @@ func (c closing) countOffers(ctx context.Context, versions []reservation.Version
 	}
 	counted, err := c.allocator.Counter().Offers(ctx, asks...)
 	if err != nil {
-		return nil, unproved(versions[0], err)
+		return nil, c.roll.unprovedActivity(err)
 	}
 	offers := make(map[reservation.VersionID]stockcount.Offer, len(versions))
 	for i, v := range versions {

@@ -94,6 +94,11 @@ func unproved(v reservation.VersionID, why error) error {
 	return fmt.Errorf("cannot determine the remaining stock of version %d of SKU %s: %w", v.Version, v.SKUID, why)
 }
 
+// unprovedActivity is [unproved] for a read that all SKUs share.
+func (r Roll) unprovedActivity(why error) error {
+	return fmt.Errorf("cannot determine the remaining stock of activity %s: %w", r.ActivityID, why)
+}
+
 // driftChecks leaves out the checks that cannot fail a roll. Confirming their findings, such as a cancelled order,
 // would keep buyers locked out for another round.
 func driftChecks() (ids []string) {

@@ -214,8 +214,10 @@ func (c *Counter) Offers(ctx context.Context, asks ...OfferAsk) ([]Offer, error)
 		counts[i] = count
 	}
 	var offers []Offer
-	for page := range slices.Chunk(counts, offersAtOnce) {
-		offers = append(offers, c.offersOf(ctx, page)...)
+	for page := range Pages(counts, offersAtOnce, func(o offerCount) int64 { return Facts(o.version).Units }) {
+		for i, k := range c.countPage(ctx, page) {
+			offers = append(offers, k.Offer(page[i].version, Facts(page[i].version).Units, page[i].Books))
+		}
 	}
 	return offers, nil
 }
@@ -227,7 +229,28 @@ type offerCount struct {
 	version Version
 }
 
-func (c *Counter) offersOf(ctx context.Context, page []offerCount) []Offer {
+// countPage counts the versions together. A statement that fails or a batch that takes too long fails them all, so they
+// are then counted alone. That ends at the first that fails alone too, since PostgreSQL may be down.
+func (c *Counter) countPage(ctx context.Context, page []offerCount) []*SKUReading {
+	readings := c.countTogether(ctx, page)
+	for i := range page {
+		if len(page) == 1 || !readings[i].failedInPostgres() {
+			continue
+		}
+		if readings[i] = c.countTogether(ctx, page[i:i+1])[0]; readings[i].failedInPostgres() {
+			break
+		}
+	}
+	return readings
+}
+
+func (k *SKUReading) failedInPostgres() bool {
+	return slices.ContainsFunc(k.Scopes, func(s *ScopeReading) bool {
+		return slices.ContainsFunc(s.Failures, func(f Failure) bool { return f.Source == SourcePostgres })
+	})
+}
+
+func (c *Counter) countTogether(ctx context.Context, page []offerCount) []*SKUReading {
 	readings, asks := make([]*SKUReading, len(page)), make([]Ask, len(page))
 	for i, o := range page {
 		k := NewReading(o.sku)
@@ -240,11 +263,7 @@ func (c *Counter) offersOf(ctx context.Context, page []offerCount) []Offer {
 	if c.Sold = true; c.ReadAuthority(ctx, readings...) {
 		c.Count(ctx, asks...)
 	}
-	offers := make([]Offer, len(page))
-	for i, o := range page {
-		offers[i] = readings[i].Offer(o.version, Facts(o.version).Units, o.Books)
-	}
-	return offers
+	return readings
 }
 
 // Covering returns the narrowest selection that has all the versions, of which there must be at least one.

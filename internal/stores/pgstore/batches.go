@@ -21,7 +21,8 @@ func (tx batchTx) runBatch(ctx context.Context, batch *pgx.Batch) error {
 }
 
 // subjectsPerBatch bounds a batch that reads the shop's views, whose replies must all come within [replyLimit].
-const subjectsPerBatch = 50
+// It is small because a transaction cannot try again after that limit.
+const subjectsPerBatch = 10
 
 // inBatches runs the statements that queue adds for each subject, in one round trip for each page of subjects.
 func inBatches[S any](ctx context.Context, db batchQuerier, subjects []S, queue func(S, *pgx.Batch)) error {

@@ -92,7 +92,21 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 
 // countOrders completes the chains.
 func countOrders(ctx context.Context, db batchQuerier, chains []*chain) error {
-	return inBatches(ctx, db, chains, (*chain).queueCount)
+	for page := range stockcount.Pages(chains, subjectsPerBatch, (*chain).units) {
+		if err := inBatches(ctx, db, page, (*chain).queueCount); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// units estimates the chain's orders before they are counted.
+func (c *chain) units() int64 {
+	units := c.Last().Units
+	for _, v := range c.Chain {
+		units += v.Kept
+	}
+	return units
 }
 
 func (c *chain) queueCount(batch *pgx.Batch) {

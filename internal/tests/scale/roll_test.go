@@ -13,6 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -61,7 +62,27 @@ func TestARollOfAnOwnStockTableSharesItsRoundTrips(t *testing.T) {
 	s.wantEach("the first step", skus, 12.5, func() { roll(false) })
 	s.exec(`INSERT INTO shop.quota (activity_id, sku_id, activity_version, total) SELECT activity_id, sku_id, 2, total - sold FROM shop.quota;
 		UPDATE shop.quota SET total = sold WHERE activity_version = 1`)
-	s.wantEach("the last step", skus, 1.8, func() { roll(true) })
+	s.wantEach("the last step", skus, 2, func() { roll(true) })
+}
+
+func TestOneUnreadableSKUDoesNotFailThoseBeforeIt(t *testing.T) {
+	s := newShop(t)
+	scopes := s.create(3, 1)
+	s.reserve(scopes, "sold", 2, ordered...)
+	s.exec(`DROP VIEW seckill.stock_evidence; CREATE VIEW seckill.stock_evidence AS
+		SELECT activity_id, sku_id, activity_version, total / (sku_id <> 's2')::int AS total, sold FROM shop.stock`)
+	var asks []stockcount.OfferAsk
+	for _, scope := range scopes {
+		asks = append(asks, stockcount.OfferAsk{VersionID: scope.VersionID()})
+	}
+	counter := stockcount.Counter{Registry: s.postgres.Registry, Stocks: s.redis, Orders: s.postgres}
+	offers, err := counter.Offers(t.Context(), asks...)
+	s.must(err)
+	for i, o := range offers {
+		if readable := i < 2; (o.Unread == nil) != readable || readable && o.Buckets[0].Unheld != 998 {
+			t.Errorf("%s: %+v", asks[i].VersionID, o)
+		}
+	}
 }
 
 // rolledOnce is a shop whose SKUs have sold 2 units in version 1, and offer the other 998 in version 2.
@@ -78,7 +99,7 @@ func TestLeftoversShareTheirRoundTrips(t *testing.T) {
 	const skus = 60
 	s, _ := rolledOnce(t, skus)
 	s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id LIKE '%-0'; UPDATE shop.stock SET sold = 1 WHERE activity_version = 1`)
-	s.wantEach("the leftovers", skus, 0.1, func() {
+	s.wantEach("the leftovers", skus, 0.18, func() {
 		found, err := s.postgres.Leftovers(t.Context())
 		s.must(err)
 		if len(found) != skus || slices.ContainsFunc(found, func(l pgstore.Leftover) bool { return l.Units != 1 || l.Unproven != 0 }) {
@@ -106,7 +127,7 @@ func TestRepaidSKUsShareTheRoundTripsOfARoll(t *testing.T) {
 		}})
 	}
 	s.must(s.postgres.Registry.BeginRoll(t.Context(), steps))
-	s.wantEach("moving the stock", skus, 0.25, func() {
+	s.wantEach("moving the stock", skus, 0.32, func() {
 		rolled, err := s.postgres.RollReferenceStock(t.Context(), steps, "test", "a new day")
 		s.must(err)
 		if len(rolled) != skus || slices.ContainsFunc(rolled, func(r pgstore.Rolled) bool { return r != pgstore.Rolled{Left: 997, Repaid: 1} }) {
@@ -130,7 +151,7 @@ func TestStockLayoutsShareTheirRoundTrips(t *testing.T) {
 		opening = append(opening, reservation.VersionID{ActivityID: s.activity, SKUID: r.SKUID, Version: r.To})
 	}
 	var chains []pgstore.RolledChain
-	s.wantEach("recording and reading the layouts", skus, 0.1, func() {
+	s.wantEach("recording and reading the layouts", skus, 0.21, func() {
 		s.must(s.postgres.RecordLayouts(t.Context(), opening))
 		chains, err = s.postgres.CountedOwnStockChains(t.Context(), s.activity, "")
 		s.must(err)
