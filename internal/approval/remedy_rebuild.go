@@ -87,7 +87,12 @@ func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
 // The rebuild writes the audit trail and resolves the tasks itself.
 func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) (err error) {
 	done := report.Plan.Rebuild
-	if done.Approvable() { // a refusal need not wait for the consumer
+	if !done.Approvable() { // confirm the refusal here, since Run would first wait for the consumer
+		if done, err = a.rebuilder.PreviewLocked(ctx, done.ActivityID); err != nil {
+			return err
+		}
+	}
+	if done.Approvable() {
 		if done, err = a.rebuilder.Run(ctx, done.ActivityID, by.Actor, by.Reason); err != nil {
 			return err
 		}

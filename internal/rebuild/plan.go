@@ -58,6 +58,11 @@ type Version struct {
 // Withheld counts the units that stay off sale for cancelled or missing orders.
 func (v *Version) Withheld() int64 { return max(v.Units-v.Sold-v.Left, 0) }
 
+// unfinished reports whether an earlier attempt has begun to rebuild it.
+func (v *Version) unfinished() bool {
+	return slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool { return b.Rebuilding })
+}
+
 // stop keeps the first reason.
 func (v *Version) stop(outcome Outcome, why texts.Text) {
 	if v.Outcome == Planned {
@@ -110,6 +115,27 @@ func (b *Rebuilder) Preview(ctx context.Context, activityID string) (*Plan, erro
 		return nil, err
 	}
 	return p.withoutOrders(), nil
+}
+
+// PreviewLocked is [Rebuilder.Preview] while no rebuild runs, whose restored keys would look like survivors.
+// Error: [pgstore.ErrRebuilding].
+func (b *Rebuilder) PreviewLocked(ctx context.Context, activityID string) (*Plan, error) {
+	unlock, err := b.postgres.LockRebuild(ctx, activityID)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	return b.Preview(ctx, activityID)
+}
+
+// planWait finds the buckets to wait for. It reads the orders only if an unfinished rebuild could continue at once,
+// which must not wait for a lost version that its orders refuse.
+func (b *Rebuilder) planWait(ctx context.Context, activityID string) (*Plan, error) {
+	p, err := b.findLost(ctx, activityID)
+	if err != nil || len(p.lost()) == 0 || !slices.ContainsFunc(p.with(Planned), (*Version).unfinished) {
+		return p, err
+	}
+	return b.Preview(ctx, activityID)
 }
 
 // withoutOrders frees the memory that grows with the orders. Callers keep a plan, but need only its numbers.

@@ -123,8 +123,8 @@ type run struct {
 }
 
 // Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
-// version does not stop the others. The orders are read only after the wait, so call [Rebuilder.Preview] first to see
-// refusals at once. Errors: [*RefusedError], [pgstore.ErrRebuilding], and those of the mode and the guard.
+// version does not stop the others. The orders are usually read only after the wait, so call [Rebuilder.Preview] first
+// to see refusals at once. Errors: [*RefusedError], [pgstore.ErrRebuilding], and those of the mode and the guard.
 func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (*Plan, error) {
 	if err := b.postgres.MayChange(ctx); err != nil {
 		return nil, err
@@ -135,7 +135,7 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	}
 	defer unlock()
 	r := &run{Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, keeper: b.allocator.As(actor)}
-	if r.plan, err = b.findLost(ctx, activityID); err != nil || !r.plan.Approvable() {
+	if r.plan, err = b.planWait(ctx, activityID); err != nil || !r.plan.Approvable() {
 		return r.plan, err
 	}
 	if err := r.mayStart(ctx); err != nil {

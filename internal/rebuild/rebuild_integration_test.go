@@ -36,12 +36,18 @@ func TestALossDuringTheRebuildReopensNothing(t *testing.T) {
 }
 
 // At this rate, the verification would take over ten minutes.
-func TestTheRateOfReconciliationsDoesNotDelayARebuild(t *testing.T) {
+func TestARebuildIgnoresTheRateWhileNothingElseIsOnSale(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, func(c *config.Config) { c.Reconcile.Rate, c.Reconcile.Batch = 1, 16 })
 	b := s.create("sku", 1)
 	s.adjustment(b[0], 390)
 	s.sell(b[0], 350)
+	s.must(s.sales.Change(s.ctx, s.create("paused", 1), lua.StatePaused, "bob", "wrong price"))
+	for sku, start := range map[string]time.Duration{"ended": -2 * time.Hour, "upcoming": 2 * time.Hour} {
+		s.create(sku, 1)
+		startsAt := time.Now().Add(start)
+		s.exec(`UPDATE seckill.scope SET starts_at = $2, ends_at = $3 WHERE sku_id = $1`, sku, startsAt, startsAt.Add(time.Hour))
+	}
 	s.lose(b...)
 	var interrupt context.CancelFunc
 	s.ctx, interrupt = context.WithCancel(s.ctx) // the rate limiter does not wait past a deadline
@@ -49,6 +55,25 @@ func TestTheRateOfReconciliationsDoesNotDelayARebuild(t *testing.T) {
 	s.before(rebuild.Verify, func() { time.AfterFunc(stacktest.Patience, interrupt) })
 	s.rebuild(rebuild.Rebuilt)
 	s.wantStock("ACTIVE 50/400", b...)
+}
+
+// The bound is a least time, which a slow machine meets too.
+func TestARebuildKeepsTheRateWhileAnotherBucketIsOnSale(t *testing.T) {
+	t.Parallel()
+	const rate, batch, orders = 4, 4, 20
+	s := newShop(t, func(c *config.Config) { c.Reconcile.Rate, c.Reconcile.Batch = rate, batch })
+	b := slices.Concat(s.create("first", 1), s.create("second", 1))
+	s.create("selling", 1)
+	for _, scope := range b {
+		s.sell(scope, orders/len(b))
+	}
+	s.lose(b...)
+	var began time.Time
+	s.before(rebuild.Verify, func() { began = time.Now() })
+	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
+	if took, least := time.Since(began), (orders-batch)*time.Second/rate; took < least {
+		t.Errorf("%d orders were verified in %s, want at least %s", orders, took, least)
+	}
 }
 
 func TestATransferInFlightIsFinished(t *testing.T) {

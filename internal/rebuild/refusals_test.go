@@ -3,6 +3,7 @@
 package rebuild_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -73,6 +74,26 @@ func TestARefusedSKUDoesNotStopTheOthers(t *testing.T) {
 	s.wantRows(1, started)
 }
 
+func TestARefusedSKUDoesNotDelayAnUnfinishedRebuild(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	refused, unfinished := s.create("a", 1)[0], s.create("b", 1)[0]
+	s.sell(refused, 1)
+	s.sell(unfinished, 2)
+	s.hideColumn("request_id", "a")
+	s.lose(refused, unfinished)
+	ctx, interrupt := context.WithCancel(s.ctx)
+	defer interrupt()
+	s.before(rebuild.RestoreOrders, interrupt)
+	_, err := s.Run(ctx, s.activity, "alice", "Redis is empty")
+	s.wantText(err, "The rebuild is unfinished")
+
+	s.Patience = time.Nanosecond
+	s.backlog = func() worker.Group { return worker.Group{Unread: "broker_missing"} }
+	s.rebuild(rebuild.Refused, rebuild.Rebuilt)
+	s.wantStock("lost, ACTIVE 8/10", refused, unfinished)
+}
+
 func TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -107,14 +128,45 @@ func TestARefusedApprovalDoesNotWaitForTheConsumer(t *testing.T) {
 	approver := s.daemon.Approver()
 	approver.Rebuilder().SetConsumers(s)
 	approver.Rebuilder().Progress = func(p rebuild.Progress) { t.Errorf("it has begun %s", p.Text()) }
+	report, err := approver.Apply(s.ctx, s.propose(approver), approval.Act{Actor: "alice", Reason: "Redis is empty"})
+	s.must(err)
+	s.wantText(report.Results[0].Detail, "`request_id`")
+	s.wantRows(1, openTasks)
+}
+
+// propose previews the approval of the first task.
+func (s *shop) propose(approver *approval.Approver) approval.Plan {
+	s.t.Helper()
 	tasks, err := s.Postgres.Tasks.List(s.ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
 	s.must(err)
 	plan, err := approver.Propose(s.ctx, tasks[0], approval.Selection{})
 	s.must(err)
-	report, err := approver.Apply(s.ctx, plan, approval.Act{Actor: "alice", Reason: "Redis is empty"})
-	s.must(err)
-	s.wantText(report.Results[0].Detail, "`request_id`")
-	s.wantRows(1, openTasks)
+	return plan
+}
+
+func TestARefusedPreviewYieldsToAColleaguesRebuild(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	b := s.create("sku", 1)
+	sold := s.sell(b[0], 1)[0]
+	s.lose(b...)
+	// This is what a preview sees if the colleague restores an order after it has found the bucket lost.
+	marker := s.Redis.Keys().User(b[0], sold.UserID)
+	s.must(s.redis.Set(s.ctx, marker, sold.ID, time.Hour).Err())
+	approver, by := s.daemon.Approver(), approval.Act{Actor: "bob", Reason: "Redis is empty"}
+	plan := s.propose(approver)
+	s.wantText(plan.Rebuild.Versions[0].Detail, "--discard-keys")
+	s.must(s.redis.Del(s.ctx, marker).Err())
+
+	s.before(rebuild.Verify, func() {
+		if _, err := approver.Apply(s.ctx, plan, by); !errors.Is(err, pgstore.ErrRebuilding) {
+			t.Errorf("during the other rebuild: %v", err)
+		}
+	})
+	s.rebuild(rebuild.Rebuilt)
+	if report, err := approver.Apply(s.ctx, plan, by); err != nil || len(report.Results) > 0 || !report.Resolved {
+		t.Errorf("after the other rebuild: %+v, %v", report.Results, err)
+	}
 }
 
 func TestOrdersNeedAVersionOnlyIfThereAreSeveral(t *testing.T) {

@@ -29,7 +29,11 @@ func (r *run) restoreOrders(ctx context.Context) error {
 		return err
 	}
 	if len(waiting) > 0 {
-		if _, err := r.repair(ctx, r.plan.with(Planned)); err != nil {
+		rate, err := r.repairRate(ctx)
+		if err != nil {
+			return err
+		}
+		if _, err := r.repair(ctx, r.plan.with(Planned), rate); err != nil {
 			return err
 		}
 	}

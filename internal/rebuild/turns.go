@@ -45,7 +45,7 @@ func (b *Rebuilder) turnsOf(ctx context.Context, activityIDs []string) []*turn {
 	turns, now := make([]*turn, len(activityIDs)), time.Now()
 	for i, id := range activityIDs {
 		t := &turn{activityID: id, neededAtMS: math.MaxInt64}
-		if plan, err := b.findLost(ctx, id); err == nil {
+		if plan, err := b.planWait(ctx, id); err == nil {
 			t.neededAtMS = plan.neededAtMS(now)
 			t.wait, _ = b.newWait(ctx, plan)
 		}

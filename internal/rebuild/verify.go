@@ -5,8 +5,10 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -18,14 +20,24 @@ func (r *run) repairOptions() *reconcile.RepairOptions {
 	return reconcilerun.RepairOptions(r.config, r.keeper, r.actor, 0, func(int) bool { return true })
 }
 
+// repairRate is reconcile.rate while a bucket outside the rebuild is on sale. Otherwise it is 0, for no limit: the rate
+// would protect no buyer, and keep those of the rebuild waiting.
+func (r *run) repairRate(ctx context.Context) (int, error) {
+	now := time.Now()
+	active, err := r.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{States: []string{reservation.ScopeActive}, Live: true, EndsAfter: now})
+	if slices.ContainsFunc(active, func(b pgstore.RegisteredScope) bool { return !b.Rebuilding && !b.StartsAt.After(now) }) {
+		return r.config.Reconcile.Rate, nil
+	}
+	return 0, err
+}
+
 // repair makes one unlimited deep repair of the versions. It skips the checks that say nothing about stock, because
-// confirming a finding keeps buyers waiting for reconcile.settle. So would reconcile.rate, which it ignores: the Redis
-// limiter protects the buyers of other buckets, as it does during the restore.
-func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Report, error) {
+// confirming a finding keeps buyers waiting for reconcile.settle.
+func (r *run) repair(ctx context.Context, versions []*Version, rate int) (*reconcile.Report, error) {
 	wanted := idsOf(versions)
 	o := reconcilerun.Options(r.config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
-	o.Repair, o.AwaitLatePayments, o.Rate = r.repairOptions(), false, 0
+	o.Repair, o.AwaitLatePayments, o.Rate = r.repairOptions(), false, rate
 	for _, check := range reconcile.Checks() {
 		if check.Severity.Drift() && check.ID != reconcile.CheckOrderRenumbered {
 			o.Checks = append(o.Checks, check.ID)
@@ -37,18 +49,26 @@ func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Repor
 
 // repairInLanes returns a report for each version. A SKU's versions share their stock, so they stay in one repair.
 func (r *run) repairInLanes(ctx context.Context, versions []*Version) (map[*Version]*reconcile.Report, error) {
-	parts, laneOf := make([][]*Version, lanes), map[string]int{}
+	rate, err := r.repairRate(ctx)
+	if err != nil {
+		return nil, err
+	}
+	n := lanes
+	if rate > 0 { // each repair has its own limiter, and equal shares would slow down the lane with more orders
+		n = 1
+	}
+	parts, laneOf := make([][]*Version, n), map[string]int{}
 	for _, v := range versions {
 		lane, seen := laneOf[v.SKUID]
 		if !seen {
-			lane = len(laneOf) % lanes
+			lane = len(laneOf) % n
 		}
 		laneOf[v.SKUID], parts[lane] = lane, append(parts[lane], v)
 	}
 	var mu sync.Mutex
 	reports := map[*Version]*reconcile.Report{}
-	err := inLanes(lanes, parts[:min(lanes, len(laneOf))], func(part []*Version) error {
-		report, err := r.repair(ctx, part)
+	err = inLanes(n, parts[:min(n, len(laneOf))], func(part []*Version) error {
+		report, err := r.repair(ctx, part, rate)
 		if err != nil {
 			return err
 		}

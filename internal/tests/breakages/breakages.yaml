@@ -1302,6 +1302,30 @@
   package: internal/daemon
   test: TestASoldOutSaleOfPOPConsumersHasOneTask
 
+- name: overlook a user marker that has outlived its bucket
+  file: internal/stores/redisstore/members.go
+  find: "s.keys.Reservation(q.Scope, q.ID), s.keys.User(q.Scope, q.UserID), s.keys.RequestShard("
+  replace: "s.keys.Reservation(q.Scope, q.ID), s.keys.RequestShard("
+  package: internal/rebuild
+  tier: integration
+  test: TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion
+
+- name: rebuild a bucket although keys of its orders have survived
+  file: internal/rebuild/orders.go
+  find: "err != nil || !found {"
+  replace: "err != nil || found {"
+  package: internal/rebuild
+  tier: integration
+  test: TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion
+
+- name: take the first page of a request shard for all of it
+  file: internal/stores/redisstore/scan.go
+  find: "{End: true}}, position == 0"
+  replace: "{End: true}}, position >= 0"
+  package: reconcile
+  tier: integration
+  test: TestAShardLongerThanItsFirstPageIsReadToItsEnd
+
 - name: forget the finished transfers when a rebuild is interrupted
   file: internal/rebuild/transfers.go
   find: moved := setOf(r.moved)
