@@ -22,7 +22,7 @@ type Orders struct {
 	MadeAt, SoldAt []time.Time
 }
 
-// ReadOrders counts the orders of some buckets of one activity, in one query.
+// ReadOrders counts the orders of some buckets of one activity.
 func ReadOrders(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]Orders, error) {
 	now, bySKU := time.Now(), map[string][]pgstore.RegisteredScope{}
 	for _, stock := range pgstore.StocksOf(scopes) {

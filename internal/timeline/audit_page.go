@@ -38,6 +38,9 @@ type auditRead struct {
 
 // readBatches returns the batches of one page, and the id before which the next begins, or 0.
 func readBatches(ctx context.Context, store *pgstore.Store, f pgstore.AuditFilter, size int) (batches []*batch, older int64, err error) {
+	if f, err = store.NarrowAudit(ctx, f); err != nil {
+		return nil, 0, err
+	}
 	r := &auditReader{store: store, filter: f}
 	for !r.ended && r.entries < pageEntries && len(batches) <= size {
 		if err := r.readMore(ctx); err != nil {

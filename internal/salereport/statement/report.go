@@ -292,10 +292,10 @@ func (s *Statement) addVersions(a *salereport.Report) {
 	s.addBounded(section)
 }
 
-// fillCSV makes a row for each SKU and one for the total. The columns of the reasons come last, since they vary.
 // csvLabels are the released names of the columns that other formats call otherwise.
 var csvLabels = map[string]string{"account.total_units": "account.to_sell", "account.available": "account.left"}
 
+// fillCSV makes a row for each SKU and one for the total. The columns of the reasons come last, since they vary.
 func (s *Statement) fillCSV(a *salereport.Report) {
 	totals := csvFigures(a.Total)
 	header := slices.Concat(s.words("account.activity"), []string{"SKU"}, s.words("account.comparison_column"))

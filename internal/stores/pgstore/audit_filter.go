@@ -19,6 +19,7 @@ type AuditFilter struct {
 	Limit                     int // of the newest
 
 	installation bool // instead of an activity's entries, those that name none
+	narrowed     bool // the ids already bound the period
 }
 
 // Reversed reports whether the period ends before it begins.
@@ -81,10 +82,26 @@ func readAudit[T any](ctx context.Context, s *Store, f AuditFilter, read func(co
 	return found, err
 }
 
+// NarrowAudit looks up the ids of the filter's period, so that several reads with the result need not each do so.
+func (s *Store) NarrowAudit(ctx context.Context, f AuditFilter) (AuditFilter, error) {
+	if !f.needsNarrowing() {
+		return f, nil
+	}
+	err := s.withoutSorts(ctx, "read the audit trail", func(tx pgx.Tx) (err error) {
+		f, err = f.withIDsOfPeriod(ctx, tx)
+		return err
+	})
+	return f, err
+}
+
+func (f AuditFilter) needsNarrowing() bool {
+	return !f.narrowed && (!f.Since.IsZero() || !f.Until.IsZero())
+}
+
 // withIDsOfPeriod narrows the filter to the ids of the hours that its period touches. It looks at each hour that has
 // entries, because a clock that was set back leaves times and ids in different orders.
 func (f AuditFilter) withIDsOfPeriod(ctx context.Context, tx pgx.Tx) (AuditFilter, error) {
-	if f.Since.IsZero() && f.Until.IsZero() {
+	if !f.needsNarrowing() {
 		return f, nil
 	}
 	const (
@@ -95,10 +112,11 @@ func (f AuditFilter) withIDsOfPeriod(ctx context.Context, tx pgx.Tx) (AuditFilte
 	err := tx.QueryRow(ctx, `
 		WITH RECURSIVE h AS (
 			(`+hours+` < CASE WHEN $3 THEN 'infinity' ELSE $2::timestamptz END`+newest+`)
-			UNION ALL SELECT earlier.* FROM h, LATERAL (`+hours+` < h.hour`+newest+`) AS earlier)
+			UNION ALL SELECT earlier.hour, earlier.id FROM h, LATERAL (`+hours+` < h.hour`+newest+`) AS earlier)
 		SELECT coalesce(min(oldest.id), 0), coalesce(max(h.id), 0) FROM h, LATERAL (
 			SELECT id FROM seckill.audit_log WHERE `+auditHour+` >= h.hour ORDER BY `+auditHour+`, id LIMIT 1) AS oldest`,
 		f.Since.Add(-time.Hour), f.Until, f.Until.IsZero()).Scan(&first, &last)
 	f.After, f.Before = max(f.After, first-1), min(cmp.Or(f.Before, math.MaxInt64), last+1)
+	f.narrowed = true
 	return f, err
 }

@@ -215,7 +215,7 @@ var free = []string{
 	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
 	// Records kept for operators.
-	"Audit", "AuditEach", "AuditGroups", "AuditRecoveries", "AuditTrail", "ActivityRecords", "EachOrderOfActivity", "Purge.Plan", "Samples.Record", "Trend",
+	"Audit", "AuditEach", "AuditGroups", "AuditRecoveries", "AuditTrail", "NarrowAudit", "ActivityRecords", "EachOrderOfActivity", "Purge.Plan", "Samples.Record", "Trend",
 }
 
 func TestNothingIsChangedWithoutPermission(t *testing.T) {

@@ -64,11 +64,7 @@ func (s *Store) EachOrderOfActivity(ctx context.Context, scopes []RegisteredScop
 		if err != nil {
 			return err
 		}
-		if err := orders.addClaims(ctx, tx, span); err != nil {
-			return err
-		}
-		orders.each(do)
-		return nil
+		return orders.joinClaims(ctx, tx, span, do)
 	})
 	return hasPaid, err
 }

@@ -125,6 +125,23 @@ func (s *shop) auditCosts(store *pgstore.Store, tr trail) map[string]int64 {
 	return costs
 }
 
+// The page takes several reads, and every earlier hour has an entry.
+func TestAnAuditPageLooksUpItsPeriodOnce(t *testing.T) {
+	s := newShop(t)
+	const hours = 1_000
+	s.exec(`INSERT INTO seckill.audit_log (at, actor, action)
+		SELECT $1::timestamptz - n * interval '1 hour', 'ann', 'scope_hold' FROM generate_series($2::int, 1, -1) AS n`, firstCampaign, hours)
+	s.addCampaigns(trail{12_000, `'ann'`, `'repair_ended'`, `c::text`, `n / 130`}, chosenCampaign)
+	store := s.onlySession()
+	probes := s.rowsReadOf("audit_log_by_hour", store, func() error {
+		_, _, err := timeline.ReadAudit(t.Context(), store, pgstore.AuditFilter{Until: time.Now()}, auditRows)
+		return err
+	})
+	if probes > 3*hours {
+		t.Errorf("%d probes for %d hours, want about two for each", probes, hours)
+	}
+}
+
 // The server's clock jumps back and forth, so that the ids say nothing about the times.
 func TestAPeriodOfTheAuditTrailHasAllItsEntries(t *testing.T) {
 	s := newShop(t)
