@@ -105,7 +105,7 @@ func (s *realShop) measureCommands() {
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
-	each("Deep reconciliation, per small bucket", len(scopes), 14.3, "100 buckets with 100 orders each.", "reconcile", "--deep", "--activity", "today")
+	each("Deep reconciliation, per small bucket", len(scopes), 5.5, "100 buckets with 100 orders each.", "reconcile", "--deep", "--activity", "today")
 }
 
 // registryRowsRead waits for the program's sessions to end, since only then have they reported what they read.

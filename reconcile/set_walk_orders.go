@@ -119,10 +119,10 @@ func (w *skuWalk) request(after string, limit int) stockcount.OrderPageRequest {
 
 // expectedOrders is a little more than the SKU is likely to have.
 func (p *setPass) expectedOrders(w *skuWalk) int {
-	n := int64(headroom)
+	var n int64
 	for _, s := range w.scopes {
 		reading := p.targets[s]
-		n += max(reading.Active+reading.Cancelled+reading.Unknown, p.size(s))
+		n += max(reading.Active+reading.Cancelled+reading.Unknown, p.size(s)) + headroom
 	}
 	return int(n)
 }
