@@ -2,9 +2,7 @@ package bench
 
 import (
 	"os"
-	"os/exec"
 	"slices"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -37,6 +35,8 @@ func cpuTime(pid int) time.Duration {
 type trial struct {
 	purchases []span
 	whole     span
+	// competing is the share of the core that a competing process used, in percent.
+	competing float64
 }
 
 func (t trial) milliseconds(q float64, part func(span) time.Duration) float64 {
@@ -60,13 +60,13 @@ func (t trial) mostRedisTime() float64 {
 	return t.milliseconds(1, func(s span) time.Duration { return s.redis })
 }
 
-// coreLoad is the CPU time of Redis and this process, in percent of one core.
+// coreLoad is the CPU time of Redis, this process and any competing one, in percent of one core.
 func (t trial) coreLoad() float64 {
-	return 100 * (t.whole.redis + t.whole.generator).Seconds() / t.whole.wall.Seconds()
+	return 100*(t.whole.redis+t.whole.generator).Seconds()/t.whole.wall.Seconds() + t.competing
 }
 
 // inEach returns a figure of each trial.
-func inEach(trials []trial, figure func(trial) float64) []float64 {
+func inEach[T any](trials []T, figure func(T) float64) []float64 {
 	values := make([]float64, len(trials))
 	for i, t := range trials {
 		values[i] = figure(t)
@@ -90,9 +90,8 @@ var purchaseRows = []purchaseRow{
 	{figure: trial.p99, result: result{
 		work: workP99, unit: "ms",
 		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
-		limit: "The core that Redis shares with the load generator and the proxy. It is half busy without releases. A purchase may also wait behind " +
-			"the daemon's round trips, each of which occupies Redis for about a millisecond. A smaller `redis.busy_percent` does not reliably lower the P99. " +
-			"The busy loop shows how much the machine adds without any command of the daemon.",
+		limit: "The core that Redis shares with the load generator and the proxy. A purchase may also wait behind the daemon's round trips, " +
+			"each of which occupies Redis for about a millisecond. The busy loop shows how much the machine adds without any command of the daemon.",
 	}},
 	{figure: trial.slowest, worst: true, result: result{
 		work: "Slowest purchase during releases", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
@@ -105,7 +104,7 @@ var purchaseRows = []purchaseRow{
 		limit: "It also counts the other buyers' commands, and Redis's work while the reply waits for the load generator.",
 	}},
 	{figure: trial.coreLoad, result: result{
-		work: "Load on the core of Redis and the buyers", unit: "%", does: "CPU time of Redis, the load generator and the proxy during releases.",
+		work: "Load on the core of Redis and the buyers", unit: "%", does: "CPU time of Redis, the load generator, the proxy and any competing process during releases.",
 	}},
 }
 
@@ -119,38 +118,32 @@ func (p purchaseRow) of(trials []trial) result {
 	return r
 }
 
-// purchaseControls measures purchases without a daemon: on an idle machine, and while the other cores are busy.
-// The second shows what the machine does to purchases when anything else runs, even if Redis gets no more commands.
-func purchaseControls(crowd func() *crowd, place func(pid int)) map[string][]reference {
-	wait := func() { time.Sleep(4 * time.Second) }
-	var alone, besideLoop []trial
-	for range turns {
-		alone = append(alone, crowd().buyDuring(wait))
-		c := crowd()
-		stop := c.startBusyLoop(place)
-		besideLoop = append(besideLoop, c.buyDuring(wait))
-		stop()
-	}
-	rows := map[string][]reference{}
-	for _, r := range purchaseRows {
-		baseline, control := r.of(alone), r.of(besideLoop)
-		rows[r.work] = []reference{
+// A scenario has the trials of one load. They take turns, so that a change in the machine's speed affects all alike.
+type scenario struct {
+	baselines []trial // no job of the daemon runs
+	// In the controls, a busy loop runs in place of the daemon. They show what the machine does to purchases when
+	// anything else runs, even if Redis gets no more commands.
+	controls []trial
+	releases []trial
+}
+
+// rows compares the purchases during releases with the baseline and the control.
+func (sc scenario) rows(suffix string) (rows []result) {
+	for _, p := range purchaseRows {
+		row, baseline, control := p.of(sc.releases), p.of(sc.baselines), p.of(sc.controls)
+		row.beside = []reference{
 			{name: "baseline without releases", value: baseline.value, turns: baseline.turns},
 			{name: "control: a busy loop in place of the daemon", value: control.value, turns: control.turns},
 		}
+		if row.work == workP99 {
+			const toleratedMS = 5
+			target := max(3, (baseline.value+toleratedMS)/baseline.value)
+			row.beside[0].aim, row.beside[0].want = bound{atMost: target}, bound{atMost: 3 * target}
+			row.beside[0].does = "The daemon's jobs are paused. The target is three times the baseline, or 5 ms above it."
+			row.beside[1].does = "It lacks the proxy's work for the daemon, which runs on Redis's core."
+		}
+		row.work += suffix
+		rows = append(rows, row)
 	}
-	rows[workP99][1].does = "Four seconds per trial. It lacks the proxy's work for the daemon, which runs on Redis's core."
-	rows[workP99][0].aim = bound{atMost: 3}
 	return rows
-}
-
-func (s *shop) startBusyLoop(place func(pid int)) (stop func()) {
-	loop := exec.CommandContext(s.ctx, "sh", "-c", "while :; do :; done")
-	loop.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(loop.Start())
-	place(loop.Process.Pid)
-	return func() {
-		check(loop.Process.Kill())
-		_ = loop.Wait() // it reports the kill
-	}
 }

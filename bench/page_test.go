@@ -24,6 +24,9 @@ var services string
 var loadBefore = strings.Fields(string(must(os.ReadFile("/proc/loadavg"))))[0]
 
 func TestMain(m *testing.M) {
+	if percent := os.Getenv(competeVariable); percent != "" {
+		burnCPU(must(strconv.ParseFloat(percent, 64)))
+	}
 	began := time.Now()
 	m.Run()
 	terminal := resultTable(slices.Concat(inRealShop, results))

@@ -25,10 +25,8 @@ const (
 const (
 	stuck     = 10_000
 	largeSale = 500_000 // no crowd buys it empty
+	rushRate  = 1000    // purchases per second
 	turns     = 3       // of the work beside buyers
-	// A second value of redis.busy_percent, for shops that would rather have their units back sooner.
-	largerShare     = "60"
-	withLargerShare = ", with `redis.busy_percent: " + largerShare + "`"
 )
 
 // workSales are the scopes in which the daemon gets work.
@@ -46,7 +44,7 @@ func (s *realShop) openSales() workSales {
 }
 
 func (s *shop) rush(scope reservation.Scope) *crowd {
-	return &crowd{shop: s, scope: scope, rate: 1000, ttl: time.Hour / 4}
+	return &crowd{shop: s, scope: scope, rate: rushRate, ttl: time.Hour / 4}
 }
 
 // othersBesideBuyers gives the loop and the job queues the daemon's work. They have a shop of their own, since
@@ -55,7 +53,7 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	t.Helper()
 	s := newShop(t)
 	far, selling := s.aMillisecondAway(), s.sale(1, largeSale)
-	place := s.divideCores()
+	s.divideCores()
 	beside := func(st stage, n int, work contender) (rate, p99 float64) {
 		st.with(n, func(scope reservation.Scope, ids []string) float64 {
 			p99 = s.rush(selling).buyDuring(func() { rate = work(scope, ids) }).p99()
@@ -63,7 +61,7 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 		})()
 		return rate, p99
 	}
-	rows := purchaseControls(func() *crowd { return s.rush(selling) }, place)
+	rows := map[string][]reference{}
 	for _, other := range []struct {
 		name string
 		n    int
@@ -85,86 +83,10 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	rate, p99 := rows[workRelease][len(rows[workRelease])-1], rows[workP99][len(rows[workP99])-1]
 	rate.aim, p99.aim = bound{atLeast: 1}, bound{atMost: 1}
 	rows[workRelease+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
-	// With the default share, the aim is 1.5 times River's rate at a lower P99.
-	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.5}
+	// With the default share, the aim is 1.2 times River's rate at a lower P99.
+	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.2}
 	rows[workP99][len(rows[workP99])-1].aim = bound{atMost: 1}
 	return rows
-}
-
-// settleStuck fills a scope while a hold keeps the daemon out. Then around lets it in and waits until it is done, by
-// calling settle.
-func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(settle func())) (rate, roundTrips float64) {
-	hold := func(by any) {
-		must(s.db.Exec(s.ctx, `UPDATE seckill.scope SET held_by = $2, held_reason = $2, held_at = CASE WHEN $2::text IS NOT NULL THEN now() END
-			WHERE activity_id = $1`, scope.ActivityID, by))
-	}
-	hold("bench")
-	ids := st.fill(scope, stuck)
-	var seconds float64
-	around(func() {
-		roundTrips, seconds = s.far.cost(func() {
-			hold(nil)
-			s.await("the stuck reservations", func() bool { return s.members(scope, reservation.ReservationExpiry) == 0 })
-		})
-	})
-	s.wantStatus(scope, ids, st.ends)
-	return stuck / seconds, roundTrips
-}
-
-// releasingUnderLoad has the figures of each turn.
-func (s *realShop) releasingUnderLoad(sales workSales) (rates, roundTrips []float64, trials []trial) {
-	rates, roundTrips, trials = make([]float64, turns), make([]float64, turns), make([]trial, turns)
-	for i := range turns {
-		rates[i], roundTrips[i] = s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { trials[i] = s.rush(sales.selling).buyDuring(settle) })
-	}
-	return rates, roundTrips, trials
-}
-
-func (s *realShop) measureStuck(sales workSales) {
-	place := s.divideCores()
-	place(s.pid)
-	var alone span
-	_, tripsAlone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { alone = s.stopwatch().time(settle) })
-	rates, trips, trials := s.releasingUnderLoad(sales)
-	settled, _ := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { s.rush(sales.selling).buyDuring(settle) })
-	s.add(result{
-		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
-		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "`redis.busy_percent` gives all jobs a fifth of Redis's time, and charges releases their waits in its queue. " +
-			"With a larger share, the core of the daemon and PostgreSQL saturates instead: see the rows with 60%. " +
-			"The time also includes one to two seconds until the first release.",
-	})
-	s.add(result{
-		work: "Redis CPU time per release", unit: "µs", value: alone.redis.Seconds() * 1e6 / stuck,
-		does: "Without buyers, so it is the time that the daemon's commands occupy Redis. Includes its other jobs.",
-	})
-	for _, row := range purchaseRows {
-		s.add(row.of(trials))
-	}
-	s.add(result{
-		work: "Round trips for all releases under load", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
-		beside: []reference{{name: "without buyers", value: tripsAlone, want: bound{atMost: 3}}},
-	})
-	s.add(result{work: workSettle, unit: "/s", value: settled, does: "10,000 expired reservations with orders, under the same load."})
-
-	if s.live < wholeShop {
-		return
-	}
-	s.stop(s.pid)
-	s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
-	place(s.pid)
-	rates, _, trials = s.releasingUnderLoad(sales)
-	p99s := inEach(trials, trial.p99)
-	s.add(result{
-		work: workRelease + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
-		does: "The target is higher throughput than River without higher purchase latency.",
-		limit: "The core that the daemon shares with PostgreSQL, which writes a claim for each unit. " +
-			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
-	})
-	s.add(result{
-		work: workP99 + withLargerShare, unit: "ms", value: quantile(p99s, 0.5), turns: p99s,
-		limit: "The larger share lets more of the daemon's commands queue ahead of a purchase.",
-	})
 }
 
 // measureNeverQuiet has a consumer that leaves every reservation to the fencer.

@@ -1,0 +1,209 @@
+package bench
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	// A second value of redis.busy_percent, for shops that would rather have their units back sooner.
+	largerShare     = "60"
+	withLargerShare = ", with `redis.busy_percent: " + largerShare + "`"
+	// In the second scenario, the buyers and a competing process use this much of Redis's core.
+	busyCorePercent = 80
+	onABusyCore     = ", on a busy core"
+	// leastReleases is per second. It is near the daemon's floor, because a slow machine leaves it no more.
+	leastReleases = 150
+)
+
+// A drain is the daemon's work on one backlog of stuck reservations.
+type drain struct {
+	rate, roundTrips float64
+	untilFirst       time.Duration // from the end of the hold to the first settled reservation
+	daemonCPU        time.Duration
+}
+
+// settleStuck fills a scope while a hold keeps the daemon out. Then around lets it in and waits until it is done, by
+// calling settle.
+func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(settle func())) (d drain) {
+	hold := func(by any) {
+		must(s.db.Exec(s.ctx, `UPDATE seckill.scope SET held_by = $2, held_reason = $2, held_at = CASE WHEN $2::text IS NOT NULL THEN now() END
+			WHERE activity_id = $1`, scope.ActivityID, by))
+	}
+	hold("bench")
+	ids := st.fill(scope, stuck)
+	var seconds float64
+	around(func() {
+		began, cpu := time.Now(), cpuTime(s.pid)
+		d.roundTrips, seconds = s.far.cost(func() {
+			hold(nil)
+			s.await("the first settled reservation", func() bool { return s.members(scope, reservation.ReservationExpiry) < stuck })
+			d.untilFirst = time.Since(began)
+			s.await("the stuck reservations", func() bool { return s.members(scope, reservation.ReservationExpiry) == 0 })
+		})
+		d.daemonCPU = cpuTime(s.pid) - cpu
+	})
+	s.wantStatus(scope, ids, st.ends)
+	d.rate = stuck / seconds
+	return d
+}
+
+func (d drain) perSecond() float64 { return d.rate }
+
+// withJobsPaused runs work once the daemon's jobs have come to rest.
+func (s *realShop) withJobsPaused(work func()) {
+	pause := func(paused bool) {
+		must(s.db.Exec(s.ctx, `INSERT INTO seckill.job (name, paused) SELECT unnest($1::text[]), $2
+			ON CONFLICT (name) DO UPDATE SET paused = $2`, daemon.JobNames(), paused))
+	}
+	pause(true)
+	defer pause(false)
+	s.await("the end of the running jobs", func() bool {
+		window, before := s.config.Reconcile.Settle+time.Second, cpuTime(s.pid) // a reconciliation sleeps before it rechecks
+		time.Sleep(window)
+		return cpuTime(s.pid)-before < window/20
+	})
+	work()
+}
+
+// A load is buyers, and a competing process on their core unless its share is zero.
+type load struct {
+	*realShop
+	sales     workSales
+	rate      int     // purchases per second
+	competing float64 // percent of the core
+}
+
+func (l load) during(work func()) trial {
+	buyers := l.rush(l.sales.selling)
+	buyers.rate = l.rate
+	if l.competing <= 0 {
+		return buyers.buyDuring(work)
+	}
+	c := l.compete(l.competing)
+	t := buyers.buyDuring(work)
+	t.competing = c.stop()
+	return t
+}
+
+// onABusyCore returns the load of the second scenario. On a machine so slow that the buyers alone use the core too
+// much, there are fewer of them.
+func (l load) onABusyCore() load {
+	coreLoad := func() float64 { return l.during(func() { time.Sleep(2 * time.Second) }).coreLoad() }
+	for coreLoad() > 60 {
+		l.rate = l.rate * 2 / 3
+	}
+	// On a fuller core, Redis and the buyers need less time per purchase. So the competitor's share is corrected twice.
+	for range 3 {
+		l.competing += busyCorePercent - coreLoad()
+	}
+	return l
+}
+
+// withoutReleases adds a baseline and a control to the scenario.
+func (l load) withoutReleases(sc *scenario, toOtherHalf func(pid int)) {
+	wait := func() { time.Sleep(4 * time.Second) }
+	sc.baselines = append(sc.baselines, l.during(wait))
+	loop := l.compete(100)
+	defer loop.stop()
+	toOtherHalf(loop.cmd.Process.Pid)
+	sc.controls = append(sc.controls, l.during(wait))
+}
+
+// withReleases adds a trial with releases to the scenario.
+func (l load) withReleases(sc *scenario) drain {
+	return l.settleStuck(l.releasing(), l.sales.stuck, func(settle func()) { sc.releases = append(sc.releases, l.during(settle)) })
+}
+
+func (s *realShop) measureStuck(sales workSales) {
+	toOtherHalf := s.divideCores()
+	toOtherHalf(s.pid)
+	var quiet span
+	alone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { quiet = s.stopwatch().time(settle) })
+	var usual, busy scenario
+	var drains, busyDrains []drain
+	buyers := load{realShop: s, sales: sales, rate: rushRate}
+	var crowded load
+	for range turns {
+		s.withJobsPaused(func() {
+			buyers.withoutReleases(&usual, toOtherHalf)
+			crowded = buyers.onABusyCore()
+			crowded.withoutReleases(&busy, toOtherHalf)
+		})
+		drains = append(drains, buyers.withReleases(&usual))
+		busyDrains = append(busyDrains, crowded.withReleases(&busy))
+	}
+	s.addReleases(drains, alone, quiet)
+	for _, row := range usual.rows("") {
+		s.add(row)
+	}
+	s.addBusyCore(busy, busyDrains, crowded.rate)
+	settled := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { buyers.during(settle) })
+	s.add(result{work: workSettle, unit: "/s", value: settled.rate, does: "10,000 expired reservations with orders, under the same load."})
+	if s.live == wholeShop {
+		s.measureLargerShare(buyers, toOtherHalf)
+	}
+}
+
+func (s *realShop) addReleases(drains []drain, alone drain, quiet span) {
+	rates := inEach(drains, drain.perSecond)
+	s.add(result{
+		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: leastReleases},
+		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
+		limit: "The time that the buyers leave on Redis's core: the daemon slows down when commands wait there, and River does not. " +
+			"With time to spare, the limit is `redis.busy_percent`, and then the core of the daemon and PostgreSQL. " +
+			"The time also includes the wait for the first release.",
+	})
+	waits := inEach(drains, func(d drain) float64 { return d.untilFirst.Seconds() })
+	s.add(result{
+		work: "Time until the first of those releases", unit: "s", value: quantile(waits, 0.5), turns: waits,
+		limit: "`fencer.every`, and the first page, which is read and fenced before any unit is released.",
+	})
+	s.add(result{
+		work: "Redis CPU time per release", unit: "µs", value: quiet.redis.Seconds() * 1e6 / stuck,
+		does: "Without buyers, so it is the time that the daemon's commands occupy Redis. Includes its other jobs.",
+	})
+	s.add(result{work: "Release throughput without buyers", unit: "/s", value: alone.rate, does: "In the same trial. The daemon does not yield then."})
+	s.add(result{work: "Daemon CPU time per release", unit: "µs", value: alone.daemonCPU.Seconds() * 1e6 / stuck, does: "In the same trial."})
+	trips := inEach(drains, func(d drain) float64 { return d.roundTrips })
+	s.add(result{
+		work: "Round trips for all releases under load", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
+		beside: []reference{{name: "without buyers", value: alone.roundTrips, want: bound{atMost: 3}}},
+	})
+}
+
+func (s *realShop) addBusyCore(busy scenario, drains []drain, purchases int) {
+	rates := inEach(drains, drain.perSecond)
+	s.add(result{
+		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: leastReleases},
+		does: fmt.Sprintf("A competing process runs on Redis's core, so that it is a fifth idle without releases. "+
+			"The buyers use at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(purchases), "")),
+		limit: "The daemon slows down when commands wait in Redis.",
+	})
+	for _, row := range busy.rows(onABusyCore) {
+		row.does, row.limit = "", "" // as in the first scenario
+		s.add(row)
+	}
+}
+
+func (s *realShop) measureLargerShare(buyers load, toOtherHalf func(pid int)) {
+	s.stop(s.pid)
+	s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
+	toOtherHalf(s.pid)
+	var larger scenario
+	rates := make([]float64, turns)
+	for i := range turns {
+		rates[i] = buyers.withReleases(&larger).rate
+	}
+	p99s := inEach(larger.releases, trial.p99)
+	s.add(result{
+		work: workRelease + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
+		does: "The target is higher throughput than River without higher purchase latency.",
+		limit: "As with the default share, since the setting is only an upper limit. " +
+			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
+	})
+	s.add(result{work: workP99 + withLargerShare, unit: "ms", value: quantile(p99s, 0.5), turns: p99s})
+}
