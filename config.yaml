@@ -71,8 +71,8 @@ redis:
   # pools.
   pool_size: 10
   # Percentage of a server's time that this process may use under buyer load, from 5 to 100.
-  # Higher values drain a backlog faster but slow down purchases. There is no limit on an
-  # idle server.
+  # Recovery and scheduled reconciliations use less while commands queue up in the server.
+  # There is no limit on an idle server, or at 100.
   busy_percent: 20
   # `scope create` and `scope roll` wait until this many replicas have the new buckets
   # (WAIT). If fewer do, they print a warning.

@@ -222,6 +222,8 @@ const (
 	earlyCheckLimit = 40 * time.Second // no further page is read after it
 	// earlyCheckRest bounds the pause after a long look, so that a lost message still becomes an order within a minute.
 	earlyCheckRest = 15 * time.Second
+	// earlyCheckYield is for how long a check gives way to buyers, for the same reason.
+	earlyCheckYield = 5 * time.Second
 )
 
 // earlyCheckJob rests after a long look, which then takes about a tenth of the time.
@@ -232,7 +234,7 @@ func (d *Daemon) earlyCheckJob() schedule.Job {
 		if began.Before(restUntil) {
 			return schedule.Result{}, nil
 		}
-		counts, err := d.checkBuyers(ctx)
+		counts, err := d.checkBuyers((&redisstore.Work{Yields: true, Limit: earlyCheckYield}).In(ctx))
 		if err == nil { // else the runs that rest would count as successes
 			restUntil = time.Now().Add(min(9*time.Since(began), earlyCheckRest))
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
@@ -60,7 +61,9 @@ const storeLimit = time.Minute
 func (d *Daemon) reconciliationJob(c *reconciliation) schedule.Job {
 	return schedule.Job{
 		Name: c.name, Schedule: c.schedule, Limit: c.limit + storeLimit, Quiet: []string{"scopes", "drift", "incomplete", "findings", "tasks"},
-		Run: func(ctx context.Context) (schedule.Result, error) { return d.compare(ctx, c) },
+		Run: func(ctx context.Context) (schedule.Result, error) {
+			return d.compare((&redisstore.Work{Yields: true, Limit: c.limit / 2}).In(ctx), c)
+		},
 	}
 }
 

@@ -19,7 +19,7 @@ const codeWrongData = "WRONGDATA"
 // does not finish goes through the single scripts, so that every refusal comes from them.
 func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	groups, single := groupChains(chains)
-	batch := s.writer.Batch()
+	batch := s.changes(ctx)
 	for _, g := range groups {
 		g.result = batch.Finish(g.scope, lua.FinishArgs{Path: g.path[:g.steps], Members: g.members})
 	}
@@ -35,7 +35,7 @@ func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]re
 
 // applyEach runs the chosen chains with one script call for each effect, and writes the results into applied.
 func (s *Store) applyEach(ctx context.Context, chains [][]reservation.Effect, chosen []int, applied [][]reservation.Applied) {
-	batch := s.writer.Batch()
+	batch := s.changes(ctx)
 	collect := make([][]func() reservation.Applied, len(chains))
 	for _, i := range chosen {
 		for _, e := range chains[i] {

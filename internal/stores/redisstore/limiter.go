@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -17,15 +16,9 @@ import (
 // Redis has one thread, so a purchase waits for every command ahead of it. No round trip carries more work than this.
 const longestTrip = time.Millisecond
 
-// A slow or congested node takes longer than estimated, so work that yields is charged its measured time. The
-// measurement includes jitter and this process's own delays. These limits keep it from starving the work.
-const (
-	maxSlowdown = 4 // times the estimate
-	minPercent  = 5 // the smallest redis.busy_percent
-)
-
 // A Limiter keeps a process from getting in the buyers' way. It cuts pipelines into short round trips, and gives
-// them only a share of the time of a node on which buyers are busy. It is safe for concurrent use.
+// them only a share of the time of a node on which buyers are busy. Work that yields gets less while commands queue
+// up there. It is safe for concurrent use.
 type Limiter struct {
 	percent int
 	// HeldBack, if set, is told of each wait. Set it before the first command.
@@ -35,7 +28,7 @@ type Limiter struct {
 	nodes map[string]*nodeLimit // by address
 }
 
-// NewLimiter returns a limiter that takes so many percent of a busy node's time.
+// NewLimiter returns a limiter that takes at most so many percent of a busy node's time.
 func NewLimiter(percent int) *Limiter {
 	return &Limiter{percent: percent, nodes: map[string]*nodeLimit{}}
 }
@@ -56,8 +49,7 @@ func (c *Clients) Limit(l *Limiter) {
 type nodeLimit struct {
 	buyers buyers
 	share  *rate.Limiter // in estimated nanoseconds of the node's time
-	// The same share in measured time, charged after each round trip of work that yields.
-	measured *rate.Limiter
+	pace   *pace
 	// All work but sending holds one place in the queue for the share. So a send waits for one other round trip at
 	// most, and the rest never starves.
 	others chan struct{}
@@ -70,38 +62,13 @@ func (l *Limiter) attach(client *redis.Client) {
 	if l.nodes[address] == nil {
 		perSecond := rate.Limit(time.Second) * rate.Limit(l.percent) / 100
 		l.nodes[address] = &nodeLimit{
-			share:    rate.NewLimiter(perSecond, int(2*longestTrip)),
-			measured: rate.NewLimiter(perSecond, int(maxSlowdown*longestTrip)),
-			others:   make(chan struct{}, 1),
+			share:  rate.NewLimiter(perSecond, int(2*longestTrip)),
+			pace:   newPace(l.percent),
+			others: make(chan struct{}, 1),
 		}
 	}
 	client.AddHook(limitHook{l.nodes[address], l, client})
 }
-
-// Work is what the limiter knows of a job's run.
-type Work struct {
-	Sends bool // it sends the messages that buyers wait for
-	// Yields makes it slow down on a slow or congested node. That suits a backlog of expired reservations, but not
-	// work that an operator or a paused sale waits for.
-	Yields bool
-	held   atomic.Int64
-}
-
-type workKey struct{}
-
-// In returns a context whose commands belong to the work.
-func (w *Work) In(ctx context.Context) context.Context { return context.WithValue(ctx, workKey{}, w) }
-
-// workOf returns the work that a command belongs to. Commands outside a job get a new one.
-func workOf(ctx context.Context) *Work {
-	if work, ok := ctx.Value(workKey{}).(*Work); ok {
-		return work
-	}
-	return &Work{}
-}
-
-// HeldBack is how long the work's round trips have waited, in sum.
-func (w *Work) HeldBack() time.Duration { return time.Duration(w.held.Load()) }
 
 // limitHook is the limiter at one pool of one node.
 type limitHook struct {
@@ -124,14 +91,13 @@ func (h limitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 func (h limitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) (first error) {
 		work := workOf(ctx)
+		yield := work.allowanceFor(ctx, cmds, h.pace.ceiling)
 		for len(cmds) > 0 {
-			n, cost := nextTrip(cmds)
+			n := h.admit(ctx, work, cmds, yield)
 			trip := cmds[:n:n]
-			h.await(ctx, work, cost)
-			answered, began := h.buyers.leaveOut(trip...), time.Now()
+			answered := h.buyers.leaveOut(trip...)
 			err := next(ctx, trip)
 			answered()
-			h.charge(work, cost, time.Since(began))
 			if cmds = cmds[n:]; first == nil {
 				first = err
 			}
@@ -158,9 +124,9 @@ func failAll(cmds []redis.Cmder, err error) {
 
 // nextTrip returns how many commands go into the next round trip, and how long they will hold the node.
 // ASKING stays with the command that it is for, and a transaction stays whole.
-func nextTrip(cmds []redis.Cmder) (n int, cost time.Duration) {
+func nextTrip(cmds []redis.Cmder, estimate func(redis.Cmder) time.Duration) (n int, cost time.Duration) {
 	for ; n < len(cmds); n++ {
-		next := costOf(cmds[n])
+		next := estimate(cmds[n])
 		if n > 0 && cost+next > longestTrip && cmds[n-1].Name() != "asking" && cmds[0].Name() != "multi" {
 			break
 		}
@@ -181,18 +147,57 @@ func costOf(cmd redis.Cmder) time.Duration {
 	}
 }
 
-// await returns when the round trip may go, or when ctx is about to end: the commands then fail by themselves.
-// Within its share the process does not even ask whether buyers are busy.
-func (h limitHook) await(ctx context.Context, work *Work, cost time.Duration) {
-	tokens := min(int(cost), h.share.Burst())
-	inDebt := work.Yields && h.measured.Tokens() < 0
-	if h.limiter.percent >= 100 || !inDebt && h.share.AllowN(time.Now(), tokens) || !h.buyers.busy(ctx, h.client) {
+// loadOf is costOf with the work of sending a long reply, which matters on a congested node.
+func loadOf(cmd redis.Cmder) time.Duration {
+	if _, wholeHash := cmd.(*redis.MapStringStringCmd); wholeHash {
+		return 3 * costOf(cmd)
+	}
+	return costOf(cmd)
+}
+
+func total(cmds []redis.Cmder, estimate func(redis.Cmder) time.Duration) (sum time.Duration) {
+	for _, cmd := range cmds {
+		sum += estimate(cmd)
+	}
+	return sum
+}
+
+// admit waits until the next round trip may go, and returns how many commands it has.
+func (h limitHook) admit(ctx context.Context, work *Work, cmds []redis.Cmder, yield *allowance) int {
+	n, cost := nextTrip(cmds, costOf)
+	if h.limiter.percent >= 100 {
+		return n
+	}
+	// A proxy that hides the node's statistics may also answer TIME from another node.
+	if v := h.buyers.known(); yield.stretch > 0 && !v.quiet() && !v.silent {
+		if h.pace.slowedLately() {
+			n, cost = nextTrip(cmds, loadOf)
+		}
+		h.awaitPace(ctx, work, cost, yield.spend(total(cmds[:n], loadOf)))
+	}
+	h.awaitShare(ctx, work, total(cmds[:n], costOf))
+	return n
+}
+
+func (h limitHook) awaitPace(ctx context.Context, work *Work, cost time.Duration, latest time.Time) {
+	if h.pace.allow(cost) || !h.buyers.busy(ctx, h.client) {
 		return
 	}
 	defer h.heldSince(time.Now(), work)
-	if work.Yields {
-		_ = h.measured.WaitN(ctx, 0) // until the debt is paid, and without holding up other work
+	h.pace.probe(ctx, h.client, h.buyers.known().latency)
+	waiting, cancel := context.WithDeadline(ctx, latest)
+	defer cancel()
+	h.pace.await(waiting, cost)
+}
+
+// awaitShare returns when the round trip may go, or when ctx is about to end: the commands then fail by themselves.
+// Within its share the process does not even ask whether buyers are busy.
+func (h limitHook) awaitShare(ctx context.Context, work *Work, cost time.Duration) {
+	tokens := min(int(cost), h.share.Burst())
+	if h.share.AllowN(time.Now(), tokens) || !h.buyers.busy(ctx, h.client) {
+		return
 	}
+	defer h.heldSince(time.Now(), work)
 	if !work.Sends {
 		select {
 		case h.others <- struct{}{}:
@@ -202,18 +207,6 @@ func (h limitHook) await(ctx context.Context, work *Work, cost time.Duration) {
 		}
 	}
 	_ = h.share.WaitN(ctx, tokens)
-}
-
-// charge counts a round trip's time on a busy node: what it took, less the network's latency. That includes its wait
-// in the node's queue, so the process backs off when purchases queue up too.
-func (h limitHook) charge(work *Work, estimate, took time.Duration) {
-	v := h.buyers.known()
-	if !work.Yields || v.quiet() || v.silent { // on a node that does not tell, jitter would count even while it is idle
-		return
-	}
-	most := min(maxSlowdown*estimate, estimate*time.Duration(h.limiter.percent)/minPercent)
-	charged := min(max(took-v.latency, estimate), most)
-	h.measured.ReserveN(time.Now(), min(int(charged), h.measured.Burst()))
 }
 
 func (h limitHook) heldSince(began time.Time, work *Work) {

@@ -156,7 +156,7 @@ func (m Mender) RestoreOrders(ctx context.Context, requests []reservation.Restor
 
 // Change runs the scripts that fill adds to a batch, if changes are permitted. Each result has its own error.
 func (s *Store) Change(ctx context.Context, fill func(*lua.Batch)) {
-	batch := s.writer.Batch()
+	batch := s.changes(ctx)
 	fill(batch)
 	s.change(ctx, batch)
 }
@@ -170,7 +170,7 @@ type AdoptReply struct {
 // AdoptOrphans runs adopt_orphan.lua for each reservation of the scope. The
 // claim of each is FENCED or REJECTED, and an operator has approved it.
 func (s *Store) AdoptOrphans(ctx context.Context, scope reservation.Scope, args []lua.AdoptOrphanArgs) []AdoptReply {
-	batch := s.writer.Batch()
+	batch := s.changes(ctx)
 	results := make([]*lua.Result[lua.AdoptOrphanReply], len(args))
 	for i, a := range args {
 		results[i] = batch.AdoptOrphan(scope, a)

@@ -235,7 +235,7 @@ func (s *Store) StockText(ctx context.Context, scope reservation.Scope) (state s
 
 // Recount runs recount.lua for the scope.
 func (s *Store) Recount(ctx context.Context, scope reservation.Scope, args lua.RecountArgs) (lua.RecountReply, error) {
-	batch := s.writer.Batch()
+	batch := s.changes(ctx)
 	result := batch.Recount(scope, args)
 	s.change(ctx, batch)
 	return result.Get()

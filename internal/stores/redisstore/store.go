@@ -23,6 +23,9 @@ type Store struct {
 	reading redis.UniversalClient
 	reader  *lua.Runner // read-only scripts, on the reading pool
 	writer  *lua.Runner // scripts that change something, on the mutating pool
+	// A pipeline keeps its place in a runner while it yields. So such work has its own, and sends never wait for it.
+	yieldingWriter *lua.Runner
+
 	timeout time.Duration
 	permit  func(context.Context) error // nil: everything may be changed
 	last    *lastSnapshots              // see [RememberSnapshots]
@@ -34,6 +37,14 @@ func (s *Store) Guarded(permit func(context.Context) error) *Store {
 	guarded := *s
 	guarded.permit = permit
 	return &guarded
+}
+
+// changes returns an empty batch for the work's changes.
+func (s *Store) changes(ctx context.Context) *lua.Batch {
+	if workOf(ctx).Yields {
+		return s.yieldingWriter.Batch()
+	}
+	return s.writer.Batch()
 }
 
 // change runs a batch of changes, if they are permitted now. Each result has its
@@ -79,6 +90,10 @@ func New(clients *Clients, commandTimeout time.Duration) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("redis client for changes: %w", err)
 	}
+	yieldingWriter, err := lua.NewRunner(clients.Mutating, lua.WithKeyspace(clients.Keys))
+	if err != nil {
+		return nil, fmt.Errorf("redis client for changes: %w", err)
+	}
 	reader, err := lua.NewRunner(clients.Reading, lua.WithKeyspace(clients.Keys))
 	if err != nil {
 		return nil, fmt.Errorf("redis client for reads: %w", err)
@@ -86,7 +101,7 @@ func New(clients *Clients, commandTimeout time.Duration) (*Store, error) {
 	if commandTimeout <= 0 {
 		commandTimeout = defaultTimeout
 	}
-	return &Store{keys: clients.Keys, reading: clients.Reading, reader: reader, writer: writer, timeout: commandTimeout}, nil
+	return &Store{keys: clients.Keys, reading: clients.Reading, reader: reader, writer: writer, yieldingWriter: yieldingWriter, timeout: commandTimeout}, nil
 }
 
 // Keys names the keys of this store.
@@ -104,7 +119,7 @@ const (
 
 // bound is a context for one round trip of a page.
 func (s *Store) bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, roundTrips*s.timeout)
+	return withTimeout(ctx, roundTrips*s.timeout)
 }
 
 // scopesAtOnce bounds what one batch asks for, and so what one timeout covers.

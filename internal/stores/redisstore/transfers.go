@@ -50,7 +50,7 @@ func readingOf(q transfer.Query, reply lua.TransferReadReply, err error) transfe
 
 // MoveUnits runs legs of transfers, each at most once, in one batch.
 func (s *Store) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome {
-	batch := s.writer.Batch()
+	batch := s.changes(ctx)
 	collect := make([]func() transfer.Outcome, len(moves))
 	for i, m := range moves {
 		switch m.Leg {

@@ -1414,12 +1414,26 @@
   package: reservation
   test: TestAnAcceptedChangeOfTimesHidesNoLaterOne
 
-- name: charge only the estimate on a slow Redis
-  file: internal/stores/redisstore/limiter.go
-  find: charged := min(max(took-v.latency, estimate), most)
-  replace: charged := min(max(took-v.latency, estimate), most, estimate)
+- name: keep the pace on a congested Redis
+  file: internal/stores/redisstore/pace.go
+  find: p.setShare(*p.share.Load() * shareFactor)
+  replace: p.setShare(*p.share.Load() + shareStep)
   package: internal/stores/redisstore
-  test: TestTheShareIsOfTheTimeThatANodeReallyTakes
+  test: TestBuyersHardlyNoticeARecovery
+
+- name: yield past the deadline of a pipeline
+  file: internal/stores/redisstore/work.go
+  find: time.Until(deadline)*2/3
+  replace: time.Until(deadline)*2
+  package: internal/stores/redisstore
+  test: TestYieldingMissesNoDeadline
+
+- name: let sends wait for a place behind releases that yield
+  file: internal/stores/redisstore/store.go
+  find: return s.yieldingWriter.Batch()
+  replace: return s.writer.Batch()
+  package: internal/stores/redisstore
+  test: TestSendsFindAPlaceWhileReleasesYield
 
 - name: cancel the queries that the pooler probe abandons
   file: internal/pgsession/probe.go

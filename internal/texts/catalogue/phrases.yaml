@@ -1150,8 +1150,8 @@ status.halts:
 status.held_back:
   en: >-
     Buyer traffic is high, so the daemon is throttling its Redis usage, and a backlog drains more slowly ({jobs}). If it
-    keeps growing, raise redis.busy_percent.
-  zh: 用户正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请调高 redis.busy_percent。
+    keeps growing, give Redis more CPU time. If Redis has time to spare, raise redis.busy_percent.
+  zh: 用户正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请给 Redis 更多 CPU；如果 Redis 仍有余量，请调高 redis.busy_percent。
 status.never_fenced:
   en: >-
     {scope} released units before the daemon knew it. Its expired reservations wait until those units are fenced, which
