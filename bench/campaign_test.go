@@ -28,14 +28,14 @@ func (s *realShop) measureCampaign() {
 	must(s.db.Exec(s.ctx, `SELECT count(shop.cancel_order(order_id)) FROM (
 		SELECT order_id, row_number() OVER (PARTITION BY sku_id) AS n FROM shop.orders WHERE activity_id = $1) AS o WHERE n <= 10`, activity))
 	must(s.db.Exec(s.ctx, `ALTER TABLE shop.stock RENAME TO quota; ANALYZE`))
-	measure := func(work string, mostTrips float64, args ...string) {
+	measure := func(work string, targetSeconds, mostTrips float64, args ...string) {
 		trips, seconds := s.command(append(args, "--activity", activity)...)
 		s.add(result{
-			work: work, unit: "s", value: seconds, aim: bound{atMost: 20}, does: setting,
+			work: work, unit: "s", value: seconds, aim: bound{atMost: targetSeconds}, want: bound{atMost: 20}, does: setting,
 			limit: "The number of round trips, each of which the proxy delays, and the queries that they carry.",
 		})
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}
-	measure("Sale report of 200 SKUs", 7.8, "report", "sale")
-	measure("First step of a roll of 200 SKUs", 12.6, "scope", "roll", "--buckets", "2")
+	measure("Sale report of 200 SKUs", 6, 7.8, "report", "sale")
+	measure("First step of a roll of 200 SKUs", 7, 12.6, "scope", "roll", "--buckets", "2")
 }

@@ -16,7 +16,7 @@ const (
 	lowestShare = 0.01 // so that recovery always progresses
 	firstShare  = 0.08
 	shareStep   = 0.004
-	shareFactor = 0.7
+	shareFactor = 0.6
 )
 
 const (
@@ -91,10 +91,13 @@ func (p *pace) await(ctx context.Context, cost time.Duration) {
 	p.take(cost)
 }
 
-// take delays the next round trip. It makes up for a late start by one round trip at most.
+// take delays the next round trip. It makes up for a late start, but never sends two at once to a congested node.
 func (p *pace) take(cost time.Duration) {
-	share := *p.share.Load()
-	late := min(time.Since(p.free), time.Duration(float64(longestTrip)/share))
+	share, burst := *p.share.Load(), longestTrip
+	if p.slowedLately() {
+		burst /= 4
+	}
+	late := min(time.Since(p.free), time.Duration(float64(burst)/share))
 	p.free = time.Now().Add(time.Duration(float64(cost)/share) - late)
 }
 
