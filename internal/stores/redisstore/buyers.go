@@ -3,7 +3,6 @@ package redisstore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,8 +15,6 @@ const (
 	pollInterval = 50 * time.Millisecond // while the process wants more than its share; so soon is the start or end of a rush noticed
 	// An average over a longer time could hide a rush that has just begun.
 	longestWindow = time.Second
-	// Enough for one reading to meet no queue, and few enough to follow a failover to another zone.
-	latencySamples = 40
 )
 
 // buyers tells whether buyers are busy on one node: it compares the node's count of scripts with this process's.
@@ -27,15 +24,12 @@ type buyers struct {
 
 	mu   sync.Mutex
 	last scriptCount
-	// How long the latest readings took, oldest first. The fastest one met no queue, so it shows the network's latency.
-	took []time.Duration
 }
 
 // buyerVerdict is what the latest readings show.
 type buyerVerdict struct {
 	quietUntil time.Time // zero if the node is busy
 	silent     bool      // the node did not tell
-	latency    time.Duration
 }
 
 func (v buyerVerdict) quiet() bool { return time.Now().Before(v.quietUntil) }
@@ -81,7 +75,6 @@ func (b *buyers) known() buyerVerdict {
 
 func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 	before, now := b.last, scriptCount{answered: b.answered.Load()}
-	asked := time.Now()
 	now.scripts = scriptsRun(ctx, node)
 	now.at = time.Now()
 	b.last = now
@@ -89,10 +82,9 @@ func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 		b.verdict.Store(&buyerVerdict{silent: true})
 		return
 	}
-	b.took = append(b.took[max(0, len(b.took)-latencySamples+1):], now.at.Sub(asked))
 	window := now.at.Sub(before.at)
 	others := now.scripts - before.scripts - (b.sent.Load() - before.answered) // what was under way counts as ours
-	verdict := buyerVerdict{latency: slices.Min(b.took)}
+	var verdict buyerVerdict
 	if before.scripts >= 0 && now.scripts >= before.scripts && window <= longestWindow && float64(others) < busyRate*window.Seconds() {
 		verdict.quietUntil = now.at.Add(longestWindow)
 	}

@@ -184,7 +184,7 @@ func (h limitHook) awaitPace(ctx context.Context, work *Work, cost time.Duration
 		return
 	}
 	defer h.heldSince(time.Now(), work)
-	h.pace.probe(ctx, h.client, h.buyers.known().latency)
+	h.pace.probe(ctx, h.client)
 	waiting, cancel := context.WithDeadline(ctx, latest)
 	defer cancel()
 	h.pace.await(waiting, cost)

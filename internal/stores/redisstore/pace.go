@@ -22,7 +22,7 @@ const (
 const (
 	probeInterval = 20 * time.Millisecond
 	// A node counts as congested if two probes in a row wait this long. One may just have met a single slow command.
-	toleratedWait = time.Millisecond
+	toleratedWait = 700 * time.Microsecond
 	// After this time without a probe, the share says nothing about the node any more.
 	shareLifetime = 2 * time.Second
 	// Enough for one probe to meet no queue, and few enough to follow a change of the network or of a clock.
@@ -39,10 +39,10 @@ type pace struct {
 	turn chan struct{} // held by the round trip that goes next
 	free time.Time     // when it may go; guarded by turn
 
-	probing  sync.Mutex
-	probed   time.Time
-	delays   []time.Duration // of the latest probes, oldest first
-	lastWait time.Duration
+	probing           sync.Mutex
+	probed            time.Time
+	oneWay, roundTrip recentDelays
+	lastWait          time.Duration
 }
 
 func newPace(percent int) *pace {
@@ -101,26 +101,26 @@ func (p *pace) take(cost time.Duration) {
 	p.free = time.Now().Add(time.Duration(float64(cost)/share) - late)
 }
 
-// probe adapts the share, unless that was done a moment ago. latency is the shortest recent round trip.
-func (p *pace) probe(ctx context.Context, node *redis.Client, latency time.Duration) {
+// probe adapts the share, unless that was done a moment ago.
+func (p *pace) probe(ctx context.Context, node *redis.Client) {
 	if !p.probing.TryLock() { // nobody waits for another's probe
 		return
 	}
 	defer p.probing.Unlock()
 	age := time.Since(p.probed)
-	if age < max(probeInterval, 8*latency) { // far from the node, probes must not take up the time that they free
+	if age < max(probeInterval, 8*p.roundTrip.least) { // far from the node, probes would take up the work's time
 		return
 	}
 	if age > shareLifetime {
 		p.setShare(firstShare)
 	}
 	p.probed = time.Now()
-	wait, err := p.queueTime(ctx, node, latency)
+	wait, err := p.queueTime(ctx, node)
 	if err != nil {
 		return // the work's own commands will report it
 	}
 	// A network's jitter grows with its latency.
-	if min(wait, p.lastWait) > max(toleratedWait, latency*2/3) {
+	if min(wait, p.lastWait) > max(toleratedWait, p.roundTrip.least/2) {
 		p.setShare(*p.share.Load() * shareFactor)
 		p.slowed.Store(new(time.Now()))
 	} else {
@@ -132,14 +132,25 @@ func (p *pace) probe(ctx context.Context, node *redis.Client, latency time.Durat
 // queueTime measures how long a command waits in the node's queue: by how much its one-way delay exceeds the recent
 // minimum. Unlike a round trip, that leaves out the way back and this process's wait for a core. The offset between
 // the two clocks cancels out.
-func (p *pace) queueTime(ctx context.Context, node *redis.Client, latency time.Duration) (time.Duration, error) {
+func (p *pace) queueTime(ctx context.Context, node *redis.Client) (time.Duration, error) {
 	sent := time.Now()
 	ran, err := node.Time(ctx).Result()
 	if err != nil {
 		return 0, err
 	}
-	delay := ran.Sub(sent)
-	p.delays = append(p.delays[max(0, len(p.delays)-delaySamples+1):], delay)
 	// A clock that jumps or drifts changes the one-way delay, but not the round trip.
-	return min(delay-slices.Min(p.delays), time.Since(sent)-latency), nil
+	return min(p.oneWay.excess(ran.Sub(sent)), p.roundTrip.excess(time.Since(sent))), nil
+}
+
+// recentDelays are those of the latest probes. The least one met no queue.
+type recentDelays struct {
+	all   []time.Duration // oldest first
+	least time.Duration
+}
+
+// excess adds a delay, and returns how much longer it is than the least.
+func (r *recentDelays) excess(delay time.Duration) time.Duration {
+	r.all = append(r.all[max(0, len(r.all)-delaySamples+1):], delay)
+	r.least = slices.Min(r.all)
+	return delay - r.least
 }
