@@ -28,784 +28,584 @@ import (
 
 func _() {
 	var _ func() string = reconciler.Version
-	var _ client.Activity
-	var _ string = new(client.Activity).ID
-	var _ []byte = new(client.Activity).Key
-	var _ map[int64][]byte = new(client.Activity).NewKeys
-	var _ []string = new(client.Activity).SKUs
-	var _ func(version int64) []byte = new(client.Activity).Secret
-	var _ map[client.Answer]bool
-	var _ client.Result = new(client.Answer).Result
-	var _ lua.ReserveReply = new(client.Answer).ReserveReply
-	var _ lua.ReserveCode = new(client.Answer).Code
-	var _ string = new(client.Answer).ReservationID
-	var _ int64 = new(client.Answer).Remaining
-	var _ string = new(client.Answer).Status
-	var _ bool = new(client.Answer).Replay
-	var _ client.Request = new(client.Answer).Request
-	var _ reservation.Scope = new(client.Answer).Scope
-	var _ bool = new(client.Answer).Local
-	var _ reservation.Reservation = new(client.Answer).Reservation
-	var _ error = new(client.Answer).Err
-	var _ func() bool = new(client.Answer).Accepted
-	var _ func() (key string, body []byte, err error) = new(client.Answer).Message
-	var _ func() client.State = new(client.Answer).State
-	var _ func() bool = new(client.Answer).Unsent
-	var _ map[client.BusyError]bool
-	var _ string = new(client.BusyError).RequestID
-	var _ reservation.Scope = new(client.BusyError).Scope
-	var _ string = new(client.BusyError).ReservationID
-	var _ bool = new(client.BusyError).OutcomeUnknown
-	var _ string = new(client.BusyError).Kind
-	var _ int = new(client.BusyError).Attempts
-	var _ time.Duration = new(client.BusyError).Took
-	var _ error = new(client.BusyError).Err
-	var _ func() string = new(client.BusyError).Error
-	var _ func() slog.Value = new(client.BusyError).LogValue
-	var _ func() client.Response = new(client.BusyError).Response
-	var _ func() error = new(client.BusyError).Unwrap
-	var _ client.Catalog
-	var _ func(ctx context.Context, rdb redis.UniversalClient, every time.Duration, failed func(error)) = new(client.Catalog).Follow
-	var _ func(ctx context.Context, rdb redis.UniversalClient) error = new(client.Catalog).Refresh
-	var _ func(sales ...client.Sale) error = new(client.Catalog).Replace
-	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.Catalog).Sale
-	var _ func(prefix string) error = new(client.Catalog).SetKeyPrefix
-	var _ func(activityID string, version int64) = new(client.Catalog).Use
-	var _ func(activityID string, skuID string) []client.Sale = new(client.Catalog).Versions
-	var _ map[client.Claim]bool
-	var _ reservation.Outcome = new(client.Claim).Outcome
-	var _ string = new(client.Claim).OrderID
-	var _ bool = new(client.Claim).Won
-	var _ func() bool = new(client.Claim).Excluded
-	var _ func() bool = new(client.Claim).Ordered
-	var _ func(err error) error = client.ClaimError
-	_ = client.CodeInvalidRequest
-	_ = client.CodeNotFound
-	_ = client.CodeNotOnSale
-	_ = client.CodeSystemBusy
-	var _ func(ctx context.Context, o *redis.UniversalOptions) (redis.UniversalClient, error) = client.Connect
-	var _ map[client.Consumer]bool
-	var _ func(ctx context.Context, tx client.Querier, m client.Message, orderID string) (client.Claim, error) = new(client.Consumer).Claim
-	var _ func() error = new(client.Consumer).Close
-	var _ func(ctx context.Context, m client.Message, orderID string) error = new(client.Consumer).MarkOrderCreated
-	var _ func(ctx context.Context, m client.Message, cause string) error = new(client.Consumer).MarkRejected
-	var _ func(ctx context.Context, tx client.Querier, m client.Message, reason string) (client.Claim, error) = new(client.Consumer).Reject
-	var _ map[client.ConsumerOptions]bool
-	var _ time.Duration = new(client.ConsumerOptions).Timeout
-	var _ string = new(client.ConsumerOptions).KeyPrefix
-	var _ error = client.ErrExcluded
-	var _ error = client.ErrNotFound
-	var _ error = client.ErrNotOnSale
-	var _ error = client.ErrOtherOrder
-	var _ error = client.ErrReservationFixed
-	var _ map[client.Found]bool
-	var _ client.Source = new(client.Found).Source
-	var _ client.State = new(client.Found).State
-	var _ reservation.Scope = new(client.Found).Scope
-	var _ string = new(client.Found).ReservationID
-	var _ string = new(client.Found).OrderID
-	var _ reservation.Reservation = new(client.Found).Reservation
-	var _ client.Source = client.FromPostgres
-	var _ client.Source = client.FromRedis
-	var _ client.Gateway
-	var _ func() = new(client.Gateway).Close
-	var _ func(out chan<- prometheus.Metric) = new(client.Gateway).Collect
-	var _ func(out chan<- *prometheus.Desc) = new(client.Gateway).Describe
-	var _ func(n int) []client.ScopeStats = new(client.Gateway).HotScopes
-	var _ func(ctx context.Context, q client.Query) (client.Found, error) = new(client.Gateway).Lookup
-	var _ func(ctx context.Context, sent []client.Sent) error = new(client.Gateway).Mark
-	var _ func(ctx context.Context, r reservation.Reservation, position string) error = new(client.Gateway).MarkEnqueued
-	var _ func(ctx context.Context, r reservation.Reservation, cause string) error = new(client.Gateway).MarkSendUnknown
-	var _ func(ctx context.Context, r client.Request) (client.Result, error) = new(client.Gateway).Reserve
-	var _ func(ctx context.Context, requests []client.Request) []client.Answer = new(client.Gateway).ReserveAll
-	var _ func() []client.Stop = new(client.Gateway).Stopped
-	_ = client.KindCanceled
-	_ = client.KindConfigMissing
-	_ = client.KindInvariant
-	_ = client.KindNotRead
-	_ = client.KindOverloaded
-	_ = client.KindSKUStopped
-	_ = client.KindScopeUnknown
-	var _ map[client.Message]bool
-	var _ int = new(client.Message).SchemaVersion
-	var _ string = new(client.Message).MessageID
-	var _ string = new(client.Message).ReservationID
-	var _ string = new(client.Message).RequestID
-	var _ string = new(client.Message).ActivityID
-	var _ string = new(client.Message).SKUID
-	var _ string = new(client.Message).UserID
-	var _ int64 = new(client.Message).ActivityVersion
-	var _ int64 = new(client.Message).BucketID
-	var _ int64 = new(client.Message).ReservedAtMS
-	var _ func() ([]byte, error) = new(client.Message).Marshal
-	var _ func() reservation.Scope = new(client.Message).Scope
-	var _ func(sales ...client.Sale) (*client.Catalog, error) = client.NewCatalog
-	var _ func(rdb redis.UniversalClient, o client.ConsumerOptions) (*client.Consumer, error) = client.NewConsumer
-	var _ func(rdb redis.UniversalClient, source client.ScopeSource, o client.Options) (*client.Gateway, error) = client.NewGateway
-	var _ func(rdb redis.UniversalClient, activities ...client.Activity) (*client.RedisCatalog, error) = client.NewRedisCatalog
-	var _ func(redisOptions *redis.UniversalOptions, o client.ConsumerOptions) (*client.Consumer, error) = client.OpenConsumer
-	var _ map[client.Options]bool
-	var _ time.Duration = new(client.Options).ReservationTTL
-	var _ time.Duration = new(client.Options).Budget
-	var _ time.Duration = new(client.Options).Timeout
-	var _ time.Duration = new(client.Options).RetryAfter
-	var _ time.Duration = new(client.Options).SoldOutTTL
-	var _ time.Duration = new(client.Options).Cooldown
-	var _ client.Querier = new(client.Options).Orders
-	var _ *slog.Logger = new(client.Options).Logger
-	var _ string = new(client.Options).KeyPrefix
-	var _ time.Duration = new(client.Options).QueueWait
-	var _ int = new(client.Options).MaxLookups
-	var _ func(body []byte) (client.Message, error) = client.ParseMessage
-	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
-	var _ interface {
-		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	} = *new(client.Querier)
-	var _ client.Querier = interface {
-		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	}(nil)
-	var _ map[client.Query]bool
-	var _ string = new(client.Query).ActivityID
-	var _ string = new(client.Query).SKUID
-	var _ string = new(client.Query).UserID
-	var _ string = new(client.Query).RequestID
-	var _ string = new(client.Query).ReservationID
-	var _ client.RedisCatalog
-	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
-	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
-	var _ func(activityID string, skuID string) []client.Sale = new(client.RedisCatalog).Versions
-	var _ func(o *redis.UniversalOptions) *redis.UniversalOptions = client.RedisOptions
-	var _ map[client.RefusedError]bool
-	var _ string = new(client.RefusedError).RequestID
-	var _ string = new(client.RefusedError).Code
-	var _ error = new(client.RefusedError).Err
-	var _ func() string = new(client.RefusedError).Error
-	var _ func() client.Response = new(client.RefusedError).Response
-	var _ func() error = new(client.RefusedError).Unwrap
-	var _ map[client.Request]bool
-	var _ string = new(client.Request).ActivityID
-	var _ string = new(client.Request).SKUID
-	var _ string = new(client.Request).UserID
-	var _ string = new(client.Request).RequestID
-	var _ bool = new(client.Request).Retry
-	var _ map[client.Response]bool
-	var _ string = new(client.Response).Code
-	var _ bool = new(client.Response).Retryable
-	var _ string = new(client.Response).RequestID
-	var _ func(err error, requestID string) client.Response = client.ResponseTo
-	var _ map[client.Result]bool
-	var _ lua.ReserveReply = new(client.Result).ReserveReply
-	var _ lua.ReserveCode = new(client.Result).Code
-	var _ string = new(client.Result).ReservationID
-	var _ int64 = new(client.Result).Remaining
-	var _ string = new(client.Result).Status
-	var _ bool = new(client.Result).Replay
-	var _ client.Request = new(client.Result).Request
-	var _ reservation.Scope = new(client.Result).Scope
-	var _ bool = new(client.Result).Local
-	var _ reservation.Reservation = new(client.Result).Reservation
-	var _ func() bool = new(client.Result).Accepted
-	var _ func() (key string, body []byte, err error) = new(client.Result).Message
-	var _ func() client.State = new(client.Result).State
-	var _ func() bool = new(client.Result).Unsent
-	var _ client.Sale
-	var _ string = new(client.Sale).ActivityID
-	var _ string = new(client.Sale).SKUID
-	var _ int64 = new(client.Sale).Version
-	var _ int64 = new(client.Sale).Buckets
-	var _ []byte = new(client.Sale).Secret
-	var _ func(userID string, requestID string) string = new(client.Sale).ReservationID
-	var _ func(userID string) reservation.Scope = new(client.Sale).ScopeOf
-	var _ interface {
-		Sale(activityID string, skuID string) (client.Sale, error)
-	} = *new(client.ScopeSource)
-	var _ client.ScopeSource = interface {
-		Sale(activityID string, skuID string) (client.Sale, error)
-	}(nil)
-	var _ map[client.ScopeStats]bool
-	var _ reservation.Scope = new(client.ScopeStats).Scope
-	var _ int64 = new(client.ScopeStats).Requests
-	var _ int64 = new(client.ScopeStats).Accepted
-	var _ int64 = new(client.ScopeStats).SoldOut
-	var _ int64 = new(client.ScopeStats).LocalSoldOut
-	var _ int64 = new(client.ScopeStats).Failures
-	var _ float64 = new(client.ScopeStats).PerSecond
-	var _ time.Duration = new(client.ScopeStats).LuaP99
-	var _ int64 = new(client.ScopeStats).Available
-	var _ time.Duration = new(client.ScopeStats).SoldOutAfter
-	var _ bool = new(client.ScopeStats).MarkerStanding
-	var _ map[client.Sent]bool
-	var _ reservation.Reservation = new(client.Sent).Reservation
-	var _ reservation.SendOutcome = new(client.Sent).Outcome
-	var _ string = new(client.Sent).Position
-	var _ string = new(client.Sent).Cause
-	var _ map[client.Source]bool
-	var _ map[client.State]bool
-	var _ client.State = client.StateOrderCancelled
-	var _ client.State = client.StateOrderCreated
-	var _ client.State = client.StateQueued
-	var _ client.State = client.StateReleased
-	var _ client.State = client.StateReleasing
-	var _ map[client.Stop]bool
-	var _ string = new(client.Stop).ActivityID
-	var _ string = new(client.Stop).SKUID
-	var _ int64 = new(client.Stop).Version
-	var _ string = new(client.Stop).Kind
-	var _ time.Time = new(client.Stop).Since
-	var _ interface {
-		Versions(activityID string, skuID string) []client.Sale
-	} = *new(client.VersionSource)
-	var _ client.VersionSource = interface {
-		Versions(activityID string, skuID string) []client.Sale
-	}(nil)
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(compensator.ClaimStore)
-	var _ compensator.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	var _ compensator.Compensator
-	_ = new(compensator.Compensator).Worker
-	{
-		v := new(compensator.Compensator).Worker
-		_ = v
-		_ = v.Actor
-		{
-			v := v.Actor
-			_ = v
-			_ = v.Effects
-			{
-				v := v.Effects
-				_ = v
-				var _ func(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied = v.Apply
-			}
-			_ = v.Observe
-			{
-				v := v.Observe
-				_ = v
-				var _ func(ctx context.Context) bool = v.Now
-			}
-			_ = v.Apply
-			_ = v.Carry
-			_ = v.Defer
-			_ = v.Record
-			_ = v.Reindex
-			_ = v.Writable
-		}
-		_ = v.Claims
-		{
-			v := v.Claims
-			_ = v
-			var _ func(ctx context.Context, ids []string) (map[string]reservation.Record, error) = v.Records
-		}
-		_ = v.Pager
-		{
-			v := v.Pager
-			_ = v
-			_ = v.Pages
-		}
-		_ = v.Scopes
-		{
-			v := v.Scopes
-			_ = v
-			_ = v.Due
-			{
-				result, _ := v.Due(*new(context.Context), *new(reservation.Index))
-				_ = result
-				{
-					v := result
-					_ = v
-					var _ []reservation.Scope = v.Scopes
-					var _ []reservation.Scope = v.Held
-					var _ []reservation.Scope = v.Missing
-					var _ []reservation.Scope = v.Abandoned
-					var _ []reservation.Scope = v.HeldMissing
-					var _ []reservation.Scope = v.GivenUp
-					var _ map[reservation.Scope]error = v.Unanswered
-				}
-			}
-			{
-				_, result := v.Due(*new(context.Context), *new(reservation.Index))
-				var _ error = result
-			}
-			var _ func(ctx context.Context) (map[reservation.Scope]bool, error) = v.Held
-			_ = v.Workable
-			{
-				result, _ := v.Workable(*new(context.Context))
-				_ = result
-			}
-			{
-				_, result := v.Workable(*new(context.Context))
-				var _ error = result
-			}
-		}
-		_ = v.Tasks
-		{
-			v := v.Tasks
-			_ = v
-			var _ func(ctx context.Context, reports []reservation.TaskReport) error = v.ReportTasks
-		}
-		_ = v.SanityChecks
-		{
-			v := v.SanityChecks
-			_ = v
-			_ = v.Hold
-		}
-		var _ func() reservation.Policy = v.Policy
-		_ = v.Limits
-		{
-			v := v.Limits
-			_ = v
-			var _ int = v.Batch
-			var _ int = v.Items
-			var _ time.Duration = v.Time
-		}
-		_ = v.Start
-		{
-			v := v.Start
-			_ = v
-		}
-		var _ func(ctx context.Context) bool = v.Rush
-		_ = v.Controls
-		_ = v.Controlled
-		_ = v.Through
-	}
-	_ = new(compensator.Compensator).Actor
-	_ = new(compensator.Compensator).Claims
-	_ = new(compensator.Compensator).Pager
-	_ = new(compensator.Compensator).Scopes
-	_ = new(compensator.Compensator).Tasks
-	_ = new(compensator.Compensator).SanityChecks
-	var _ func() reservation.Policy = new(compensator.Compensator).Policy
-	_ = new(compensator.Compensator).Limits
-	_ = new(compensator.Compensator).Start
-	var _ func(ctx context.Context) bool = new(compensator.Compensator).Rush
-	_ = new(compensator.Compensator).Controls
-	var _ compensator.Gate = new(compensator.Compensator).Gate
-	var _ compensator.Events = new(compensator.Compensator).Events
-	_ = new(compensator.Compensator).Controlled
-	_ = new(compensator.Compensator).Fence
-	_ = new(compensator.Compensator).GiveBack
-	_ = new(compensator.Compensator).Pass
-	{
-		result, _ := new(compensator.Compensator).Pass(*new(context.Context))
-		_ = result
-		{
-			v := result
-			_ = v
-			var _ int = v.Seen
-			_ = v.Decisions
-			var _ map[string]int = v.Done
-			var _ int = v.Unknown
-			_ = v.Recovered
-			var _ bool = v.Complete
-			var _ func() time.Duration = v.BatchAge
-			var _ func() map[string]int = v.ByRow
-			var _ func() map[string]int = v.Counts
-			var _ func(m reservation.Member, a reservation.Action, unknown bool) = v.Decided
-			var _ func(name string, n int) = v.Did
-			var _ func() error = v.Err
-			var _ func(s reservation.Scope, kind string, cause string, words string) = v.Explain
-			var _ func(err error) = v.Failed
-			var _ func() bool = v.HasFailed
-			var _ func() time.Duration = v.RoundAge
-			var _ func(s reservation.Scope, reason error) = v.Skipped
-			_ = v.Sorted
-			{
-				result := v.Sorted()
-				_ = result
-				_ = result[0]
-				{
-					v := result[0]
-					_ = v
-					_ = v.Decision
-					{
-						v := v.Decision
-						_ = v
-						var _ int = v.Row
-						var _ reservation.Verb = v.Verb
-						var _ string = v.Cause
-					}
-					var _ int = v.Row
-					var _ reservation.Verb = v.Verb
-					var _ string = v.Cause
-					var _ int = v.Count
-				}
-			}
-			var _ func(s reservation.Scope, kind string, cause string, subject string) = v.Task
-			var _ func() []reservation.TaskReport = v.Tasks
-			var _ func(s reservation.Scope, err error, damaged bool) = v.Unread
-		}
-	}
-	{
-		_, result := new(compensator.Compensator).Pass(*new(context.Context))
-		var _ error = result
-	}
-	_ = new(compensator.Compensator).Settle
-	_ = new(compensator.Compensator).Through
-	var _ interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.Events)
-	var _ compensator.Events = interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ compensator.FenceGate
-	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
-	var _ compensator.Stock = new(compensator.FenceGate).Stock
-	_ = new(compensator.FenceGate).Tasks
-	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
-	_ = new(compensator.FenceGate).Fence
-	_ = new(compensator.FenceGate).FenceFor
-	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
-	var _ compensator.Fenced
-	_ = new(compensator.Fenced).Won
-	_ = new(compensator.Fenced).Won[0]
-	{
-		v := new(compensator.Fenced).Won[0]
-		_ = v
-		var _ reservation.Input = v.Input
-		var _ reservation.Action = v.Action
-		var _ reservation.Index = v.Index
-		var _ bool = v.Uncounted
-		var _ bool = v.BeyondLimit
-		var _ func() []reservation.Effect = v.Effects
-		var _ func() reservation.Member = v.Member
-		var _ func() bool = v.Releases
-	}
-	_ = new(compensator.Fenced).Lost
-	_ = new(compensator.Fenced).Lost[0]
-	_ = new(compensator.Fenced).Unknown
-	_ = new(compensator.Fenced).Unknown[0]
-	_ = new(compensator.Fenced).Halted
-	_ = new(compensator.Fenced).Halted[0]
-	_ = *new(compensator.Gate)
-	_ = (*new(compensator.Gate)).Fence
-	var _ func(ctx context.Context) error = (*new(compensator.Gate)).Ready
-	var _ map[compensator.MaxRelease]bool
-	var _ float64 = new(compensator.MaxRelease).Percent
-	var _ int64 = new(compensator.MaxRelease).Min
-	var _ time.Duration = new(compensator.MaxRelease).Window
-	var _ func(reserved int64, released int64) int64 = new(compensator.MaxRelease).Allows
-	var _ compensator.NotReadyError
-	var _ string = new(compensator.NotReadyError).Kind
-	var _ error = new(compensator.NotReadyError).Err
-	var _ []reservation.Scope = new(compensator.NotReadyError).Only
-	var _ func() string = new(compensator.NotReadyError).Error
-	var _ func() error = new(compensator.NotReadyError).Unwrap
-	var _ interface {
-		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-	} = *new(compensator.RejectionStore)
-	var _ compensator.RejectionStore = interface {
-		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-	}(nil)
-	var _ map[compensator.ReleaseUse]bool
-	var _ int64 = new(compensator.ReleaseUse).Fenced
-	var _ bool = new(compensator.ReleaseUse).Halted
-	var _ bool = new(compensator.ReleaseUse).ByLimit
-	var _ map[compensator.Reserved]bool
-	var _ int64 = new(compensator.Reserved).Units
-	var _ error = new(compensator.Reserved).Err
-	var _ bool = new(compensator.Reserved).Broken
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.ScopedClaimStore)
-	var _ compensator.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(compensator.Stock)
-	var _ compensator.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	var _ []byte = docs.AccountSchema
-	var _ []byte = docs.ReportSchema
-	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
-	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
-	var _ interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	} = *new(fencer.ChangedPostgres)
-	var _ fencer.ChangedPostgres = interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	}(nil)
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(fencer.ClaimStore)
-	var _ fencer.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = *new(fencer.Consumers)
-	var _ func(activityID string) int = (*new(fencer.Consumers)).GroupOf
-	_ = (*new(fencer.Consumers)).Groups
-	{
-		result := (*new(fencer.Consumers)).Groups(*new(context.Context))
-		_ = result
-		_ = result[0]
-		{
-			v := result[0]
-			_ = v
-			var _ string = v.Name
-			var _ string = v.Topic
-			var _ string = v.Unread
-			var _ bool = v.Absent
-			var _ int = v.Online
-			var _ int64 = v.Lag
-			var _ int64 = v.Passed
-			var _ int64 = v.OldestMS
-			var _ bool = v.Opaque
-			var _ func(position string) (awaits bool, known bool) = v.Awaits
-			var _ float64 = v.PerSecond
-			var _ time.Duration = v.Stuck
-			var _ func(within time.Duration) bool = v.Drains
-			var _ func() time.Duration = v.Takes
-		}
-	}
-	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
-	_ = fencer.DoneRefenced
-	_ = *new(fencer.EarlySender)
-	var _ func(id string) int64 = (*new(fencer.EarlySender)).Refusals
-	_ = (*new(fencer.EarlySender)).SendEarly
-	var _ fencer.Fenced
-	_ = new(fencer.Fenced).Won
-	_ = new(fencer.Fenced).Won[0]
-	_ = new(fencer.Fenced).Lost
-	_ = new(fencer.Fenced).Lost[0]
-	_ = new(fencer.Fenced).Unknown
-	_ = new(fencer.Fenced).Unknown[0]
-	_ = new(fencer.Fenced).Halted
-	_ = new(fencer.Fenced).Halted[0]
-	var _ fencer.Fencer
-	_ = new(fencer.Fencer).Worker
-	_ = new(fencer.Fencer).Actor
-	_ = new(fencer.Fencer).Claims
-	_ = new(fencer.Fencer).Pager
-	_ = new(fencer.Fencer).Scopes
-	_ = new(fencer.Fencer).Tasks
-	_ = new(fencer.Fencer).SanityChecks
-	var _ func() reservation.Policy = new(fencer.Fencer).Policy
-	_ = new(fencer.Fencer).Limits
-	_ = new(fencer.Fencer).Start
-	var _ func(ctx context.Context) bool = new(fencer.Fencer).Rush
-	_ = new(fencer.Fencer).Controls
-	var _ fencer.Messages = new(fencer.Fencer).Messages
-	var _ fencer.Settler = new(fencer.Fencer).Settler
-	var _ fencer.Resender = new(fencer.Fencer).Resender
-	_ = new(fencer.Fencer).Silence
-	_ = new(fencer.Fencer).Controlled
-	_ = new(fencer.Fencer).Inputs
-	_ = new(fencer.Fencer).Pass
-	{
-		result, _ := new(fencer.Fencer).Pass(*new(context.Context))
-		_ = result
-	}
-	{
-		_, result := new(fencer.Fencer).Pass(*new(context.Context))
-		var _ error = result
-	}
-	_ = new(fencer.Fencer).Through
-	var _ fencer.FirstLook
-	_ = new(fencer.FirstLook).Worker
-	_ = new(fencer.FirstLook).Actor
-	_ = new(fencer.FirstLook).Claims
-	_ = new(fencer.FirstLook).Pager
-	_ = new(fencer.FirstLook).Scopes
-	_ = new(fencer.FirstLook).Tasks
-	_ = new(fencer.FirstLook).SanityChecks
-	var _ func() reservation.Policy = new(fencer.FirstLook).Policy
-	_ = new(fencer.FirstLook).Limits
-	_ = new(fencer.FirstLook).Start
-	var _ func(ctx context.Context) bool = new(fencer.FirstLook).Rush
-	_ = new(fencer.FirstLook).Controls
-	_ = new(fencer.FirstLook).Undecided
-	{
-		result, _ := new(fencer.FirstLook).Undecided(*new(context.Context))
-		_ = result
-	}
-	{
-		_, result := new(fencer.FirstLook).Undecided(*new(context.Context))
-		var _ error = result
-	}
-	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
-	var _ fencer.Messages = new(fencer.FirstLook).Messages
-	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
-	var _ fencer.Settler = new(fencer.FirstLook).Settler
-	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
-	_ = new(fencer.FirstLook).Controlled
-	_ = new(fencer.FirstLook).Pass
-	{
-		result, _ := new(fencer.FirstLook).Pass(*new(context.Context))
-		var _ fencer.Seen = result
-	}
-	{
-		_, result := new(fencer.FirstLook).Pass(*new(context.Context))
-		_ = result
-	}
-	_ = new(fencer.FirstLook).Through
-	var _ fencer.Gate
-	var _ compensator.ClaimStore = new(fencer.Gate).Claims
-	var _ compensator.Stock = new(fencer.Gate).Stock
-	_ = new(fencer.Gate).Tasks
-	var _ compensator.MaxRelease = new(fencer.Gate).Max
-	_ = new(fencer.Gate).Fence
-	_ = new(fencer.Gate).FenceFor
-	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
-	var _ map[fencer.MaxRelease]bool
-	var _ float64 = new(fencer.MaxRelease).Percent
-	var _ int64 = new(fencer.MaxRelease).Min
-	var _ time.Duration = new(fencer.MaxRelease).Window
-	var _ func(reserved int64, released int64) int64 = new(fencer.MaxRelease).Allows
-	var _ interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	} = *new(fencer.Messages)
-	var _ fencer.Messages = interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	}(nil)
-	var _ fencer.NotReadyError
-	var _ string = new(fencer.NotReadyError).Kind
-	var _ error = new(fencer.NotReadyError).Err
-	var _ []reservation.Scope = new(fencer.NotReadyError).Only
-	var _ func() string = new(fencer.NotReadyError).Error
-	var _ func() error = new(fencer.NotReadyError).Unwrap
-	_ = fencer.NotRefenced
-	var _ fencer.Refencer
-	_ = new(fencer.Refencer).Observe
-	var _ fencer.Refencing = new(fencer.Refencer).Claims
-	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
-	var _ fencer.Released = new(fencer.Refencer).Released
-	var _ fencer.Registered = new(fencer.Refencer).Registered
-	_ = new(fencer.Refencer).Scopes
-	_ = new(fencer.Refencer).Tasks
-	var _ int = new(fencer.Refencer).Lanes
-	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
-	_ = new(fencer.Refencer).Pass
-	{
-		result, _ := new(fencer.Refencer).Pass(*new(context.Context))
-		_ = result
-	}
-	{
-		_, result := new(fencer.Refencer).Pass(*new(context.Context))
-		var _ error = result
-	}
-	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
-	var _ interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	} = *new(fencer.Refencing)
-	var _ fencer.Refencing = interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	}(nil)
-	var _ interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	} = *new(fencer.Registered)
-	var _ fencer.Registered = interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	}(nil)
-	var _ interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	} = *new(fencer.ReleaseAccounts)
-	var _ fencer.ReleaseAccounts = interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	}(nil)
-	var _ interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	} = *new(fencer.ReleaseCounters)
-	var _ fencer.ReleaseCounters = interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	}(nil)
-	var _ map[fencer.ReleaseUse]bool
-	var _ int64 = new(fencer.ReleaseUse).Fenced
-	var _ bool = new(fencer.ReleaseUse).Halted
-	var _ bool = new(fencer.ReleaseUse).ByLimit
-	var _ interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	} = *new(fencer.Released)
-	var _ fencer.Released = interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	}(nil)
-	_ = *new(fencer.Resender)
-	var _ func(id string) int64 = (*new(fencer.Resender)).Refusals
-	_ = (*new(fencer.Resender)).Resend
-	var _ map[fencer.Reserved]bool
-	var _ int64 = new(fencer.Reserved).Units
-	var _ error = new(fencer.Reserved).Err
-	var _ bool = new(fencer.Reserved).Broken
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(fencer.ScopedClaimStore)
-	var _ fencer.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ fencer.Seen
-	_ = new(fencer.Seen).Waits
-	{
-		v := new(fencer.Seen).Waits
-		_ = v
-		_ = v.Waits
-		_ = v.Waits[0]
-		{
-			v := v.Waits[0]
-			_ = v
-			var _ string = v.Cause
-			var _ string = v.Why
-			var _ int = v.Group
-			var _ int = v.Buyers
-			var _ time.Duration = v.Longest
-			var _ reservation.VersionID = v.Sale
-			var _ time.Duration = v.Left
-		}
-		_ = v.Groups
-		_ = v.Groups[0]
-		var _ int = v.Declined
-		var _ int = v.Delivered
-		var _ map[string]time.Duration = v.Scopes
-	}
-	_ = new(fencer.Seen).Waits
-	_ = new(fencer.Seen).Groups
-	_ = new(fencer.Seen).Groups[0]
-	var _ int = new(fencer.Seen).Declined
-	var _ int = new(fencer.Seen).Delivered
-	var _ map[string]time.Duration = new(fencer.Seen).Scopes
-	var _ bool = new(fencer.Seen).Complete
-	var _ []time.Duration = new(fencer.Seen).Ended
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
-	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
-	_ = new(fencer.Seen).Unanswered
-	_ = *new(fencer.Settler)
-	_ = (*new(fencer.Settler)).Settle
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(fencer.Stock)
-	var _ fencer.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	_ = fencer.TaskFenceNotReady
-	_ = fencer.TaskInvariantBroken
-	_ = fencer.TaskOrderAfterRelease
-	_ = fencer.TaskPostgresChanged
-	_ = fencer.TaskReleaseStorm
+	var _ map[reservation.AcceptedEdit]bool
+	var _ reservation.Scope = new(reservation.AcceptedEdit).Home
+	var _ string = new(reservation.AcceptedEdit).Digest
+	var _ reservation.Action
+	var _ int = new(reservation.Action).Row
+	var _ reservation.Verb = new(reservation.Action).Verb
+	var _ []reservation.Status = new(reservation.Action).Path
+	var _ string = new(reservation.Action).Cause
+	var _ int64 = new(reservation.Action).DeferMS
+	var _ *reservation.Task = new(reservation.Action).Task
+	var _ func(m reservation.Member, index reservation.Index, orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Action).Effects
+	var _ func(total int64, buckets int64) []int64 = reservation.Allocation
+	var _ reservation.Result = reservation.Already
+	var _ map[reservation.Applied]bool
+	var _ reservation.Effect = new(reservation.Applied).Effect
+	var _ reservation.Result = new(reservation.Applied).Result
+	var _ string = new(reservation.Applied).Code
+	var _ reservation.Status = new(reservation.Applied).Status
+	var _ error = new(reservation.Applied).Err
+	var _ reservation.HandedOver = new(reservation.Applied).Handed
+	var _ func() bool = new(reservation.Applied).Done
+	var _ func(cause string) bool = reservation.AsksAtOnce
+	var _ map[reservation.Bucket]bool
+	var _ int64 = new(reservation.Bucket).ID
+	var _ int64 = new(reservation.Bucket).Initial
+	var _ bool = new(reservation.Bucket).Confirmed
+	var _ bool = new(reservation.Bucket).Expired
+	var _ int64 = new(reservation.Bucket).RetentionMS
+	var _ string = new(reservation.Bucket).State
+	var _ bool = new(reservation.Bucket).Held
+	var _ int64 = new(reservation.Bucket).Supplied
+	var _ func(activityID string, skuID string, userID string, buckets int64) int64 = reservation.BucketOf
+	var _ func(from reservation.Status, to reservation.Status) bool = reservation.CanTransition
+	_ = reservation.CauseBodyNone
+	_ = reservation.CauseBucketsDisagree
+	_ = reservation.CauseControlNotMade
+	_ = reservation.CauseDiscovered
+	_ = reservation.CauseDuplicateOrder
+	_ = reservation.CauseEndOutOfRange
+	_ = reservation.CauseFieldUnusable
+	_ = reservation.CauseMessageDiffers
+	_ = reservation.CauseNoLaterOrder
+	_ = reservation.CauseNoMessagesHere
+	_ = reservation.CauseNoOrderYet
+	_ = reservation.CauseNoOrdersHere
+	_ = reservation.CauseNotProbed
+	_ = reservation.CauseOnSale
+	_ = reservation.CauseOrderAfterFence
+	_ = reservation.CauseOrderMissing
+	_ = reservation.CauseOrderScopeMismatch
+	_ = reservation.CauseOrderWithoutClaim
+	_ = reservation.CauseOrdersUnclaimed
+	_ = reservation.CauseProbeDue
+	_ = reservation.CauseProbeSent
+	_ = reservation.CauseRedisLostIt
+	_ = reservation.CauseRegistrationLost
+	_ = reservation.CauseRejectedInRedis
+	_ = reservation.CauseRescheduleUndone
+	_ = reservation.CauseRetentionChanged
+	_ = reservation.CauseRetentionPassed
+	_ = reservation.CauseSoldOut
+	_ = reservation.CauseUnknownOrderStatus
+	var _ reservation.Result = reservation.Changed
+	var _ map[reservation.Claim]bool
+	var _ reservation.Outcome = new(reservation.Claim).Outcome
+	var _ string = new(reservation.Claim).ActivityID
+	var _ string = new(reservation.Claim).SKUID
+	var _ int64 = new(reservation.Claim).Version
+	var _ int64 = new(reservation.Claim).Bucket
+	var _ string = new(reservation.Claim).UserID
+	var _ string = new(reservation.Claim).OrderID
+	var _ string = new(reservation.Claim).Reason
+	var _ string = new(reservation.Claim).ClaimedBy
+	var _ time.Time = new(reservation.Claim).ClaimedAt
+	var _ func(s reservation.Scope, userID string, record reservation.Record) reservation.OrderEvidence = reservation.ClassifyOrders
+	_ = reservation.ConfirmAuto
+	_ = reservation.ConfirmManual
+	var _ func(activityID string) string = reservation.CurrentVersionKey
+	_ = reservation.DeadLetterHold
+	_ = reservation.DeadLetterRelease
+	var _ func(in reservation.Input) reservation.Action = reservation.Decide
+	var _ func(in reservation.Input) (a reservation.Action, ok bool) = reservation.DecideEarly
+	_ = reservation.DefaultBody
+	_ = reservation.DefaultKey
+	var _ reservation.Keyspace = reservation.DefaultKeyspace
+	var _ func() reservation.Policy = reservation.DefaultPolicy
+	var _ map[reservation.Effect]bool
+	var _ reservation.Op = new(reservation.Effect).Op
+	var _ reservation.Scope = new(reservation.Effect).Scope
+	var _ string = new(reservation.Effect).ID
+	var _ reservation.Status = new(reservation.Effect).To
+	var _ string = new(reservation.Effect).MessageID
+	var _ string = new(reservation.Effect).OrderID
+	var _ string = new(reservation.Effect).ErrorCode
+	var _ string = new(reservation.Effect).Position
+	var _ string = new(reservation.Effect).UserID
+	var _ string = new(reservation.Effect).Reason
+	var _ reservation.Index = new(reservation.Effect).Index
+	var _ string = new(reservation.Effect).Expected
+	var _ int64 = new(reservation.Effect).AtMS
+	var _ reservation.SendRecord = new(reservation.Effect).Record
+	var _ string = new(reservation.Effect).RequestID
+	var _ *reservation.Takers = new(reservation.Effect).Takers
+	var _ error = reservation.ErrInvalidID
+	_ = reservation.ExpectAny
+	_ = reservation.ExpectMissing
+	var _ reservation.Result = reservation.Failed
+	var _ map[reservation.FenceRequest]bool
+	var _ string = new(reservation.FenceRequest).ID
+	var _ reservation.Scope = new(reservation.FenceRequest).Scope
+	var _ map[reservation.FenceResult]bool
+	var _ string = new(reservation.FenceResult).ID
+	var _ bool = new(reservation.FenceResult).Known
+	var _ bool = new(reservation.FenceResult).Won
+	var _ reservation.Outcome = new(reservation.FenceResult).Outcome
+	var _ string = new(reservation.FenceResult).OrderID
+	var _ []string = reservation.Fields
+	var _ map[reservation.HandedOver]bool
+	var _ bool = new(reservation.HandedOver).Needless
+	var _ int = new(reservation.HandedOver).Orders
+	_ = reservation.IDLength
+	var _ map[reservation.ImportedBucket]bool
+	var _ int64 = new(reservation.ImportedBucket).ID
+	var _ string = new(reservation.ImportedBucket).State
+	var _ bool = new(reservation.ImportedBucket).ByOwner
+	var _ reservation.ImportedVersion
+	var _ reservation.VersionID = new(reservation.ImportedVersion).VersionID
+	var _ string = new(reservation.ImportedVersion).ActivityID
+	var _ string = new(reservation.ImportedVersion).SKUID
+	var _ int64 = new(reservation.ImportedVersion).Version
+	var _ int64 = new(reservation.ImportedVersion).StartsMS
+	var _ int64 = new(reservation.ImportedVersion).EndsMS
+	var _ int64 = new(reservation.ImportedVersion).RetentionMS
+	var _ []reservation.ImportedBucket = new(reservation.ImportedVersion).Buckets
+	var _ bool = new(reservation.ImportedVersion).Rescheduled
+	var _ bool = new(reservation.ImportedVersion).NoOwner
+	var _ bool = new(reservation.ImportedVersion).LongerAccepted
+	var _ func(metas []reservation.Meta, now time.Time) reservation.OwnerChange = new(reservation.ImportedVersion).Follow
+	var _ func(now time.Time) bool = new(reservation.ImportedVersion).NearsItsRetention
+	var _ func(bucket int64) reservation.Scope = new(reservation.ImportedVersion).Scope
+	var _ func() []reservation.Scope = new(reservation.ImportedVersion).Scopes
+	var _ func() reservation.Selection = new(reservation.ImportedVersion).Selection
+	var _ func() string = new(reservation.ImportedVersion).String
+	var _ map[reservation.Index]bool
+	var _ map[reservation.Input]bool
+	var _ reservation.Member = new(reservation.Input).Member
+	var _ reservation.OrderEvidence = new(reservation.Input).Orders
+	var _ reservation.MessageEvidence = new(reservation.Input).Messages
+	var _ int64 = new(reservation.Input).NowMS
+	var _ int64 = new(reservation.Input).Refusals
+	var _ reservation.Policy = new(reservation.Input).Policy
+	var _ bool = new(reservation.Input).EarlySendBlocked
+	var _ func() bool = new(reservation.Input).Stuck
+	var _ map[reservation.Keyspace]bool
+	var _ func(activityID string) string = new(reservation.Keyspace).CurrentVersion
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Events
+	var _ func(s reservation.Scope, index reservation.Index) string = new(reservation.Keyspace).Index
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Meta
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Postgres
+	var _ func(s reservation.Scope, requestID string) string = new(reservation.Keyspace).Request
+	var _ func(s reservation.Scope, shard int) string = new(reservation.Keyspace).RequestShard
+	var _ func(s reservation.Scope, reservationID string) string = new(reservation.Keyspace).Reservation
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).SoldOut
+	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Stock
+	var _ func() string = new(reservation.Keyspace).String
+	var _ func(s reservation.Scope, transferID string) string = new(reservation.Keyspace).Transfer
+	var _ func(s reservation.Scope, userID string) string = new(reservation.Keyspace).User
+	var _ func() error = new(reservation.Keyspace).Validate
+	_ = reservation.LostMessageRelease
+	_ = reservation.LostMessageResend
+	var _ map[reservation.MalformedError]bool
+	var _ string = new(reservation.MalformedError).Cause
+	var _ string = new(reservation.MalformedError).Field
+	var _ func() string = new(reservation.MalformedError).Error
+	var _ map[reservation.MarkReply]bool
+	var _ bool = new(reservation.MarkReply).Done
+	var _ string = new(reservation.MarkReply).Code
+	var _ error = new(reservation.MarkReply).Err
+	var _ map[reservation.MarkRequest]bool
+	var _ reservation.Ref = new(reservation.MarkRequest).Ref
+	var _ reservation.Scope = new(reservation.MarkRequest).Scope
+	var _ string = new(reservation.MarkRequest).ID
+	var _ string = new(reservation.MarkRequest).UserID
+	var _ string = new(reservation.MarkRequest).Seen
+	var _ int64 = reservation.MaxNumber
+	var _ map[reservation.Member]bool
+	var _ reservation.Scope = new(reservation.Member).Scope
+	var _ string = new(reservation.Member).ID
+	var _ bool = new(reservation.Member).Missing
+	var _ reservation.Reservation = new(reservation.Member).Reservation
+	var _ *reservation.MalformedError = new(reservation.Member).Malformed
+	var _ bool = new(reservation.Member).InPending
+	var _ int64 = new(reservation.Member).PendingScoreMS
+	var _ bool = new(reservation.Member).InExpiry
+	var _ int64 = new(reservation.Member).ExpiryScoreMS
+	var _ func(index reservation.Index, atMS int64) reservation.Effect = new(reservation.Member).Defer
+	var _ func() reservation.Reservation = new(reservation.Member).InScope
+	var _ func(orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Member).Renumber
+	var _ reservation.MessageState = reservation.MessageAbsent
+	var _ reservation.MessageState = reservation.MessageConsumed
+	var _ reservation.MessageState = reservation.MessageDead
+	var _ map[reservation.MessageEvidence]bool
+	var _ reservation.MessageState = new(reservation.MessageEvidence).State
+	var _ int64 = new(reservation.MessageEvidence).SinceMS
+	var _ string = new(reservation.MessageEvidence).Cause
+	var _ string = new(reservation.MessageEvidence).Detail
+	var _ reservation.Senders = new(reservation.MessageEvidence).Senders
+	var _ reservation.Probing = new(reservation.MessageEvidence).Probing
+	var _ int64 = new(reservation.MessageEvidence).AgainMS
+	var _ bool = new(reservation.MessageEvidence).OlderDeleted
+	var _ func() bool = new(reservation.MessageEvidence).Deleted
+	var _ func(other reservation.MessageEvidence) reservation.MessageEvidence = new(reservation.MessageEvidence).Stronger
+	var _ func() bool = new(reservation.MessageEvidence).Unread
+	var _ func(reservationID string) string = reservation.MessageID
+	var _ reservation.MessageState = reservation.MessagePending
+	var _ map[reservation.MessageQuery]bool
+	var _ string = new(reservation.MessageQuery).MessageID
+	var _ int64 = new(reservation.MessageQuery).ReservedAtMS
+	var _ int64 = new(reservation.MessageQuery).Sends
+	var _ string = new(reservation.MessageQuery).Position
+	var _ reservation.Reservation = new(reservation.MessageQuery).Of
+	var _ string = new(reservation.MessageQuery).Key
+	var _ string = new(reservation.MessageQuery).Form
+	var _ bool = new(reservation.MessageQuery).WhoSent
+	var _ reservation.MessageState = reservation.MessageRetrying
+	var _ map[reservation.MessageState]bool
+	var _ reservation.MessageState = reservation.MessageUnknown
+	var _ map[reservation.Meta]bool
+	var _ string = new(reservation.Meta).State
+	var _ int64 = new(reservation.Meta).StartsMS
+	var _ int64 = new(reservation.Meta).EndsMS
+	var _ int64 = new(reservation.Meta).RetentionMS
+	var _ error = new(reservation.Meta).Err
+	var _ map[reservation.Mismatch]bool
+	var _ string = new(reservation.Mismatch).Row
+	var _ string = new(reservation.Mismatch).Field
+	var _ string = new(reservation.Mismatch).Reserved
+	var _ string = new(reservation.Mismatch).Found
+	var _ func(in reservation.Input) bool = reservation.NeedsMessages
+	var _ func(secret []byte, activityID string, skuID string, userID string, requestID string) string = reservation.NewID
+	var _ func(s reservation.Scope, id string, fields map[string]string) reservation.Member = reservation.NewMember
+	var _ func(r reservation.Reservation) reservation.OrderMessage = reservation.NewOrderMessage
+	var _ func(fields map[string]string) reservation.OwnFields = reservation.NewOwnFields
+	_ = reservation.NoBody
+	var _ reservation.Probing = reservation.NoProbe
+	_ = reservation.NoticeAvailable
+	_ = reservation.NoticeSoldOut
+	var _ map[reservation.Op]bool
+	var _ func() bool = new(reservation.Op).FreesUnit
+	var _ reservation.Op = reservation.OpCompensate
+	var _ reservation.Op = reservation.OpConfirm
+	var _ reservation.Op = reservation.OpDefer
+	var _ reservation.Op = reservation.OpRecordSend
+	var _ reservation.Op = reservation.OpReindex
+	var _ reservation.Op = reservation.OpRenumber
+	var _ reservation.Op = reservation.OpReturn
+	var _ reservation.Op = reservation.OpTransition
+	var _ reservation.Op = reservation.OpUnindex
+	var _ map[reservation.Order]bool
+	var _ string = new(reservation.Order).OrderID
+	var _ string = new(reservation.Order).RequestID
+	var _ string = new(reservation.Order).ActivityID
+	var _ string = new(reservation.Order).SKUID
+	var _ int64 = new(reservation.Order).Version
+	var _ int64 = new(reservation.Order).Bucket
+	var _ string = new(reservation.Order).UserID
+	var _ bool = new(reservation.Order).Active
+	var _ bool = new(reservation.Order).StatusKnown
+	var _ time.Time = new(reservation.Order).CreatedAt
+	var _ reservation.OrderState = reservation.OrderContradictory
+	var _ map[reservation.OrderEvidence]bool
+	var _ reservation.OrderState = new(reservation.OrderEvidence).State
+	var _ string = new(reservation.OrderEvidence).OrderID
+	var _ bool = new(reservation.OrderEvidence).Active
+	var _ string = new(reservation.OrderEvidence).Cause
+	var _ string = new(reservation.OrderEvidence).Reason
+	var _ func(noted string) bool = new(reservation.OrderEvidence).Supersedes
+	var _ reservation.OrderState = reservation.OrderExists
+	var _ reservation.OrderState = reservation.OrderFenced
+	var _ map[reservation.OrderMessage]bool
+	var _ int = new(reservation.OrderMessage).SchemaVersion
+	var _ string = new(reservation.OrderMessage).MessageID
+	var _ string = new(reservation.OrderMessage).ReservationID
+	var _ string = new(reservation.OrderMessage).RequestID
+	var _ string = new(reservation.OrderMessage).ActivityID
+	var _ string = new(reservation.OrderMessage).SKUID
+	var _ string = new(reservation.OrderMessage).UserID
+	var _ int64 = new(reservation.OrderMessage).ActivityVersion
+	var _ int64 = new(reservation.OrderMessage).BucketID
+	var _ int64 = new(reservation.OrderMessage).ReservedAtMS
+	var _ func() ([]byte, error) = new(reservation.OrderMessage).Marshal
+	var _ func() reservation.Scope = new(reservation.OrderMessage).Scope
+	var _ reservation.OrderState = reservation.OrderNone
+	var _ reservation.OrderState = reservation.OrderRejected
+	var _ map[reservation.OrderState]bool
+	var _ reservation.OrderState = reservation.OrderUnknown
+	var _ map[reservation.Outcome]bool
+	var _ reservation.Outcome = reservation.OutcomeFenced
+	var _ reservation.Outcome = reservation.OutcomeOrder
+	var _ reservation.Outcome = reservation.OutcomeRejected
+	var _ map[reservation.OwnFields]bool
+	var _ func() iter.Seq2[string, string] = new(reservation.OwnFields).All
+	var _ reservation.OwnerChange
+	var _ string = new(reservation.OwnerChange).State
+	var _ []int64 = new(reservation.OwnerChange).Buckets
+	var _ int64 = new(reservation.OwnerChange).StartsMS
+	var _ int64 = new(reservation.OwnerChange).EndsMS
+	var _ int64 = new(reservation.OwnerChange).RetentionMS
+	var _ bool = new(reservation.OwnerChange).Dropped
+	var _ string = new(reservation.OwnerChange).Fault
+	var _ string = new(reservation.OwnerChange).Why
+	var _ reservation.Page
+	var _ reservation.Scope = new(reservation.Page).Scope
+	var _ reservation.Index = new(reservation.Page).Index
+	var _ int64 = new(reservation.Page).NowMS
+	var _ []reservation.Member = new(reservation.Page).Members
+	var _ func() []string = new(reservation.Page).NeedOrders
+	var _ func(s reservation.Scope, id string, fields map[string]string) (reservation.Reservation, error) = reservation.Parse
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseBody
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseKey
+	var _ func(text string) (int64, error) = reservation.ParseNumber
+	var _ func(body []byte) (reservation.OrderMessage, error) = reservation.ParseOrderMessage
+	var _ func(text string) (*reservation.Template, error) = reservation.ParseProperty
+	var _ func(value string) (reservation.RequestResult, error) = reservation.ParseRequestResult
+	var _ func(tag string) (reservation.Scope, error) = reservation.ParseTag
+	var _ func(from reservation.Status, to reservation.Status) []reservation.Status = reservation.Path
+	var _ map[reservation.Policy]bool
+	var _ time.Duration = new(reservation.Policy).SendGrace
+	var _ time.Duration = new(reservation.Policy).Settle
+	var _ time.Duration = new(reservation.Policy).Recheck
+	var _ time.Duration = new(reservation.Policy).FirstLook
+	var _ string = new(reservation.Policy).LostMessage
+	var _ int64 = new(reservation.Policy).MaxResends
+	var _ string = new(reservation.Policy).DeadLetter
+	var _ time.Duration = new(reservation.Policy).DeadLetterAfter
+	var _ string = new(reservation.Policy).Confirm
+	var _ time.Duration = new(reservation.Policy).EscalateAfter
+	var _ string = new(reservation.Policy).Unsent
+	var _ int64 = new(reservation.Policy).MaxRefusals
+	var _ time.Duration = new(reservation.Policy).BackoffMin
+	var _ time.Duration = new(reservation.Policy).BackoffMax
+	var _ *reservation.Template = new(reservation.Policy).Key
+	var _ *reservation.Template = new(reservation.Policy).Body
+	var _ func(id string, attempt int64) time.Duration = new(reservation.Policy).Backoff
+	var _ func() reservation.Policy = new(reservation.Policy).DuringOutage
+	var _ func() error = new(reservation.Policy).Validate
+	var _ reservation.Probing = reservation.ProbeAllowed
+	var _ reservation.Probing = reservation.ProbeNeeded
+	var _ map[reservation.Probing]bool
+	var _ reservation.Record
+	var _ *reservation.Claim = new(reservation.Record).Claim
+	var _ []reservation.Order = new(reservation.Record).Orders
+	var _ *reservation.AcceptedEdit = new(reservation.Record).Edit
+	var _ func() string = new(reservation.Record).Digest
+	var _ func() (home reservation.Scope, accepted bool) = new(reservation.Record).EditedFrom
+	var _ func(s reservation.Scope, userID string) (all []reservation.Mismatch) = new(reservation.Record).Mismatches
+	var _ func() string = new(reservation.Record).OwnerDigest
+	var _ reservation.SendRecord = reservation.RecordResend
+	var _ reservation.SendRecord = reservation.RecordSend
+	var _ reservation.SendRecord = reservation.RecordStored
+	var _ func() []string = reservation.RecountedKinds
+	var _ map[reservation.Ref]bool
+	var _ reservation.Scope = new(reservation.Ref).Scope
+	var _ string = new(reservation.Ref).ID
+	var _ reservation.Result = reservation.Refused
+	var _ reservation.ReleaseAccount
+	var _ int64 = new(reservation.ReleaseAccount).Total
+	var _ int64 = new(reservation.ReleaseAccount).Found
+	var _ int64 = new(reservation.ReleaseAccount).Restored
+	var _ []reservation.Vanished = new(reservation.ReleaseAccount).Vanished
+	var _ func() int64 = new(reservation.ReleaseAccount).Missing
+	var _ map[reservation.RequestResult]bool
+	var _ int64 = new(reservation.RequestResult).Code
+	var _ string = new(reservation.RequestResult).ReservationID
+	var _ int64 = new(reservation.RequestResult).Remaining
+	var _ string = new(reservation.RequestResult).Status
+	var _ string = new(reservation.RequestResult).UserID
+	var _ func() bool = new(reservation.RequestResult).Accepted
+	var _ func(reservationID string) bool = new(reservation.RequestResult).Accepts
+	var _ func(value string) string = reservation.RequestResultWithoutUser
+	var _ func(requestID string) int = reservation.RequestShard
+	_ = reservation.RequestShards
+	var _ map[reservation.Reservation]bool
+	var _ string = new(reservation.Reservation).ID
+	var _ string = new(reservation.Reservation).RequestID
+	var _ string = new(reservation.Reservation).MessageID
+	var _ string = new(reservation.Reservation).ActivityID
+	var _ string = new(reservation.Reservation).SKUID
+	var _ string = new(reservation.Reservation).UserID
+	var _ int64 = new(reservation.Reservation).Version
+	var _ int64 = new(reservation.Reservation).Bucket
+	var _ reservation.Status = new(reservation.Reservation).Status
+	var _ int64 = new(reservation.Reservation).ReservedAtMS
+	var _ int64 = new(reservation.Reservation).ExpiresAtMS
+	var _ int64 = new(reservation.Reservation).UpdatedAtMS
+	var _ string = new(reservation.Reservation).OrderID
+	var _ string = new(reservation.Reservation).ErrorCode
+	var _ string = new(reservation.Reservation).ReleaseReason
+	var _ int64 = new(reservation.Reservation).ReleasedAtMS
+	var _ int64 = new(reservation.Reservation).SchemaVersion
+	var _ int64 = new(reservation.Reservation).RetryCount
+	var _ int64 = new(reservation.Reservation).SendCount
+	var _ int64 = new(reservation.Reservation).ResendCount
+	var _ int64 = new(reservation.Reservation).LastSentAtMS
+	var _ string = new(reservation.Reservation).Position
+	var _ reservation.OwnFields = new(reservation.Reservation).Own
+	var _ func(name string) (string, bool) = new(reservation.Reservation).Field
+	var _ func() int64 = new(reservation.Reservation).LastAttemptMS
+	var _ func() reservation.MessageQuery = new(reservation.Reservation).MessageQuery
+	var _ func() reservation.Scope = new(reservation.Reservation).Scope
+	var _ reservation.Index = reservation.ReservationExpiry
+	var _ map[reservation.RestoreReply]bool
+	var _ bool = new(reservation.RestoreReply).Done
+	var _ bool = new(reservation.RestoreReply).Deficit
+	var _ string = new(reservation.RestoreReply).Code
+	var _ int64 = new(reservation.RestoreReply).Available
+	var _ error = new(reservation.RestoreReply).Err
+	var _ map[reservation.RestoreRequest]bool
+	var _ reservation.Ref = new(reservation.RestoreRequest).Ref
+	var _ reservation.Scope = new(reservation.RestoreRequest).Scope
+	var _ string = new(reservation.RestoreRequest).ID
+	var _ reservation.Order = new(reservation.RestoreRequest).Order
+	var _ bool = new(reservation.RestoreRequest).Counted
+	var _ map[reservation.Result]bool
+	var _ func(nowMS int64, registeredMS int64, inRedisMS int64) bool = reservation.RetentionOver
+	_ = reservation.RowOrphan
+	var _ map[reservation.Scope]bool
+	var _ string = new(reservation.Scope).ActivityID
+	var _ string = new(reservation.Scope).SKUID
+	var _ int64 = new(reservation.Scope).Version
+	var _ int64 = new(reservation.Scope).Bucket
+	var _ func() string = new(reservation.Scope).EventsChannel
+	var _ func(index reservation.Index) string = new(reservation.Scope).IndexKey
+	var _ func() string = new(reservation.Scope).MetaKey
+	var _ func() string = new(reservation.Scope).PostgresKey
+	var _ func(requestID string) string = new(reservation.Scope).RequestKey
+	var _ func(shard int) string = new(reservation.Scope).RequestShardKey
+	var _ func(reservationID string) string = new(reservation.Scope).ReservationKey
+	var _ func() reservation.Selection = new(reservation.Scope).Selection
+	var _ func() string = new(reservation.Scope).SoldOutKey
+	var _ func() string = new(reservation.Scope).StockKey
+	var _ func() string = new(reservation.Scope).String
+	var _ func() string = new(reservation.Scope).Tag
+	var _ func(transferID string) string = new(reservation.Scope).TransferKey
+	var _ func(userID string) string = new(reservation.Scope).UserKey
+	var _ func() error = new(reservation.Scope).Validate
+	var _ func() reservation.VersionID = new(reservation.Scope).VersionID
+	_ = reservation.ScopeActive
+	_ = reservation.ScopeClosed
+	_ = reservation.ScopePaused
+	_ = reservation.ScopePrepared
+	var _ map[reservation.Selection]bool
+	var _ string = new(reservation.Selection).ActivityID
+	var _ string = new(reservation.Selection).SKUID
+	var _ *int64 = new(reservation.Selection).Version
+	var _ *int64 = new(reservation.Selection).Bucket
+	var _ func() bool = new(reservation.Selection).All
+	var _ func(s reservation.Scope) bool = new(reservation.Selection).Matches
+	var _ map[reservation.SendOutcome]bool
+	var _ reservation.Index = reservation.SendPending
+	var _ map[reservation.SendRecord]bool
+	var _ reservation.SendOutcome = reservation.SendRefused
+	var _ map[reservation.SendResult]bool
+	var _ reservation.SendOutcome = new(reservation.SendResult).Outcome
+	var _ string = new(reservation.SendResult).Position
+	var _ string = new(reservation.SendResult).Cause
+	var _ error = new(reservation.SendResult).Err
+	var _ reservation.SendOutcome = reservation.SendStored
+	var _ reservation.SendOutcome = reservation.SendUnavailable
+	var _ reservation.SendOutcome = reservation.SendUnknown
+	var _ reservation.SendOutcome = reservation.SendWithheld
+	var _ map[reservation.Senders]bool
+	var _ func() bool = new(reservation.Senders).OnlyDaemon
+	var _ reservation.Senders = reservation.SentByDaemon
+	var _ reservation.Senders = reservation.SentByGateway
+	var _ reservation.Senders = reservation.SentInOtherForm
+	var _ map[reservation.Status]bool
+	var _ func() bool = new(reservation.Status).Known
+	var _ func() bool = new(reservation.Status).Releasing
+	var _ func() bool = new(reservation.Status).Terminal
+	var _ func() bool = new(reservation.Status).Unsent
+	var _ reservation.Status = reservation.StatusEnqueued
+	var _ reservation.Status = reservation.StatusOrderCreated
+	var _ reservation.Status = reservation.StatusRejected
+	var _ reservation.Status = reservation.StatusReleasePending
+	var _ reservation.Status = reservation.StatusReleased
+	var _ reservation.Status = reservation.StatusReserved
+	var _ reservation.Status = reservation.StatusSendUnknown
+	var _ []reservation.Status = reservation.Statuses
+	var _ map[reservation.TakerLeg]bool
+	var _ string = new(reservation.TakerLeg).TransferID
+	var _ int64 = new(reservation.TakerLeg).Target
+	var _ reservation.Takers
+	var _ []reservation.RestoreRequest = new(reservation.Takers).Orders
+	var _ []reservation.TakerLeg = new(reservation.Takers).Legs
+	var _ map[reservation.Task]bool
+	var _ string = new(reservation.Task).Kind
+	var _ string = new(reservation.Task).Cause
+	var _ func() bool = new(reservation.Task).OfVersion
+	_ = reservation.TaskAllocationMismatch
+	_ = reservation.TaskConfigMissing
+	_ = reservation.TaskConfirmPending
+	_ = reservation.TaskControlFailed
+	_ = reservation.TaskCountDrift
+	_ = reservation.TaskDeadLetter
+	_ = reservation.TaskEvidenceStuck
+	_ = reservation.TaskFenceNotReady
+	_ = reservation.TaskInvariantBroken
+	_ = reservation.TaskMalformed
+	_ = reservation.TaskOrderAfterRelease
+	_ = reservation.TaskOrderWithoutVersion
+	_ = reservation.TaskOrphanMember
+	_ = reservation.TaskPostgresChanged
+	_ = reservation.TaskRejectionStorm
+	_ = reservation.TaskReleaseStorm
+	var _ reservation.TaskReport
+	var _ string = new(reservation.TaskReport).Kind
+	var _ string = new(reservation.TaskReport).Scope
+	var _ string = new(reservation.TaskReport).Cause
+	var _ int = new(reservation.TaskReport).Count
+	var _ []string = new(reservation.TaskReport).Sample
+	var _ string = new(reservation.TaskReport).Detail
+	_ = reservation.TaskRestoreImpossible
+	_ = reservation.TaskReturnStorm
+	_ = reservation.TaskReturnsWaiting
+	_ = reservation.TaskSendBlocked
+	_ = reservation.TaskSendRefused
+	_ = reservation.TaskTransferConflict
+	_ = reservation.TaskTransferStranded
+	_ = reservation.TaskUnregisteredScope
+	var _ reservation.Template
+	var _ func() []string = new(reservation.Template).OwnFields
+	var _ func(r reservation.Reservation) (string, error) = new(reservation.Template).Render
+	var _ func(cause string) bool = reservation.Unbuildable
+	var _ map[reservation.UnbuildableError]bool
+	var _ string = new(reservation.UnbuildableError).Cause
+	var _ string = new(reservation.UnbuildableError).Field
+	var _ func() string = new(reservation.UnbuildableError).Error
+	var _ func(cause string) reservation.MessageEvidence = reservation.UnknownMessages
+	var _ func(cause string) reservation.OrderEvidence = reservation.UnknownOrders
+	_ = reservation.UnsentRelease
+	_ = reservation.UnsentResend
+	var _ func(id string) error = reservation.ValidateBuyerID
+	var _ func(id string) error = reservation.ValidateID
+	var _ func(id string) error = reservation.ValidateMessageID
+	var _ func(id string) error = reservation.ValidateSaleID
+	var _ map[reservation.Vanished]bool
+	var _ string = new(reservation.Vanished).ID
+	var _ bool = new(reservation.Vanished).Marked
+	var _ map[reservation.Verb]bool
+	var _ reservation.Verb = reservation.VerbAdvance
+	var _ reservation.Verb = reservation.VerbCompensate
+	var _ reservation.Verb = reservation.VerbConfirm
+	var _ reservation.Verb = reservation.VerbRelease
+	var _ reservation.Verb = reservation.VerbResend
+	var _ reservation.Verb = reservation.VerbSend
+	var _ reservation.Verb = reservation.VerbUnindex
+	var _ reservation.Verb = reservation.VerbWait
+	var _ map[reservation.Version]bool
+	var _ reservation.VersionID = new(reservation.Version).VersionID
+	var _ string = new(reservation.Version).ActivityID
+	var _ string = new(reservation.Version).SKUID
+	var _ int64 = new(reservation.Version).Version
+	var _ int64 = new(reservation.Version).Total
+	var _ int64 = new(reservation.Version).Buckets
+	var _ time.Time = new(reservation.Version).StartsAt
+	var _ time.Time = new(reservation.Version).EndsAt
+	var _ time.Time = new(reservation.Version).RetentionUntil
+	var _ func(bucket int64) reservation.Scope = new(reservation.Version).Scope
+	var _ func() reservation.Selection = new(reservation.Version).Selection
+	var _ func() string = new(reservation.Version).String
+	var _ map[reservation.VersionID]bool
+	var _ string = new(reservation.VersionID).ActivityID
+	var _ string = new(reservation.VersionID).SKUID
+	var _ int64 = new(reservation.VersionID).Version
+	var _ func(bucket int64) reservation.Scope = new(reservation.VersionID).Scope
+	var _ func() reservation.Selection = new(reservation.VersionID).Selection
+	var _ func() string = new(reservation.VersionID).String
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanAdopted
 	var _ map[lua.AdoptOrphanArgs]bool
 	var _ string = new(lua.AdoptOrphanArgs).ReservationID
@@ -1089,6 +889,8 @@ func _() {
 	var _ int64 = new(lua.ReserveArgs).TTLMS
 	var _ int64 = new(lua.ReserveArgs).SchemaVersion
 	var _ int64 = new(lua.ReserveArgs).NowMS
+	var _ reservation.OwnFields = new(lua.ReserveArgs).Extra
+	var _ int64 = new(lua.ReserveArgs).Version
 	var _ lua.ReserveCode = lua.ReserveBadArgument
 	var _ map[lua.ReserveCode]bool
 	var _ func() string = new(lua.ReserveCode).String
@@ -1335,43 +1137,1135 @@ func _() {
 	var _ func(pipelines int) lua.Option = lua.WithInFlight
 	var _ func(keys reservation.Keyspace) lua.Option = lua.WithKeyspace
 	var _ func(calls int) lua.Option = lua.WithPipeline
-	var _ func(ctx context.Context, url string) (warnings []string, err error) = migrations.BackupWarnings
-	var _ func(ctx context.Context, db migrations.Querier) error = migrations.Check
-	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Down
-	var _ map[migrations.EvidenceError]bool
-	var _ string = new(migrations.EvidenceError).Reason
-	var _ func() string = new(migrations.EvidenceError).Error
-	var _ migrations.EvidenceResult
-	var _ []string = new(migrations.EvidenceResult).Problems
-	var _ func(ctx context.Context, url string, query string) (migrations.EvidenceResult, error) = migrations.InstallEvidence
-	var _ func() int64 = migrations.Latest
-	var _ map[migrations.Migration]bool
-	var _ string = new(migrations.Migration).Set
-	var _ int64 = new(migrations.Migration).Version
-	var _ string = new(migrations.Migration).Name
-	var _ bool = new(migrations.Migration).Applied
-	var _ time.Time = new(migrations.Migration).AppliedAt
-	var _ map[migrations.Options]bool
-	var _ bool = new(migrations.Options).WithReference
+	var _ client.Activity
+	var _ string = new(client.Activity).ID
+	var _ []byte = new(client.Activity).Key
+	var _ map[int64][]byte = new(client.Activity).NewKeys
+	var _ []string = new(client.Activity).SKUs
+	var _ func(version int64) []byte = new(client.Activity).Secret
+	var _ map[client.Answer]bool
+	var _ client.Result = new(client.Answer).Result
+	var _ lua.ReserveReply = new(client.Answer).ReserveReply
+	var _ lua.ReserveCode = new(client.Answer).Code
+	var _ string = new(client.Answer).ReservationID
+	var _ int64 = new(client.Answer).Remaining
+	var _ string = new(client.Answer).Status
+	var _ bool = new(client.Answer).Replay
+	var _ client.Request = new(client.Answer).Request
+	var _ reservation.Scope = new(client.Answer).Scope
+	var _ bool = new(client.Answer).Local
+	var _ reservation.Reservation = new(client.Answer).Reservation
+	var _ error = new(client.Answer).Err
+	var _ func() bool = new(client.Answer).Accepted
+	var _ func() (key string, body []byte, err error) = new(client.Answer).Message
+	var _ func() time.Time = new(client.Answer).ReservedAt
+	var _ func() client.State = new(client.Answer).State
+	var _ func() bool = new(client.Answer).Unsent
+	var _ map[client.BusyError]bool
+	var _ string = new(client.BusyError).RequestID
+	var _ reservation.Scope = new(client.BusyError).Scope
+	var _ string = new(client.BusyError).ReservationID
+	var _ bool = new(client.BusyError).OutcomeUnknown
+	var _ string = new(client.BusyError).Kind
+	var _ int = new(client.BusyError).Attempts
+	var _ time.Duration = new(client.BusyError).Took
+	var _ error = new(client.BusyError).Err
+	var _ func() string = new(client.BusyError).Error
+	var _ func() slog.Value = new(client.BusyError).LogValue
+	var _ func() client.Response = new(client.BusyError).Response
+	var _ func() error = new(client.BusyError).Unwrap
+	var _ client.Catalog
+	var _ func(ctx context.Context, rdb redis.UniversalClient, every time.Duration, failed func(error)) = new(client.Catalog).Follow
+	var _ func(ctx context.Context, rdb redis.UniversalClient) error = new(client.Catalog).Refresh
+	var _ func(sales ...client.Sale) error = new(client.Catalog).Replace
+	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.Catalog).Sale
+	var _ func(prefix string) error = new(client.Catalog).SetKeyPrefix
+	var _ func(activityID string, version int64) = new(client.Catalog).Use
+	var _ func(activityID string, skuID string) []client.Sale = new(client.Catalog).Versions
+	var _ map[client.Claim]bool
+	var _ reservation.Outcome = new(client.Claim).Outcome
+	var _ string = new(client.Claim).OrderID
+	var _ bool = new(client.Claim).Won
+	var _ func() bool = new(client.Claim).Excluded
+	var _ func() bool = new(client.Claim).Ordered
+	var _ func(err error) error = client.ClaimError
+	_ = client.CodeInvalidRequest
+	_ = client.CodeNotFound
+	_ = client.CodeNotOnSale
+	_ = client.CodeSystemBusy
+	var _ func(ctx context.Context, o *redis.UniversalOptions) (redis.UniversalClient, error) = client.Connect
+	var _ map[client.Consumer]bool
+	var _ func(ctx context.Context, tx client.Querier, m client.Message, orderID string) (client.Claim, error) = new(client.Consumer).Claim
+	var _ func() error = new(client.Consumer).Close
+	var _ func(ctx context.Context, m client.Message, orderID string) error = new(client.Consumer).MarkOrderCreated
+	var _ func(ctx context.Context, m client.Message, cause string) error = new(client.Consumer).MarkRejected
+	var _ func(ctx context.Context, tx client.Querier, m client.Message, reason string) (client.Claim, error) = new(client.Consumer).Reject
+	var _ map[client.ConsumerOptions]bool
+	var _ time.Duration = new(client.ConsumerOptions).Timeout
+	var _ string = new(client.ConsumerOptions).KeyPrefix
+	var _ error = client.ErrExcluded
+	var _ error = client.ErrNotFound
+	var _ error = client.ErrNotOnSale
+	var _ error = client.ErrOtherOrder
+	var _ error = client.ErrReservationFixed
+	var _ map[client.Found]bool
+	var _ client.Source = new(client.Found).Source
+	var _ client.State = new(client.Found).State
+	var _ reservation.Scope = new(client.Found).Scope
+	var _ string = new(client.Found).ReservationID
+	var _ string = new(client.Found).OrderID
+	var _ reservation.Reservation = new(client.Found).Reservation
+	var _ client.Source = client.FromPostgres
+	var _ client.Source = client.FromRedis
+	var _ client.Gateway
+	var _ func() = new(client.Gateway).Close
+	var _ func(out chan<- prometheus.Metric) = new(client.Gateway).Collect
+	var _ func(out chan<- *prometheus.Desc) = new(client.Gateway).Describe
+	var _ func(n int) []client.ScopeStats = new(client.Gateway).HotScopes
+	var _ func(ctx context.Context, q client.Query) (client.Found, error) = new(client.Gateway).Lookup
+	var _ func(ctx context.Context, sent []client.Sent) error = new(client.Gateway).Mark
+	var _ func(ctx context.Context, r reservation.Reservation, position string) error = new(client.Gateway).MarkEnqueued
+	var _ func(ctx context.Context, r reservation.Reservation, cause string) error = new(client.Gateway).MarkSendUnknown
+	var _ func(ctx context.Context, r client.Request) (client.Result, error) = new(client.Gateway).Reserve
+	var _ func(ctx context.Context, requests []client.Request) []client.Answer = new(client.Gateway).ReserveAll
+	var _ func() []client.Stop = new(client.Gateway).Stopped
+	_ = client.KindCanceled
+	_ = client.KindConfigMissing
+	_ = client.KindInvariant
+	_ = client.KindNotRead
+	_ = client.KindOverloaded
+	_ = client.KindSKUStopped
+	_ = client.KindScopeUnknown
+	var _ map[client.Message]bool
+	var _ int = new(client.Message).SchemaVersion
+	var _ string = new(client.Message).MessageID
+	var _ string = new(client.Message).ReservationID
+	var _ string = new(client.Message).RequestID
+	var _ string = new(client.Message).ActivityID
+	var _ string = new(client.Message).SKUID
+	var _ string = new(client.Message).UserID
+	var _ int64 = new(client.Message).ActivityVersion
+	var _ int64 = new(client.Message).BucketID
+	var _ int64 = new(client.Message).ReservedAtMS
+	var _ func() ([]byte, error) = new(client.Message).Marshal
+	var _ func() reservation.Scope = new(client.Message).Scope
+	var _ client.MessageOptions
+	var _ []string = new(client.MessageOptions).ExtraFields
+	var _ func(reservation.Reservation) error = new(client.MessageOptions).Check
+	var _ func() int = new(client.MessageOptions).SendRoom
+	var _ func(sales ...client.Sale) (*client.Catalog, error) = client.NewCatalog
+	var _ func(rdb redis.UniversalClient, o client.ConsumerOptions) (*client.Consumer, error) = client.NewConsumer
+	var _ func(rdb redis.UniversalClient, source client.ScopeSource, o client.Options) (*client.Gateway, error) = client.NewGateway
+	var _ func(rdb redis.UniversalClient, activities ...client.Activity) (*client.RedisCatalog, error) = client.NewRedisCatalog
+	var _ func(rdb redis.UniversalClient, key []byte, activities ...client.Activity) (*client.RedisCatalog, error) = client.NewRedisCatalogOfAll
+	var _ map[client.Next]bool
+	var _ client.Next = client.NextPoll
+	var _ client.Next = client.NextRepeat
+	var _ client.Next = client.NextStop
+	var _ func(redisOptions *redis.UniversalOptions, o client.ConsumerOptions) (*client.Consumer, error) = client.OpenConsumer
+	var _ map[client.Options]bool
+	var _ time.Duration = new(client.Options).ReservationTTL
+	var _ time.Duration = new(client.Options).Budget
+	var _ time.Duration = new(client.Options).Timeout
+	var _ time.Duration = new(client.Options).RetryAfter
+	var _ time.Duration = new(client.Options).SoldOutTTL
+	var _ time.Duration = new(client.Options).Cooldown
+	var _ client.Querier = new(client.Options).Orders
+	var _ *slog.Logger = new(client.Options).Logger
+	var _ string = new(client.Options).KeyPrefix
+	var _ time.Duration = new(client.Options).QueueWait
+	var _ int = new(client.Options).MaxLookups
+	var _ *client.MessageOptions = new(client.Options).Messages
+	var _ func(body []byte) (client.Message, error) = client.ParseMessage
+	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
 	var _ interface {
+		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	} = *new(migrations.Querier)
-	var _ migrations.Querier = interface {
+	} = *new(client.Querier)
+	var _ client.Querier = interface {
+		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}(nil)
-	var _ func(ctx context.Context, url string) error = migrations.RestoreGrants
-	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.ResumeEvidence
-	var _ map[migrations.SchemaTooNewError]bool
-	var _ int64 = new(migrations.SchemaTooNewError).Have
-	var _ int64 = new(migrations.SchemaTooNewError).Want
-	var _ func() string = new(migrations.SchemaTooNewError).Error
-	var _ map[migrations.SchemaTooOldError]bool
-	var _ int64 = new(migrations.SchemaTooOldError).Have
-	var _ int64 = new(migrations.SchemaTooOldError).Want
-	var _ func() string = new(migrations.SchemaTooOldError).Error
-	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
-	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
-	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
+	var _ map[client.Query]bool
+	var _ string = new(client.Query).ActivityID
+	var _ string = new(client.Query).SKUID
+	var _ string = new(client.Query).UserID
+	var _ string = new(client.Query).RequestID
+	var _ string = new(client.Query).ReservationID
+	var _ client.RedisCatalog
+	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
+	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
+	var _ func(activityID string, skuID string) []client.Sale = new(client.RedisCatalog).Versions
+	var _ func(o *redis.UniversalOptions) *redis.UniversalOptions = client.RedisOptions
+	var _ map[client.RefusedError]bool
+	var _ string = new(client.RefusedError).RequestID
+	var _ string = new(client.RefusedError).Code
+	var _ error = new(client.RefusedError).Err
+	var _ func() string = new(client.RefusedError).Error
+	var _ func() client.Response = new(client.RefusedError).Response
+	var _ func() error = new(client.RefusedError).Unwrap
+	var _ map[client.Reply]bool
+	var _ string = new(client.Reply).Code
+	var _ client.Next = new(client.Reply).Next
+	var _ int64 = new(client.Reply).RetryAfterMS
+	var _ bool = new(client.Reply).Final
+	var _ string = new(client.Reply).RequestID
+	var _ string = new(client.Reply).ReservationID
+	var _ string = new(client.Reply).OrderID
+	var _ func(q client.Query, found client.Found, err error) client.Reply = client.ReplyToLookup
+	var _ func(r client.Result, err error) client.Reply = client.ReplyToReserve
+	var _ map[client.Request]bool
+	var _ string = new(client.Request).ActivityID
+	var _ string = new(client.Request).SKUID
+	var _ string = new(client.Request).UserID
+	var _ string = new(client.Request).RequestID
+	var _ bool = new(client.Request).Retry
+	var _ reservation.OwnFields = new(client.Request).Extra
+	var _ map[client.Response]bool
+	var _ string = new(client.Response).Code
+	var _ bool = new(client.Response).Retryable
+	var _ string = new(client.Response).RequestID
+	var _ func(err error, requestID string) client.Response = client.ResponseTo
+	var _ map[client.Result]bool
+	var _ lua.ReserveReply = new(client.Result).ReserveReply
+	var _ lua.ReserveCode = new(client.Result).Code
+	var _ string = new(client.Result).ReservationID
+	var _ int64 = new(client.Result).Remaining
+	var _ string = new(client.Result).Status
+	var _ bool = new(client.Result).Replay
+	var _ client.Request = new(client.Result).Request
+	var _ reservation.Scope = new(client.Result).Scope
+	var _ bool = new(client.Result).Local
+	var _ reservation.Reservation = new(client.Result).Reservation
+	var _ func() bool = new(client.Result).Accepted
+	var _ func() (key string, body []byte, err error) = new(client.Result).Message
+	var _ func() time.Time = new(client.Result).ReservedAt
+	var _ func() client.State = new(client.Result).State
+	var _ func() bool = new(client.Result).Unsent
+	var _ client.Sale
+	var _ string = new(client.Sale).ActivityID
+	var _ string = new(client.Sale).SKUID
+	var _ int64 = new(client.Sale).Version
+	var _ int64 = new(client.Sale).Buckets
+	var _ []byte = new(client.Sale).Secret
+	var _ func(userID string, requestID string) string = new(client.Sale).ReservationID
+	var _ func(userID string) reservation.Scope = new(client.Sale).ScopeOf
+	var _ interface {
+		Sale(activityID string, skuID string) (client.Sale, error)
+	} = *new(client.ScopeSource)
+	var _ client.ScopeSource = interface {
+		Sale(activityID string, skuID string) (client.Sale, error)
+	}(nil)
+	var _ map[client.ScopeStats]bool
+	var _ reservation.Scope = new(client.ScopeStats).Scope
+	var _ int64 = new(client.ScopeStats).Requests
+	var _ int64 = new(client.ScopeStats).Accepted
+	var _ int64 = new(client.ScopeStats).SoldOut
+	var _ int64 = new(client.ScopeStats).LocalSoldOut
+	var _ int64 = new(client.ScopeStats).Failures
+	var _ float64 = new(client.ScopeStats).PerSecond
+	var _ time.Duration = new(client.ScopeStats).LuaP99
+	var _ int64 = new(client.ScopeStats).Available
+	var _ time.Duration = new(client.ScopeStats).SoldOutAfter
+	var _ bool = new(client.ScopeStats).MarkerStanding
+	var _ map[client.Sent]bool
+	var _ reservation.Reservation = new(client.Sent).Reservation
+	var _ reservation.SendOutcome = new(client.Sent).Outcome
+	var _ string = new(client.Sent).Position
+	var _ string = new(client.Sent).Cause
+	var _ map[client.Source]bool
+	var _ map[client.State]bool
+	var _ client.State = client.StateOrderCancelled
+	var _ client.State = client.StateOrderCreated
+	var _ client.State = client.StateQueued
+	var _ client.State = client.StateReleased
+	var _ client.State = client.StateReleasing
+	var _ map[client.Stop]bool
+	var _ string = new(client.Stop).ActivityID
+	var _ string = new(client.Stop).SKUID
+	var _ int64 = new(client.Stop).Version
+	var _ string = new(client.Stop).Kind
+	var _ time.Time = new(client.Stop).Since
+	var _ interface {
+		Versions(activityID string, skuID string) []client.Sale
+	} = *new(client.VersionSource)
+	var _ client.VersionSource = interface {
+		Versions(activityID string, skuID string) []client.Sale
+	}(nil)
+	var _ []byte = docs.AccountSchema
+	var _ []byte = docs.ReportSchema
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(compensator.ClaimStore)
+	var _ compensator.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	var _ compensator.Compensator
+	_ = new(compensator.Compensator).Worker
+	{
+		v := new(compensator.Compensator).Worker
+		_ = v
+		_ = v.Actor
+		{
+			v := v.Actor
+			_ = v
+			_ = v.Effects
+			{
+				v := v.Effects
+				_ = v
+				var _ func(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied = v.Apply
+			}
+			_ = v.Observe
+			{
+				v := v.Observe
+				_ = v
+				var _ func(ctx context.Context) bool = v.Now
+			}
+			_ = v.Apply
+			_ = v.Carry
+			_ = v.Defer
+			_ = v.Record
+			_ = v.Reindex
+			_ = v.Writable
+		}
+		_ = v.Claims
+		{
+			v := v.Claims
+			_ = v
+			var _ func(ctx context.Context, ids []string) (map[string]reservation.Record, error) = v.Records
+		}
+		_ = v.Pager
+		{
+			v := v.Pager
+			_ = v
+			_ = v.Pages
+		}
+		_ = v.Scopes
+		{
+			v := v.Scopes
+			_ = v
+			_ = v.Due
+			{
+				result, _ := v.Due(*new(context.Context), *new(reservation.Index))
+				_ = result
+				{
+					v := result
+					_ = v
+					var _ []reservation.Scope = v.Scopes
+					var _ []reservation.Scope = v.Held
+					var _ []reservation.Scope = v.Missing
+					var _ []reservation.Scope = v.Abandoned
+					var _ []reservation.Scope = v.HeldMissing
+					var _ []reservation.Scope = v.GivenUp
+					var _ map[reservation.Scope]error = v.Unanswered
+				}
+			}
+			{
+				_, result := v.Due(*new(context.Context), *new(reservation.Index))
+				var _ error = result
+			}
+			var _ func(ctx context.Context) (map[reservation.Scope]bool, error) = v.Held
+			_ = v.Workable
+			{
+				result, _ := v.Workable(*new(context.Context))
+				_ = result
+			}
+			{
+				_, result := v.Workable(*new(context.Context))
+				var _ error = result
+			}
+		}
+		_ = v.Tasks
+		{
+			v := v.Tasks
+			_ = v
+			var _ func(ctx context.Context, reports []reservation.TaskReport) error = v.ReportTasks
+		}
+		_ = v.SanityChecks
+		{
+			v := v.SanityChecks
+			_ = v
+			_ = v.Hold
+		}
+		var _ func() reservation.Policy = v.Policy
+		_ = v.Limits
+		{
+			v := v.Limits
+			_ = v
+			var _ int = v.Batch
+			var _ int = v.Items
+			var _ time.Duration = v.Time
+		}
+		_ = v.Start
+		{
+			v := v.Start
+			_ = v
+		}
+		var _ func(ctx context.Context) bool = v.Rush
+		_ = v.Controls
+		_ = v.Controlled
+		_ = v.Through
+	}
+	_ = new(compensator.Compensator).Actor
+	_ = new(compensator.Compensator).Claims
+	_ = new(compensator.Compensator).Pager
+	_ = new(compensator.Compensator).Scopes
+	_ = new(compensator.Compensator).Tasks
+	_ = new(compensator.Compensator).SanityChecks
+	var _ func() reservation.Policy = new(compensator.Compensator).Policy
+	_ = new(compensator.Compensator).Limits
+	_ = new(compensator.Compensator).Start
+	var _ func(ctx context.Context) bool = new(compensator.Compensator).Rush
+	_ = new(compensator.Compensator).Controls
+	var _ compensator.Gate = new(compensator.Compensator).Gate
+	var _ compensator.Events = new(compensator.Compensator).Events
+	_ = new(compensator.Compensator).Controlled
+	_ = new(compensator.Compensator).Fence
+	_ = new(compensator.Compensator).GiveBack
+	_ = new(compensator.Compensator).Pass
+	{
+		result, _ := new(compensator.Compensator).Pass(*new(context.Context))
+		_ = result
+		{
+			v := result
+			_ = v
+			var _ int = v.Seen
+			_ = v.Decisions
+			var _ map[string]int = v.Done
+			var _ int = v.Unknown
+			_ = v.Recovered
+			var _ bool = v.Complete
+			var _ func() time.Duration = v.BatchAge
+			var _ func() map[string]int = v.ByRow
+			var _ func() map[string]int = v.Counts
+			var _ func(m reservation.Member, a reservation.Action, unknown bool) = v.Decided
+			var _ func(name string, n int) = v.Did
+			var _ func() error = v.Err
+			var _ func(s reservation.Scope, kind string, cause string, words string) = v.Explain
+			var _ func(err error) = v.Failed
+			var _ func() bool = v.HasFailed
+			var _ func() time.Duration = v.RoundAge
+			var _ func(s reservation.Scope, reason error) = v.Skipped
+			_ = v.Sorted
+			{
+				result := v.Sorted()
+				_ = result
+				_ = result[0]
+				{
+					v := result[0]
+					_ = v
+					_ = v.Decision
+					{
+						v := v.Decision
+						_ = v
+						var _ int = v.Row
+						var _ reservation.Verb = v.Verb
+						var _ string = v.Cause
+					}
+					var _ int = v.Row
+					var _ reservation.Verb = v.Verb
+					var _ string = v.Cause
+					var _ int = v.Count
+				}
+			}
+			var _ func(s reservation.Scope, kind string, cause string, subject string) = v.Task
+			var _ func() []reservation.TaskReport = v.Tasks
+			var _ func(s reservation.Scope, err error, damaged bool) = v.Unread
+		}
+	}
+	{
+		_, result := new(compensator.Compensator).Pass(*new(context.Context))
+		var _ error = result
+	}
+	_ = new(compensator.Compensator).Settle
+	_ = new(compensator.Compensator).Through
+	var _ interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.Events)
+	var _ compensator.Events = interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ compensator.FenceGate
+	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
+	var _ compensator.Stock = new(compensator.FenceGate).Stock
+	_ = new(compensator.FenceGate).Tasks
+	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
+	_ = new(compensator.FenceGate).Fence
+	_ = new(compensator.FenceGate).FenceFor
+	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
+	var _ compensator.Fenced
+	_ = new(compensator.Fenced).Won
+	_ = new(compensator.Fenced).Won[0]
+	{
+		v := new(compensator.Fenced).Won[0]
+		_ = v
+		var _ reservation.Input = v.Input
+		var _ reservation.Action = v.Action
+		var _ reservation.Index = v.Index
+		var _ bool = v.Uncounted
+		var _ bool = v.BeyondLimit
+		var _ func() []reservation.Effect = v.Effects
+		var _ func() reservation.Member = v.Member
+		var _ func() bool = v.Releases
+	}
+	_ = new(compensator.Fenced).Lost
+	_ = new(compensator.Fenced).Lost[0]
+	_ = new(compensator.Fenced).Unknown
+	_ = new(compensator.Fenced).Unknown[0]
+	_ = new(compensator.Fenced).Halted
+	_ = new(compensator.Fenced).Halted[0]
+	_ = *new(compensator.Gate)
+	_ = (*new(compensator.Gate)).Fence
+	var _ func(ctx context.Context) error = (*new(compensator.Gate)).Ready
+	var _ map[compensator.MaxRelease]bool
+	var _ float64 = new(compensator.MaxRelease).Percent
+	var _ int64 = new(compensator.MaxRelease).Min
+	var _ time.Duration = new(compensator.MaxRelease).Window
+	var _ func(reserved int64, released int64) int64 = new(compensator.MaxRelease).Allows
+	var _ compensator.NotReadyError
+	var _ string = new(compensator.NotReadyError).Kind
+	var _ error = new(compensator.NotReadyError).Err
+	var _ []reservation.Scope = new(compensator.NotReadyError).Only
+	var _ func() string = new(compensator.NotReadyError).Error
+	var _ func() error = new(compensator.NotReadyError).Unwrap
+	var _ interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	} = *new(compensator.RejectionStore)
+	var _ compensator.RejectionStore = interface {
+		RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+	}(nil)
+	var _ map[compensator.ReleaseUse]bool
+	var _ int64 = new(compensator.ReleaseUse).Fenced
+	var _ bool = new(compensator.ReleaseUse).Halted
+	var _ bool = new(compensator.ReleaseUse).ByLimit
+	var _ map[compensator.Reserved]bool
+	var _ int64 = new(compensator.Reserved).Units
+	var _ error = new(compensator.Reserved).Err
+	var _ bool = new(compensator.Reserved).Broken
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.ScopedClaimStore)
+	var _ compensator.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(compensator.Stock)
+	var _ compensator.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
+	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
+	var _ interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	} = *new(fencer.ChangedPostgres)
+	var _ fencer.ChangedPostgres = interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	}(nil)
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(fencer.ClaimStore)
+	var _ fencer.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = *new(fencer.Consumers)
+	var _ func(activityID string) int = (*new(fencer.Consumers)).GroupOf
+	_ = (*new(fencer.Consumers)).Groups
+	{
+		result := (*new(fencer.Consumers)).Groups(*new(context.Context))
+		_ = result
+		_ = result[0]
+		{
+			v := result[0]
+			_ = v
+			var _ string = v.Name
+			var _ string = v.Topic
+			var _ string = v.Unread
+			var _ bool = v.Absent
+			var _ int = v.Online
+			var _ int64 = v.Lag
+			var _ int64 = v.Passed
+			var _ int64 = v.OldestMS
+			var _ bool = v.Opaque
+			var _ func(position string) (awaits bool, known bool) = v.Awaits
+			var _ float64 = v.PerSecond
+			var _ time.Duration = v.Stuck
+			var _ func(within time.Duration) bool = v.Drains
+			var _ func() time.Duration = v.Takes
+		}
+	}
+	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
+	_ = fencer.DoneRefenced
+	_ = *new(fencer.EarlySender)
+	var _ func(id string) int64 = (*new(fencer.EarlySender)).Refusals
+	_ = (*new(fencer.EarlySender)).SendEarly
+	var _ fencer.Fenced
+	_ = new(fencer.Fenced).Won
+	_ = new(fencer.Fenced).Won[0]
+	_ = new(fencer.Fenced).Lost
+	_ = new(fencer.Fenced).Lost[0]
+	_ = new(fencer.Fenced).Unknown
+	_ = new(fencer.Fenced).Unknown[0]
+	_ = new(fencer.Fenced).Halted
+	_ = new(fencer.Fenced).Halted[0]
+	var _ fencer.Fencer
+	_ = new(fencer.Fencer).Worker
+	_ = new(fencer.Fencer).Actor
+	_ = new(fencer.Fencer).Claims
+	_ = new(fencer.Fencer).Pager
+	_ = new(fencer.Fencer).Scopes
+	_ = new(fencer.Fencer).Tasks
+	_ = new(fencer.Fencer).SanityChecks
+	var _ func() reservation.Policy = new(fencer.Fencer).Policy
+	_ = new(fencer.Fencer).Limits
+	_ = new(fencer.Fencer).Start
+	var _ func(ctx context.Context) bool = new(fencer.Fencer).Rush
+	_ = new(fencer.Fencer).Controls
+	var _ fencer.Messages = new(fencer.Fencer).Messages
+	var _ fencer.Settler = new(fencer.Fencer).Settler
+	var _ fencer.Resender = new(fencer.Fencer).Resender
+	_ = new(fencer.Fencer).Silence
+	_ = new(fencer.Fencer).Controlled
+	_ = new(fencer.Fencer).Inputs
+	_ = new(fencer.Fencer).Pass
+	{
+		result, _ := new(fencer.Fencer).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(fencer.Fencer).Pass(*new(context.Context))
+		var _ error = result
+	}
+	_ = new(fencer.Fencer).Through
+	var _ fencer.FirstLook
+	_ = new(fencer.FirstLook).Worker
+	_ = new(fencer.FirstLook).Actor
+	_ = new(fencer.FirstLook).Claims
+	_ = new(fencer.FirstLook).Pager
+	_ = new(fencer.FirstLook).Scopes
+	_ = new(fencer.FirstLook).Tasks
+	_ = new(fencer.FirstLook).SanityChecks
+	var _ func() reservation.Policy = new(fencer.FirstLook).Policy
+	_ = new(fencer.FirstLook).Limits
+	_ = new(fencer.FirstLook).Start
+	var _ func(ctx context.Context) bool = new(fencer.FirstLook).Rush
+	_ = new(fencer.FirstLook).Controls
+	_ = new(fencer.FirstLook).Undecided
+	{
+		result, _ := new(fencer.FirstLook).Undecided(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(fencer.FirstLook).Undecided(*new(context.Context))
+		var _ error = result
+	}
+	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
+	var _ fencer.Messages = new(fencer.FirstLook).Messages
+	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
+	var _ fencer.Settler = new(fencer.FirstLook).Settler
+	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
+	_ = new(fencer.FirstLook).Controlled
+	_ = new(fencer.FirstLook).Pass
+	{
+		result, _ := new(fencer.FirstLook).Pass(*new(context.Context))
+		var _ fencer.Seen = result
+	}
+	{
+		_, result := new(fencer.FirstLook).Pass(*new(context.Context))
+		_ = result
+	}
+	_ = new(fencer.FirstLook).Through
+	var _ fencer.Gate
+	var _ compensator.ClaimStore = new(fencer.Gate).Claims
+	var _ compensator.Stock = new(fencer.Gate).Stock
+	_ = new(fencer.Gate).Tasks
+	var _ compensator.MaxRelease = new(fencer.Gate).Max
+	_ = new(fencer.Gate).Fence
+	_ = new(fencer.Gate).FenceFor
+	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
+	var _ map[fencer.MaxRelease]bool
+	var _ float64 = new(fencer.MaxRelease).Percent
+	var _ int64 = new(fencer.MaxRelease).Min
+	var _ time.Duration = new(fencer.MaxRelease).Window
+	var _ func(reserved int64, released int64) int64 = new(fencer.MaxRelease).Allows
+	var _ interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	} = *new(fencer.Messages)
+	var _ fencer.Messages = interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	}(nil)
+	var _ fencer.NotReadyError
+	var _ string = new(fencer.NotReadyError).Kind
+	var _ error = new(fencer.NotReadyError).Err
+	var _ []reservation.Scope = new(fencer.NotReadyError).Only
+	var _ func() string = new(fencer.NotReadyError).Error
+	var _ func() error = new(fencer.NotReadyError).Unwrap
+	_ = fencer.NotRefenced
+	var _ fencer.Refencer
+	_ = new(fencer.Refencer).Observe
+	var _ fencer.Refencing = new(fencer.Refencer).Claims
+	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
+	var _ fencer.Released = new(fencer.Refencer).Released
+	var _ fencer.Registered = new(fencer.Refencer).Registered
+	_ = new(fencer.Refencer).Scopes
+	_ = new(fencer.Refencer).Tasks
+	var _ int = new(fencer.Refencer).Lanes
+	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
+	_ = new(fencer.Refencer).Pass
+	{
+		result, _ := new(fencer.Refencer).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(fencer.Refencer).Pass(*new(context.Context))
+		var _ error = result
+	}
+	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
+	var _ interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	} = *new(fencer.Refencing)
+	var _ fencer.Refencing = interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	}(nil)
+	var _ interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	} = *new(fencer.Registered)
+	var _ fencer.Registered = interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	}(nil)
+	var _ interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	} = *new(fencer.ReleaseAccounts)
+	var _ fencer.ReleaseAccounts = interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	}(nil)
+	var _ interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	} = *new(fencer.ReleaseCounters)
+	var _ fencer.ReleaseCounters = interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	}(nil)
+	var _ map[fencer.ReleaseUse]bool
+	var _ int64 = new(fencer.ReleaseUse).Fenced
+	var _ bool = new(fencer.ReleaseUse).Halted
+	var _ bool = new(fencer.ReleaseUse).ByLimit
+	var _ interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	} = *new(fencer.Released)
+	var _ fencer.Released = interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	}(nil)
+	_ = *new(fencer.Resender)
+	var _ func(id string) int64 = (*new(fencer.Resender)).Refusals
+	_ = (*new(fencer.Resender)).Resend
+	var _ map[fencer.Reserved]bool
+	var _ int64 = new(fencer.Reserved).Units
+	var _ error = new(fencer.Reserved).Err
+	var _ bool = new(fencer.Reserved).Broken
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(fencer.ScopedClaimStore)
+	var _ fencer.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ fencer.Seen
+	_ = new(fencer.Seen).Waits
+	{
+		v := new(fencer.Seen).Waits
+		_ = v
+		_ = v.Waits
+		_ = v.Waits[0]
+		{
+			v := v.Waits[0]
+			_ = v
+			var _ string = v.Cause
+			var _ string = v.Why
+			var _ int = v.Group
+			var _ int = v.Buyers
+			var _ time.Duration = v.Longest
+			var _ reservation.VersionID = v.Sale
+			var _ time.Duration = v.Left
+		}
+		_ = v.Groups
+		_ = v.Groups[0]
+		var _ int = v.Declined
+		var _ int = v.Delivered
+		var _ map[string]time.Duration = v.Scopes
+	}
+	_ = new(fencer.Seen).Waits
+	_ = new(fencer.Seen).Groups
+	_ = new(fencer.Seen).Groups[0]
+	var _ int = new(fencer.Seen).Declined
+	var _ int = new(fencer.Seen).Delivered
+	var _ map[string]time.Duration = new(fencer.Seen).Scopes
+	var _ bool = new(fencer.Seen).Complete
+	var _ []time.Duration = new(fencer.Seen).Ended
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
+	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
+	_ = new(fencer.Seen).Unanswered
+	_ = *new(fencer.Settler)
+	_ = (*new(fencer.Settler)).Settle
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(fencer.Stock)
+	var _ fencer.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	_ = fencer.TaskFenceNotReady
+	_ = fencer.TaskInvariantBroken
+	_ = fencer.TaskOrderAfterRelease
+	_ = fencer.TaskPostgresChanged
+	_ = fencer.TaskReleaseStorm
+	var _ transfer.Verb = transfer.Begin
+	var _ transfer.Books
+	var _ transfer.Version = new(transfer.Books).Version
+	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
+	var _ func() error = new(transfer.Books).Check
+	var _ func() bool = new(transfer.Books).Closed
+	var _ func() int64 = new(transfer.Books).Difference
+	var _ func(bucket int64) int64 = new(transfer.Books).Expected
+	var _ func(p transfer.Pair) time.Duration = new(transfer.Books).Idle
+	var _ func() int64 = new(transfer.Books).InTransit
+	var _ func() int64 = new(transfer.Books).Initial
+	var _ func() bool = new(transfer.Books).Over
+	var _ func() []transfer.Pair = new(transfer.Books).Pairs
+	var _ func() []transfer.Pair = new(transfer.Books).Unequal
+	var _ map[transfer.Bucket]bool
+	var _ int64 = new(transfer.Bucket).ID
+	var _ int64 = new(transfer.Bucket).Initial
+	var _ bool = new(transfer.Bucket).Confirmed
+	var _ bool = new(transfer.Bucket).Expired
+	var _ int64 = new(transfer.Bucket).RetentionMS
+	var _ string = new(transfer.Bucket).State
+	var _ bool = new(transfer.Bucket).Held
+	var _ int64 = new(transfer.Bucket).Supplied
+	var _ transfer.Verb = transfer.Cancel
+	var _ func(p transfer.Pair) error = transfer.Cancellable
+	var _ transfer.State = transfer.Cancelled
+	var _ transfer.SupplyKind = transfer.Carried
+	_ = transfer.CauseMarker
+	_ = transfer.CauseSum
+	var _ map[transfer.Change]bool
+	var _ string = new(transfer.Change).ID
+	var _ transfer.State = new(transfer.Change).From
+	var _ transfer.State = new(transfer.Change).To
+	var _ string = new(transfer.Change).Note
+	var _ interface {
+		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
+	} = *new(transfer.Demand)
+	var _ transfer.Demand = interface {
+		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
+	}(nil)
+	var _ map[transfer.Deviation]bool
+	var _ int64 = new(transfer.Deviation).Units
+	var _ error = new(transfer.Deviation).Err
+	var _ int64 = new(transfer.Deviation).KeepBack
+	var _ transfer.State = transfer.Done
+	_ = transfer.DoneBegun
+	_ = transfer.DoneBooked
+	_ = transfer.DoneCancelled
+	_ = transfer.DoneConflict
+	_ = transfer.DoneFinished
+	_ = transfer.DoneInsufficient
+	_ = transfer.DoneKept
+	_ = transfer.DoneLowered
+	_ = transfer.DonePlanned
+	_ = transfer.DoneRaised
+	_ = transfer.DoneStranded
+	_ = transfer.DoneToppedUp
+	_ = transfer.DoneWaiting
+	var _ interface {
+		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
+	} = *new(transfer.Drift)
+	var _ transfer.Drift = interface {
+		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
+	}(nil)
+	var _ error = transfer.ErrContradictory
+	var _ error = transfer.ErrMoved
+	var _ error = transfer.ErrMoving
+	var _ error = transfer.ErrSupplyRefused
+	var _ error = transfer.ErrUnreadable
+	var _ map[transfer.Filler]bool
+	var _ *transfer.Planner = new(transfer.Filler).Planner
+	var _ *transfer.Worker = new(transfer.Filler).Worker
+	var _ string = new(transfer.Filler).Actor
+	var _ func(ctx context.Context, scope reservation.Scope, units int64) (int64, error) = new(transfer.Filler).FillDeficit
+	var _ func(ctx context.Context, scopes []reservation.Scope, fill bool) error = new(transfer.Filler).FinishTransfers
+	var _ map[transfer.Filter]bool
+	var _ string = new(transfer.Filter).ActivityID
+	var _ string = new(transfer.Filter).SKUID
+	var _ *int64 = new(transfer.Filter).Version
+	var _ bool = new(transfer.Filter).Journalled
+	var _ bool = new(transfer.Filter).Several
+	var _ func(k transfer.Key) transfer.Filter = transfer.FilterOf
+	var _ transfer.SupplyKind = transfer.Followed
+	var _ interface {
+		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
+		NoteTransfers(ctx context.Context, changes []transfer.Change) error
+		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
+	} = *new(transfer.Journal)
+	var _ transfer.Journal = interface {
+		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
+		NoteTransfers(ctx context.Context, changes []transfer.Change) error
+		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
+	}(nil)
+	var _ map[transfer.Key]bool
+	var _ string = new(transfer.Key).ActivityID
+	var _ string = new(transfer.Key).SKUID
+	var _ int64 = new(transfer.Key).Version
+	var _ func(bucket int64) reservation.Scope = new(transfer.Key).Scope
+	var _ func() reservation.Selection = new(transfer.Key).Selection
+	var _ func() string = new(transfer.Key).String
+	var _ func(s reservation.Scope) transfer.Key = transfer.KeyOf
+	var _ map[transfer.Leg]bool
+	var _ transfer.Leg = transfer.LegIn
+	var _ transfer.Leg = transfer.LegOut
+	var _ map[transfer.Limits]bool
+	var _ int64 = new(transfer.Limits).Keep
+	var _ int64 = new(transfer.Limits).Share
+	var _ int64 = new(transfer.Limits).MinUnits
+	var _ int64 = new(transfer.Limits).MaxUnits
+	var _ time.Duration = new(transfer.Limits).CoolDown
+	var _ transfer.Look
+	var _ transfer.Books = new(transfer.Look).Books
+	var _ map[int64]int64 = new(transfer.Look).Requests
+	var _ error = new(transfer.Look).Err
+	var _ transfer.Verb = transfer.Lower
+	var _ map[transfer.Marker]bool
+	var _ transfer.Leg = new(transfer.Marker).Leg
+	var _ int64 = new(transfer.Marker).Amount
+	var _ int64 = new(transfer.Marker).UpdatedAtMS
+	var _ int64 = transfer.Missing
+	_ = transfer.MostPerBucket
+	var _ map[transfer.Move]bool
+	var _ reservation.Scope = new(transfer.Move).Scope
+	var _ string = new(transfer.Move).TransferID
+	var _ transfer.Leg = new(transfer.Move).Leg
+	var _ int64 = new(transfer.Move).Target
+	var _ bool = new(transfer.Move).Second
+	var _ *reservation.Takers = new(transfer.Move).Takers
+	var _ func() string = transfer.NewID
+	var _ func(p transfer.Pair) transfer.Step = transfer.Next
+	var _ transfer.State = transfer.Out
+	var _ map[transfer.Outcome]bool
+	var _ string = new(transfer.Outcome).Code
+	var _ bool = new(transfer.Outcome).Changed
+	var _ bool = new(transfer.Outcome).Insufficient
+	var _ bool = new(transfer.Outcome).Contradicts
+	var _ error = new(transfer.Outcome).Err
+	var _ reservation.HandedOver = new(transfer.Outcome).Handed
+	var _ transfer.Pair
+	var _ transfer.Transfer = new(transfer.Pair).Transfer
+	var _ transfer.Reading = new(transfer.Pair).Donor
+	var _ transfer.Reading = new(transfer.Pair).Receiver
+	var _ bool = new(transfer.Pair).Held
+	var _ func() bool = new(transfer.Pair).Frozen
+	var _ func() transfer.Marker = new(transfer.Pair).In
+	var _ func() int64 = new(transfer.Pair).InTransit
+	var _ func() transfer.Marker = new(transfer.Pair).Out
+	var _ func() bool = new(transfer.Pair).Starved
+	var _ func() transfer.Step = new(transfer.Pair).Step
+	var _ func() bool = new(transfer.Pair).Unfinished
+	var _ transfer.Plan
+	var _ transfer.Key = new(transfer.Plan).Key
+	var _ []transfer.Role = new(transfer.Plan).Roles
+	var _ []transfer.Request = new(transfer.Plan).Moves
+	var _ transfer.State = transfer.Planned
+	var _ map[transfer.Planner]bool
+	var _ transfer.Journal = new(transfer.Planner).Journal
+	var _ transfer.Stocks = new(transfer.Planner).Stocks
+	var _ transfer.Drift = new(transfer.Planner).Drift
+	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Plan
+	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Propose
+	var _ func(ctx context.Context, b transfer.Books, r transfer.SupplyRequest) ([]transfer.Transfer, error) = new(transfer.Planner).ProposeSupply
+	var _ func(b transfer.Books, r transfer.SupplyRequest, kind transfer.SupplyKind, coming map[int64]int64) ([]transfer.Transfer, error) = transfer.ProposeInRedis
+	var _ transfer.Query
+	var _ reservation.Scope = new(transfer.Query).Scope
+	var _ []string = new(transfer.Query).Transfers
+	var _ transfer.Verb = transfer.Raise
+	var _ map[transfer.Reader]bool
+	var _ transfer.Journal = new(transfer.Reader).Journal
+	var _ transfer.Stocks = new(transfer.Reader).Stocks
+	var _ func(ctx context.Context, versions []transfer.Version) []transfer.Books = new(transfer.Reader).Books
+	var _ transfer.Reading
+	var _ int64 = new(transfer.Reading).TimeMS
+	var _ string = new(transfer.Reading).State
+	var _ int64 = new(transfer.Reading).RetentionUntilMS
+	var _ int64 = new(transfer.Reading).Initial
+	var _ int64 = new(transfer.Reading).Available
+	var _ int64 = new(transfer.Reading).Reserved
+	var _ map[string]transfer.Marker = new(transfer.Reading).Markers
+	var _ string = new(transfer.Reading).WrongData
+	var _ error = new(transfer.Reading).Err
+	_ = transfer.ReasonDeficit
+	_ = transfer.ReasonRebalance
+	var _ func(before transfer.Look, now transfer.Look, limits transfer.Limits, at time.Time) transfer.Plan = transfer.Rebalance
+	var _ transfer.Rebalancer
+	var _ *transfer.Planner = new(transfer.Rebalancer).Planner
+	var _ transfer.Demand = new(transfer.Rebalancer).Demand
+	var _ transfer.Limits = new(transfer.Rebalancer).Limits
+	var _ string = new(transfer.Rebalancer).Actor
+	_ = new(transfer.Rebalancer).Observe
+	_ = new(transfer.Rebalancer).Apply
+	var _ func(ctx context.Context, f transfer.Filter) ([]transfer.Look, error) = new(transfer.Rebalancer).Looks
+	_ = new(transfer.Rebalancer).Pass
+	{
+		result, _ := new(transfer.Rebalancer).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(transfer.Rebalancer).Pass(*new(context.Context))
+		var _ error = result
+	}
+	var _ map[transfer.RefusedError]bool
+	var _ transfer.Request = new(transfer.RefusedError).Request
+	var _ string = new(transfer.RefusedError).Why
+	var _ func() string = new(transfer.RefusedError).Error
+	var _ map[transfer.Request]bool
+	var _ transfer.Key = new(transfer.Request).Key
+	var _ int64 = new(transfer.Request).Donor
+	var _ int64 = new(transfer.Request).Receiver
+	var _ int64 = new(transfer.Request).Amount
+	var _ string = new(transfer.Request).Reason
+	var _ string = new(transfer.Request).Actor
+	var _ transfer.Verb = transfer.Rest
+	var _ map[transfer.Role]bool
+	var _ int64 = new(transfer.Role).Bucket
+	var _ int64 = new(transfer.Role).Available
+	var _ int64 = new(transfer.Role).Asked
+	var _ int64 = new(transfer.Role).Gives
+	var _ int64 = new(transfer.Role).Gets
+	var _ string = new(transfer.Role).Why
+	var _ int64 = transfer.Shop
+	var _ map[transfer.State]bool
+	_ = transfer.StateGivenUp
+	var _ map[transfer.Step]bool
+	var _ transfer.Verb = new(transfer.Step).Verb
+	var _ int64 = new(transfer.Step).Target
+	var _ transfer.State = new(transfer.Step).State
+	var _ string = new(transfer.Step).Why
+	var _ func(t transfer.Transfer) (transfer.Move, bool) = new(transfer.Step).Move
+	var _ interface {
+		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
+	} = *new(transfer.Stocks)
+	var _ transfer.Stocks = interface {
+		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
+	}(nil)
+	var _ transfer.Verb = transfer.Strand
+	var _ func(rows []transfer.Transfer) (units int64) = transfer.Supplied
+	var _ interface {
+		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
+	} = *new(transfer.SupplyJournal)
+	var _ transfer.SupplyJournal = interface {
+		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
+	}(nil)
+	var _ map[transfer.SupplyKind]bool
+	var _ map[transfer.SupplyRequest]bool
+	var _ transfer.Key = new(transfer.SupplyRequest).Key
+	var _ int64 = new(transfer.SupplyRequest).Units
+	var _ *int64 = new(transfer.SupplyRequest).Bucket
+	var _ string = new(transfer.SupplyRequest).ID
+	var _ string = new(transfer.SupplyRequest).Actor
+	var _ string = new(transfer.SupplyRequest).Reason
+	var _ *int64 = new(transfer.SupplyRequest).From
+	_ = transfer.TaskConflict
+	_ = transfer.TaskStranded
+	var _ interface {
+		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
+	} = *new(transfer.Tasks)
+	var _ transfer.Tasks = interface {
+		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
+	}(nil)
+	var _ transfer.Verb = transfer.TopUp
+	var _ map[transfer.Transfer]bool
+	var _ string = new(transfer.Transfer).ID
+	var _ transfer.Key = new(transfer.Transfer).Key
+	var _ int64 = new(transfer.Transfer).Donor
+	var _ int64 = new(transfer.Transfer).Receiver
+	var _ int64 = new(transfer.Transfer).Amount
+	var _ transfer.State = new(transfer.Transfer).State
+	var _ string = new(transfer.Transfer).Reason
+	var _ string = new(transfer.Transfer).CreatedBy
+	var _ time.Time = new(transfer.Transfer).CreatedAt
+	var _ time.Time = new(transfer.Transfer).UpdatedAt
+	var _ int64 = new(transfer.Transfer).Booked
+	var _ string = new(transfer.Transfer).RequestID
+	var _ string = new(transfer.Transfer).RefundOf
+	var _ transfer.SupplyKind = new(transfer.Transfer).Kind
+	var _ func() reservation.Scope = new(transfer.Transfer).DonorScope
+	var _ func() bool = new(transfer.Transfer).IsSupply
+	var _ func() bool = new(transfer.Transfer).Open
+	var _ func() reservation.Scope = new(transfer.Transfer).ReceiverScope
+	var _ func() reservation.Scope = new(transfer.Transfer).Scope
+	var _ func() int64 = new(transfer.Transfer).Units
+	var _ map[transfer.Verb]bool
+	var _ transfer.Version
+	var _ transfer.Key = new(transfer.Version).Key
+	var _ int64 = new(transfer.Version).Allocated
+	var _ int64 = new(transfer.Version).Count
+	var _ time.Time = new(transfer.Version).StartsAt
+	var _ time.Time = new(transfer.Version).EndsAt
+	var _ time.Time = new(transfer.Version).RetentionUntil
+	var _ time.Time = new(transfer.Version).ReadAt
+	var _ []transfer.Bucket = new(transfer.Version).Buckets
+	var _ []transfer.Transfer = new(transfer.Version).Transfers
+	var _ func(readings []transfer.Reading) transfer.Books = new(transfer.Version).Keep
+	var _ func(donor int64, receiver int64) bool = new(transfer.Version).MayTransfer
+	var _ func() []transfer.Query = new(transfer.Version).Queries
+	var _ func() int64 = new(transfer.Version).Total
+	var _ transfer.Verb = transfer.Wait
+	var _ transfer.SupplyKind = transfer.Withheld
+	var _ transfer.Worker
+	var _ transfer.Journal = new(transfer.Worker).Journal
+	var _ transfer.Stocks = new(transfer.Worker).Stocks
+	var _ transfer.Drift = new(transfer.Worker).Drift
+	var _ transfer.Tasks = new(transfer.Worker).Tasks
+	_ = new(transfer.Worker).Observe
+	var _ func(transfer.Pair) bool = new(transfer.Worker).Only
+	_ = new(transfer.Worker).Drive
+	{
+		result, _ := new(transfer.Worker).Drive(*new(context.Context), *new(transfer.Filter))
+		_ = result
+	}
+	{
+		_, result := new(transfer.Worker).Drive(*new(context.Context), *new(transfer.Filter))
+		var _ error = result
+	}
+	_ = new(transfer.Worker).Pass
+	{
+		result, _ := new(transfer.Worker).Pass(*new(context.Context))
+		_ = result
+	}
+	{
+		_, result := new(transfer.Worker).Pass(*new(context.Context))
+		var _ error = result
+	}
 	var _ map[reconcile.Acceptance]bool
 	var _ string = new(reconcile.Acceptance).Check
 	var _ reservation.Scope = new(reconcile.Acceptance).Scope
@@ -2185,44 +3079,43 @@ func _() {
 	var _ int = new(reconcile.Waiting).Count
 	var _ int64 = new(reconcile.Waiting).LongestMS
 	var _ []string = new(reconcile.Waiting).Sample
-	var _ func(before *reconcile.Report, after *reconcile.Report) changes.Diff = changes.Between
-	var _ map[changes.Changed]bool
-	var _ reconcile.Verdict = new(changes.Changed).Old
-	var _ reconcile.Verdict = new(changes.Changed).New
-	var _ changes.Diff
-	var _ int = new(changes.Diff).Schema
-	var _ changes.Run = new(changes.Diff).Old
-	var _ changes.Run = new(changes.Diff).New
-	var _ []reconcile.Finding = new(changes.Diff).Appeared
-	var _ []reconcile.Finding = new(changes.Diff).Gone
-	var _ []reconcile.Finding = new(changes.Diff).Persist
-	var _ []reconcile.Finding = new(changes.Diff).Unclear
-	var _ []string = new(changes.Diff).Truncated
-	var _ []changes.ScopeDiff = new(changes.Diff).Scopes
-	var _ map[changes.NumberDiff]bool
-	var _ string = new(changes.NumberDiff).Name
-	var _ *int64 = new(changes.NumberDiff).Old
-	var _ *int64 = new(changes.NumberDiff).New
-	var _ map[changes.Run]bool
-	var _ string = new(changes.Run).RunID
-	var _ string = new(changes.Run).Mode
-	var _ time.Time = new(changes.Run).FinishedAt
-	var _ reconcile.Verdict = new(changes.Run).Verdict
-	var _ int = new(changes.Run).Findings
-	_ = changes.SchemaVersion
-	_ = changes.ScopeAdded
-	_ = changes.ScopeChanged
-	var _ changes.ScopeDiff
-	var _ reconcile.Scope = new(changes.ScopeDiff).Scope
-	var _ string = new(changes.ScopeDiff).ActivityID
-	var _ string = new(changes.ScopeDiff).SKUID
-	var _ int64 = new(changes.ScopeDiff).Version
-	var _ int64 = new(changes.ScopeDiff).Bucket
-	var _ string = new(changes.ScopeDiff).Change
-	var _ changes.Changed = new(changes.ScopeDiff).Verdict
-	var _ []changes.NumberDiff = new(changes.ScopeDiff).Numbers
-	var _ func() reservation.Scope = new(changes.ScopeDiff).Reservation
-	_ = changes.ScopeRemoved
+	var _ func(ctx context.Context, url string) (warnings []string, err error) = migrations.BackupWarnings
+	var _ func(ctx context.Context, db migrations.Querier) error = migrations.Check
+	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Down
+	var _ map[migrations.EvidenceError]bool
+	var _ string = new(migrations.EvidenceError).Reason
+	var _ func() string = new(migrations.EvidenceError).Error
+	var _ migrations.EvidenceResult
+	var _ []string = new(migrations.EvidenceResult).Problems
+	var _ func(ctx context.Context, url string, query string) (migrations.EvidenceResult, error) = migrations.InstallEvidence
+	var _ func() int64 = migrations.Latest
+	var _ map[migrations.Migration]bool
+	var _ string = new(migrations.Migration).Set
+	var _ int64 = new(migrations.Migration).Version
+	var _ string = new(migrations.Migration).Name
+	var _ bool = new(migrations.Migration).Applied
+	var _ time.Time = new(migrations.Migration).AppliedAt
+	var _ map[migrations.Options]bool
+	var _ bool = new(migrations.Options).WithReference
+	var _ interface {
+		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	} = *new(migrations.Querier)
+	var _ migrations.Querier = interface {
+		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	}(nil)
+	var _ func(ctx context.Context, url string) error = migrations.RestoreGrants
+	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.ResumeEvidence
+	var _ map[migrations.SchemaTooNewError]bool
+	var _ int64 = new(migrations.SchemaTooNewError).Have
+	var _ int64 = new(migrations.SchemaTooNewError).Want
+	var _ func() string = new(migrations.SchemaTooNewError).Error
+	var _ map[migrations.SchemaTooOldError]bool
+	var _ int64 = new(migrations.SchemaTooOldError).Have
+	var _ int64 = new(migrations.SchemaTooOldError).Want
+	var _ func() string = new(migrations.SchemaTooOldError).Error
+	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
+	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
+	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
 	_ = render.AcceptedTexts
 	{
 		result := render.AcceptedTexts(*new(*reconcile.Report))
@@ -2346,582 +3239,6 @@ func _() {
 	var _ func(w io.Writer, language string, width int, r *reconcile.Report) error = render.WriteBrief
 	var _ func(w io.Writer, format string, language string, r *reconcile.Report) error = render.WriteIn
 	var _ func(w io.Writer, format string, language string, zone *time.Location, r *reconcile.Report) error = render.WriteInZone
-	var _ map[reservation.AcceptedEdit]bool
-	var _ reservation.Scope = new(reservation.AcceptedEdit).Home
-	var _ string = new(reservation.AcceptedEdit).Digest
-	var _ reservation.Action
-	var _ int = new(reservation.Action).Row
-	var _ reservation.Verb = new(reservation.Action).Verb
-	var _ []reservation.Status = new(reservation.Action).Path
-	var _ string = new(reservation.Action).Cause
-	var _ int64 = new(reservation.Action).DeferMS
-	var _ *reservation.Task = new(reservation.Action).Task
-	var _ func(m reservation.Member, index reservation.Index, orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Action).Effects
-	var _ func(total int64, buckets int64) []int64 = reservation.Allocation
-	var _ reservation.Result = reservation.Already
-	var _ map[reservation.Applied]bool
-	var _ reservation.Effect = new(reservation.Applied).Effect
-	var _ reservation.Result = new(reservation.Applied).Result
-	var _ string = new(reservation.Applied).Code
-	var _ reservation.Status = new(reservation.Applied).Status
-	var _ error = new(reservation.Applied).Err
-	var _ reservation.HandedOver = new(reservation.Applied).Handed
-	var _ func() bool = new(reservation.Applied).Done
-	var _ func(cause string) bool = reservation.AsksAtOnce
-	var _ map[reservation.Bucket]bool
-	var _ int64 = new(reservation.Bucket).ID
-	var _ int64 = new(reservation.Bucket).Initial
-	var _ bool = new(reservation.Bucket).Confirmed
-	var _ bool = new(reservation.Bucket).Expired
-	var _ int64 = new(reservation.Bucket).RetentionMS
-	var _ string = new(reservation.Bucket).State
-	var _ bool = new(reservation.Bucket).Held
-	var _ int64 = new(reservation.Bucket).Supplied
-	var _ func(activityID string, skuID string, userID string, buckets int64) int64 = reservation.BucketOf
-	var _ func(from reservation.Status, to reservation.Status) bool = reservation.CanTransition
-	_ = reservation.CauseBodyNone
-	_ = reservation.CauseBucketsDisagree
-	_ = reservation.CauseControlNotMade
-	_ = reservation.CauseDiscovered
-	_ = reservation.CauseDuplicateOrder
-	_ = reservation.CauseEndOutOfRange
-	_ = reservation.CauseFieldUnusable
-	_ = reservation.CauseMessageDiffers
-	_ = reservation.CauseNoLaterOrder
-	_ = reservation.CauseNoMessagesHere
-	_ = reservation.CauseNoOrderYet
-	_ = reservation.CauseNoOrdersHere
-	_ = reservation.CauseNotProbed
-	_ = reservation.CauseOnSale
-	_ = reservation.CauseOrderAfterFence
-	_ = reservation.CauseOrderMissing
-	_ = reservation.CauseOrderScopeMismatch
-	_ = reservation.CauseOrderWithoutClaim
-	_ = reservation.CauseOrdersUnclaimed
-	_ = reservation.CauseProbeDue
-	_ = reservation.CauseProbeSent
-	_ = reservation.CauseRedisLostIt
-	_ = reservation.CauseRegistrationLost
-	_ = reservation.CauseRejectedInRedis
-	_ = reservation.CauseRescheduleUndone
-	_ = reservation.CauseRetentionChanged
-	_ = reservation.CauseRetentionPassed
-	_ = reservation.CauseSoldOut
-	_ = reservation.CauseUnknownOrderStatus
-	var _ reservation.Result = reservation.Changed
-	var _ map[reservation.Claim]bool
-	var _ reservation.Outcome = new(reservation.Claim).Outcome
-	var _ string = new(reservation.Claim).ActivityID
-	var _ string = new(reservation.Claim).SKUID
-	var _ int64 = new(reservation.Claim).Version
-	var _ int64 = new(reservation.Claim).Bucket
-	var _ string = new(reservation.Claim).UserID
-	var _ string = new(reservation.Claim).OrderID
-	var _ string = new(reservation.Claim).Reason
-	var _ string = new(reservation.Claim).ClaimedBy
-	var _ time.Time = new(reservation.Claim).ClaimedAt
-	var _ func(s reservation.Scope, userID string, record reservation.Record) reservation.OrderEvidence = reservation.ClassifyOrders
-	_ = reservation.ConfirmAuto
-	_ = reservation.ConfirmManual
-	var _ func(activityID string) string = reservation.CurrentVersionKey
-	_ = reservation.DeadLetterHold
-	_ = reservation.DeadLetterRelease
-	var _ func(in reservation.Input) reservation.Action = reservation.Decide
-	var _ func(in reservation.Input) (a reservation.Action, ok bool) = reservation.DecideEarly
-	_ = reservation.DefaultBody
-	_ = reservation.DefaultKey
-	var _ reservation.Keyspace = reservation.DefaultKeyspace
-	var _ func() reservation.Policy = reservation.DefaultPolicy
-	var _ map[reservation.Effect]bool
-	var _ reservation.Op = new(reservation.Effect).Op
-	var _ reservation.Scope = new(reservation.Effect).Scope
-	var _ string = new(reservation.Effect).ID
-	var _ reservation.Status = new(reservation.Effect).To
-	var _ string = new(reservation.Effect).MessageID
-	var _ string = new(reservation.Effect).OrderID
-	var _ string = new(reservation.Effect).ErrorCode
-	var _ string = new(reservation.Effect).Position
-	var _ string = new(reservation.Effect).UserID
-	var _ string = new(reservation.Effect).Reason
-	var _ reservation.Index = new(reservation.Effect).Index
-	var _ string = new(reservation.Effect).Expected
-	var _ int64 = new(reservation.Effect).AtMS
-	var _ reservation.SendRecord = new(reservation.Effect).Record
-	var _ string = new(reservation.Effect).RequestID
-	var _ *reservation.Takers = new(reservation.Effect).Takers
-	var _ error = reservation.ErrInvalidID
-	_ = reservation.ExpectAny
-	_ = reservation.ExpectMissing
-	var _ reservation.Result = reservation.Failed
-	var _ map[reservation.FenceRequest]bool
-	var _ string = new(reservation.FenceRequest).ID
-	var _ reservation.Scope = new(reservation.FenceRequest).Scope
-	var _ map[reservation.FenceResult]bool
-	var _ string = new(reservation.FenceResult).ID
-	var _ bool = new(reservation.FenceResult).Known
-	var _ bool = new(reservation.FenceResult).Won
-	var _ reservation.Outcome = new(reservation.FenceResult).Outcome
-	var _ string = new(reservation.FenceResult).OrderID
-	var _ []string = reservation.Fields
-	var _ map[reservation.HandedOver]bool
-	var _ bool = new(reservation.HandedOver).Needless
-	var _ int = new(reservation.HandedOver).Orders
-	_ = reservation.IDLength
-	var _ map[reservation.ImportedBucket]bool
-	var _ int64 = new(reservation.ImportedBucket).ID
-	var _ string = new(reservation.ImportedBucket).State
-	var _ bool = new(reservation.ImportedBucket).ByOwner
-	var _ reservation.ImportedVersion
-	var _ reservation.VersionID = new(reservation.ImportedVersion).VersionID
-	var _ string = new(reservation.ImportedVersion).ActivityID
-	var _ string = new(reservation.ImportedVersion).SKUID
-	var _ int64 = new(reservation.ImportedVersion).Version
-	var _ int64 = new(reservation.ImportedVersion).StartsMS
-	var _ int64 = new(reservation.ImportedVersion).EndsMS
-	var _ int64 = new(reservation.ImportedVersion).RetentionMS
-	var _ []reservation.ImportedBucket = new(reservation.ImportedVersion).Buckets
-	var _ bool = new(reservation.ImportedVersion).Rescheduled
-	var _ bool = new(reservation.ImportedVersion).NoOwner
-	var _ bool = new(reservation.ImportedVersion).LongerAccepted
-	var _ func(metas []reservation.Meta, now time.Time) reservation.OwnerChange = new(reservation.ImportedVersion).Follow
-	var _ func(now time.Time) bool = new(reservation.ImportedVersion).NearsItsRetention
-	var _ func(bucket int64) reservation.Scope = new(reservation.ImportedVersion).Scope
-	var _ func() []reservation.Scope = new(reservation.ImportedVersion).Scopes
-	var _ func() reservation.Selection = new(reservation.ImportedVersion).Selection
-	var _ func() string = new(reservation.ImportedVersion).String
-	var _ map[reservation.Index]bool
-	var _ map[reservation.Input]bool
-	var _ reservation.Member = new(reservation.Input).Member
-	var _ reservation.OrderEvidence = new(reservation.Input).Orders
-	var _ reservation.MessageEvidence = new(reservation.Input).Messages
-	var _ int64 = new(reservation.Input).NowMS
-	var _ int64 = new(reservation.Input).Refusals
-	var _ reservation.Policy = new(reservation.Input).Policy
-	var _ bool = new(reservation.Input).EarlySendBlocked
-	var _ func() bool = new(reservation.Input).Stuck
-	var _ map[reservation.Keyspace]bool
-	var _ func(activityID string) string = new(reservation.Keyspace).CurrentVersion
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Events
-	var _ func(s reservation.Scope, index reservation.Index) string = new(reservation.Keyspace).Index
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Meta
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Postgres
-	var _ func(s reservation.Scope, requestID string) string = new(reservation.Keyspace).Request
-	var _ func(s reservation.Scope, shard int) string = new(reservation.Keyspace).RequestShard
-	var _ func(s reservation.Scope, reservationID string) string = new(reservation.Keyspace).Reservation
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).SoldOut
-	var _ func(s reservation.Scope) string = new(reservation.Keyspace).Stock
-	var _ func() string = new(reservation.Keyspace).String
-	var _ func(s reservation.Scope, transferID string) string = new(reservation.Keyspace).Transfer
-	var _ func(s reservation.Scope, userID string) string = new(reservation.Keyspace).User
-	var _ func() error = new(reservation.Keyspace).Validate
-	_ = reservation.LostMessageRelease
-	_ = reservation.LostMessageResend
-	var _ map[reservation.MalformedError]bool
-	var _ string = new(reservation.MalformedError).Cause
-	var _ string = new(reservation.MalformedError).Field
-	var _ func() string = new(reservation.MalformedError).Error
-	var _ map[reservation.MarkReply]bool
-	var _ bool = new(reservation.MarkReply).Done
-	var _ string = new(reservation.MarkReply).Code
-	var _ error = new(reservation.MarkReply).Err
-	var _ map[reservation.MarkRequest]bool
-	var _ reservation.Ref = new(reservation.MarkRequest).Ref
-	var _ reservation.Scope = new(reservation.MarkRequest).Scope
-	var _ string = new(reservation.MarkRequest).ID
-	var _ string = new(reservation.MarkRequest).UserID
-	var _ string = new(reservation.MarkRequest).Seen
-	var _ int64 = reservation.MaxNumber
-	var _ map[reservation.Member]bool
-	var _ reservation.Scope = new(reservation.Member).Scope
-	var _ string = new(reservation.Member).ID
-	var _ bool = new(reservation.Member).Missing
-	var _ reservation.Reservation = new(reservation.Member).Reservation
-	var _ *reservation.MalformedError = new(reservation.Member).Malformed
-	var _ bool = new(reservation.Member).InPending
-	var _ int64 = new(reservation.Member).PendingScoreMS
-	var _ bool = new(reservation.Member).InExpiry
-	var _ int64 = new(reservation.Member).ExpiryScoreMS
-	var _ func(index reservation.Index, atMS int64) reservation.Effect = new(reservation.Member).Defer
-	var _ func() reservation.Reservation = new(reservation.Member).InScope
-	var _ func(orders reservation.OrderEvidence) []reservation.Effect = new(reservation.Member).Renumber
-	var _ reservation.MessageState = reservation.MessageAbsent
-	var _ reservation.MessageState = reservation.MessageConsumed
-	var _ reservation.MessageState = reservation.MessageDead
-	var _ map[reservation.MessageEvidence]bool
-	var _ reservation.MessageState = new(reservation.MessageEvidence).State
-	var _ int64 = new(reservation.MessageEvidence).SinceMS
-	var _ string = new(reservation.MessageEvidence).Cause
-	var _ string = new(reservation.MessageEvidence).Detail
-	var _ reservation.Senders = new(reservation.MessageEvidence).Senders
-	var _ reservation.Probing = new(reservation.MessageEvidence).Probing
-	var _ int64 = new(reservation.MessageEvidence).AgainMS
-	var _ bool = new(reservation.MessageEvidence).OlderDeleted
-	var _ func() bool = new(reservation.MessageEvidence).Deleted
-	var _ func(other reservation.MessageEvidence) reservation.MessageEvidence = new(reservation.MessageEvidence).Stronger
-	var _ func() bool = new(reservation.MessageEvidence).Unread
-	var _ func(reservationID string) string = reservation.MessageID
-	var _ reservation.MessageState = reservation.MessagePending
-	var _ map[reservation.MessageQuery]bool
-	var _ string = new(reservation.MessageQuery).MessageID
-	var _ int64 = new(reservation.MessageQuery).ReservedAtMS
-	var _ int64 = new(reservation.MessageQuery).Sends
-	var _ string = new(reservation.MessageQuery).Position
-	var _ reservation.Reservation = new(reservation.MessageQuery).Of
-	var _ string = new(reservation.MessageQuery).Key
-	var _ string = new(reservation.MessageQuery).Form
-	var _ bool = new(reservation.MessageQuery).WhoSent
-	var _ reservation.MessageState = reservation.MessageRetrying
-	var _ map[reservation.MessageState]bool
-	var _ reservation.MessageState = reservation.MessageUnknown
-	var _ map[reservation.Meta]bool
-	var _ string = new(reservation.Meta).State
-	var _ int64 = new(reservation.Meta).StartsMS
-	var _ int64 = new(reservation.Meta).EndsMS
-	var _ int64 = new(reservation.Meta).RetentionMS
-	var _ error = new(reservation.Meta).Err
-	var _ map[reservation.Mismatch]bool
-	var _ string = new(reservation.Mismatch).Row
-	var _ string = new(reservation.Mismatch).Field
-	var _ string = new(reservation.Mismatch).Reserved
-	var _ string = new(reservation.Mismatch).Found
-	var _ func(in reservation.Input) bool = reservation.NeedsMessages
-	var _ func(secret []byte, activityID string, skuID string, userID string, requestID string) string = reservation.NewID
-	var _ func(s reservation.Scope, id string, fields map[string]string) reservation.Member = reservation.NewMember
-	var _ func(r reservation.Reservation) reservation.OrderMessage = reservation.NewOrderMessage
-	_ = reservation.NoBody
-	var _ reservation.Probing = reservation.NoProbe
-	_ = reservation.NoticeAvailable
-	_ = reservation.NoticeSoldOut
-	var _ map[reservation.Op]bool
-	var _ func() bool = new(reservation.Op).FreesUnit
-	var _ reservation.Op = reservation.OpCompensate
-	var _ reservation.Op = reservation.OpConfirm
-	var _ reservation.Op = reservation.OpDefer
-	var _ reservation.Op = reservation.OpRecordSend
-	var _ reservation.Op = reservation.OpReindex
-	var _ reservation.Op = reservation.OpRenumber
-	var _ reservation.Op = reservation.OpReturn
-	var _ reservation.Op = reservation.OpTransition
-	var _ reservation.Op = reservation.OpUnindex
-	var _ map[reservation.Order]bool
-	var _ string = new(reservation.Order).OrderID
-	var _ string = new(reservation.Order).RequestID
-	var _ string = new(reservation.Order).ActivityID
-	var _ string = new(reservation.Order).SKUID
-	var _ int64 = new(reservation.Order).Version
-	var _ int64 = new(reservation.Order).Bucket
-	var _ string = new(reservation.Order).UserID
-	var _ bool = new(reservation.Order).Active
-	var _ bool = new(reservation.Order).StatusKnown
-	var _ time.Time = new(reservation.Order).CreatedAt
-	var _ reservation.OrderState = reservation.OrderContradictory
-	var _ map[reservation.OrderEvidence]bool
-	var _ reservation.OrderState = new(reservation.OrderEvidence).State
-	var _ string = new(reservation.OrderEvidence).OrderID
-	var _ bool = new(reservation.OrderEvidence).Active
-	var _ string = new(reservation.OrderEvidence).Cause
-	var _ string = new(reservation.OrderEvidence).Reason
-	var _ func(noted string) bool = new(reservation.OrderEvidence).Supersedes
-	var _ reservation.OrderState = reservation.OrderExists
-	var _ reservation.OrderState = reservation.OrderFenced
-	var _ map[reservation.OrderMessage]bool
-	var _ int = new(reservation.OrderMessage).SchemaVersion
-	var _ string = new(reservation.OrderMessage).MessageID
-	var _ string = new(reservation.OrderMessage).ReservationID
-	var _ string = new(reservation.OrderMessage).RequestID
-	var _ string = new(reservation.OrderMessage).ActivityID
-	var _ string = new(reservation.OrderMessage).SKUID
-	var _ string = new(reservation.OrderMessage).UserID
-	var _ int64 = new(reservation.OrderMessage).ActivityVersion
-	var _ int64 = new(reservation.OrderMessage).BucketID
-	var _ int64 = new(reservation.OrderMessage).ReservedAtMS
-	var _ func() ([]byte, error) = new(reservation.OrderMessage).Marshal
-	var _ func() reservation.Scope = new(reservation.OrderMessage).Scope
-	var _ reservation.OrderState = reservation.OrderNone
-	var _ reservation.OrderState = reservation.OrderRejected
-	var _ map[reservation.OrderState]bool
-	var _ reservation.OrderState = reservation.OrderUnknown
-	var _ map[reservation.Outcome]bool
-	var _ reservation.Outcome = reservation.OutcomeFenced
-	var _ reservation.Outcome = reservation.OutcomeOrder
-	var _ reservation.Outcome = reservation.OutcomeRejected
-	var _ map[reservation.OwnFields]bool
-	var _ func() iter.Seq2[string, string] = new(reservation.OwnFields).All
-	var _ reservation.OwnerChange
-	var _ string = new(reservation.OwnerChange).State
-	var _ []int64 = new(reservation.OwnerChange).Buckets
-	var _ int64 = new(reservation.OwnerChange).StartsMS
-	var _ int64 = new(reservation.OwnerChange).EndsMS
-	var _ int64 = new(reservation.OwnerChange).RetentionMS
-	var _ bool = new(reservation.OwnerChange).Dropped
-	var _ string = new(reservation.OwnerChange).Fault
-	var _ string = new(reservation.OwnerChange).Why
-	var _ reservation.Page
-	var _ reservation.Scope = new(reservation.Page).Scope
-	var _ reservation.Index = new(reservation.Page).Index
-	var _ int64 = new(reservation.Page).NowMS
-	var _ []reservation.Member = new(reservation.Page).Members
-	var _ func() []string = new(reservation.Page).NeedOrders
-	var _ func(s reservation.Scope, id string, fields map[string]string) (reservation.Reservation, error) = reservation.Parse
-	var _ func(text string) (*reservation.Template, error) = reservation.ParseBody
-	var _ func(text string) (*reservation.Template, error) = reservation.ParseKey
-	var _ func(text string) (int64, error) = reservation.ParseNumber
-	var _ func(body []byte) (reservation.OrderMessage, error) = reservation.ParseOrderMessage
-	var _ func(text string) (*reservation.Template, error) = reservation.ParseProperty
-	var _ func(value string) (reservation.RequestResult, error) = reservation.ParseRequestResult
-	var _ func(tag string) (reservation.Scope, error) = reservation.ParseTag
-	var _ func(from reservation.Status, to reservation.Status) []reservation.Status = reservation.Path
-	var _ map[reservation.Policy]bool
-	var _ time.Duration = new(reservation.Policy).SendGrace
-	var _ time.Duration = new(reservation.Policy).Settle
-	var _ time.Duration = new(reservation.Policy).Recheck
-	var _ time.Duration = new(reservation.Policy).FirstLook
-	var _ string = new(reservation.Policy).LostMessage
-	var _ int64 = new(reservation.Policy).MaxResends
-	var _ string = new(reservation.Policy).DeadLetter
-	var _ time.Duration = new(reservation.Policy).DeadLetterAfter
-	var _ string = new(reservation.Policy).Confirm
-	var _ time.Duration = new(reservation.Policy).EscalateAfter
-	var _ string = new(reservation.Policy).Unsent
-	var _ int64 = new(reservation.Policy).MaxRefusals
-	var _ time.Duration = new(reservation.Policy).BackoffMin
-	var _ time.Duration = new(reservation.Policy).BackoffMax
-	var _ *reservation.Template = new(reservation.Policy).Key
-	var _ *reservation.Template = new(reservation.Policy).Body
-	var _ func(id string, attempt int64) time.Duration = new(reservation.Policy).Backoff
-	var _ func() reservation.Policy = new(reservation.Policy).DuringOutage
-	var _ func() error = new(reservation.Policy).Validate
-	var _ reservation.Probing = reservation.ProbeAllowed
-	var _ reservation.Probing = reservation.ProbeNeeded
-	var _ map[reservation.Probing]bool
-	var _ reservation.Record
-	var _ *reservation.Claim = new(reservation.Record).Claim
-	var _ []reservation.Order = new(reservation.Record).Orders
-	var _ *reservation.AcceptedEdit = new(reservation.Record).Edit
-	var _ func() string = new(reservation.Record).Digest
-	var _ func() (home reservation.Scope, accepted bool) = new(reservation.Record).EditedFrom
-	var _ func(s reservation.Scope, userID string) (all []reservation.Mismatch) = new(reservation.Record).Mismatches
-	var _ func() string = new(reservation.Record).OwnerDigest
-	var _ reservation.SendRecord = reservation.RecordResend
-	var _ reservation.SendRecord = reservation.RecordSend
-	var _ reservation.SendRecord = reservation.RecordStored
-	var _ func() []string = reservation.RecountedKinds
-	var _ map[reservation.Ref]bool
-	var _ reservation.Scope = new(reservation.Ref).Scope
-	var _ string = new(reservation.Ref).ID
-	var _ reservation.Result = reservation.Refused
-	var _ reservation.ReleaseAccount
-	var _ int64 = new(reservation.ReleaseAccount).Total
-	var _ int64 = new(reservation.ReleaseAccount).Found
-	var _ int64 = new(reservation.ReleaseAccount).Restored
-	var _ []reservation.Vanished = new(reservation.ReleaseAccount).Vanished
-	var _ func() int64 = new(reservation.ReleaseAccount).Missing
-	var _ map[reservation.RequestResult]bool
-	var _ int64 = new(reservation.RequestResult).Code
-	var _ string = new(reservation.RequestResult).ReservationID
-	var _ int64 = new(reservation.RequestResult).Remaining
-	var _ string = new(reservation.RequestResult).Status
-	var _ string = new(reservation.RequestResult).UserID
-	var _ func() bool = new(reservation.RequestResult).Accepted
-	var _ func(reservationID string) bool = new(reservation.RequestResult).Accepts
-	var _ func(value string) string = reservation.RequestResultWithoutUser
-	var _ func(requestID string) int = reservation.RequestShard
-	_ = reservation.RequestShards
-	var _ map[reservation.Reservation]bool
-	var _ string = new(reservation.Reservation).ID
-	var _ string = new(reservation.Reservation).RequestID
-	var _ string = new(reservation.Reservation).MessageID
-	var _ string = new(reservation.Reservation).ActivityID
-	var _ string = new(reservation.Reservation).SKUID
-	var _ string = new(reservation.Reservation).UserID
-	var _ int64 = new(reservation.Reservation).Version
-	var _ int64 = new(reservation.Reservation).Bucket
-	var _ reservation.Status = new(reservation.Reservation).Status
-	var _ int64 = new(reservation.Reservation).ReservedAtMS
-	var _ int64 = new(reservation.Reservation).ExpiresAtMS
-	var _ int64 = new(reservation.Reservation).UpdatedAtMS
-	var _ string = new(reservation.Reservation).OrderID
-	var _ string = new(reservation.Reservation).ErrorCode
-	var _ string = new(reservation.Reservation).ReleaseReason
-	var _ int64 = new(reservation.Reservation).ReleasedAtMS
-	var _ int64 = new(reservation.Reservation).SchemaVersion
-	var _ int64 = new(reservation.Reservation).RetryCount
-	var _ int64 = new(reservation.Reservation).SendCount
-	var _ int64 = new(reservation.Reservation).ResendCount
-	var _ int64 = new(reservation.Reservation).LastSentAtMS
-	var _ string = new(reservation.Reservation).Position
-	var _ reservation.OwnFields = new(reservation.Reservation).Own
-	var _ func(name string) (string, bool) = new(reservation.Reservation).Field
-	var _ func() int64 = new(reservation.Reservation).LastAttemptMS
-	var _ func() reservation.MessageQuery = new(reservation.Reservation).MessageQuery
-	var _ func() reservation.Scope = new(reservation.Reservation).Scope
-	var _ reservation.Index = reservation.ReservationExpiry
-	var _ map[reservation.RestoreReply]bool
-	var _ bool = new(reservation.RestoreReply).Done
-	var _ bool = new(reservation.RestoreReply).Deficit
-	var _ string = new(reservation.RestoreReply).Code
-	var _ int64 = new(reservation.RestoreReply).Available
-	var _ error = new(reservation.RestoreReply).Err
-	var _ map[reservation.RestoreRequest]bool
-	var _ reservation.Ref = new(reservation.RestoreRequest).Ref
-	var _ reservation.Scope = new(reservation.RestoreRequest).Scope
-	var _ string = new(reservation.RestoreRequest).ID
-	var _ reservation.Order = new(reservation.RestoreRequest).Order
-	var _ bool = new(reservation.RestoreRequest).Counted
-	var _ map[reservation.Result]bool
-	var _ func(nowMS int64, registeredMS int64, inRedisMS int64) bool = reservation.RetentionOver
-	_ = reservation.RowOrphan
-	var _ map[reservation.Scope]bool
-	var _ string = new(reservation.Scope).ActivityID
-	var _ string = new(reservation.Scope).SKUID
-	var _ int64 = new(reservation.Scope).Version
-	var _ int64 = new(reservation.Scope).Bucket
-	var _ func() string = new(reservation.Scope).EventsChannel
-	var _ func(index reservation.Index) string = new(reservation.Scope).IndexKey
-	var _ func() string = new(reservation.Scope).MetaKey
-	var _ func() string = new(reservation.Scope).PostgresKey
-	var _ func(requestID string) string = new(reservation.Scope).RequestKey
-	var _ func(shard int) string = new(reservation.Scope).RequestShardKey
-	var _ func(reservationID string) string = new(reservation.Scope).ReservationKey
-	var _ func() reservation.Selection = new(reservation.Scope).Selection
-	var _ func() string = new(reservation.Scope).SoldOutKey
-	var _ func() string = new(reservation.Scope).StockKey
-	var _ func() string = new(reservation.Scope).String
-	var _ func() string = new(reservation.Scope).Tag
-	var _ func(transferID string) string = new(reservation.Scope).TransferKey
-	var _ func(userID string) string = new(reservation.Scope).UserKey
-	var _ func() error = new(reservation.Scope).Validate
-	var _ func() reservation.VersionID = new(reservation.Scope).VersionID
-	_ = reservation.ScopeActive
-	_ = reservation.ScopeClosed
-	_ = reservation.ScopePaused
-	_ = reservation.ScopePrepared
-	var _ map[reservation.Selection]bool
-	var _ string = new(reservation.Selection).ActivityID
-	var _ string = new(reservation.Selection).SKUID
-	var _ *int64 = new(reservation.Selection).Version
-	var _ *int64 = new(reservation.Selection).Bucket
-	var _ func() bool = new(reservation.Selection).All
-	var _ func(s reservation.Scope) bool = new(reservation.Selection).Matches
-	var _ map[reservation.SendOutcome]bool
-	var _ reservation.Index = reservation.SendPending
-	var _ map[reservation.SendRecord]bool
-	var _ reservation.SendOutcome = reservation.SendRefused
-	var _ map[reservation.SendResult]bool
-	var _ reservation.SendOutcome = new(reservation.SendResult).Outcome
-	var _ string = new(reservation.SendResult).Position
-	var _ string = new(reservation.SendResult).Cause
-	var _ error = new(reservation.SendResult).Err
-	var _ reservation.SendOutcome = reservation.SendStored
-	var _ reservation.SendOutcome = reservation.SendUnavailable
-	var _ reservation.SendOutcome = reservation.SendUnknown
-	var _ reservation.SendOutcome = reservation.SendWithheld
-	var _ map[reservation.Senders]bool
-	var _ func() bool = new(reservation.Senders).OnlyDaemon
-	var _ reservation.Senders = reservation.SentByDaemon
-	var _ reservation.Senders = reservation.SentByGateway
-	var _ reservation.Senders = reservation.SentInOtherForm
-	var _ map[reservation.Status]bool
-	var _ func() bool = new(reservation.Status).Known
-	var _ func() bool = new(reservation.Status).Releasing
-	var _ func() bool = new(reservation.Status).Terminal
-	var _ func() bool = new(reservation.Status).Unsent
-	var _ reservation.Status = reservation.StatusEnqueued
-	var _ reservation.Status = reservation.StatusOrderCreated
-	var _ reservation.Status = reservation.StatusRejected
-	var _ reservation.Status = reservation.StatusReleasePending
-	var _ reservation.Status = reservation.StatusReleased
-	var _ reservation.Status = reservation.StatusReserved
-	var _ reservation.Status = reservation.StatusSendUnknown
-	var _ []reservation.Status = reservation.Statuses
-	var _ map[reservation.TakerLeg]bool
-	var _ string = new(reservation.TakerLeg).TransferID
-	var _ int64 = new(reservation.TakerLeg).Target
-	var _ reservation.Takers
-	var _ []reservation.RestoreRequest = new(reservation.Takers).Orders
-	var _ []reservation.TakerLeg = new(reservation.Takers).Legs
-	var _ map[reservation.Task]bool
-	var _ string = new(reservation.Task).Kind
-	var _ string = new(reservation.Task).Cause
-	var _ func() bool = new(reservation.Task).OfVersion
-	_ = reservation.TaskAllocationMismatch
-	_ = reservation.TaskConfigMissing
-	_ = reservation.TaskConfirmPending
-	_ = reservation.TaskControlFailed
-	_ = reservation.TaskCountDrift
-	_ = reservation.TaskDeadLetter
-	_ = reservation.TaskEvidenceStuck
-	_ = reservation.TaskFenceNotReady
-	_ = reservation.TaskInvariantBroken
-	_ = reservation.TaskMalformed
-	_ = reservation.TaskOrderAfterRelease
-	_ = reservation.TaskOrderWithoutVersion
-	_ = reservation.TaskOrphanMember
-	_ = reservation.TaskPostgresChanged
-	_ = reservation.TaskRejectionStorm
-	_ = reservation.TaskReleaseStorm
-	var _ reservation.TaskReport
-	var _ string = new(reservation.TaskReport).Kind
-	var _ string = new(reservation.TaskReport).Scope
-	var _ string = new(reservation.TaskReport).Cause
-	var _ int = new(reservation.TaskReport).Count
-	var _ []string = new(reservation.TaskReport).Sample
-	var _ string = new(reservation.TaskReport).Detail
-	_ = reservation.TaskRestoreImpossible
-	_ = reservation.TaskReturnStorm
-	_ = reservation.TaskReturnsWaiting
-	_ = reservation.TaskSendBlocked
-	_ = reservation.TaskSendRefused
-	_ = reservation.TaskTransferConflict
-	_ = reservation.TaskTransferStranded
-	_ = reservation.TaskUnregisteredScope
-	var _ reservation.Template
-	var _ func(r reservation.Reservation) (string, error) = new(reservation.Template).Render
-	var _ func(cause string) bool = reservation.Unbuildable
-	var _ map[reservation.UnbuildableError]bool
-	var _ string = new(reservation.UnbuildableError).Cause
-	var _ string = new(reservation.UnbuildableError).Field
-	var _ func() string = new(reservation.UnbuildableError).Error
-	var _ func(cause string) reservation.MessageEvidence = reservation.UnknownMessages
-	var _ func(cause string) reservation.OrderEvidence = reservation.UnknownOrders
-	_ = reservation.UnsentRelease
-	_ = reservation.UnsentResend
-	var _ func(id string) error = reservation.ValidateBuyerID
-	var _ func(id string) error = reservation.ValidateID
-	var _ func(id string) error = reservation.ValidateMessageID
-	var _ func(id string) error = reservation.ValidateSaleID
-	var _ map[reservation.Vanished]bool
-	var _ string = new(reservation.Vanished).ID
-	var _ bool = new(reservation.Vanished).Marked
-	var _ map[reservation.Verb]bool
-	var _ reservation.Verb = reservation.VerbAdvance
-	var _ reservation.Verb = reservation.VerbCompensate
-	var _ reservation.Verb = reservation.VerbConfirm
-	var _ reservation.Verb = reservation.VerbRelease
-	var _ reservation.Verb = reservation.VerbResend
-	var _ reservation.Verb = reservation.VerbSend
-	var _ reservation.Verb = reservation.VerbUnindex
-	var _ reservation.Verb = reservation.VerbWait
-	var _ map[reservation.Version]bool
-	var _ reservation.VersionID = new(reservation.Version).VersionID
-	var _ string = new(reservation.Version).ActivityID
-	var _ string = new(reservation.Version).SKUID
-	var _ int64 = new(reservation.Version).Version
-	var _ int64 = new(reservation.Version).Total
-	var _ int64 = new(reservation.Version).Buckets
-	var _ time.Time = new(reservation.Version).StartsAt
-	var _ time.Time = new(reservation.Version).EndsAt
-	var _ time.Time = new(reservation.Version).RetentionUntil
-	var _ func(bucket int64) reservation.Scope = new(reservation.Version).Scope
-	var _ func() reservation.Selection = new(reservation.Version).Selection
-	var _ func() string = new(reservation.Version).String
-	var _ map[reservation.VersionID]bool
-	var _ string = new(reservation.VersionID).ActivityID
-	var _ string = new(reservation.VersionID).SKUID
-	var _ int64 = new(reservation.VersionID).Version
-	var _ func(bucket int64) reservation.Scope = new(reservation.VersionID).Scope
-	var _ func() reservation.Selection = new(reservation.VersionID).Selection
-	var _ func() string = new(reservation.VersionID).String
 	var _ scanner.Dispatcher
 	_ = new(scanner.Dispatcher).Effects
 	var _ scanner.Sender = new(scanner.Dispatcher).Sender
@@ -2966,332 +3283,42 @@ func _() {
 		Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
 	}(nil)
 	_ = scanner.TaskSendBlocked
-	var _ transfer.Verb = transfer.Begin
-	var _ transfer.Books
-	var _ transfer.Version = new(transfer.Books).Version
-	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
-	var _ func() error = new(transfer.Books).Check
-	var _ func() bool = new(transfer.Books).Closed
-	var _ func() int64 = new(transfer.Books).Difference
-	var _ func(bucket int64) int64 = new(transfer.Books).Expected
-	var _ func(p transfer.Pair) time.Duration = new(transfer.Books).Idle
-	var _ func() int64 = new(transfer.Books).InTransit
-	var _ func() int64 = new(transfer.Books).Initial
-	var _ func() bool = new(transfer.Books).Over
-	var _ func() []transfer.Pair = new(transfer.Books).Pairs
-	var _ func() []transfer.Pair = new(transfer.Books).Unequal
-	var _ map[transfer.Bucket]bool
-	var _ int64 = new(transfer.Bucket).ID
-	var _ int64 = new(transfer.Bucket).Initial
-	var _ bool = new(transfer.Bucket).Confirmed
-	var _ bool = new(transfer.Bucket).Expired
-	var _ int64 = new(transfer.Bucket).RetentionMS
-	var _ string = new(transfer.Bucket).State
-	var _ bool = new(transfer.Bucket).Held
-	var _ int64 = new(transfer.Bucket).Supplied
-	var _ transfer.Verb = transfer.Cancel
-	var _ func(p transfer.Pair) error = transfer.Cancellable
-	var _ transfer.State = transfer.Cancelled
-	var _ transfer.SupplyKind = transfer.Carried
-	_ = transfer.CauseMarker
-	_ = transfer.CauseSum
-	var _ map[transfer.Change]bool
-	var _ string = new(transfer.Change).ID
-	var _ transfer.State = new(transfer.Change).From
-	var _ transfer.State = new(transfer.Change).To
-	var _ string = new(transfer.Change).Note
-	var _ interface {
-		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
-	} = *new(transfer.Demand)
-	var _ transfer.Demand = interface {
-		Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error)
-	}(nil)
-	var _ map[transfer.Deviation]bool
-	var _ int64 = new(transfer.Deviation).Units
-	var _ error = new(transfer.Deviation).Err
-	var _ int64 = new(transfer.Deviation).KeepBack
-	var _ transfer.State = transfer.Done
-	_ = transfer.DoneBegun
-	_ = transfer.DoneBooked
-	_ = transfer.DoneCancelled
-	_ = transfer.DoneConflict
-	_ = transfer.DoneFinished
-	_ = transfer.DoneInsufficient
-	_ = transfer.DoneKept
-	_ = transfer.DoneLowered
-	_ = transfer.DonePlanned
-	_ = transfer.DoneRaised
-	_ = transfer.DoneStranded
-	_ = transfer.DoneToppedUp
-	_ = transfer.DoneWaiting
-	var _ interface {
-		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
-	} = *new(transfer.Drift)
-	var _ transfer.Drift = interface {
-		Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation
-	}(nil)
-	var _ error = transfer.ErrContradictory
-	var _ error = transfer.ErrMoved
-	var _ error = transfer.ErrMoving
-	var _ error = transfer.ErrSupplyRefused
-	var _ error = transfer.ErrUnreadable
-	var _ map[transfer.Filler]bool
-	var _ *transfer.Planner = new(transfer.Filler).Planner
-	var _ *transfer.Worker = new(transfer.Filler).Worker
-	var _ string = new(transfer.Filler).Actor
-	var _ func(ctx context.Context, scope reservation.Scope, units int64) (int64, error) = new(transfer.Filler).FillDeficit
-	var _ func(ctx context.Context, scopes []reservation.Scope, fill bool) error = new(transfer.Filler).FinishTransfers
-	var _ map[transfer.Filter]bool
-	var _ string = new(transfer.Filter).ActivityID
-	var _ string = new(transfer.Filter).SKUID
-	var _ *int64 = new(transfer.Filter).Version
-	var _ bool = new(transfer.Filter).Journalled
-	var _ bool = new(transfer.Filter).Several
-	var _ func(k transfer.Key) transfer.Filter = transfer.FilterOf
-	var _ transfer.SupplyKind = transfer.Followed
-	var _ interface {
-		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
-		NoteTransfers(ctx context.Context, changes []transfer.Change) error
-		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
-	} = *new(transfer.Journal)
-	var _ transfer.Journal = interface {
-		CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error
-		NoteTransfers(ctx context.Context, changes []transfer.Change) error
-		Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error)
-	}(nil)
-	var _ map[transfer.Key]bool
-	var _ string = new(transfer.Key).ActivityID
-	var _ string = new(transfer.Key).SKUID
-	var _ int64 = new(transfer.Key).Version
-	var _ func(bucket int64) reservation.Scope = new(transfer.Key).Scope
-	var _ func() reservation.Selection = new(transfer.Key).Selection
-	var _ func() string = new(transfer.Key).String
-	var _ func(s reservation.Scope) transfer.Key = transfer.KeyOf
-	var _ map[transfer.Leg]bool
-	var _ transfer.Leg = transfer.LegIn
-	var _ transfer.Leg = transfer.LegOut
-	var _ map[transfer.Limits]bool
-	var _ int64 = new(transfer.Limits).Keep
-	var _ int64 = new(transfer.Limits).Share
-	var _ int64 = new(transfer.Limits).MinUnits
-	var _ int64 = new(transfer.Limits).MaxUnits
-	var _ time.Duration = new(transfer.Limits).CoolDown
-	var _ transfer.Look
-	var _ transfer.Books = new(transfer.Look).Books
-	var _ map[int64]int64 = new(transfer.Look).Requests
-	var _ error = new(transfer.Look).Err
-	var _ transfer.Verb = transfer.Lower
-	var _ map[transfer.Marker]bool
-	var _ transfer.Leg = new(transfer.Marker).Leg
-	var _ int64 = new(transfer.Marker).Amount
-	var _ int64 = new(transfer.Marker).UpdatedAtMS
-	var _ int64 = transfer.Missing
-	_ = transfer.MostPerBucket
-	var _ map[transfer.Move]bool
-	var _ reservation.Scope = new(transfer.Move).Scope
-	var _ string = new(transfer.Move).TransferID
-	var _ transfer.Leg = new(transfer.Move).Leg
-	var _ int64 = new(transfer.Move).Target
-	var _ bool = new(transfer.Move).Second
-	var _ *reservation.Takers = new(transfer.Move).Takers
-	var _ func() string = transfer.NewID
-	var _ func(p transfer.Pair) transfer.Step = transfer.Next
-	var _ transfer.State = transfer.Out
-	var _ map[transfer.Outcome]bool
-	var _ string = new(transfer.Outcome).Code
-	var _ bool = new(transfer.Outcome).Changed
-	var _ bool = new(transfer.Outcome).Insufficient
-	var _ bool = new(transfer.Outcome).Contradicts
-	var _ error = new(transfer.Outcome).Err
-	var _ reservation.HandedOver = new(transfer.Outcome).Handed
-	var _ transfer.Pair
-	var _ transfer.Transfer = new(transfer.Pair).Transfer
-	var _ transfer.Reading = new(transfer.Pair).Donor
-	var _ transfer.Reading = new(transfer.Pair).Receiver
-	var _ bool = new(transfer.Pair).Held
-	var _ func() bool = new(transfer.Pair).Frozen
-	var _ func() transfer.Marker = new(transfer.Pair).In
-	var _ func() int64 = new(transfer.Pair).InTransit
-	var _ func() transfer.Marker = new(transfer.Pair).Out
-	var _ func() bool = new(transfer.Pair).Starved
-	var _ func() transfer.Step = new(transfer.Pair).Step
-	var _ func() bool = new(transfer.Pair).Unfinished
-	var _ transfer.Plan
-	var _ transfer.Key = new(transfer.Plan).Key
-	var _ []transfer.Role = new(transfer.Plan).Roles
-	var _ []transfer.Request = new(transfer.Plan).Moves
-	var _ transfer.State = transfer.Planned
-	var _ map[transfer.Planner]bool
-	var _ transfer.Journal = new(transfer.Planner).Journal
-	var _ transfer.Stocks = new(transfer.Planner).Stocks
-	var _ transfer.Drift = new(transfer.Planner).Drift
-	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Plan
-	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Propose
-	var _ func(ctx context.Context, b transfer.Books, r transfer.SupplyRequest) ([]transfer.Transfer, error) = new(transfer.Planner).ProposeSupply
-	var _ func(b transfer.Books, r transfer.SupplyRequest, kind transfer.SupplyKind, coming map[int64]int64) ([]transfer.Transfer, error) = transfer.ProposeInRedis
-	var _ transfer.Query
-	var _ reservation.Scope = new(transfer.Query).Scope
-	var _ []string = new(transfer.Query).Transfers
-	var _ transfer.Verb = transfer.Raise
-	var _ map[transfer.Reader]bool
-	var _ transfer.Journal = new(transfer.Reader).Journal
-	var _ transfer.Stocks = new(transfer.Reader).Stocks
-	var _ func(ctx context.Context, versions []transfer.Version) []transfer.Books = new(transfer.Reader).Books
-	var _ transfer.Reading
-	var _ int64 = new(transfer.Reading).TimeMS
-	var _ string = new(transfer.Reading).State
-	var _ int64 = new(transfer.Reading).RetentionUntilMS
-	var _ int64 = new(transfer.Reading).Initial
-	var _ int64 = new(transfer.Reading).Available
-	var _ int64 = new(transfer.Reading).Reserved
-	var _ map[string]transfer.Marker = new(transfer.Reading).Markers
-	var _ string = new(transfer.Reading).WrongData
-	var _ error = new(transfer.Reading).Err
-	_ = transfer.ReasonDeficit
-	_ = transfer.ReasonRebalance
-	var _ func(before transfer.Look, now transfer.Look, limits transfer.Limits, at time.Time) transfer.Plan = transfer.Rebalance
-	var _ transfer.Rebalancer
-	var _ *transfer.Planner = new(transfer.Rebalancer).Planner
-	var _ transfer.Demand = new(transfer.Rebalancer).Demand
-	var _ transfer.Limits = new(transfer.Rebalancer).Limits
-	var _ string = new(transfer.Rebalancer).Actor
-	_ = new(transfer.Rebalancer).Observe
-	_ = new(transfer.Rebalancer).Apply
-	var _ func(ctx context.Context, f transfer.Filter) ([]transfer.Look, error) = new(transfer.Rebalancer).Looks
-	_ = new(transfer.Rebalancer).Pass
-	{
-		result, _ := new(transfer.Rebalancer).Pass(*new(context.Context))
-		_ = result
-	}
-	{
-		_, result := new(transfer.Rebalancer).Pass(*new(context.Context))
-		var _ error = result
-	}
-	var _ map[transfer.RefusedError]bool
-	var _ transfer.Request = new(transfer.RefusedError).Request
-	var _ string = new(transfer.RefusedError).Why
-	var _ func() string = new(transfer.RefusedError).Error
-	var _ map[transfer.Request]bool
-	var _ transfer.Key = new(transfer.Request).Key
-	var _ int64 = new(transfer.Request).Donor
-	var _ int64 = new(transfer.Request).Receiver
-	var _ int64 = new(transfer.Request).Amount
-	var _ string = new(transfer.Request).Reason
-	var _ string = new(transfer.Request).Actor
-	var _ transfer.Verb = transfer.Rest
-	var _ map[transfer.Role]bool
-	var _ int64 = new(transfer.Role).Bucket
-	var _ int64 = new(transfer.Role).Available
-	var _ int64 = new(transfer.Role).Asked
-	var _ int64 = new(transfer.Role).Gives
-	var _ int64 = new(transfer.Role).Gets
-	var _ string = new(transfer.Role).Why
-	var _ int64 = transfer.Shop
-	var _ map[transfer.State]bool
-	_ = transfer.StateGivenUp
-	var _ map[transfer.Step]bool
-	var _ transfer.Verb = new(transfer.Step).Verb
-	var _ int64 = new(transfer.Step).Target
-	var _ transfer.State = new(transfer.Step).State
-	var _ string = new(transfer.Step).Why
-	var _ func(t transfer.Transfer) (transfer.Move, bool) = new(transfer.Step).Move
-	var _ interface {
-		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
-	} = *new(transfer.Stocks)
-	var _ transfer.Stocks = interface {
-		MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
-	}(nil)
-	var _ transfer.Verb = transfer.Strand
-	var _ func(rows []transfer.Transfer) (units int64) = transfer.Supplied
-	var _ interface {
-		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
-	} = *new(transfer.SupplyJournal)
-	var _ transfer.SupplyJournal = interface {
-		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
-	}(nil)
-	var _ map[transfer.SupplyKind]bool
-	var _ map[transfer.SupplyRequest]bool
-	var _ transfer.Key = new(transfer.SupplyRequest).Key
-	var _ int64 = new(transfer.SupplyRequest).Units
-	var _ *int64 = new(transfer.SupplyRequest).Bucket
-	var _ string = new(transfer.SupplyRequest).ID
-	var _ string = new(transfer.SupplyRequest).Actor
-	var _ string = new(transfer.SupplyRequest).Reason
-	var _ *int64 = new(transfer.SupplyRequest).From
-	_ = transfer.TaskConflict
-	_ = transfer.TaskStranded
-	var _ interface {
-		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
-	} = *new(transfer.Tasks)
-	var _ transfer.Tasks = interface {
-		ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
-	}(nil)
-	var _ transfer.Verb = transfer.TopUp
-	var _ map[transfer.Transfer]bool
-	var _ string = new(transfer.Transfer).ID
-	var _ transfer.Key = new(transfer.Transfer).Key
-	var _ int64 = new(transfer.Transfer).Donor
-	var _ int64 = new(transfer.Transfer).Receiver
-	var _ int64 = new(transfer.Transfer).Amount
-	var _ transfer.State = new(transfer.Transfer).State
-	var _ string = new(transfer.Transfer).Reason
-	var _ string = new(transfer.Transfer).CreatedBy
-	var _ time.Time = new(transfer.Transfer).CreatedAt
-	var _ time.Time = new(transfer.Transfer).UpdatedAt
-	var _ int64 = new(transfer.Transfer).Booked
-	var _ string = new(transfer.Transfer).RequestID
-	var _ string = new(transfer.Transfer).RefundOf
-	var _ transfer.SupplyKind = new(transfer.Transfer).Kind
-	var _ func() reservation.Scope = new(transfer.Transfer).DonorScope
-	var _ func() bool = new(transfer.Transfer).IsSupply
-	var _ func() bool = new(transfer.Transfer).Open
-	var _ func() reservation.Scope = new(transfer.Transfer).ReceiverScope
-	var _ func() reservation.Scope = new(transfer.Transfer).Scope
-	var _ func() int64 = new(transfer.Transfer).Units
-	var _ map[transfer.Verb]bool
-	var _ transfer.Version
-	var _ transfer.Key = new(transfer.Version).Key
-	var _ int64 = new(transfer.Version).Allocated
-	var _ int64 = new(transfer.Version).Count
-	var _ time.Time = new(transfer.Version).StartsAt
-	var _ time.Time = new(transfer.Version).EndsAt
-	var _ time.Time = new(transfer.Version).RetentionUntil
-	var _ time.Time = new(transfer.Version).ReadAt
-	var _ []transfer.Bucket = new(transfer.Version).Buckets
-	var _ []transfer.Transfer = new(transfer.Version).Transfers
-	var _ func(readings []transfer.Reading) transfer.Books = new(transfer.Version).Keep
-	var _ func(donor int64, receiver int64) bool = new(transfer.Version).MayTransfer
-	var _ func() []transfer.Query = new(transfer.Version).Queries
-	var _ func() int64 = new(transfer.Version).Total
-	var _ transfer.Verb = transfer.Wait
-	var _ transfer.SupplyKind = transfer.Withheld
-	var _ transfer.Worker
-	var _ transfer.Journal = new(transfer.Worker).Journal
-	var _ transfer.Stocks = new(transfer.Worker).Stocks
-	var _ transfer.Drift = new(transfer.Worker).Drift
-	var _ transfer.Tasks = new(transfer.Worker).Tasks
-	_ = new(transfer.Worker).Observe
-	var _ func(transfer.Pair) bool = new(transfer.Worker).Only
-	_ = new(transfer.Worker).Drive
-	{
-		result, _ := new(transfer.Worker).Drive(*new(context.Context), *new(transfer.Filter))
-		_ = result
-	}
-	{
-		_, result := new(transfer.Worker).Drive(*new(context.Context), *new(transfer.Filter))
-		var _ error = result
-	}
-	_ = new(transfer.Worker).Pass
-	{
-		result, _ := new(transfer.Worker).Pass(*new(context.Context))
-		_ = result
-	}
-	{
-		_, result := new(transfer.Worker).Pass(*new(context.Context))
-		var _ error = result
-	}
+	var _ func(before *reconcile.Report, after *reconcile.Report) changes.Diff = changes.Between
+	var _ map[changes.Changed]bool
+	var _ reconcile.Verdict = new(changes.Changed).Old
+	var _ reconcile.Verdict = new(changes.Changed).New
+	var _ changes.Diff
+	var _ int = new(changes.Diff).Schema
+	var _ changes.Run = new(changes.Diff).Old
+	var _ changes.Run = new(changes.Diff).New
+	var _ []reconcile.Finding = new(changes.Diff).Appeared
+	var _ []reconcile.Finding = new(changes.Diff).Gone
+	var _ []reconcile.Finding = new(changes.Diff).Persist
+	var _ []reconcile.Finding = new(changes.Diff).Unclear
+	var _ []string = new(changes.Diff).Truncated
+	var _ []changes.ScopeDiff = new(changes.Diff).Scopes
+	var _ map[changes.NumberDiff]bool
+	var _ string = new(changes.NumberDiff).Name
+	var _ *int64 = new(changes.NumberDiff).Old
+	var _ *int64 = new(changes.NumberDiff).New
+	var _ map[changes.Run]bool
+	var _ string = new(changes.Run).RunID
+	var _ string = new(changes.Run).Mode
+	var _ time.Time = new(changes.Run).FinishedAt
+	var _ reconcile.Verdict = new(changes.Run).Verdict
+	var _ int = new(changes.Run).Findings
+	_ = changes.SchemaVersion
+	_ = changes.ScopeAdded
+	_ = changes.ScopeChanged
+	var _ changes.ScopeDiff
+	var _ reconcile.Scope = new(changes.ScopeDiff).Scope
+	var _ string = new(changes.ScopeDiff).ActivityID
+	var _ string = new(changes.ScopeDiff).SKUID
+	var _ int64 = new(changes.ScopeDiff).Version
+	var _ int64 = new(changes.ScopeDiff).Bucket
+	var _ string = new(changes.ScopeDiff).Change
+	var _ changes.Changed = new(changes.ScopeDiff).Verdict
+	var _ []changes.NumberDiff = new(changes.ScopeDiff).Numbers
+	var _ func() reservation.Scope = new(changes.ScopeDiff).Reservation
+	_ = changes.ScopeRemoved
 }
