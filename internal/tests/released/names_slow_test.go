@@ -37,7 +37,7 @@ func (s surface) lists(t *testing.T) map[string][]string {
 	t.Helper()
 	return map[string][]string{
 		"commands": s.commands(t), "settings": s.settings(t), "metrics": s.metrics(t),
-		"routes": s.routes(), "json": s.jsonObjects(), "constants": s.constants(),
+		"routes": append(s.routes(), s.gatewayRoutes(t)...), "json": s.jsonObjects(), "constants": s.constants(),
 	}
 }
 

@@ -76,12 +76,13 @@ func (s surface) commands(t *testing.T, path ...string) []string {
 	return found
 }
 
+// settings loads gateway.yaml, because the gateway service's settings are listed only if one of them is given.
 func (s surface) settings(t *testing.T) (keys []string) {
 	t.Helper()
 	var shown struct {
 		Settings []map[string]any `json:"settings"`
 	}
-	if err := json.Unmarshal([]byte(s.run(t, "config", "show", "--output", "json")), &shown); err != nil {
+	if err := json.Unmarshal([]byte(s.run(t, "config", "show", "--config", "gateway.yaml", "--output", "json")), &shown); err != nil {
 		t.Fatal(err)
 	}
 	for _, setting := range shown.Settings {
@@ -113,6 +114,23 @@ func (s surface) texts() (found []string) {
 
 func (s surface) routes() []string {
 	return slices.DeleteFunc(s.texts(), func(text string) bool { return !route.MatchString(text) })
+}
+
+// gatewayRoutes reads the service's OpenAPI document, which other tests compare with a running service.
+func (s surface) gatewayRoutes(t *testing.T) (found []string) {
+	t.Helper()
+	var document struct {
+		Paths map[string]map[string]any `json:"paths"`
+	}
+	if err := json.Unmarshal([]byte(read(t, filepath.Join(s.root, "docs/gateway.openapi.json"))), &document); err != nil {
+		t.Fatal(err)
+	}
+	for path, operations := range document.Paths {
+		for method := range operations {
+			found = append(found, "gateway: "+strings.ToUpper(method)+" "+path)
+		}
+	}
+	return found
 }
 
 // constants lists the exit statuses and the exported constants, with their values.
