@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
@@ -132,12 +133,14 @@ func (s *shop) buy(id, status string, wait time.Duration) {
 	s.queue(id)
 	reserved, err := s.redis.HGet(s.t.Context(), s.scope.ReservationKey(id), "reserved_at_ms").Int64()
 	s.must(err)
-	s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, claimed_at)
+	var order pgx.Batch // one transaction, as in a shop: a claim without its order is a contradiction
+	order.Queue(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, claimed_at)
 		SELECT $1, 'ORDER', $2, $3, CASE WHEN $8 THEN $4::bigint END, CASE WHEN $8 THEN $5::bigint END, $6, 'o-' || $1, $7`,
 		id, s.scope.ActivityID, s.scope.SKUID, s.scope.Version, s.scope.Bucket, userOf(id), time.UnixMilli(reserved).Add(wait), !s.versionless)
-	s.sql(`INSERT INTO shop.orders VALUES ('o-' || $1, $1, $1, $2, $3, $4, $5, $6, $7, $8)`,
+	order.Queue(`INSERT INTO shop.orders VALUES ('o-' || $1, $1, $1, $2, $3, $4, $5, $6, $7, $8)`,
 		id, s.scope.ActivityID, s.scope.SKUID, s.scope.Version, s.scope.Bucket, userOf(id), status, time.UnixMilli(reserved).Add(wait))
-	s.sql(`UPDATE shop.stock SET sold = sold + 1 WHERE (sku_id, activity_version) = ($1, $2) AND $3 <> 'CANCELLED'`, s.scope.SKUID, s.scope.Version, status)
+	order.Queue(`UPDATE shop.stock SET sold = sold + 1 WHERE (sku_id, activity_version) = ($1, $2) AND $3 <> 'CANCELLED'`, s.scope.SKUID, s.scope.Version, status)
+	s.must(s.db.SendBatch(s.t.Context(), &order).Close())
 	s.mark(id, reservation.StatusOrderCreated, "")
 }
 
