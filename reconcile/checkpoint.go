@@ -214,8 +214,8 @@ func (p *positions) keep(ctx context.Context, o Options, at map[skuName]position
 // positions returns where the walks ended that ran out of time.
 func (p *setPass) positions() map[skuName]position {
 	all := map[skuName]position{}
-	for sku, cut := range p.cut {
-		if !cut || p.walked.skus[sku] == nil {
+	for sku := range p.cut {
+		if p.walked.skus[sku] == nil {
 			continue
 		}
 		at := position{orders: *p.walked.skus[sku]}
@@ -240,9 +240,12 @@ func (p *setPass) lastCheckpoint(ctx context.Context) bool {
 	return true
 }
 
-// checkpoint saves the progress when that is due. Saving takes at most a twentieth of the time.
-func (p *setPass) checkpoint(ctx context.Context) {
+// moveOn changes positions, and saves the progress when that is due. Saving takes at most a twentieth of the time.
+func (p *setPass) moveOn(ctx context.Context, change func()) {
 	const share = 20
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change()
 	tell := p.options.Checkpoint
 	if tell == nil || !p.options.Deep || time.Now().Before(p.walked.next) {
 		return

@@ -131,6 +131,50 @@ func (s *sale) continued(t *testing.T, want *reconcile.Report, total, most int64
 	}
 }
 
+// Groups of SKUs are walked concurrently, so a checkpoint catches each at a different point. A pass that continues
+// from any checkpoint finds the same.
+func TestEveryCheckpointOfManySKUsCanBeContinued(t *testing.T) {
+	const skus, samples = 12, 10
+	s := one(t, 2)
+	for i := range skus {
+		other := s.beside(func(scope *reservation.Scope) { scope.SKUID = fmt.Sprint("sku", i) })
+		all := other.reserve(30)
+		other.order(all[:25]...)
+		other.finish(all[:25]...)
+		other.lose(all[i], false)
+		other.do("zrem", all[29].scope.IndexKey(reservation.ReservationExpiry), all[29].id)
+	}
+	options := func() reconcile.Options {
+		o := s.deep()
+		o.Filter.ActivityID, o.Batch, o.Settle = s.scopes[0].ActivityID, 20, 0
+		return o
+	}
+	var checkpoints [][]byte
+	o := options()
+	o.CheckpointEvery = time.Nanosecond
+	o.Checkpoint = func(_ context.Context, p reconcile.Progress) {
+		stored, err := json.Marshal(p)
+		if err != nil {
+			t.Error(err)
+		}
+		checkpoints = append(checkpoints, stored)
+	}
+	want := s.run(o)
+	if want.Summary[reconcile.CheckLostReservation] != skus || want.Summary[reconcile.CheckUnindexedReservation] != skus || len(checkpoints) == 0 {
+		t.Fatalf("%d checkpoints, and the findings %v", len(checkpoints), names(want))
+	}
+	for i := range samples {
+		o, at := options(), i*len(checkpoints)/samples
+		o.Resume = &reconcile.Resume{RunID: "the-run", StartedAt: time.Now()}
+		if err := json.Unmarshal(checkpoints[at], &o.Resume.Progress); err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(names(want), names(s.run(o))); diff != "" {
+			t.Errorf("from checkpoint %d of %d (-one pass +continued):\n%s", at, len(checkpoints), diff)
+		}
+	}
+}
+
 // A continued pass must not skip scopes that are new to it, such as a bucket registered meanwhile.
 // It walks that SKU's orders again.
 func TestContinuedPassLooksAtNewScopes(t *testing.T) {

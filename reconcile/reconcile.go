@@ -91,6 +91,7 @@ type Options struct {
 	Repair   *RepairOptions // nil: nothing is planned and nothing changed
 
 	// Checkpoint receives the progress of a deep pass. Resume is the last one of an interrupted run.
+	// Calls of Progress and Checkpoint never overlap, and the pass waits for them.
 	Checkpoint      func(context.Context, Progress)
 	CheckpointEvery time.Duration // 0 means 5 s
 	Resume          *Resume

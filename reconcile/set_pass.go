@@ -80,8 +80,6 @@ type setPass struct {
 	beyond   map[checkIn]int // suspects beyond maxSuspects
 	done     int64           // members looked at
 	walked   *walked
-	met      *metMembers      // of the current SKUs, until their orders are read
-	until    time.Time        // when the walk over the current SKU must end; zero: no limit
 	cut      map[skuName]bool // SKUs whose walk ran out of time
 }
 

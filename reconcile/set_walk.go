@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -33,28 +34,80 @@ type skuWalk struct {
 	orders *SKUProgress
 }
 
-// walk reads the SKUs in groups that share their round trips. If time is limited, each SKU is alone and gets an
-// equal share, and the next run continues where it ended.
-func (p *setPass) walk(ctx context.Context, all []SKU) error {
-	most := groupPages * p.options.Batch
-	if p.options.limited(ctx) {
-		most = 0
+// groupPass is the part of a set pass that walks one group of SKUs. Only it changes the readings and positions of
+// its scopes, so groups can run concurrently.
+type groupPass struct {
+	*setPass
+
+	skus   []*skuWalk
+	scopes []reservation.Scope
+	at     map[reservation.Scope]*ScopeProgress // changed under mu, because any group may save a checkpoint
+	met    *metMembers                          // until the orders are read
+	until  time.Time                            // when the walk must end; zero: no limit
+}
+
+func (p *setPass) newGroup(skus []*skuWalk) *groupPass {
+	g := &groupPass{setPass: p, skus: skus, at: map[reservation.Scope]*ScopeProgress{}}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, w := range skus {
+		w.orders, g.scopes = p.walked.orders(w.SKU, w.scopes), append(g.scopes, w.scopes...)
 	}
-	groups := gather(p.skusToWalk(all), most, p.expectedOrders)
+	for _, s := range g.scopes {
+		g.at[s] = p.walked.scope(s)
+	}
+	return g
+}
+
+// walk reads the SKUs in groups that share their round trips. Small groups run in lanes. A group with a large scope
+// runs alone, because that scope is itself read in lanes.
+func (p *setPass) walk(ctx context.Context, all []SKU) error {
+	skus := p.skusToWalk(all)
+	if p.options.limited(ctx) {
+		return p.walkInTime(ctx, skus)
+	}
+	var small, large [][]*skuWalk
+	for _, g := range gather(skus, groupPages*p.options.Batch, p.expectedOrders) {
+		if slices.ContainsFunc(g, p.hasLargeScope) {
+			large = append(large, g)
+		} else {
+			small = append(small, g)
+		}
+	}
+	if err := p.walkGroups(ctx, small, p.groupsAtOnce()); err != nil {
+		return err
+	}
+	return p.walkGroups(ctx, large, 1)
+}
+
+// groupsAtOnce is 1 unless the source of the orders says how many concurrent reads it allows.
+func (p *setPass) groupsAtOnce() int {
+	if source, ok := p.source.Claims.(interface{ Concurrency() int }); ok {
+		return min(max(source.Concurrency(), 1), lanes)
+	}
+	return 1
+}
+
+func (p *setPass) walkGroups(ctx context.Context, groups [][]*skuWalk, atOnce int) error {
+	return worker.Each(len(groups), atOnce, func(i int) error { return p.newGroup(groups[i]).walkGroup(ctx) })
+}
+
+// walkInTime gives each SKU an equal share of the time. The next run continues where its walk ended.
+func (p *setPass) walkInTime(ctx context.Context, skus []*skuWalk) error {
 	deadline, _ := ctx.Deadline()
 	began := p.source.now()
 	end := began.Add(deadline.Sub(began) / walkShare)
-	for i, g := range groups {
-		if p.options.limited(ctx) {
-			now := p.source.now()
-			p.until = now.Add(end.Sub(now) / time.Duration(len(groups)-i))
-		}
-		if err := p.walkGroup(ctx, g); err != nil {
+	for i := range skus {
+		g, now := p.newGroup(skus[i:i+1]), p.source.now()
+		g.until = now.Add(end.Sub(now) / time.Duration(len(skus)-i))
+		if err := g.walkGroup(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func (p *setPass) hasLargeScope(w *skuWalk) bool { return slices.ContainsFunc(w.scopes, p.large) }
 
 func (p *setPass) skusToWalk(all []SKU) (walks []*skuWalk) {
 	for _, sku := range all {
@@ -90,10 +143,12 @@ func gather[T any](items []T, most int, size func(T) int) (runs [][]T) {
 }
 
 // outOfTime reports whether the SKU's share of the time is used up, and remembers that.
-func (p *setPass) outOfTime(sku skuName) bool {
-	outOfTime := !p.until.IsZero() && p.source.now().After(p.until)
-	p.cut[sku] = p.cut[sku] || outOfTime
-	return outOfTime
+func (p *groupPass) outOfTime(sku skuName) bool {
+	if p.until.IsZero() || !p.source.now().After(p.until) {
+		return false
+	}
+	p.cut[sku] = true // groups with a time limit run one at a time
+	return true
 }
 
 // partly reports whether this run began late or ended early in the SKU.
@@ -103,39 +158,38 @@ func (p *setPass) partly(sku skuName) bool {
 }
 
 // walkGroup reads the orders of some SKUs, then what is left of their request shards, then their indexes.
-func (p *setPass) walkGroup(ctx context.Context, g []*skuWalk) error {
-	var scopes []reservation.Scope
-	for _, w := range g {
-		w.orders, scopes = p.walked.orders(w.SKU, w.scopes), append(scopes, w.scopes...)
-	}
-	p.restartOnOtherServers(ctx, scopes)
-	if err := p.walkLargeScopes(ctx, scopes); err != nil {
+func (p *groupPass) walkGroup(ctx context.Context) error {
+	p.restartOnOtherServers(ctx, p.scopes)
+	if err := p.walkLargeScopes(ctx, p.scopes); err != nil {
 		return err
 	}
-	if err := p.walkOrders(ctx, g); err != nil {
+	if err := p.walkOrders(ctx, p.skus); err != nil {
 		return err
 	}
 	p.met = nil
-	if err := p.walkResults(ctx, scopes); err != nil || p.outOfTime(nameOf(g[0].SKU)) {
+	if err := p.walkResults(ctx, p.scopes); err != nil || p.outOfTime(nameOf(p.skus[0].SKU)) {
 		return err
 	}
-	return p.walkIndexes(ctx, scopes)
+	return p.walkIndexes(ctx, p.scopes)
 }
 
 // restartOnOtherServers resets the progress of scopes that have changed servers. A failover may have lost data
 // that was already compared.
-func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope) {
+func (p *groupPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope) {
 	requests := make([]PageRequest, len(scopes))
 	for i, s := range scopes {
 		requests[i] = PageRequest{Scope: s, Limit: 1}
 	}
-	for i, reply := range p.source.Members.IndexPages(ctx, reservation.ReservationExpiry, requests) {
+	replies := p.source.Members.IndexPages(ctx, reservation.ReservationExpiry, requests)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, reply := range replies {
 		s := scopes[i]
 		if reply.Err != nil {
 			p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			continue
 		}
-		if at := p.walked.scope(s); at.Server != reply.Cursor.Server {
+		if at := p.at[s]; at.Server != reply.Cursor.Server {
 			*at = ScopeProgress{Scope: jsonScope(s), Server: reply.Cursor.Server}
 			orders := p.walked.skus[skuOf(s)]
 			orders.After, orders.Done = "", false
@@ -145,7 +199,7 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 }
 
 // walkIndexes reads both indexes of the scopes. Nothing else names a member that has lost its request result.
-func (p *setPass) walkIndexes(ctx context.Context, scopes []reservation.Scope) error {
+func (p *groupPass) walkIndexes(ctx context.Context, scopes []reservation.Scope) error {
 	scopes = slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
 		stock := p.targets[s].Stock
 		return stock != nil && stock.Expiry+stock.SendPending == 0 // whatever is in them by now is in motion
@@ -172,9 +226,9 @@ func (p *setPass) expectedInIndex(s reservation.Scope) int {
 }
 
 // walkIndex reads one index of some scopes side by side.
-func (p *setPass) walkIndex(ctx context.Context, index reservation.Index, scopes []reservation.Scope) error {
+func (p *groupPass) walkIndex(ctx context.Context, index reservation.Index, scopes []reservation.Scope) error {
 	scopes = slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
-		return p.targets[s].Failed() || slices.Contains(p.walked.scope(s).Indexes, index)
+		return p.targets[s].Failed() || slices.Contains(p.at[s].Indexes, index)
 	})
 	requests := make([]PageRequest, len(scopes))
 	for i, s := range scopes {
@@ -190,12 +244,13 @@ func (p *setPass) walkIndex(ctx context.Context, index reservation.Index, scopes
 			break
 		}
 	}
-	for _, s := range scopes {
-		if at := p.walked.scope(s); !p.targets[s].Failed() {
-			at.Indexes = append(at.Indexes, index)
+	p.moveOn(ctx, func() {
+		for _, s := range scopes {
+			if at := p.at[s]; !p.targets[s].Failed() {
+				at.Indexes = append(at.Indexes, index)
+			}
 		}
-	}
-	p.checkpoint(ctx)
+	})
 	return nil
 }
 
@@ -223,7 +278,7 @@ func (p *setPass) indexPage(ctx context.Context, index reservation.Index, reques
 // unnamed drops the members that their own request result names, since the walk over the request shards compares
 // them. If a result disappears in between, the next pass finds that. Where that walk went ahead of the orders,
 // only the members that it has met are dropped.
-func (p *setPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []MemberQuery) {
+func (p *groupPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []MemberQuery) {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		named := len(page)
 		page = slices.DeleteFunc(slices.Clone(page), p.met.has)
@@ -309,7 +364,7 @@ func (m *metMembers) has(q MemberQuery) (found bool) {
 // walkLargeScopes reads the request shards of large scopes ahead of the orders. The walk over the orders then need
 // not ask Redis again for the members met here. A quick run may run out of time, so it reads the orders first: they
 // show what can be oversold.
-func (p *setPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scope) error {
+func (p *groupPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scope) error {
 	if !p.options.Deep {
 		return nil
 	}
@@ -328,6 +383,6 @@ func (p *setPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scop
 }
 
 // walkedAhead reports whether the orders are being read, and the scope's request shards were read before them.
-func (p *setPass) walkedAhead(s reservation.Scope) bool {
-	return p.met != nil && p.walked.scope(s).Shard >= reservation.RequestShards
+func (p *groupPass) walkedAhead(s reservation.Scope) bool {
+	return p.met != nil && p.at[s].Shard >= reservation.RequestShards
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,8 +23,10 @@ import (
 type poisoned struct {
 	*pgstore.Store
 
-	sku    string
-	ids    []string
+	sku string
+	ids []string
+
+	mu     sync.Mutex
 	shared int // the most SKUs in one read of orders
 }
 
@@ -44,7 +47,9 @@ func (p *poisoned) OrderRows(ctx context.Context, activityID, skuID, after strin
 }
 
 func (p *poisoned) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderPageRequest) ([][]reconcile.Order, error) {
+	p.mu.Lock()
 	p.shared = max(p.shared, len(requests))
+	p.mu.Unlock()
 	if slices.ContainsFunc(requests, func(r stockcount.OrderPageRequest) bool { return r.SKUID == p.sku }) {
 		return nil, errPoisoned
 	}

@@ -14,7 +14,7 @@ import (
 
 // walkOrders reads every order's reservation, from each SKU's position on. The SKUs share their first pages, which
 // usually hold all their orders.
-func (p *setPass) walkOrders(ctx context.Context, g []*skuWalk) (err error) {
+func (p *groupPass) walkOrders(ctx context.Context, g []*skuWalk) (err error) {
 	g = slices.DeleteFunc(slices.Clone(g), func(w *skuWalk) bool { return w.orders.Done })
 	if len(g) > 1 {
 		if g, err = p.checkOrders(ctx, p.firstPages(ctx, g)); err != nil {
@@ -29,9 +29,9 @@ func (p *setPass) walkOrders(ctx context.Context, g []*skuWalk) (err error) {
 	return nil
 }
 
-func (p *setPass) walkOrdersAlone(ctx context.Context, w *skuWalk) error {
+func (p *groupPass) walkOrdersAlone(ctx context.Context, w *skuWalk) error {
 	pages := p.orderPages(ctx, w, w.orders.After)
-	if slices.ContainsFunc(w.scopes, p.large) {
+	if p.hasLargeScope(w) {
 		pages = worker.ReadAhead(pages, 1)
 	}
 	for page := range pages {
@@ -43,7 +43,7 @@ func (p *setPass) walkOrdersAlone(ctx context.Context, w *skuWalk) error {
 }
 
 // checkOrders compares one page of each of some SKUs, and returns the SKUs that have another.
-func (p *setPass) checkOrders(ctx context.Context, pages []orderPage) (left []*skuWalk, _ error) {
+func (p *groupPass) checkOrders(ctx context.Context, pages []orderPage) (left []*skuWalk, _ error) {
 	ids := p.needDeepCheck(ctx, pages)
 	records, unread := recordsOf(ctx, p.source.Claims, ids)
 	var queries []MemberQuery
@@ -67,16 +67,17 @@ func (p *setPass) checkOrders(ctx context.Context, pages []orderPage) (left []*s
 	if err := p.check(ctx, p.unnamed(ctx, queries), nil); err != nil {
 		return nil, err
 	}
-	for _, page := range read {
-		w := page.of
-		if p.anyFailed(w.orders.Scopes) { // its members were not compared, so a resumed run must begin here
-			w.orders = &SKUProgress{}
+	p.moveOn(ctx, func() {
+		for _, page := range read {
+			w := page.of
+			if p.anyFailed(w.orders.Scopes) { // its members were not compared, so a resumed run must begin here
+				w.orders = &SKUProgress{}
+			}
+			if w.orders.After, w.orders.Done = page.last, page.end; !page.end {
+				left = append(left, w)
+			}
 		}
-		if w.orders.After, w.orders.Done = page.last, page.end; !page.end {
-			left = append(left, w)
-		}
-	}
-	p.checkpoint(ctx)
+	})
 	return left, nil
 }
 
@@ -173,7 +174,7 @@ func (p *setPass) orderPage(ctx context.Context, w *skuWalk, r stockcount.OrderP
 
 // needDeepCheck returns the pages' reservations without those that the walk over the request shards compares.
 // The last one of a page stays if another page follows, because this one may end among its rows.
-func (p *setPass) needDeepCheck(ctx context.Context, pages []orderPage) map[skuName][]string {
+func (p *groupPass) needDeepCheck(ctx context.Context, pages []orderPage) map[skuName][]string {
 	ids := map[skuName][]string{}
 	var queries []MemberQuery
 	for _, page := range pages {

@@ -12,7 +12,7 @@ import (
 )
 
 // walkResults reads the 256 request shards of each scope, and every reservation that they name.
-func (p *setPass) walkResults(ctx context.Context, scopes []reservation.Scope) error {
+func (p *groupPass) walkResults(ctx context.Context, scopes []reservation.Scope) error {
 	scopes = p.withShardsLeft(scopes)
 	parts := gather(scopes, scopesAtOnce, func(s reservation.Scope) int {
 		if p.large(s) {
@@ -27,12 +27,13 @@ func (p *setPass) walkResults(ctx context.Context, scopes []reservation.Scope) e
 			if cancelled(ctx) { // reads that a stop cut off are no failure of the scope
 				return context.Cause(ctx)
 			}
-			for s, next := range reached {
-				if !p.targets[s].Failed() {
-					p.walked.scope(s).Shard = next
+			p.moveOn(ctx, func() {
+				for s, next := range reached {
+					if !p.targets[s].Failed() {
+						p.at[s].Shard = next
+					}
 				}
-			}
-			p.checkpoint(ctx)
+			})
 			if p.outOfTime(skuOf(some[0])) {
 				return nil
 			}
@@ -41,9 +42,9 @@ func (p *setPass) walkResults(ctx context.Context, scopes []reservation.Scope) e
 	return nil
 }
 
-func (p *setPass) withShardsLeft(scopes []reservation.Scope) []reservation.Scope {
+func (p *groupPass) withShardsLeft(scopes []reservation.Scope) []reservation.Scope {
 	return slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
-		return p.targets[s].Failed() || p.walked.scope(s).Shard >= reservation.RequestShards
+		return p.targets[s].Failed() || p.at[s].Shard >= reservation.RequestShards
 	})
 }
 
@@ -51,10 +52,10 @@ func (p *setPass) withShardsLeft(scopes []reservation.Scope) []reservation.Scope
 type nextShard map[reservation.Scope]int
 
 // shardStep returns how to get from one position to the next, in one large scope or in some small ones.
-func (p *setPass) shardStep(ctx context.Context, scopes []reservation.Scope) func(left []reservation.Scope) nextShard {
+func (p *groupPass) shardStep(ctx context.Context, scopes []reservation.Scope) func(left []reservation.Scope) nextShard {
 	if s := scopes[0]; p.large(s) {
 		return func([]reservation.Scope) nextShard {
-			return nextShard{s: p.walkInLanes(ctx, s, p.walked.scope(s).Shard)}
+			return nextShard{s: p.walkInLanes(ctx, s, p.at[s].Shard)}
 		}
 	}
 	sizes := p.shardSizes(ctx, scopes)
@@ -79,7 +80,7 @@ func (p *setPass) shardSizes(ctx context.Context, scopes []reservation.Scope) ma
 
 // walkInOneLane reads the scopes' next shards. Nearly empty shards are gathered to at least half a page, so that their
 // reservations share the round trips.
-func (p *setPass) walkInOneLane(ctx context.Context, scopes []reservation.Scope, sizes map[reservation.Scope][]int) nextShard {
+func (p *groupPass) walkInOneLane(ctx context.Context, scopes []reservation.Scope, sizes map[reservation.Scope][]int) nextShard {
 	reached := nextShard{}
 	var held shardPage
 	for held.results <= p.options.Batch/2 && !cancelled(ctx) {
@@ -100,10 +101,10 @@ func (p *setPass) walkInOneLane(ctx context.Context, scopes []reservation.Scope,
 }
 
 // nextShards asks for as many of the next shards as fit a page, and notes in reached how far that is.
-func (p *setPass) nextShards(scopes []reservation.Scope, sizes map[reservation.Scope][]int, reached nextShard) (requests []ShardRequest) {
+func (p *groupPass) nextShards(scopes []reservation.Scope, sizes map[reservation.Scope][]int, reached nextShard) (requests []ShardRequest) {
 	results := 0
 	for _, s := range scopes {
-		for next := max(reached[s], p.walked.scope(s).Shard); next < reservation.RequestShards && !p.targets[s].Failed(); next += shardsAtOnce {
+		for next := max(reached[s], p.at[s].Shard); next < reservation.RequestShards && !p.targets[s].Failed(); next += shardsAtOnce {
 			more, size := p.usedShards(s, next, sizes[s])
 			if results += size; results > p.options.Batch && len(requests) > 0 {
 				return requests
@@ -137,8 +138,8 @@ func (p *setPass) shardRequests(s reservation.Scope, first, n int) []ShardReques
 	return requests
 }
 
-// A large scope is read in lanes, so that Redis, PostgreSQL and the reconciliation work at the same time. Together
-// the lanes hold two pages. In a small scope they would only add round trips.
+// Lanes let Redis, PostgreSQL and the reconciliation work at the same time. They read the shards of one large scope,
+// and then hold two pages together, or each a group of small scopes.
 const (
 	lanes      = 4
 	laneShards = shardsAtOnce / 2
@@ -159,7 +160,7 @@ func (p *setPass) size(s reservation.Scope) int64 {
 
 // walkInLanes reads shards from first on for one stretch, and returns the first that is left. That is a multiple of
 // shardsAtOnce, since walkInOneLane may continue there.
-func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first int) int {
+func (p *groupPass) walkInLanes(ctx context.Context, s reservation.Scope, first int) int {
 	next, until := first, p.source.now().Add(stretch)
 	if !p.until.IsZero() && p.until.Before(until) {
 		until = p.until
@@ -192,7 +193,7 @@ type shardPage struct {
 }
 
 // shardPages reads shards to their ends, or until the run is stopped.
-func (p *setPass) shardPages(ctx context.Context, requests []ShardRequest) iter.Seq[shardPage] {
+func (p *groupPass) shardPages(ctx context.Context, requests []ShardRequest) iter.Seq[shardPage] {
 	return func(yield func(shardPage) bool) {
 		for len(requests) > 0 && !cancelled(ctx) {
 			var page shardPage
@@ -204,7 +205,7 @@ func (p *setPass) shardPages(ctx context.Context, requests []ShardRequest) iter.
 }
 
 // shardPage reads a page of each shard, notes the malformed results, and returns the requests that follow.
-func (p *setPass) shardPage(ctx context.Context, requests []ShardRequest) (page shardPage, next []ShardRequest) {
+func (p *groupPass) shardPage(ctx context.Context, requests []ShardRequest) (page shardPage, next []ShardRequest) {
 	replies := p.source.Members.ResultPages(ctx, requests)
 	p.mu.Lock()
 	defer p.mu.Unlock()
