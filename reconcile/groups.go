@@ -86,9 +86,9 @@ func (r *run) readGroup(ctx context.Context, g group) {
 	}
 	fresh, begin := g.unread(), time.Now()
 	r.reader.read(ctx, g)
-	if len(g) > 1 && ctx.Err() == nil && slices.ContainsFunc(g, (*skuReading).failedInPostgres) {
+	if len(g) > 1 && ctx.Err() == nil && slices.ContainsFunc(g, (*skuReading).FailedInPostgres) {
 		for i, k := range g {
-			if k.failedInPostgres() {
+			if k.FailedInPostgres() {
 				g[i] = fresh[i]
 				r.readGroup(ctx, g[i:i+1])
 			}
@@ -96,12 +96,6 @@ func (r *run) readGroup(ctx context.Context, g group) {
 	} else if !slices.ContainsFunc(g, (*skuReading).partlyRead) {
 		r.lost += time.Since(begin)
 	}
-}
-
-func (k *skuReading) failedInPostgres() bool {
-	return k.UnregisteredUnread.Source == SourcePostgres || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool {
-		return slices.ContainsFunc(s.Failures, func(f stockcount.Failure) bool { return f.Source == SourcePostgres })
-	})
 }
 
 func (k *skuReading) partlyRead() bool {

@@ -234,20 +234,14 @@ type offerCount struct {
 func (c *Counter) countPage(ctx context.Context, page []offerCount) []*SKUReading {
 	readings := c.countTogether(ctx, page)
 	for i := range page {
-		if len(page) == 1 || !readings[i].failedInPostgres() {
+		if len(page) == 1 || !readings[i].FailedInPostgres() {
 			continue
 		}
-		if readings[i] = c.countTogether(ctx, page[i:i+1])[0]; readings[i].failedInPostgres() {
+		if readings[i] = c.countTogether(ctx, page[i:i+1])[0]; readings[i].FailedInPostgres() {
 			break
 		}
 	}
 	return readings
-}
-
-func (k *SKUReading) failedInPostgres() bool {
-	return slices.ContainsFunc(k.Scopes, func(s *ScopeReading) bool {
-		return slices.ContainsFunc(s.Failures, func(f Failure) bool { return f.Source == SourcePostgres })
-	})
 }
 
 func (c *Counter) countTogether(ctx context.Context, page []offerCount) []*SKUReading {

@@ -120,6 +120,13 @@ func (s *ScopeReading) Fail(source, reason string) {
 // Failed reports whether a source could not be read.
 func (s *ScopeReading) Failed() bool { return len(s.Failures) > 0 }
 
+// FailedInPostgres reports whether any of the SKU's reads from PostgreSQL has failed.
+func (k *SKUReading) FailedInPostgres() bool {
+	return k.UnregisteredUnread.Source == SourcePostgres || slices.ContainsFunc(k.Scopes, func(s *ScopeReading) bool {
+		return slices.ContainsFunc(s.Failures, func(f Failure) bool { return f.Source == SourcePostgres })
+	})
+}
+
 // Deviation returns the certain part of the deviation: the value of the range nearest to zero.
 func (s *ScopeReading) Deviation() int64 {
 	return max(s.Lo, min(s.Hi, 0))
