@@ -367,7 +367,7 @@ reconcile:
   settle: 5s
   # Reservations per page. Each page takes one round trip to Redis and one to PostgreSQL.
   batch: 1000
-  # Maximum reservations read individually per second; 0: no limit. A rebuild ignores it while no other bucket is on sale.
+  # Maximum reservations read individually per second; 0: no limit. A rebuild ignores a rate of 20000 or more while no other bucket is on sale.
   rate: 20000
   # Schedule for quick reconciliation, which compares the counters of all buckets and the
   # reservations of those with drift. Use six cron fields (seconds first), or @every and a

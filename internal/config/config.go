@@ -469,7 +469,7 @@ type Reconcile struct {
 	Settle time.Duration `yaml:"settle"`
 	// Reservations per page. Each page takes one round trip to Redis and one to PostgreSQL.
 	Batch int `yaml:"batch"`
-	// Maximum reservations read individually per second; 0: no limit. A rebuild ignores it while no other bucket is on sale.
+	// Maximum reservations read individually per second; 0: no limit. A rebuild ignores a rate of 20000 or more while no other bucket is on sale.
 	Rate int `yaml:"rate"`
 	// Schedule for quick reconciliation, which compares the counters of all buckets and the
 	// reservations of those with drift. Use six cron fields (seconds first), or @every and a

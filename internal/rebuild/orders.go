@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -104,7 +105,8 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 		return err
 	}
 	skus = slices.DeleteFunc(skus, func(sku stockcount.SKU) bool { return planned[sku.SKUID] == nil })
-	err = inLanes(lanes, skus, func(sku stockcount.SKU) error {
+	err = worker.Each(len(skus), b.postgres.Concurrency(), func(i int) error {
+		sku := skus[i]
 		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}.read(ctx, withoutOrder[sku.SKUID])
 	})
 	if err != nil {

@@ -35,13 +35,11 @@ func TestALossDuringTheRebuildReopensNothing(t *testing.T) {
 	}
 }
 
-// At this rate, the verification would take over ten minutes.
-func TestARebuildIgnoresTheRateWhileNothingElseIsOnSale(t *testing.T) {
+func TestARebuildIgnoresTheDefaultRateWhileNothingElseIsOnSale(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, func(c *config.Config) { c.Reconcile.Rate, c.Reconcile.Batch = 1, 16 })
+	s := newShop(t)
 	b := s.create("sku", 1)
-	s.adjustment(b[0], 390)
-	s.sell(b[0], 350)
+	s.sell(b[0], 3)
 	s.must(s.sales.Change(s.ctx, s.create("paused", 1), lua.StatePaused, "bob", "wrong price"))
 	for sku, start := range map[string]time.Duration{"ended": -2 * time.Hour, "upcoming": 2 * time.Hour} {
 		s.create(sku, 1)
@@ -49,21 +47,29 @@ func TestARebuildIgnoresTheRateWhileNothingElseIsOnSale(t *testing.T) {
 		s.exec(`UPDATE seckill.scope SET starts_at = $2, ends_at = $3 WHERE sku_id = $1`, sku, startsAt, startsAt.Add(time.Hour))
 	}
 	s.lose(b...)
-	var interrupt context.CancelFunc
-	s.ctx, interrupt = context.WithCancel(s.ctx) // the rate limiter does not wait past a deadline
-	defer interrupt()
-	s.before(rebuild.Verify, func() { time.AfterFunc(stacktest.Patience, interrupt) })
+	var rates []int
+	readRate := func() {
+		rate, err := s.RepairRate(s.ctx)
+		s.must(err)
+		rates = append(rates, rate)
+	}
+	s.before(rebuild.Verify, func() {
+		readRate()
+		s.create("selling", 1)
+		readRate()
+	})
 	s.rebuild(rebuild.Rebuilt)
-	s.wantStock("ACTIVE 50/400", b...)
+	if want := []int{0, config.Default().Reconcile.Rate}; !slices.Equal(rates, want) {
+		t.Errorf("the rates without and with another sale are %v, want %v", rates, want)
+	}
 }
 
 // The bound is a least time, which a slow machine meets too.
-func TestARebuildKeepsTheRateWhileAnotherBucketIsOnSale(t *testing.T) {
+func TestARebuildKeepsALoweredRate(t *testing.T) {
 	t.Parallel()
 	const rate, batch, orders = 4, 4, 20
 	s := newShop(t, func(c *config.Config) { c.Reconcile.Rate, c.Reconcile.Batch = rate, batch })
 	b := slices.Concat(s.create("first", 1), s.create("second", 1))
-	s.create("selling", 1)
 	for _, scope := range b {
 		s.sell(scope, orders/len(b))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -29,11 +30,7 @@ func (r *run) restoreOrders(ctx context.Context) error {
 		return err
 	}
 	if len(waiting) > 0 {
-		rate, err := r.repairRate(ctx)
-		if err != nil {
-			return err
-		}
-		if _, err := r.repair(ctx, r.plan.with(Planned), rate); err != nil {
+		if _, err := r.repair(ctx, r.plan.with(Planned)); err != nil {
 			return err
 		}
 	}
@@ -92,12 +89,14 @@ func (r *run) restoreAll(ctx context.Context, kind holderKind) (waiting []reserv
 		holders = append(holders, v.holders[kind]...)
 		total += v.held(activeOrder, missingOrder, cancelledOrder)
 	}
-	n := lanes
-	if kind != activeOrder { // a page must see the buyers of the earlier ones
-		n = 1
+	lanes := r.postgres.Concurrency() // so that Redis and PostgreSQL need not wait for each other
+	if kind != activeOrder {          // a page must see the buyers of the earlier ones
+		lanes = 1
 	}
 	var mu sync.Mutex
-	err := inLanes(n, slices.Collect(slices.Chunk(holders, pageSize)), func(page []*holder) error {
+	pages := slices.Collect(slices.Chunk(holders, pageSize))
+	err := worker.Each(len(pages), lanes, func(i int) error { // a page that has changed Redis writes its audit entries even if another fails
+		page := pages[i]
 		requests, err := r.requests(ctx, page, kind)
 		if err != nil {
 			return err
@@ -180,7 +179,7 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 // runScripts splits a page, so that all lanes together queue only one. Next to buyers, the limiter could hold more back
 // for longer than redis.command_timeout. It stops after a part with an error.
 func (r *run) runScripts(ctx context.Context, requests []reservation.RestoreRequest) (replies []redisstore.Restored) {
-	for part := range slices.Chunk(requests, pageSize/lanes) {
+	for part := range slices.Chunk(requests, pageSize/r.postgres.Concurrency()) {
 		replies = append(replies, redisstore.Mender{Mendable: r.redis}.Restore(ctx, part)...)
 		if slices.ContainsFunc(replies, func(reply redisstore.Restored) bool { return reply.Err != nil }) {
 			break

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -20,20 +20,28 @@ func (r *run) repairOptions() *reconcile.RepairOptions {
 	return reconcilerun.RepairOptions(r.config, r.keeper, r.actor, 0, func(int) bool { return true })
 }
 
-// repairRate is reconcile.rate while a bucket outside the rebuild is on sale. Otherwise it is 0, for no limit: the rate
-// would protect no buyer, and keep those of the rebuild waiting.
-func (r *run) repairRate(ctx context.Context) (int, error) {
+// repairRate is 0, for no limit, while no bucket outside the rebuild is on sale: reconcile.rate would protect no buyer,
+// and keep those of the rebuild waiting. A rate below the default always holds, since it may protect the servers.
+func (b *Rebuilder) repairRate(ctx context.Context) (int, error) {
+	rate := b.config.Reconcile.Rate
+	if rate < config.Default().Reconcile.Rate {
+		return rate, nil
+	}
 	now := time.Now()
-	active, err := r.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{States: []string{reservation.ScopeActive}, Live: true, EndsAfter: now})
-	if slices.ContainsFunc(active, func(b pgstore.RegisteredScope) bool { return !b.Rebuilding && !b.StartsAt.After(now) }) {
-		return r.config.Reconcile.Rate, nil
+	active, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{States: []string{reservation.ScopeActive}, Live: true, EndsAfter: now})
+	if slices.ContainsFunc(active, func(s pgstore.RegisteredScope) bool { return !s.Rebuilding && !s.StartsAt.After(now) }) {
+		return rate, nil
 	}
 	return 0, err
 }
 
 // repair makes one unlimited deep repair of the versions. It skips the checks that say nothing about stock, because
 // confirming a finding keeps buyers waiting for reconcile.settle.
-func (r *run) repair(ctx context.Context, versions []*Version, rate int) (*reconcile.Report, error) {
+func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Report, error) {
+	rate, err := r.repairRate(ctx)
+	if err != nil {
+		return nil, err
+	}
 	wanted := idsOf(versions)
 	o := reconcilerun.Options(r.config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
@@ -47,45 +55,10 @@ func (r *run) repair(ctx context.Context, versions []*Version, rate int) (*recon
 	return report, errors.Join(err, context.Cause(ctx))
 }
 
-// repairInLanes returns a report for each version. A SKU's versions share their stock, so they stay in one repair.
-func (r *run) repairInLanes(ctx context.Context, versions []*Version) (map[*Version]*reconcile.Report, error) {
-	rate, err := r.repairRate(ctx)
-	if err != nil {
-		return nil, err
-	}
-	n := lanes
-	if rate > 0 { // each repair has its own limiter, and equal shares would slow down the lane with more orders
-		n = 1
-	}
-	parts, laneOf := make([][]*Version, n), map[string]int{}
-	for _, v := range versions {
-		lane, seen := laneOf[v.SKUID]
-		if !seen {
-			lane = len(laneOf) % n
-		}
-		laneOf[v.SKUID], parts[lane] = lane, append(parts[lane], v)
-	}
-	var mu sync.Mutex
-	reports := map[*Version]*reconcile.Report{}
-	err = inLanes(n, parts[:min(n, len(laneOf))], func(part []*Version) error {
-		report, err := r.repair(ctx, part, rate)
-		if err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		for _, v := range part {
-			reports[v] = report.OfVersion(v.VersionID)
-		}
-		return nil
-	})
-	return reports, err
-}
-
 // verify stops the versions that must not reopen. It repeats the repair for those in which it has made progress.
 func (r *run) verify(ctx context.Context) error {
 	for pending := r.plan.with(Planned); len(pending) > 0; {
-		reports, err := r.repairInLanes(ctx, pending)
+		report, err := r.repair(ctx, pending)
 		if err != nil {
 			return err
 		}
@@ -97,7 +70,7 @@ func (r *run) verify(ctx context.Context) error {
 			return err
 		}
 		pending = slices.DeleteFunc(pending, func(v *Version) bool {
-			own := reports[v]
+			own := report.OfVersion(v.VersionID)
 			outcome, why := judge(own, books[v.VersionID])
 			if outcome == Blocked && restoredSome(own) {
 				return false
