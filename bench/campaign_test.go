@@ -31,8 +31,8 @@ func (s *realShop) measureCampaign() {
 	measure := func(work string, targetSeconds, mostTrips float64, args ...string) {
 		trips, seconds := s.command(append(args, "--activity", activity)...)
 		s.add(result{
-			work: work, unit: "s", value: seconds, aim: bound{atMost: targetSeconds}, want: bound{atMost: 20}, does: setting,
-			limit: "The number of round trips, each of which the proxy delays, and the queries that they carry.",
+			work: work, unit: "s", value: seconds, aim: bound{atMost: targetSeconds}, want: bound{atMost: 2.5 * targetSeconds}, does: setting,
+			limit: "CPU time of the deep reconciliation, which reads every order and request shard. A roll makes two.",
 		})
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}

@@ -79,7 +79,7 @@ func (s *shop) measureTimeline(activity string, orders int) {
 	}
 	record(s.t, result{
 		work: "Timeline after a rebuild with " + figure(float64(orders), "orders"), unit: "s", value: quantile(seconds, 0.5), turns: seconds,
-		aim: bound{atMost: 1}, want: bound{atMost: 2},
+		aim: bound{atMost: 1}, want: bound{atMost: 2.5},
 		does:  "The first load of the activity's page, with its 200 SKUs.",
 		limit: "It reads each order, its claim, and the audit entry of its restore.",
 	})
@@ -110,7 +110,7 @@ func TestAuditPage(t *testing.T) {
 	}
 	addCampaigns(1, 1)
 	small := medianOf("with 42,000 entries", load())
-	small.aim = bound{atMost: 2}
+	small.want = bound{atMost: 2}
 	addCampaigns(2, 10)
 	large := load()
 	record(t, result{

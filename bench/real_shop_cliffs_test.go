@@ -82,6 +82,6 @@ func (s *realShop) measureRoll() {
 		work: "Round trips during that downtime", value: tripsOut, want: bound{atMost: 90},
 		does: "The roll sends the same commands in every run. The count varies by a few, because both ends of the downtime are found by polling.",
 	})
-	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 15}})
+	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 11}})
 	s.add(result{work: "Registry rows read by the roll, per SKU", value: (s.registryRowsRead() - before) / skus})
 }

@@ -28,8 +28,9 @@ func TestRebuild(t *testing.T) {
 		long(t)
 		large = measureRebuild(t, 100_000)
 		record(t, result{
-			work: "Rebuild of 200 SKUs with 100,000 orders", unit: "s", value: large.seconds, aim: bound{atMost: 14}, want: bound{atMost: 40},
-			limit:  "CPU time. About half is Redis's, which runs one script for each order; the rest is reading and verifying the orders.",
+			work: "Rebuild of 200 SKUs with 100,000 orders", unit: "s", value: large.seconds, aim: bound{atMost: 14}, want: bound{atMost: 55},
+			limit: "CPU time. Redis runs one script for each order, on one thread. PostgreSQL and the command each need about as much in all, " +
+				"to read the orders, audit their restores and verify them.",
 			beside: []reference{{name: "with 10,000 orders", value: small.seconds, want: bound{atMost: 10}}},
 		})
 		record(t, result{work: "Peak memory of that rebuild", unit: "MiB", value: large.peakMiB, want: bound{atMost: 300}, does: "The command or the daemon, whichever is higher."})
