@@ -69,8 +69,11 @@ type allowance struct {
 // allowanceFor returns the allowance of a pipeline. share is the most that the work may use of a node's time.
 func (w *Work) allowanceFor(ctx context.Context, cmds []redis.Cmder, share float64) *allowance {
 	until, bounded := ctx.Value(yieldUntilKey{}).(time.Time)
+	if !w.Yields || !bounded {
+		return &allowance{}
+	}
 	cost := total(cmds, loadOf)
-	if !w.Yields || !bounded || cost < shortPipeline {
+	if cost < shortPipeline {
 		return &allowance{}
 	}
 	stretch := float64(time.Until(until)) / float64(cost)
