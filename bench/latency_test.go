@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"time"
@@ -91,7 +92,8 @@ var purchaseRows = []purchaseRow{
 		work: workP99, unit: "ms",
 		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
 		limit: "The core that Redis shares with the load generator and the proxy. A purchase may also wait behind the daemon's round trips, " +
-			"each of which occupies Redis for about a millisecond. The busy loop shows how much the machine adds without any command of the daemon.",
+			"each of which occupies Redis for about a millisecond. If the buyers leave almost nothing of the core, even the daemon's least share " +
+			"makes them queue up: compare the rows at 400 purchases per second. The busy loop shows how much the machine adds without any command of the daemon.",
 	}},
 	{figure: trial.slowest, worst: true, result: result{
 		work: "Slowest purchase during releases", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
@@ -127,6 +129,9 @@ type scenario struct {
 	releases []trial
 }
 
+// Above this load of Redis's core, even the daemon's least share makes purchases queue up.
+const saturatedPercent = 85
+
 // rows compares the purchases during releases with the baseline and the control.
 func (sc scenario) rows(suffix string) (rows []result) {
 	for _, p := range purchaseRows {
@@ -138,8 +143,12 @@ func (sc scenario) rows(suffix string) (rows []result) {
 		if row.work == workP99 {
 			const toleratedMS = 5
 			target := max(3, (baseline.value+toleratedMS)/baseline.value)
-			row.beside[0].aim, row.beside[0].want = bound{atMost: target}, bound{atMost: 3 * target}
-			row.beside[0].does = "The daemon's jobs are paused. The target is three times the baseline, or 5 ms above it."
+			row.beside[0].aim = bound{atMost: target}
+			if quantile(inEach(sc.baselines, trial.coreLoad), 0.5) <= saturatedPercent {
+				row.beside[0].want = bound{atMost: 3 * target}
+			}
+			row.beside[0].does = "The daemon's jobs are paused. The target is three times the baseline, or 5 ms above it. " +
+				fmt.Sprintf("Nothing is required if the baseline uses over %d%% of the core.", saturatedPercent)
 			row.beside[1].does = "It lacks the proxy's work for the daemon, which runs on Redis's core."
 		}
 		row.work += suffix

@@ -15,6 +15,9 @@ const (
 	// In the second scenario, the buyers and a competing process use this much of Redis's core.
 	busyCorePercent = 80
 	onABusyCore     = ", on a busy core"
+	// A control with fewer buyers, who leave about half of the core idle even on a slow machine.
+	lightRate       = 400
+	withFewerBuyers = ", at 400 purchases per second"
 	// leastReleases is per second. It is near the daemon's floor, because a slow machine leaves it no more.
 	leastReleases = 150
 )
@@ -144,6 +147,7 @@ func (s *realShop) measureStuck(sales workSales) {
 	settled := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { buyers.during(settle) })
 	s.add(result{work: workSettle, unit: "/s", value: settled.rate, does: "10,000 expired reservations with orders, under the same load."})
 	if s.live == wholeShop {
+		s.measureFewerBuyers(load{realShop: s, sales: sales, rate: lightRate}, toOtherHalf)
 		s.measureLargerShare(buyers, toOtherHalf)
 	}
 }
@@ -183,10 +187,29 @@ func (s *realShop) addBusyCore(busy scenario, drains []drain, purchases int) {
 			"The buyers use at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(purchases), "")),
 		limit: "The daemon slows down when commands wait in Redis.",
 	})
-	for _, row := range busy.rows(onABusyCore) {
-		row.does, row.limit = "", "" // as in the first scenario
+	s.addLatencies(busy, onABusyCore)
+}
+
+// addLatencies leaves out the notes, which are those of the first scenario.
+func (s *realShop) addLatencies(sc scenario, suffix string) {
+	for _, row := range sc.rows(suffix) {
+		row.does, row.limit = "", ""
 		s.add(row)
 	}
+}
+
+func (s *realShop) measureFewerBuyers(buyers load, toOtherHalf func(pid int)) {
+	var light scenario
+	rates := make([]float64, turns)
+	for i := range turns {
+		s.withJobsPaused(func() { buyers.withoutReleases(&light, toOtherHalf) })
+		rates[i] = buyers.withReleases(&light).rate
+	}
+	s.add(result{
+		work: workRelease + withFewerBuyers, unit: "/s", value: quantile(rates, 0.5), turns: rates,
+		does: "A control for machines on which 1,000 purchases per second leave almost nothing of Redis's core.",
+	})
+	s.addLatencies(light, withFewerBuyers)
 }
 
 func (s *realShop) measureLargerShare(buyers load, toOtherHalf func(pid int)) {

@@ -54,26 +54,32 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	s := newShop(t)
 	far, selling := s.aMillisecondAway(), s.sale(1, largeSale)
 	s.divideCores()
-	beside := func(st stage, n int, work contender) (rate, p99 float64) {
+	beside := func(purchases int, st stage, n int, work contender) (rate, p99 float64) {
 		st.with(n, func(scope reservation.Scope, ids []string) float64 {
-			p99 = s.rush(selling).buyDuring(func() { rate = work(scope, ids) }).p99()
+			buyers := s.rush(selling)
+			buyers.rate = purchases
+			p99 = buyers.buyDuring(func() { rate = work(scope, ids) }).p99()
 			return rate
 		})()
 		return rate, p99
 	}
+	releasing := func(purchases int, name string, n int, work contender) (rate, p99 reference) {
+		rates, p99s := make([]float64, turns), make([]float64, turns)
+		for i := range turns {
+			rates[i], p99s[i] = beside(purchases, s.releasing(), n, work)
+		}
+		return medianOf(name, rates), medianOf("with "+name, p99s)
+	}
+	const river = "River, 100 workers"
 	rows := map[string][]reference{}
 	for _, other := range []struct {
 		name string
 		n    int
 		work contender
-	}{{"sequential loop", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", few, far.withRiver}} {
-		rates, p99s := make([]float64, turns), make([]float64, turns)
-		for i := range turns {
-			rates[i], p99s[i] = beside(s.releasing(), other.n, other.work)
-		}
-		settled, _ := beside(s.settling(), other.n, other.work)
-		rows[workRelease] = append(rows[workRelease], medianOf(other.name, rates))
-		rows[workP99] = append(rows[workP99], medianOf("with "+other.name, p99s))
+	}{{"sequential loop", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {river, few, far.withRiver}} {
+		rate, p99 := releasing(rushRate, other.name, other.n, other.work)
+		settled, _ := beside(rushRate, s.settling(), other.n, other.work)
+		rows[workRelease], rows[workP99] = append(rows[workRelease], rate), append(rows[workP99], p99)
 		rows[workSettle] = append(rows[workSettle], reference{name: other.name, value: settled})
 	}
 	for _, r := range slices.Concat(rows[workRelease], rows[workP99]) {
@@ -86,6 +92,9 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	// With the default share, the aim is 1.2 times River's rate at a lower P99.
 	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.2}
 	rows[workP99][len(rows[workP99])-1].aim = bound{atMost: 1}
+	rate, p99 = releasing(lightRate, river, few, far.withRiver)
+	rate.aim, p99.aim = bound{atLeast: 1.2}, bound{atMost: 1}
+	rows[workRelease+withFewerBuyers], rows[workP99+withFewerBuyers] = []reference{rate}, []reference{p99}
 	return rows
 }
 
