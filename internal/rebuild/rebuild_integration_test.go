@@ -3,7 +3,6 @@
 package rebuild_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
