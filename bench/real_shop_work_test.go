@@ -24,9 +24,9 @@ const (
 
 const (
 	stuck     = 10_000
-	largeSale = 500_000 // no crowd buys it empty
-	rushRate  = 1000    // purchases per second
-	turns     = 3       // of the work beside buyers
+	largeSale = 2_000_000 // no crowd buys it empty
+	rushRate  = 1000      // purchases per second
+	turns     = 3         // of the work beside buyers
 )
 
 // workSales are the scopes in which the daemon gets work.

@@ -50,10 +50,12 @@ type Status struct {
 }
 
 // HeldBack names the workers of the running daemon whose last pass waited for the limiter.
-func (s Status) HeldBack() (jobs []string) {
-	for _, job := range s.Jobs {
+func (s Status) HeldBack() []string { return heldBack(s.Jobs, s.Lease) }
+
+func heldBack(all []pgstore.Job, lease pgstore.LeaseHolder) (jobs []string) {
+	for _, job := range all {
 		var counts map[string]int
-		if s.Lease.Held && !job.Paused && json.Unmarshal(job.LastResult, &counts) == nil && counts[worker.CountHeldBack] > 0 {
+		if lease.Held && !job.Paused && json.Unmarshal(job.LastResult, &counts) == nil && counts[worker.CountHeldBack] > 0 {
 			jobs = append(jobs, job.Name)
 		}
 	}

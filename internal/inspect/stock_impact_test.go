@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -53,6 +54,27 @@ func TestStockImpact(t *testing.T) {
 		}
 		if got := strings.Join(symptoms, ", "); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestUnsoldUnitsAreBlamedOnThrottlingOnlyIfReleasesWait(t *testing.T) {
+	for _, c := range []struct {
+		heldBack string // the job
+		expired  int64
+		want     string
+	}{
+		{worker.JobFencer, 3, "throttling"},
+		{worker.JobCompensator, 3, "throttling"},
+		{worker.JobScanner, 3, "unknown"},
+		{worker.JobFencer, 0, "unknown"},
+	} {
+		f := healthy()
+		sale := f.Scopes[0].Scope.VersionID()
+		f.seen.Stock.Unsold = []pgstore.SaleImpact{{Sale: sale, Units: 3, Expired: c.expired}}
+		f.jobs = []pgstore.Job{{Name: c.heldBack, LastResult: fmt.Appendf(nil, `{%q: 9}`, worker.CountHeldBack)}}
+		if step := f.stockImpact(sales{status: map[reservation.VersionID]string{sale: SaleSoldOut}})[0].Step.EN; !strings.Contains(step, c.want) {
+			t.Errorf("%+v: the advice is %q", c, step)
 		}
 	}
 }

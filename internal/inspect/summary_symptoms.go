@@ -263,10 +263,19 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 	}
 	for _, h := range stock.Unsold {
 		if s.status[h.Sale] == SaleSelling || s.status[h.Sale] == SaleSoldOut {
-			add(UnitsUnsold, h, "units_unsold", texts.StockHeld, texts.Say("harm.unsold", "n", h.Units, "time", span(h.Lasted)), texts.Say("harm.doctor_step"))
+			add(UnitsUnsold, h, "units_unsold", texts.StockHeld, texts.Say("harm.unsold", "n", h.Units, "time", span(h.Lasted)), f.unsoldAdvice(h))
 		}
 	}
 	return all
+}
+
+// unsoldAdvice is for units that no other problem explains.
+func (f *facts) unsoldAdvice(h pgstore.SaleImpact) texts.Text {
+	releases := func(job string) bool { return job == worker.JobFencer || job == worker.JobCompensator }
+	if h.Expired > 0 && slices.ContainsFunc(heldBack(f.jobs, f.lease), releases) {
+		return texts.Say("harm.throttled_step")
+	}
+	return texts.Say("harm.doctor_step")
 }
 
 // restoreAdvice names the repair for each sale whose orders it can help: none has found their bucket empty yet, or the

@@ -283,8 +283,10 @@ SeckillReservationsOverdue:
   steps:
     - en: 'Find out what is blocking them: `reconciler status`. If lookups are failing, see `SeckillEvidenceFailing`.'
       zh: 查看卡点：`reconciler status`。如果是查询失败，参见 `SeckillEvidenceFailing`。
-    - en: If there are simply too many, raise `fencer.batch` and `fencer.pass_items`.
-      zh: 如果只是量大，调大 `fencer.batch` 和 `fencer.pass_items`。
+    - en: If `status` says that the daemon is throttling its Redis usage, give Redis more CPU time, or wait until buyer traffic falls.
+      zh: 如果 `status` 显示守护进程只占用 Redis 的一部分时间，请给 Redis 更多 CPU，或等待用户流量回落。
+    - en: Otherwise, if there are simply too many, raise `fencer.batch` and `fencer.pass_items`.
+      zh: 否则，如果只是量大，调大 `fencer.batch` 和 `fencer.pass_items`。
   wait:
     en: Nothing is oversold. Escalate if the backlog grows for an hour.
     zh: 不会超卖。持续增长一小时请升级处理。

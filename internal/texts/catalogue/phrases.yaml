@@ -478,6 +478,11 @@ harm.doctor_step:
     The cause is unknown. Run `reconciler doctor`, and check below the summary in `reconciler status` for what is blocking
     the units.
   zh: 原因不明。请运行 `reconciler doctor`，并在 `reconciler status` 的输出中查看这些库存在等什么。
+harm.throttled_step:
+  en: >-
+    The daemon is throttling its releases so that purchases stay fast. They speed up when buyer traffic falls, or when Redis
+    gets more CPU time. If the backlog does not shrink, check below the summary in `reconciler status` for what is blocking it.
+  zh: 为保障下单速度，守护进程已对库存释放限速。用户流量回落或 Redis 获得更多 CPU 后会加快。如果积压没有减少，请在 `reconciler status` 的输出中查看这些库存在等什么。
 problem.no_daemon:
   en: No daemon is active
   zh: 没有守护进程在工作
