@@ -82,7 +82,7 @@ func (p *setPass) walk(ctx context.Context, all []SKU) error {
 
 // groupsAtOnce is 1 unless the source of the orders says how many concurrent reads it allows.
 func (p *setPass) groupsAtOnce() int {
-	if source, ok := p.source.Claims.(interface{ Concurrency() int }); ok {
+	if source, ok := p.source.Claims.(stockcount.ConcurrentSource); ok {
 		return min(max(source.Concurrency(), 1), lanes)
 	}
 	return 1

@@ -379,6 +379,12 @@ type OrderPager interface {
 	OrderRowsOfAll(ctx context.Context, requests []OrderPageRequest) ([][]Order, error)
 }
 
+// ConcurrentSource is a source of orders that allows concurrent reads.
+type ConcurrentSource interface {
+	// Concurrency is how many of them one operation may make at a time.
+	Concurrency() int
+}
+
 // ShardCounter is a source of members that measures the request shards of several scopes in one pipeline.
 type ShardCounter interface {
 	// ShardSizesOfAll counts the results in each shard of each scope. A scope's are nil if any could not be counted.

@@ -30,12 +30,13 @@ var (
 	_ worker.RecoveryGuard      = RepairGuard{}
 	_ reconcile.NumberGuard     = RepairGuard{}
 
-	_ reconcile.ImportRegistry = RetainedRegistry{}
-	_ reconcile.ImportRegistry = pgstore.Registry{}
-	_ reconcile.OrderRows      = (*pgstore.Store)(nil)
-	_ reconcile.OrderRows      = (*pgstore.ShopOrders)(nil)
-	_ stockcount.OrderPager    = (*pgstore.Store)(nil)
-	_ transfer.SupplyJournal   = CheckedJournal{}
+	_ reconcile.ImportRegistry    = RetainedRegistry{}
+	_ reconcile.ImportRegistry    = pgstore.Registry{}
+	_ reconcile.OrderRows         = (*pgstore.Store)(nil)
+	_ reconcile.OrderRows         = (*pgstore.ShopOrders)(nil)
+	_ stockcount.ConcurrentSource = (*pgstore.Store)(nil)
+	_ stockcount.OrderPager       = (*pgstore.Store)(nil)
+	_ transfer.SupplyJournal      = CheckedJournal{}
 
 	_ pgauthority.ReleaseAccounts = (*redisstore.Store)(nil)
 	_ stockcount.VersionFinder    = (*redisstore.Store)(nil)

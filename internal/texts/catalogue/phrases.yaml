@@ -784,7 +784,7 @@ hidden.row:
   en: >-
     `{table}` still has the order of reservation `{id}`, but the view hides it, so it could be restored after its unit is sold again.
     Make `seckill.order_evidence` show the row, with `active` false if the order is deleted, and run `reconciler migrate evidence FILE`
-  zh: '`{table}` 中仍有预占 `{id}` 的订单，只是被视图隐藏，库存再次售出后它仍可能被恢复。请让 `seckill.order_evidence` 返回该行（已删除的订单 `active` 为 false），再执行 `reconciler migrate evidence FILE`'
+  zh: '`{table}` 中仍有预占 `{id}` 的订单，只是被视图隐藏，库存再次售出后它仍可能被恢复。请让 `seckill.order_evidence` 返回该行（已删除的订单 `active` 为 `false`），再执行 `reconciler migrate evidence FILE`'
 hidden.unreadable:
   en: '`{table}` is unreadable, so it may still have an order that the view hides. To enable this check, connect as {role} and run `{sql}`'
   zh: 无法读取 `{table}`，其中可能仍有被视图隐藏的订单。要启用此检查，请以 {role} 的身份连接并执行 `{sql}`
