@@ -70,23 +70,20 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 }
 
 // AnyMemberKey reports whether any key exists that could hold the members' hashes, user markers or request results.
-// It is much cheaper than [Store.MemberStates], for where none is expected.
+// It takes one command for each scope, so it spares [Store.MemberStates] where none is expected.
 func (s *Store) AnyMemberKey(ctx context.Context, queries []reconcile.MemberQuery) (bool, error) {
-	const keysAtOnce = 12 // the limiter takes every EXISTS for a short command
 	keys := map[reservation.Scope][]string{}
 	for _, q := range queries {
 		keys[q.Scope] = append(keys[q.Scope],
 			s.keys.Reservation(q.Scope, q.ID), s.keys.User(q.Scope, q.UserID), s.keys.RequestShard(q.Scope, reservation.RequestShard(q.RequestID)))
 	}
-	pipe, counts := s.reading.Pipeline(), map[*redis.IntCmd]reservation.Scope{}
+	pipe, counts := s.reading.Pipeline(), map[reservation.Scope]*redis.IntCmd{}
 	for scope, ofScope := range keys {
-		for some := range slices.Chunk(ofScope, keysAtOnce) {
-			counts[pipe.Exists(ctx, some...)] = scope
-		}
+		counts[scope] = pipe.Exists(ctx, ofScope...)
 	}
 	s.exec(ctx, pipe)
 	found := false
-	for count, scope := range counts {
+	for scope, count := range counts {
 		if err := count.Err(); err != nil {
 			return false, fmt.Errorf("look for the reservations of %s: %w", scope, err)
 		}
