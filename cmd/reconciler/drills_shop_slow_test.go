@@ -56,6 +56,7 @@ func newDrillShop(t *testing.T, breaks devstack.Options, skus int) *drillShop {
 	// A pass that overlaps an approval can reopen its task, which then closes after twice the maximum backoff.
 	s.set("RECONCILE_SETTLE="+drillSettle.String(), "FENCER_SETTLE="+drillSettle.String(), "RECONCILE_QUICK=@every 3s", "LEASE_TTL=15s",
 		"FENCER_EVERY=1s", "FENCER_RECHECK=5s", "FENCER_BACKOFF_MAX=10s", "TRANSFER_EVERY=2s", `ROCKETMQ_BODY={"reservation_id":"${reservation_id}"}`)
+	s.set("RECONCILE_DEEP=@yearly") // the nightly run would take the lock that the drill's own runs need
 	return s
 }
 
