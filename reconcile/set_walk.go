@@ -74,16 +74,16 @@ func (p *setPass) walk(ctx context.Context, all []SKU) error {
 			small = append(small, g)
 		}
 	}
-	if err := p.walkGroups(ctx, small, p.groupsAtOnce()); err != nil {
+	if err := p.walkGroups(ctx, small, p.groupsAtOnce(ctx, len(small))); err != nil {
 		return err
 	}
 	return p.walkGroups(ctx, large, 1)
 }
 
 // groupsAtOnce is 1 unless the source of the orders says how many concurrent reads it allows.
-func (p *setPass) groupsAtOnce() int {
-	if source, ok := p.source.Claims.(stockcount.ConcurrentSource); ok {
-		return min(max(source.Concurrency(), 1), lanes)
+func (p *setPass) groupsAtOnce(ctx context.Context, groups int) int {
+	if source, ok := p.source.Claims.(stockcount.ConcurrentSource); ok && groups > 1 {
+		return min(source.SpareConcurrency(ctx), lanes)
 	}
 	return 1
 }

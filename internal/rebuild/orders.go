@@ -105,7 +105,7 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 		return err
 	}
 	skus = slices.DeleteFunc(skus, func(sku stockcount.SKU) bool { return planned[sku.SKUID] == nil })
-	err = worker.Each(len(skus), b.postgres.Concurrency(), func(i int) error {
+	err = worker.Each(len(skus), b.postgres.SpareConcurrency(ctx), func(i int) error {
 		sku := skus[i]
 		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}.read(ctx, withoutOrder[sku.SKUID])
 	})

@@ -10,10 +10,12 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -57,6 +59,7 @@ func TestARebuildIgnoresTheDefaultRateWhileNothingElseIsOnSale(t *testing.T) {
 		readRate()
 	})
 	s.rebuild(rebuild.Rebuilt)
+	s.wantStock("ACTIVE 7/10", b...)
 	if want := []int{0, config.Default().Reconcile.Rate}; !slices.Equal(rates, want) {
 		t.Errorf("the rates without and with another sale are %v, want %v", rates, want)
 	}
@@ -77,6 +80,27 @@ func TestARebuildKeepsALoweredRate(t *testing.T) {
 	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
 	if took, least := time.Since(began), (orders-batch)*time.Second/rate; took < least {
 		t.Errorf("%d orders were verified in %s, want at least %s", orders, took, least)
+	}
+}
+
+// A rebuild needs a connection for each of its two locks, and one for the work.
+func TestARebuildStaysWithinTheLoginsConnectionLimit(t *testing.T) {
+	t.Parallel()
+	const skus = 12
+	s := newShop(t, func(c *config.Config) {
+		c.Postgres.URL = stacktest.LimitedLoginURL(t, stacktest.Shared(t), c.Postgres.URL, 3)
+		c.Reconcile.Batch = 8 // each SKU is a group of its own
+	})
+	var all []reservation.Scope
+	for i := range skus {
+		b := s.create(fmt.Sprint("sku", i), 1)
+		s.sell(b[0], 3)
+		all = append(all, b...)
+	}
+	s.lose(all...)
+	s.rebuild(slices.Repeat([]rebuild.Outcome{rebuild.Rebuilt}, skus)...)
+	for _, scope := range all {
+		s.wantStock("ACTIVE 7/10", scope)
 	}
 }
 

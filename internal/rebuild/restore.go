@@ -19,6 +19,10 @@ import (
 // pageLimit is the time that a page of restores gets for its scripts and audit entries, even after an interruption.
 const pageLimit = 30 * time.Second
 
+// restoreLanes lets Redis restore one page while PostgreSQL audits another. More lanes are no faster, and a kill loses
+// the audit entries of every page under way.
+const restoreLanes = 2
+
 // restoreOrders works page by page. A deep repair would keep a finding in memory for every order, and wait to confirm
 // that each is lost. It is needed only to fetch units from other buckets.
 func (r *run) restoreOrders(ctx context.Context) error {
@@ -89,9 +93,9 @@ func (r *run) restoreAll(ctx context.Context, kind holderKind) (waiting []reserv
 		holders = append(holders, v.holders[kind]...)
 		total += v.held(activeOrder, missingOrder, cancelledOrder)
 	}
-	lanes := r.postgres.Concurrency() // so that Redis and PostgreSQL need not wait for each other
-	if kind != activeOrder {          // a page must see the buyers of the earlier ones
-		lanes = 1
+	lanes := 1 // a page of the other kinds must see the buyers of the earlier pages
+	if kind == activeOrder {
+		lanes = min(r.postgres.SpareConcurrency(ctx), restoreLanes)
 	}
 	var mu sync.Mutex
 	pages := slices.Collect(slices.Chunk(holders, pageSize))
@@ -179,7 +183,7 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 // runScripts splits a page, so that all lanes together queue only one. Next to buyers, the limiter could hold more back
 // for longer than redis.command_timeout. It stops after a part with an error.
 func (r *run) runScripts(ctx context.Context, requests []reservation.RestoreRequest) (replies []redisstore.Restored) {
-	for part := range slices.Chunk(requests, pageSize/r.postgres.Concurrency()) {
+	for part := range slices.Chunk(requests, pageSize/restoreLanes) {
 		replies = append(replies, redisstore.Mender{Mendable: r.redis}.Restore(ctx, part)...)
 		if slices.ContainsFunc(replies, func(reply redisstore.Restored) bool { return reply.Err != nil }) {
 			break

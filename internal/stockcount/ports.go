@@ -381,8 +381,8 @@ type OrderPager interface {
 
 // ConcurrentSource is a source of orders that allows concurrent reads.
 type ConcurrentSource interface {
-	// Concurrency is how many of them one operation may make at a time.
-	Concurrency() int
+	// SpareConcurrency is how many of them one operation may make at a time.
+	SpareConcurrency(ctx context.Context) int
 }
 
 // ShardCounter is a source of members that measures the request shards of several scopes in one pipeline.

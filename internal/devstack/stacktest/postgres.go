@@ -2,6 +2,7 @@ package stacktest
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -149,6 +150,22 @@ func LoginURL(tb testing.TB, stack *devstack.Stack, databaseURL string, groups .
 	if err != nil {
 		tb.Fatalf("database URL: %v", err)
 	}
+	u.User = url.User(login)
+	return u.String()
+}
+
+// LimitedLoginURL is loginURL for a new login that has the same permissions and a CONNECTION LIMIT.
+func LimitedLoginURL(tb testing.TB, stack *devstack.Stack, loginURL string, limit int) string {
+	tb.Helper()
+	u, err := url.Parse(loginURL)
+	if err != nil {
+		tb.Fatalf("database URL: %v", err)
+	}
+	login := "test_limited_" + strings.ToLower(rand.Text())
+	admin(tb, stack, func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, fmt.Sprintf("CREATE ROLE %s LOGIN CONNECTION LIMIT %d IN ROLE %s", login, limit, pgx.Identifier{u.User.Username()}.Sanitize()))
+		return err
+	})
 	u.User = url.User(login)
 	return u.String()
 }

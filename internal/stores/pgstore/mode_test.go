@@ -129,7 +129,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Concurrency", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedPermissions",
+	"Close", "Concurrency", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "SpareConcurrency", "UserHashKey", "LackedPermissions",
 
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",

@@ -25,6 +25,9 @@ func TestSlowTheStoreKeepsItsLimitsBehindAPooler(t *testing.T) {
 			if want := "off, 1h, on, read committed"; err != nil || got != want {
 				t.Errorf("%q, %v; want %q", got, err, want)
 			}
+			if got := open(t, config.Postgres{URL: pooled(url)}).SpareConcurrency(t.Context()); got != 1 {
+				t.Errorf("%d concurrent reads, want 1", got)
+			}
 			slowReadingGivesWay(t, pooled)
 		})
 	}

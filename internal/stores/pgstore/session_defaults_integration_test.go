@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
@@ -42,4 +43,20 @@ func TestSessionDefaultsDoNotChangeWhatIsStored(t *testing.T) {
 	for _, setting := range []string{"client_encoding=GBK", "client_encoding=LATIN1", "standard_conforming_strings=off", "DateStyle=German", "search_path=nowhere"} {
 		expectAuditRoundTrip(t, db, open(t, config.Postgres{URL: db.as(t, "seckill_daemon") + "&" + setting}), setting)
 	}
+}
+
+func TestAConnectionLimitLeavesNoSpareConcurrency(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	login := db.as(t, "seckill_daemon")
+	want := func(name, url string, want int) {
+		t.Helper()
+		if got := open(t, config.Postgres{URL: url}).SpareConcurrency(t.Context()); got != want {
+			t.Errorf("%s: %d concurrent reads, want %d", name, got, want)
+		}
+	}
+	want("no limit", login, 4)
+	want("the login's limit", stacktest.LimitedLoginURL(t, stacktest.Shared(t), login, 20), 1)
+	exec(t, connect(t, db.url), `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I CONNECTION LIMIT 20', current_database()); END $$`)
+	want("the database's limit", login, 1)
 }

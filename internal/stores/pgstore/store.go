@@ -156,6 +156,18 @@ func (s *Store) Pool() *Pool { return s.pool }
 // Concurrency is how many SKUs one operation may work on at a time. It leaves half of the pool to others.
 func (s *Store) Concurrency() int { return min(max(s.settings.MaxConns/2, 1), MaxConcurrency) }
 
+// SpareConcurrency is [Store.Concurrency] unless a CONNECTION LIMIT or a pooler may limit the login; then it is 1.
+// Shops have fitted such limits to a deep reconciliation and a rebuild that read one SKU at a time.
+func (s *Store) SpareConcurrency(ctx context.Context) int {
+	var unlimited bool
+	err := s.pool.QueryRow(ctx, `SELECT r.rolconnlimit < 0 AND d.datconnlimit < 0
+		FROM pg_catalog.pg_roles r, pg_catalog.pg_database d WHERE r.rolname = session_user AND d.datname = current_database()`).Scan(&unlimited)
+	if err != nil || !unlimited || s.pool.pooled() {
+		return 1
+	}
+	return s.Concurrency()
+}
+
 // MaxConcurrency caps [Store.Concurrency]. Only a simulation changes it, to replay in the same order.
 var MaxConcurrency = 4
 

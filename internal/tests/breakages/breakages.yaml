@@ -1484,3 +1484,10 @@
   replace: "m.authority.Verify(ctx); false"
   package: internal/sales
   test: TestNothingIsCreatedOrRolledOnAnotherServer
+
+- name: read concurrently although the login has a connection limit
+  file: internal/stores/pgstore/store.go
+  find: if err != nil || !unlimited || s.pool.pooled() {
+  replace: if err != nil || s.pool.pooled() {
+  package: internal/rebuild
+  test: TestARebuildStaysWithinTheLoginsConnectionLimit
