@@ -159,32 +159,32 @@ func (p *setPass) partly(sku skuName) bool {
 
 // walkGroup reads the orders of some SKUs, then what is left of their request shards, then their indexes.
 func (p *groupPass) walkGroup(ctx context.Context) error {
-	p.restartOnOtherServers(ctx, p.scopes)
-	if err := p.walkLargeScopes(ctx, p.scopes); err != nil {
+	p.restartOnOtherServers(ctx)
+	if err := p.walkLargeScopes(ctx); err != nil {
 		return err
 	}
-	if err := p.walkOrders(ctx, p.skus); err != nil {
+	if err := p.walkOrders(ctx); err != nil {
 		return err
 	}
 	p.met = nil
 	if err := p.walkResults(ctx, p.scopes); err != nil || p.outOfTime(nameOf(p.skus[0].SKU)) {
 		return err
 	}
-	return p.walkIndexes(ctx, p.scopes)
+	return p.walkIndexes(ctx)
 }
 
 // restartOnOtherServers resets the progress of scopes that have changed servers. A failover may have lost data
 // that was already compared.
-func (p *groupPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope) {
-	requests := make([]PageRequest, len(scopes))
-	for i, s := range scopes {
+func (p *groupPass) restartOnOtherServers(ctx context.Context) {
+	requests := make([]PageRequest, len(p.scopes))
+	for i, s := range p.scopes {
 		requests[i] = PageRequest{Scope: s, Limit: 1}
 	}
 	replies := p.source.Members.IndexPages(ctx, reservation.ReservationExpiry, requests)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, reply := range replies {
-		s := scopes[i]
+		s := p.scopes[i]
 		if reply.Err != nil {
 			p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			continue
@@ -199,8 +199,8 @@ func (p *groupPass) restartOnOtherServers(ctx context.Context, scopes []reservat
 }
 
 // walkIndexes reads both indexes of the scopes. Nothing else names a member that has lost its request result.
-func (p *groupPass) walkIndexes(ctx context.Context, scopes []reservation.Scope) error {
-	scopes = slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
+func (p *groupPass) walkIndexes(ctx context.Context) error {
+	scopes := slices.DeleteFunc(slices.Clone(p.scopes), func(s reservation.Scope) bool {
 		stock := p.targets[s].Stock
 		return stock != nil && stock.Expiry+stock.SendPending == 0 // whatever is in them by now is in motion
 	})
@@ -364,13 +364,13 @@ func (m *metMembers) has(q MemberQuery) (found bool) {
 // walkLargeScopes reads the request shards of large scopes ahead of the orders. The walk over the orders then need
 // not ask Redis again for the members met here. A quick run may run out of time, so it reads the orders first: they
 // show what can be oversold.
-func (p *groupPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scope) error {
+func (p *groupPass) walkLargeScopes(ctx context.Context) error {
 	if !p.options.Deep {
 		return nil
 	}
 	p.met = &metMembers{seed: maphash.MakeSeed()}
 	room := int64(maxMet)
-	for _, s := range scopes {
+	for _, s := range p.scopes {
 		if p.large(s) && p.size(s) <= room && !p.targets[s].Failed() {
 			room -= p.size(s)
 			if err := p.walkResults(ctx, []reservation.Scope{s}); err != nil {

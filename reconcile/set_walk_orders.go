@@ -14,8 +14,8 @@ import (
 
 // walkOrders reads every order's reservation, from each SKU's position on. The SKUs share their first pages, which
 // usually hold all their orders.
-func (p *groupPass) walkOrders(ctx context.Context, g []*skuWalk) (err error) {
-	g = slices.DeleteFunc(slices.Clone(g), func(w *skuWalk) bool { return w.orders.Done })
+func (p *groupPass) walkOrders(ctx context.Context) (err error) {
+	g := slices.DeleteFunc(slices.Clone(p.skus), func(w *skuWalk) bool { return w.orders.Done })
 	if len(g) > 1 {
 		if g, err = p.checkOrders(ctx, p.firstPages(ctx, g)); err != nil {
 			return err
