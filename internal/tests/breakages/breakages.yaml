@@ -1491,3 +1491,4 @@
   replace: if err != nil || s.pool.pooled() {
   package: internal/rebuild
   test: TestARebuildStaysWithinTheLoginsConnectionLimit
+  tier: integration
