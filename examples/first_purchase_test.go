@@ -96,7 +96,6 @@ func (s *sale) typeSetup(commands string) terminal {
 	must(0, os.Symlink(s.build("consumer"), filepath.Join(bin, "consumer")))
 	script := strings.ReplaceAll(commands, "127.0.0.1:8644", s.gateway) + fmt.Sprintf("env -0 >%q\necho typed\nwait", environment)
 	s.env = append(s.env, "TMPDIR="+checkout)
-	s.attributes = &syscall.SysProcAttr{Setpgid: true}
 	shell := s.start("bash", "-ec", fmt.Sprintf("cd %q\n", checkout)+script)
 	s.t.Cleanup(func() {
 		_ = syscall.Kill(-shell.cmd.Process.Pid, syscall.SIGKILL)

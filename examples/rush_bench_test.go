@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -183,8 +182,6 @@ func wholeSale(t *testing.T, buyers int, startGateways front) saleResult {
 
 // useDefaults lets the sale's programs run as in production.
 func (s *sale) useDefaults() {
-	// Linux shares the CPU equally among sessions (autogroup), and each server has its own.
-	s.attributes = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	testTimings := regexp.MustCompile(`^GOGC=|^RECONCILER_(FENCER_|RECONCILE_|LEASE_|\w+_TIMEOUT=)`)
 	s.env = slices.DeleteFunc(s.env, testTimings.MatchString)
 }

@@ -41,16 +41,15 @@ const (
 // sale is an activity on sale, with a database and a topic of its own.
 type sale struct {
 	client.Sale
-	t          *testing.T
-	stack      *devstack.Stack
-	units      int64
-	topic      string
-	gateway    string // where a gateway is to listen
-	redis      redis.UniversalClient
-	db         *pgxpool.Pool
-	env        []string             // as `make up` writes it
-	attributes *syscall.SysProcAttr // of the processes; may be nil
-	processes  []*process
+	t         *testing.T
+	stack     *devstack.Stack
+	units     int64
+	topic     string
+	gateway   string // where a gateway is to listen
+	redis     redis.UniversalClient
+	db        *pgxpool.Pool
+	env       []string // as `make up` writes it
+	processes []*process
 }
 
 // openShop prepares the services and the environment of a sale, and creates none.
@@ -132,6 +131,12 @@ type process struct {
 	killed  bool
 }
 
+// ownSession gives a process as large a CPU share as each server, since Linux shares the CPU among sessions (autogroup).
+// In the session of all tests, Spring can take minutes to start.
+func ownSession() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+}
+
 // start runs a program until it is killed or the test ends.
 func (s *sale) start(program string, args ...string) *process {
 	s.t.Helper()
@@ -139,7 +144,7 @@ func (s *sale) start(program string, args ...string) *process {
 	log := must(os.Create(p.logFile))
 	defer log.Close()
 	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = s.env, log, log
-	p.cmd.SysProcAttr = s.attributes
+	p.cmd.SysProcAttr = ownSession()
 	if err := p.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
