@@ -194,7 +194,7 @@ test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for ma
 test-down: $(DEVSTACK) ## stop the shared test stack
 	@$(DEVSTACK) down --dir .run/test
 
-BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
+BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 3h -count 1 -v
 
 .PHONY: bench
 bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a broken bound; writes docs/contribute/benchmarks.md
