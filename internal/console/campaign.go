@@ -48,6 +48,7 @@ func sumOf(sales []*versionRow) *versionRow {
 	sum := &versionRow{Buckets: make([]bucketRow, 0, len(sales))}
 	for _, v := range sales {
 		sum.Add(v.Figures)
+		sum.Uncounted += v.Uncounted
 		for _, b := range v.Buckets {
 			sum.add(b)
 		}

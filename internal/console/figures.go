@@ -38,6 +38,9 @@ func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from inspe
 	}
 	for _, v := range rows {
 		v.Figures, v.Last = table.Version(v.VersionID), table.Last(v.VersionID)
+		if v.CountedAt.IsZero() {
+			v.Uncounted = v.Retired
+		}
 	}
 }
 
@@ -45,7 +48,9 @@ func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from inspe
 func (v *versionRow) Rolled() bool { return v.Last.Version > v.Version }
 
 // Figure writes one of the row's figures that need Redis.
-func (v *versionRow) Figure(n figures.Count) string { return v.AtLeast(v.OrderFigure(n)) }
+func (v *versionRow) Figure(n figures.Count) string {
+	return v.lacking(v.Unread+v.Uncounted, v.OrderFigure(n))
+}
 
 // OrderFigure writes a figure that comes from the orders alone, and so is whole even if buckets are unreadable.
 func (*versionRow) OrderFigure(n figures.Count) string {

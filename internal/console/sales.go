@@ -35,6 +35,8 @@ type versionRow struct {
 	StartsAt, EndsAt time.Time
 	Buckets          []bucketRow
 	Unread           int // buckets that are in none of the sums
+	Retired          int // buckets that Redis has lost after a roll. They need nobody, and are in no counter
+	Uncounted        int // those of them that are not in the figures either, since their orders were not counted
 
 	// These are the counters in Redis. A rolled version keeps there the units that it has passed on.
 	Available, Reserved, Released, Returned, Undecided int64
@@ -49,6 +51,7 @@ type bucketRow struct {
 	OldestWait time.Duration
 	version    reservation.VersionID
 	lost       bool // Redis answers, and has no keys of it
+	retired    bool // see [figures.Retired]
 }
 
 // readSales reads the versions of from.Scopes, and the status summary that rests on the same numbers.
@@ -70,7 +73,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources, orders or
 			row = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt, registeredAt: s.CreatedAt}
 			byID[id], rows = row, append(rows, row)
 		}
-		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), id, live.Err == nil && !live.Configured()})
+		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), id, live.Err == nil && !live.Configured(), figures.Retired(s, live)})
 	}
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
@@ -109,6 +112,10 @@ func (c *Console) readChosen(
 func (v *versionRow) add(b bucketRow) {
 	v.Buckets = append(v.Buckets, b)
 	v.Held = v.Held || b.Hold != nil
+	if b.retired {
+		v.Retired++
+		return
+	}
 	if b.Redis == nil {
 		v.Unread++
 		return
@@ -121,12 +128,15 @@ func (v *versionRow) add(b bucketRow) {
 	v.OldestWait = max(v.OldestWait, b.OldestWait)
 }
 
-// AtLeast marks a sum that lacks unreadable buckets.
-func (v *versionRow) AtLeast(sum string) string {
+// AtLeast marks a sum of counters that lacks buckets.
+func (v *versionRow) AtLeast(sum string) string { return v.lacking(v.Unread+v.Retired, sum) }
+
+// lacking marks a sum that leaves out so many of the row's buckets.
+func (v *versionRow) lacking(buckets int, sum string) string {
 	switch {
-	case v.Unread == 0 || sum == dash:
+	case buckets == 0 || sum == dash:
 		return sum
-	case v.Unread == len(v.Buckets):
+	case buckets == len(v.Buckets):
 		return dash
 	default:
 		return "≥ " + sum
@@ -222,7 +232,7 @@ func unreadBuckets(rows []*versionRow) []unread {
 	var all []unread
 	for _, v := range rows {
 		for _, b := range v.Buckets {
-			if b.Error != "" {
+			if b.Error != "" && !b.retired {
 				all = append(all, unread{Source: reconcile.SourceRedis, Scope: v.Scope(b.BucketID).Tag(), Reason: b.Error})
 			}
 		}

@@ -17,7 +17,8 @@ type Sources struct {
 	Orders    map[reservation.VersionID]Orders // from [ReadOrders] or [Reconciled]; versions may be missing
 }
 
-// Table holds the figures of many versions. Their sums leave out the buckets that Redis did not show.
+// Table holds the figures of many versions. Their sums leave out the buckets that Redis did not show, except for
+// the [Retired] buckets of a version whose orders were counted.
 type Table struct {
 	versions, chains map[reservation.VersionID]Figures // a chain is under its last version
 	last             map[reservation.VersionID]reservation.VersionID
@@ -145,6 +146,13 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 			notInRedis = Unknown
 		}
 	}
+	switch {
+	case !anyRetired(buckets, snapshots):
+	case orders.Holding == Unknown: // all units count as taken, and [Join] removes those that have moved on
+		reserved = Allocated(buckets)
+	default: // a count from before the loss may lack the last sales, which Redis cannot add any more
+		orders = Orders{}
+	}
 	holding := max(reserved-undecided, 0)
 	u.Sold, u.Paid, u.Unpaid = holding, Unknown, Unknown
 	f.Buyers = Buyers{Cancelled: Unknown, Refused: Unknown, Released: Unknown, Unexplained: Unknown, TurnedAway: Unknown}
@@ -161,4 +169,18 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 	u.HeldForWaiting = min(undecided, max(reserved-u.Sold-u.HeldByCancelled, 0))
 	f.Buyers.Ordered, f.Buyers.Waiting = u.Sold, undecided
 	return f, notInRedis
+}
+
+// Retired reports whether Redis has lost a bucket that a roll has closed and emptied. Nothing rebuilds such a bucket.
+func Retired(bucket pgstore.RegisteredScope, s redisstore.Snapshot) bool {
+	return bucket.Moved && bucket.State == reservation.ScopeClosed && s.Err == nil && !s.Configured()
+}
+
+func anyRetired(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) bool {
+	for i, b := range buckets {
+		if Retired(b, snapshots[i]) {
+			return true
+		}
+	}
+	return false
 }

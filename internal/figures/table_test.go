@@ -56,6 +56,7 @@ func (m *modelSKU) play(event string) bool {
 		m.added++
 	case "roll":
 		m.stock.Scopes[last].Successor, m.stock.Scopes[last].Moved = int64(last+2), true
+		m.stock.Scopes[last].State = reservation.ScopeClosed
 		m.open(redis.Available)
 	default:
 		return m.cancelOldest(event == "resell")
@@ -79,6 +80,18 @@ func (m *modelSKU) cancelOldest(resell bool) bool {
 		return true
 	}
 	return false
+}
+
+// withoutRolledKeys is the SKU after Redis has lost its rolled versions.
+func (m *modelSKU) withoutRolledKeys() *modelSKU {
+	after := *m
+	after.snapshots = make([]redisstore.Snapshot, len(m.snapshots))
+	for i := range after.snapshots {
+		after.snapshots[i].SnapshotReply = lua.SnapshotReply{Initial: -1, Available: -1, Reserved: -1}
+	}
+	last := len(m.snapshots) - 1
+	after.snapshots[last] = m.snapshots[last]
+	return &after
 }
 
 func (m *modelSKU) table() Table {
@@ -108,6 +121,9 @@ func TestARollChangesNoFigure(t *testing.T) {
 		table, first := m.table(), m.stock.Scopes[0].Scope.VersionID()
 		if got := table.Chain(first); got.Units != want || got.Buyers.Cancelled != Count(m.cancelled) {
 			t.Fatalf("%v: %+v, want %+v", history, got, want)
+		}
+		if got := m.withoutRolledKeys().table().Chain(first); got.Units != want {
+			t.Fatalf("%v, then the rolled versions are lost: %+v, want %+v", history, got, want)
 		}
 		if left := table.Version(table.Last(first)).Units.Left; left != want.Left {
 			t.Fatalf("%v: the last version has %d of the %d available units", history, left, want.Left)
@@ -143,5 +159,19 @@ func TestSoldFollowsRedisBetweenOrderCounts(t *testing.T) {
 		if u := f.Units; u.Sold != c.sold || u.HeldByCancelled != c.held || u.HeldForWaiting != c.waiting {
 			t.Errorf("%s: %+v", name, u)
 		}
+	}
+}
+
+func TestALostVersionIgnoresACountFromBeforeTheLoss(t *testing.T) {
+	t.Parallel()
+	m := &modelSKU{available: modelUnits}
+	m.open(modelUnits)
+	m.play("sell")
+	early := Orders{Active: 1, Holding: 1, CountedAt: time.Now()}
+	m.play("sell")
+	m.play("roll")
+	m.orders[0] = early
+	if got := m.withoutRolledKeys().table().Version(m.stock.Scopes[0].Scope.VersionID()); !got.CountedAt.IsZero() {
+		t.Errorf("%d of 2 sold units pass for a count", got.Units.Sold)
 	}
 }

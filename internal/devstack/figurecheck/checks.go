@@ -11,19 +11,41 @@ func (c *checker) checkSaleReport() {
 	const where = "the sale report"
 	p := c.open("/account?activity=" + c.ActivityID)
 	shown := p.labelled()
-	c.want(where, shown, c.all.inSaleReport())
-	c.want(where, shown, map[string]int64{"Paid": c.all.paid, "Unpaid": c.all.sold - c.all.paid, "Still waiting": 0, "Unexplained buyers": 0})
-	shown["got nothing"] = shown["Refused by the shop"] + shown["Released"]
-	c.wantBuyers(where, shown, `Told "queued"`, c.queued)
-	c.wantBuyers(where, shown, "got nothing", c.queued-c.all.sold-c.all.cancelled)
-	c.wantBuyers(where, shown, "Refused by the shop", c.Refused)
+	c.checkUnits(where, shown, c.all)
+	c.want(where, shown, map[string]int64{"Paid": c.all.paid, "Unpaid": c.all.sold - c.all.paid})
+	if _, known := shown[toldQueued]; known || !c.LostUnstored {
+		c.checkBuyers(where, shown)
+	}
+	if c.LostUnstored && !strings.Contains(p.text, "Redis has lost it") {
+		c.failf("%s does not say that Redis has lost a version", where)
+	}
 	if len(c.skus) > 1 {
 		for sku, n := range c.skus {
-			c.want(where+" of "+sku, p.row(sku), n.inSaleReport())
+			c.checkUnits(where+" of "+sku, p.row(sku), n)
 		}
 	}
 	c.checkTimeline(where, p, shown)
 	c.checkTimeline("the activity page", c.open("/activities/"+c.ActivityID), shown)
+}
+
+const toldQueued = `Told "queued"`
+
+func (c *checker) checkBuyers(where string, shown figures) {
+	c.want(where, shown, map[string]int64{"Still waiting": 0, "Unexplained buyers": 0})
+	shown["got nothing"] = shown["Refused by the shop"] + shown["Released"]
+	c.wantBuyers(where, shown, toldQueued, c.queued)
+	c.wantBuyers(where, shown, "got nothing", c.queued-c.all.sold-c.all.cancelled)
+	c.wantBuyers(where, shown, "Refused by the shop", c.Refused)
+}
+
+func (c *checker) checkUnits(where string, shown figures, n count) {
+	const held = "Held by cancelled orders"
+	truth := n.inSaleReport()
+	if _, known := shown[held]; !known && c.LostUnstored && n.held() > 0 {
+		delete(truth, held)
+		delete(truth, "Unexplained units")
+	}
+	c.want(where, shown, truth)
 }
 
 func (c count) inSaleReport() map[string]int64 {
@@ -56,10 +78,12 @@ func (c *checker) checkTimeline(where string, p page, table figures) {
 		}
 	}
 	before := len(c.differences)
-	c.want(where, shown, map[string]int64{
-		"Offered": c.all.opened, "created": c.all.opened, "Added": c.all.total - c.all.opened, "Withdrawn": 0,
-		"Refused by the shop": table["Refused by the shop"], "Released": table["Released"],
-	})
+	c.want(where, shown, map[string]int64{"Offered": c.all.opened, "created": c.all.opened, "Added": c.all.total - c.all.opened, "Withdrawn": 0})
+	if _, known := table[toldQueued]; known {
+		c.want(where, shown, map[string]int64{"Refused by the shop": table["Refused by the shop"], "Released": table["Released"]})
+	} else {
+		c.wantBuyers(where, shown, "Refused by the shop", c.Refused)
+	}
 	if c.all.sold == c.all.total && !strings.Contains(story, "sold out") {
 		c.failf("%s does not say that the sale sold out", where)
 	}
@@ -86,7 +110,13 @@ func (c *checker) checkActivityPage() {
 // checkOverview expects a row for the activity. Its versions' rows must offer each unit once.
 func (c *checker) checkOverview() {
 	p := c.open("/?show=all&all=1")
-	c.want("the overview", p.row(c.ActivityID), map[string]int64{"Sold": c.all.sold, "Available": c.all.available})
+	shown := p.row(c.ActivityID)
+	if _, exact := shown["Sold"]; exact || !c.LostUnstored {
+		c.want("the overview", shown, map[string]int64{"Sold": c.all.sold, "Available": c.all.available})
+	} else { // the overview reads no orders
+		c.wantBetween("the overview", shown, atLeast+"Sold", 0, c.all.sold)
+		c.want("the overview", shown, map[string]int64{atLeast + "Available": c.all.available})
+	}
 	for sku, n := range c.skus {
 		versions := p.sum(func(name string) bool { return strings.HasPrefix(name, c.ActivityID+" / "+sku+" ") })
 		c.want("the overview of "+sku, versions, map[string]int64{"Available": n.available, "Undecided": 0})

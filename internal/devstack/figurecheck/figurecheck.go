@@ -26,6 +26,10 @@ type Shop struct {
 	Clicks     []answercheck.Click
 	Refused    int64 // reservations that the shop's consumer refused
 	Forgotten  int64 // reservations that Redis lost. Those without an order or a claim are in no figure
+	// LostUnstored says that Redis lost a rolled version before its sale report could be stored. The report then cannot
+	// know that version's buyers without an order, nor who holds its unsold units, and must say so. The overview
+	// has only lower bounds.
+	LostUnstored bool
 }
 
 // Product gives access to what people see.

@@ -22,8 +22,14 @@ func (f figures) plus(more figures) figures {
 	return sum
 }
 
+// atLeast marks an incomplete number, and its label.
+const atLeast = "≥ "
+
 // note keeps the text if it is a number.
 func (f figures) note(label, text string) {
+	if rest, incomplete := strings.CutPrefix(text, atLeast); incomplete {
+		label, text = atLeast+label, rest
+	}
 	if n, is := number(text); is {
 		f[label] = n
 	}
@@ -70,12 +76,13 @@ func parseTable(out string) (t table) {
 
 // page is what an HTML page shows.
 type page struct {
+	text   string
 	tables []table
 	cards  figures // of description lists and captions
 }
 
 func parsePage(text string) page {
-	p := page{cards: figures{}}
+	p := page{text: text, cards: figures{}}
 	root, err := html.Parse(strings.NewReader(text))
 	if err != nil {
 		return p

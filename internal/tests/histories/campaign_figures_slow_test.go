@@ -21,7 +21,7 @@ func (c *campaign) judgeFigures() {
 	}
 	for _, activityID := range []string{"a0", "a1"} {
 		shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
-		shop.Ended = c.ended[activityID]
+		shop.Ended, shop.LostUnstored = c.ended[activityID], c.lostUnstored[activityID]
 		for _, a := range c.chosen(stepf("count activity=%s", activityID)) {
 			shop.Opened[a.sku] = a.opened
 			shop.OnSale[a.sku], _ = c.available(c.current(a))

@@ -42,10 +42,18 @@ func (c *campaign) loseBuckets(s step) {
 	c.notificationsJudged = len(c.phone.heard())
 }
 
+// storedWithin is how soon after its close the sale report of a version is stored, from docs/learn/architecture.md.
+const storedWithin = 30 * time.Second
+
 // deleteBuckets also notes the records that no rebuild brings back: those of declined buyers and of closed versions.
 func (c *campaign) deleteBuckets(s step) {
 	pattern := fmt.Sprintf("seckill:{a:%s:*:b:%s}:*", s.option("activity"), cmp.Or(s.option("bucket"), "*"))
 	c.must(c.redis.Del(c.ctx, c.redis.Keys(c.ctx, pattern).Val()...).Err())
+	unstored := c.exec(`SELECT FROM seckill.scope_allocation LEFT JOIN seckill.version_account USING (activity_id, sku_id, activity_version)
+		WHERE activity_id = $1 AND moved_at IS NOT NULL AND account IS NULL`, s.option("activity"))
+	if unstored > 0 && time.Since(c.rolledAt[s.option("activity")]) <= storedWithin {
+		c.lostUnstored[s.option("activity")] = true
+	}
 	for _, a := range c.chosen(s) {
 		current := c.current(a)
 		for _, r := range c.purchases {

@@ -62,6 +62,7 @@ func (c *campaign) rollActivity(s step) {
 	} else {
 		c.timeRoll(s, roll)
 	}
+	c.rolledAt[s.option("activity")] = time.Now()
 	for _, a := range c.chosen(s) {
 		a.pauses = pauses{}
 		switch s.option("paid") {

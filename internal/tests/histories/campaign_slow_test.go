@@ -27,11 +27,13 @@ type campaign struct {
 	*simulation
 	bystanders
 	articles       []*article
-	ended          map[string]bool    // by activity
-	declined       map[*purchase]bool // by the consumer, permanently
-	rejected       map[*purchase]bool // those of them that it marked as rejected
-	forgotten      map[*purchase]bool // lost by Redis, and not restored by a rebuild
-	lockout        time.Duration      // for which the last roll stopped its activity
+	ended          map[string]bool      // by activity
+	rolledAt       map[string]time.Time // by activity
+	lostUnstored   map[string]bool      // activities that Redis lost right after a roll
+	declined       map[*purchase]bool   // by the consumer, permanently
+	rejected       map[*purchase]bool   // those of them that it marked as rejected
+	forgotten      map[*purchase]bool   // lost by Redis, and not restored by a rebuild
+	lockout        time.Duration        // for which the last roll stopped its activity
 	warningsJudged int64
 	recoveredAt    time.Time // the end of the last incident
 	limitUsedUntil time.Time // when the releases after a faulty consumer leave the window
@@ -118,7 +120,10 @@ func (d *dice) campaignSteps(sku int) history {
 }
 
 func playCampaign(d *simulation, h history) {
-	c := &campaign{simulation: d, ended: map[string]bool{}, declined: map[*purchase]bool{}, rejected: map[*purchase]bool{}, forgotten: map[*purchase]bool{}}
+	c := &campaign{
+		simulation: d, ended: map[string]bool{}, rolledAt: map[string]time.Time{}, lostUnstored: map[string]bool{},
+		declined: map[*purchase]bool{}, rejected: map[*purchase]bool{}, forgotten: map[*purchase]bool{},
+	}
 	c.open(h[0])
 	c.openGateways()
 	d.startDaemon()
