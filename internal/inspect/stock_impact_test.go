@@ -101,3 +101,16 @@ func TestOrdersAreCancelledOnlyIfNoRepairCanHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnOpenVersionIsAdvisedToAddStock(t *testing.T) {
+	for closed := range len(healthy().Scopes) + 1 {
+		f := healthy()
+		for i := range closed {
+			f.Scopes[i].State = reservation.ScopeClosed
+		}
+		advice := f.shortageAdvice(f.Scopes[0].Scope.VersionID()).EN
+		if strings.Contains(advice, "scope supply") != (closed < len(f.Scopes)) {
+			t.Errorf("%d of %d buckets are closed: %s", closed, len(f.Scopes), advice)
+		}
+	}
+}

@@ -252,7 +252,7 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 	}
 	restore := f.restoreAdvice()
 	for _, h := range f.withoutUnit {
-		step := cmp.Or(restore[h.Sale], texts.Say("harm.without_unit_step", "flags", texts.VersionFlags(h.Sale)))
+		step := cmp.Or(restore[h.Sale], f.shortageAdvice(h.Sale))
 		add(OrdersWithoutStock, h, "orders_without_unit", texts.Oversold, texts.Say("harm.without_unit", "n", h.Units), step)
 	}
 	for _, h := range stock.Lacking {
@@ -267,6 +267,17 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 		}
 	}
 	return all
+}
+
+// shortageAdvice is for orders that no repair can give a unit.
+func (f *facts) shortageAdvice(sale reservation.VersionID) texts.Text {
+	takesStock := func(s pgstore.RegisteredScope) bool {
+		return s.Scope.VersionID() == sale && s.State != reservation.ScopeClosed
+	}
+	if slices.ContainsFunc(f.Scopes, takesStock) {
+		return texts.Say("harm.without_unit_step", "flags", texts.VersionFlags(sale))
+	}
+	return texts.Say("harm.without_unit_closed_step", "flags", texts.VersionFlags(sale))
 }
 
 // unsoldAdvice is for units that no other problem explains.

@@ -67,7 +67,8 @@ func (r *Runner) firing(ctx context.Context, q Request, report *reconcile.Report
 const renumberWithin = time.Hour
 
 // toRecheck lists the scopes whose open tasks the count cannot disprove. Otherwise such a task would stay until the
-// next deep run, long after an operator has removed its cause. It adds those with recreated orders.
+// next deep run, long after an operator has removed its cause. It adds those with recreated orders, and those in which an
+// order has long waited for a unit: an accepted count would keep that order from getting its task.
 func (r *Runner) toRecheck(ctx context.Context, q Request, evaluation *pgstore.Evaluation) (scopes []reservation.Scope) {
 	if !q.Tasks || q.Options.Deep {
 		return nil
@@ -75,6 +76,10 @@ func (r *Runner) toRecheck(ctx context.Context, q Request, evaluation *pgstore.E
 	// Without them the run is still right, and the next one asks again.
 	if q.Options.Repair != nil {
 		scopes, _ = r.Store.ScopesWithRecreatedOrders(ctx, renumberWithin)
+		waits, _ := r.Store.LongUnitWaits(ctx)
+		for _, w := range waits {
+			scopes = append(scopes, w.Scope)
+		}
 	}
 	for _, t := range evaluation.Open() {
 		if s, err := reservation.ParseTag(t.Scope); err == nil && reconcile.NeedsMembers(t.Kind, t.Cause) {

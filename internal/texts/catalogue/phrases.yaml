@@ -460,6 +460,11 @@ harm.without_unit_step:
     Such an order gets the next unit that becomes available. If none will, cancel the order, or add stock: `reconciler scope
     supply {flags} --add N --reason "why"`.
   zh: 这类订单会优先获得下一件释放的库存。如果不会再有库存释放，请取消订单，或追加库存：`reconciler scope supply {flags} --add N --reason "理由"`。
+harm.without_unit_closed_step:
+  en: >-
+    The version is closed, so no stock can be added to it. Cancel such an order, or run `reconciler reconcile {flags} --deep
+    --repair` and follow the task that it opens.
+  zh: 该版本已关闭，无法再追加库存。请取消这类订单，或执行 `reconciler reconcile {flags} --deep --repair`，再按它生成的任务处理。
 harm.restore_step:
   en: >-
     The orders are valid, but Redis has lost their reservations and may sell their units again. Restore them in `act` mode:
