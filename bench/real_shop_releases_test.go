@@ -207,7 +207,8 @@ func (s *realShop) measureFewerBuyers(buyers load, toOtherHalf func(pid int)) {
 	}
 	s.add(result{
 		work: workRelease + withFewerBuyers, unit: "/s", value: quantile(rates, 0.5), turns: rates,
-		does: "A control for machines on which 1,000 purchases per second leave almost nothing of Redis's core.",
+		does:  "A control for machines on which 1,000 purchases per second leave almost nothing of Redis's core.",
+		limit: "The core of the daemon and PostgreSQL, and the wait for the first release, which River's time does not include.",
 	})
 	s.addLatencies(light, withFewerBuyers)
 }
