@@ -138,8 +138,8 @@ func harmfulDrift(report *reconcile.Report) []reconcile.Finding {
 	return append(first, slices.DeleteFunc(last, func(f reconcile.Finding) bool { return waiting[f.Scope] })...)
 }
 
-// deepScopes returns scopes in which the last deep reconciliation found drift that is not known to be over. A daemon that
-// repairs nothing does not read harmless drift again: it would find it in every run.
+// deepScopes returns scopes in which the last deep reconciliation found drift that is not known to be over. Harmless
+// drift is read again only where the run may repair it: it gets no task, so every run would find it.
 func (m *driftMemory) deepScopes(ctx context.Context, store *pgstore.Store, q Request) (scopes []reservation.Scope) {
 	if !q.Routine {
 		return nil
@@ -160,8 +160,13 @@ func (m *driftMemory) deepScopes(ctx context.Context, store *pgstore.Store, q Re
 		}
 		m.deep, m.left = runs[i].ID, left
 	}
+	if len(m.left) == 0 {
+		return nil
+	}
+	held, _ := store.Registry.HeldScopes(ctx) // without them, held scopes are merely read too
 	for _, d := range m.left {
-		worthIt := q.Options.Repair != nil || texts.Kind(d.Check, texts.About{}).Risk != texts.NoRisk
+		repairable := q.Options.Repair != nil && !slices.Contains(held, d.Scope)
+		worthIt := repairable || texts.Kind(d.Check, texts.About{}).Risk != texts.NoRisk
 		if worthIt && reconcile.NeedsMembers(d.Check, "") && len(scopes) < recheckedAtOnce {
 			scopes = append(scopes, d.Scope)
 		}
