@@ -31,7 +31,7 @@ var waysOutOfHalts = []wayOut{
 		// Claims cannot be edited, so the last minutes are staged ahead of zoe's order instead of behind it.
 		s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, reason, claimed_at)
 			SELECT 'buyer' || n, 'REJECTED', 'bot', now() + n * interval '1 second' FROM generate_series(0, 99) AS n`)
-	}, steps: []step{skipped, skipped, typed}},
+	}, steps: []step{skipped, skipped, skipped, typed}},
 	{kind: "rejection_storm", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.set("FENCER_MAX_RELEASE_MIN=1")
 		for _, user := range buyers(5) {
