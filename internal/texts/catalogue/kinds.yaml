@@ -111,8 +111,8 @@ all_rejected:
     zh: 消费者拒绝了该活动的所有用户
   means:
     en: >-
-      Since the activity's last order, the consumer has rejected at least 100 buyers over more than a minute, although no
-      stock view shows the shop sold out and they have no order for their SKU. It may be taking an error, such as a duplicate key, for a reason
+      Since the activity's last order, the consumer has rejected at least 100 buyers over more than a minute. They have no
+      order for their SKU, and the stock view, if there is one, does not show it as sold out. The consumer may be taking an error, such as a duplicate key, for a reason
       to reject. A wave of bots looks the same. Nothing is halted: their units go back on sale.
     zh: 自该活动上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
   steps:
@@ -120,8 +120,8 @@ all_rejected:
       zh: 查看消费者日志，确认拒单原因。如属故障，请修复或回滚。
     - en: >-
         If it rejects them because the shop is out of stock, Redis offers units that do not exist. Create the `seckill.stock_evidence` view
-        if it is missing, so that the daemon can take them off sale.
-      zh: 如果拒单原因是商城已无库存，说明 Redis 在售卖并不存在的库存。若缺少 `seckill.stock_evidence` 视图，请创建它，守护进程才能撤下这些库存。
+        if it is missing, and approve the task that the daemon then opens about those units. Until then, you can pause the SKU.
+      zh: 如果拒单原因是商城已无库存，说明 Redis 在售卖并不存在的库存。若缺少 `seckill.stock_evidence` 视图，请先创建，再批准守护进程随后为这些库存生成的任务。在此之前可以先暂停该 SKU。
     - en: >-
         The task closes automatically with the activity's next order, or when the activity ends. If no stock is left for another
         order, close it yourself: `reconciler task resolve {task} --reason "what you found"`.
