@@ -1,9 +1,9 @@
 // Package released holds the tests that keep programs working across releases.
 //
 // The files in testdata list what was released: commands and flags, settings, routes, JSON fields,
-// metrics, constants, the checksums of migrations, and the names that are stored or sent. A list may
-// grow, but never shrink. Package api must compile. It uses every exported Go name, including promoted fields and
-// methods and the members of the internal types that they expose, and each comparable type as the key of a map.
+// metrics, alerts, SQL functions, constants, the checksums of migrations, and the names that are stored or sent.
+// A list may grow, but never shrink. Package api must compile. It uses every exported Go name, including promoted
+// fields and methods and the members of the internal types that they expose, and each comparable type as the key of a map.
 // java.txt has each version of the Java library with its checksum, so that a changed library needs a new version.
 // At a release, add what is new:
 //

@@ -38,6 +38,7 @@ func (s surface) lists(t *testing.T) map[string][]string {
 	return map[string][]string{
 		"commands": s.commands(t), "settings": s.settings(t), "metrics": s.metrics(t),
 		"routes": append(s.routes(), s.gatewayRoutes(t)...), "json": s.jsonObjects(), "constants": s.constants(),
+		"alerts": s.alerts(t), "functions": s.sqlFunctions(t),
 	}
 }
 

@@ -15,7 +15,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 const module = "github.com/seckill/reconciler/"
@@ -54,6 +57,7 @@ var (
 	subcommandLine = regexp.MustCompile(`(?m)^  ([a-z-]+) `)
 	flagLine       = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
 	metricRow      = regexp.MustCompile("(?m)^\\| `(seckill_\\w+)")
+	alertRule      = regexp.MustCompile(`(?m)^\s*- alert: (\w+)`)
 	route          = regexp.MustCompile(`^(GET|POST) /`)
 )
 
@@ -98,6 +102,55 @@ func (s surface) metrics(t *testing.T) (names []string) {
 		names = append(names, row[1])
 	}
 	return names
+}
+
+// alerts lists the alert rules. Alertmanager's routes and silences refer to them by name.
+func (s surface) alerts(t *testing.T) (names []string) {
+	t.Helper()
+
+	rules := read(t, filepath.Join(s.root, "deploy/prometheus/alerts.yaml"))
+	for _, rule := range alertRule.FindAllStringSubmatch(rules, -1) {
+		names = append(names, rule[1])
+	}
+
+	return names
+}
+
+// A function that only its owner may execute is a private helper, and is left out.
+const callableFunctionsSQL = `
+SELECT format('%s.%s(%s) RETURNS %s TO %s', n.nspname, p.proname, pg_get_function_arguments(p.oid),
+              coalesce(pg_get_function_result(p.oid), 'nothing'), coalesce(r.rolname, 'PUBLIC'))
+FROM pg_proc p
+JOIN pg_namespace n ON n.oid = p.pronamespace
+CROSS JOIN aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) acl
+LEFT JOIN pg_roles r ON r.oid = acl.grantee
+WHERE n.nspname IN ('seckill', 'shop') AND acl.grantee <> p.proowner`
+
+// sqlFunctions migrates a database, and lists each function's signature once for each role that may call it.
+func (s surface) sqlFunctions(t *testing.T) []string {
+	t.Helper()
+
+	stack := stacktest.Shared(t)
+	url := stacktest.EmptyDatabase(t, stack)
+	migrate := exec.CommandContext(t.Context(), s.program, "migrate", "up", "--with-reference")
+	migrate.Env = environment(stack, url)
+	if out, err := migrate.CombinedOutput(); err != nil {
+		t.Fatalf("migrate: %v\n%s", err, out)
+	}
+
+	conn, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+
+	rows, _ := conn.Query(t.Context(), callableFunctionsSQL) // CollectRows returns the query's error
+	functions, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return functions
 }
 
 // texts lists the value of every constant string in the code.
