@@ -220,10 +220,14 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/ben
 	@$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK))
 
 .PHONY: lint
-lint: $(GOLANGCI_LINT) lint-java lint-python ## run the linters (make lint FIX=1 corrects what it can)
+lint: $(GOLANGCI_LINT) lint-readability lint-java lint-python ## run the linters (make lint FIX=1 corrects what it can)
 	$(GOLANGCI_LINT) config verify
 	$(ROOMY) $(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
 	cd bench && $(ROOMY) $(abspath $(GOLANGCI_LINT)) run $(if $(FIX),--fix) ./...
+
+.PHONY: lint-readability
+lint-readability:
+	$(GO) run ./internal/devstack/cmd/readability
 
 .PHONY: lint-java
 lint-java: $(DEVSTACK)
