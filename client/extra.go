@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/seckill/reconciler/reservation"
@@ -59,6 +60,8 @@ func (g *Gateway) checkMessage(r Request) error {
 			return fmt.Errorf("extra field %.64q is not used by the order message: remove it", name)
 		case len(value) > maxExtraBytes || !utf8.ValidString(value):
 			return fmt.Errorf("extra field %q: want at most %d bytes of UTF-8", name, maxExtraBytes)
+		case strings.ContainsRune(value, 0):
+			return fmt.Errorf("extra field %q has a NUL character, which PostgreSQL cannot store: remove it", name)
 		case count > maxExtraFields:
 			return fmt.Errorf("there are more than %d extra fields", maxExtraFields)
 		}

@@ -43,6 +43,7 @@ func TestBadExtraFieldsRefuseOnlyWhoHoldsNothing(t *testing.T) {
 		"field of the contract": {"address": "secret", "status": "secret"},
 		"at most 256 bytes":     {"address": strings.Repeat("secret", 43)},
 		"of UTF-8":              {"address": "secret\xff"},
+		"has a NUL":             {"address": "secret\x00"},
 		"more than 8":           {"address": "", "a": "", "b": "", "c": "", "d": "", "e": "", "f": "", "g": "", "h": ""},
 	} {
 		for _, retry := range []bool{false, true} {

@@ -168,9 +168,10 @@ func (q Query) validate() error {
 	case (q.RequestID == "") == (q.ReservationID == ""):
 		return errors.New("either a request_id or a reservation_id is wanted")
 	case q.RequestID != "" && reservation.ValidateID(q.RequestID) != nil,
-		q.ReservationID != "" && reservation.ValidateID(q.ReservationID) != nil,
-		(q.UserID != "" || q.RequestID != "") && reservation.ValidateID(q.UserID) != nil:
+		q.ReservationID != "" && reservation.ValidateID(q.ReservationID) != nil:
 		return reservation.ErrInvalidID
+	case q.UserID != "" || q.RequestID != "":
+		return reservation.ValidateUserID(q.UserID)
 	}
 	return nil
 }

@@ -274,14 +274,24 @@ func (t *try) withdraw(kind string, err error) {
 	t.answer.Err = t.busy(kind, err)
 }
 
+// validateIDs checks the ids that no catalog has checked. Its error shows neither.
+func (r Request) validateIDs() error {
+	if reservation.ValidateID(r.RequestID) != nil {
+		return fmt.Errorf("request_id: %w", reservation.ErrInvalidID)
+	}
+	if err := reservation.ValidateUserID(r.UserID); err != nil {
+		return fmt.Errorf("user_id: %w", err)
+	}
+
+	return nil
+}
+
 // begin checks the request. It reports whether to ask Redis; if not, it has set the answer.
 func (g *Gateway) begin(ctx context.Context, t *try) bool {
 	r := t.answer.Request
-	for _, id := range []struct{ name, value string }{{"request_id", r.RequestID}, {"user_id", r.UserID}} {
-		if reservation.ValidateID(id.value) != nil { // its error would show the raw user id
-			t.answer.Err = &RefusedError{r.RequestID, CodeInvalidRequest, fmt.Errorf("%s: %w", id.name, reservation.ErrInvalidID)}
-			return false
-		}
+	if err := r.validateIDs(); err != nil {
+		t.answer.Err = &RefusedError{r.RequestID, CodeInvalidRequest, err}
+		return false
 	}
 	if err := g.checkMessage(r); err != nil {
 		g.refuseUnlessReserved(ctx, t, err)

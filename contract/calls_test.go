@@ -137,6 +137,8 @@ func recordSale(t *testing.T) []any {
 	r.reserve("paused", "erin", "q-8", during)
 	r.command("damage the version", "HSET", s.MetaKey(), "version", s.Version+1)
 	r.reserve("another version", "erin", "q-9", during)
+	r.reserve("a user id with all its punctuation passes the check of arguments", "id:/a.b+c@d=", "q-11", during)
+	r.reserve("a request id may not have that punctuation", "erin", "q.12", during)
 	return r.calls
 }
 

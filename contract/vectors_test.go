@@ -37,6 +37,7 @@ func TestVectorsAreWhatTheCodeDoes(t *testing.T) {
 			"A call is a plain Redis command, or a script with its reply. Its now_ms is fixed; a real caller passes 0.",
 		}},
 		{"identifiers", identifiers()},
+		{"user_ids", userIDs()},
 		{"reservations", reservations()},
 		{"secrets", secrets()},
 		{"shards", shards()},
@@ -90,6 +91,27 @@ func identifiers() (rows []any) {
 	} {
 		rows = append(rows, object{"id": id, "valid": reservation.ValidateID(id) == nil})
 	}
+	return rows
+}
+
+// userIDs have a rule of their own. A valid one comes with the values that are derived from it, unchanged.
+func userIDs() (rows []any) {
+	for _, id := range []string{
+		"a", "007", "Az09_-", "Ann.Lee+sale@example.com", "+8613800000000", "gid://shop/Customer/7", "wx:oAbC.1", "YW5u+/8=", "=1+1", "..",
+		longestID, longestID + "@", "", "a b", "ann@example.com\n", "a\x00b", "a|b", "{a}",
+		"a,b", "a;b", "a<b", "a>b", "a?b", "a*b", "a%40b", `a\b`, `a"b`, "a'b", "müller@example.com", "a＠b",
+	} {
+		row := object{"id": id, "valid": false}
+		if reservation.ValidateUserID(id) == nil {
+			row = object{
+				"id": id, "valid": true, "secret": secret, "activity_id": activity, "sku_id": sku, "request_id": "q-1",
+				"reservation_id": idOf(id, "q-1"), "buckets": 1000, "bucket_id": reservation.BucketOf(activity, sku, id, 1000),
+			}
+		}
+
+		rows = append(rows, row)
+	}
+
 	return rows
 }
 

@@ -32,7 +32,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 700, 7)
 	s.start(s.build("consumer"))
 
-	users := []string{"alice", "bob", "carol", "42", "A_b-9", strings.Repeat("x", 126)}
+	users := []string{"alice", "bob", "carol", "42", "A_b-9", "id:/ann.lee+1@shop=", strings.Repeat("x", 126)}
 	var messages []rocketmq.Outgoing
 	proxy, answerOnce := s.errorProxy()
 	answerOnce("ERR Connection timed out") // the first buyer's unit is taken nevertheless
@@ -47,6 +47,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 		{"alice", requestOf("alice"), "QUEUED"},
 		{"alice", "another", "USER_ALREADY_RESERVED"},
 		{"müller", "q-1", "INVALID_REQUEST"},
+		{"dave", "q.1", "INVALID_REQUEST"},
 		{"dave\n", "q-1", "INVALID_REQUEST"},
 	} {
 		if code, message := s.python(proxy, c.user, c.request); code != c.want || len(message.Body) > 0 {

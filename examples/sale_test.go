@@ -196,7 +196,10 @@ func (s *sale) awaitLog(p *process, text string) {
 	s.await("a log line with "+text, func() bool { return strings.Contains(p.log(), text) })
 }
 
-func requestOf(user string) string { return "q-" + user }
+// requestOf leaves out the characters that only a user id may have.
+func requestOf(user string) string { return "q-" + userPunctuation.Replace(user) }
+
+var userPunctuation = strings.NewReplacer("@", "", ".", "", "+", "", ":", "", "/", "", "=", "")
 
 func (s *sale) idOf(user string) string { return s.ReservationID(user, requestOf(user)) }
 

@@ -109,10 +109,21 @@ func (w *world) faults(script hotScript) (faults []change) {
 	}
 	for i := range len(script.argv) + 1 { // the last one is an argument too many
 		for _, value := range odd {
+			if script.name == "reserve" && i == userArgument && isWiderUserID(value) {
+				continue
+			}
 			faults = append(faults, change{argument: i, value: value})
 		}
 	}
 	return faults
+}
+
+// userArgument is the index of user_id in the ARGV of reserve.lua.
+const userArgument = 4
+
+// isWiderUserID reports whether only the released script refuses the id. TestReserveTakesTheUserIDsThatGoTakes covers those.
+func isWiderUserID(id string) bool {
+	return reservation.ValidateID(id) != nil && reservation.ValidateUserID(id) == nil
 }
 
 func compareWithReleased(w *world, mixtures int) {

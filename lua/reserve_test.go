@@ -1,6 +1,7 @@
 package lua_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -343,6 +344,28 @@ func TestReserveRemainingWithoutStock(t *testing.T) {
 			same(w, "replay", w.reserve(w.reserveArgs()), lua.ReserveReply{
 				Code: lua.ReserveActivityNotActive, Status: "ACTIVITY_NOT_ACTIVE", Remaining: -1, Replay: true,
 			})
+		}
+	})
+}
+
+func TestReserveTakesTheUserIDsThatGoTakes(t *testing.T) {
+	ids := []string{"", strings.Repeat("@", 128), strings.Repeat("@", 129)}
+	for c := range 256 {
+		ids = append(ids, "u"+string([]byte{byte(c)}))
+	}
+
+	onEach(t, func(w *world) {
+		w.sale(int64(len(ids)), 0)
+
+		for i, id := range ids {
+			args := w.reserveArgs()
+			args.UserID = id
+			args.RequestID = "q" + itoa(int64(i))
+			args.ReservationID = "r" + itoa(int64(i))
+
+			if accepted := w.reserve(args).Code == lua.ReserveAccepted; accepted != (reservation.ValidateUserID(id) == nil) {
+				w.Errorf("user id %q: accepted is %t", id, accepted)
+			}
 		}
 	})
 }

@@ -33,7 +33,7 @@ func isID(text string) bool {
 // ErrInvalidID means that a string is not an identifier of the contract.
 var ErrInvalidID = errors.New("identifiers are 1 to 128 of A-Z a-z 0-9 _ -")
 
-// ValidateID checks a reservation id, or any id that is given to this project's reserve.lua.
+// ValidateID checks a reservation id, or any id but the user's that is given to this project's reserve.lua.
 func ValidateID(id string) error {
 	if !isID(id) {
 		return fmt.Errorf("%.140q: %w", id, ErrInvalidID)
@@ -52,7 +52,24 @@ func (idError) Is(target error) bool { return target == ErrInvalidID }
 const (
 	errSaleID  = idError("activity and SKU ids are 1 to 128 of A-Z a-z 0-9 _ - . and not dots alone")
 	errBuyerID = idError("user and request ids are 1 to 128 bytes without { } |")
+	errUserID  = idError("user ids are 1 to 128 of A-Z a-z 0-9 _ - @ . + : / =")
 )
+
+// ValidateUserID checks a user id that is given to this project's reserve.lua: like [ValidateID], and with
+// @ . + : / =, as in an e-mail address or a phone number. The error does not show the id.
+func ValidateUserID(id string) error {
+	if id == "" || len(id) > 128 {
+		return errUserID
+	}
+
+	for _, c := range []byte(id) {
+		if !idByte[c] && strings.IndexByte("@.+:/=", c) < 0 {
+			return errUserID
+		}
+	}
+
+	return nil
+}
 
 // ValidateSaleID checks an activity or SKU id as a shop's own scripts may use it: like [ValidateID], and with dots.
 // Dots alone are refused, because they could not be part of a URL's path.
@@ -63,7 +80,7 @@ func ValidateSaleID(id string) error {
 	return nil
 }
 
-// ValidateBuyerID checks a user or request id as a shop's own scripts may use it, such as an e-mail address. Only
+// ValidateBuyerID checks a user or request id as a shop's own scripts may use it, such as a name in Chinese. Only
 // what would break a hash tag or a request result is refused. The error does not show the id.
 func ValidateBuyerID(id string) error {
 	if id == "" || len(id) > 128 || strings.ContainsAny(id, "{}|") {

@@ -46,3 +46,24 @@ func TestValidateID(t *testing.T) {
 		t.Error("a message id with | passed")
 	}
 }
+
+func TestValidateUserID(t *testing.T) {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-@.+:/="
+
+	valid := map[string]bool{"": false, strings.Repeat("@", 128): true, strings.Repeat("@", 129): false}
+	for c := range 256 {
+		valid["alice"+string([]byte{byte(c)})] = strings.IndexByte(allowed, byte(c)) >= 0
+	}
+
+	for id, want := range valid {
+		err := reservation.ValidateUserID(id)
+		switch {
+		case (err == nil) != want:
+			t.Errorf("ValidateUserID(%q) = %v", id, err)
+		case err == nil && reservation.ValidateBuyerID(id) != nil:
+			t.Errorf("the daemon cannot read the user id %q", id)
+		case err != nil && (!errors.Is(err, reservation.ErrInvalidID) || strings.Contains(err.Error(), "alice")):
+			t.Errorf("ValidateUserID(%q) = %v, want an ErrInvalidID without the id", id, err)
+		}
+	}
+}

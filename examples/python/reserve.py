@@ -14,7 +14,7 @@ def fnv1a(text, bits):
     return value
 
 def reserve(client, activity, sku, version, buckets, secret, user, request, tag=""):
-    if not all(re.fullmatch(r"[A-Za-z0-9_-]{1,128}", text) for text in (user, request)):
+    if not (re.fullmatch(r"[A-Za-z0-9_@.+:/=-]{1,128}", user) and re.fullmatch(r"[A-Za-z0-9_-]{1,128}", request)):
         return {"code": "INVALID_REQUEST"}
     digest = hmac.digest(secret.encode(), "\0".join([activity, sku, user, request]).encode(), "sha256")
     reservation = base64.b32encode(digest).decode().lower()[:26]

@@ -99,3 +99,14 @@ func TestTheServiceHasWhatTheDocumentDescribes(t *testing.T) {
 		}
 	}
 }
+
+// Generators turn a choice of types into a class that cannot hold a value, as openapi-generator does for Spring.
+func TestTheDocumentGivesEachValueOneType(t *testing.T) {
+	t.Parallel()
+
+	for _, keyword := range []string{`"oneOf"`, `"anyOf"`} {
+		if strings.Contains(document().Raw, keyword) {
+			t.Errorf("the document uses %s", keyword)
+		}
+	}
+}

@@ -37,7 +37,7 @@ func parseRequest(body []byte) (client.Request, error) {
 	}
 	var ids [4]string
 	for i := range ids {
-		if ids[i], err = parseID(values[i]); err != nil {
+		if ids[i], err = parseID(requestFields[i], values[i]); err != nil {
 			return client.Request{}, fmt.Errorf("%s: %w", requestFields[i], err)
 		}
 	}
@@ -69,7 +69,7 @@ func fieldsOf(object gjson.Result) (values [len(requestFields)]gjson.Result, err
 }
 
 // parseID takes an integer's digits as they are written, since a float64 holds only 15 of them.
-func parseID(value gjson.Result) (string, error) {
+func parseID(field string, value gjson.Result) (string, error) {
 	id := value.Str
 	switch {
 	case value.Type == gjson.Null:
@@ -79,6 +79,10 @@ func parseID(value gjson.Result) (string, error) {
 	case value.Type != gjson.String:
 		return "", errors.New("want a string or an integer")
 	}
+
+	if field == "user_id" {
+		return id, reservation.ValidateUserID(id)
+	}
 	if reservation.ValidateID(id) != nil { // its error would show the id
 		return "", reservation.ErrInvalidID
 	}
@@ -87,6 +91,9 @@ func parseID(value gjson.Result) (string, error) {
 
 // parseExtra leaves the names and sizes to package client, which first looks up a retry that breaks those rules.
 func parseExtra(object gjson.Result) (_ reservation.OwnFields, err error) {
+	if object.IsArray() && !object.Get("0").Exists() { // PHP writes an empty map so
+		return "", nil
+	}
 	if !object.IsObject() {
 		return "", errors.New(`extra: want an object, such as {"address_id":17}`)
 	}

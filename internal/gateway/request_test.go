@@ -22,9 +22,13 @@ var validBodies = map[string]client.Request{
 	withUser(`9223372036854775807`):      {UserID: "9223372036854775807", Retry: true},
 	withUser(`18446744073709551617 `):    {UserID: "18446744073709551617", Retry: true},
 	withUser(`-5`):                       {UserID: "-5", Retry: true},
+	withUser(`"alice+1@shop.cn"`):        {UserID: "alice+1@shop.cn", Retry: true},
+	withUser(`"gid:\/\/shop\/7=="`):      {UserID: "gid://shop/7==", Retry: true},
 	withUser(`"007"`):                    {UserID: "007", Retry: true},
 	withUser(`"\u0061lice"`):             {UserID: "alice", Retry: true},
 
+	plus(anyPurchase, `"extra":[]`):                        {UserID: "alice", Retry: true},
+	plus(anyPurchase, `"extra":[ ]`):                       {UserID: "alice", Retry: true},
 	plus(anyPurchase, `"first_attempt":true`):              {UserID: "alice"},
 	plus(anyPurchase, `"first_attempt":false,"extra":{}`):  {UserID: "alice", Retry: true},
 	plus(anyPurchase, `"first_attempt":null,"extra":null`): {UserID: "alice", Retry: true},
@@ -48,11 +52,11 @@ var invalidBodies = map[string]string{
 	withUser(`1e18`):           "user_id: want a string or an integer",
 	withUser(`true`):           "user_id: want a string or an integer",
 	withUser(`["alice"]`):      "user_id: want a string or an integer",
-	withUser(`""`):             "user_id: identifiers are",
-	withUser(`"alice@shop"`):   "user_id: identifiers are",
-	withUser(`"alice\u0000x"`): "user_id: identifiers are",
+	withUser(`""`):             "user_id: user ids are",
+	withUser(`"alice#shop"`):   "user_id: user ids are",
+	withUser(`"alice\u0000x"`): "user_id: user ids are",
 
-	withUser(strings.Repeat("9", 129)):              "user_id: identifiers are",
+	withUser(strings.Repeat("9", 129)):              "user_id: user ids are",
 	plus(anyPurchase, `"user_id":"bob"`):            "user_id: is given twice",
 	plus(anyPurchase, `"user\u005fid":"bob"`):       "user_id: is given twice",
 	plus(withUser(`null`), `"user_id":"bob"`):       "user_id: is given twice",
@@ -60,7 +64,8 @@ var invalidBodies = map[string]string{
 	plus(anyPurchase, `"address_id":17`):            `"address_id" is not a field`,
 	plus(anyPurchase, `"first_attempt":"false"`):    "first_attempt: want true or false",
 	plus(anyPurchase, `"first_attempt":1`):          "first_attempt: want true or false",
-	plus(anyPurchase, `"extra":[]`):                 "extra: want an object",
+	plus(anyPurchase, `"extra":[null]`):             "extra: want an object",
+	strings.Replace(anyPurchase, "r1", "r.1", 1):    "request_id: identifiers are",
 	plus(anyPurchase, `"extra":{"a":{"alice":1}}`):  `extra: "a": want a string`,
 	plus(anyPurchase, `"extra":{"a":null,"a":"x"}`): `extra: "a" is given twice`,
 }
@@ -98,7 +103,8 @@ func FuzzParseRequest(f *testing.F) {
 		decoder.UseNumber()
 		must(t, decoder.Decode(&want))
 		for name, id := range map[string]string{"activity_id": got.ActivityID, "sku_id": got.SKUID, "user_id": got.UserID, "request_id": got.RequestID} {
-			if err := document().schemas["#/components/schemas/Id"].Validate(want[name]); err != nil || id != fmt.Sprint(want[name]) {
+			schema := document().Get("components.schemas.Purchase.properties." + name).Map()["$ref"].Str
+			if err := document().schemas[schema].Validate(id); err != nil || id != fmt.Sprint(want[name]) {
 				t.Errorf("%s is %q, want %v: %v", name, id, want[name], err)
 			}
 		}

@@ -20,6 +20,9 @@ local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 -- Whether s is an identifier. The most frequent characters come first, which is faster.
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 
+-- Whether s is a user id that reserve takes.
+local function user_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_@.+:/=-]+$') end
+
 -- Whether s is an activity or SKU id as a shop's own scripts may use it.
 local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
 

@@ -76,7 +76,7 @@ public final class Admission {
      * Redis can answer it.
      */
     public Outcome reserve(String user, String request, boolean retry) throws Redis.Failure {
-        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+        if (!Ids.isValidUser(user) || !Ids.isValid(request)) {
             return new Outcome(new Reservations.Answer("INVALID_REQUEST", ""), false);
         }
         Bucket bucket = buckets.computeIfAbsent(sale.scopeOf(user).bucket(), id -> new Bucket());

@@ -11,11 +11,17 @@ import org.apache.commons.codec.digest.HmacUtils;
 /** The contract's formulas. A repeated request gets the same ids, which makes it safe to ask again. */
 public final class Ids {
     private static final Pattern VALID = Pattern.compile("[A-Za-z0-9_-]{1,128}");
+    private static final Pattern VALID_USER = Pattern.compile("[A-Za-z0-9_@.+:/=-]{1,128}");
 
     private Ids() {}
 
     public static boolean isValid(String id) {
         return id != null && VALID.matcher(id).matches();
+    }
+
+    /** A user id may also have {@code @ . + : / =}, as in an e-mail address or a phone number. */
+    public static boolean isValidUser(String user) {
+        return user != null && VALID_USER.matcher(user).matches();
     }
 
     public static String reservationId(byte[] secret, String activity, String sku, String user, String request) {

@@ -7,7 +7,7 @@ package seckill.contract;
  */
 record Request(String sku, String user, String id, boolean purchase, long arrivedAt) {
     boolean isValid() {
-        return Ids.isValid(user) && Ids.isValid(id);
+        return Ids.isValidUser(user) && Ids.isValid(id);
     }
 
     String reservationId(Sale sale) {

@@ -53,7 +53,7 @@ public final class Reservations {
 
     /** Takes a unit for the user. Repeating the request takes no second one. */
     public Answer reserve(String user, String request) throws Redis.Failure {
-        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+        if (!Ids.isValidUser(user) || !Ids.isValid(request)) {
             return new Answer("INVALID_REQUEST", "");
         }
         try {
@@ -65,7 +65,7 @@ public final class Reservations {
 
     /** Tells what became of a request in this version, as far as Redis knows. {@link Purchases} searches further. */
     public Answer lookUp(String user, String request) throws Redis.Failure {
-        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+        if (!Ids.isValidUser(user) || !Ids.isValid(request)) {
             return new Answer("INVALID_REQUEST", "");
         }
         boolean complete = hasMeta(user);

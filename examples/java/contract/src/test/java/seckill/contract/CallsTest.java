@@ -50,6 +50,7 @@ class CallsTest {
         "another user's reservation id,          erin,  q-6,     RESERVATION_ID_CONFLICT",
         "paused,                                 erin,  q-8,     ACTIVITY_NOT_ACTIVE",
         "another version,                        erin,  q-9,     VERSION_MISMATCH",
+        "a user id with all its punctuation passes the check of arguments, id:/a.b+c@d=, q-11, VERSION_MISMATCH",
     })
     void aRefusalSendsNothing(String call, String user, String request, String code) throws Redis.Failure {
         redis.expect(call);

@@ -39,6 +39,20 @@ class FormulasTest {
     }
 
     @Test
+    void userIds() {
+        for (JsonNode row : section("user_ids")) {
+            String user = text(row, "id");
+            assertEquals(row.required("valid").booleanValue(), Ids.isValidUser(user), row::toString);
+            if (Ids.isValidUser(user)) {
+                var sale = new Sale(text(row, "activity_id"), text(row, "sku_id"), 1, number(row, "buckets"),
+                        text(row, "secret"));
+                assertEquals(text(row, "reservation_id"), sale.reservationId(user, text(row, "request_id")));
+                assertEquals(number(row, "bucket_id"), sale.scopeOf(user).bucket());
+            }
+        }
+    }
+
+    @Test
     void reservations() {
         for (JsonNode row : section("reservations")) {
             var sale = new Sale(text(row, "activity_id"), text(row, "sku_id"), 1, 1, text(row, "secret"));
