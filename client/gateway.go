@@ -108,6 +108,7 @@ type Gateway struct {
 	retryReads retryReads
 	deadEnds   deadEndReads
 	retentions *retentions
+	page       *pageReads
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -147,6 +148,9 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	g := &Gateway{
 		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
 		sales: map[skuKey]*saleState{}, validSales: isCatalog, clock: newProcessClock(o.Budget), retentions: &retentions{},
+	}
+	if g.page, err = newPageReads(source); err != nil {
+		return nil, fmt.Errorf("gateway: %w", err)
 	}
 	if isCatalog {
 		g.retentions = catalog.knownRetentions()

@@ -767,6 +767,7 @@ tests:
     input_series:
       - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="unreachable"}', values: '0+60x10'}
       - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+60x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="availability",status="200"}', values: '0+9000x10'}
       - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="overloaded"}', values: '0+6x10'}
       - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0+60x10'}
     alert_rule_test:
@@ -782,6 +783,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="availability",status="200"}', values: '0+9000x10'}
       - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="401"}', values: '0x4 300x5'}
       - {series: 'seckill_gateway_http_connections_refused_total{instance="g1"}', values: '0x10'}
       - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0x4 100x5'}

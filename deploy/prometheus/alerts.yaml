@@ -424,7 +424,7 @@ groups:
       - alert: SeckillGatewayBusy
         expr: |-
           sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m]))
-          > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route!="other",status="200"}[3m]))
+          > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m]))
           unless sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_sale_not_found_total{reason=~"missing|unusable"}[3m])) > 0
         for: 5m
         labels:
@@ -435,9 +435,9 @@ groups:
       # A sale may end between two scrapes, so the next two fire at once: when most fail, and more than 10.
       - alert: SeckillGatewayRejectsCalls
         expr: |-
-          sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route!="other",status!="200"}[3m]))
+          sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route=~"reserve|lookup",status!="200"}[3m]))
           + sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_connections_refused_total[3m]))
-          > clamp_min(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route!="other",status="200"}[3m])), 10)
+          > clamp_min(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m])), 10)
         labels:
           severity: warning
         annotations:

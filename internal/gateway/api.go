@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	pathReserve = "/v1/reserve"
-	pathLookup  = "/v1/lookup"
-	pathHealth  = "/healthz"
-	pathReady   = "/readyz"
+	pathReserve      = "/v1/reserve"
+	pathLookup       = "/v1/lookup"
+	pathAvailability = "/v1/availability"
+	pathHealth       = "/healthz"
+	pathReady        = "/readyz"
 )
 
 // errorCodes are the codes of the statuses with which the service rejects a call.
@@ -35,6 +36,15 @@ type response struct {
 	client.Reply
 	Error  string `json:"error,omitempty"`
 	status int
+	page   *client.Availability // if set, it is the whole body
+}
+
+func (r *response) body() any {
+	if r.page != nil {
+		return r.page
+	}
+
+	return r
 }
 
 func reject(status int, why string) response {
@@ -53,6 +63,9 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 		route, answer = routeReserve, s.call(w, r, s.backend.reserve, client.NextRepeat)
 	case path == pathLookup:
 		route, answer = routeLookup, s.call(w, r, s.backend.lookup, client.NextPoll)
+	case path == pathAvailability:
+		route = routeAvailability
+		answer = s.availability(w, r)
 	case path == pathHealth && reads:
 		serveHealth(w, r)
 		return
@@ -60,7 +73,7 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 		s.serveReadiness(w, r)
 		return
 	default:
-		answer = reject(http.StatusNotFound, "there is no such route: use POST "+pathReserve+" or POST "+pathLookup)
+		answer = reject(http.StatusNotFound, "there is no such route: use POST "+pathReserve+", "+pathLookup+" or "+pathAvailability)
 	}
 	header := w.Header()
 	header["Content-Type"] = jsonType
@@ -70,37 +83,48 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	}
 	s.metrics.responded(route, answer.status, time.Since(began))
 	w.WriteHeader(answer.status)
-	_ = json.NewEncoder(w).Encode(&answer) //nolint:errchkjson // the caller may be gone, and will then repeat the call
+	_ = json.NewEncoder(w).Encode(answer.body()) //nolint:errchkjson // the caller may be gone, and will then repeat the call
 }
 
 // handleFunc answers the requests of one route.
 type handleFunc func(context.Context, client.Request) (client.Reply, error)
 
-// call does what both routes share. An app that follows again makes the same call once more.
-func (s *Service) call(w http.ResponseWriter, r *http.Request, handle handleFunc, again client.Next) response {
+// readCall returns the body of an authorized call, or else the response. An app that follows again makes the same call once more.
+func (s *Service) readCall(w http.ResponseWriter, r *http.Request, again client.Next) (_ []byte, rejection *response) {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
-		return reject(http.StatusMethodNotAllowed, "use POST, with the ids in a JSON body")
+		return nil, new(reject(http.StatusMethodNotAllowed, "use POST, with the ids in a JSON body"))
 	}
 	if !s.tokens.admit(r.Header.Get("Authorization")) {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		if s.log.due("token") {
 			s.log.Warn("a call had no valid token, and was refused: if it came from your backend, compare its token with gateway.token_sha256", "from", r.RemoteAddr)
 		}
-		return reject(http.StatusUnauthorized, "send the header Authorization: Bearer TOKEN, with a token whose hash is in gateway.token_sha256")
+		return nil, new(reject(http.StatusUnauthorized, "send the header Authorization: Bearer TOKEN, with a token whose hash is in gateway.token_sha256"))
 	}
 	body, err := readBody(r)
 	switch {
 	case errors.Is(err, errTooLarge):
-		return reject(http.StatusRequestEntityTooLarge, err.Error())
+		return nil, new(reject(http.StatusRequestEntityTooLarge, err.Error()))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		// The network may be at fault, and an earlier call may hold a unit, so the app must not stop.
 		timeout := reject(http.StatusRequestTimeout, fmt.Sprintf("the request did not arrive within %s", readTimeout))
 		timeout.Next = again
-		return timeout
+		return nil, &timeout
 	case err != nil:
-		return reject(http.StatusBadRequest, "the body is incomplete, or its transfer encoding is broken")
+		return nil, new(reject(http.StatusBadRequest, "the body is incomplete, or its transfer encoding is broken"))
 	}
+
+	return body, nil
+}
+
+// call does what purchases and lookups share.
+func (s *Service) call(w http.ResponseWriter, r *http.Request, handle handleFunc, again client.Next) response {
+	body, rejection := s.readCall(w, r, again)
+	if rejection != nil {
+		return *rejection
+	}
+
 	request, err := parseRequest(body)
 	if err != nil {
 		return reject(http.StatusBadRequest, err.Error())

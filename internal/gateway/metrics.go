@@ -22,10 +22,11 @@ type route int
 const (
 	routeReserve route = iota
 	routeLookup
+	routeAvailability
 	routeOther
 )
 
-var routeNames = [...]string{routeReserve: "reserve", routeLookup: "lookup", routeOther: "other"}
+var routeNames = [...]string{routeReserve: "reserve", routeLookup: "lookup", routeAvailability: "availability", routeOther: "other"}
 
 // The outcomes of a message. The daemon sends all but the stored ones.
 const (

@@ -84,13 +84,15 @@ func TestTheServiceHasWhatTheDocumentDescribes(t *testing.T) {
 		t.Errorf("the document has the fields %v, and the parser %v", got, requestFields)
 	}
 	paths := d.Get("paths").Map()
-	if got := slices.Sorted(maps.Keys(paths)); !slices.Equal(got, []string{pathHealth, pathReady, pathLookup, pathReserve}) {
+	if got := slices.Sorted(maps.Keys(paths)); !slices.Equal(got, []string{pathHealth, pathReady, pathAvailability, pathLookup, pathReserve}) {
 		t.Errorf("the document has the paths %v", got)
 	}
 	for path, operations := range paths {
 		for method, operation := range operations.Map() {
+			ref := operation.Get("requestBody.content.application/json.schema").Map()["$ref"].Str
+			example := d.Get("components.schemas." + strings.TrimPrefix(ref, "#/components/schemas/") + ".example").Raw
 			call := func(authorization string) int {
-				return s.do(strings.ToUpper(method), path, authorization, strings.NewReader(purchase.Get("example").Raw)).Status
+				return s.do(strings.ToUpper(method), path, authorization, strings.NewReader(example)).Status
 			}
 			isOpen := operation.Get("security").Raw == "[]"
 			if with, without := call("Bearer "+testToken), call(""); with != http.StatusOK || (without == http.StatusOK) != isOpen {

@@ -18,23 +18,14 @@ import (
 // requestFields are the names in a request. The first four are required.
 var requestFields = [...]string{"activity_id", "sku_id", "user_id", "request_id", "first_attempt", "extra"}
 
-// parseRequest reads the body of either route. Its errors show no value.
-//
-// It is stricter than encoding/json, which ignores case and lets the last of two equal names win. A backend that builds
-// JSON from strings could otherwise be made to buy as another user.
+// parseRequest reads the body of a purchase or a lookup. Its errors show no value.
 func parseRequest(body []byte) (client.Request, error) {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
-	if !utf8.Valid(body) {
-		return client.Request{}, errors.New("the body is not UTF-8")
-	}
-	object := gjson.Parse(string(body))
-	if !object.IsObject() || !json.Valid(body) {
-		return client.Request{}, errors.New(`the body is not one JSON object, such as {"activity_id":10001,"sku_id":88001,"user_id":"u1","request_id":"r1"}`)
-	}
-	values, err := fieldsOf(object)
+	var values [len(requestFields)]gjson.Result
+	err := parseFields(body, `{"activity_id":10001,"sku_id":88001,"user_id":"u1","request_id":"r1"}`, requestFields[:], values[:])
 	if err != nil {
 		return client.Request{}, err
 	}
+
 	var ids [4]string
 	for i := range ids {
 		if ids[i], err = parseID(requestFields[i], values[i]); err != nil {
@@ -52,12 +43,25 @@ func parseRequest(body []byte) (client.Request, error) {
 	return request, err
 }
 
-// fieldsOf returns the values in the order of [requestFields]. A missing one is null.
-func fieldsOf(object gjson.Result) (values [len(requestFields)]gjson.Result, err error) {
+// parseFields fills values in the order of names. A missing one stays null.
+//
+// It is stricter than encoding/json, which ignores case and lets the last of two equal names win. A backend that builds
+// JSON from strings could otherwise be made to buy as another user.
+func parseFields(body []byte, example string, names []string, values []gjson.Result) (err error) {
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	if !utf8.Valid(body) {
+		return errors.New("the body is not UTF-8")
+	}
+
+	object := gjson.Parse(string(body))
+	if !object.IsObject() || !json.Valid(body) {
+		return errors.New("the body is not one JSON object, such as " + example)
+	}
+
 	object.ForEach(func(name, value gjson.Result) bool {
-		switch i := slices.Index(requestFields[:], name.Str); {
+		switch i := slices.Index(names, name.Str); {
 		case i < 0:
-			err = fmt.Errorf("%.64q is not a field: want %s", name.Str, strings.Join(requestFields[:], ", "))
+			err = fmt.Errorf("%.64q is not a field: want %s", name.Str, strings.Join(names, ", "))
 		case values[i].Exists():
 			err = fmt.Errorf("%s: is given twice", name.Str)
 		default:
@@ -65,7 +69,8 @@ func fieldsOf(object gjson.Result) (values [len(requestFields)]gjson.Result, err
 		}
 		return err == nil
 	})
-	return values, err
+
+	return err
 }
 
 // parseID takes an integer's digits as they are written, since a float64 holds only 15 of them.
