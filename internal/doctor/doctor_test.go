@@ -217,9 +217,10 @@ func TestPostgres(t *testing.T) {
 		"standby":         {func(p *servicehealth.Postgres) { p.Settings.InRecovery, p.FenceErr = true, errors.New("standby") }, map[string]string{"|recovery": "ok>broken", "|order-fence": "ok>broken"}},
 		"fsync":           {func(p *servicehealth.Postgres) { p.Settings.Fsync = "off" }, map[string]string{"|fsync": "ok>warning"}},
 		"pooler":          {func(p *servicehealth.Postgres) { p.TransactionPooler = true }, map[string]string{"|pooler": "ok>broken"}},
-		"no schema":       {func(p *servicehealth.Postgres) { p.SchemaErr = errors.New("at version 0") }, map[string]string{"|schema": "ok>broken", "|order-fence": "ok>", "|order-reservations": "ok>", "|hidden-orders": "ok>", "|evidence-indexes": "ok>", "|backups": "ok>", "|rights": "ok>"}},
+		"no schema":       {func(p *servicehealth.Postgres) { p.SchemaErr = errors.New("at version 0") }, map[string]string{"|schema": "ok>broken", "|order-fence": "ok>", "|order-reservations": "ok>", "|hidden-orders": "ok>", "|order-view": "ok>", "|evidence-indexes": "ok>", "|backups": "ok>", "|rights": "ok>"}},
 		"a backup fails":  {func(p *servicehealth.Postgres) { p.BackupWarnings = []string{"x"} }, map[string]string{"|backups": "ok>warning"}},
 		"a right lacks":   {func(p *servicehealth.Postgres) { p.LackedPermissions = []string{"x"} }, map[string]string{"|rights": "ok>warning"}},
+		"a query fails":   {func(p *servicehealth.Postgres) { p.OrderView.Err = &pgconn.PgError{Code: "22P02"} }, map[string]string{"|order-view": "ok>broken"}},
 		"evidence denied": {func(p *servicehealth.Postgres) { p.ScansErr = errors.New("denied") }, map[string]string{"|evidence-indexes": "ok>unread"}},
 		"unreserved": {func(p *servicehealth.Postgres) {
 			p.Unreserved = []servicehealth.UnreservedOrders{{Table: "shop.orders", Count: 3}, {Table: "other", Problem: "no column"}}

@@ -40,8 +40,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 			}
 			keys = examineKeys(ctx, c.Redis, store)
 			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store), examineRebuild(ctx, store))
-			hasStockView, err := store.HasStockView(ctx)
-			keys = append(keys, StockView(hasStockView, err, c.Returns.Enabled)...)
+			keys = append(keys, StockView(found.StockView, c.Returns.Enabled)...)
 			limits, err := store.PurchaseLimits(ctx)
 			keys = append(keys, PurchaseLimits(limits, err, c.Returns.Enabled)...)
 			if !found.Settings.InRecovery {

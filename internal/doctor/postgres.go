@@ -27,6 +27,7 @@ func Postgres(p servicehealth.Postgres) []Row {
 		r.fence(p)
 		r.unreserved(p)
 		r.hiddenOrders(p)
+		r.orderView(p)
 		r.plans(p)
 		r.adjustments(p)
 		r.backups(p)
@@ -132,7 +133,8 @@ func (r *rows) plans(p servicehealth.Postgres) {
 		parts = append(parts, fmt.Sprintf("the query for %s scans all of %s", s.Query, s.Table))
 	}
 	r.judge("evidence-indexes", len(parts) == 0, "every evidence query has its index", Warning, strings.Join(parts, "; "),
-		"create an index on the reservation id, and one that begins with activity and SKU")
+		"create an index on the reservation id, and one that begins with activity and SKU. "+
+			"The order view casts ids to text, so index a number or uuid as `(column::text)`")
 }
 
 func (r *rows) backups(p servicehealth.Postgres) {

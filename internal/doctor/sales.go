@@ -58,25 +58,6 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	return r.list
 }
 
-// StockView says which checks are off without the optional stock view. Only reselling makes its absence a warning.
-func StockView(exists bool, err error, reselling bool) []Row {
-	r := &rows{area: AreaPostgres}
-	if !exists && err == nil {
-		r.note("stock-view", "without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, "+
-			"so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view)")
-	}
-	switch {
-	case !reselling:
-	case err != nil:
-		r.unread("returns", err, "grant seckill_daemon SELECT on seckill.stock_evidence")
-	default:
-		r.judge("returns", exists, "seckill.stock_evidence shows whether the shop has restocked", Warning,
-			"cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused",
-			"create the view seckill.stock_evidence (docs/adopt/adopting.md)")
-	}
-	return r.list
-}
-
 // adjustments checks that the shop's total has followed what was added and withdrawn.
 func (r *rows) adjustments(p servicehealth.Postgres) {
 	const name = "supplies"

@@ -41,6 +41,8 @@ type Postgres struct {
 	UnreservedErr  error
 	Adjustments    []ShopTotal
 	AdjustmentsErr error
+	// OrderView and StockView say whether the daemon's queries work on the shop's views.
+	OrderView, StockView View
 	// HiddenOrders has an entry for each order table that has or may have some.
 	HiddenOrders    []ReleasedHiddenOrders
 	HiddenOrdersErr error
@@ -92,6 +94,14 @@ type ReleasedHiddenOrders struct {
 	Reservations []string
 	// Statements are set if the table is unreadable, so that the orders may also be gone. Grantor must run them.
 	Grantor, Statements string
+}
+
+// View is the result of running the daemon's queries against a view over the shop's tables.
+type View struct {
+	Missing bool // it is not installed, or is suspended
+	Err     error
+	// Scanned are the tables that a query for one SKU reads whole. Only the stock view has them: see [Postgres].Scans.
+	Scanned []string
 }
 
 // TableScan is a sequential scan in a query's plan.

@@ -146,15 +146,16 @@ const (
 )
 
 func shopCounters(ctx context.Context, db querier, row string, versions []reservation.VersionID) (map[reservation.VersionID]ShopCounter, error) {
-	var exists bool
-	if err := db.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&exists); err != nil || !exists {
+	view, err := describeStockView(ctx, db)
+	if err != nil || !view.exists {
 		return nil, err
 	}
+
 	rows, err := db.Query(ctx, `
 		SELECT v.place, e.total, e.sold, a.sold_difference, a.bookings
 		FROM `+versionsInOrder+` JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
-		CROSS JOIN LATERAL (SELECT sum(total)::bigint AS total, sum(sold)::bigint AS sold FROM seckill.stock_evidence AS e
-			WHERE e.activity_id = v.activity_id AND e.sku_id = v.sku_id AND `+row+`
+		CROSS JOIN LATERAL (SELECT sum(total)::bigint AS total, sum(sold)::bigint AS sold FROM `+view.ofSKU("v.activity_id", "v.sku_id")+` AS e
+			WHERE `+row+`
 			GROUP BY e.activity_version ORDER BY e.activity_version DESC LIMIT 1) AS e
 		WHERE e.sold IS NOT NULL AND e.total IS NOT NULL`, versionColumns(versions)...)
 	if err != nil {

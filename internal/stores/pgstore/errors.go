@@ -58,6 +58,7 @@ const (
 	stateFenceNotReady = "SK010"
 	stateInRecovery    = "SK011"
 	stateNoEvidence    = "SK013"
+	stateNoRelation    = "42P01"
 	stateLockTimeout   = "55P03"
 	stateCancelled     = "57014" // as by statement_timeout
 	stateReadOnly      = "25006"

@@ -49,6 +49,8 @@ func (s *Store) Examine(ctx context.Context) servicehealth.Postgres {
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
 	p.HiddenOrders, p.HiddenOrdersErr = s.releasedHiddenOrders(ctx)
 	p.Brokers, p.BrokersErr = s.knownBrokers(ctx)
+	p.OrderView = s.examineOrderView(ctx)
+	p.StockView = s.examineStockView(ctx)
 	return p
 }
 

@@ -211,7 +211,7 @@ var free = []string{
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
 
 	// Reads for returns and stock adjustments.
-	"CancelledLines", "CheckAdjustment", "HasStockView", "LockAdjustment", "ReturnUse", "ShopStock", "AdjustedUnits", "AdjustedVersions",
+	"CancelledLines", "CheckAdjustment", "LockAdjustment", "ReturnUse", "ShopStock", "AdjustedUnits", "AdjustedVersions",
 	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
 	// Records kept for operators.

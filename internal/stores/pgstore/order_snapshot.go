@@ -51,10 +51,10 @@ const closeTimeout = time.Second
 
 // frozenOrders reads order_evidence in one snapshot.
 type frozenOrders struct {
-	tx          *yieldingTx
-	leave       func()      // frees its place among the store's snapshots
-	hasCounters *bool       // whether stock_evidence exists; nil: not asked yet
-	shop        *ShopOrders // stands in for the view; nil: nothing does
+	tx    *yieldingTx
+	leave func()      // frees its place among the store's snapshots
+	stock *stockView  // nil: not described yet
+	shop  *ShopOrders // stands in for the view; nil: nothing does
 }
 
 var (
@@ -222,21 +222,25 @@ func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (coun
 	if err != nil {
 		return nil, false, err
 	}
-	return all[0], *f.hasCounters, nil
+	return all[0], f.stock.exists, nil
 }
 
 // SoldEach is part of [stockcount.Together].
 func (f *frozenOrders) SoldEach(ctx context.Context, of []reconcile.OrderWalk) (counters [][]reconcile.SoldCounter, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
-	if f.hasCounters == nil {
-		err = f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&f.hasCounters)
+	if f.stock == nil {
+		view, err := describeStockView(ctx, f.tx)
+		if err != nil {
+			return make([][]reconcile.SoldCounter, len(of)), failed(action, err)
+		}
+		f.stock = &view
 	}
-	if err != nil || !*f.hasCounters {
-		return make([][]reconcile.SoldCounter, len(of)), failed(action, err)
+
+	if !f.stock.exists {
+		return make([][]reconcile.SoldCounter, len(of)), nil
 	}
-	counters, err = forEach(ctx, f.tx.runBatch, of, `
-		SELECT activity_version, sum(total)::bigint, sum(sold)::bigint FROM seckill.stock_evidence
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version >= $3 GROUP BY activity_version ORDER BY activity_version`,
+
+	counters, err = forEach(ctx, f.tx.runBatch, of, f.stock.soldSQL(),
 		func(w reconcile.OrderWalk) []any { return []any{w.ActivityID, w.SKUID, w.Since} }, pgx.RowToStructByPos[reconcile.SoldCounter])
 	return counters, failed(action, err)
 }

@@ -88,11 +88,3 @@ func (s *Store) ReturnUse(ctx context.Context, scope reservation.Scope, window t
 		scope.Tag(), window.Microseconds(), ids, reservation.TaskReturnStorm).Scan(&use.Noted, &use.Again, &use.Halted)
 	return use, failed("count the returns of the window", err)
 }
-
-// HasStockView reports whether seckill.stock_evidence exists. It fails if the view cannot be read.
-func (s *Store) HasStockView(ctx context.Context) (exists bool, err error) {
-	if err = s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&exists); exists {
-		_, err = s.pool.Exec(ctx, `SELECT activity_id, sku_id, activity_version, total, sold FROM seckill.stock_evidence LIMIT 0`)
-	}
-	return exists, failed("read seckill.stock_evidence", err)
-}

@@ -185,16 +185,23 @@ func readShopStocks(ctx context.Context, db batchQuerier, versions []reservation
 	if len(versions) == 0 {
 		return nil, nil
 	}
-	var reference, hasView bool
-	if err := db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&reference, &hasView); err != nil {
+
+	var reference bool
+	if err := db.QueryRow(ctx, referenceStock).Scan(&reference); err != nil {
 		return nil, err
 	}
+
+	view, err := describeStockView(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+
 	stocks, readings := make([]ShopStock, len(versions)), make([]*stockReading, len(versions))
 	for i, v := range versions {
 		stocks[i].Reference = reference
-		readings[i] = &stockReading{ShopStock: &stocks[i], id: v, hasView: hasView}
+		readings[i] = &stockReading{ShopStock: &stocks[i], id: v, view: view}
 	}
-	if err := inBatches(ctx, db, readings, (*stockReading).queue); err != nil || reference || !hasView {
+	if err := inBatches(ctx, db, readings, (*stockReading).queue); err != nil || reference || !view.exists {
 		return stocks, err
 	}
 	var rolled []reservation.VersionID
@@ -216,9 +223,9 @@ func readShopStocks(ctx context.Context, db batchQuerier, versions []reservation
 // stockReading fills in a version's [ShopStock] from the registry and from its own row.
 type stockReading struct {
 	*ShopStock
-	id      reservation.VersionID
-	hasView bool // seckill.stock_evidence exists
-	rolled  bool // a roll has joined it to another version
+	id     reservation.VersionID
+	view   stockView
+	rolled bool // a roll has joined it to another version
 }
 
 func (r *stockReading) queue(batch *pgx.Batch) {
@@ -226,9 +233,9 @@ func (r *stockReading) queue(batch *pgx.Batch) {
 		       moved_at IS NOT NULL OR EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
 		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.id)...).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&r.Registered, &r.rolled) })
-	if r.hasView {
+	if r.view.exists {
 		batch.Queue(`SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
-			FROM seckill.stock_evidence WHERE `+ofVersion, versionArgs(r.id)...).
+			FROM `+r.view.ofVersion(), versionArgs(r.id)...).
 			QueryRow(func(row pgx.Row) error { return row.Scan(&r.Visible, &r.Total, &r.Sold) })
 	}
 }

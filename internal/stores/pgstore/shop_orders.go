@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reconcile"
@@ -72,24 +71,14 @@ func (s *Shop) Orders(ctx context.Context, query string) (*ShopOrders, error) {
 		if len(missing) > 0 {
 			return fmt.Errorf("it lacks the columns %s", strings.Join(missing, ", "))
 		}
-		o.ofSKU = equalsText("activity_id", types["activity_id"], "$1::text") + " AND " + equalsText("sku_id", types["sku_id"], "$2::text")
+
+		activity := idColumn{name: "activity_id", typ: types["activity_id"]}
+		sku := idColumn{name: "sku_id", typ: types["sku_id"]}
+		o.ofSKU = activity.equals("$1::text") + " AND " + sku.equals("$2::text")
+
 		_, err = tx.Prepare(ctx, "", o.byID(`SELECT FROM order_evidence`))
 		return err
 	})
-}
-
-// equalsText compares a column with a text in the column's own type, so that the shop's index serves.
-func equalsText(column string, typ uint32, text string) string {
-	switch typ {
-	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID:
-		return fmt.Sprintf(`%[1]s = CASE WHEN %[2]s !~ '^-?[0-9]+$' THEN NULL WHEN abs(%[2]s::numeric) < 2::numeric ^ 63 THEN %[2]s::bigint END`, column, text)
-	case pgtype.UUIDOID:
-		return fmt.Sprintf(`%[1]s = CASE WHEN %[2]s ~ '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN %[2]s::uuid END`, column, text)
-	case pgtype.BPCharOID:
-		return column + " = " + text + "::bpchar"
-	default:
-		return column + "::text = " + text
-	}
 }
 
 // Where returns the orders that also meet conditions on the SELECT's columns.
@@ -130,7 +119,8 @@ func (o *ShopOrders) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 	if err != nil {
 		return nil, err
 	}
-	frozen.shop, frozen.hasCounters = o, new(false)
+	frozen.shop = o
+	frozen.stock = &stockView{}
 	return shopSnapshot{frozen}, nil
 }
 

@@ -281,7 +281,17 @@ to enable this check, connect as {role} and run `{sql}`: 要启用此检查，�
 : 请勿恢复这些订单。请删除这些行；或让 seckill.order_evidence 以 active = false 返回它们，再接受随之产生的 order_after_fence 任务
 the query for {query} scans all of {table}: 查询 {query} 会全表扫描 {table}
 every evidence query has its index: 所有订单查询都有索引
-create an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
+? create an index on the reservation id, and one that begins with activity and SKU. The order view casts ids to text, so index a number or uuid as `(column::text)`
+: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引。订单视图会把 ID 转为文本，因此数字或 uuid 列要按 `(column::text)` 建立索引
+the daemon's queries work on {view}: 守护进程的查询可以在 {view} 上正常执行
+'the daemon''s queries fail on seckill.order_evidence, so stuck reservations may wait and reconciliation is incomplete: {error}': 守护进程查询 seckill.order_evidence 失败，卡住的预占可能无法处理，对账也无法完成：{error}
+correct the SELECT or the value that the error names, and install the view with `reconciler migrate evidence FILE` (docs/adopt/manual-setup.md#4-the-view): 请修正 SELECT 或错误中指出的值，再用 `reconciler migrate evidence FILE` 安装视图（docs/adopt/manual-setup.md#4-the-view）
+'the daemon''s queries fail on seckill.stock_evidence, so your stock table is not checked and cancelled orders are not resold: {error}': 守护进程查询 seckill.stock_evidence 失败，库存表不会被核对，已取消的订单也不会重新售卖：{error}
+correct the view or the value that the error names (docs/adopt/manual-setup.md#the-stock-view): 请修正视图或错误中指出的值（docs/adopt/manual-setup.md#the-stock-view）
+? run `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`, and let the view's owner read your stock table
+: 请执行 `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`，并允许视图的所有者读取库存表
+the query for one SKU's stock scans all of {table}: 查询单个 SKU 的库存会全表扫描 {table}
+create an index that begins with activity and SKU, and show both columns in seckill.stock_evidence without casts: 请建立以活动和 SKU 开头的索引，并在 seckill.stock_evidence 中直接返回这两列，不要做类型转换
 run doctor again, or try the shop's pg_dump: 请重新执行 `reconciler doctor`，或试运行商城的 pg_dump
 every login that can dump the shop's tables can also dump schema seckill: 能备份商城表的账号也都能备份本程序的表
 run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
@@ -304,7 +314,6 @@ name the publisher in postgres.url, or finish the switch and drop the subscripti
 correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate {name}`: 请修正 postgres.url；只有商城现在确实把订单写到本库时，才执行 `reconciler postgres designate {name}`
 'this PostgreSQL server is not authoritative: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
 this server is authoritative for every live bucket: 保留期内的库存桶在 Redis 中都没有指向其他数据库
-grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 对 seckill.stock_evidence 的 SELECT 权限
 seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.stock_evidence 确认商城是否已退回库存
 cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
 create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）

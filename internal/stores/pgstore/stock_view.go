@@ -1,0 +1,76 @@
+package pgstore
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// stockView writes the SQL that reads seckill.stock_evidence. The shop creates that view over its own columns and may
+// replace it at any time, so each reading begins with [describeStockView].
+type stockView struct {
+	exists        bool
+	activity, sku idColumn
+	versionType   uint32
+}
+
+// stockColumnsSQL lists the view's columns with their types, following each domain to its base type. It reads only the
+// catalog, and so waits for no lock. The type citext counts only if it can be named without its schema.
+const stockColumnsSQL = `
+	WITH RECURSIVE c (name, type) AS (
+		SELECT attname, atttypid FROM pg_attribute WHERE attrelid = to_regclass('seckill.stock_evidence')
+		UNION ALL
+		SELECT c.name, t.typbasetype FROM c JOIN pg_type AS t ON t.oid = c.type WHERE t.typtype = 'd')
+	SELECT name::text, type, format_type(type, NULL) = 'citext' FROM c
+	WHERE (SELECT typtype FROM pg_type WHERE oid = c.type) <> 'd'`
+
+func describeStockView(ctx context.Context, db querier) (stockView, error) {
+	columns, err := query(ctx, db, func(row pgx.CollectableRow) (c idColumn, err error) {
+		err = row.Scan(&c.name, &c.typ, &c.citext)
+		return c, err
+	}, stockColumnsSQL)
+
+	// A missing column keeps its name, so that PostgreSQL's error names it.
+	view := stockView{exists: len(columns) > 0, activity: idColumn{name: "activity_id"}, sku: idColumn{name: "sku_id"}}
+	for _, c := range columns {
+		switch c.name {
+		case view.activity.name:
+			view.activity = c
+		case view.sku.name:
+			view.sku = c
+		case "activity_version":
+			view.versionType = c.typ
+		}
+	}
+
+	return view, err
+}
+
+// ofSKU is a subquery for the rows of a SKU, whose ids are SQL expressions of type text.
+func (v stockView) ofSKU(activityID, skuID string) string {
+	return v.where(v.activity.equals(activityID) + " AND " + v.sku.equals(skuID))
+}
+
+// ofVersion is a FROM clause, with its condition, for the rows of the version that [versionArgs] names.
+func (v stockView) ofVersion() string {
+	return v.ofSKU("$1::text", "$2::text") + ` AS e WHERE activity_version = $3::bigint`
+}
+
+// where is a subquery for some rows, with ids of type text and with numbers in the other columns.
+func (v stockView) where(condition string) string {
+	version := "activity_version::bigint"
+	switch v.versionType {
+	case pgtype.Int2OID, pgtype.Int4OID, pgtype.NumericOID: // a cast would keep the shop's index from serving
+		version = "activity_version"
+	}
+
+	return `(SELECT activity_id::text, sku_id::text, ` + version + `, total::numeric, sold::numeric
+		FROM seckill.stock_evidence WHERE ` + condition + `)`
+}
+
+// soldSQL selects a SKU's counters from a version on. Its parameters are [versionArgs].
+func (v stockView) soldSQL() string {
+	return `SELECT activity_version::bigint, sum(total)::bigint, sum(sold)::bigint FROM ` + v.ofSKU("$1::text", "$2::text") + ` AS e
+		WHERE activity_version >= $3::bigint GROUP BY e.activity_version ORDER BY e.activity_version`
+}
