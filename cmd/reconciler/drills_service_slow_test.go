@@ -43,8 +43,8 @@ func (d *drillServices) Buy(ctx context.Context, r client.Request) answercheck.A
 	return d.next().Buy(ctx, r)
 }
 
-func (d *drillServices) Poll(ctx context.Context, r client.Request) answercheck.Answer {
-	return d.next().Poll(ctx, r)
+func (d *drillServices) Poll(ctx context.Context, q client.Query) answercheck.Answer {
+	return d.next().Poll(ctx, q)
 }
 
 // Start does nothing, because starting a process would hold up the apps. The drill adds instances itself.

@@ -3,19 +3,25 @@ package answercheck
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
-// Rule is one part of guarantee S4, that a final answer is true.
+// Rule is something that a buyer can rely on. The first five make up guarantee S4, that a final answer is true.
 type Rule string
 
 // The rules.
 const (
-	NoFalseDenial     Rule = "false denial"     // a click with an active order heard no other final answer
+	NoFalseDenial     Rule = "false denial"     // a click with an active order heard no other outcome
 	NoFalseOrder      Rule = "false order"      // an order that a buyer heard of was committed
 	OneUnit           Rule = "second unit"      // a click has at most one reservation
 	NoBaselessRefusal Rule = "baseless refusal" // every refusal has a reason, and recovery is none
-	FinalAnswer       Rule = "no final answer"  // every click ends with a final answer
+	FinalAnswer       Rule = "no final answer"  // every click ends with an outcome
+	NoLateAnswer      Rule = "late answer"      // no lookup says QUEUED long after the order, while PostgreSQL is healthy
+	NoWrongAdvice     Rule = "wrong advice"     // an app that does as told neither gives up early nor buys by mistake
 )
+
+// MaxQueuedAfterOrder is how long after its commit an order may stay hidden from its buyer.
+const MaxQueuedAfterOrder = 5 * time.Second
 
 // rules pairs each rule with a function that lists the answers that break it.
 var rules = []struct {
@@ -27,6 +33,8 @@ var rules = []struct {
 	{OneUnit, (*checker).secondUnits},
 	{NoBaselessRefusal, (*checker).baselessRefusals},
 	{FinalAnswer, (*checker).openEnd},
+	{NoLateAnswer, (*checker).lateAnswers},
+	{NoWrongAdvice, (*checker).wrongAdvice},
 }
 
 // Check applies the rules to every click. Call it once the services are up and the apps have had time to finish.
@@ -53,10 +61,16 @@ type checker struct {
 	orders  map[string][]Order  // by request id
 	excuses map[string][]Excuse // by request id
 	clicks  map[buyer][]Click
+
+	slowPostgres []Period
 }
 
 func newChecker(h History) *checker {
-	c := &checker{reasons: h.Reasons, orders: map[string][]Order{}, excuses: map[string][]Excuse{}, clicks: map[buyer][]Click{}}
+	c := &checker{
+		reasons: h.Reasons, slowPostgres: h.SlowPostgres,
+		orders: map[string][]Order{}, excuses: map[string][]Excuse{}, clicks: map[buyer][]Click{},
+	}
+
 	for _, o := range h.Orders {
 		c.orders[o.RequestID] = append(c.orders[o.RequestID], o)
 	}
@@ -102,9 +116,29 @@ func (c Click) Last() Answer {
 	return c.Answers[len(c.Answers)-1]
 }
 
+// Concludes reports whether the buyer takes the answer for the click's outcome. A NOT_FOUND that is not final leaves
+// the outcome open only while the purchase may still be under way, so not once the buyer has been told of a unit.
+func (c Click) Concludes(a Answer) bool {
+	toldOfUnit := func(earlier Answer) bool { return earlier.Accepted() && !earlier.Heard.After(a.Asked) }
+
+	return a.Final || (a.Code == NotFound && slices.ContainsFunc(c.Answers, toldOfUnit))
+}
+
+// orderedBefore reports whether an order of the click is known to have committed before that time.
+func (c *checker) orderedBefore(click Click, t time.Time) bool {
+	return slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return !o.Committed.IsZero() && o.Committed.Before(t) })
+}
+
 func (c *checker) falseDenials(click Click) []Answer {
-	ordered := slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return o.Active })
-	return click.answersWhere(func(a Answer) bool { return ordered && a.Final && a.Code != OrderCreated })
+	if !slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return o.Active }) {
+		return nil
+	}
+
+	return click.answersWhere(func(a Answer) bool {
+		missesOrder := a.Code == NotFound && c.orderedBefore(click, a.Asked)
+
+		return missesOrder || (a.Code != OrderCreated && click.Concludes(a))
+	})
 }
 
 func (c *checker) falseOrders(click Click) []Answer {
@@ -153,8 +187,35 @@ func (c *checker) mayHaveReserved(click Click) bool {
 }
 
 func (*checker) openEnd(click Click) []Answer {
-	if last := click.Last(); !last.Final {
+	if last := click.Last(); !click.Concludes(last) {
 		return []Answer{last}
 	}
 	return nil
+}
+
+// lateAnswers judges lookups. The QUEUED of a repeated purchase only tells the app to make one.
+func (c *checker) lateAnswers(click Click) []Answer {
+	return click.answersWhere(func(a Answer) bool {
+		if a.Code != Queued || !a.Call.IsLookup() || !c.orderedBefore(click, a.Asked.Add(-MaxQueuedAfterOrder)) {
+			return false
+		}
+
+		return !slices.ContainsFunc(c.slowPostgres, func(p Period) bool { return p.overlaps(a.Asked, a.Heard) })
+	})
+}
+
+func (*checker) wrongAdvice(click Click) []Answer {
+	return click.answersWhere(func(a Answer) bool { return a.Next != "" && a.Next != rightAdvice(a) })
+}
+
+// rightAdvice keeps an app asking while there is more to learn, and never turns a lookup into a purchase.
+func rightAdvice(a Answer) string {
+	switch {
+	case a.Code == Queued, a.Code == Busy && a.Call.IsLookup():
+		return NextPoll
+	case a.Code == Busy:
+		return NextRepeat
+	default:
+		return NextStop
+	}
 }

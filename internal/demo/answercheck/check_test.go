@@ -32,6 +32,10 @@ var (
 	soldOut   = []Reason{{Code: SoldOut}}
 )
 
+func committedAt(n int) []Order {
+	return []Order{{ID: "o1", ReservationID: "r1", RequestID: "q", Active: true, Committed: second(n)}}
+}
+
 func paused(from, until int) []Reason {
 	return []Reason{{Period: Period{second(from), second(until)}, Code: NotActive, ActivityID: "a", SKUID: "s"}}
 }
@@ -64,6 +68,13 @@ func TestRules(t *testing.T) {
 		{name: "a winner is released", answers: "ORDER_CREATED:r1 RELEASED", orders: active, want: []Rule{NoFalseDenial}},
 		{name: "an active order is called cancelled", answers: "ORDER_CANCELLED:r1", orders: active, want: []Rule{NoFalseDenial}},
 		{name: "a later true answer does not undo a denial", answers: "NOT_FOUND ORDER_CREATED:r1", orders: active, want: []Rule{NoFalseDenial}},
+
+		{name: "a poll overtakes its purchase", answers: "SYSTEM_BUSY NOT_FOUND? QUEUED:r1 ORDER_CREATED", orders: active},
+		{name: "a poll that overtakes its purchase is final", answers: "SYSTEM_BUSY NOT_FOUND", orders: active, want: []Rule{NoFalseDenial}},
+		{name: "a queued winner is not found for now", answers: "QUEUED:r1 NOT_FOUND?", orders: active, want: []Rule{NoFalseDenial}},
+		{name: "an existing order is not found for now", answers: "SYSTEM_BUSY NOT_FOUND? ORDER_CREATED", orders: committedAt(1), want: []Rule{NoFalseDenial}},
+		{name: "a lost reservation is not found for now", answers: "QUEUED:r1 NOT_FOUND?"},
+		{name: "a purchase without an answer is never found", answers: "SYSTEM_BUSY NOT_FOUND?", want: []Rule{FinalAnswer}},
 
 		{name: "no order", answers: "ORDER_CREATED", want: []Rule{NoFalseOrder}},
 		{name: "no cancelled order", answers: "ORDER_CANCELLED", want: []Rule{NoFalseOrder}},
@@ -102,6 +113,10 @@ func TestRules(t *testing.T) {
 		{name: "an unused excuse is not counted", answers: OrderCreated, orders: active, excuses: excuse(RedisLostWrite, 0, NotFound)},
 		{name: "an excuse starts later", answers: NotFound, orders: active, excuses: excuse(RedisLostWrite, 2, NotFound), want: []Rule{NoFalseDenial}},
 		{name: "an excuse names another answer", answers: Released, orders: active, excuses: excuse(RedisLostWrite, 0, NotFound), want: []Rule{NoFalseDenial}},
+		{
+			name: "an excuse names another call", answers: NotFound, orders: active,
+			excuses: []Excuse{{RequestID: "q", Cause: RedisLostWrite, Codes: []string{NotFound}, Calls: []Call{Find}}}, want: []Rule{NoFalseDenial},
+		},
 		{name: "a cause cannot break the rule", answers: OrderCreated, excuses: excuse(RedisLostWrite, 0, OrderCreated), want: []Rule{NoFalseOrder}},
 		{
 			name: "an excuse is for another request", answers: NotFound, orders: active,
@@ -132,6 +147,67 @@ func TestRules(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestQueuedIsLateFiveSecondsAfterTheOrder(t *testing.T) {
+	t.Parallel()
+
+	for _, tc := range []struct {
+		name         string
+		call         Call
+		asked, heard int // the order commits in second 0
+		slowPostgres []Period
+		late         bool
+	}{
+		{name: "in time", call: Poll, asked: 5, heard: 5},
+		{name: "asked in time and heard later", call: Poll, asked: 4, heard: 9},
+		{name: "by request id", call: Poll, asked: 6, heard: 6, late: true},
+		{name: "by reservation id", call: Follow, asked: 6, heard: 6, late: true},
+		{name: "by user", call: Find, asked: 6, heard: 6, late: true},
+		{name: "a repeated purchase", call: Repeat, asked: 6, heard: 6},
+		{name: "PostgreSQL is slow", call: Poll, asked: 6, heard: 8, slowPostgres: []Period{{second(7), second(7)}}},
+		{name: "PostgreSQL has recovered", call: Poll, asked: 6, heard: 8, slowPostgres: []Period{{second(0), second(5)}}, late: true},
+	} {
+		click := Click{RequestID: "q", Answers: []Answer{
+			{Call: tc.call, Asked: second(tc.asked), Heard: second(tc.heard), Code: Queued},
+			{Call: Poll, Asked: second(10), Heard: second(10), Code: OrderCreated, Final: true},
+		}}
+
+		result := Check(History{Clicks: []Click{click}, Orders: committedAt(0), SlowPostgres: tc.slowPostgres})
+		if breaks(result, NoLateAnswer) != tc.late {
+			t.Errorf("%s: %v, want late: %t", tc.name, result.Err(), tc.late)
+		}
+	}
+}
+
+func TestEachAnswerHasOneRightAdvice(t *testing.T) {
+	t.Parallel()
+
+	for _, tc := range []struct {
+		call        Call
+		code, right string
+	}{
+		{Buy, Queued, NextPoll},
+		{Buy, Busy, NextRepeat},
+		{Repeat, Busy, NextRepeat},
+		{Buy, AlreadyReserved, NextStop},
+		{Poll, Queued, NextPoll},
+		{Poll, Busy, NextPoll},
+		{Find, Busy, NextPoll},
+		{Poll, NotFound, NextStop},
+		{Follow, OrderCreated, NextStop},
+	} {
+		for _, next := range []string{NextPoll, NextRepeat, NextStop} {
+			result := Check(History{Clicks: []Click{{Answers: []Answer{{Call: tc.call, Code: tc.code, Next: next}}}}})
+			if breaks(result, NoWrongAdvice) == (next == tc.right) {
+				t.Errorf("%s to a %s advises %s: %v", tc.code, tc.call, next, result.Err())
+			}
+		}
+	}
+}
+
+func breaks(result Result, rule Rule) bool {
+	return slices.ContainsFunc(result.Violations, func(v Violation) bool { return v.Rule == rule })
 }
 
 func TestTheErrorHasOneExampleOfEachKind(t *testing.T) {

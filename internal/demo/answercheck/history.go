@@ -16,9 +16,12 @@ type History struct {
 	Orders  []Order // at the end of the run, cancelled ones included
 	Reasons []Reason
 	Excuses []Excuse
+	// SlowPostgres lists the periods in which PostgreSQL was slow or down.
+	SlowPostgres []Period
 }
 
-// Click is one request id of one buyer, with every answer to it in order.
+// Click is one request id of one buyer, with every answer about it in order. That includes the answers to a reloaded
+// page, which no longer knows the request id.
 type Click struct {
 	ActivityID, SKUID, UserID, RequestID string
 	Answers                              []Answer
@@ -31,7 +34,19 @@ type Call string
 const (
 	Buy    Call = "buy"    // the first attempt
 	Repeat Call = "repeat" // the same request, marked as a retry
-	Poll   Call = "poll"   // a lookup
+	Poll   Call = "poll"   // a lookup by request id
+	Follow Call = "follow" // a lookup by the reservation id that a second click was told
+	Find   Call = "find"   // a lookup by the user alone
+)
+
+// IsLookup reports whether the call only asks, and must not buy.
+func (c Call) IsLookup() bool { return c == Poll || c == Follow || c == Find }
+
+// What the gateway service can tell an app to do next.
+const (
+	NextPoll   = "poll"
+	NextRepeat = "repeat"
+	NextStop   = "stop"
 )
 
 // The answers that are not refusals.
@@ -60,7 +75,8 @@ type Answer struct {
 	Gateway      string
 	Asked, Heard time.Time
 	Code         string
-	Final        bool // the app may stop asking
+	Final        bool   // the code is the click's outcome
+	Next         string // empty if the gateway leaves the next step to the app
 	// ReservationID and OrderID are empty if the response does not name them.
 	ReservationID, OrderID string
 }
@@ -81,6 +97,8 @@ func (a Answer) String() string {
 type Order struct {
 	ID, ReservationID, RequestID string
 	Active                       bool // not cancelled
+	// Committed is when the consumer saw the commit, by the clock of the apps. If it is zero, no answer counts as late.
+	Committed time.Time
 }
 
 // Period is a span of time that includes its ends. A zero time leaves that end open.
@@ -104,6 +122,7 @@ type Excuse struct {
 	RequestID string
 	Cause     Cause
 	Codes     []string
+	Calls     []Call // empty: any
 }
 
 // Cause is why a false or missing answer is not the product's fault.
@@ -129,5 +148,9 @@ var breakable = map[Cause][]Rule{
 }
 
 func (e Excuse) covers(rule Rule, a Answer) bool {
+	if len(e.Calls) > 0 && !slices.Contains(e.Calls, a.Call) {
+		return false
+	}
+
 	return slices.Contains(breakable[e.Cause], rule) && slices.Contains(e.Codes, a.Code) && e.overlaps(a.Asked, a.Heard)
 }

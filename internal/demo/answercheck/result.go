@@ -49,7 +49,7 @@ type Violation struct {
 // String shows the click's answers, without those that only repeat the one before.
 func (v Violation) String() string {
 	changes := slices.CompactFunc(slices.Clone(v.Click.Answers), func(a, b Answer) bool {
-		return a.Code == b.Code && a.ReservationID == b.ReservationID
+		return a.Call == b.Call && a.Code == b.Code && a.ReservationID == b.ReservationID
 	})
 	return fmt.Sprintf("%s: request %s for SKU %s: %s; answers %q; orders %+v", v.Rule, v.Click.RequestID, v.Click.SKUID, v.Answer, changes, v.Orders)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Crowd is a set of apps. The zero value is empty. It is safe for concurrent use, but only one goroutine at a time may
-// call [Crowd.Continue] and [Crowd.Reload].
+// call [Crowd.Continue], [Crowd.Reload] and [Crowd.ClickAgain].
 type Crowd struct {
 	mu      sync.Mutex // never held during a call
 	apps    []*app
@@ -20,16 +20,47 @@ type Crowd struct {
 
 // Arrive makes a new buyer's first attempt.
 func (c *Crowd) Arrive(ctx context.Context, shop Shop, r client.Request) answercheck.Answer {
-	answer := ask(ctx, shop, r, answercheck.Buy)
+	answer := newApp(r).ask(ctx, shop, answercheck.Buy)
 	c.Join(r, answer)
 	return answer
 }
 
+// Timeout is why a first attempt has no answer in time.
+type Timeout int
+
+// The timeouts.
+const (
+	LostReply   Timeout = iota // the gateway has answered, and the reply is lost
+	LateRequest                // the request reaches a gateway only after the buyer's first poll
+)
+
+// ArriveAndTimeOut adds a buyer whose first attempt times out, and who polls instead of repeating it.
+func (c *Crowd) ArriveAndTimeOut(ctx context.Context, shop Shop, r client.Request, timeout Timeout) {
+	a := newApp(r)
+	a.hear(answercheck.Answer{Call: answercheck.Buy, Gateway: "(timeout)", Asked: time.Now(), Heard: time.Now(), Code: answercheck.Busy})
+
+	if timeout == LostReply {
+		shop.Buy(ctx, r)
+	}
+
+	a.hear(a.ask(ctx, shop, answercheck.Poll))
+
+	if timeout == LateRequest {
+		shop.Buy(ctx, r)
+	}
+
+	c.add(a)
+}
+
 // Join adds a buyer whose first attempt the caller has made.
 func (c *Crowd) Join(r client.Request, first answercheck.Answer) {
-	a := &app{click: answercheck.Click{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}}
+	a := newApp(r)
 	first.Call = answercheck.Buy
 	a.hear(first)
+	c.add(a)
+}
+
+func (c *Crowd) add(a *app) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.apps = append(c.apps, a)
@@ -51,25 +82,57 @@ func (c *Crowd) Continue(ctx context.Context, shop Shop) {
 	}
 }
 
-// Reload has one buyer who holds a unit ask again, as after reloading the page or losing a response. Every third time
-// it is the newest such buyer, and otherwise they take turns.
+// Reload has one buyer who holds a unit ask again, as after reloading the page or losing a response. With
+// [answercheck.Find], the page has forgotten its ids.
 func (c *Crowd) Reload(ctx context.Context, shop Shop, call answercheck.Call) {
-	holders := c.where(func(a *app) bool { return a.click.Last().Accepted() })
-	if len(holders) == 0 {
+	if a := c.nextToReload(); a != nil {
+		c.call(ctx, shop, a, call)
+	}
+}
+
+// ClickAgain has one buyer who holds a unit reload the page, and click with a new request id. That buyer reloads no more,
+// because a lookup by user could now be about either click.
+func (c *Crowd) ClickAgain(ctx context.Context, shop Shop) {
+	first := c.nextToReload()
+	if first == nil {
 		return
 	}
-	next := len(holders) - 1
-	if c.reloads++; c.reloads%3 != 0 {
-		next = (c.reloads - c.reloads/3 - 1) % len(holders)
+
+	r := first.request()
+	r.RequestID += "-again"
+	second := newApp(r)
+	second.firstClick = first
+	answer := second.ask(ctx, shop, answercheck.Buy)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	first.secondClick = second
+	first.next = ""
+	second.hear(answer)
+	c.apps = append(c.apps, second)
+}
+
+// nextToReload picks the newest holder of a unit every third time. Otherwise the holders take turns.
+func (c *Crowd) nextToReload() *app {
+	holders := c.where(func(a *app) bool { return a.click.Last().Accepted() && a.firstClick == nil && a.secondClick == nil })
+	if len(holders) == 0 {
+		return nil
 	}
-	c.call(ctx, shop, holders[next], call)
+
+	c.reloads++
+	if c.reloads%3 == 0 {
+		return holders[len(holders)-1]
+	}
+
+	return holders[(c.reloads-c.reloads/3-1)%len(holders)]
 }
 
 func (c *Crowd) call(ctx context.Context, shop Shop, a *app, call answercheck.Call) {
 	if ctx.Err() != nil {
 		return
 	}
-	answer := ask(ctx, shop, a.request(), call)
+	answer := a.ask(ctx, shop, call)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a.hear(answer)

@@ -1,6 +1,7 @@
 package buyer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,14 +29,14 @@ func (s *scriptedShop) Buy(_ context.Context, r client.Request) answercheck.Answ
 	return s.answer("buy " + r.RequestID)
 }
 
-func (s *scriptedShop) Poll(_ context.Context, r client.Request) answercheck.Answer {
-	return s.answer("poll " + r.RequestID)
+func (s *scriptedShop) Poll(_ context.Context, q client.Query) answercheck.Answer {
+	return s.answer("poll " + cmp.Or(q.RequestID+q.ReservationID, q.UserID))
 }
 
 func (s *scriptedShop) answer(call string) answercheck.Answer {
 	code, local := strings.CutSuffix(s.answers[min(len(s.calls), len(s.answers)-1)], "?")
 	s.calls = append(s.calls, call)
-	return answercheck.Answer{Code: code, Final: !local && code != answercheck.Busy && code != answercheck.Queued}
+	return answercheck.Answer{Code: code, ReservationID: "r", Final: !local && code != answercheck.Busy && code != answercheck.Queued}
 }
 
 func continueFor(t *testing.T, span time.Duration, crowd *Crowd, shop Shop) {
@@ -52,6 +53,7 @@ func TestAnAppFollowsTheGuide(t *testing.T) {
 		"SOLD_OUT? SOLD_OUT? SOLD_OUT":                 "buy q, repeat q, repeat q",
 		"SYSTEM_BUSY ORDER_CREATED":                    "buy q, repeat q",
 		"SYSTEM_BUSY QUEUED QUEUED RELEASING":          "buy q, repeat q, poll q, poll q",
+		"QUEUED NOT_FOUND?":                            "buy q, poll q",
 		"QUEUED SYSTEM_BUSY SYSTEM_BUSY ORDER_CREATED": "buy q, poll q, poll q, poll q",
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -62,6 +64,51 @@ func TestAnAppFollowsTheGuide(t *testing.T) {
 			recorded := len(crowd.Clicks()[0].Answers)
 			if got := strings.Join(shop.calls, ", "); got != want || recorded != len(shop.calls) || len(crowd.Waiting()) > 0 {
 				t.Errorf("%s: calls %q, want %q; %d are recorded, and %v wait", answers, got, want, recorded, crowd.Waiting())
+			}
+		})
+	}
+}
+
+func TestAppsThatLoseTheirWay(t *testing.T) {
+	t.Parallel()
+
+	request := client.Request{UserID: "ann", RequestID: "q"}
+	timesOut := func(timeout Timeout) func(context.Context, *Crowd, Shop) {
+		return func(ctx context.Context, crowd *Crowd, shop Shop) {
+			crowd.ArriveAndTimeOut(ctx, shop, request, timeout)
+		}
+	}
+	reloads := func(ctx context.Context, crowd *Crowd, shop Shop) {
+		crowd.Arrive(ctx, shop, request)
+		crowd.Reload(ctx, shop, answercheck.Find)
+	}
+	clicksAgain := func(ctx context.Context, crowd *Crowd, shop Shop) {
+		crowd.Arrive(ctx, shop, request)
+		crowd.ClickAgain(ctx, shop)
+		crowd.Reload(ctx, shop, answercheck.Find) // finds nobody to reload
+	}
+
+	for _, tc := range []struct {
+		begin         func(context.Context, *Crowd, Shop)
+		answers, want string
+	}{
+		{timesOut(LostReply), "QUEUED QUEUED ORDER_CREATED", "buy q, poll q, poll q"},
+		{timesOut(LateRequest), "NOT_FOUND? QUEUED QUEUED ORDER_CREATED", "poll q, buy q, repeat q, poll q"},
+		{timesOut(LateRequest), "NOT_FOUND QUEUED", "poll q, buy q"},
+		{reloads, "QUEUED QUEUED SYSTEM_BUSY ORDER_CREATED", "buy q, poll ann, poll ann, poll ann"},
+		{clicksAgain, "QUEUED USER_ALREADY_RESERVED QUEUED ORDER_CREATED", "buy q, buy q-again, poll r, poll r"},
+		{clicksAgain, "QUEUED SYSTEM_BUSY USER_ALREADY_RESERVED RELEASED", "buy q, buy q-again, repeat q-again, poll r"},
+		{clicksAgain, "QUEUED QUEUED RELEASED ORDER_CREATED", "buy q, buy q-again, poll q-again, poll q"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var crowd Crowd
+			shop := &scriptedShop{answers: strings.Fields(tc.answers)}
+
+			tc.begin(t.Context(), &crowd, shop)
+			continueFor(t, time.Minute, &crowd, shop)
+
+			if got := strings.Join(shop.calls, ", "); got != tc.want || len(crowd.Waiting()) > 0 {
+				t.Errorf("%s: calls %q, want %q; %v wait", tc.answers, got, tc.want, crowd.Waiting())
 			}
 		})
 	}

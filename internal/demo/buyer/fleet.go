@@ -135,6 +135,6 @@ func (f *Fleet) Buy(ctx context.Context, r client.Request) answercheck.Answer {
 }
 
 // Poll implements [Shop].
-func (f *Fleet) Poll(ctx context.Context, r client.Request) answercheck.Answer {
-	return f.next().Poll(ctx, r)
+func (f *Fleet) Poll(ctx context.Context, q client.Query) answercheck.Answer {
+	return f.next().Poll(ctx, q)
 }

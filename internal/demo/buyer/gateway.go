@@ -38,14 +38,16 @@ func (g Gateway) AnswerTo(result client.Result, err error) answercheck.Answer {
 	}
 }
 
-// Poll looks the request up.
-func (g Gateway) Poll(ctx context.Context, r client.Request) answercheck.Answer {
-	found, err := g.Client.Lookup(ctx, client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID})
-	if err != nil {
-		return g.failure(err)
-	}
+// Poll makes a lookup.
+func (g Gateway) Poll(ctx context.Context, q client.Query) answercheck.Answer {
+	found, err := g.Client.Lookup(ctx, q)
+
+	return answerOf(g.Name, client.ReplyToLookup(q, found, err))
+}
+
+func answerOf(gateway string, reply client.Reply) answercheck.Answer {
 	return answercheck.Answer{
-		Gateway: g.Name, Code: string(found.State), Final: found.State != client.StateQueued, ReservationID: found.ReservationID, OrderID: found.OrderID,
+		Gateway: gateway, Code: reply.Code, Final: reply.Final, Next: string(reply.Next), ReservationID: reply.ReservationID, OrderID: reply.OrderID,
 	}
 }
 

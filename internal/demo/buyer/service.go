@@ -14,31 +14,45 @@ import (
 type Service struct {
 	Addr  string // host:port
 	Token string
+	// Unmarked leaves out first_attempt, as the guide's programs do.
+	Unmarked bool
 }
 
-// Buy implements [Shop]. It marks first attempts.
+// serviceCall is the body of both routes.
+type serviceCall struct {
+	ActivityID    string `json:"activity_id"`
+	SKUID         string `json:"sku_id"`
+	UserID        string `json:"user_id"`
+	RequestID     string `json:"request_id,omitempty"`
+	ReservationID string `json:"reservation_id,omitempty"`
+	FirstAttempt  bool   `json:"first_attempt,omitempty"`
+}
+
+// Buy implements [Shop].
 func (s Service) Buy(ctx context.Context, r client.Request) answercheck.Answer {
-	return s.answer(ctx, "/v1/reserve", r)
+	return s.answer(ctx, "/v1/reserve", serviceCall{
+		ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID, FirstAttempt: !r.Retry && !s.Unmarked,
+	})
 }
 
 // Poll implements [Shop].
-func (s Service) Poll(ctx context.Context, r client.Request) answercheck.Answer {
-	return s.answer(ctx, "/v1/lookup", r)
+func (s Service) Poll(ctx context.Context, q client.Query) answercheck.Answer {
+	return s.answer(ctx, "/v1/lookup", serviceCall{
+		ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID, RequestID: q.RequestID, ReservationID: q.ReservationID,
+	})
 }
 
 // answer treats a call without a reply as busy: after both, the app makes the same call again.
-func (s Service) answer(ctx context.Context, path string, r client.Request) answercheck.Answer {
-	reply, err := s.post(ctx, path, r)
+func (s Service) answer(ctx context.Context, path string, call serviceCall) answercheck.Answer {
+	reply, err := s.post(ctx, path, call)
 	if err != nil {
 		return answercheck.Answer{Gateway: s.Addr + " (no reply)", Code: answercheck.Busy}
 	}
-	return answercheck.Answer{Gateway: s.Addr, Code: reply.Code, Final: reply.Final, ReservationID: reply.ReservationID, OrderID: reply.OrderID}
+	return answerOf(s.Addr, reply)
 }
 
-func (s Service) post(ctx context.Context, path string, r client.Request) (reply client.Reply, err error) {
-	body, err := json.Marshal(map[string]any{
-		"activity_id": r.ActivityID, "sku_id": r.SKUID, "user_id": r.UserID, "request_id": r.RequestID, "first_attempt": !r.Retry,
-	})
+func (s Service) post(ctx context.Context, path string, call serviceCall) (reply client.Reply, err error) {
+	body, err := json.Marshal(call)
 	if err != nil {
 		return reply, err
 	}

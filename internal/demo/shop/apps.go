@@ -47,10 +47,10 @@ func (s *Sale) Buy(ctx context.Context, r client.Request) answercheck.Answer {
 }
 
 // Poll serves an app that asks for its result.
-func (s *Sale) Poll(ctx context.Context, r client.Request) answercheck.Answer {
+func (s *Sale) Poll(ctx context.Context, q client.Query) answercheck.Answer {
 	own, err := s.Gateway.client()
 	if err != nil {
 		return Answer{Err: err}.toBuyer()
 	}
-	return buyer.Gateway{Name: gatewayName, Client: own}.Poll(ctx, r)
+	return buyer.Gateway{Name: gatewayName, Client: own}.Poll(ctx, q)
 }

@@ -147,8 +147,10 @@ func (s simulatedShop) Buy(_ context.Context, r client.Request) answercheck.Answ
 	return answer
 }
 
-func (s simulatedShop) Poll(_ context.Context, r client.Request) answercheck.Answer {
-	return s.serve(r, s.shop.Poll)
+func (s simulatedShop) Poll(_ context.Context, q client.Query) answercheck.Answer {
+	poll := func(ctx context.Context, _ client.Request) answercheck.Answer { return s.shop.Poll(ctx, q) }
+
+	return s.serve(client.Request{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID, RequestID: q.RequestID}, poll)
 }
 
 func (s simulatedShop) serve(r client.Request, call func(context.Context, client.Request) answercheck.Answer) (answer answercheck.Answer) {
