@@ -30,7 +30,8 @@ gateway:
   # To read it from a file, set new_keys_file instead.
   new_keys: ""
   # Connection string of a login that reads PostgreSQL's primary; empty for none. Without it,
-  # buyers of a sale that Redis lacks get SYSTEM_BUSY instead of their order or a refusal.
+  # winners hear QUEUED until their order is marked in Redis, and buyers of a sale that Redis
+  # lacks get SYSTEM_BUSY instead of their order or a refusal.
   # To read it from a file, set postgres_url_file instead.
   # A running gateway picks up changes to that file.
   postgres_url: ""

@@ -50,6 +50,9 @@ func NewConsumer(rdb redis.UniversalClient, o ConsumerOptions) (*Consumer, error
 	if err != nil {
 		return nil, fmt.Errorf("order consumer: %w", err)
 	}
+
+	watchConnections(rdb)
+
 	return &Consumer{scripts: scripts, timeout: o.timeout()}, nil
 }
 

@@ -77,6 +77,8 @@ func (l *lazyClient) connect(ctx context.Context) (*lua.Runner, error) {
 	if err != nil {
 		return nil, errors.Join(err, client.Close())
 	}
+
+	watchConnections(client)
 	l.client, l.scripts = client, scripts
 	return scripts, nil
 }

@@ -1,13 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -29,7 +29,7 @@ type versionCheck struct {
 
 // checkVersions rereads current_version for checks of one activity.
 func (g *Gateway) checkVersions(ctx context.Context, checks ...*versionCheck) {
-	current, err := g.currentVersion(ctx, checks[0].newest.ActivityID)
+	current, err := g.currentVersion(ctx, checks[0].newest)
 	pipe, successors := g.redis.Pipeline(), map[reservation.Scope]successorReads{}
 	for _, c := range checks {
 		if _, asked := successors[c.newest]; c.newest.Version < current && !asked {
@@ -38,11 +38,13 @@ func (g *Gateway) checkVersions(ctx context.Context, checks ...*versionCheck) {
 			successors[c.newest] = successorReads{pipe.Exists(ctx, g.keys.Meta(onSale)), pipe.HGet(ctx, g.keys.Meta(c.newest), "next_version")}
 		}
 	}
-	pipeline.Run(ctx, pipe)
+
+	unproven := g.master.run(ctx, pipe, checks[0].newest)
+
 	for _, c := range checks {
 		c.err = err
 		if reads, behind := successors[c.newest]; behind {
-			c.err = readsFailed(ctx, g.redis, reads.verdict(current))
+			c.err = readsFailed(ctx, g.redis, cmp.Or(reads.verdict(current), unproven))
 		}
 	}
 }
@@ -67,17 +69,21 @@ func (r successorReads) verdict(current int64) error {
 	return nil
 }
 
-// currentVersion is 0 if the key is missing, and after an error.
-func (g *Gateway) currentVersion(ctx context.Context, activityID string) (int64, error) {
-	key := g.keys.CurrentVersion(activityID)
-	text, err := g.redis.Get(ctx, key).Result()
+// currentVersion reads that of the scope's activity. It is 0 if the key is missing, and after an error.
+func (g *Gateway) currentVersion(ctx context.Context, of reservation.Scope) (int64, error) {
+	key := g.keys.CurrentVersion(of.ActivityID)
+	pipe := g.redis.Pipeline()
+	read := pipe.Get(ctx, key)
+	unproven := g.master.run(ctx, pipe, of)
+
+	err := cmp.Or(unproven, read.Err())
 	if errors.Is(err, redis.Nil) {
 		return 0, nil
 	}
 	if err != nil {
 		return 0, readsFailed(ctx, g.redis, fmt.Errorf("read %s: %w", key, err))
 	}
-	version, err := reservation.ParseNumber(text)
+	version, err := reservation.ParseNumber(read.Val())
 	if err != nil {
 		return 0, fmt.Errorf("read %s: %w", key, err)
 	}

@@ -107,7 +107,7 @@ func (g *Gateway) searchDeadEnd(ctx context.Context, q Query, known skuVersions,
 	default:
 		return nil, &BusyError{RequestID: q.RequestID, Kind: KindScopeUnknown, Err: versions.err}
 	}
-	if s.holdsUnit() {
+	if s.holdsUnit() || q.byUser() {
 		return s, nil
 	}
 	first := s.places[0]

@@ -126,4 +126,5 @@ func (e *RefusedError) Unwrap() error { return e.Err }
 func (e *RefusedError) Response() Response { return ResponseTo(e, e.RequestID) }
 
 // ErrNotFound means that every store answered, none knows the request or reservation, and no missing key could hide it.
+// A purchase that has had no answer may still arrive: see [Found].SaleOver.
 var ErrNotFound = errors.New("no such request or reservation")

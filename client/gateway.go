@@ -46,6 +46,10 @@ type Options struct {
 	MaxLookups int
 	// Messages is for a gateway with a custom order message or a send queue; may be nil.
 	Messages *MessageOptions
+	// CheckQueued makes [Gateway.Lookup] ask Orders about a queued reservation. Set it if your consumer does not mark
+	// its orders in Redis. It adds at most 20 queries per second, one at a time and beyond MaxLookups, so give the pool
+	// one more connection. A lookup waits at most 200 ms for them, and then answers [StateQueued].
+	CheckQueued bool
 }
 
 const defaultQueueWait = time.Second
@@ -95,6 +99,7 @@ type Gateway struct {
 	redis   redis.UniversalClient
 	keys    reservation.Keyspace
 	scripts *lua.Runner
+	master  *masterProof
 	source  ScopeSource
 	o       Options
 	started time.Time
@@ -110,6 +115,8 @@ type Gateway struct {
 	retentions *retentions
 	page       *pageReads
 
+	queuedReads *sharedReads[*queuedRead]
+
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
 }
@@ -121,7 +128,7 @@ const maxInFlight = 1 << 16
 
 // NewGateway makes a gateway on a client from [Connect], or on a *redis.Client or *redis.ClusterClient with
 // [RedisOptions]; another is refused with [lua.ErrUnsafeClient]. Redis need not answer yet. The client stays the
-// caller's.
+// caller's. A *redis.Client gets a hook, which renews its connections when one of them meets a replica.
 func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gateway, error) {
 	onlyBudget := o.QueueWait == 0 && o.Budget != 0
 	o, err := o.withDefaults()
@@ -161,6 +168,8 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	}
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
 	g.retryReads, g.deadEnds = g.newRetryReads(), g.newDeadEndReads()
+	g.queuedReads = g.newQueuedReads()
+	g.master = &masterProof{redis: rdb, keys: keys, connections: watchConnections(rdb)}
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)
 	}

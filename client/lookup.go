@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,11 +11,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Query names a request or a reservation.
+// Query names a request or a reservation. With neither, it asks for the user's reservation in the newest version that
+// has one. A released reservation is no longer the user's, so poll with the id that was found.
 type Query struct {
 	ActivityID string
 	SKUID      string
 	// UserID limits the search to this user's own. It may be empty with a ReservationID; then all buckets are read.
+	// A record that names no user is nobody's.
 	UserID        string
 	RequestID     string // or
 	ReservationID string
@@ -53,25 +56,33 @@ type Found struct {
 	OrderID       string // when there is an order
 	// Reservation is Redis's; empty when only PostgreSQL knows it.
 	Reservation reservation.Reservation
+	// RequestID is empty if neither the query nor the store names it.
+	RequestID string
+	// SaleOver comes with [ErrNotFound], and makes it final: the request can no longer reserve. Otherwise its purchase
+	// may still arrive. It is set only for a query with a RequestID.
+	SaleOver bool
 }
 
 // Lookup returns the state of a request or a reservation. Poll until it is neither [StateQueued] nor a [*BusyError].
 //
 // It searches every version that the source knows, and an order outranks a refusal or release in another one.
 // It asks Redis, and then PostgreSQL if [Options].Orders is set. Each store gets [Options].Timeout, and Redis at most
-// half of the time left in ctx.
+// half of the time left in ctx. For a queued reservation it asks PostgreSQL only with [Options].CheckQueued.
 //
-// While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if keys are
-// missing while the request could still become an order, if the version on sale is undecided, and beyond
-// [Options].MaxLookups queries to PostgreSQL. In Redis, a sale that is over or has never existed looks like a lost
-// one. The gateway needs [Options].Orders to tell them apart, and asks it in batches that all buyers share.
+// While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if the Redis
+// node is a replica, if keys are missing while the request could still become an order, if the version on sale is
+// undecided, and beyond [Options].MaxLookups queries to PostgreSQL. In Redis, a sale that is over or has never existed
+// looks like a lost one. The gateway needs [Options].Orders to tell them apart, and asks it in batches that all buyers share.
 func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	found, err := g.lookup(ctx, q)
 	if err != nil {
 		g.countError(ctx, g.metrics.lookups, skuKey{q.ActivityID, q.SKUID}, err)
-		return Found{}, err
+		return Found{SaleOver: found.SaleOver}, err
 	}
+
 	g.metrics.lookups.inc(found.State)
+	found.RequestID = cmp.Or(q.RequestID, found.RequestID)
+
 	return found, nil
 }
 
@@ -88,14 +99,28 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	}
 	found, err := g.outcome(s)
 	switch {
-	case errors.Is(err, ErrNotFound) && s.unknownSKU:
-		return Found{}, notOnSale(q)
-	case err == nil, errors.Is(err, ErrNotFound):
-		return found, err
+	case errors.Is(err, ErrNotFound):
+		return g.afterNothing(ctx, s)
+	case err == nil && found.State == StateQueued:
+		return g.checkQueued(ctx, s), nil
+	case err == nil:
+		return found, nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; set Options.Orders to tell an expired sale from a lost one", err)
 	}
 	return Found{}, s.places[0].busy(q, err)
+}
+
+// afterNothing answers a lookup whose search has found no outcome.
+func (g *Gateway) afterNothing(ctx context.Context, s *search) (Found, error) {
+	switch q := s.query; {
+	case s.unknownSKU:
+		return Found{}, notOnSale(q)
+	case q.byUser():
+		return g.lookupNewest(ctx, s)
+	default:
+		return Found{SaleOver: q.RequestID != "" && g.saleIsOver(ctx, s)}, ErrNotFound
+	}
 }
 
 // searchStores reads what a lookup needs. An error is its answer.
@@ -165,8 +190,10 @@ func searchFailure(err error) string {
 
 func (q Query) validate() error {
 	switch {
-	case (q.RequestID == "") == (q.ReservationID == ""):
-		return errors.New("either a request_id or a reservation_id is wanted")
+	case q.RequestID != "" && q.ReservationID != "":
+		return errors.New("give a request_id or a reservation_id, not both")
+	case q.byUser() && q.UserID == "":
+		return errors.New("a user_id or a reservation_id is wanted")
 	case q.RequestID != "" && reservation.ValidateID(q.RequestID) != nil,
 		q.ReservationID != "" && reservation.ValidateID(q.ReservationID) != nil:
 		return reservation.ErrInvalidID
@@ -179,7 +206,7 @@ func (q Query) validate() error {
 // owns reports whether the query may see a reservation of that buyer. Another user's must look like none. A request's
 // reservation is always the user's own, whomever the stores name, because its id is derived from user and request.
 func (q Query) owns(buyer string) bool {
-	return q.RequestID != "" || q.UserID == "" || buyer == "" || buyer == q.UserID
+	return q.RequestID != "" || q.UserID == "" || buyer == q.UserID
 }
 
 // redisTime is how long a lookup may wait for Redis: PostgreSQL needs its time, too.

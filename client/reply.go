@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"hash/crc32"
 	"time"
@@ -22,7 +23,8 @@ type Reply struct {
 	Next         Next   `json:"next"`
 	RetryAfterMS int64  `json:"retry_after_ms"` // the pause before the next step
 	// Final means that Code is the request's outcome. After a refusal that is not final, the app may stop. If it
-	// repeats the purchase instead, it ends up with an answer that Redis has stored.
+	// repeats the purchase instead, it ends up with an answer that Redis has stored. After a NOT_FOUND that is not
+	// final, a purchase that has had no answer may still arrive.
 	Final         bool   `json:"final"`
 	RequestID     string `json:"request_id,omitempty"`
 	ReservationID string `json:"reservation_id,omitempty"`
@@ -42,12 +44,23 @@ func ReplyToReserve(r Result, err error) Reply {
 	return reply
 }
 
-// ReplyToLookup turns the outcome of [Gateway.Lookup] into a reply.
+// ReplyToLookup turns the outcome of [Gateway.Lookup] into a reply. Its Next is never [NextRepeat], which would turn a
+// status check into a purchase.
 func ReplyToLookup(q Query, found Found, err error) Reply {
-	if err != nil {
-		return replyToError(err, q.RequestID, NextPoll)
+	if err == nil {
+		return replyToState(cmp.Or(q.RequestID, found.RequestID), found)
 	}
-	return replyToState(q.RequestID, found)
+
+	reply := replyToError(err, q.RequestID, NextPoll)
+
+	switch {
+	case reply.Code == CodeNotFound:
+		reply.Final = found.SaleOver
+	case reply.Next == NextPoll && q.RequestID == "":
+		reply.RetryAfterMS = busyPauseMS(q.UserID + q.ReservationID)
+	}
+
+	return reply
 }
 
 // A queued buyer pauses for an eighth of the reservation's age, so that a consumer's backlog does not multiply the polls.
@@ -82,8 +95,14 @@ func replyToError(err error, requestID string, again Next) Reply {
 		// An invalid request was not decided: a corrected one may still reserve.
 		return Reply{Code: response.Code, Next: NextStop, Final: response.Code != CodeInvalidRequest, RequestID: requestID}
 	}
-	// Buyers who were shed together must not all come back together.
+
+	return Reply{Code: response.Code, Next: again, RetryAfterMS: busyPauseMS(requestID), RequestID: requestID}
+}
+
+// busyPauseMS varies with the id, because buyers who were shed together must not all come back together.
+func busyPauseMS(id string) int64 {
 	delay := retryDelay.Milliseconds()
-	jitter := int64(crc32.ChecksumIEEE([]byte(requestID))) % (delay / 2)
-	return Reply{Code: response.Code, Next: again, RetryAfterMS: delay*3/4 + jitter, RequestID: requestID}
+	jitter := int64(crc32.ChecksumIEEE([]byte(id))) % (delay / 2)
+
+	return delay*3/4 + jitter
 }

@@ -40,7 +40,8 @@ func TestWhatTheAppDoesNext(t *testing.T) {
 		{polled(client.StateQueued, nil), "QUEUED", client.NextPoll, false},
 		{polled(client.StateOrderCancelled, nil), "ORDER_CANCELLED", client.NextStop, true},
 		{polled("", &client.BusyError{}), "SYSTEM_BUSY", client.NextPoll, false},
-		{polled("", client.ErrNotFound), "NOT_FOUND", client.NextStop, true},
+		{polled("", client.ErrNotFound), "NOT_FOUND", client.NextStop, false},
+		{client.ReplyToLookup(client.Query{}, client.Found{SaleOver: true}, client.ErrNotFound), "NOT_FOUND", client.NextStop, true},
 	} {
 		if got := tc.got; got.Code != tc.code || got.Next != tc.next || got.Final != tc.final || (got.RetryAfterMS == 0) != (tc.next == client.NextStop) {
 			t.Errorf("%+v, want %s, %s, final %t, and a pause unless it stops", got, tc.code, tc.next, tc.final)

@@ -9,7 +9,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/stores/pipeline"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // checksPerCall is how many retry checks cost Redis about as much as one purchase.
@@ -78,7 +77,7 @@ func (g *Gateway) checkRetries(ctx context.Context, e *exchange, tries []*try) {
 	scope := tries[0].answer.Scope
 	pipe := g.redis.Pipeline()
 	// This write changes nothing. It fails on a former master, which may not know the latest winners.
-	pipe.ZRem(ctx, g.keys.Index(scope, reservation.SendPending), "")
+	g.master.emptyWrite(ctx, pipe, scope)
 	// The stock is read first, or an earlier attempt could take the last unit after its keys were read.
 	available := pipe.HGet(ctx, g.keys.Stock(scope), "available")
 	results, keys := make([]*redis.SliceCmd, len(tries)), make([]*redis.IntCmd, len(tries))

@@ -124,6 +124,9 @@ func (g *Gateway) searchOtherVersions(ctx context.Context, searches ...*search) 
 		if !reads.judge(ctx, t.place, t.result, exists) {
 			continue
 		}
+
+		reads.distrustReplica(t.place)
+
 		if t.result.Val()[0] != nil || exists.Val() > 0 || g.o.Orders != nil && t.place.incomplete && t.place.age == earlier {
 			traced = append(traced, t.search)
 		}

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
@@ -14,6 +15,7 @@ type search struct {
 	versions skuVersions
 	places   []place
 	check    versionCheck
+	began    time.Time // before its first read of Redis
 
 	over       bool // no bucket that Redis lacks can still give the request an order; see [Gateway.isOver]
 	unknownSKU bool // no store knows the SKU, so its versions are guesses
@@ -29,14 +31,25 @@ func (s *search) clone() *search {
 type place struct {
 	sale  Sale
 	scope reservation.Scope
-	id    string // that the reservation would have here
+	id    string // that the reservation would have here; empty in a search by user
 	age   age
 
 	found      Found
 	err        error // ErrNotFound, or why the outcome is unknown
 	absent     bool  // the bucket's meta is missing or incomplete
 	incomplete bool  // it is absent, although it is not known to have expired
+
+	userKey string // the id of the user's live reservation here
+	owned   bool   // Redis shows that the reservation is in this bucket, and is the query's
+
+	// These come from the bucket's meta. Missing numbers are 0.
+	closed      bool
+	endsAtMS    int64
+	nextVersion int64
 }
+
+// mayBeLost reports whether the bucket is on sale and missing, so that an absent key proves nothing.
+func (p *place) mayBeLost() bool { return p.incomplete && p.age == onSale }
 
 // busy is the answer to a search that began here and has failed.
 func (p *place) busy(q Query, err error) *BusyError {
@@ -55,9 +68,11 @@ const (
 // newSearch covers the user's bucket of each version, or all buckets if the query has no user.
 func newSearch(q Query, versions skuVersions) *search {
 	s := &search{query: q, versions: versions, places: make([]place, 0, len(versions.all)), check: versionCheck{newest: versions.newest()}}
+	s.began = time.Now()
+
 	for _, sale := range versions.all {
 		p := place{sale: sale, id: q.ReservationID, age: versions.ageOf(sale), err: ErrNotFound}
-		if p.id == "" {
+		if q.RequestID != "" {
 			p.id = sale.ReservationID(q.UserID, q.RequestID)
 		}
 		if q.UserID != "" {
@@ -159,6 +174,10 @@ func (s *search) forgetMissing() {
 
 // needsOrders reports whether PostgreSQL may know better than Redis.
 func (s *search) needsOrders() bool {
+	if s.query.byUser() { // the orders are indexed by reservation
+		return false
+	}
+
 	switch s.best().rank() {
 	case rankQueued, rankOrdered:
 		return false

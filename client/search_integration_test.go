@@ -216,6 +216,5 @@ func TestALookupByIDConfirmsOnlyWhatTheOrderShows(t *testing.T) {
 	_, err = s.owner.Exec(t.Context(), `UPDATE shop.orders SET user_id = ''; UPDATE seckill.reservation_claim SET user_id = NULL`)
 	s.must(err)
 	s.lose(s.Sale, "ann", "user", "result", "reservation")
-	_, err = s.g.Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: "stranger", ReservationID: won.ReservationID})
-	busy(t, err, client.KindNotRead)
+	s.wantReply(s.g, s.byID("stranger", won), "NOT_FOUND stop", "no store names the buyer")
 }

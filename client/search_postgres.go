@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +81,9 @@ func (s *search) apply(records map[string]reservation.Record) {
 		// A claim does not show how far the release has come.
 		known := found.State == StateReleasing && (p.rank() == rankReleasing || p.rank() == rankReleased)
 		if !errors.Is(err, ErrNotFound) && !known {
-			p.found, p.err = found, err
+			found.RequestID = cmp.Or(p.found.RequestID, found.RequestID)
+			p.found = found
+			p.err = err
 		}
 	}
 }
@@ -89,27 +92,47 @@ func (s *search) apply(records map[string]reservation.Record) {
 // buyer still has the order.
 func foundRecord(places []place, id string, record reservation.Record, q Query) (Found, error) {
 	bought, claim, ordered := purchase.Of(record), record.Claim, len(record.Orders) > 0
-	if claim == nil && !ordered || !q.owns(bought.UserID) {
+	owned := slices.ContainsFunc(places, func(p place) bool { return p.id == id && p.owned })
+	if (claim == nil && !ordered) || (!owned && !q.owns(bought.UserID)) {
 		return Found{}, ErrNotFound
 	}
+
 	found := Found{Source: FromPostgres, Scope: scopeOf(places, id, bought), ReservationID: id, OrderID: bought.OrderID}
-	switch {
-	case ordered && !q.describes(bought, found.Scope): // a wrong query looks like an edit that the claim does not show
+	if ordered && !owned && !q.describes(bought, found.Scope) { // a wrong query looks like an edit that the claim does not show
 		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseOrderScopeMismatch)
-	case bought.Active:
-		found.State = StateOrderCreated
-	case ordered && !bought.StatusKnown:
-		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseUnknownOrderStatus)
-	case ordered:
-		found.State = StateOrderCancelled
-	case claim.Outcome != reservation.OutcomeFenced && claim.Outcome != reservation.OutcomeRejected:
-		return Found{}, fmt.Errorf("reservation %s: %s", id, reservation.CauseOrderMissing)
-	case claim.Reason == claims.ReasonOrderRolledBack:
-		found.State = StateOrderCancelled
-	default:
-		found.State = StateReleasing
 	}
+
+	state, err := stateOfRecord(record, bought)
+	if err != nil {
+		return Found{}, fmt.Errorf("reservation %s: %w", id, err)
+	}
+
+	found.State = state
+	if reservation.ValidateID(bought.RequestID) == nil { // an order's lines may disagree
+		found.RequestID = bought.RequestID
+	}
+
 	return found, nil
+}
+
+// stateOfRecord needs a record with an order or a claim.
+func stateOfRecord(record reservation.Record, bought reservation.Order) (State, error) {
+	ordered := len(record.Orders) > 0
+
+	switch claim := record.Claim; {
+	case bought.Active:
+		return StateOrderCreated, nil
+	case ordered && !bought.StatusKnown:
+		return "", errors.New(reservation.CauseUnknownOrderStatus)
+	case ordered:
+		return StateOrderCancelled, nil
+	case claim.Outcome != reservation.OutcomeFenced && claim.Outcome != reservation.OutcomeRejected:
+		return "", errors.New(reservation.CauseOrderMissing)
+	case claim.Reason == claims.ReasonOrderRolledBack:
+		return StateOrderCancelled, nil
+	default:
+		return StateReleasing, nil
+	}
 }
 
 // describes reports whether the order was reserved by the query's user in that scope. A derived id proves both.

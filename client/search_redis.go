@@ -11,7 +11,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -26,20 +25,30 @@ var metaFields = []string{
 	"retention_until_ms", "activity_id", "sku_id", "bucket_id", "version", "state", "starts_at_ms", "ends_at_ms", "schema_version",
 }
 
+// searchedMetaFields are those that a search reads.
+var searchedMetaFields = slices.Concat(metaFields, []string{"next_version"})
+
 // bucketReads gathers reads in one pipeline for each node. In a shared pipeline, a dead node would fail them all.
 type bucketReads struct {
 	g       *Gateway
 	buckets map[reservation.Scope]*bucketRead
-	nodes   map[string]redis.Pipeliner // "" for buckets whose node is unknown
+	nodes   map[string]*nodeRead // "" for buckets whose node is unknown
+}
+
+type nodeRead struct {
+	pipe     redis.Pipeliner
+	scope    reservation.Scope // one of its buckets
+	unproven error             // why the replies may not be a master's
 }
 
 type bucketRead struct {
-	pipe redis.Pipeliner
+	*nodeRead
+
 	meta *redis.SliceCmd
 }
 
 func (g *Gateway) newBucketReads() *bucketReads {
-	return &bucketReads{g, map[reservation.Scope]*bucketRead{}, map[string]redis.Pipeliner{}}
+	return &bucketReads{g, map[reservation.Scope]*bucketRead{}, map[string]*nodeRead{}}
 }
 
 // of returns a bucket's pipeline, which reads meta first: read last, it could describe a rebuild that ended in between.
@@ -52,17 +61,19 @@ func (r *bucketReads) of(ctx context.Context, scope reservation.Scope) *bucketRe
 		node = r.g.nodeOf(ctx, scope)
 	}
 	if r.nodes[node] == nil {
-		r.nodes[node] = r.g.redis.Pipeline()
+		r.nodes[node] = &nodeRead{pipe: r.g.redis.Pipeline(), scope: scope}
 	}
-	pipe := r.nodes[node]
-	r.buckets[scope] = &bucketRead{pipe, pipe.HMGet(ctx, r.g.keys.Meta(scope), metaFields...)}
+
+	read := r.nodes[node]
+	r.buckets[scope] = &bucketRead{read, read.pipe.HMGet(ctx, r.g.keys.Meta(scope), searchedMetaFields...)}
+
 	return r.buckets[scope]
 }
 
 func (r *bucketReads) run(ctx context.Context) {
 	var running sync.WaitGroup
-	for _, pipe := range r.nodes {
-		running.Go(func() { pipeline.Run(ctx, pipe) })
+	for _, node := range r.nodes {
+		running.Go(func() { node.unproven = r.g.master.run(ctx, node.pipe, node.scope) })
 	}
 	running.Wait()
 }
@@ -76,15 +87,32 @@ func (r *bucketReads) judge(ctx context.Context, p *place, commands ...redis.Cmd
 			return false
 		}
 	}
-	values := meta.Val()
-	if text, ok := values[0].(string); ok {
-		if ms, err := reservation.ParseNumber(text); err == nil {
-			r.g.retentions.remember(p.sale.key(), time.UnixMilli(ms))
-		}
+
+	field := func(name string) string {
+		text, _ := meta.Val()[slices.Index(searchedMetaFields, name)].(string)
+		return text
 	}
-	p.absent = slices.ContainsFunc(values, func(v any) bool { return v == nil || v == "" })
+
+	if ms, err := reservation.ParseNumber(field("retention_until_ms")); err == nil {
+		r.g.retentions.remember(p.sale.key(), time.UnixMilli(ms))
+	}
+
+	p.absent = slices.ContainsFunc(meta.Val()[:len(metaFields)], func(v any) bool { return v == nil || v == "" })
 	p.incomplete = p.absent && r.g.retentions.retained(p.sale)
+	p.closed = lua.State(field("state")) == lua.StateClosed
+	p.endsAtMS, _ = reservation.ParseNumber(field("ends_at_ms"))
+	p.nextVersion, _ = reservation.ParseNumber(field("next_version"))
+
 	return true
+}
+
+// distrustReplica makes the place's outcome unknown unless a master has shown it. A unit that the request holds is
+// believed from any node: nothing that a replica lacks could outrank it, except its own order.
+func (r *bucketReads) distrustReplica(p *place) {
+	if err := r.buckets[p.scope].unproven; err != nil && p.rank() < rankQueued {
+		p.found = Found{}
+		p.err = fmt.Errorf("read %s: %w", p.scope, err)
+	}
 }
 
 // recordReads are the reads of a request's keys in one place. Those that the query cannot address stay empty.
@@ -108,7 +136,11 @@ func (g *Gateway) searchRedis(ctx context.Context, searches ...*search) {
 	for _, s := range searches {
 		for i := range s.places {
 			if p, r := &s.places[i], records[i]; reads.judge(ctx, p, r.hash, r.result, r.user) {
+				p.userKey = r.user.Val()
 				p.found, p.err = r.outcome(p, s.query)
+				p.owned = p.found.Reservation.ID != "" || (p.userKey != "" && p.userKey == p.id)
+				reads.distrustReplica(p)
+
 				if id := r.acceptedAs(s.query.UserID); id != "" && id != p.id {
 					p.id = id
 					again = append(again, s)
@@ -132,7 +164,11 @@ func (s *search) narrow() {
 
 func (g *Gateway) readRecord(ctx context.Context, pipe redis.Pipeliner, p place, q Query) recordReads {
 	absent := redis.NewStringResult("", redis.Nil)
-	r := recordReads{pipe.HMGet(ctx, g.keys.Reservation(p.scope, p.id), reservation.Fields...), absent, absent}
+	r := recordReads{redis.NewSliceResult(nil, redis.Nil), absent, absent}
+
+	if !q.byUser() {
+		r.hash = pipe.HMGet(ctx, g.keys.Reservation(p.scope, p.id), reservation.Fields...)
+	}
 	if q.RequestID != "" {
 		r.result = pipe.HGet(ctx, g.keys.Request(p.scope, q.RequestID), q.RequestID)
 	}
@@ -152,18 +188,26 @@ func (r recordReads) acceptedAs(userID string) string {
 
 // outcome interprets the replies. Another user's reservation or request looks like none.
 func (r recordReads) outcome(p *place, q Query) (Found, error) {
+	if q.byUser() {
+		return Found{}, r.userKeyOutcome(p)
+	}
+
 	stored, exists := parse(p.scope, p.id, r.hash.Val())
 	result, malformed := reservation.ParseRequestResult(r.result.Val())
 	switch {
 	case !exists:
 		return r.withoutReservation(p, q.UserID)
-	case !q.owns(stored.UserID):
+	case !q.owns(stored.UserID) && p.userKey != p.id:
 		return Found{}, ErrNotFound
 	case q.RequestID != "" && stored.Status == reservation.StatusReserved && (malformed != nil || result.Remaining == lua.Missing):
 		return Found{}, errUnproven
 	}
 	stored.UserID = cmp.Or(q.UserID, stored.UserID) // a restored one may name the order's new owner
-	return Found{Source: FromRedis, State: stateOf(stored), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored}, nil
+
+	return Found{
+		Source: FromRedis, State: stateOf(stored), Scope: p.scope, ReservationID: p.id, OrderID: stored.OrderID, Reservation: stored,
+		RequestID: stored.RequestID,
+	}, nil
 }
 
 func (r recordReads) withoutReservation(p *place, userID string) (Found, error) {
@@ -176,7 +220,7 @@ func (r recordReads) withoutReservation(p *place, userID string) (Found, error) 
 		return Found{}, errRecordLost
 	case own:
 		return Found{Source: FromRedis, State: State(result.Status), Scope: p.scope, ReservationID: result.ReservationID}, nil
-	case p.incomplete && p.age == onSale:
+	case p.mayBeLost():
 		return Found{}, errBucketMissing
 	default:
 		return Found{}, ErrNotFound

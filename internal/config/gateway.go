@@ -38,7 +38,8 @@ type Gateway struct {
 	// line. Deploy a new key to all gateways before you roll to that version.
 	NewKeys string `yaml:"new_keys" secret:"text"`
 	// Connection string of a login that reads PostgreSQL's primary; empty for none. Without it,
-	// buyers of a sale that Redis lacks get SYSTEM_BUSY instead of their order or a refusal.
+	// winners hear QUEUED until their order is marked in Redis, and buyers of a sale that Redis
+	// lacks get SYSTEM_BUSY instead of their order or a refusal.
 	PostgresURL     string     `yaml:"postgres_url" secret:"connection"`
 	PostgresURLFile SecretFile `yaml:"-"`
 	// Time until a reservation expires, and the daemon decides it.

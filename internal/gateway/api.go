@@ -60,9 +60,11 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	var answer response
 	switch path, reads := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead; {
 	case path == pathReserve:
-		route, answer = routeReserve, s.call(w, r, s.backend.reserve, client.NextRepeat)
+		route = routeReserve
+		answer = call(s, w, r, parseRequest, s.backend.reserve, client.NextRepeat)
 	case path == pathLookup:
-		route, answer = routeLookup, s.call(w, r, s.backend.lookup, client.NextPoll)
+		route = routeLookup
+		answer = call(s, w, r, parseQuery, s.backend.lookup, client.NextPoll)
 	case path == pathAvailability:
 		route = routeAvailability
 		answer = s.availability(w, r)
@@ -87,7 +89,7 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 }
 
 // handleFunc answers the requests of one route.
-type handleFunc func(context.Context, client.Request) (client.Reply, error)
+type handleFunc[T any] func(context.Context, T) (client.Reply, error)
 
 // readCall returns the body of an authorized call, or else the response. An app that follows again makes the same call once more.
 func (s *Service) readCall(w http.ResponseWriter, r *http.Request, again client.Next) (_ []byte, rejection *response) {
@@ -119,13 +121,13 @@ func (s *Service) readCall(w http.ResponseWriter, r *http.Request, again client.
 }
 
 // call does what purchases and lookups share.
-func (s *Service) call(w http.ResponseWriter, r *http.Request, handle handleFunc, again client.Next) response {
+func call[T any](s *Service, w http.ResponseWriter, r *http.Request, parse func([]byte) (T, error), handle handleFunc[T], again client.Next) response {
 	body, rejection := s.readCall(w, r, again)
 	if rejection != nil {
 		return *rejection
 	}
 
-	request, err := parseRequest(body)
+	request, err := parse(body)
 	if err != nil {
 		return reject(http.StatusBadRequest, err.Error())
 	}

@@ -76,8 +76,12 @@ func (b *backend) openPostgres(ctx context.Context) (err error) {
 	if b.postgres, err = pgstore.Open(ctx, c, pgstore.Named("reconciler gateway")); err != nil {
 		return fmt.Errorf("gateway.postgres_url: %w", err)
 	}
-	// Two connections are left for the sales that Redis lacks.
-	b.options.Orders, b.options.MaxLookups = b.postgres.Pool(), max(c.MaxConns-2, 1)
+
+	b.options.Orders = b.postgres.Pool()
+	b.options.CheckQueued = true
+	// Two connections are left for the sales that Redis lacks, and one for the queued reservations.
+	b.options.MaxLookups = max(c.MaxConns-3, 1)
+
 	return nil
 }
 
@@ -147,13 +151,12 @@ func (b *backend) finishPurchase(result *client.Result, err error) client.Reply 
 	return client.ReplyToReserve(*result, err)
 }
 
-func (b *backend) lookup(ctx context.Context, r client.Request) (_ client.Reply, err error) {
-	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}
+func (b *backend) lookup(ctx context.Context, query client.Query) (_ client.Reply, err error) {
 	var found client.Found
 	if gateway := b.gateway.Load(); gateway != nil {
 		found, err = gateway.Lookup(ctx, query)
 	} else {
-		err = notConnected(r.RequestID)
+		err = notConnected(query.RequestID)
 	}
 	return client.ReplyToLookup(query, found, err), err
 }

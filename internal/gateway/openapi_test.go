@@ -83,6 +83,9 @@ func TestTheServiceHasWhatTheDocumentDescribes(t *testing.T) {
 	if got := slices.Sorted(maps.Keys(purchase.Get("properties").Map())); !slices.Equal(got, slices.Sorted(slices.Values(requestFields[:]))) {
 		t.Errorf("the document has the fields %v, and the parser %v", got, requestFields)
 	}
+	if got := slices.Sorted(maps.Keys(d.Get("components.schemas.Query.properties").Map())); !slices.Equal(got, slices.Sorted(slices.Values(queryFields))) {
+		t.Errorf("the document has the lookup's fields %v, and the parser %v", got, queryFields)
+	}
 	paths := d.Get("paths").Map()
 	if got := slices.Sorted(maps.Keys(paths)); !slices.Equal(got, []string{pathHealth, pathReady, pathAvailability, pathLookup, pathReserve}) {
 		t.Errorf("the document has the paths %v", got)

@@ -18,16 +18,61 @@ import (
 // requestFields are the names in a request. The first four are required.
 var requestFields = [...]string{"activity_id", "sku_id", "user_id", "request_id", "first_attempt", "extra"}
 
-// parseRequest reads the body of a purchase or a lookup. Its errors show no value.
+// queryFields are the names in a lookup, which takes the body of a purchase too. The first three are required.
+var queryFields = slices.Concat(requestFields[:], []string{"reservation_id"})
+
+const exampleBody = `{"activity_id":10001,"sku_id":88001,"user_id":"u1","request_id":"r1"}`
+
+// parseRequest reads the body of a purchase. Its errors show no value.
 func parseRequest(body []byte) (client.Request, error) {
 	var values [len(requestFields)]gjson.Result
-	err := parseFields(body, `{"activity_id":10001,"sku_id":88001,"user_id":"u1","request_id":"r1"}`, requestFields[:], values[:])
+	err := parseFields(body, exampleBody, requestFields[:], values[:])
 	if err != nil {
 		return client.Request{}, err
 	}
 
+	return requestOf(values[:], 4)
+}
+
+// parseQuery reads the body of a lookup. Its errors show no value.
+func parseQuery(body []byte) (client.Query, error) {
+	var values [len(requestFields) + 1]gjson.Result
+	err := parseFields(body, exampleBody, queryFields, values[:])
+	if err != nil {
+		return client.Query{}, err
+	}
+
+	r, err := requestOf(values[:], 3)
+	if err != nil {
+		return client.Query{}, err
+	}
+
+	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}
+	reservationID := values[len(requestFields)]
+
+	switch {
+	case reservationID.Type == gjson.Null:
+		return query, nil
+	case query.RequestID != "":
+		return client.Query{}, errors.New("give request_id or reservation_id, not both")
+	}
+
+	query.ReservationID, err = parseID("reservation_id", reservationID)
+	if err != nil {
+		return client.Query{}, fmt.Errorf("reservation_id: %w", err)
+	}
+
+	return query, nil
+}
+
+// requestOf takes values in the order of [requestFields]. So many of the ids are required.
+func requestOf(values []gjson.Result, required int) (_ client.Request, err error) {
 	var ids [4]string
 	for i := range ids {
+		if i >= required && values[i].Type == gjson.Null {
+			continue
+		}
+
 		if ids[i], err = parseID(requestFields[i], values[i]); err != nil {
 			return client.Request{}, fmt.Errorf("%s: %w", requestFields[i], err)
 		}

@@ -47,7 +47,7 @@ func TestAPurchaseFromClickToOrder(t *testing.T) {
 				t.Errorf("reserved %s, repeated %s, polled %s", id, again.ReservationID, polled.ReservationID)
 			}
 			s.want(pathReserve, strings.Replace(click, `"r1"`, `"another"`, 1), "200 USER_ALREADY_RESERVED stop final")
-			s.want(pathLookup, sale.click(2), "200 NOT_FOUND stop final")
+			s.want(pathLookup, sale.click(2), "200 NOT_FOUND stop")
 			s.want(pathReserve, sale.click(2), queued)
 			s.want(pathReserve, sale.click(3), "200 SOLD_OUT stop final")
 

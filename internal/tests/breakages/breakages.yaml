@@ -508,7 +508,7 @@
   test: TestTheWorldMovesBetweenShowAndApprove
 
 - name: answer NOT_FOUND while the bucket is lost
-  file: client/search_redis.go
+  file: client/search.go
   find: "p.incomplete && p.age == onSale"
   replace: "false"
   package: client
@@ -520,6 +520,27 @@
   replace: "return Found{}, ErrNotFound"
   package: client
   test: TestLostKeyIsNoRefusal
+
+- name: believe a replica that finds nothing
+  file: client/search_redis.go
+  find: "err != nil && p.rank() < rankQueued"
+  replace: "err != nil && p.rank() < rankNothing"
+  package: client
+  test: TestAReplicaProvesNothing
+
+- name: take a roll for the end of the sale
+  file: client/lookup_not_found.go
+  find: "p.sale.Version < newest && (p.absent || p.closed)"
+  replace: "p.absent || p.closed"
+  package: client
+  test: TestNotFoundIsFinalOnlyOnceTheSaleIsOver
+
+- name: show a claim that names no user to anybody
+  file: client/lookup.go
+  find: "buyer == q.UserID"
+  replace: 'buyer == "" || buyer == q.UserID'
+  package: client
+  test: TestALookupByIDAnswersOnlyItsOwner
 
 - name: hide an order from its buyer once it has a new owner
   file: client/lookup.go
@@ -1334,7 +1355,7 @@
   test: TestAnInterruptedRebuildContinues
 
 - name: turn queued buyers away while Redis is empty
-  file: client/search_redis.go
+  file: client/search.go
   find: p.incomplete && p.age == onSale
   replace: "false"
   package: internal/tests/histories

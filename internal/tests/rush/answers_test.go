@@ -2,6 +2,7 @@ package rush
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -63,12 +64,12 @@ func TestRetriesShareTheirReadsAfterARoll(t *testing.T) {
 
 		var reads atomic.Int64
 		rdb := s.connect()
-		rdb.AddHook(readCounter{&reads, stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
-			if cmds[0].Name() == "hmget" {
+		rdb.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
+			if slices.ContainsFunc(cmds, func(cmd redis.Cmder) bool { return cmd.Name() == "hmget" || cmd.Name() == "get" }) {
 				reads.Add(1)
 			}
 			return send()
-		})})
+		}))
 		g := must(client.NewGateway(rdb, followedCatalog{catalog}, client.Options{}))
 		s.t.Cleanup(g.Close)
 		s.gateways = []gateway{g}
@@ -87,21 +88,6 @@ func TestRetriesShareTheirReadsAfterARoll(t *testing.T) {
 		equal(s, "retries refused", retries.told("ACTIVITY_NOT_ACTIVE"), buyers-winners)
 		atMost(s, "their reads", reads.Load(), buyers/10)
 	})
-}
-
-// readCounter also counts the commands outside of pipelines that read a key.
-type readCounter struct {
-	reads *atomic.Int64
-	redis.Hook
-}
-
-func (c readCounter) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		if cmd.Name() == "get" {
-			c.reads.Add(1)
-		}
-		return next(ctx, cmd)
-	}
 }
 
 // The tracing hook reads each command's arguments before there is a connection.

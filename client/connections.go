@@ -1,0 +1,118 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/time/rate"
+)
+
+// retirePause keeps a crowd from opening a connection for each call while the address still leads to a replica.
+const retirePause = 100 * time.Millisecond
+
+var errRetired = errors.New("the connection may lead to a replica")
+
+// connections is a hook that retires all connections of a client once one of them has met a replica. go-redis closes
+// only that one, so each of the others would fail a buyer too.
+//
+// A retired connection finishes its call, because it may already lead to the new master. It then fails the health check
+// that the pool makes before the next call.
+type connections struct {
+	generation atomic.Int64 // the connections of earlier ones are retired
+	pace       rate.Sometimes
+}
+
+var _ redis.Hook = (*connections)(nil)
+
+// watchConnections covers the connections that the client opens from now on. It returns nil for a cluster client,
+// which a former master redirects.
+func watchConnections(rdb redis.UniversalClient) *connections {
+	single, ok := rdb.(*redis.Client)
+	if !ok {
+		return nil
+	}
+
+	c := &connections{pace: rate.Sometimes{Interval: retirePause}}
+	single.AddHook(c)
+
+	return c
+}
+
+func (c *connections) retire() {
+	c.pace.Do(func() { c.generation.Add(1) })
+}
+
+// DialHook is part of [redis.Hook].
+func (c *connections) DialHook(next redis.DialHook) redis.DialHook {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		generation := c.generation.Load()
+
+		conn, err := next(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+
+		return &retirableConn{Conn: conn, of: c, generation: generation}, nil
+	}
+}
+
+// ProcessHook is part of [redis.Hook].
+func (c *connections) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		err := next(ctx, cmd)
+		if redis.IsReadOnlyError(err) {
+			c.retire()
+		}
+
+		return err
+	}
+}
+
+// ProcessPipelineHook is part of [redis.Hook].
+func (c *connections) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		err := next(ctx, cmds)
+		if err != nil && slices.ContainsFunc(cmds, refusedByReplica) {
+			c.retire()
+		}
+
+		return err
+	}
+}
+
+func refusedByReplica(cmd redis.Cmder) bool {
+	return !answered(cmd) && redis.IsReadOnlyError(cmd.Err())
+}
+
+type retirableConn struct {
+	net.Conn
+
+	of         *connections
+	generation int64
+}
+
+// SyscallConn is where the pool's health check begins.
+func (c *retirableConn) SyscallConn() (syscall.RawConn, error) {
+	if c.generation < c.of.generation.Load() {
+		return nil, errRetired
+	}
+
+	if socket, ok := c.Conn.(syscall.Conn); ok {
+		return socket.SyscallConn()
+	}
+
+	return hiddenSocket{}, nil
+}
+
+// hiddenSocket passes the health check, which go-redis skips for a connection without a socket of its own, as with TLS.
+type hiddenSocket struct{}
+
+func (hiddenSocket) Control(func(uintptr)) error    { return nil }
+func (hiddenSocket) Read(func(uintptr) bool) error  { return nil }
+func (hiddenSocket) Write(func(uintptr) bool) error { return nil }

@@ -1,0 +1,135 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/stores/pipeline"
+	"github.com/seckill/reconciler/reservation"
+)
+
+var errReplica = errors.New("the Redis node is a replica, which may lack the newest reservations: " +
+	"the gateway reconnects; if this lasts, point its Redis address at the master")
+
+// masterProof runs reads whose empty replies are acted upon. After a failover, an old connection may lead to a replica
+// that has not caught up.
+//
+// The proof is the role in the reply to HELLO, ahead of the reads on their connection. Every login may send HELLO, and
+// Redis answers it while it refuses or pauses writes.
+type masterProof struct {
+	redis       redis.UniversalClient
+	keys        reservation.Keyspace
+	connections *connections // nil for a cluster
+
+	// hidesRole is set while HELLO names no role, as behind some proxies. A write that changes nothing then stands in.
+	hidesRole atomic.Bool
+}
+
+// run executes a pipeline of reads, and returns an error unless a master has answered them. Each read has its own
+// reply or error either way. The scope is any bucket of the sale.
+func (m *masterProof) run(ctx context.Context, reads redis.Pipeliner, scope reservation.Scope) error {
+	if reads.Len() == 0 {
+		return nil
+	}
+
+	if m.connections == nil { // the replicas of a cluster redirect reads
+		pipeline.Run(ctx, reads)
+		return nil
+	}
+
+	withWrite := m.hidesRole.Load()
+	err := m.prove(ctx, reads.Cmds(), scope, withWrite)
+	if errors.Is(err, errNoRole) {
+		err = m.prove(ctx, reads.Cmds(), scope, true)
+	}
+
+	if errors.Is(err, errReplica) {
+		m.leaveReplica(ctx, scope)
+	}
+
+	return err
+}
+
+var errNoRole = errors.New("HELLO names no role")
+
+// prove sends the proof and the reads in one round trip.
+func (m *masterProof) prove(ctx context.Context, reads []redis.Cmder, scope reservation.Scope, withWrite bool) error {
+	pipe := m.redis.Pipeline()
+	hello := pipe.Do(ctx, "hello")
+
+	var write *redis.IntCmd
+	if withWrite {
+		write = m.emptyWrite(ctx, pipe, scope)
+	}
+
+	for _, read := range reads {
+		read.SetErr(nil) // of an earlier round trip
+		_ = pipe.Process(ctx, read)
+	}
+
+	pipeline.Run(ctx, pipe)
+
+	role := roleIn(hello.Val())
+	if role == "" && !slices.ContainsFunc(reads, answered) {
+		return reads[0].Err()
+	}
+
+	m.hidesRole.Store(role == "")
+
+	switch {
+	case role == "master":
+		return nil
+	case role != "":
+		return errReplica
+	case !withWrite:
+		return errNoRole
+	case redis.IsReadOnlyError(write.Err()):
+		return errReplica
+	default: // a master may refuse writes too, for want of replicas, disk space or a permission
+		return nil
+	}
+}
+
+// emptyWrite queues a write that changes nothing.
+func (m *masterProof) emptyWrite(ctx context.Context, pipe redis.Pipeliner, scope reservation.Scope) *redis.IntCmd {
+	return pipe.ZRem(ctx, m.keys.Index(scope, reservation.SendPending), "")
+}
+
+// leaveReplica retires the client's connections. One that is older than the gateway is not among them, so a write
+// provokes a READONLY first, on which go-redis closes the connection.
+func (m *masterProof) leaveReplica(ctx context.Context, scope reservation.Scope) {
+	pipe := m.redis.Pipeline()
+	m.emptyWrite(ctx, pipe, scope)
+	pipeline.Run(ctx, pipe)
+
+	m.connections.retire()
+}
+
+// roleIn reads a reply to HELLO, which is a map in RESP3 and a flat list in RESP2. It is empty if there is no role.
+func roleIn(hello any) string {
+	var value any
+
+	switch fields := hello.(type) {
+	case map[any]any:
+		value = fields["role"]
+	case []any:
+		for pair := range slices.Chunk(fields, 2) {
+			if len(pair) == 2 && pair[0] == "role" {
+				value = pair[1]
+			}
+		}
+	}
+
+	role, _ := value.(string)
+
+	return role
+}
+
+// answered reports whether a read has a reply, which may be that its key is missing.
+func answered(read redis.Cmder) bool {
+	return read.Err() == nil || errors.Is(read.Err(), redis.Nil)
+}
