@@ -103,6 +103,46 @@ func TestAnUnreadableOrderTableStopsTheFenceUntilThePrintedSQLHasRun(t *testing.
 	}
 }
 
+func TestTheSearchLocksNoOtherViewOrTable(t *testing.T) {
+	t.Parallel()
+	const reports = `CREATE TABLE adopter.customers (buyer text);
+		CREATE VIEW adopter.report_join AS SELECT buyer, count(*) FROM adopter.orders JOIN adopter.customers USING (buyer) GROUP BY 1;
+		CREATE VIEW adopter.report_any AS SELECT DISTINCT rid FROM adopter.orders WHERE EXISTS (SELECT FROM adopter.customers);
+		CREATE VIEW adopter.report_nested AS SELECT DISTINCT rid FROM adopter.orders, adopter.report_join;
+		CREATE VIEW adopter.report_live AS SELECT DISTINCT rid FROM adopter.orders WHERE NOT deleted;
+		CREATE VIEW adopter.report_count AS SELECT count(rid) FROM adopter.orders;
+		GRANT SELECT ON ALL TABLES IN SCHEMA adopter TO adopter_migrator;
+		CREATE VIEW adopter.report_private AS SELECT DISTINCT rid FROM adopter.orders;
+		REVOKE ALL ON adopter.report_private FROM adopter_migrator;
+		CREATE VIEW adopter.ids AS SELECT DISTINCT rid FROM adopter.orders;
+		GRANT SELECT ON adopter.ids TO adopter_migrator`
+
+	for name, c := range map[string]struct{ change, want string }{
+		"a readable table": {`SELECT`, "live orders"},
+		"row security":     {`ALTER TABLE adopter.orders ENABLE ROW LEVEL SECURITY`, "ids live orders"},
+		"no SELECT":        {`REVOKE SELECT ON adopter.orders FROM adopter_migrator`, "ids live orders"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := hidingShop(t, binnableOrders)
+			exec(t, s.owner, reports)
+			exec(t, s.owner, c.change)
+
+			exec(t, s.daemon, `BEGIN`)
+			exec(t, s.daemon, fenceMissing, "gone")
+			locked := get[string](t, s.daemon, `SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_class
+				WHERE relnamespace = 'adopter'::regnamespace AND relkind <> 'i' AND oid IN (SELECT relation FROM pg_locks WHERE pid = pg_backend_pid())`)
+			exec(t, s.daemon, `ROLLBACK`)
+
+			if locked != c.want {
+				t.Errorf("locked %s, want %s", locked, c.want)
+			}
+
+			s.wantOnlyTheDeletedOrderFenced(t)
+		})
+	}
+}
+
 func TestAChangedOrderTableStopsTheFenceOfMissingOrders(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]string{
