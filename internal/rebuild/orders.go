@@ -88,47 +88,68 @@ type skuOrders struct {
 
 func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 	planned := map[string]map[int64]*Version{}
+	numbers := map[string][]int64{}
 	since := time.Now()
 	for _, v := range p.with(Planned) {
 		if planned[v.SKUID] == nil {
 			planned[v.SKUID] = map[int64]*Version{}
 		}
 		planned[v.SKUID][v.Version] = v
+		numbers[v.SKUID] = append(numbers[v.SKUID], v.Version)
 		since = slices.MinFunc([]time.Time{since, v.buckets[0].ClaimsSince()}, time.Time.Compare)
 	}
 	skus, err := b.postgres.Registry.SKUs(ctx, p.ActivityID, "")
 	if err != nil {
 		return err
 	}
-	withoutOrder, err := b.postgres.ClaimsWithoutOrder(ctx, p.ActivityID, since)
+
+	sold, err := b.postgres.SoldReservations(ctx, p.ActivityID, numbers, since)
 	if err != nil {
 		return err
 	}
+
 	skus = slices.DeleteFunc(skus, func(sku stockcount.SKU) bool { return planned[sku.SKUID] == nil })
+	ids := make([][]string, len(skus))
+	for i, sku := range skus {
+		ids[i] = slices.Concat(sold.Ordered[sku.SKUID], sold.WithoutOrder[sku.SKUID])
+		delete(sold.Ordered, sku.SKUID)
+	}
+
 	err = worker.Each(len(skus), b.postgres.SpareConcurrency(ctx), func(i int) error {
 		sku := skus[i]
-		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}.read(ctx, withoutOrder[sku.SKUID])
+		own := ids[i]
+		ids[i] = nil // the holders take their place in memory
+
+		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}.read(ctx, own)
 	})
 	if err != nil {
 		return err
 	}
-	return b.refuseHiddenOrders(ctx, p, since, withoutOrder)
+
+	return b.refuseHiddenOrders(ctx, p, since, sold.WithoutOrder)
 }
 
-// refuseHiddenOrders stops the rebuild for an order that the view hides, unless its claim names its activity and SKU.
-// Any of the units that would go on sale may be its own.
+// refuseHiddenOrders stops the rebuild for an order that the view hides, unless its claim names its activity and SKU
+// or it was read before it was hidden. Any of the units that would go on sale may be its own.
 func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.Time, placed map[string][]string) error {
 	ids, err := b.postgres.ClaimsOutsideView(ctx, reservation.Selection{ActivityID: p.ActivityID}, since)
-	if err != nil {
+	if err != nil || len(ids) == 0 {
 		return err
 	}
-	known := map[string]bool{}
+
+	unplaced := setOf(ids)
 	for _, ofSKU := range placed {
 		for _, id := range ofSKU {
-			known[id] = true
+			delete(unplaced, id)
 		}
 	}
-	hidden, err := b.postgres.HiddenOrders(ctx, slices.DeleteFunc(ids, func(id string) bool { return known[id] }))
+	for _, v := range p.Versions {
+		for _, h := range slices.Concat(v.holders[:]...) {
+			delete(unplaced, h.id)
+		}
+	}
+
+	hidden, err := b.postgres.HiddenOrders(ctx, slices.DeleteFunc(ids, func(id string) bool { return !unplaced[id] }))
 	if len(hidden) > 0 {
 		for _, v := range p.with(Planned) {
 			v.stop(Refused, hidden[0].Refusal())
@@ -137,12 +158,11 @@ func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.
 	return err
 }
 
-// read takes the SKU's orders, and further reservations that its orders do not name.
+// read takes the SKU's sold reservations. Each is judged by its claim and orders together, so it keeps its unit if its
+// order has been archived since it was listed.
 func (s skuOrders) read(ctx context.Context, ids []string) error {
 	sku := s.reading.SKU
-	var numbers []int64
-	for number, v := range s.versions {
-		numbers = append(numbers, number)
+	for _, v := range s.versions {
 		for _, scope := range v.Scopes {
 			s.reading.Add(&stockcount.ScopeReading{Scope: scope})
 		}
@@ -152,11 +172,6 @@ func (s skuOrders) read(ctx context.Context, ids []string) error {
 			ids = append(ids, accepted.Subject)
 		}
 	}
-	ordered, err := s.postgres.OrderedReservations(ctx, sku.ActivityID, sku.SKUID, numbers)
-	if err != nil {
-		return err
-	}
-	ids = append(ids, ordered...)
 	slices.Sort(ids)
 	for page := range slices.Chunk(slices.Compact(ids), pageSize) {
 		if err := s.readPage(ctx, page); err != nil {

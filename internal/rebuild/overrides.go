@@ -85,14 +85,23 @@ func (r *run) everOrdered(ctx context.Context, v *Version) ([]*holder, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// An order that the plan saw as cancelled may have been paid or archived since.
+	wasCancelled := map[string]bool{}
+	for _, ref := range v.cancelled {
+		wasCancelled[ref.ID] = true
+		ids = append(ids, ref.ID)
+	}
+	slices.Sort(ids)
+
 	all := slices.Concat(v.holders[:]...)
-	for page := range slices.Chunk(ids, pageSize) {
+	for page := range slices.Chunk(slices.Compact(ids), pageSize) {
 		records, err := r.postgres.Records(ctx, page)
 		if err != nil {
 			return nil, err
 		}
 		for _, id := range page {
-			if o, kind, _ := purchaseOf(records[id]); kind == cancelledOrder {
+			if o, kind, _ := purchaseOf(records[id]); kind == cancelledOrder || wasCancelled[id] {
 				all = append(all, newHolder(new(v.Scope(o.Bucket)), id, records[id]))
 			}
 		}

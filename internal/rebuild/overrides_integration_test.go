@@ -39,20 +39,29 @@ func TestDiscardingTheSurvivingKeysAllowsARebuild(t *testing.T) {
 	s.wantRows(3, `seckill.audit_log WHERE action = 'rebuild_keys_discarded'`)
 }
 
+// withoutScan gives the daemon a Redis user that may not list keys.
+func withoutScan(t *testing.T) func(*config.Config) {
+	t.Helper()
+
+	return func(c *config.Config) {
+		c.Redis.Username = rand.Text()
+		c.Redis.Password = rand.Text()
+
+		admin := stacktest.RedisTarget{Addrs: c.Redis.Addrs}.Client(t)
+		if err := admin.ACLSetUser(t.Context(), c.Redis.Username, "on", ">"+c.Redis.Password, "~*", "&*", "+@all", "-scan", "-keys").Err(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { admin.ACLDelUser(context.WithoutCancel(t.Context()), c.Redis.Username) })
+	}
+}
+
 // An eviction takes any keys. Whichever of them are left, the rebuilt bucket has only those of its orders.
 func TestDiscardingKeysOnEveryServer(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	for name, server := range map[string]func(*config.Config){
-		"a Cluster": func(c *config.Config) { c.Redis.Addrs = stack.Cluster().Addrs() },
-		"without SCAN": func(c *config.Config) {
-			c.Redis.Username, c.Redis.Password = rand.Text(), rand.Text()
-			admin := stacktest.RedisTarget{Addrs: c.Redis.Addrs}.Client(t)
-			if err := admin.ACLSetUser(t.Context(), c.Redis.Username, "on", ">"+c.Redis.Password, "~*", "&*", "+@all", "-scan", "-keys").Err(); err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { admin.ACLDelUser(context.WithoutCancel(t.Context()), c.Redis.Username) })
-		},
+		"a Cluster":    func(c *config.Config) { c.Redis.Addrs = stack.Cluster().Addrs() },
+		"without SCAN": withoutScan(t),
 	} {
 		s := newShop(t, server, func(c *config.Config) { c.Returns.Enabled = true })
 		s.DiscardKeys = true

@@ -147,7 +147,7 @@ var free = []string{
 	"ClearLayouts", "ClosingRows", "CountedOwnStockChains", "OwnStockChains", "RecordLayouts", "StateLayout",
 
 	// Rebuilds, apart from their start.
-	"AwaitRepairLock", "ClaimsOutsideView", "ClaimsWithoutOrder", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
+	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
 
 	// Repairs after a data loss.
 	"Intents", "RecreatedOrders", "ResumeScopes", "ScopesWithRecreatedOrders",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -128,11 +129,41 @@ func (s Registry) OnceLost(ctx context.Context) ([]RegisteredScope, error) {
 		reservation.TaskConfigMissing)
 }
 
-// ClaimsWithoutOrder lists, by SKU, an activity's ORDER claims since a time whose order is gone or now names another SKU.
-func (s *Store) ClaimsWithoutOrder(ctx context.Context, activityID string, since time.Time) (map[string][]string, error) {
+// SoldReservations are an activity's reservations that have or had an order, at one instant. Both maps are by SKU.
+type SoldReservations struct {
+	Ordered      map[string][]string // the view shows their orders
+	WithoutOrder map[string][]string // their ORDER claims name the SKU, but the order is gone or now names another
+}
+
+// SoldReservations lists the orders of some versions by SKU, with those that name no version, and the activity's
+// claims since a time that lack their order. It reads one snapshot: otherwise an order that is archived or put back
+// meanwhile could be in neither list.
+func (s *Store) SoldReservations(ctx context.Context, activityID string, versions map[string][]int64, since time.Time) (SoldReservations, error) {
+	snapshot, err := s.freeze(ctx)
+	if err != nil {
+		return SoldReservations{}, err
+	}
+	defer snapshot.Close()
+
+	sold := SoldReservations{Ordered: map[string][]string{}}
+	sold.WithoutOrder, err = claimsWithoutOrder(ctx, snapshot.tx, activityID, since)
+	if err != nil {
+		return SoldReservations{}, failed("look for claims without an order", snapshot.tx.explain(err))
+	}
+
+	var id string
+	err = inBatches(ctx, snapshot.tx, slices.Sorted(maps.Keys(versions)), func(skuID string, batch *pgx.Batch) {
+		args := skuArgs(reconcile.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions[skuID]})
+		eachRow(batch.Queue(orderedSQL, args...), []any{&id}, func() { sold.Ordered[skuID] = append(sold.Ordered[skuID], id) })
+	})
+
+	return sold, failed("list the orders of a sale", err)
+}
+
+func claimsWithoutOrder(ctx context.Context, db querier, activityID string, since time.Time) (map[string][]string, error) {
 	type claim struct{ ID, SKUID string }
 	// EXCEPT reads each side once, however outdated the statistics of a new sale are. The id comes first, which sorts faster.
-	claims, err := collect(ctx, s, "look for claims without an order", pgx.RowToStructByPos[claim], `
+	claims, err := query(ctx, db, pgx.RowToStructByPos[claim], `
 		SELECT reservation_id, sku_id COLLATE "C" FROM seckill.reservation_claim
 		WHERE outcome = 'ORDER' AND claimed_at >= $2 AND activity_id = $1 AND sku_id IS NOT NULL
 		EXCEPT
@@ -145,9 +176,12 @@ func (s *Store) ClaimsWithoutOrder(ctx context.Context, activityID string, since
 	return bySKU, err
 }
 
+// orderedSQL selects the reservations of a SKU's orders. Its parameters are [skuArgs].
+const orderedSQL = `SELECT reservation_id FROM seckill.order_evidence WHERE ` + ofSKU
+
 // OrderedReservations lists the reservations whose orders name one of a SKU's versions, or none.
 func (s *Store) OrderedReservations(ctx context.Context, activityID, skuID string, versions []int64) ([]string, error) {
-	return collect(ctx, s, "list the orders of a sale", pgx.RowTo[string], `SELECT reservation_id FROM seckill.order_evidence WHERE `+ofSKU,
+	return collect(ctx, s, "list the orders of a sale", pgx.RowTo[string], orderedSQL,
 		skuArgs(reconcile.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions})...)
 }
 

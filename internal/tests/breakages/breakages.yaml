@@ -1339,6 +1339,14 @@
   tier: integration
   test: TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion
 
+- name: list a rebuild's orders outside the snapshot of its claims
+  file: internal/stores/pgstore/rebuild.go
+  find: "inBatches(ctx, snapshot.tx, "
+  replace: "inBatches(ctx, s.pool, "
+  package: internal/rebuild
+  tier: integration
+  test: TestAnOrderThatLeavesTheViewDuringARebuildKeepsItsUnit
+
 - name: take the first page of a request shard for all of it
   file: internal/stores/redisstore/scan.go
   find: "{End: true}}, position == 0"
