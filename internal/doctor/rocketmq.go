@@ -210,6 +210,8 @@ func (r *rows) knownBrokers(m servicehealth.RocketMQ, c Messaging) {
 
 func broker(b servicehealth.Broker, c Messaging) []Row {
 	r := &rows{area: AreaRocketMQ, subject: b.Name}
+	r.unreadableQueues(b, c.Topic)
+
 	switch {
 	case remoting.IsDenied(b.Err):
 		r.unread("answers", b.Err, "grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md; expired reservations wait until then")
@@ -242,6 +244,33 @@ func broker(b servicehealth.Broker, c Messaging) []Row {
 	r.retention(b, c)
 	r.delayLevels(b)
 	return r.list
+}
+
+// unreadableQueues only warns while those queues are empty, because the daemon and the gateway service avoid them.
+func (r *rows) unreadableQueues(b servicehealth.Broker, topic string) {
+	const check = "read-queues"
+
+	queues := b.Unreadable
+	if queues == nil {
+		return
+	}
+
+	addr := b.Addr
+	if b.Proxied {
+		addr = "BROKER_ADDRESS"
+	}
+
+	cause := fmt.Sprintf("topic %s has %d write queues, but only %d read queues", topic, queues.Writable, queues.Readable)
+	remedy := fmt.Sprintf("raise the read queues: `mqadmin updateTopic -n NAME_SERVER -b %s -t %s -r %d -w %d -p 6`", addr, topic, queues.Writable, queues.Writable)
+
+	switch {
+	case queues.Messages > 0 || queues.Readable == 0:
+		r.add(check, Broken, fmt.Sprintf("%s, so buyers may be waiting (messages that no consumer can read: %d)", cause, queues.Messages), remedy)
+	case queues.Err != nil:
+		r.add(check, Broken, fmt.Sprintf("%s, and the messages in the others could not be counted: %v", cause, queues.Err), remedy)
+	default:
+		r.add(check, Warning, cause+". The daemon and the gateway service avoid the others, but a gateway of your own would strand its messages there", remedy)
+	}
 }
 
 // probeReads says which steps of the probe rule are left without the requests that failed.

@@ -60,6 +60,8 @@ type Broker struct {
 	PopSign      string // describes the sign that the group uses POP; "" if there is none
 	PopErr       error  // why not every sign could be read
 
+	Unreadable *UnreadableQueues // nil if consumers can read every queue that takes messages
+
 	// Results of trying the reads that evidence needs.
 	DeniedTopics     []string // by the ACL
 	Denial           error    // the broker's words for one of them
@@ -67,6 +69,13 @@ type Broker struct {
 	OffsetsBeyondEnd []string     // queues, in words
 	ReadsErr         error        // any other failure
 	FailedReads      []FailedRead // of those that only probes need
+}
+
+// UnreadableQueues describes a broker on which the order topic takes messages in queues that no consumer may read.
+type UnreadableQueues struct {
+	Readable, Writable int32
+	Messages           int64 // that wait in the unreadable queues
+	Err                error // why they could not all be counted
 }
 
 // The requests of a [FailedRead].

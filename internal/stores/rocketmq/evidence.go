@@ -46,6 +46,9 @@ const (
 // UnknownRetention means that a broker no longer keeps the whole window, and no copy was found in what it keeps.
 const UnknownRetention = reservation.CauseRetentionPassed
 
+// UnknownQueueUnreadable means that a message lies in a queue beyond the topic's read queues.
+const UnknownQueueUnreadable = CauseQueueUnreadable
+
 // UnknownDelayedUnread is a cause that only [WithoutDelayed] gives.
 const UnknownDelayedUnread = "delayed_not_read"
 
@@ -60,7 +63,7 @@ func UnknownCauses() []string {
 		UnknownBrokerMissing, UnknownQueueMissing, UnknownMasterMissing, UnknownRegistry, UnknownRefused,
 		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, UnknownRetention, UnknownWindowTooLarge,
 		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownTimerWheel, UnknownPOP,
-		UnknownOffsetBeyond, UnknownDelayLevel, UnknownKey,
+		UnknownOffsetBeyond, UnknownDelayLevel, UnknownKey, UnknownQueueUnreadable,
 	}
 }
 

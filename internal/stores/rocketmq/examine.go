@@ -40,6 +40,8 @@ func (e *Evidence) Examine(ctx context.Context) servicehealth.RocketMQ {
 		asking.Go(func() {
 			broker := e.examineBroker(ctx, name, addr, merged.queues[name])
 			broker.ReadOnly = merged.writable[name] == 0
+			broker.Unreadable = e.examineUnreadableQueues(ctx, broker, merged)
+
 			mu.Lock()
 			defer mu.Unlock()
 			r.Brokers = append(r.Brokers, broker)
@@ -105,7 +107,7 @@ func (e *Evidence) examineThroughProxy(ctx context.Context, peer *remoting.Peer,
 func (e *Evidence) tryProbeReads(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker, topics []string) {
 	for _, topic := range topics {
 		note := func(request string, err error) {
-			if err != nil && !remoting.IsCode(err, remoting.TopicNotExist) && !e.cfg.dispensable(topic) {
+			if isFailedRead(err) && !e.cfg.dispensable(topic) {
 				b.FailedReads = append(b.FailedReads, servicehealth.FailedRead{Request: request, Topic: topic, Err: err})
 			}
 		}
@@ -124,6 +126,11 @@ func (e *Evidence) tryProbeReads(ctx context.Context, peer *remoting.Peer, b *se
 		_, err = peer.Pull(ctx, topic, 0, kept.Max, 1)
 		note(servicehealth.ReadMessages, err)
 	}
+}
+
+// isFailedRead is false for a topic that does not exist yet, and for too few read queues, which have a check of their own.
+func isFailedRead(err error) bool {
+	return err != nil && !remoting.IsCode(err, remoting.TopicNotExist) && !isBeyondReadQueues(err)
 }
 
 func (e *Evidence) examineConsumers(ctx context.Context, peer *remoting.Peer, b *servicehealth.Broker) {
@@ -179,7 +186,7 @@ func (e *Evidence) tryTopic(ctx context.Context, peer *remoting.Peer, topic stri
 		return nil, err
 	}
 	// The ACL answers first, so this also tries a topic that does not exist yet.
-	if _, err := peer.Pull(ctx, topic, 0, ranges[0].Max, 1); err != nil && !remoting.IsCode(err, remoting.TopicNotExist) {
+	if _, err := peer.Pull(ctx, topic, 0, ranges[0].Max, 1); isFailedRead(err) {
 		return nil, err
 	}
 	switch topic {

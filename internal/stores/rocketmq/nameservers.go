@@ -39,10 +39,16 @@ type topicRoute struct {
 	masters  map[string]string // broker name → address of its master; "" if it has none
 	queues   map[string]int32  // broker name → queues of the topic
 	writable map[string]int32  // broker name → those that take messages
+	readable map[string]int32  // broker name → those that consumers may read
 }
 
 func newTopicRoute() topicRoute {
-	return topicRoute{masters: map[string]string{}, queues: map[string]int32{}, writable: map[string]int32{}}
+	return topicRoute{masters: map[string]string{}, queues: map[string]int32{}, writable: map[string]int32{}, readable: map[string]int32{}}
+}
+
+// deliverable is how many of a broker's queues take messages that a consumer can then read.
+func (r *topicRoute) deliverable(broker string) int32 {
+	return min(r.writable[broker], r.readable[broker])
 }
 
 // route returns the merged route of a topic, or errNoRoute if no name server that answered knows it.
@@ -105,6 +111,7 @@ func (r *topicRoute) add(route remoting.Route) {
 	for _, q := range route.Queues {
 		r.queues[q.Broker] = max(r.queues[q.Broker], q.ReadQueues, q.WriteQueues)
 		r.writable[q.Broker] = max(r.writable[q.Broker], q.Writable())
+		r.readable[q.Broker] = max(r.readable[q.Broker], q.Readable())
 	}
 }
 

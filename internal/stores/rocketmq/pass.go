@@ -23,6 +23,11 @@ func (p problem) evidence() reservation.MessageEvidence {
 	return reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: p.cause, Detail: p.detail}
 }
 
+// isRefusal reports whether a broker has answered, and will not let the daemon read.
+func (p problem) isRefusal() bool {
+	return p.cause == UnknownRefused || p.cause == UnknownQueueUnreadable
+}
+
 func problemOf(broker string, err error) problem {
 	var refused *remoting.CodeError
 	cause := UnknownBroker
@@ -37,6 +42,8 @@ func problemOf(broker string, err error) problem {
 		cause = UnknownMasterMissing
 	case errors.Is(err, errInterrupted):
 		cause = UnknownInterrupted
+	case isBeyondReadQueues(err):
+		cause = UnknownQueueUnreadable
 	case remoting.IsCode(err, remoting.SystemBusy), remoting.IsCode(err, remoting.FlowControl):
 		// It passes by itself. A refusal would let probes go out although the group may be behind.
 	case errors.As(err, &refused) && !proxyLostBroker(refused.Code, refused.Remark):

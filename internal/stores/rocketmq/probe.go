@@ -325,7 +325,7 @@ func (c setup) unprobed(q Query, nowMS int64, why problem, probing reservation.P
 func (p *pass) concludeProbed(i int) reservation.MessageEvidence {
 	e := p.messages[i].probed.evidence
 	switch why := p.incomplete(i); {
-	case why != nil && why.cause == UnknownRefused:
+	case why != nil && why.isRefusal():
 		return p.e.cfg.unprobed(p.queries[i], p.look.AtMS, *why, reservation.ProbeAllowed)
 	case why != nil:
 		return why.evidence()

@@ -156,7 +156,7 @@ func (p *pass) recordSample() {
 }
 
 func (p *pass) anyRefusal() bool {
-	return slices.ContainsFunc(p.brokers, func(b *brokerPass) bool { return b.problem != nil && b.problem.cause == UnknownRefused })
+	return slices.ContainsFunc(p.brokers, func(b *brokerPass) bool { return b.problem != nil && b.problem.isRefusal() })
 }
 
 // readProbes reads the record at the position of each message that was sent again. It is a probe if the daemon sent it

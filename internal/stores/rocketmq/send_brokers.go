@@ -28,7 +28,7 @@ type messageTaker interface {
 	Close()
 }
 
-// sendBroker is a master with queues of the topic that take messages.
+// sendBroker is a master with queues of the topic that take messages and that consumers can read.
 type sendBroker struct {
 	name, addr string
 	peer       messageTaker
@@ -60,13 +60,14 @@ type sendBrokers struct {
 
 	mu      sync.Mutex
 	all     []*sendBroker // by name
+	whyNone string        // the cause of a send that fails because all is empty
 	closed  bool
 	changed chan struct{} // closed and replaced when a send ends
 	turn    int
 }
 
 func newSendBrokers(cfg setup) *sendBrokers {
-	return &sendBrokers{cfg: cfg, servers: newNameServers(cfg), reading: semaphore.NewWeighted(1), changed: make(chan struct{})}
+	return &sendBrokers{cfg: cfg, servers: newNameServers(cfg), reading: semaphore.NewWeighted(1), whyNone: CauseNoRoute, changed: make(chan struct{})}
 }
 
 // readRoute brings the brokers up to date. It fails only while the topic has never had a route: brokers go on storing
@@ -122,12 +123,22 @@ func (s *sendBrokers) refresh(ctx context.Context) error {
 func (s *sendBrokers) follow(route topicRoute) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	s.whyNone = CauseNoRoute
+
 	var now []*sendBroker
 	for _, name := range slices.Sorted(maps.Keys(route.masters)) {
 		addr := route.masters[name]
 		if s.closed || addr == "" || route.writable[name] == 0 {
 			continue
 		}
+
+		if route.deliverable(name) == 0 {
+			s.whyNone = CauseQueueUnreadable
+
+			continue
+		}
+
 		var b *sendBroker
 		if i := slices.IndexFunc(s.all, func(b *sendBroker) bool { return b.name == name && b.addr == addr }); i >= 0 {
 			b = s.all[i]
@@ -135,7 +146,9 @@ func (s *sendBrokers) follow(route topicRoute) {
 		} else {
 			b = &sendBroker{name: name, addr: addr, peer: s.cfg.connect(brokerAt{name, addr})}
 		}
-		b.queues, now = route.writable[name], append(now, b)
+
+		b.queues = route.deliverable(name)
+		now = append(now, b)
 	}
 	for _, b := range s.all {
 		b.left = true
@@ -228,7 +241,7 @@ func (s *sendBrokers) best() (best *sendBroker, cause string, trialEnded <-chan 
 		best.inFlight++
 		return best, "", nil
 	case len(s.all) == 0:
-		return nil, CauseNoRoute, nil
+		return nil, s.whyNone, nil
 	default: // the cause of the first by name, so that one outage opens one task
 		return nil, s.all[0].restCause, trialEnded
 	}

@@ -35,6 +35,7 @@ const (
 	CauseNoPermission     = "no_permission"     // ACL, or a topic that is not writeable
 	CauseTopicMissing     = "topic_missing"     // code 17: the broker does not have the topic
 	CauseQueueGone        = "queue_gone"        // the topic has fewer queues than the route said
+	CauseQueueUnreadable  = "queue_unreadable"  // consumers can read none of the queues that take messages
 	CauseTopicType        = "topic_type"        // a proxy takes no message of the daemon for a topic of this type
 	CauseSenderClosed     = "sender_closed"
 	CauseNotSent          = "not_sent"      // the context ended while the message waited for its turn

@@ -163,7 +163,7 @@ func TestSendsFollowTheRoute(t *testing.T) {
 	s := playedSender(t, config.RocketMQ{}, nil).brokers
 	defer s.close()
 	follow := func(masters map[string]string, writable map[string]int32) (addrs []string) {
-		s.follow(topicRoute{masters: masters, writable: writable})
+		s.follow(topicRoute{masters: masters, writable: writable, readable: writable})
 		for _, b := range s.all {
 			addrs = append(addrs, b.addr)
 		}
@@ -180,5 +180,47 @@ func TestSendsFollowTheRoute(t *testing.T) {
 	}
 	if _, err := b.peer.Send(t.Context(), remoting.Message{}); !errors.Is(err, remoting.ErrClosed) {
 		t.Errorf("the former master: %v, want its connection closed", err)
+	}
+}
+
+func TestOnlyQueuesThatConsumersCanReadGetMessages(t *testing.T) {
+	t.Parallel()
+
+	const writeOnly, readOnly, both = 2, 4, 6
+
+	for name, c := range map[string]struct {
+		queues remoting.RouteQueues
+		want   []int32
+		cause  string
+	}{
+		"as many of each":   {queues: remoting.RouteQueues{ReadQueues: 2, WriteQueues: 2, Perm: both}, want: []int32{0, 1}},
+		"more write queues": {queues: remoting.RouteQueues{ReadQueues: 3, WriteQueues: 8, Perm: both}, want: []int32{0, 1, 2}},
+		"more read queues":  {queues: remoting.RouteQueues{ReadQueues: 8, WriteQueues: 1, Perm: both}, want: []int32{0}},
+		"no read queue":     {queues: remoting.RouteQueues{WriteQueues: 4, Perm: both}, cause: CauseQueueUnreadable},
+		"write-only":        {queues: remoting.RouteQueues{ReadQueues: 4, WriteQueues: 4, Perm: writeOnly}, cause: CauseQueueUnreadable},
+		"read-only":         {queues: remoting.RouteQueues{ReadQueues: 4, WriteQueues: 4, Perm: readOnly}, cause: CauseNoRoute},
+	} {
+		c.queues.Broker = "a"
+		route := newTopicRoute()
+		route.add(remoting.Route{
+			Queues: []remoting.RouteQueues{c.queues}, Brokers: []remoting.RouteBroker{{Name: "a", Addrs: map[string]string{"0": "a:1"}}},
+		})
+
+		brokers := playedSender(t, config.RocketMQ{}, nil).brokers
+		brokers.follow(route)
+
+		var used []int32
+
+		broker, cause := brokers.choose(t.Context())
+		for i := 0; broker != nil && i < 16; i++ {
+			used = append(used, brokers.nextQueue(broker))
+		}
+
+		brokers.close()
+		slices.Sort(used)
+
+		if !slices.Equal(slices.Compact(used), c.want) || cause != c.cause {
+			t.Errorf("%s: queues %v and cause %q, want %v and %q", name, used, cause, c.want, c.cause)
+		}
 	}
 }

@@ -69,6 +69,39 @@ func TestAQueueThatIsBeingDrainedIsRead(t *testing.T) {
 	b.want(reservation.MessagePending, "", waiting)
 }
 
+func TestTooFewReadQueuesAreNamed(t *testing.T) {
+	t.Parallel()
+
+	b := onNewTopic(t, 4)
+	broker := b.stack.Brokers()[0]
+	setReadQueues := func(n int) {
+		b.updateTopic(broker, b.cfg.Topic, n, 4, readWrite)
+		stacktest.Await(t, "the route has changed", func() bool {
+			return (b.evidence.Examine(t.Context()).Brokers[0].Unreadable == nil) == (n == 4)
+		})
+	}
+
+	setReadQueues(2)
+	b.wantDoctor("read-queues", doctor.Warning, "4 write queues, but only 2 read queues", "-r 4 -w 4")
+	b.want(reservation.MessageAbsent, "", b.neverSent())
+
+	setReadQueues(4)
+
+	stranded := b.sendTo(broker, 3)
+
+	setReadQueues(2)
+	b.want(reservation.MessageUnknown, rocketmq.UnknownQueueUnreadable, stranded)
+	b.wantDoctor("read-queues", doctor.Broken, "no consumer can read", "-r 4 -w 4")
+	b.wantDoctor("read-rights", doctor.OK)
+
+	if group := b.evidence.Group(t.Context()); group.Unread != rocketmq.UnknownQueueUnreadable {
+		t.Errorf("buyers wait because of %q", group.Unread)
+	}
+
+	setReadQueues(4)
+	b.want(reservation.MessagePending, "", stranded)
+}
+
 // Brokers up to 4.9.1 made the dead-letter topic write-only.
 func TestAWriteOnlyDeadLetterTopicIsNamed(t *testing.T) {
 	t.Parallel()

@@ -410,6 +410,11 @@ check the broker's log: 请查看 Broker 的日志
 'the account may not read {topics}: expired reservations wait and keep their units ({error})': 该账号无权读取 {topics}：过期预占会一直等待并占用库存（{error}）
 'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 TOOLS_CONSUMER 组的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
 'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 rocketmq.reader_group（TOOLS_CONSUMER）的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
+'topic {topic} has {write} write queues, but only {read} read queues': Topic {topic} 有 {write} 个写队列，但只有 {read} 个读队列
+'{cause}, so buyers may be waiting (messages that no consumer can read: {n})': '{cause}，用户可能正在等待（消费者读不到的消息：{n} 条）'
+'{cause}, and the messages in the others could not be counted: {error}': '{cause}，且无法统计其余队列中的消息：{error}'
+'{cause}. The daemon and the gateway service avoid the others, but a gateway of your own would strand its messages there': '{cause}。守护进程和网关服务会避开其余队列，但自建网关发往那里的消息将无人消费'
+'raise the read queues: `mqadmin updateTopic -n NAME_SERVER -b {addr} -t {topic} -r {read} -w {write} -p 6`': 请增加读队列数：`mqadmin updateTopic -n NAME_SERVER -b {addr} -t {topic} -r {read} -w {write} -p 6`
 'nobody may read the write-only {topics}: expired reservations wait and keep their units': '{topics} 是只写的，无法读取：过期预占会一直等待并占用库存'
 the order, retry, delay and dead-letter topics can be read: 订单、重试、延迟和死信 Topic 均可读取
 'the group''s offset lies beyond the end of {queues}: the consumer may skip orders, and their reservations wait': 消费组的位点超出了 {queues} 的末尾：消费者可能漏单，相应的预占只能等待

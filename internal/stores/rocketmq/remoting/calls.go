@@ -211,6 +211,16 @@ func (q RouteQueues) Writable() int32 {
 	return q.WriteQueues
 }
 
+// Readable is how many of the queues consumers may read. Like the writable ones, they are numbered from 0.
+func (q RouteQueues) Readable() int32 {
+	const mayRead = 1 << 2
+	if q.Perm&mayRead == 0 {
+		return 0
+	}
+
+	return q.ReadQueues
+}
+
 // RouteBroker is one broker name with its instances' addresses by id.
 type RouteBroker struct {
 	Cluster string            `json:"cluster"`
