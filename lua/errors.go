@@ -179,6 +179,8 @@ func kindOf(err error, written bool) kind {
 	}
 	op, network := errors.AsType[*net.OpError](err)
 	switch {
+	case !written && errors.Is(err, ErrNotAllowed): // A hook of the client has refused it.
+		return ErrNotAllowed
 	case !written,
 		network && op.Op == "dial",
 		errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted):

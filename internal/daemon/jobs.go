@@ -153,6 +153,8 @@ func (d *Daemon) jobs() []schedule.Job {
 func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 	run := func(ctx context.Context) (schedule.Result, error) {
 		began, work := time.Now(), &redisstore.Work{Sends: w.name == JobScanner, Yields: w.name == JobFencer || w.name == JobCompensator}
+		work.Holds = d.scopes.Held
+
 		tally, err := w.pass(work.In(ctx))
 		acting := tally.Seen == 0 || !d.Stores.Mode.Observes(ctx) // an idle pass need not read the mode
 		d.Monitor.Progress.Passed(w.name, began, acting, tally, err)

@@ -130,10 +130,23 @@ func (s *Stores) RequireLease(lease *pgstore.Lease) { s.lease.Store(lease) }
 
 // Permit returns the reason why nothing may be changed now, or nil.
 func (s *Stores) Permit(ctx context.Context) error {
+	if err := s.checkLease(); err != nil {
+		return err
+	}
+
+	if err := s.Mode.Permit(ctx); err != nil {
+		return err
+	}
+
+	return s.checkLease() // Reading the mode can take seconds.
+}
+
+func (s *Stores) checkLease() error {
 	if lease := s.lease.Load(); lease != nil && !lease.Valid() {
 		return errors.New("the lease is not valid any more: nothing is changed")
 	}
-	return s.Mode.Permit(ctx)
+
+	return nil
 }
 
 // Close ends every connection. Their users must have stopped.

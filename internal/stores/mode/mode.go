@@ -10,8 +10,9 @@
 //	act        cannot be read    observe
 //
 // The mode is checked twice. Workers ask [Switch.Observes] before each batch, and then
-// only decide and report. The stores ask [Switch.Permit] before each write and each send.
-// So after a switch, only the calls already on the wire take effect.
+// only decide and report. The stores ask [Switch.Permit] before each write and each send,
+// after any wait for a limiter or a connection. So after a switch, only the calls already
+// on the wire take effect.
 package mode
 
 import (
@@ -109,6 +110,17 @@ type Store interface {
 	SwitchMode(ctx context.Context, mode, actor, reason string) (Turn, error)
 }
 
+// A Reader reads the switch.
+type Reader func(context.Context) (Turn, error)
+
+type readerKey struct{}
+
+// WithReader makes a [Switch] use own instead of its store. It is for a caller that holds a connection: the store's
+// reading might wait for that very connection.
+func WithReader(ctx context.Context, own Reader) context.Context {
+	return context.WithValue(ctx, readerKey{}, own)
+}
+
 // Switch is the mode of one process. It is safe for concurrent use.
 type Switch struct {
 	store      Store
@@ -146,8 +158,11 @@ func (s *Switch) Now(ctx context.Context) State {
 		if ctx.Err() != nil {
 			return s.unread(context.Cause(ctx))
 		}
+		if own, ok := ctx.Value(readerKey{}).(Reader); ok {
+			return s.read(context.WithoutCancel(ctx), own).now
+		}
 		select {
-		case shared := <-s.shared.DoChan("the switch", func() (any, error) { return s.read(context.WithoutCancel(ctx)), nil }):
+		case shared := <-s.shared.DoChan("the switch", func() (any, error) { return s.read(context.WithoutCancel(ctx), s.store.ModeSwitch), nil }):
 			// A reading that began before this call may have missed a switch to observe.
 			if r, _ := shared.Val.(reading); r.now.Why() != "" || !r.began.Before(asked.Add(-fresh)) {
 				return r.now
@@ -174,11 +189,11 @@ type reading struct {
 	began time.Time
 }
 
-func (s *Switch) read(ctx context.Context) reading {
+func (s *Switch) read(ctx context.Context, from Reader) reading {
 	ctx, cancel := context.WithTimeout(ctx, s.readLimit)
 	defer cancel()
 	began, now := time.Now(), s.unread(nil)
-	now.Switch, now.Unread = s.store.ModeSwitch(ctx)
+	now.Switch, now.Unread = from(ctx)
 	until := began.Add(fresh)
 	if now.Unread != nil {
 		until = time.Now().Add(unreadFor)

@@ -102,7 +102,7 @@ func (s *Store) fencePage(ctx context.Context, reason string, requests []reserva
 }
 
 func (s *Store) fenceOnce(ctx context.Context, reason string, ids, tags []string) (map[string]reservation.FenceResult, error) {
-	rows, err := s.pool.Query(ctx,
+	rows, err := s.pool.Query(s.permitting(ctx),
 		`SELECT reservation_id, coalesce(outcome, ''), coalesce(order_id, ''), won FROM seckill.fence_reservations($1, $2, $3)`, ids, reason, tags)
 	if err != nil {
 		return nil, err

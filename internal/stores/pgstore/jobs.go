@@ -126,8 +126,12 @@ var ErrNoModeSwitch = errors.New("the schema does not know the mode's switch: ru
 
 // ModeSwitch reads the switch. Errors: [ErrNoModeSwitch].
 func (s *Store) ModeSwitch(ctx context.Context) (mode.Turn, error) {
+	return readModeSwitch(ctx, s.pool)
+}
+
+func readModeSwitch(ctx context.Context, db querier) (mode.Turn, error) {
 	var m mode.Turn
-	err := s.pool.QueryRow(ctx, `SELECT mode, switched_by, reason, switched_at FROM seckill.mode_switch`).Scan(&m.Mode, &m.By, &m.Reason, &m.At)
+	err := db.QueryRow(ctx, `SELECT mode, switched_by, reason, switched_at FROM seckill.mode_switch`).Scan(&m.Mode, &m.By, &m.Reason, &m.At)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return mode.Turn{}, nil
 	}

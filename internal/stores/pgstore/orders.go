@@ -166,7 +166,7 @@ func (s *Store) CorrectOrderNumbers(ctx context.Context, reservationIDs []string
 	if err := s.MayChange(ctx); err != nil {
 		return nil, fmt.Errorf("%s: %w", action, err)
 	}
-	return collect(ctx, s, action, pgx.RowTo[string], `SELECT seckill.correct_order_numbers($1)`, reservationIDs)
+	return collect(s.permitting(ctx), s, action, pgx.RowTo[string], `SELECT seckill.correct_order_numbers($1)`, reservationIDs)
 }
 
 // OrderedSale is a SKU and version that orders name.

@@ -49,6 +49,7 @@ func newPool(ctx context.Context, config *pgxpool.Config, statementTimeout time.
 	shared := config.Copy()
 	pgsession.UseUnnamedStatements(shared.ConnConfig)
 	config.AfterConnect = p.prepareDirect
+	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) { return true, askPermit(ctx, conn) }
 	var err error
 	if p.Pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return nil, err
@@ -136,7 +137,19 @@ func (p *Pool) BeginTx(ctx context.Context, o pgx.TxOptions) (pgx.Tx, error) {
 	}
 	begin := fmt.Sprintf("BEGIN ISOLATION LEVEL %s %s %s", cmp.Or(o.IsoLevel, pgx.ReadCommitted), o.AccessMode, o.DeferrableMode)
 	o.BeginQuery = *p.local.Load() + cmp.Or(o.BeginQuery, begin)
-	return p.shared.BeginTx(ctx, o)
+
+	tx, err := p.shared.BeginTx(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+
+	// A shared session has the store's settings only within a transaction.
+	if err := askPermit(ctx, tx.Conn()); err != nil {
+		_ = tx.Rollback(ctx) // A connection that cannot roll back is closed.
+		return nil, err
+	}
+
+	return tx, nil
 }
 
 // Exec runs a statement.

@@ -186,7 +186,7 @@ func (s database) change(ctx context.Context, action string, do func(pgx.Tx) err
 	if err := s.mayChange(ctx); err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	return s.write(ctx, action, do)
+	return s.write(s.permitting(ctx), action, do)
 }
 
 // pooled is a [Store] or one of its parts.

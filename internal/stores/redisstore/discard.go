@@ -146,7 +146,7 @@ func (s *Store) deleteKeys(ctx context.Context, keys []string) (err error) {
 		for i, key := range page {
 			deletions[i] = pipe.Del(ctx, key)
 		}
-		s.exec(ctx, pipe)
+		s.exec(withPermit(ctx, s.permitted), pipe)
 		for _, deletion := range deletions {
 			err = cmp.Or(err, deletion.Err())
 		}

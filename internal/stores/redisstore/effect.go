@@ -18,6 +18,8 @@ const codeWrongData = "WRONGDATA"
 // The chains that finish a reservation run in groups, which costs Redis a fraction. Whatever a group
 // does not finish goes through the single scripts, so that every refusal comes from them.
 func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+	ctx = workOf(ctx).unlessHeld(ctx, chains)
+
 	groups, single := groupChains(chains)
 	batch := s.changes(ctx)
 	for _, g := range groups {

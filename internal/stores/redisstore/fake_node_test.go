@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/lua"
 )
 
 // fakeNode answers in place of a server, on synctest's clock. It runs one command at a time, and by default takes as
@@ -36,7 +38,7 @@ type fakeNode struct {
 
 func (n *fakeNode) client(t *testing.T, l *Limiter, address string) *redis.Client {
 	t.Helper()
-	client := redis.NewClient(&redis.Options{Addr: address})
+	client := redis.NewClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{address}}).Simple())
 	t.Cleanup(func() { client.Close() })
 	l.attach(client)
 	client.AddHook(n)
@@ -112,11 +114,11 @@ func (n *fakeNode) ProcessHook(redis.ProcessHook) redis.ProcessHook {
 func (n *fakeNode) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(_ context.Context, trip []redis.Cmder) error {
 		n.trips.Add(1)
+		if name := trip[len(trip)-1].Name(); name == "evalsha" || name == "eval" {
+			n.own.Add(int64(len(trip)))
+		}
 		if n.pipeline != nil {
 			return n.pipeline(trip)
-		}
-		if trip[0].Name() == "evalsha" {
-			n.own.Add(int64(len(trip)))
 		}
 		n.serve(time.Duration(max(n.slowdown, 1)*len(trip)) * costOf(trip[0]))
 		return nil

@@ -175,7 +175,7 @@ func (s *Store) RenewRecords(ctx context.Context, changes []pgauthority.Change) 
 	if err := s.permitted(ctx); err != nil {
 		return slices.Repeat([]error{err}, len(changes))
 	}
-	return s.setRecords(ctx, changes, false)
+	return s.setRecords(withPermit(ctx, s.permitted), changes, false)
 }
 
 // ForceRecords implements [pgauthority.Keeper].

@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -94,6 +95,11 @@ func (h limitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 		yield := work.allowanceFor(ctx, cmds, h.pace.ceiling)
 		for len(cmds) > 0 {
 			n := h.admit(ctx, work, cmds, yield)
+			if err := askPermits(ctx); err != nil {
+				failAll(cmds, err)
+				return cmp.Or(first, err)
+			}
+
 			trip := cmds[:n:n]
 			answered := h.buyers.leaveOut(trip...)
 			err := next(ctx, trip)

@@ -31,8 +31,8 @@ type Store struct {
 	last    *lastSnapshots              // see [RememberSnapshots]
 }
 
-// Guarded returns a store that calls permit before every batch of changes. If permit fails, nothing is sent and
-// each result is [lua.ErrNotAllowed]. [Store.Writer] is not guarded, because operators manage scopes in either mode.
+// Guarded returns a store that calls permit before every round trip of changes. If permit fails, nothing more is sent and
+// each remaining result is [lua.ErrNotAllowed]. [Store.Writer] is not guarded, because operators manage scopes in either mode.
 func (s *Store) Guarded(permit func(context.Context) error) *Store {
 	guarded := *s
 	guarded.permit = permit
@@ -57,7 +57,7 @@ func (s *Store) change(ctx context.Context, batch *lua.Batch) {
 		batch.Refuse(err)
 		return
 	}
-	s.run(ctx, batch)
+	s.run(withPermit(ctx, s.permitted), batch)
 }
 
 // run runs a batch, in the time of one round trip. Each result has its own error.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Work is what the limiter knows of a job's run.
@@ -16,9 +18,12 @@ type Work struct {
 	Yields bool
 	// Limit, if set, is for how long it yields. Such work always gets [guaranteedShare], and more the longer it runs.
 	Limit time.Duration
+	// Holds, if set, reads the buckets that an operator holds. [Store.Apply] asks again after the limiter's waits.
+	Holds func(context.Context) (map[reservation.Scope]bool, error)
 
 	began time.Time
 	held  atomic.Int64
+	holds knownHolds
 }
 
 type workKey struct{}

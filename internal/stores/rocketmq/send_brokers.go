@@ -279,6 +279,7 @@ func (s *sendBrokers) done(b *sendBroker, result SendResult) {
 		}
 	case CauseBrokerBusy, CauseNoPermission, CauseTopicMissing, CauseQueueGone, CauseTopicType:
 		b.proven, b.restCause, b.restUntil = true, result.Cause, now.Add(shortestRest)
+	case CauseNotPermitted: // Nothing was sent, so nothing is known about the broker.
 	default:
 		b.proven, b.failures, b.restUntil = true, 0, time.Time{}
 	}

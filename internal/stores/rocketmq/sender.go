@@ -150,6 +150,11 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) (result SendResult) {
 		return notSent(m.MessageID, cause, fmt.Errorf("no broker of topic %s takes messages now", s.cfg.Topic))
 	}
 	defer func() { s.brokers.done(to, result) }()
+
+	if refusal := s.permitted(ctx); refusal != nil { // The choice may have waited for a broker on trial.
+		return withheld(m.MessageID, refusal)
+	}
+
 	const tries = 3 // one for the queue, one for the topic's type, and the one that succeeds
 	for range tries {
 		msg.Queue = s.brokers.nextQueue(to)

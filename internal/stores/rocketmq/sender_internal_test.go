@@ -62,7 +62,7 @@ func TestWhatIsNotPermittedIsNotHandedOver(t *testing.T) {
 				t.Fatalf("%+v", r)
 			}
 		}
-		if n := calls.Load(); n == 0 || n > 12 || count[Stored] != n || count[Withheld] != 256-n || asked.Load() != n+1 {
+		if n := calls.Load(); n == 0 || n > 12 || count[Stored] != n || count[Withheld] != 256-n || asked.Load() > 2*n+2 {
 			t.Errorf("%d handed over, asked %d times: %v", n, asked.Load(), count)
 		}
 		if took := time.Since(began); took > 2*time.Second {
@@ -117,10 +117,47 @@ func TestThereIsNoSecondTryWithoutThePermit(t *testing.T) {
 		calls++
 		return refusal(remoting.InvalidParameter, "request queueId[1] is illegal")
 	})
-	s.Permit = func(context.Context) error { return errors.New("hands off") }
+	s.Permit = func(context.Context) error {
+		if calls > 0 {
+			return errors.New("hands off")
+		}
+
+		return nil
+	}
 	if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != Unavailable || calls != 1 {
 		t.Errorf("%s after %d calls: %v", r.Outcome, calls, r.Err)
 	}
+}
+
+func TestASendThatWaitedForABrokerAsksThePermitAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+
+		s := playedSender(t, config.RocketMQ{SendConcurrency: 8}, func(context.Context, remoting.Message) error {
+			calls.Add(1)
+			time.Sleep(time.Second) // The first send is the broker's trial, and the others wait for it.
+
+			return nil
+		})
+		began := time.Now()
+		s.Permit = func(context.Context) error {
+			if time.Since(began) > time.Second/2 {
+				return errors.New("hands off")
+			}
+
+			return nil
+		}
+
+		count := map[Outcome]int{}
+		for _, r := range s.Send(t.Context(), make([]Outgoing, 8)) {
+			count[r.Outcome]++
+		}
+
+		if calls.Load() != 1 || count[Withheld] != 7 {
+			t.Errorf("%d handed over: %v", calls.Load(), count)
+		}
+	})
 }
 
 func TestASendEndsAtItsTimeout(t *testing.T) {

@@ -1450,6 +1450,13 @@
   package: internal/stores/redisstore
   test: TestBuyersHardlyNoticeARecovery
 
+- name: ask for permission only before the limiter's wait
+  file: internal/stores/redisstore/store.go
+  find: s.run(withPermit(ctx, s.permitted), batch)
+  replace: s.run(ctx, batch)
+  package: internal/stores/redisstore
+  test: TestNoWriteLeavesOncePermissionIsWithdrawn
+
 - name: yield past the deadline of a pipeline
   file: internal/stores/redisstore/work.go
   find: time.Until(deadline)*2/3
