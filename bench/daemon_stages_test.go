@@ -68,7 +68,9 @@ func TestRelease(t *testing.T) {
 			"It uses 50% more CPU than the batched loop, which cancels out the pipelining on two cores: PostgreSQL checks " +
 			"the trigger, its own identity and max_release for each page, and the daemon validates and logs each unit.",
 		beside: []reference{
-			{name: "sequential loop", value: rates[1], want: bound{atLeast: 3}, does: "No fence: a late order oversells."},
+			// This loop waits for round trips and the daemon for CPU time, so their ratio varies with the machine. Even the
+			// batched loop is often only three times as fast.
+			{name: "sequential loop", value: rates[1], want: bound{atLeast: 2.4}, does: "No fence: a late order oversells."},
 			{
 				name: "batched loop", value: rates[2], aim: bound{atLeast: 1.2}, want: bound{atLeast: 0.75},
 				does: "Fences, but does not detect restores or corrupt data. No release limit or logging.",
