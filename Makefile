@@ -165,7 +165,7 @@ test-image: $(DEVSTACK) ## run the image's program, and install the chart on an 
 	@$(SUITE) --tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Image|Chart)' $(TESTFLAGS)
 
 .PHONY: test-openapi
-test-openapi: $(DEVSTACK) ## generate a Python client from the gateway's OpenAPI document, and buy with it
+test-openapi: $(DEVSTACK) ## generate a Python and a Spring client from the gateway's OpenAPI document, and buy with each
 	@$(SUITE) --tier matrix --with slow ./examples -- -run 'TestMatrixAGeneratedClient' $(TESTFLAGS)
 
 .PHONY: breakages

@@ -8,7 +8,7 @@ import time
 
 from gateway_client import AuthenticatedClient
 from gateway_client.api.default import lookup, reserve
-from gateway_client.models import Error, Next, Purchase, Reply
+from gateway_client.models import Error, Next, Purchase, Query, Reply
 
 
 def checked(reply: Reply | Error | None) -> Reply:
@@ -19,13 +19,16 @@ def checked(reply: Reply | Error | None) -> Reply:
 
 def main(url: str, token: str, activity: str, sku: str, user: str) -> None:
     client = AuthenticatedClient(url, token)
-    purchase = Purchase(activity_id=activity, sku_id=int(sku), user_id=int(user), request_id="q-1")
+    purchase = Purchase(activity_id=activity, sku_id=sku, user_id=user, request_id="q-1")
+    query = Query(activity_id=activity, sku_id=sku, user_id=user, request_id="q-1")
     reply = checked(reserve.sync(client=client, body=purchase))
     while reply.next_ != Next.STOP:
         time.sleep(reply.retry_after_ms / 1000)
-        call = lookup.sync if reply.next_ == Next.POLL else reserve.sync
-        reply = checked(call(client=client, body=purchase))
-    found = checked(lookup.sync(client=client, body=purchase))
+        if reply.next_ == Next.POLL:
+            reply = checked(lookup.sync(client=client, body=query))
+        else:
+            reply = checked(reserve.sync(client=client, body=purchase))
+    found = checked(lookup.sync(client=client, body=query))
     print(reply.code, found.order_id)
 
 
