@@ -66,11 +66,20 @@ func TestSlowFirstPurchase(t *testing.T) {
 		if !created || s.count("shop.orders WHERE user_id = $1 AND order_id = $2", program.user, order) != 1 || calls.Load() <= int64(len(mishaps)) {
 			t.Errorf("%s prints %q after %d calls", program.file, printed, calls.Load())
 		}
-		if printed := terminal.enter(command); printed != "USER_ALREADY_RESERVED" {
-			t.Errorf("%s prints %q for a second click", program.file, printed)
+		if again := terminal.enter(command); again != printed {
+			t.Errorf("%s prints %q for a second click", program.file, again)
 		}
 		if printed := terminal.enter(command, "GATEWAY_TOKEN=outdated"); !strings.HasPrefix(printed, "UNAUTHORIZED ") {
 			t.Errorf("%s prints %q with a wrong token", program.file, printed)
+		}
+
+		impatient := strings.Replace(page[program.language][0], "120", "4", 1)
+		must(0, os.WriteFile(filepath.Join(terminal.dir, program.file), []byte(impatient), 0o600))
+		outage, calls := endlessOutage(t)
+
+		// Pauses of at least 0.25, 0.5, 1, 2 and 4 seconds leave room for five calls.
+		if printed := terminal.enter(command, "GATEWAY_URL="+outage); printed != "UNDECIDED" || calls.Load() > 5 {
+			t.Errorf("in an outage, %s prints %q after %d calls", program.file, printed, calls.Load())
 		}
 	}
 }
@@ -166,4 +175,22 @@ func unreliableProxy(t *testing.T, service string) (proxyURL string, calls *atom
 	}))
 	t.Cleanup(proxy.Close)
 	return proxy.URL, calls
+}
+
+// endlessOutage answers with SYSTEM_BUSY and with a proxy's error page in turn.
+func endlessOutage(t *testing.T) (serverURL string, calls *atomic.Int64) {
+	t.Helper()
+
+	calls = new(atomic.Int64)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/reserve" {
+			t.Errorf("a purchase without an answer is followed by a call of %s", r.URL.Path)
+		}
+
+		call := calls.Add(1)
+		mishaps[call%2].reply(w)
+	}))
+	t.Cleanup(server.Close)
+
+	return server.URL, calls
 }
