@@ -80,14 +80,6 @@ func (s *sale) awaitPage(g *client.Gateway, want string, skuIDs ...string) {
 	stacktest.Await(s.t, "the page "+want, func() bool { return s.page(g, skuIDs...) == want })
 }
 
-func (s *sale) setMeta(fields ...any) {
-	s.t.Helper()
-
-	for bucket := range s.Buckets {
-		s.must(s.rdb.HSet(s.t.Context(), s.metaKey(bucket), fields...).Err())
-	}
-}
-
 func TestAPageFollowsASale(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -101,7 +93,7 @@ func TestAPageFollowsASale(t *testing.T) {
 		s.accept(g, "alice")
 		s.awaitPage(g, "SOLD_OUT 0", s.SKUID)
 
-		s.setMeta("state", "CLOSED", "next_version", s.Version+1)
+		s.setMeta(s.Sale, "state", "CLOSED", "next_version", s.Version+1)
 		s.awaitPage(g, "PAUSED 0", s.SKUID)
 
 		s.Version++
@@ -129,7 +121,7 @@ func TestAPageIsAtMostASecondOld(t *testing.T) {
 	g := s.gateway(s.connect(), client.Options{})
 	s.awaitPage(g, "SELLING 4, UNKNOWN", s.SKUID, "unlisted")
 
-	s.setMeta("state", "PAUSED")
+	s.setMeta(s.Sale, "state", "PAUSED")
 	paused := time.Now()
 	stacktest.Await(t, "the pause", func() bool {
 		age := time.Since(paused)
