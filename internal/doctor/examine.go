@@ -24,6 +24,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	var nodesErr error
 	var scripts, keys, sanityCheckRows []Row
 	var postgres servicehealth.Postgres
+	buyerWait := unknownWait
 	routes := c.RocketMQ.Routed()
 	messages, messagesErrs := make([]servicehealth.RocketMQ, len(routes)), make([]error, len(routes))
 	popSeen := make([]string, len(routes))
@@ -34,6 +35,8 @@ func Examine(ctx context.Context, c config.Config) Report {
 		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found servicehealth.Postgres) {
 			var controlling sync.WaitGroup
 			defer controlling.Wait()
+
+			controlling.Go(func() { buyerWait = longestBuyerWait(ctx, c.Redis, store) })
 			controlling.Go(func() { sanityCheckRows = examineSanityChecks(ctx, c, store) })
 			for i, route := range routes {
 				popSeen[i], _, _ = store.Brokers.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
@@ -52,6 +55,8 @@ func Examine(ctx context.Context, c config.Config) Report {
 		asking.Go(func() { messages[i], messagesErrs[i] = stores.ExamineRocketMQ(ctx, route) })
 	}
 	asking.Wait()
+
+	postgres.LongestBuyerWait = buyerWait
 
 	report.Rows = append(report.Rows, Redis(nodes, time.Now())...)
 	report.Rows = append(report.Rows, scripts...)

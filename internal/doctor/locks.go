@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/internal/servicehealth"
 )
@@ -32,38 +33,92 @@ func (r *rows) locks(p servicehealth.Postgres) {
 			r.add(check, Warning, "writes are blocked, so buyers may be waiting: "+what, remedy)
 		}
 	}
-	r.waits(check, p.Locks)
+
+	r.waits(check, p.Locks, p.LongestBuyerWait)
 }
 
 func isVictim(pid int32, root servicehealth.WaitRoot) bool {
 	return slices.Contains(root.Waiters, pid) || root.PID == pid && root.Cause.RootIsVictim()
 }
 
-// waits names the roots of lasting waits. Roots that share a cause outside themselves, or that block nobody, get one row.
-func (r *rows) waits(check string, locks servicehealth.Locks) {
+// maxSuspects bounds the warnings and the notes about sessions that are not known to block an order.
+var maxSuspects = map[State]int{Warning: 5, OK: 1}
+
+// waits names the roots of lasting waits. Roots that share a cause outside themselves get one row.
+func (r *rows) waits(check string, locks servicehealth.Locks, buyerWait time.Duration) {
+	suspects := &rows{area: r.area}
 	named := map[servicehealth.WaitCause]bool{}
+
 	for _, root := range locks.Roots {
 		holdsTable := slices.ContainsFunc(locks.Tables, func(lock servicehealth.TableLock) bool { return lock.PID == root.PID })
-		victim, blocks := root.Cause.RootIsVictim(), len(root.Waiters) > 0
-		if holdsTable && !victim || named[root.Cause] && (victim || !blocks) {
-			continue
-		}
-		named[root.Cause] = true
-		what, remedy := explainWait(root)
-		switch {
-		case blocks:
-			r.add(check, Warning, fmt.Sprintf("buyers may be waiting, because %s (blocked sessions: %d)", what, len(root.Waiters)), remedy)
-		case victim || root.State != "":
-			r.add(check, Warning, "buyers may be waiting, because "+what, remedy)
+
+		switch victim := root.Cause.RootIsVictim(); {
+		case victim && (named[root.Cause] || !victimDelaysOrders(root, buyerWait)):
+		case holdsTable && !victim: // the table's row names it
+		case victim || root.Proven:
+			named[root.Cause] = true
+
+			r.blocker(check, root)
 		default:
-			r.note(check, root.Name+" has a long write transaction that blocks nobody, and this login cannot see whether it is waiting")
+			suspects.suspect(check, root, buyerWait)
 		}
+	}
+
+	if locks.StandbyMissing && !named[servicehealth.WaitReplication] {
+		r.add(check, Warning, "no order can commit, because a synchronous standby is not connected", restoreStandby)
+	}
+
+	for _, state := range []State{Warning, OK} {
+		inState := slices.DeleteFunc(slices.Clone(suspects.list), func(row Row) bool { return row.State != state })
+		r.list = append(r.list, inState[:min(len(inState), maxSuspects[state])]...)
+	}
+}
+
+// victimDelaysOrders judges a root whose trouble lies outside its session.
+func victimDelaysOrders(root servicehealth.WaitRoot, buyerWait time.Duration) bool {
+	writeHangs := root.Writes && root.Cause != servicehealth.WaitContention
+
+	return writeHangs || root.Proven || root.MayDelayBuyers(buyerWait)
+}
+
+func (r *rows) blocker(check string, root servicehealth.WaitRoot) {
+	what, remedy := explainWait(root)
+	if len(root.Waiters) > 0 {
+		what = fmt.Sprintf("%s (blocked sessions: %d)", what, len(root.Waiters))
+	}
+
+	r.add(check, Warning, "buyers may be waiting, because "+what, remedy)
+}
+
+// suspect judges a root that is not known to block an order. It gets a warning only while buyers wait, and nobody is told to end it.
+func (r *rows) suspect(check string, root servicehealth.WaitRoot, buyerWait time.Duration) {
+	blocks := fmt.Sprintf("%s holds a lock outside the order and stock views (blocked sessions: %d)", root.Name, len(root.Waiters))
+
+	remedy := "check the consumer's log for lock or statement timeouts, and ask that session's owner to commit or roll back. " +
+		"Restarting or adding consumers does not release its locks"
+	if root.Cause == servicehealth.WaitPrepared {
+		remedy = finishPrepared
+	}
+
+	switch {
+	case buyerWait > 0 && len(root.Changed) > 0:
+		r.add(check, Warning, fmt.Sprintf("buyers may be waiting, because %s has an open transaction that has written or locked rows of %s",
+			root.Name, strings.Join(root.Changed, ", ")), remedy)
+	case root.MayDelayBuyers(buyerWait):
+		r.add(check, Warning, "buyers may be waiting, because "+blocks,
+			"check whether the blocked sessions are the consumer's: `SELECT * FROM pg_stat_activity WHERE PID_OF_HOLDER = ANY (pg_blocking_pids(pid))`. "+
+				"If so, ask the holder's owner to release the lock. Otherwise it delays no order")
+	case len(root.Waiters) > 0 && root.Cause != servicehealth.WaitAdvisory:
+		r.note(check, blocks+", which delays no waiting buyer")
+	case root.Writes && root.State == "":
+		r.note(check, root.Name+" has a long write transaction that blocks nobody, and this login cannot see whether it is waiting")
 	}
 }
 
 const (
 	endTransaction = "let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
 	finishPrepared = "find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`"
+	restoreStandby = "restore the standby that `synchronous_standby_names` requires. The waiting sessions then continue, so leave them and the consumers running"
 )
 
 // explainWait advises ending a session only if the session is known to be the cause.
@@ -80,14 +135,16 @@ func explainWait(root servicehealth.WaitRoot) (what, remedy string) {
 		return root.Name + " is a session of the reconciler with a long transaction",
 			"let a running command finish. A daemon's session ends after postgres.statement_timeout. If this recurs, check whether its host is suspended or overloaded"
 	case servicehealth.WaitReplication:
-		return "commits wait for a synchronous standby, as seen at " + root.Name,
-			"restore the standby that `synchronous_standby_names` requires. The waiting sessions then continue, so leave them and the consumers running"
+		return "commits wait for a synchronous standby, as seen at " + root.Name, restoreStandby
 	case servicehealth.WaitServer:
 		return fmt.Sprintf("%s is stalled inside PostgreSQL on %s/%s", root.Name, root.WaitType, root.WaitEvent),
 			"check the disk and the load of the PostgreSQL server, and leave the waiting sessions and the consumers running"
 	case servicehealth.WaitContention:
 		return "short transactions are queued for the same lock, now held by " + root.Name,
 			"no session is stuck, and more consumers would lengthen the queue. Shorten the order transaction, or update the stock row last in it"
+	case servicehealth.WaitAdvisory:
+		return root.Name + " holds an advisory lock, and has no open transaction",
+			"ask its owner to release the lock with `pg_advisory_unlock`. Restarting or adding consumers does not help"
 	case servicehealth.WaitHidden:
 	}
 	return root.Name + " holds a lock, and this login cannot see what that session is doing",

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/texts"
@@ -89,6 +90,96 @@ func TestAPreparedTransactionsTableLockHasNoSessionToEnd(t *testing.T) {
 	var r rows
 	r.locks(servicehealth.Postgres{Locks: servicehealth.Locks{Tables: []servicehealth.TableLock{{Mode: "ShareLock"}}}})
 	if len(r.list) != 1 || !strings.Contains(r.list[0].Remedy, "COMMIT PREPARED") {
+		t.Errorf("%+v", r.list)
+	}
+}
+
+func TestASuspectIsNamedOnlyWhileBuyersWait(t *testing.T) {
+	const idle = "idle in transaction/Client/ClientRead"
+
+	holder := func(activity string, outsideTransaction bool) servicehealth.Session {
+		s := running(1, activity)
+		s.Writes = false
+		s.OutsideTransaction = outsideTransaction
+
+		return s
+	}
+	editor := func(pid int32, activity string) servicehealth.Session {
+		s := running(pid, activity)
+		s.Changed = []string{"shop.stock"}
+
+		return s
+	}
+	unproven := func(waited time.Duration) servicehealth.Session {
+		s := blocked(2, 1)
+		s.Unproven = true
+		s.Waited = waited
+
+		return s
+	}
+	nextJob := holder("active", false)
+	nextJob.Transaction = "next"
+
+	for name, c := range map[string]struct {
+		first, last sessions // last defaults to first
+		want        string   // in a warning while a buyer has waited for a minute
+		always      bool     // also while no buyer waits
+	}{
+		"a leader election":             {first: sessions{holder("idle", true), unproven(time.Hour)}},
+		"a hidden leader":               {first: sessions{holder("", true), unproven(time.Hour)}},
+		"a leader with a transaction":   {first: sessions{holder(idle, false), unproven(time.Hour)}},
+		"a leader that runs jobs":       {first: sessions{holder("active", false), unproven(time.Hour)}, last: sessions{nextJob, unproven(time.Hour)}},
+		"a wait as old as the buyer's":  {first: sessions{holder(idle, false), unproven(time.Minute)}, want: "pid 1 holds a lock outside"},
+		"an order behind an advisory":   {first: sessions{holder("idle", true), blocked(2, 1)}, want: "pid 1 holds an advisory lock", always: true},
+		"an edit between two retries":   {first: sessions{editor(1, idle)}, want: "pid 1 has an open transaction that has written or locked rows of shop.stock"},
+		"the second of two hidden ones": {first: sessions{editor(1, ""), editor(2, "")}, want: "pid 2 has an open transaction"},
+		"a batch that sleeps":           {first: sessions{editor(1, "active/Timeout/PgSleep")}, want: "pid 1 has an open transaction"},
+		"short orders":                  {first: sessions{editor(1, idle)}, last: sessions{editor(2, idle)}},
+	} {
+		if c.last == nil {
+			c.last = c.first
+		}
+
+		for _, buyerWait := range []time.Duration{0, time.Minute} {
+			var r rows
+
+			r.locks(servicehealth.Postgres{LongestBuyerWait: buyerWait, Locks: servicehealth.Locks{Roots: servicehealth.WaitRoots(c.first, c.last)}})
+
+			warnings := warningsOf(t, r.list)
+			wanted := c.want != "" && (c.always || buyerWait > 0)
+
+			if (warnings != "") != wanted || (wanted && !strings.Contains(warnings, c.want)) || strings.Contains(warnings, "pg_terminate_backend") {
+				t.Errorf("%s, buyers have waited for %s: %q", name, buyerWait, warnings)
+			}
+		}
+	}
+}
+
+// warningsOf joins the texts of the warnings, and checks that all rows are translated.
+func warningsOf(t *testing.T, list []Row) string {
+	t.Helper()
+
+	var warnings []string
+
+	for _, row := range list {
+		if chinese := texts.Translate(row.Why).ZH; strings.Contains(chinese, "lock") || strings.Contains(chinese, "buyer") {
+			t.Errorf("the Chinese is %q", chinese)
+		}
+
+		if row.State != OK {
+			warnings = append(warnings, row.Why, row.Remedy)
+		}
+	}
+
+	return strings.Join(warnings, " ")
+}
+
+func TestAMissingStandbyIsNamedBetweenTwoCommits(t *testing.T) {
+	var r rows
+
+	r.locks(servicehealth.Postgres{Locks: servicehealth.Locks{StandbyMissing: true}})
+
+	if !strings.Contains(warningsOf(t, r.list), "synchronous_standby_names") {
 		t.Errorf("%+v", r.list)
 	}
 }

@@ -2,6 +2,7 @@ package servicehealth
 
 import (
 	"crypto/x509"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/schemaaccess"
@@ -57,6 +58,8 @@ type Postgres struct {
 	PoolerErr         error
 	Locks             Locks
 	LocksErr          error
+	// LongestBuyerWait is 0 if no buyer waits. Only then can a lock that is not known to block an order be ignored.
+	LongestBuyerWait time.Duration
 	// Brokers are those that were ever seen and not forgotten, by topic.
 	Brokers    map[string][]string
 	BrokersErr error
@@ -66,6 +69,13 @@ type Postgres struct {
 type Locks struct {
 	Tables []TableLock // on the tables that the daemon uses
 	Roots  []WaitRoot
+
+	StandbyMissing bool // see [StandbyMissing]
+}
+
+// Block reports whether something is known to block, whether or not buyers wait.
+func (l Locks) Block() bool {
+	return len(l.Tables) > 0 || slices.ContainsFunc(l.Roots, func(r WaitRoot) bool { return r.Proven })
 }
 
 // TableLock is a lock that one session holds or awaits on one or more tables.

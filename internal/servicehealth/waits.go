@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Session is a PostgreSQL session that holds or awaits a lock. PID 0 stands for the prepared transactions.
@@ -16,10 +17,18 @@ type Session struct {
 	Involved    bool    // it may be working on orders, or for the daemon
 	Writes      bool    // to a table that the daemon uses
 
+	// Unproven is set if it is involved only by its login, which could create orders but may serve other work too.
+	Unproven bool
+	Waited   time.Duration // for the lock that it awaits
+
+	OutsideTransaction bool     // so it holds only advisory locks
+	Changed            []string // the order and stock tables in which its transaction has written or locked rows
+	XIDAge             int32    // how many transactions have begun to write since it did
+
 	// These are as in pg_stat_activity. State is empty if this login may not see the session's activity.
 	State, WaitType, WaitEvent string
 
-	StandbyMissing bool // the server requires a synchronous standby, and none is connected
+	StandbyMissing bool `db:"-"` // see [StandbyMissing]
 }
 
 // WaitCause says why the session at the root of a wait does not finish.
@@ -35,6 +44,7 @@ const (
 	WaitReplication                  // its commit waits for a synchronous standby
 	WaitServer                       // it waits for the disk, or for another resource of the server
 	WaitContention                   // it does finish, but the queue behind it is long
+	WaitAdvisory                     // it holds an advisory lock, and has no transaction
 )
 
 // RootIsVictim reports whether the trouble lies outside the root's session, so that ending the session cannot help.
@@ -47,10 +57,23 @@ type WaitRoot struct {
 	Session
 	Cause   WaitCause
 	Waiters []int32 // the involved sessions that wait for it, directly or not
+
+	Proven       bool          // one of the waiters is known to work on orders, or for the daemon
+	ShortestWait time.Duration // of the waiters
 }
 
-// WaitRoots follows the waits that last through all samples to their roots, and returns those with the most waiters
-// first. A wait lasts if the same transaction blocks in every sample, or waits in every sample.
+// clockSlack allows for the time between measuring how long buyers wait and how long sessions do.
+const clockSlack = 10 * time.Second
+
+// MayDelayBuyers reports whether one of the waiters could be working on the order of a buyer who waits. Such a session
+// began to wait after its buyer did, unlike the loser of a leader election.
+func (r WaitRoot) MayDelayBuyers(longestBuyerWait time.Duration) bool {
+	return len(r.Waiters) > 0 && longestBuyerWait > 0 && r.ShortestWait-clockSlack <= longestBuyerWait
+}
+
+// WaitRoots follows the waits that last through all samples to their roots, and adds the transactions that write
+// throughout. A wait lasts if the same transaction blocks in every sample, or waits in every sample. The roots with the
+// most waiters come first, and then the oldest.
 func WaitRoots(samples ...[]Session) []WaitRoot {
 	h := waitHistory{samples: len(samples), roots: map[string]int{}, waiters: map[string]int{}, events: map[[2]string]int{}}
 	var latest []WaitRoot
@@ -63,15 +86,17 @@ func WaitRoots(samples ...[]Session) []WaitRoot {
 		switch {
 		case h.roots[root.Transaction] == h.samples:
 			root.Cause = root.cause(h.stalled(root.Session), commitsHang)
-			if len(root.Waiters) > 0 || root.State == "" || h.stalled(root.Session) {
-				lasting = append(lasting, root)
-			}
+			lasting = append(lasting, root)
 		case slices.ContainsFunc(root.Waiters, h.alwaysWaited):
 			root.Cause = WaitContention
 			lasting = append(lasting, root)
 		}
 	}
-	slices.SortFunc(lasting, func(a, b WaitRoot) int { return cmp.Or(len(b.Waiters)-len(a.Waiters), cmp.Compare(a.PID, b.PID)) })
+
+	slices.SortFunc(lasting, func(a, b WaitRoot) int {
+		return cmp.Or(len(b.Waiters)-len(a.Waiters), cmp.Compare(b.XIDAge, a.XIDAge), cmp.Compare(a.PID, b.PID))
+	})
+
 	return lasting
 }
 
@@ -81,6 +106,8 @@ func (s Session) cause(stalled, commitsHang bool) WaitCause {
 	switch {
 	case s.PID == 0:
 		return WaitPrepared
+	case s.OutsideTransaction:
+		return WaitAdvisory
 	case s.WaitEvent == syncRep, s.State == "" && commitsHang:
 		return WaitReplication
 	case stalled && slices.Contains([]string{"IO", "IPC", "LWLock", "BufferPin"}, s.WaitType):
@@ -121,10 +148,12 @@ func (h *waitHistory) add(sessions []Session) (roots []WaitRoot) {
 		if len(s.BlockedBy) > 0 {
 			continue
 		}
-		if waiters := waitersOf(s.PID, behind); len(waiters) > 0 || s.Writes {
+
+		root := rootOf(s, behind)
+		if len(root.Waiters) > 0 || s.Writes || len(s.Changed) > 0 {
 			h.roots[s.Transaction]++
 			h.events[[2]string{s.Transaction, s.WaitEvent}]++
-			roots = append(roots, WaitRoot{Session: s, Waiters: waiters})
+			roots = append(roots, root)
 		}
 	}
 	return roots
@@ -139,7 +168,22 @@ func (h *waitHistory) stalled(s Session) bool {
 	return s.WaitType != "" && s.WaitType != "Client" && h.events[[2]string{s.Transaction, s.WaitEvent}] == h.samples
 }
 
-func waitersOf(root int32, behind map[int32][]Session) (involved []int32) {
+func rootOf(s Session, behind map[int32][]Session) WaitRoot {
+	root := WaitRoot{Session: s}
+
+	for i, waiter := range waitersOf(s.PID, behind) {
+		root.Waiters = append(root.Waiters, waiter.PID)
+		root.Proven = root.Proven || !waiter.Unproven
+
+		if i == 0 || waiter.Waited < root.ShortestWait {
+			root.ShortestWait = waiter.Waited
+		}
+	}
+
+	return root
+}
+
+func waitersOf(root int32, behind map[int32][]Session) (involved []Session) {
 	seen := map[int32]bool{}
 	for queue := []int32{root}; len(queue) > 0; queue = queue[1:] {
 		for _, s := range behind[queue[0]] {
@@ -148,7 +192,7 @@ func waitersOf(root int32, behind map[int32][]Session) (involved []int32) {
 			}
 			seen[s.PID], queue = true, append(queue, s.PID)
 			if s.Involved {
-				involved = append(involved, s.PID)
+				involved = append(involved, s)
 			}
 		}
 	}

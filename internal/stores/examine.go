@@ -50,7 +50,8 @@ func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.St
 		found.LackedPermissions, found.PermissionsErr = store.LackedPermissions(ctx)
 		more(store, found)
 	}
-	if len(found.Locks.Tables)+len(found.Locks.Roots) == 0 { // one may have been taken since
+
+	if !found.Locks.Block() { // one may have been taken since
 		found.Locks, _ = store.LastingLocks(ctx)
 	}
 	return found

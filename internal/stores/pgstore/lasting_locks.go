@@ -43,25 +43,48 @@ var tableLocksSQL = usedSQL + `
 // sessionsSQL reads a [servicehealth.Session] for each session that holds or awaits a lock. Every login may read
 // pg_locks, but sees the activity only of its own roles.
 //
-// An order may wait for a table that no view reads, so a waiter is also involved if its login can write to a used
-// table. The waits of a standby for the lease, of a reconciliation for its turn, and of doctor hold up no order.
-// Neither does a vacuum, which locks indexes as a writer does.
+// A waiter is known to be involved if it is the reconciler's, waits for a used table, or has begun to change one. An order
+// may also wait for a lock elsewhere first, so a waiter whose login can write to a used table is involved, but unproven.
+// The waits of a standby for the lease, of a reconciliation for its turn, and of doctor hold up no order.
+// Neither does maintenance, such as a vacuum, which locks indexes as a writer does.
 var sessionsSQL = usedSQL + `,
 	here AS (SELECT oid FROM pg_database WHERE datname = current_database()),
+	shop_tables AS (SELECT oid FROM pg_class WHERE oid IN (TABLE used) AND relkind IN ('r', 'p') AND relnamespace <> to_regnamespace('seckill')),
 	sessions AS (
-		SELECT coalesce(pid, 0) AS pid, min(virtualtransaction) AS transaction, bool_or(NOT granted) AS waits,
-		       bool_or(ours) AS uses,
-		       bool_or(ours AND mode = 'RowExclusiveLock') AND NOT bool_or(ours AND mode = 'ShareUpdateExclusiveLock') AS writes
-		FROM (SELECT pid, virtualtransaction, granted, mode, (database = (TABLE here) AND relation IN (TABLE used)) IS TRUE AS ours
-		      FROM pg_locks WHERE mode <> 'SIReadLock') AS l
+		SELECT coalesce(pid, 0) AS pid, min(virtualtransaction) AS transaction, bool_or(NOT granted) AS waits, min(waitstart) AS waiting_since,
+		       bool_or(ours AND (mode <> 'AccessShareLock' OR NOT granted)) AS uses,
+		       bool_or(ours AND mode = 'RowExclusiveLock') AS writes,
+		       bool_or(ours AND mode = 'ShareUpdateExclusiveLock') AS maintains,
+		       bool_or(locktype = 'virtualxid' AND mode = 'ExclusiveLock') AS in_transaction,
+		       max(age(transactionid)) FILTER (WHERE mode = 'ExclusiveLock') AS xid_age,
+		       array_agg(DISTINCT relation::regclass::text)
+		           FILTER (WHERE ours AND mode IN ('RowExclusiveLock', 'RowShareLock') AND relation IN (TABLE shop_tables)) AS changed
+		FROM (SELECT *, (database = (TABLE here) AND relation IN (TABLE used)) IS TRUE AS ours FROM pg_locks WHERE mode <> 'SIReadLock') AS l
 		GROUP BY 1)
 	SELECT s.pid, s.transaction, CASE WHEN s.waits THEN '' ELSE ` + pgsession.NameSQL("s.pid") + ` END, coalesce(a.application_name, ''),
 	       CASE WHEN s.waits THEN pg_blocking_pids(s.pid) END,
-	       (s.waits AND a.datid = (TABLE here) AND a.application_name !~ '^reconciler-(lease|lock|doctor)'
+	       (s.waits AND NOT s.maintains AND a.datid = (TABLE here) AND a.application_name !~ '^reconciler-(lease|lock|doctor)'
 	        AND (s.uses OR EXISTS (SELECT FROM used WHERE has_table_privilege(a.usesysid, used.oid, 'INSERT')))) IS TRUE,
-	       s.writes AND NOT s.waits, coalesce(nullif(a.state, 'disabled'), ''), coalesce(a.wait_event_type, ''), coalesce(a.wait_event, ''),
-	       current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_stat_replication)
+	       s.writes AND NOT s.maintains AND NOT s.waits,
+	       (s.uses OR a.application_name ~ '^reconciler') IS NOT TRUE, coalesce(clock_timestamp() - s.waiting_since, '0'),
+	       NOT s.in_transaction, CASE WHEN s.xid_age IS NOT NULL AND NOT s.maintains THEN s.changed[:5] END, coalesce(s.xid_age, 0),
+	       coalesce(nullif(a.state, 'disabled'), ''), coalesce(a.wait_event_type, ''), coalesce(a.wait_event, '')
 	FROM sessions AS s LEFT JOIN pg_stat_activity AS a USING (pid)`
+
+// standbyMissing applies [servicehealth.StandbyMissing]. A replica that is seen to catch up, or to be a backup, confirms no commit.
+func (s *Store) standbyMissing(ctx context.Context) (bool, error) {
+	var (
+		setting   string
+		connected []string
+	)
+
+	err := s.pool.QueryRow(ctx, `
+		SELECT CASE WHEN pg_is_in_recovery() THEN '' ELSE current_setting('synchronous_standby_names') END,
+		       ARRAY(SELECT coalesce(application_name, '') FROM pg_stat_replication
+		             WHERE state IS NULL OR (state IN ('streaming', 'stopping') AND flush_lsn IS NOT NULL))`).Scan(&setting, &connected)
+
+	return servicehealth.StandbyMissing(setting, connected), failed("look for the synchronous standbys", err)
+}
 
 type transactionLock struct {
 	Transaction string
@@ -72,7 +95,14 @@ type transactionLock struct {
 // second, for as long as something that it found may still turn out to last.
 func (s *Store) LastingLocks(ctx context.Context) (servicehealth.Locks, error) {
 	const action = "look for locks"
-	var found servicehealth.Locks
+
+	standbyMissing, err := s.standbyMissing(ctx)
+	if err != nil {
+		return servicehealth.Locks{}, err
+	}
+
+	found := servicehealth.Locks{StandbyMissing: standbyMissing}
+
 	var tables []transactionLock
 	var samples [][]servicehealth.Session
 	for age := time.Duration(0); ; age += lastingLock {
@@ -88,6 +118,11 @@ func (s *Store) LastingLocks(ctx context.Context) (servicehealth.Locks, error) {
 		if err != nil {
 			return found, err
 		}
+
+		for i := range sessions {
+			sessions[i].StandbyMissing = standbyMissing
+		}
+
 		samples = append(samples, sessions)
 		roots := servicehealth.WaitRoots(samples...)
 		if age >= lastingWait || len(roots) == 0 && (age > 0 || len(tables) == 0) {

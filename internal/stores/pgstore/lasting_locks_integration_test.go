@@ -3,6 +3,7 @@
 package pgstore_test
 
 import (
+	"slices"
 	"sync"
 	"testing"
 
@@ -40,5 +41,60 @@ func TestLastingLocksFindTheRootOfARowWait(t *testing.T) {
 	waiting.Wait()
 	if found, err := db.store.LastingLocks(t.Context()); err != nil || len(found.Roots) > 0 {
 		t.Errorf("after the rollback: %+v, %v", found, err)
+	}
+}
+
+func TestLastingLocksTellOrdersFromOtherWork(t *testing.T) {
+	t.Parallel()
+
+	const (
+		advisory = `SELECT pg_advisory_lock(42)`
+		addStock = `INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ('a', 's', 1, 1)`
+	)
+
+	for name, c := range map[string]struct {
+		held, queued string
+		cause        servicehealth.WaitCause
+		proven       bool
+		changed      []string
+	}{
+		"a leader election":           {held: advisory, queued: advisory, cause: servicehealth.WaitAdvisory},
+		"a writer behind an advisory": {held: advisory, queued: `UPDATE shop.stock SET total = 2;` + advisory, cause: servicehealth.WaitAdvisory, proven: true},
+		"an uncommitted edit":         {held: `BEGIN; UPDATE shop.stock SET total = 2`, cause: servicehealth.WaitHidden, changed: []string{"shop.stock"}},
+		"a locked row":                {held: `BEGIN; SELECT FROM shop.stock FOR UPDATE`, cause: servicehealth.WaitHidden, changed: []string{"shop.stock"}},
+		"an edit of no row":           {held: `BEGIN; UPDATE shop.stock SET total = 2 WHERE total = 7`, cause: servicehealth.WaitHidden},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			db := newDatabase(t)
+			admin := connect(t, db.url)
+			holder := connect(t, db.url)
+			waiter := connect(t, db.url)
+
+			exec(t, admin, addStock)
+			exec(t, holder, c.held)
+
+			var waiting sync.WaitGroup
+
+			if c.queued != "" {
+				waiting.Go(func() { _, _ = waiter.Exec(t.Context(), c.queued) })
+				awaitTrue(t, admin, `SELECT count(*) = 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
+			}
+
+			found, err := db.store.LastingLocks(t.Context())
+
+			exec(t, holder, `SELECT pg_advisory_unlock_all()`)
+			waiting.Wait()
+
+			if err != nil || len(found.Roots) != 1 {
+				t.Fatalf("found %+v, %v; want one root", found, err)
+			}
+
+			root := found.Roots[0]
+			if root.Cause != c.cause || root.Proven != c.proven || !slices.Equal(root.Changed, c.changed) || (root.ShortestWait > 0) != (c.queued != "") {
+				t.Errorf("the root is %+v", root)
+			}
+		})
 	}
 }

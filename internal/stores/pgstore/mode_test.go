@@ -165,7 +165,7 @@ var free = []string{
 	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.
-	"NoteBlockedReselling", "NoteWaits", "Observations", "LastObservations",
+	"NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
 	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteStockImpact", "Pauses", "TakenOffSale",
 
 	// Queues of RocketMQ.

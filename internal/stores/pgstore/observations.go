@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -114,6 +115,18 @@ func (s *Store) observe(ctx context.Context, subject string, value any) error {
 // Observations reads what the daemon has noted.
 func (s *Store) Observations(ctx context.Context) (Observations, error) {
 	return s.observationsWithin(ctx, ObservationLasts)
+}
+
+// ObservedWaits returns what the daemon has noted of the buyers who wait, and how long ago. It is nil if nobody has looked lately.
+func (s *Store) ObservedWaits(ctx context.Context) (waits *worker.Waits, age time.Duration, _ error) {
+	err := s.pool.QueryRow(ctx, `
+		SELECT value, clock_timestamp() - seen_at FROM seckill.observation WHERE subject = $1 AND seen_at > clock_timestamp() - $2::interval`,
+		subjectWaits, ObservationLasts).Scan(&waits, &age)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil, 0, nil
+	}
+
+	return waits, age, failed("read which buyers wait", err)
 }
 
 // LastObservations also reads those that no longer count. A new leader starts from them.

@@ -48,6 +48,15 @@ this session is itself waiting, so resolve the wait that the other rows name: �
 'buyers may be waiting, because {cause} (blocked sessions: {n})': 用户可能正在等待，原因：{cause}（被阻塞的会话：{n} 个）
 'buyers may be waiting, because {cause}': 用户可能正在等待，原因：{cause}
 '{session} has a long write transaction that blocks nobody, and this login cannot see whether it is waiting': '{session} 有一个长时间的写事务，未阻塞其他会话；当前账号看不到它是否在等待'
+'{session} has an open transaction that has written or locked rows of {tables}': '{session} 有一个未提交的事务，已写入或锁定 {tables} 中的行'
+check the consumer's log for lock or statement timeouts, and ask that session's owner to commit or roll back. Restarting or adding consumers does not release its locks: 请检查消费者日志中是否有锁超时或语句超时，并请该会话的使用者提交或回滚。重启或增加消费者不会释放它的锁
+'{session} holds a lock outside the order and stock views (blocked sessions: {n})': '{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）'
+'buyers may be waiting, because {session} holds a lock outside the order and stock views (blocked sessions: {n})': 用户可能正在等待，原因：{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）
+'{lock}, which delays no waiting buyer': '{lock}，没有用户因此等待'
+'check whether the blocked sessions are the consumer''s: `SELECT * FROM pg_stat_activity WHERE PID_OF_HOLDER = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请确认被阻塞的会话是否属于消费者：`SELECT * FROM pg_stat_activity WHERE PID_OF_HOLDER = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
+'{session} holds an advisory lock, and has no open transaction': '{session} 持有咨询锁，且没有未提交的事务'
+ask its owner to release the lock with `pg_advisory_unlock`. Restarting or adding consumers does not help: 请让其使用者用 `pg_advisory_unlock` 释放该锁。重启或增加消费者没有用
+no order can commit, because a synchronous standby is not connected: 同步备库未连接，所有订单都无法提交
 '{session} has left a transaction open': '{session} 的事务一直未提交'
 have its owner commit or roll back, or end it with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或用 `SELECT pg_terminate_backend(PID)` 终止它。重启或增加消费者没有用
 '{session} is running a long statement': '{session} 正在执行耗时很长的语句'
