@@ -37,7 +37,7 @@ var taskKinds = []Check{
 	},
 	{
 		ID: taskkind.TaskAllRejected, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
-		Compares: "harms: an activity's rejected buyers with its last order",
+		Compares: "harms: the rejected buyers of an activity, and of each SKU, with its last order",
 	},
 	{
 		ID: reservation.TaskReturnStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,

@@ -304,6 +304,13 @@ func (a *app) taskFacts(t pgstore.Task, findings []reconcile.Finding) (rows []ta
 	add("ID", t.ID)
 	add("KIND", t.Kind)
 	add("SCOPE", orAll(t.Scope))
+
+	for _, tag := range t.Scopes {
+		if t.Scope != "" && tag != t.Scope {
+			add("", tag)
+		}
+	}
+
 	add("CAUSE", causeText(t.Cause))
 	if t.Detail != "" {
 		add("DETAIL", oneLine(t.Detail))

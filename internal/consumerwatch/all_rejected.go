@@ -1,7 +1,6 @@
 package consumerwatch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,198 +16,253 @@ import (
 const (
 	causeRejectedByClaim = "rejected_by_claim"
 
-	// all_rejected fires for so many distinct buyers without an order in between, over more than so long.
-	rejectedBuyersToFire = 100
-	rejectingFor         = time.Minute
-
-	// stillRejecting is how recent its last rejection must be for an activity to be checked at all.
+	// stillRejecting is how recent its last rejection must be for a SKU to be checked at all.
 	stillRejecting = 2 * time.Minute
-	// rejectionsRead is how many rejections are read from each end of a run of them.
-	rejectionsRead = 1000
-	// mostHashesRead bounds the search for claims that name no bucket.
-	mostHashesRead = 20_000
+	// buyersOfAffectedSKU is how many of the rejected buyers make a SKU affected. One with fewer may never get another
+	// buyer, and would keep the task open after the repair.
+	buyersOfAffectedSKU = 10
 )
 
-// A rejection is a REJECTED claim with its buyer.
-type rejection struct {
-	reservation.Ref
-	userID string
-	age    time.Duration
+// A rejectionReview judges one activity in one pass.
+type rejectionReview struct {
+	*Detector
+
+	id      string
+	now     time.Time
+	buckets []pgstore.RegisteredScope
+	onSale  map[string][]pgstore.RegisteredScope // all buckets of each SKU that has not ended
+	task    *pgstore.Task                        // the activity's open one
+
+	rejecting map[string]bool // the SKUs with a recent rejection
+	unnamed   map[string]bool // those of them whose claims name no SKU
 }
 
-// rejectsEverybody judges an activity's rejections since its last order, newest first. It returns one for each buyer,
-// or none if they are too few or too brief.
-func rejectsEverybody(rejections []rejection) (byBuyer []rejection) {
-	met := map[string]bool{}
-	for _, r := range rejections {
-		if !met[r.userID] {
-			met[r.userID], byBuyer = true, append(byBuyer, r)
-		}
-	}
-	if len(byBuyer) < rejectedBuyersToFire || rejections[len(rejections)-1].age-rejections[0].age <= rejectingFor {
-		return nil
-	}
-	return byBuyer
+// A verdict is what becomes of an activity's task.
+type verdict struct {
+	report   reservation.TaskReport // it has a count only if there are new buyers to report
+	affected []string               // a bucket of each SKU whose order the task waits for
+	over     bool
 }
 
-// ReviewAllRejected opens all_rejected for each activity whose consumer rejects every buyer by a claim. The task is resolved
-// by the activity's next order or its end. That the rejections stop is no evidence: the buyers may have given up.
+// ReviewAllRejected opens all_rejected for each activity whose consumer rejects, by a claim, every buyer of the activity or of
+// one SKU. The task is resolved once each affected SKU has had an order or has ended. That the rejections stop is no
+// evidence: the buyers may have given up.
 func (d *Detector) ReviewAllRejected(ctx context.Context) error {
 	evaluation, err := d.Postgres.Tasks.Evaluate(ctx, taskkind.RejectionWatch)
 	if err != nil {
 		return err
 	}
+
 	newest, err := d.Postgres.NewestRejections(ctx, stillRejecting)
 	if err != nil || len(newest)+len(evaluation.Open()) == 0 {
 		return err
 	}
+
 	registered, err := d.Scopes.Registered(ctx)
 	if err != nil {
 		return err
 	}
-	onSale := activitiesOnSale(registered, evaluation.StartedAt)
+
+	reviews := d.activitiesOnSale(registered, evaluation.StartedAt)
+	errs := []error{d.noteRejecting(ctx, reviews, newest)}
 
 	var over []pgstore.Task
-	var errs []error
+
 	for _, t := range evaluation.Open() {
-		id := scopeOf(t).ActivityID
-		_, ordered, err := d.Postgres.LastOrder(ctx, id, t.FirstSeenAt)
-		if errs = append(errs, err); ordered || onSale[id] == nil {
+		if review := reviews[scopeOf(t).ActivityID]; review != nil {
+			review.task = &t
+		} else {
 			over = append(over, t)
 		}
-		delete(onSale, id) // an activity has one task
 	}
-	firing, err := d.findAllRejected(ctx, newest, onSale)
-	errs = append(errs, err)
-	_, err = evaluation.Report(ctx, pgstore.Findings{Firing: firing, Covers: pgstore.Only(over...), Reason: "over: the activity has a new order, or has ended"})
+
+	for _, id := range slices.Sorted(maps.Keys(reviews)) {
+		v, err := reviews[id].judge(ctx)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("check the rejections of activity %s: %w", id, err))
+		} else if v.over {
+			over = append(over, *reviews[id].task)
+		} else {
+			errs = append(errs, d.keepOpen(ctx, evaluation, v))
+		}
+	}
+
+	_, err = evaluation.Report(ctx, pgstore.Findings{Covers: pgstore.Only(over...), Reason: "over: each affected SKU has a new order, or has ended"})
+
 	return errors.Join(append(errs, err)...)
 }
 
-// activitiesOnSale returns all buckets of each activity that has not ended.
-func activitiesOnSale(registered []pgstore.RegisteredScope, now time.Time) map[string][]pgstore.RegisteredScope {
-	byActivity := map[string][]pgstore.RegisteredScope{}
-	for _, r := range registered {
-		byActivity[r.Scope.ActivityID] = append(byActivity[r.Scope.ActivityID], r)
+// keepOpen opens or refreshes the task of a verdict, if it has one.
+func (d *Detector) keepOpen(ctx context.Context, evaluation *pgstore.Evaluation, v verdict) error {
+	if v.report.Count > 0 {
+		if _, err := evaluation.Report(ctx, pgstore.Findings{Firing: []reservation.TaskReport{v.report}}); err != nil {
+			return err
+		}
 	}
-	maps.DeleteFunc(byActivity, func(_ string, buckets []pgstore.RegisteredScope) bool {
-		return !slices.ContainsFunc(buckets, func(r pgstore.RegisteredScope) bool { return !r.EndedBy(now) })
-	})
-	return byActivity
+
+	if len(v.affected) == 0 {
+		return nil
+	}
+
+	return d.Postgres.Tasks.SetScopes(ctx, v.report, v.affected)
 }
 
-// findAllRejected checks the activities of the newest rejections.
-func (d *Detector) findAllRejected(ctx context.Context, newest []pgstore.RecentClaim, onSale map[string][]pgstore.RegisteredScope) (firing []reservation.TaskReport, _ error) {
-	var all []reservation.Scope
-	for _, id := range slices.Sorted(maps.Keys(onSale)) {
-		all = append(all, pgstore.ScopesOf(onSale[id])...)
+// activitiesOnSale prepares a review of each activity that has not ended.
+func (d *Detector) activitiesOnSale(registered []pgstore.RegisteredScope, now time.Time) map[string]*rejectionReview {
+	reviews := map[string]*rejectionReview{}
+
+	for _, bucket := range registered {
+		id := bucket.Scope.ActivityID
+		if reviews[id] == nil {
+			reviews[id] = &rejectionReview{
+				Detector: d, id: id, now: now, onSale: map[string][]pgstore.RegisteredScope{}, rejecting: map[string]bool{}, unnamed: map[string]bool{},
+			}
+		}
+
+		review := reviews[id]
+		review.buckets = append(review.buckets, bucket)
+		review.onSale[bucket.Scope.SKUID] = append(review.onSale[bucket.Scope.SKUID], bucket)
 	}
-	located, err := d.readRejections(ctx, newest, all)
-	errs, rejecting := []error{err}, map[reservation.Scope]bool{}
+
+	for id, review := range reviews {
+		maps.DeleteFunc(review.onSale, func(_ string, buckets []pgstore.RegisteredScope) bool {
+			return !slices.ContainsFunc(buckets, func(r pgstore.RegisteredScope) bool { return !r.EndedBy(now) })
+		})
+
+		if len(review.onSale) == 0 {
+			delete(reviews, id)
+		}
+	}
+
+	return reviews
+}
+
+func bucketsOf(skus map[string][]pgstore.RegisteredScope) []reservation.Scope {
+	var scopes []reservation.Scope
+	for _, sku := range slices.Sorted(maps.Keys(skus)) {
+		scopes = append(scopes, pgstore.ScopesOf(skus[sku])...)
+	}
+
+	return scopes
+}
+
+// noteRejecting tells the reviews which SKUs the newest rejections are of.
+func (d *Detector) noteRejecting(ctx context.Context, reviews map[string]*rejectionReview, newest []pgstore.RecentClaim) error {
+	var scopes []reservation.Scope
+	for _, id := range slices.Sorted(maps.Keys(reviews)) {
+		scopes = append(scopes, bucketsOf(reviews[id].onSale)...)
+	}
+
+	var search claimSearch
+
+	search.add(newest, scopes)
+
+	located, err := d.readRejections(ctx, &search)
 	for _, r := range located {
-		rejecting[r.Scope] = true
-	}
-	for _, id := range activitiesOf(rejecting) {
-		buyers, err := d.rejectedBuyers(ctx, id, onSale[id])
-		if err != nil {
-			errs = append(errs, fmt.Errorf("check the rejections of activity %s: %w", id, err))
-		} else if len(buyers) > 0 {
-			task := reservation.TaskReport{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim, Scope: buyers[0].Scope.Tag(), Count: len(buyers)}
-			for _, r := range buyers {
-				task.Sample = append(task.Sample, r.ID)
-			}
-			firing = append(firing, task)
+		review := reviews[r.Scope.ActivityID]
+		review.rejecting[r.Scope.SKUID] = true
+
+		if search.claims[r.ID].SKUID == pgstore.NoSKU {
+			review.unnamed[r.Scope.SKUID] = true
 		}
 	}
-	return firing, errors.Join(errs...)
+
+	return err
 }
 
-// rejectedBuyers applies [rejectsEverybody] to an activity. A healthy one costs two short queries.
-func (d *Detector) rejectedBuyers(ctx context.Context, id string, buckets []pgstore.RegisteredScope) ([]rejection, error) {
-	first := slices.MinFunc(buckets, func(a, b pgstore.RegisteredScope) int { return a.StartsAt.Compare(b.StartsAt) })
-	since, _, err := d.Postgres.LastOrder(ctx, id, first.StartsAt)
+func (r *rejectionReview) judge(ctx context.Context) (verdict, error) {
+	affected, recovered, err := r.stillAffected(ctx)
+	if err != nil {
+		return verdict{}, err
+	}
+
+	buyers, err := r.rejectedBuyers(ctx, affected)
+	if err != nil {
+		return verdict{}, err
+	}
+
+	report := reservation.TaskReport{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim, Count: len(buyers)}
+	for _, buyer := range buyers {
+		report.Sample = append(report.Sample, buyer.ID)
+	}
+
+	if r.task != nil { // an activity has one task
+		report.Scope = r.task.Scope
+		report.Cause = r.task.Cause
+	} else if len(buyers) > 0 {
+		report.Scope = buyers[0].Scope.Tag()
+	}
+
+	for sku, ofSKU := range rejectionsBySKU(buyers) {
+		if len(ofSKU) >= buyersOfAffectedSKU {
+			affected[sku] = ofSKU[0].Scope.Tag()
+		}
+	}
+
+	return verdict{report: report, affected: slices.Sorted(maps.Values(affected)), over: recovered && len(buyers) == 0}, nil
+}
+
+// stillAffected returns, by SKU, the buckets that the open task lists and whose SKU has neither had an order nor ended.
+// A task that lists none recovers with any order of the activity.
+func (r *rejectionReview) stillAffected(ctx context.Context) (affected map[string]string, recovered bool, _ error) {
+	affected = map[string]string{}
+	if r.task == nil {
+		return affected, false, nil
+	}
+
+	if len(r.task.Scopes) == 0 {
+		_, ordered, err := r.Postgres.LastOrder(ctx, r.id, r.task.FirstSeenAt)
+
+		return affected, ordered, err
+	}
+
+	for _, tag := range r.task.Scopes {
+		if scope, err := reservation.ParseTag(tag); err == nil && r.onSale[scope.SKUID] != nil {
+			affected[scope.SKUID] = tag
+		}
+	}
+
+	// When the task was last seen, its SKUs had been without an order for longer than rejectingFor. Looking back so far
+	// finds an order that was committed during that pass.
+	orders, err := r.Postgres.LastOrders(ctx, r.id, slices.Collect(maps.Keys(affected)), r.task.LastSeenAt.Add(-rejectingFor))
+	for sku := range orders.Last {
+		delete(affected, sku)
+	}
+
+	return affected, len(affected) == 0, err
+}
+
+// rejectedBuyers returns the buyers for whom the task fires, other than those of the SKUs that it lists already.
+func (r *rejectionReview) rejectedBuyers(ctx context.Context, listed map[string]string) ([]rejection, error) {
+	skus := slices.DeleteFunc(slices.Collect(maps.Keys(r.rejecting)), func(sku string) bool { return listed[sku] != "" })
+	if len(skus) == 0 {
+		return nil, nil
+	}
+
+	since, err := r.countsFrom(ctx)
 	if err != nil {
 		return nil, err
 	}
-	claims, err := d.Postgres.RejectionsSince(ctx, id, since, rejectionsRead)
-	if err != nil || len(claims) < rejectedBuyersToFire {
-		return nil, err
+
+	buyers, err := r.rejectedInSKUs(ctx, skus, since)
+	if err != nil || r.task != nil {
+		return buyers, err
 	}
-	scopes := pgstore.ScopesOf(buckets)
-	if known, err := d.operatorKnows(ctx, id, scopes); err != nil || known {
-		return nil, err
-	}
-	rejections, err := d.readRejections(ctx, claims, scopes)
-	if err != nil || rejectsEverybody(rejections) == nil {
-		return nil, err
-	}
-	rejections, err = d.unexplained(ctx, id, rejections)
-	return rejectsEverybody(rejections), err
+
+	ofActivity, err := r.rejectedInActivity(ctx, since)
+	fired := rejectionsBySKU(buyers)
+
+	return append(buyers, slices.DeleteFunc(ofActivity, func(b rejection) bool { return fired[b.Scope.SKUID] != nil })...), err
 }
 
-// operatorKnows reports whether the task was dismissed in any bucket of the activity, or would repeat its rejection_storm.
-func (d *Detector) operatorKnows(ctx context.Context, id string, scopes []reservation.Scope) (bool, error) {
-	dismissed, err := d.Postgres.Tasks.DismissedAgo(ctx, reservation.Task{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim}, scopes)
-	if err != nil || len(dismissed) > 0 {
-		return true, err
-	}
-	storms, err := d.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{rejectionTask.Kind}, ActivityID: id, Limit: 1})
-	return len(storms) > 0, err
-}
+// countsFrom is the start of the activity, or the time when an operator last resolved its task.
+func (r *rejectionReview) countsFrom(ctx context.Context) (time.Time, error) {
+	first := slices.MinFunc(r.buckets, func(a, b pgstore.RegisteredScope) int { return a.StartsAt.Compare(b.StartsAt) })
 
-// readRejections finds the claims' reservations in the buckets, since a claim names no buyer. It returns the newest first.
-func (d *Detector) readRejections(ctx context.Context, claims []pgstore.RecentClaim, scopes []reservation.Scope) (found []rejection, _ error) {
-	var refs []reservation.Ref
-	ages := make(map[string]time.Duration, len(claims))
-	for _, c := range fromBothEnds(claims) {
-		ages[c.ID] = c.Age
-		for _, s := range scopes {
-			if len(refs) < mostHashesRead && c.MayBeIn(s) {
-				refs = append(refs, reservation.Ref{Scope: s, ID: c.ID})
-			}
-		}
+	resolvedAt, err := r.Postgres.Tasks.LastResolvedByOperator(ctx, taskkind.TaskAllRejected, pgstore.ScopesOf(r.buckets))
+	if resolvedAt.After(first.StartsAt) {
+		return resolvedAt, err
 	}
-	err := d.readMembers(ctx, refs, func(m reservation.Member) {
-		if m.Reservation.UserID != "" {
-			found = append(found, rejection{reservation.Ref{Scope: m.Scope, ID: m.ID}, m.Reservation.UserID, ages[m.ID]})
-		}
-	})
-	slices.SortStableFunc(found, func(a, b rejection) int { return cmp.Compare(a.age, b.age) })
-	return found, err
-}
 
-// fromBothEnds alternates between the newest and the oldest claims, so that any prefix spans their whole period.
-func fromBothEnds(claims []pgstore.RecentClaim) []pgstore.RecentClaim {
-	alternating := make([]pgstore.RecentClaim, len(claims))
-	for i := range claims {
-		alternating[i] = claims[i/2]
-		if i%2 == 1 {
-			alternating[i] = claims[len(claims)-1-i/2]
-		}
-	}
-	return alternating
-}
-
-// unexplained drops the rejections for which a healthy shop has a reason: the buyer has an order for the SKU, or its stock
-// row has run out.
-func (d *Detector) unexplained(ctx context.Context, id string, rejections []rejection) ([]rejection, error) {
-	buyerOf := func(r rejection) pgstore.SKUBuyer { return pgstore.SKUBuyer{SKUID: r.Scope.SKUID, UserID: r.userID} }
-	buyers, versions := map[pgstore.SKUBuyer]bool{}, map[reservation.VersionID]bool{}
-	for _, r := range rejections {
-		buyers[buyerOf(r)], versions[r.Scope.VersionID()] = true, true
-	}
-	rows, err := d.Postgres.WatchedCounters(ctx, slices.Collect(maps.Keys(versions)))
-	if err != nil {
-		return nil, err
-	}
-	served, err := d.Postgres.BuyersWithOrders(ctx, id, slices.Collect(maps.Keys(buyers)))
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range served {
-		delete(buyers, b)
-	}
-	return slices.DeleteFunc(rejections, func(r rejection) bool {
-		row, hasRow := rows[r.Scope.VersionID()]
-		return !buyers[buyerOf(r)] || hasRow && row.Sold >= row.Total
-	}), nil
+	return first.StartsAt, err
 }

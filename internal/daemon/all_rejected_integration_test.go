@@ -20,7 +20,8 @@ func (s *sale) rejectBuyers(n int, namesScope bool) (ids []string) {
 	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '1 hour'`)
 	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, claimed_at)
 		SELECT id, 'REJECTED', s.activity_id, s.sku_id, s.activity_version, s.bucket_id, now() - (n - 1) * interval '1 second'
-		FROM unnest($1::text[]) WITH ORDINALITY AS r (id, n) LEFT JOIN seckill.scope AS s ON $2 AND s.activity_id = $3`, ids, namesScope, s.scope.ActivityID)
+		FROM unnest($1::text[]) WITH ORDINALITY AS r (id, n) LEFT JOIN seckill.scope AS s ON $2 AND (s.activity_id, s.sku_id) = ($3, $4)`,
+		ids, namesScope, s.scope.ActivityID, s.scope.SKUID)
 	return ids
 }
 

@@ -11,7 +11,7 @@ const (
 	Reconciliation Closer = "reconciliation"
 	RedisWatch     Closer = "redis_watch"     // reconcilerun: whether the gateways use this Redis
 	ConsumerWatch  Closer = "consumer_watch"  // the release limit, and rejections that are only in Redis
-	RejectionWatch Closer = "rejection_watch" // consumerwatch: whether an activity gets any order
+	RejectionWatch Closer = "rejection_watch" // consumerwatch: whether an activity and its SKUs get any order
 	SanityChecks   Closer = "sanity_checks"
 	Refence        Closer = "refence"
 	Discovery      Closer = "discovery" // sales: the search for unregistered sales

@@ -1,6 +1,6 @@
 package taskkind
 
-// TaskAllRejected is the kind of task for an activity whose consumer rejects every buyer.
+// TaskAllRejected is the kind of task for an activity whose consumer rejects every buyer, or every buyer of a SKU.
 const TaskAllRejected = "all_rejected"
 
 // table has a row for every kind that the program raises, and each names its closer. Tests demand that. A row KIND/CAUSE

@@ -3,11 +3,16 @@
 package pgstore_test
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/servicehealth"
 )
 
@@ -97,4 +102,44 @@ func TestLastingLocksTellOrdersFromOtherWork(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnotherReplicaDoesNotHideAMissingStandby(t *testing.T) {
+	t.Parallel()
+
+	stack := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
+	url := stacktest.Database(t, stack)
+	admin := connect(t, url)
+	store := open(t, config.Postgres{URL: stacktest.LoginURL(t, stack, url, "seckill_daemon")})
+	connectReplica := func(name string) {
+		settings := admin.Config().Config.Copy()
+		settings.RuntimeParams = map[string]string{"replication": "database", "application_name": name}
+
+		replica, err := pgconn.ConnectConfig(t.Context(), settings)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		t.Cleanup(func() { _ = replica.Close(context.WithoutCancel(t.Context())) })
+	}
+	awaitMissing := func(want bool) {
+		stacktest.Await(t, "the diagnosis has changed", func() bool {
+			found, err := store.LastingLocks(t.Context())
+
+			return err == nil && found.StandbyMissing == want
+		})
+	}
+
+	connectReplica("reports")
+	exec(t, admin, `ALTER SYSTEM SET synchronous_standby_names = 'FIRST 1 (east, west)'`)
+	exec(t, admin, `SELECT pg_reload_conf()`)
+	t.Cleanup(func() { // or dropping the database would wait for the standby
+		for _, sql := range []string{`ALTER SYSTEM RESET synchronous_standby_names`, `SELECT pg_reload_conf()`} {
+			_, _ = admin.Exec(context.WithoutCancel(t.Context()), sql)
+		}
+	})
+	awaitMissing(true)
+
+	connectReplica("west")
+	awaitMissing(false)
 }

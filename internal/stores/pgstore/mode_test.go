@@ -201,6 +201,7 @@ var free = []string{
 
 	// The release limit. An approved release still goes through Fence.
 	"ApproveReleases", "ApprovedReleases", "CountRedisRejections", "DismissedAgo", "RaiseCounts", "RecentClaims", "RecentClaimsOfAll",
+	"CountRejections", "LastOrders", "LastResolvedByOperator", "RejectionsOfSKUs", "SetScopes",
 	"NewestRejections", "LastOrder", "RejectionsSince", "BuyersWithOrders", "RecordRejections", "RecordedRejections", "RecentAnswers", "RecentRedisRejections", "SilentReleases", "CountSilentReleases", "HaltWasApproved",
 
 	// Runs of reconciliations, reports and proposals.

@@ -14,13 +14,17 @@ const maxClaimsScanned = 100_000
 // mayBeOfActivity is a condition on a claim, which need not name its activity.
 const mayBeOfActivity = `(activity_id IS NULL OR activity_id = $1)`
 
-// NewestRejections returns the newest REJECTED claim of each activity within the period, and the newest that names none.
+// unnamedSample is how many of the newest claims that name no SKU are returned. Each must be searched for in every bucket.
+const unnamedSample = 5
+
+// NewestRejections returns the newest REJECTED claim of each SKU within the period, and the newest few that name none.
 func (s *Store) NewestRejections(ctx context.Context, period time.Duration) ([]RecentClaim, error) {
 	return collect(ctx, s, "list the newest rejections", pgx.RowToStructByPos[RecentClaim], `
-		SELECT DISTINCT ON (activity_id) `+recentClaimColumns+` FROM (
-			SELECT `+claimLocation+` FROM seckill.reservation_claim
-			WHERE outcome = 'REJECTED' AND claimed_at > statement_timestamp() - $1::interval ORDER BY claimed_at DESC LIMIT $2) AS c
-		ORDER BY activity_id, claimed_at DESC`, period, maxClaimsScanned/10)
+		SELECT `+recentClaimColumns+` FROM (
+			SELECT *, row_number() OVER (PARTITION BY activity_id, sku_id ORDER BY claimed_at DESC) AS place FROM (
+				SELECT `+claimLocation+` FROM seckill.reservation_claim
+				WHERE outcome = 'REJECTED' AND claimed_at > statement_timestamp() - $1::interval ORDER BY claimed_at DESC LIMIT $2) AS c) AS c
+		WHERE place <= CASE WHEN sku_id IS NULL THEN $3 ELSE 1 END ORDER BY claimed_at DESC`, period, maxClaimsScanned/10, unnamedSample)
 }
 
 const claimLocation = `reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at`

@@ -168,3 +168,16 @@ func (s Tasks) dismissedAgo(ctx context.Context, of reservation.Task, tags []str
 	}
 	return ago, failed("read when tasks were dismissed", err)
 }
+
+// LastResolvedByOperator returns when an operator last resolved a task of the kind in one of the scopes, or the zero time.
+// A decision that a clock has put into the future does not count.
+func (s Tasks) LastResolvedByOperator(ctx context.Context, kind string, scopes []reservation.Scope) (time.Time, error) {
+	var at *time.Time
+
+	err := s.pool.QueryRow(ctx, `
+		SELECT max(decided_at) FROM seckill.manual_task
+		WHERE scope = ANY ($1) AND kind = $2 AND state = 'resolved' AND decided_by IS DISTINCT FROM $3 AND decided_at <= clock_timestamp()`,
+		splitScopes(scopes).tags, kind, actorOf(taskkind.Of(kind).Closer)).Scan(&at)
+
+	return moment(at), failed("read when a task was resolved", err)
+}

@@ -126,3 +126,16 @@ func mergeReports(reports []reservation.TaskReport, several map[trouble]bool) []
 	})
 	return rows
 }
+
+// SetScopes replaces the scopes that the open task of a report lists, and notes that it was seen. If its own scope is
+// not among them, it moves to the first.
+func (s Tasks) SetScopes(ctx context.Context, of reservation.TaskReport, tags []string) error {
+	return s.write(ctx, "list the scopes of a task", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `
+			UPDATE seckill.manual_task
+			SET scopes = $4, scope = CASE WHEN scope = ANY ($4) THEN scope ELSE ($4::text[])[1] END, last_seen_at = clock_timestamp()
+			WHERE (kind, scope, cause) = ($1, $2, $3) AND state = 'open'`, of.Kind, of.Scope, of.Cause, tags)
+
+		return err
+	})
+}

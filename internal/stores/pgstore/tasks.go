@@ -41,7 +41,7 @@ type Task struct {
 	ID          int64
 	Kind        string
 	Scope       string   // a tag, or empty for the whole installation
-	Scopes      []string // those that a gathered task has concerned, up to [maxScopes]
+	Scopes      []string // those that a gathered task has concerned, up to [maxScopes]; or see [Tasks.SetScopes]
 	Cause       string
 	Count       int64 // the most subjects that one report named, or that the sample holds
 	Occurrences int64 // reports since it was opened

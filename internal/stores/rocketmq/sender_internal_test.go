@@ -223,7 +223,11 @@ func TestSendsFollowTheRoute(t *testing.T) {
 func TestOnlyQueuesThatConsumersCanReadGetMessages(t *testing.T) {
 	t.Parallel()
 
-	const writeOnly, readOnly, both = 2, 4, 6
+	const (
+		writeOnly = 2
+		readOnly  = 4
+		both      = 6
+	)
 
 	for name, c := range map[string]struct {
 		queues remoting.RouteQueues

@@ -107,14 +107,14 @@ rejection_storm:
 all_rejected:
   risk: buyers_wait
   title:
-    en: The consumer is rejecting every buyer in an activity
-    zh: 消费者拒绝了该活动的所有用户
+    en: The consumer is rejecting every buyer of a SKU or an activity
+    zh: 消费者拒绝了某个 SKU 或整个活动的所有用户
   means:
     en: >-
-      Since the activity's last order, the consumer has rejected at least 100 buyers over more than a minute. They have no
+      Since the last order of a SKU, or of the whole activity, the consumer has rejected at least 100 of its buyers over more than a minute. They have no
       order for their SKU, and the stock view, if there is one, does not show it as sold out. The consumer may be taking an error, such as a duplicate key, for a reason
       to reject. A wave of bots looks the same. Nothing is halted: their units go back on sale.
-    zh: 自该活动上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
+    zh: 自某个 SKU 或整个活动的上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
   steps:
     - en: Check the consumer's log to see why it is rejecting these buyers. If it is faulty, fix it or roll it back.
       zh: 查看消费者日志，确认拒单原因。如属故障，请修复或回滚。
@@ -123,9 +123,9 @@ all_rejected:
         if it is missing, and approve the task that the daemon then opens about those units. Until then, you can pause the SKU.
       zh: 如果拒单原因是商城已无库存，说明 Redis 在售卖并不存在的库存。若缺少 `seckill.stock_evidence` 视图，请先创建，再批准守护进程随后为这些库存生成的任务。在此之前可以先暂停该 SKU。
     - en: >-
-        The task closes automatically with the activity's next order, or when the activity ends. If no stock is left for another
+        The task closes automatically once each affected SKU has a new order or has ended. If no stock is left for another
         order, close it yourself: `reconciler task resolve {task} --reason "what you found"`.
-      zh: 该活动再有订单生成或活动结束后，任务会自动关闭。如果已无库存、不会再有订单，请手动关闭：`reconciler task resolve {task} --reason "排查结论"`。
+      zh: 每个受影响的 SKU 都再有订单生成或已结束后，任务会自动关闭。如果已无库存、不会再有订单，请手动关闭：`reconciler task resolve {task} --reason "排查结论"`。
     - en: 'If the buyers are bots, dismiss the task for the whole activity: `reconciler task reject {task} --reason "why"`.'
       zh: 如果被拒绝的是机器人，可对整个活动忽略此任务：`reconciler task reject {task} --reason "理由"`。
   wait:
