@@ -78,11 +78,13 @@ func (d *Detector) ReviewAllRejected(ctx context.Context) error {
 
 	for _, id := range slices.Sorted(maps.Keys(reviews)) {
 		v, err := reviews[id].judge(ctx)
-		if err != nil {
+
+		switch {
+		case err != nil:
 			errs = append(errs, fmt.Errorf("check the rejections of activity %s: %w", id, err))
-		} else if v.over {
+		case v.over:
 			over = append(over, *reviews[id].task)
-		} else {
+		default:
 			errs = append(errs, d.keepOpen(ctx, evaluation, v))
 		}
 	}

@@ -76,7 +76,7 @@ func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, sin
 	}
 
 	// Where one search cannot read all runs, each pass begins with others.
-	rand.Shuffle(len(skus), func(i, j int) { skus[i], skus[j] = skus[j], skus[i] })
+	rand.Shuffle(len(skus), func(i, j int) { skus[i], skus[j] = skus[j], skus[i] }) //nolint:gosec // the order is no secret
 
 	var search claimSearch
 

@@ -106,7 +106,7 @@ func (r *rows) suspect(check string, root servicehealth.WaitRoot, buyerWait time
 			root.Name, strings.Join(root.Changed, ", ")), remedy)
 	case root.MayDelayBuyers(buyerWait):
 		r.add(check, Warning, "buyers may be waiting, because "+blocks,
-			"check whether the blocked sessions are the consumer's: `SELECT * FROM pg_stat_activity WHERE PID_OF_HOLDER = ANY (pg_blocking_pids(pid))`. "+
+			"check whether the blocked sessions are the consumer's: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. "+
 				"If so, ask the holder's owner to release the lock. Otherwise it delays no order")
 	case len(root.Waiters) > 0 && root.Cause != servicehealth.WaitAdvisory:
 		r.note(check, blocks+", which delays no waiting buyer")

@@ -59,7 +59,9 @@ var sessionsSQL = usedSQL + `,
 		       max(age(transactionid)) FILTER (WHERE mode = 'ExclusiveLock') AS xid_age,
 		       array_agg(DISTINCT relation::regclass::text)
 		           FILTER (WHERE ours AND mode IN ('RowExclusiveLock', 'RowShareLock') AND relation IN (TABLE shop_tables)) AS changed
-		FROM (SELECT *, (database = (TABLE here) AND relation IN (TABLE used)) IS TRUE AS ours FROM pg_locks WHERE mode <> 'SIReadLock') AS l
+		FROM (SELECT pid, virtualtransaction, granted, waitstart, mode, locktype, transactionid, relation,
+		             (database = (TABLE here) AND relation IN (TABLE used)) IS TRUE AS ours
+		      FROM pg_locks WHERE mode <> 'SIReadLock') AS l
 		GROUP BY 1)
 	SELECT s.pid, s.transaction, CASE WHEN s.waits THEN '' ELSE ` + pgsession.NameSQL("s.pid") + ` END, coalesce(a.application_name, ''),
 	       CASE WHEN s.waits THEN pg_blocking_pids(s.pid) END,

@@ -21,7 +21,7 @@ const unnamedSample = 5
 func (s *Store) NewestRejections(ctx context.Context, period time.Duration) ([]RecentClaim, error) {
 	return collect(ctx, s, "list the newest rejections", pgx.RowToStructByPos[RecentClaim], `
 		SELECT `+recentClaimColumns+` FROM (
-			SELECT *, row_number() OVER (PARTITION BY activity_id, sku_id ORDER BY claimed_at DESC) AS place FROM (
+			SELECT `+claimLocation+`, row_number() OVER (PARTITION BY activity_id, sku_id ORDER BY claimed_at DESC) AS place FROM (
 				SELECT `+claimLocation+` FROM seckill.reservation_claim
 				WHERE outcome = 'REJECTED' AND claimed_at > statement_timestamp() - $1::interval ORDER BY claimed_at DESC LIMIT $2) AS c) AS c
 		WHERE place <= CASE WHEN sku_id IS NULL THEN $3 ELSE 1 END ORDER BY claimed_at DESC`, period, maxClaimsScanned/10, unnamedSample)

@@ -37,7 +37,7 @@ func (s *Store) RejectionsOfSKUs(ctx context.Context, activityID string, since m
 
 	from := func(order string) string {
 		return `SELECT ` + claimLocation + ` FROM (
-			SELECT c.*, row_number() OVER (PARTITION BY run.sku ORDER BY claimed_at ` + order + `) AS place
+			SELECT ` + claimLocation + `, row_number() OVER (PARTITION BY run.sku ORDER BY claimed_at ` + order + `) AS place
 			FROM (SELECT ` + claimLocation + ` FROM seckill.reservation_claim
 			      WHERE outcome = 'REJECTED' AND claimed_at > (SELECT min(t) FROM unnest($3::timestamptz[]) AS t) ORDER BY claimed_at ` + order + ` LIMIT $4) AS c
 			JOIN unnest($2::text[], $3::timestamptz[]) AS run (sku, since) ON run.sku = coalesce(sku_id, '') AND claimed_at > run.since

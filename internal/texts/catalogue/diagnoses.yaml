@@ -53,7 +53,7 @@ check the consumer's log for lock or statement timeouts, and ask that session's 
 '{session} holds a lock outside the order and stock views (blocked sessions: {n})': '{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）'
 'buyers may be waiting, because {session} holds a lock outside the order and stock views (blocked sessions: {n})': 用户可能正在等待，原因：{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）
 '{lock}, which delays no waiting buyer': '{lock}，没有用户因此等待'
-'check whether the blocked sessions are the consumer''s: `SELECT * FROM pg_stat_activity WHERE PID_OF_HOLDER = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请确认被阻塞的会话是否属于消费者：`SELECT * FROM pg_stat_activity WHERE PID_OF_HOLDER = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
+'check whether the blocked sessions are the consumer''s: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请确认被阻塞的会话是否属于消费者：`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
 '{session} holds an advisory lock, and has no open transaction': '{session} 持有咨询锁，且没有未提交的事务'
 ask its owner to release the lock with `pg_advisory_unlock`. Restarting or adding consumers does not help: 请让其使用者用 `pg_advisory_unlock` 释放该锁。重启或增加消费者没有用
 no order can commit, because a synchronous standby is not connected: 同步备库未连接，所有订单都无法提交
