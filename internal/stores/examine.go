@@ -51,10 +51,25 @@ func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.St
 		more(store, found)
 	}
 
-	if !found.Locks.Block() { // one may have been taken since
-		found.Locks, _ = store.LastingLocks(ctx)
-	}
+	found.Locks = refreshLocks(ctx, found.Locks, store.LastingLocks)
+
 	return found
+}
+
+// refreshLocks looks for a lock that was taken since the first reading. If it is cut short, the first findings stand.
+func refreshLocks(ctx context.Context, first servicehealth.Locks, read func(context.Context) (servicehealth.Locks, error)) servicehealth.Locks {
+	if first.Block() {
+		return first
+	}
+
+	second, err := read(ctx)
+	if err != nil {
+		first.Tables = second.Tables // the first reading had none, and these are known early
+
+		return first
+	}
+
+	return second
 }
 
 // ExamineRocketMQ asks every name server and broker how it is set up. An error means wrong settings.
