@@ -24,7 +24,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	var nodesErr error
 	var scripts, keys, sanityCheckRows []Row
 	var postgres servicehealth.Postgres
-	buyerWait := unknownWait
+	buyerWait := servicehealth.UnknownWait
 	routes := c.RocketMQ.Routed()
 	messages, messagesErrs := make([]servicehealth.RocketMQ, len(routes)), make([]error, len(routes))
 	popSeen := make([]string, len(routes))

@@ -53,7 +53,11 @@ func (r *rows) waits(check string, locks servicehealth.Locks, buyerWait time.Dur
 		holdsTable := slices.ContainsFunc(locks.Tables, func(lock servicehealth.TableLock) bool { return lock.PID == root.PID })
 
 		switch victim := root.Cause.RootIsVictim(); {
-		case victim && (named[root.Cause] || !victimDelaysOrders(root, buyerWait)):
+		case victim && named[root.Cause]:
+		case victim && !victimDelaysOrders(root, buyerWait):
+			if mayBeElection(root, buyerWait) {
+				suspects.note(check, describeElection(root))
+			}
 		case holdsTable && !victim: // the table's row names it
 		case victim || root.Proven:
 			named[root.Cause] = true
@@ -92,7 +96,7 @@ func (r *rows) blocker(check string, root servicehealth.WaitRoot) {
 
 // suspect judges a root that is not known to block an order. It gets a warning only while buyers wait, and nobody is told to end it.
 func (r *rows) suspect(check string, root servicehealth.WaitRoot, buyerWait time.Duration) {
-	blocks := fmt.Sprintf("%s holds a lock outside the order and stock views (blocked sessions: %d)", root.Name, len(root.Waiters))
+	blocks := describeOutsideLock(root)
 
 	remedy := "check the consumer's log for lock or statement timeouts, and ask that session's owner to commit or roll back. " +
 		"Restarting or adding consumers does not release its locks"
@@ -108,11 +112,26 @@ func (r *rows) suspect(check string, root servicehealth.WaitRoot, buyerWait time
 		r.add(check, Warning, "buyers may be waiting, because "+blocks,
 			"check whether the blocked sessions are the consumer's: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. "+
 				"If so, ask the holder's owner to release the lock. Otherwise it delays no order")
+	case mayBeElection(root, buyerWait):
+		r.note(check, describeElection(root))
 	case len(root.Waiters) > 0 && root.Cause != servicehealth.WaitAdvisory:
 		r.note(check, blocks+", which delays no waiting buyer")
 	case root.Writes && root.State == "":
 		r.note(check, root.Name+" has a long write transaction that blocks nobody, and this login cannot see whether it is waiting")
 	}
+}
+
+// mayBeElection reports whether doctor cannot tell the waits behind a root from a leader election.
+func mayBeElection(root servicehealth.WaitRoot, buyerWait time.Duration) bool {
+	return root.OnlyAdvisory && buyerWait == servicehealth.UnknownWait
+}
+
+func describeElection(root servicehealth.WaitRoot) string {
+	return describeOutsideLock(root) + ", which is advisory as in a leader election, and doctor cannot tell whether it delays a buyer"
+}
+
+func describeOutsideLock(root servicehealth.WaitRoot) string {
+	return fmt.Sprintf("%s holds a lock outside the order and stock views (blocked sessions: %d)", root.Name, len(root.Waiters))
 }
 
 const (

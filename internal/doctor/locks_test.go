@@ -155,6 +155,48 @@ func TestASuspectIsNamedOnlyWhileBuyersWait(t *testing.T) {
 	}
 }
 
+func TestAnAdvisoryWaitIsOnlyNotedIfTheBuyersWaitIsUnknown(t *testing.T) {
+	leader := func(transaction, state string) servicehealth.Session {
+		return servicehealth.Session{PID: 1, Transaction: transaction, Name: "pid 1", State: state, OutsideTransaction: state == "idle"}
+	}
+	waiter := func(pid, by int32, advisory bool) servicehealth.Session {
+		s := blocked(pid, by)
+		s.Unproven = true
+		s.Waited = 72 * time.Hour
+		s.AwaitsAdvisory = advisory
+
+		return s
+	}
+	standby := waiter(2, 1, true)
+	order := blocked(2, 1)
+	order.AwaitsAdvisory = true
+
+	for name, c := range map[string]struct {
+		first, last sessions // last defaults to first
+		want        State
+	}{
+		"a leader election":           {first: sessions{leader("a", "idle"), standby}, want: OK},
+		"a leader with a transaction": {first: sessions{leader("a", "idle in transaction"), standby}, want: OK},
+		"a leader that runs jobs":     {first: sessions{leader("a", "active"), standby}, last: sessions{leader("b", "active"), standby}, want: OK},
+		"a wait for a row":            {first: sessions{leader("a", "idle in transaction"), waiter(2, 1, false)}, want: Warning},
+		"a row behind the standby":    {first: sessions{leader("a", "idle"), standby, waiter(3, 2, false)}, want: Warning},
+		"an order behind an advisory": {first: sessions{leader("a", "idle"), order}, want: Warning},
+	} {
+		if c.last == nil {
+			c.last = c.first
+		}
+
+		var r rows
+
+		r.locks(servicehealth.Postgres{LongestBuyerWait: servicehealth.UnknownWait, Locks: servicehealth.Locks{Roots: servicehealth.WaitRoots(c.first, c.last)}})
+
+		warnings := warningsOf(t, r.list)
+		if len(r.list) != 1 || r.list[0].State != c.want || strings.Contains(warnings, "pg_terminate_backend") {
+			t.Errorf("%s: %+v, want one row that is %s", name, r.list, c.want)
+		}
+	}
+}
+
 // warningsOf joins the texts of the warnings, and checks that all rows are translated.
 func warningsOf(t *testing.T, list []Row) string {
 	t.Helper()

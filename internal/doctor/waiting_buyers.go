@@ -2,32 +2,29 @@ package doctor
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
-
-// unknownWait stands for buyers who may have waited for any length of time.
-const unknownWait = time.Duration(math.MaxInt64)
 
 // longestBuyerWait returns 0 only if no buyer is waiting. It asks Redis unless the daemon has looked lately.
 func longestBuyerWait(ctx context.Context, c config.Redis, store *pgstore.Store) time.Duration {
 	seen, age, err := store.ObservedWaits(ctx)
 	if err != nil || seen == nil {
 		if mayHaveUndecided(ctx, c, store) {
-			return unknownWait
+			return servicehealth.UnknownWait
 		}
 
 		return 0
 	}
 
 	if seen.Delivered > 0 { // a POP consumer that hangs on them looks the same as one that has finished
-		return unknownWait
+		return servicehealth.UnknownWait
 	}
 
 	var longest time.Duration

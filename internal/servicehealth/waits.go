@@ -2,6 +2,7 @@ package servicehealth
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ type Session struct {
 	// Unproven is set if it is involved only by its login, which could create orders but may serve other work too.
 	Unproven bool
 	Waited   time.Duration // for the lock that it awaits
+
+	AwaitsAdvisory bool // the lock that it awaits is an advisory one
 
 	OutsideTransaction bool     // so it holds only advisory locks
 	Changed            []string // the order and stock tables in which its transaction has written or locked rows
@@ -60,14 +63,23 @@ type WaitRoot struct {
 
 	Proven       bool          // one of the waiters is known to work on orders, or for the daemon
 	ShortestWait time.Duration // of the waiters
+	OnlyAdvisory bool          // it has waiters, and all of them await advisory locks
 }
+
+// UnknownWait stands for buyers who may have waited for any length of time, or not at all.
+const UnknownWait = time.Duration(math.MaxInt64)
 
 // clockSlack allows for the time between measuring how long buyers wait and how long sessions do.
 const clockSlack = 10 * time.Second
 
 // MayDelayBuyers reports whether one of the waiters could be working on the order of a buyer who waits. Such a session
-// began to wait after its buyer did, unlike the loser of a leader election.
+// began to wait after its buyer did, unlike the loser of a leader election. Without the buyers' wait, only the kind of
+// lock tells them apart.
 func (r WaitRoot) MayDelayBuyers(longestBuyerWait time.Duration) bool {
+	if longestBuyerWait == UnknownWait && r.OnlyAdvisory {
+		return false
+	}
+
 	return len(r.Waiters) > 0 && longestBuyerWait > 0 && r.ShortestWait-clockSlack <= longestBuyerWait
 }
 
@@ -174,6 +186,7 @@ func rootOf(s Session, behind map[int32][]Session) WaitRoot {
 	for i, waiter := range waitersOf(s.PID, behind) {
 		root.Waiters = append(root.Waiters, waiter.PID)
 		root.Proven = root.Proven || !waiter.Unproven
+		root.OnlyAdvisory = waiter.AwaitsAdvisory && (i == 0 || root.OnlyAdvisory)
 
 		if i == 0 || waiter.Waited < root.ShortestWait {
 			root.ShortestWait = waiter.Waited

@@ -52,6 +52,7 @@ var sessionsSQL = usedSQL + `,
 	shop_tables AS (SELECT oid FROM pg_class WHERE oid IN (TABLE used) AND relkind IN ('r', 'p') AND relnamespace <> to_regnamespace('seckill')),
 	sessions AS (
 		SELECT coalesce(pid, 0) AS pid, min(virtualtransaction) AS transaction, bool_or(NOT granted) AS waits, min(waitstart) AS waiting_since,
+		       bool_or(locktype = 'advisory' AND NOT granted) AS awaits_advisory,
 		       bool_or(ours AND (mode <> 'AccessShareLock' OR NOT granted)) AS uses,
 		       bool_or(ours AND mode = 'RowExclusiveLock') AS writes,
 		       bool_or(ours AND mode = 'ShareUpdateExclusiveLock') AS maintains,
@@ -68,7 +69,7 @@ var sessionsSQL = usedSQL + `,
 	       (s.waits AND NOT s.maintains AND a.datid = (TABLE here) AND a.application_name !~ '^reconciler-(lease|lock|doctor)'
 	        AND (s.uses OR EXISTS (SELECT FROM used WHERE has_table_privilege(a.usesysid, used.oid, 'INSERT')))) IS TRUE,
 	       s.writes AND NOT s.maintains AND NOT s.waits,
-	       (s.uses OR a.application_name ~ '^reconciler') IS NOT TRUE, coalesce(clock_timestamp() - s.waiting_since, '0'),
+	       (s.uses OR a.application_name ~ '^reconciler') IS NOT TRUE, coalesce(clock_timestamp() - s.waiting_since, '0'), s.awaits_advisory,
 	       NOT s.in_transaction, CASE WHEN s.xid_age IS NOT NULL AND NOT s.maintains THEN s.changed[:5] END, coalesce(s.xid_age, 0),
 	       coalesce(nullif(a.state, 'disabled'), ''), coalesce(a.wait_event_type, ''), coalesce(a.wait_event, '')
 	FROM sessions AS s LEFT JOIN pg_stat_activity AS a USING (pid)`

@@ -52,6 +52,7 @@ this session is itself waiting, so resolve the wait that the other rows name: �
 check the consumer's log for lock or statement timeouts, and ask that session's owner to commit or roll back. Restarting or adding consumers does not release its locks: 请检查消费者日志中是否有锁超时或语句超时，并请该会话的使用者提交或回滚。重启或增加消费者不会释放它的锁
 '{session} holds a lock outside the order and stock views (blocked sessions: {n})': '{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）'
 'buyers may be waiting, because {session} holds a lock outside the order and stock views (blocked sessions: {n})': 用户可能正在等待，原因：{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）
+'{lock}, which is advisory as in a leader election, and doctor cannot tell whether it delays a buyer': '{lock}。这是咨询锁，常用于选主，doctor 无法判断是否有用户因此等待'
 '{lock}, which delays no waiting buyer': '{lock}，没有用户因此等待'
 'check whether the blocked sessions are the consumer''s: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请确认被阻塞的会话是否属于消费者：`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
 '{session} holds an advisory lock, and has no open transaction': '{session} 持有咨询锁，且没有未提交的事务'
