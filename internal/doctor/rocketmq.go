@@ -263,6 +263,11 @@ func (r *rows) unreadableQueues(b servicehealth.Broker, topic string) {
 	cause := fmt.Sprintf("topic %s has %d write queues, but only %d read queues", topic, queues.Writable, queues.Readable)
 	remedy := fmt.Sprintf("raise the read queues: `mqadmin updateTopic -n NAME_SERVER -b %s -t %s -r %d -w %d -p 6`", addr, topic, queues.Writable, queues.Writable)
 
+	if queues.WriteOnly {
+		cause = fmt.Sprintf("the permission of topic %s is write-only", topic)
+		remedy = fmt.Sprintf("allow reading: `mqadmin updateTopicPerm -n NAME_SERVER -b %s -t %s -p 6`", addr, topic)
+	}
+
 	switch {
 	case queues.Messages > 0 || queues.Readable == 0:
 		r.add(check, Broken, fmt.Sprintf("%s, so buyers may be waiting (messages that no consumer can read: %d)", cause, queues.Messages), remedy)

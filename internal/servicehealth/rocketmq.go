@@ -74,6 +74,7 @@ type Broker struct {
 // UnreadableQueues describes a broker on which the order topic takes messages in queues that no consumer may read.
 type UnreadableQueues struct {
 	Readable, Writable int32
+	WriteOnly          bool  // the topic's permission is the cause, whatever its number of read queues
 	Messages           int64 // that wait in the unreadable queues
 	Err                error // why they could not all be counted
 }

@@ -40,10 +40,15 @@ type topicRoute struct {
 	queues   map[string]int32  // broker name → queues of the topic
 	writable map[string]int32  // broker name → those that take messages
 	readable map[string]int32  // broker name → those that consumers may read
+
+	forbidsReads map[string]bool // broker name → a name server says that the topic's permission does
 }
 
 func newTopicRoute() topicRoute {
-	return topicRoute{masters: map[string]string{}, queues: map[string]int32{}, writable: map[string]int32{}, readable: map[string]int32{}}
+	return topicRoute{
+		masters: map[string]string{}, queues: map[string]int32{}, writable: map[string]int32{}, readable: map[string]int32{},
+		forbidsReads: map[string]bool{},
+	}
 }
 
 // deliverable is how many of a broker's queues take messages that a consumer can then read.
@@ -112,6 +117,7 @@ func (r *topicRoute) add(route remoting.Route) {
 		r.queues[q.Broker] = max(r.queues[q.Broker], q.ReadQueues, q.WriteQueues)
 		r.writable[q.Broker] = max(r.writable[q.Broker], q.Writable())
 		r.readable[q.Broker] = max(r.readable[q.Broker], q.Readable())
+		r.forbidsReads[q.Broker] = r.forbidsReads[q.Broker] || q.ForbidsReads()
 	}
 }
 

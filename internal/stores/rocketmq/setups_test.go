@@ -102,6 +102,16 @@ func TestTooFewReadQueuesAreNamed(t *testing.T) {
 	b.want(reservation.MessagePending, "", stranded)
 }
 
+func TestAWriteOnlyOrderTopicIsNamed(t *testing.T) {
+	t.Parallel()
+
+	b := onNewTopic(t, 4)
+	b.updateTopic(b.stack.Brokers()[0], b.cfg.Topic, 4, 4, writeOnly)
+	stacktest.Await(t, "the route has changed", func() bool { return b.evidence.Examine(t.Context()).Brokers[0].Unreadable != nil })
+
+	b.wantDoctor("read-queues", doctor.Broken, "is write-only", "updateTopicPerm", "-p 6")
+}
+
 // Brokers up to 4.9.1 made the dead-letter topic write-only.
 func TestAWriteOnlyDeadLetterTopicIsNamed(t *testing.T) {
 	t.Parallel()

@@ -25,6 +25,8 @@ func (e *Evidence) examineUnreadableQueues(ctx context.Context, b servicehealth.
 		return nil
 	}
 
+	found.WriteOnly = found.Readable == 0 && route.forbidsReads[b.Name]
+
 	peer := e.cfg.brokerPeer(b.Name, b.Addr)
 	defer peer.Close()
 

@@ -294,11 +294,11 @@ queue_missing:
         then treated as lost.
       zh: 仅当这些队列确已无法恢复时，才执行 `reconciler broker forget NAME --lost-queues`，其中的消息将按丢失处理。
 queue_unreadable:
-  en: the topic has more write queues than read queues, so consumers cannot read some of its messages
-  zh: Topic 的写队列多于读队列，部分消息无法被消费
+  en: the topic is write-only or has more write queues than read queues, so consumers cannot read all of its messages
+  zh: Topic 的权限为只写，或写队列多于读队列，有消息无法被消费
   steps:
-    - en: Raise the topic's read queues to the number of its write queues. `reconciler doctor` shows the command for each broker.
-      zh: 把 Topic 的读队列数调到与写队列数相同。`reconciler doctor` 会给出每个 Broker 的命令。
+    - en: Set the topic's permission to 6, and give it as many read queues as write queues. `reconciler doctor` shows the command for each broker.
+      zh: 把 Topic 的权限设为 6，并把读队列数调到与写队列数相同。`reconciler doctor` 会给出每个 Broker 的命令。
 master_missing:
   en: a broker has no master, and its replica may be missing messages
   zh: Broker 主节点不在，从节点的消息可能不全

@@ -425,6 +425,8 @@ check the broker's log: 请查看 Broker 的日志
 '{cause}, and the messages in the others could not be counted: {error}': '{cause}，且无法统计其余队列中的消息：{error}'
 '{cause}. The daemon and the gateway service avoid the others, but a gateway of your own would strand its messages there': '{cause}。守护进程和网关服务会避开其余队列，但自建网关发往那里的消息将无人消费'
 'raise the read queues: `mqadmin updateTopic -n NAME_SERVER -b {addr} -t {topic} -r {read} -w {write} -p 6`': 请增加读队列数：`mqadmin updateTopic -n NAME_SERVER -b {addr} -t {topic} -r {read} -w {write} -p 6`
+'the permission of topic {topic} is write-only': Topic {topic} 的权限为只写
+'allow reading: `mqadmin updateTopicPerm -n NAME_SERVER -b {addr} -t {topic} -p 6`': 请开放读权限：`mqadmin updateTopicPerm -n NAME_SERVER -b {addr} -t {topic} -p 6`
 'nobody may read the write-only {topics}: expired reservations wait and keep their units': '{topics} 是只写的，无法读取：过期预占会一直等待并占用库存'
 the order, retry, delay and dead-letter topics can be read: 订单、重试、延迟和死信 Topic 均可读取
 'the group''s offset lies beyond the end of {queues}: the consumer may skip orders, and their reservations wait': 消费组的位点超出了 {queues} 的末尾：消费者可能漏单，相应的预占只能等待

@@ -213,12 +213,18 @@ func (q RouteQueues) Writable() int32 {
 
 // Readable is how many of the queues consumers may read. Like the writable ones, they are numbered from 0.
 func (q RouteQueues) Readable() int32 {
-	const mayRead = 1 << 2
-	if q.Perm&mayRead == 0 {
+	if q.ForbidsReads() {
 		return 0
 	}
 
 	return q.ReadQueues
+}
+
+// ForbidsReads reports whether the topic's permission keeps consumers from all of its queues.
+func (q RouteQueues) ForbidsReads() bool {
+	const mayRead = 1 << 2
+
+	return q.Perm&mayRead == 0
 }
 
 // RouteBroker is one broker name with its instances' addresses by id.
