@@ -226,7 +226,12 @@ func (r *rejectionReview) stillAffected(ctx context.Context) (affected map[strin
 
 	// When the task was last seen, its SKUs had been without an order for longer than rejectingFor. Looking back so far
 	// finds an order that was committed during that pass.
-	orders, err := r.Postgres.LastOrders(ctx, r.id, slices.Collect(maps.Keys(affected)), r.task.LastSeenAt.Add(-rejectingFor))
+	since := map[string]time.Time{}
+	for sku := range affected {
+		since[sku] = r.task.LastSeenAt.Add(-rejectingFor)
+	}
+
+	orders, err := r.Postgres.LastOrders(ctx, r.id, since)
 	for sku := range orders.Last {
 		delete(affected, sku)
 	}
@@ -239,6 +244,11 @@ func (r *rejectionReview) rejectedBuyers(ctx context.Context, listed map[string]
 	skus := slices.DeleteFunc(slices.Collect(maps.Keys(r.rejecting)), func(sku string) bool { return listed[sku] != "" })
 	if len(skus) == 0 {
 		return nil, nil
+	}
+
+	known, err := r.operatorKnows(ctx, r.id, pgstore.ScopesOf(r.buckets))
+	if err != nil || known {
+		return nil, err
 	}
 
 	since, err := r.countsFrom(ctx)

@@ -101,12 +101,14 @@ func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, sin
 func (r *rejectionReview) runsSinceOrder(ctx context.Context, skus []string, since time.Time) (map[string][]pgstore.RecentClaim, error) {
 	counts, err := r.Postgres.CountRejections(ctx, r.id, since)
 
-	skus = slices.DeleteFunc(slices.Clone(skus), func(sku string) bool { return counts[sku]+counts[pgstore.NoSKU] < rejectedBuyersToFire })
+	skus = slices.DeleteFunc(slices.Clone(skus), func(sku string) bool {
+		return counts[sku].Claims+counts[pgstore.NoSKU].Claims < rejectedBuyersToFire
+	})
 	if err != nil || len(skus) == 0 {
 		return nil, err
 	}
 
-	orders, err := r.Postgres.LastOrders(ctx, r.id, skus, since)
+	orders, err := r.Postgres.LastOrders(ctx, r.id, rejectingSince(counts, skus))
 	if err != nil {
 		return nil, err
 	}
@@ -131,6 +133,23 @@ func (r *rejectionReview) runsSinceOrder(ctx context.Context, skus []string, sin
 	}
 
 	return runs, err
+}
+
+// rejectingSince returns when each SKU's rejections may have begun. An earlier order cannot change the verdict.
+func rejectingSince(counts map[string]pgstore.RejectionCount, skus []string) map[string]time.Time {
+	unnamed := counts[pgstore.NoSKU]
+	since := map[string]time.Time{}
+
+	for _, sku := range skus {
+		own := counts[sku]
+		since[sku] = own.Since
+
+		if own.Claims == 0 || (unnamed.Claims > 0 && unnamed.Since.Before(own.Since)) {
+			since[sku] = unnamed.Since
+		}
+	}
+
+	return since
 }
 
 // withYounger adds those of the other claims that are younger than age, and returns the newest first.
@@ -160,14 +179,10 @@ func rejectionsBySKU(rejections []rejection) map[string][]rejection {
 	return grouped
 }
 
-// unexplainedOf reads the rejections that count, newest first. None does if the operator knows already.
+// unexplainedOf reads the rejections that count, newest first.
 func (r *rejectionReview) unexplainedOf(ctx context.Context, search *claimSearch) ([]rejection, error) {
 	if len(search.refs) == 0 {
 		return nil, nil
-	}
-
-	if known, err := r.operatorKnows(ctx, r.id, pgstore.ScopesOf(r.buckets)); err != nil || known {
-		return nil, err
 	}
 
 	rejections, err := r.readRejections(ctx, search)

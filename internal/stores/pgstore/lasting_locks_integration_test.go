@@ -100,6 +100,10 @@ func TestLastingLocksTellOrdersFromOtherWork(t *testing.T) {
 			if root.Cause != c.cause || root.Proven != c.proven || !slices.Equal(root.Changed, c.changed) || (root.ShortestWait > 0) != (c.queued != "") {
 				t.Errorf("the root is %+v", root)
 			}
+
+			if root.OnlyAdvisory != (c.queued != "") {
+				t.Errorf("its waiters await only advisory locks: %t", root.OnlyAdvisory)
+			}
 		})
 	}
 }

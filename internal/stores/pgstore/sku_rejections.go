@@ -12,18 +12,30 @@ import (
 // NoSKU is the key of the claims that name no SKU.
 const NoSKU = ""
 
+// A RejectionCount describes the REJECTED claims of one SKU.
+type RejectionCount struct {
+	SKUID  string
+	Claims int
+	Since  time.Time // all of them are later
+}
+
 // CountRejections counts by SKU the REJECTED claims since that time that may be the activity's.
-func (s *Store) CountRejections(ctx context.Context, activityID string, since time.Time) (map[string]int, error) {
-	var counts map[string]int
+func (s *Store) CountRejections(ctx context.Context, activityID string, since time.Time) (map[string]RejectionCount, error) {
+	// If the scan reaches its limit, older claims may exist.
+	counts, err := collect(ctx, s, "count the rejections of each SKU", pgx.RowToStructByPos[RejectionCount], `
+		WITH scanned AS (
+			SELECT activity_id, sku_id, claimed_at FROM seckill.reservation_claim
+			WHERE outcome = 'REJECTED' AND claimed_at > $2::timestamptz ORDER BY claimed_at DESC LIMIT $3::bigint)
+		SELECT coalesce(sku_id, ''), count(*),
+		       CASE WHEN (SELECT count(*) FROM scanned) < $3 THEN min(claimed_at) - interval '1 microsecond' ELSE $2 END
+		FROM scanned WHERE `+mayBeOfActivity+` GROUP BY 1`, activityID, since, maxClaimsScanned)
 
-	err := s.pool.QueryRow(ctx, `
-		SELECT coalesce(jsonb_object_agg(sku, n), '{}') FROM (
-			SELECT coalesce(sku_id, '') AS sku, count(*) AS n FROM (
-				SELECT activity_id, sku_id FROM seckill.reservation_claim
-				WHERE outcome = 'REJECTED' AND claimed_at > $2 ORDER BY claimed_at DESC LIMIT $3) AS c
-			WHERE `+mayBeOfActivity+` GROUP BY 1) AS counts`, activityID, since, maxClaimsScanned).Scan(&counts)
+	bySKU := map[string]RejectionCount{}
+	for _, count := range counts {
+		bySKU[count.SKUID] = count
+	}
 
-	return counts, failed("count the rejections of each SKU", err)
+	return bySKU, err
 }
 
 // RejectionsOfSKUs lists the first n and the last n REJECTED claims of each SKU since its time, newest first. One of the SKUs may be [NoSKU].
@@ -65,13 +77,20 @@ type SKUOrders struct {
 // firstOrdersScanned is enough to find the SKUs that sell. The search widens tenfold until it has found all.
 const firstOrdersScanned = maxClaimsScanned / 100
 
-// LastOrders searches back to since for the newest order of each of the SKUs. Its queries do not grow in number with them.
-func (s *Store) LastOrders(ctx context.Context, activityID string, skus []string, since time.Time) (SKUOrders, error) {
-	for limit := firstOrdersScanned; ; limit *= 10 {
-		found, err := s.lastOrdersAmong(ctx, activityID, since, limit)
+// LastOrders searches for the newest order of each SKU, back to that SKU's time. Its queries do not grow in number with the SKUs.
+func (s *Store) LastOrders(ctx context.Context, activityID string, since map[string]time.Time) (SKUOrders, error) {
+	if len(since) == 0 {
+		return SKUOrders{}, nil
+	}
 
-		lacksOne := slices.ContainsFunc(skus, func(sku string) bool { return found.Last[sku].IsZero() })
-		if err != nil || !lacksOne || found.SearchedTo.Equal(since) || limit >= maxClaimsScanned {
+	skus := slices.Collect(maps.Keys(since))
+	earliest := slices.MinFunc(slices.Collect(maps.Values(since)), time.Time.Compare)
+
+	for limit := firstOrdersScanned; ; limit *= 10 {
+		found, err := s.lastOrdersAmong(ctx, activityID, earliest, limit)
+
+		lacksOne := slices.ContainsFunc(skus, func(sku string) bool { return found.Last[sku].IsZero() && found.SearchedTo.After(since[sku]) })
+		if err != nil || !lacksOne || limit >= maxClaimsScanned {
 			return found, err
 		}
 	}
