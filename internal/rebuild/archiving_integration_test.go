@@ -18,7 +18,7 @@ import (
 )
 
 // afterOrderReads is a tracer that calls itself after each statement that has read the order view.
-type afterOrderReads func()
+type afterOrderReads func(sql string)
 
 type statementKey struct{}
 
@@ -28,20 +28,21 @@ func (afterOrderReads) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pg
 
 func (do afterOrderReads) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryEndData) {
 	if sql, _ := ctx.Value(statementKey{}).(string); strings.Contains(sql, "seckill.order_evidence") {
-		do()
+		do(sql)
 	}
 }
 
 // interleave makes the next rebuild run a statement of the shop between its own readings of the orders, until it has a plan.
-func (s *shop) interleave(statement string) {
+// Only the readings that contain the given text count.
+func (s *shop) interleave(after, statement string) {
 	s.t.Helper()
 
 	var planned atomic.Bool
 	var oneAtATime sync.Mutex
 	c := s.daemon.Config()
 	store, err := pgstore.Open(s.ctx, c.Postgres, func(conn *pgx.ConnConfig) {
-		conn.Tracer = afterOrderReads(func() {
-			if planned.Load() {
+		conn.Tracer = afterOrderReads(func(sql string) {
+			if planned.Load() || !strings.Contains(sql, after) {
 				return
 			}
 
@@ -89,9 +90,31 @@ func TestAnOrderThatLeavesTheViewDuringARebuildKeepsItsUnit(t *testing.T) {
 			s.sell(mug, 8)
 			s.lose(tee, mug)
 
-			s.interleave(statement)
+			s.interleave("", statement)
 			s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
 			s.wantStock("ACTIVE 2/10, ACTIVE 2/10", tee, mug)
 		})
 	}
+}
+
+func TestAListedOrderKeepsItsUnitAlthoughItsClaimNamesNoSKU(t *testing.T) {
+	t.Parallel()
+
+	const inTheSnapshot = "activity_id = $1 AND sku_id IS NOT NULL"
+
+	s := newShop(t)
+	tee := s.create("tee", 1)[0]
+	mug := s.create("mug", 1)[0]
+	s.sell(tee, 8)
+	s.sell(mug, 5)
+	s.exec(`DROP VIEW seckill.stock_evidence;
+		ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row;
+		UPDATE seckill.reservation_claim SET activity_id = NULL, sku_id = NULL, activity_version = NULL, bucket_id = NULL;
+		ALTER TABLE seckill.reservation_claim ENABLE ALWAYS TRIGGER guard_row`)
+	s.lose(tee, mug)
+
+	s.interleave(inTheSnapshot, `DELETE FROM shop.orders`)
+	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
+	s.wantRows(0, `shop.orders`)
+	s.wantStock("ACTIVE 2/10, ACTIVE 5/10", tee, mug)
 }

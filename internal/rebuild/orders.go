@@ -1,12 +1,14 @@
 package rebuild
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -84,6 +86,7 @@ type skuOrders struct {
 
 	reading  *stockcount.SKUReading
 	versions map[int64]*Version
+	unnamed  map[string]pgstore.OrderPlace // see [pgstore.SoldReservations]
 }
 
 func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
@@ -120,7 +123,7 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 		own := ids[i]
 		ids[i] = nil // the holders take their place in memory
 
-		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID]}.read(ctx, own)
+		return skuOrders{Rebuilder: b, reading: stockcount.NewReading(sku), versions: planned[sku.SKUID], unnamed: sold.Unnamed}.read(ctx, own)
 	})
 	if err != nil {
 		return err
@@ -192,6 +195,9 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 	if err != nil {
 		return err
 	}
+
+	s.placeArchived(records)
+
 	orders := s.ordersOf(ids, records)
 	if err := s.allocator.Counter().FindVersions(ctx, s.reading, orders); err != nil {
 		return err
@@ -220,6 +226,23 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 		}
 	}
 	return s.refuseSurvivors(ctx, lost)
+}
+
+// placeArchived completes the claims of the orders that have left the view since they were listed.
+func (s skuOrders) placeArchived(records map[string]reservation.Record) {
+	for id, record := range records {
+		place, listed := s.unnamed[id]
+		if !listed || record.Claim == nil || len(record.Orders) > 0 {
+			continue
+		}
+
+		claim := record.Claim
+		claim.ActivityID = cmp.Or(claim.ActivityID, s.reading.SKU.ActivityID)
+		claim.SKUID = cmp.Or(claim.SKUID, place.SKUID)
+		claim.UserID = cmp.Or(claim.UserID, place.UserID)
+		claim.Version = purchase.KnownOr(claim.Version, place.Version)
+		claim.Bucket = purchase.KnownOr(claim.Bucket, place.Bucket)
+	}
 }
 
 // ordersOf returns the orders of the SKU. One with an invalid id is left to the verification.

@@ -129,10 +129,20 @@ func (s Registry) OnceLost(ctx context.Context) ([]RegisteredScope, error) {
 		reservation.TaskConfigMissing)
 }
 
-// SoldReservations are an activity's reservations that have or had an order, at one instant. Both maps are by SKU.
+// SoldReservations are an activity's reservations that have or had an order, at one instant. The lists are by SKU.
 type SoldReservations struct {
 	Ordered      map[string][]string // the view shows their orders
 	WithoutOrder map[string][]string // their ORDER claims name the SKU, but the order is gone or now names another
+
+	// Unnamed has, by reservation, those of Ordered whose claims lack the activity or the SKU. Once such an order is
+	// archived, nothing else tells whose unit it holds.
+	Unnamed map[string]OrderPlace
+}
+
+// An OrderPlace is what an order says about its unit. Version and Bucket are -1 where the view lacks them.
+type OrderPlace struct {
+	SKUID, UserID   string
+	Version, Bucket int64
 }
 
 // SoldReservations lists the orders of some versions by SKU, with those that name no version, and the activity's
@@ -145,19 +155,54 @@ func (s *Store) SoldReservations(ctx context.Context, activityID string, version
 	}
 	defer snapshot.Close()
 
-	sold := SoldReservations{Ordered: map[string][]string{}}
+	sold := SoldReservations{Ordered: map[string][]string{}, Unnamed: map[string]OrderPlace{}}
 	sold.WithoutOrder, err = claimsWithoutOrder(ctx, snapshot.tx, activityID, since)
 	if err != nil {
 		return SoldReservations{}, failed("look for claims without an order", snapshot.tx.explain(err))
 	}
 
-	var id string
+	unnamed, err := unnamedClaims(ctx, snapshot.tx, activityID, since)
+	if err != nil {
+		return SoldReservations{}, failed("look for claims without a SKU", snapshot.tx.explain(err))
+	}
+
+	var (
+		id    string
+		place OrderPlace
+	)
+
 	err = inBatches(ctx, snapshot.tx, slices.Sorted(maps.Keys(versions)), func(skuID string, batch *pgx.Batch) {
 		args := skuArgs(reconcile.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions[skuID]})
-		eachRow(batch.Queue(orderedSQL, args...), []any{&id}, func() { sold.Ordered[skuID] = append(sold.Ordered[skuID], id) })
+		eachRow(batch.Queue(orderPlacesSQL, args...), []any{&id, &place.UserID, &place.Version, &place.Bucket}, func() {
+			sold.Ordered[skuID] = append(sold.Ordered[skuID], id)
+
+			if unnamed[id] {
+				place.SKUID = skuID
+				sold.Unnamed[id] = place
+			}
+		})
 	})
 
 	return sold, failed("list the orders of a sale", err)
+}
+
+// orderPlacesSQL is [orderedSQL] with the columns of an [OrderPlace].
+const orderPlacesSQL = `
+	SELECT reservation_id, coalesce(user_id::text, ''), coalesce(activity_version::bigint, -1), coalesce(bucket_id::bigint, -1)
+	FROM seckill.order_evidence WHERE ` + ofSKU
+
+// unnamedClaims returns the ORDER claims since a time that may be the activity's, but lack the activity or the SKU.
+func unnamedClaims(ctx context.Context, db querier, activityID string, since time.Time) (map[string]bool, error) {
+	ids, err := query(ctx, db, pgx.RowTo[string], `
+		SELECT reservation_id FROM seckill.reservation_claim
+		WHERE outcome = 'ORDER' AND claimed_at >= $2 AND (activity_id IS NULL OR (activity_id = $1 AND sku_id IS NULL))`, activityID, since)
+
+	unnamed := make(map[string]bool, len(ids))
+	for _, id := range ids {
+		unnamed[id] = true
+	}
+
+	return unnamed, err
 }
 
 func claimsWithoutOrder(ctx context.Context, db querier, activityID string, since time.Time) (map[string][]string, error) {
