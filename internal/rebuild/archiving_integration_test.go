@@ -4,6 +4,7 @@ package rebuild_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/services"
@@ -117,4 +119,26 @@ func TestAListedOrderKeepsItsUnitAlthoughItsClaimNamesNoSKU(t *testing.T) {
 	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt)
 	s.wantRows(0, `shop.orders`)
 	s.wantStock("ACTIVE 2/10, ACTIVE 5/10", tee, mug)
+}
+
+// Without SCAN, the keys to discard are named by PostgreSQL.
+func TestAnOrderThatIsArchivedDuringARebuildLeavesNoReservationWithoutAUnit(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, withoutScan(t), func(c *config.Config) { c.Returns.Enabled = true })
+	s.exec(`DROP VIEW seckill.stock_evidence; CREATE SEQUENCE shop.readings`)
+
+	for reading := 1; reading <= 3; reading++ {
+		scope := s.create(fmt.Sprint("sku", reading), 1)[0]
+		cancelled := s.sell(scope, 1)[0]
+		s.cancel(cancelled)
+		s.must(s.redis.Del(s.ctx, scope.StockKey(), scope.RequestKey(cancelled.RequestID)).Err()) // no other key names the reservation
+
+		s.exec(`ALTER SEQUENCE shop.readings RESTART`)
+		s.interleave("", fmt.Sprintf(`DELETE FROM shop.orders WHERE (SELECT nextval('shop.readings')) = %d`, reading))
+		s.DiscardKeys = true
+		s.rebuild(rebuild.Rebuilt)
+
+		reservations := s.redis.Exists(s.ctx, scope.ReservationKey(cancelled.ID)).Val()
+		s.wantStock(fmt.Sprintf("ACTIVE %d/10", 10-reservations), scope)
+	}
 }
