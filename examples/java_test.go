@@ -13,9 +13,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 )
@@ -146,6 +148,64 @@ func TestSlowJavaFollowsAFailover(t *testing.T) {
 			dns.MoveTo(stack.Redis().Addr())
 			s.await("a purchase on the new master", told("QUEUED"))
 		})
+	}
+}
+
+// The old master lacks a reservation that the new one has. Only lookups reach it, so no script provokes a READONLY.
+func TestSlowJavaDoesNotTrustADemotedRedis(t *testing.T) {
+	t.Parallel()
+	buildJava(t)
+
+	// Each state adds to the one before.
+	states := [][]any{
+		{"ping"},
+		{"config", "set", "maxmemory", "1"},
+		{"config", "set", "maxmemory", "0", "min-replicas-to-write", "1"},
+		{"acl", "setuser", "default", "-@write", "-@scripting"},
+	}
+
+	t.Run("with HELLO", func(t *testing.T) {
+		t.Parallel()
+		lookUpAcrossAFailover(t, nil, states)
+	})
+	t.Run("without HELLO", func(t *testing.T) {
+		t.Parallel()
+		lookUpAcrossAFailover(t, []string{"--rename-command", "HELLO", "HIDDEN"}, states[:3]) // only a login that may write sees READONLY
+	})
+}
+
+func lookUpAcrossAFailover(t *testing.T, redisArgs []string, masterStates [][]any) {
+	t.Helper()
+
+	const winner = "ann+1@example.com"
+	stack := stacktest.Shared(t)
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, 1, 1)
+	scope := s.ScopeOf(winner)
+
+	oldAddr := stacktest.Own(t, devstack.Options{Redis: true, RedisArgs: redisArgs}).Redis().Addr()
+	old := stacktest.RedisTarget{Addrs: []string{oldAddr}}.Client(t)
+	saletest.Provision(t, saletest.Scripts(t, old), scope, 1)
+	dns := must(faultproxy.Start(oldAddr))
+	t.Cleanup(dns.Close)
+
+	s.startJava("gateway", "--spring.data.redis.timeout=1m", "--spring.data.redis.url=redis://"+dns.Addr(), "--shop.redis-connection-life=1h")
+	lookUp := func() string { return s.insist("/result", winner, requestOf(winner)) }
+
+	for _, state := range masterStates {
+		must(0, old.Do(t.Context(), state...).Err())
+		if code := lookUp(); code != "NOT_FOUND" {
+			t.Fatalf("after %v, a master's lookup is answered %s", state, code)
+		}
+	}
+
+	purchase := saletest.Purchase{Scope: scope, ID: s.idOf(winner), UserID: winner, RequestID: requestOf(winner)}
+	purchase.Reserve(t, saletest.Scripts(t, s.redis), time.Hour)
+	_, deadPort, _ := net.SplitHostPort(stacktest.DeadAddr(t))
+	must(0, old.Do(t.Context(), "replicaof", "127.0.0.1", deadPort).Err())
+	dns.MoveTo(stack.Redis().Addr())
+
+	if code := lookUp(); code != "QUEUED" {
+		t.Errorf("after the failover, the winner is told %s", code)
 	}
 }
 

@@ -31,6 +31,16 @@ public final class PrefixedRedis implements Redis {
         return redis.value(prefixed(key));
     }
 
+    @Override
+    public boolean isMaster(String bucket) throws Failure {
+        return redis.isMaster(prefixed(bucket));
+    }
+
+    @Override
+    public <T> T onOneConnection(Reads<T> reads) throws Failure {
+        return redis.onOneConnection(connection -> reads.from(new PrefixedRedis(connection, prefix)));
+    }
+
     private String prefixed(String key) {
         return prefix + key.substring(Scope.DEFAULT_PREFIX.length());
     }

@@ -71,7 +71,10 @@ public final class Purchases {
         return outcome;
     }
 
-    /** Tells what became of a request, and changes nothing. Every answer but QUEUED ends polling. */
+    /**
+     * Tells what became of a request, and changes nothing. Every answer but QUEUED ends polling. NOT_FOUND is not final
+     * while the SKU may sell, since a lookup can overtake its purchase: repeat a purchase that has had no answer.
+     */
     public Answer result(String sku, String user, String request) throws Redis.Failure {
         var lookup = new Request(sku, user, request, false, System.nanoTime());
         if (!lookup.isValid()) {

@@ -16,6 +16,43 @@ public interface Redis {
         throw new Failure("cannot read " + key + ": implement Redis.value");
     }
 
+    /**
+     * Whether the node that answers this connection is a master. After a failover, an old connection may lead to a
+     * replica that lacks the newest reservations. If it is none, retire every connection to that node.
+     *
+     * <p>The default runs a script that changes nothing, which a replica refuses with READONLY. Prefer the role in the
+     * reply to HELLO, which also shows a replica to a login that may not write.
+     *
+     * @param bucket what the keys of any one bucket start with
+     */
+    default boolean isMaster(String bucket) throws Failure {
+        try {
+            // No reservation has this id.
+            run(Script.TRANSITION, List.of(bucket + "resv:?", bucket + "send_pending", bucket + "reservation_expiry"),
+                    List.of("?", "ENQUEUED", Script.SERVER_TIME, "0", "", "", ""));
+            return true;
+        } catch (NoReply e) {
+            throw new Failure(e.getMessage());
+        } catch (Failure e) {
+            // A master may refuse it too, for want of memory, replicas, disk space or a permission.
+            return !e.getMessage().contains("READONLY");
+        }
+    }
+
+    /**
+     * Makes all calls of the reads on one connection, so that {@link #isMaster} speaks for the others. The default
+     * suits a client with one connection. A client with a pool must borrow one, and pass on a Redis that uses it.
+     */
+    default <T> T onOneConnection(Reads<T> reads) throws Failure {
+        return reads.from(this);
+    }
+
+    /** Calls that change nothing, and so may be repeated. */
+    interface Reads<T> {
+        /** Makes the calls on this connection only. */
+        T from(Redis connection) throws Failure;
+    }
+
     /** Redis gave no usable answer. Tell the buyer SYSTEM_BUSY, to ask again with the same request id. */
     class Failure extends Exception {
         /** The words in which Redis, or a proxy that checks scripts, refuses a script before it runs. */

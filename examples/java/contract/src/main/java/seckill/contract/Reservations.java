@@ -68,6 +68,12 @@ public final class Reservations {
         if (!Ids.isValidUser(user) || !Ids.isValid(request)) {
             return new Answer("INVALID_REQUEST", "");
         }
+        return MasterReads.run(redis, sale.scopeOf(user),
+                connection -> new Reservations(connection, sale, ttl).read(user, request),
+                answer -> Finding.of(answer, true).atLeast(Finding.Rank.QUEUED));
+    }
+
+    private Answer read(String user, String request) throws Redis.Failure {
         boolean complete = hasMeta(user);
         Optional<Answer> found = find(user, request);
         if (found.isEmpty() && !complete) {

@@ -55,25 +55,32 @@ final class Search {
     }
 
     private Finding find(Sale sale, boolean mustExist) {
-        var reservations = new Reservations(redis, sale, ttl);
-        String user = request.user();
-        Scope scope = sale.scopeOf(user);
         try {
-            boolean hasMeta = reservations.hasMeta(user);
-            Finding finding = Finding.of(reservations.find(user, request.id()).orElse(Finding.NOT_FOUND), hasMeta);
-            if (finding.atLeast(Rank.RELEASED)) {
-                return finding;
-            }
-            String id = request.reservationId(sale);
-            if (id.equals(redis.value(scope.userKey(user)))) {
-                return Finding.doubtful(Rank.UNKNOWN, "reservation " + id + " is missing in Redis");
-            }
-            if (finding.rank() == Rank.NOT_FOUND && mustExist && !hasMeta) {
-                return Finding.doubtful(Rank.BUCKET_MISSING, scope.tag() + " is missing: run reconciler status");
-            }
-            return finding;
+            return MasterReads.run(redis, sale.scopeOf(request.user()), connection -> find(connection, sale, mustExist),
+                    finding -> finding.atLeast(Rank.QUEUED));
         } catch (Redis.Failure e) {
             return Finding.doubtful(Rank.UNKNOWN, e.getMessage());
         }
+    }
+
+    private Finding find(Redis connection, Sale sale, boolean mustExist) throws Redis.Failure {
+        var reservations = new Reservations(connection, sale, ttl);
+        String user = request.user();
+        Scope scope = sale.scopeOf(user);
+
+        boolean hasMeta = reservations.hasMeta(user);
+        Finding finding = Finding.of(reservations.find(user, request.id()).orElse(Finding.NOT_FOUND), hasMeta);
+        if (finding.atLeast(Rank.RELEASED)) {
+            return finding;
+        }
+
+        String id = request.reservationId(sale);
+        if (id.equals(connection.value(scope.userKey(user)))) {
+            return Finding.doubtful(Rank.UNKNOWN, "reservation " + id + " is missing in Redis");
+        }
+        if (finding.rank() == Rank.NOT_FOUND && mustExist && !hasMeta) {
+            return Finding.doubtful(Rank.BUCKET_MISSING, scope.tag() + " is missing: run reconciler status");
+        }
+        return finding;
     }
 }

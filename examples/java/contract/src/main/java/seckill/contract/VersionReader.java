@@ -70,8 +70,10 @@ final class VersionReader {
 
     /** Fails if the activity, or a SKU that it had skipped, has a newer version than the listing knows. */
     void requireCurrent(Listing listing) throws Redis.Failure {
-        long current = currentVersion().orElseThrow(this::noCurrentVersion);
         Sale sale = listing.onSale();
+        Scope first = new Scope(activity, sale.sku(), sale.version(), 0);
+        long current = MasterReads.run(redis, first, this::currentVersion, version -> false)
+                .orElseThrow(this::noCurrentVersion);
         if (current > listing.currentVersion() || hasSuccessor(sale, current)) {
             throw new Redis.Failure(sale + " has just been rolled");
         }
@@ -114,14 +116,14 @@ final class VersionReader {
         return known == null ? expected : Math.max(expected, known.onSale().version());
     }
 
-    private OptionalLong currentVersion() throws Redis.Failure {
-        String version = redis.value(Scope.currentVersionKey(activity));
+    private OptionalLong currentVersion(Redis connection) throws Redis.Failure {
+        String version = connection.value(Scope.currentVersionKey(activity));
         return version == null ? OptionalLong.empty() : OptionalLong.of(number(version));
     }
 
     /** A shop's own tool may create a sale without the key, so its absence does not show that there is none. */
     private long requireCurrentVersion(String sku, Listing known) throws Redis.Failure {
-        OptionalLong current = currentVersion();
+        OptionalLong current = currentVersion(redis);
         if (current.isEmpty() && (known == null || known.doubt().isPresent())) {
             searches.take(LIKELY_VERSIONS);
             if (firstMeta(sku, LongStream.range(0, LIKELY_VERSIONS)) != null) {

@@ -215,7 +215,7 @@ class DeadEndsTest {
     /** Refuses as reserve.lua does without a meta, and for another version than the meta's. */
     private final class ScriptedRedis implements Redis {
         @Override
-        public List<?> run(Script script, List<String> scriptKeys, List<String> arguments) {
+        public List<?> run(Script script, List<String> scriptKeys, List<String> arguments) throws Failure {
             if (keys.fields(scriptKeys.get(0), "state").get(0) == null) {
                 return List.of(17L, "", -1L, "CONFIG_MISSING", 0L);
             }

@@ -12,6 +12,7 @@ final class FakeRedis implements Redis {
     private final Map<String, Map<String, String>> hashes = new HashMap<>();
     private final Map<String, String> values = new HashMap<>();
     private int reads;
+    private String scriptError;
 
     /** Creates a complete meta, and makes its version current. */
     void open(Scope scope, String... moreFields) {
@@ -35,12 +36,20 @@ final class FakeRedis implements Redis {
         hashes.keySet().removeIf(key -> key.contains(scope.tag()));
     }
 
+    /** Answers every script with this error reply. */
+    void refuseScripts(String reply) {
+        scriptError = reply;
+    }
+
     int reads() {
         return reads;
     }
 
     @Override
-    public List<?> run(Script script, List<String> keys, List<String> arguments) {
+    public List<?> run(Script script, List<String> keys, List<String> arguments) throws Failure {
+        if (scriptError != null) {
+            throw Failure.ofErrorReply(scriptError);
+        }
         return List.of(13L, "", -1L, "ACTIVITY_NOT_ACTIVE", 0L);
     }
 

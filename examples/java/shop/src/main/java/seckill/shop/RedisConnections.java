@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.data.redis.ClientResourcesBuilderCustomizer;
 import org.springframework.stereotype.Component;
@@ -30,6 +31,7 @@ class RedisConnections implements ClientResourcesBuilderCustomizer, NettyCustomi
     private static final long TICK_MILLIS = 10;
 
     private final long lifeMillis;
+    private final AtomicLong closedCount = new AtomicLong();
     private final NettyCustomizer noHiddenRetries = new NoHiddenRetries();
     /** Excludes new connections, or every request would reconnect until the name has moved. */
     private final ChannelGroup renewable = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
@@ -54,6 +56,7 @@ class RedisConnections implements ClientResourcesBuilderCustomizer, NettyCustomi
     /** Closes the connection at an idle moment late in its life. One to a server that hangs is never idle. */
     @Override
     public void afterChannelInitialized(Channel channel) {
+        channel.closeFuture().addListener(closed -> closedCount.incrementAndGet());
         noHiddenRetries.afterChannelInitialized(channel);
         var loop = channel.eventLoop();
         // Random, so that gateways do not all reconnect at once.
@@ -63,6 +66,11 @@ class RedisConnections implements ClientResourcesBuilderCustomizer, NettyCustomi
                 loop.scheduleWithFixedDelay(() -> closeIfIdle(channel), oldAge, TICK_MILLIS, TimeUnit.MILLISECONDS),
                 loop.schedule(() -> channel.close(), lifeMillis, TimeUnit.MILLISECONDS));
         channel.closeFuture().addListener(closed -> tasks.forEach(task -> task.cancel(false)));
+    }
+
+    /** How many connections have ended. While it stays the same, a standalone client talks to one server. */
+    long closedCount() {
+        return closedCount.get();
     }
 
     /** Reconnects now, because the server is no longer the master. */

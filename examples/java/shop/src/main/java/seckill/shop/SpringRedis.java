@@ -5,6 +5,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import org.springframework.dao.DataAccessException;
+import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.core.script.RedisScript;
@@ -61,11 +62,56 @@ class SpringRedis implements Redis {
         }
     }
 
+    @Override
+    public boolean isMaster(String bucket) throws Failure {
+        if (!isStandalone()) {
+            return true; // The replicas of a cluster redirect reads.
+        }
+
+        String role = role();
+        if (role == null) {
+            return Redis.super.isMaster(bucket);
+        }
+
+        boolean master = role.equals("master");
+        if (!master) {
+            connections.renew();
+        }
+        return master;
+    }
+
+    /** All threads share one connection, which Lettuce replaces silently. Reads that may span two are repeated. */
+    @Override
+    public <T> T onOneConnection(Reads<T> reads) throws Failure {
+        for (int attempt = 0; attempt < 2; attempt++) {
+            long closedBefore = connections.closedCount();
+            T result = reads.from(this);
+            if (!isStandalone() || connections.closedCount() == closedBefore) {
+                return result;
+            }
+        }
+        throw new Failure("the connection to Redis keeps closing");
+    }
+
+    /** Null if HELLO is refused or names no role, as behind some proxies. Every login may send it. */
+    private String role() throws Failure {
+        try (var connection = (LettuceConnection) template.getRequiredConnectionFactory().getConnection()) {
+            return (String) connection.execute("HELLO", new RoleOutput());
+        } catch (DataAccessException e) {
+            if (e.getMostSpecificCause() instanceof RedisCommandExecutionException) {
+                return null;
+            }
+            throw new Failure(e.getMostSpecificCause().toString());
+        }
+    }
+
+    private boolean isStandalone() {
+        return template.getConnectionFactory() instanceof LettuceConnectionFactory factory && !factory.isClusterAware();
+    }
+
     /** A cluster may stand behind one address. A standalone client then sells only the buckets of one node. */
     private String withRemedy(String error) {
-        boolean standalone = template.getConnectionFactory() instanceof LettuceConnectionFactory factory
-                && !factory.isClusterAware();
-        if (standalone && (error.contains("MOVED ") || error.contains("ASK "))) {
+        if (isStandalone() && (error.contains("MOVED ") || error.contains("ASK "))) {
             return error + ": Redis is a cluster, and this client reaches only one node: add the profile cluster";
         }
         return error;
