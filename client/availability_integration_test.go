@@ -5,6 +5,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
@@ -112,6 +114,22 @@ func TestAPageFollowsASale(t *testing.T) {
 		s.must(s.rdb.Del(t.Context(), s.metaKey(3)).Err())
 		s.awaitPage(g, "UNKNOWN", s.SKUID)
 	})
+}
+
+func TestAPageDoesNotShowAReplicasStock(t *testing.T) {
+	t.Parallel()
+
+	s := at(t, []string{stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()}, false, 1, 4)
+	g := s.gateway(s.connect(), client.Options{})
+	s.awaitPage(g, "SELLING 4", s.SKUID)
+
+	host, port, err := net.SplitHostPort(stacktest.DeadAddr(t))
+	s.must(err)
+	s.must(s.rdb.Do(t.Context(), "replicaof", host, port).Err())
+	s.awaitPage(g, "UNKNOWN", s.SKUID)
+
+	s.must(s.rdb.Do(t.Context(), "replicaof", "no", "one").Err())
+	s.awaitPage(g, "SELLING 4", s.SKUID)
 }
 
 func TestAPageIsAtMostASecondOld(t *testing.T) {

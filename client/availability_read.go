@@ -9,7 +9,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -128,16 +127,18 @@ func (g *Gateway) runStockReads(ctx context.Context, reads []*stockRead) {
 		}
 	}
 
-	pipeline.Run(ctx, pipe)
+	unproven := g.master.run(ctx, pipe, reads[0].sale.scope(0)) // a replica's stock may be of any age
 
 	for i, read := range reads {
 		stock, err := sumBuckets(replies[i])
-		if err != nil {
+		err = cmp.Or(unproven, err)
+		if err == nil {
+			read.stock = stock
+		} else {
 			err = readsFailed(ctx, g.redis, err)
 			g.o.Logger.DebugContext(ctx, "a product page shows a SKU as unknown", "activity_id", read.sale.ActivityID, "sku_id", read.sale.SKUID, "error", err)
 		}
 
-		read.stock = stock
 		close(read.done)
 	}
 
