@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -22,28 +23,34 @@ type redisClock struct {
 }
 
 // refresh reads the clock at most once a second, and returns what to wait for.
-func (c *redisClock) refresh(ctx context.Context, rdb redis.UniversalClient) <-chan struct{} {
+func (c *redisClock) refresh(ctx context.Context, rdb redis.UniversalClient, onFailure func(context.Context, error)) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	if time.Since(c.askedAt) >= pageTimeout {
 		c.askedAt = time.Now()
-		c.done = make(chan struct{})
-		go c.read(context.WithoutCancel(ctx), rdb, c.done)
+		done := make(chan struct{})
+		c.done = done
+
+		go func() {
+			defer close(done)
+
+			if err := c.read(context.WithoutCancel(ctx), rdb); err != nil {
+				onFailure(ctx, err)
+			}
+		}()
 	}
 
 	return c.done
 }
 
-func (c *redisClock) read(ctx context.Context, rdb redis.UniversalClient, done chan<- struct{}) {
-	defer close(done)
-
+func (c *redisClock) read(ctx context.Context, rdb redis.UniversalClient) error {
 	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
 
 	reading, err := rdb.Time(ctx).Result()
 	if err != nil {
-		return
+		return fmt.Errorf("read the time: %w", err)
 	}
 
 	c.mu.Lock()
@@ -51,6 +58,8 @@ func (c *redisClock) read(ctx context.Context, rdb redis.UniversalClient, done c
 
 	c.reading = reading
 	c.readAt = time.Now()
+
+	return nil
 }
 
 // nowMS is 0 if Redis's time is unknown.

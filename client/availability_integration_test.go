@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // pageGateway reads its catalog from Redis, and counts every command that it sends.
@@ -130,6 +131,43 @@ func TestAPageDoesNotShowAReplicasStock(t *testing.T) {
 
 	s.must(s.rdb.Do(t.Context(), "replicaof", "no", "one").Err())
 	s.awaitPage(g, "SELLING 4", s.SKUID)
+}
+
+func TestAPageShowsTheSKUsOfTheNodesThatAnswer(t *testing.T) {
+	t.Parallel()
+
+	s := on(t, "cluster", 1, 4)
+	nodeOf := func(sale client.Sale) string {
+		scope := reservation.Scope{ActivityID: sale.ActivityID, SKUID: sale.SKUID, Version: sale.Version}
+		node, err := s.rdb.(*redis.ClusterClient).MasterForKey(t.Context(), scope.MetaKey())
+		s.must(err)
+
+		return node.Options().Addr
+	}
+
+	silent := nodeOf(s.Sale)
+	other := s.Sale
+	for nodeOf(other) == silent {
+		other.SKUID += "x"
+	}
+	s.provision(other, 7)
+
+	rdb := s.connect(func(o *redis.UniversalOptions) {
+		o.Addrs = []string{nodeOf(other)}
+		o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if addr == silent {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+
+			return s.wire.dial(ctx, network, addr)
+		}
+	})
+
+	catalog, err := client.NewCatalog(s.Sale, other)
+	s.must(err)
+
+	s.awaitPage(s.gatewayOf(rdb, catalog, client.Options{}), "UNKNOWN, SELLING 7", s.SKUID, other.SKUID)
 }
 
 func TestAPageIsAtMostASecondOld(t *testing.T) {

@@ -3,11 +3,13 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/time/rate"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -24,6 +26,7 @@ const (
 type pageReads struct {
 	unproven *RedisCatalog // nil unless the source is a RedisCatalog
 	clock    redisClock
+	failures rate.Sometimes // paces the warnings
 
 	mu     sync.Mutex
 	stocks map[saleKey]*stockRead // only running and recent reads
@@ -38,7 +41,7 @@ type stockRead struct {
 }
 
 func newPageReads(source ScopeSource) (_ *pageReads, err error) {
-	reads := &pageReads{stocks: map[saleKey]*stockRead{}}
+	reads := &pageReads{failures: rate.Sometimes{Interval: notFoundLogPause}, stocks: map[saleKey]*stockRead{}}
 	if catalog, ok := source.(*RedisCatalog); ok {
 		reads.unproven, err = catalog.withOwnLimits()
 	}
@@ -110,51 +113,59 @@ func (p *pageReads) forget(reads []*stockRead) {
 	}
 }
 
-// runStockReads reads all buckets in one round trip. Failures are kept like answers, so that they cost no more.
+// runStockReads takes one round trip to each node. Failures are kept like answers, so that they cost no more.
 func (g *Gateway) runStockReads(ctx context.Context, reads []*stockRead) {
 	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
 
-	pipe := g.redis.Pipeline()
+	buckets := g.newBucketReads()
 	replies := make([][]bucketReplies, len(reads))
 	for i, read := range reads {
 		for bucket := range max(read.sale.Buckets, 1) {
 			scope := read.sale.scope(bucket)
+			node := buckets.node(ctx, scope)
 			replies[i] = append(replies[i], bucketReplies{
-				meta:  pipe.HMGet(ctx, g.keys.Meta(scope), "starts_at_ms", "ends_at_ms", "state", "next_version"),
-				stock: pipe.HMGet(ctx, g.keys.Stock(scope), "initial", "available", "reserved"),
+				node:  node,
+				meta:  node.pipe.HMGet(ctx, g.keys.Meta(scope), "starts_at_ms", "ends_at_ms", "state", "next_version"),
+				stock: node.pipe.HMGet(ctx, g.keys.Stock(scope), "initial", "available", "reserved"),
 			})
 		}
 	}
 
-	unproven := g.master.run(ctx, pipe, reads[0].sale.scope(0)) // a replica's stock may be of any age
+	buckets.run(ctx)
 
 	for i, read := range reads {
 		stock, err := sumBuckets(replies[i])
-		err = cmp.Or(unproven, err)
-		if err == nil {
-			read.stock = stock
-		} else {
-			err = readsFailed(ctx, g.redis, err)
-			g.o.Logger.DebugContext(ctx, "a product page shows a SKU as unknown", "activity_id", read.sale.ActivityID, "sku_id", read.sale.SKUID, "error", err)
+		if err != nil {
+			g.warnOfUnknownSKUs(ctx, readsFailed(ctx, g.redis, fmt.Errorf("read %s: %w", read.sale.scope(0), err)))
 		}
 
+		read.stock = stock
 		close(read.done)
 	}
 
 	time.AfterFunc(keepStock-time.Since(reads[0].began), func() { g.page.forget(reads) })
 }
 
+func (g *Gateway) warnOfUnknownSKUs(ctx context.Context, err error) {
+	g.page.failures.Do(func() {
+		g.o.Logger.WarnContext(ctx, "product pages may show SKUs as UNKNOWN, because a read has failed: check Redis, and the gateway's permissions", "error", err)
+	})
+}
+
 // bucketReplies are the reads of one bucket.
-type bucketReplies struct{ meta, stock *redis.SliceCmd }
+type bucketReplies struct {
+	node        *nodeRead
+	meta, stock *redis.SliceCmd
+}
 
 // sumBuckets returns no stock if any bucket is missing, damaged or unreadable, because a partial sum could pass for
-// sold out. The error is that of a failed read.
+// sold out. The error is that of a failed read, or says that a replica has answered, whose stock may be of any age.
 func sumBuckets(buckets []bucketReplies) (versionStock, error) {
 	stock := versionStock{}
 
 	for _, bucket := range buckets {
-		if err := cmp.Or(bucket.meta.Err(), bucket.stock.Err()); err != nil {
+		if err := cmp.Or(bucket.meta.Err(), bucket.stock.Err(), bucket.node.unproven); err != nil {
 			return nil, err
 		}
 

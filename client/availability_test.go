@@ -18,7 +18,7 @@ func bucketOf(fields string) bucketReplies {
 		}
 	}
 
-	return bucketReplies{meta: redis.NewSliceResult(values[:4], nil), stock: redis.NewSliceResult(values[4:], nil)}
+	return bucketReplies{node: &nodeRead{}, meta: redis.NewSliceResult(values[:4], nil), stock: redis.NewSliceResult(values[4:], nil)}
 }
 
 func show(nowMS int64, leftBehind bool, buckets ...bucketReplies) SKUAvailability {
@@ -84,8 +84,9 @@ func TestOneUnreadableBucketMakesASKUUnknown(t *testing.T) {
 	empty := bucketOf("100 200 ACTIVE - 5 0 5")
 	failed := redis.NewSliceResult(nil, redis.ErrClosed)
 	unreadable := map[string]bucketReplies{
-		"failed meta":  {meta: failed, stock: empty.stock},
-		"failed stock": {meta: empty.meta, stock: failed},
+		"failed meta":  {node: empty.node, meta: failed, stock: empty.stock},
+		"failed stock": {node: empty.node, meta: empty.meta, stock: failed},
+		"a replica":    {node: &nodeRead{unproven: errReplica}, meta: empty.meta, stock: empty.stock},
 	}
 	for _, fields := range []string{
 		"- - - - - - -", "- - - - 5 0 5", "100 200 ACTIVE - - - -", "100 - ACTIVE - 5 0 5", "200 100 ACTIVE - 5 0 5",

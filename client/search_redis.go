@@ -56,6 +56,15 @@ func (r *bucketReads) of(ctx context.Context, scope reservation.Scope) *bucketRe
 	if b := r.buckets[scope]; b != nil {
 		return b
 	}
+
+	read := r.node(ctx, scope)
+	r.buckets[scope] = &bucketRead{read, read.pipe.HMGet(ctx, r.g.keys.Meta(scope), searchedMetaFields...)}
+
+	return r.buckets[scope]
+}
+
+// node returns the pipeline of the node that has the bucket.
+func (r *bucketReads) node(ctx context.Context, scope reservation.Scope) *nodeRead {
 	node := ""
 	if r.nodes[""] == nil { // each call would try to load the cluster's topology again
 		node = r.g.nodeOf(ctx, scope)
@@ -64,10 +73,7 @@ func (r *bucketReads) of(ctx context.Context, scope reservation.Scope) *bucketRe
 		r.nodes[node] = &nodeRead{pipe: r.g.redis.Pipeline(), scope: scope}
 	}
 
-	read := r.nodes[node]
-	r.buckets[scope] = &bucketRead{read, read.pipe.HMGet(ctx, r.g.keys.Meta(scope), searchedMetaFields...)}
-
-	return r.buckets[scope]
+	return r.nodes[node]
 }
 
 func (r *bucketReads) run(ctx context.Context) {
