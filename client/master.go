@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 
@@ -87,10 +88,25 @@ func (m *masterProof) prove(ctx context.Context, reads []redis.Cmder, scope rese
 		return errReplica
 	case !withWrite:
 		return errNoRole
-	case redis.IsReadOnlyError(write.Err()):
-		return errReplica
-	default: // a master may refuse writes too, for want of replicas, disk space or a permission
+	default:
+		return judgeEmptyWrite(write.Err())
+	}
+}
+
+// refusalsOfAMaster begin the replies with which a master may refuse a write.
+var refusalsOfAMaster = []string{"OOM", "NOREPLICAS", "MISCONF", "NOPERM", "WRONGTYPE"}
+
+// judgeEmptyWrite returns an error unless the reply may be a master's. A proxy's own error says nothing of the node.
+func judgeEmptyWrite(reply error) error {
+	isReply := func(prefix string) bool { return redis.HasErrorPrefix(reply, prefix) }
+
+	switch {
+	case reply == nil, slices.ContainsFunc(refusalsOfAMaster, isReply):
 		return nil
+	case redis.IsReadOnlyError(reply):
+		return errReplica
+	default:
+		return fmt.Errorf("check that the Redis node is a master: %w", reply)
 	}
 }
 
