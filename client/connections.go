@@ -39,7 +39,12 @@ func watchConnections(rdb redis.UniversalClient) *connections {
 	}
 
 	c := &connections{pace: rate.Sometimes{Interval: retirePause}}
-	single.AddHook(c)
+
+	// A wrapped TLS connection would hide the invalidations of a client-side cache from go-redis. Such a client loses
+	// its connections to a replica one by one.
+	if o := single.Options(); o.ClientSideCache == nil && o.ClientSideCacheConfig == nil {
+		single.AddHook(c)
+	}
 
 	return c
 }
