@@ -111,5 +111,11 @@ func (g *Gateway) checkQueued(ctx context.Context, s *search) Found {
 		return queued
 	}
 
+	// Redis shows a cancelled order as created until its unit is resold. ORDER_CANCELLED would invite a new click that
+	// is still refused, and the next poll after the daemon's mark would contradict it.
+	if found.State == StateOrderCancelled && found.ReservationID == queued.ReservationID && found.OrderID != "" {
+		found.State = StateOrderCreated
+	}
+
 	return found
 }

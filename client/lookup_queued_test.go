@@ -53,6 +53,23 @@ func TestAQueuedBuyerHearsWhatPostgresHasDecided(t *testing.T) {
 	s.wantReply(down, s.byRequest("ordered"), repliedQueued, "PostgreSQL is down")
 }
 
+func TestMarkingACancelledOrderDoesNotChangeTheAnswer(t *testing.T) {
+	t.Parallel()
+
+	s := shopOn(t, "standalone", 1, 1)
+	g := s.gateway(s.rdb, client.Options{Orders: s.owner, CheckQueued: true})
+	message := reservation.NewOrderMessage(s.accept(g, "ann").Reservation)
+
+	_, err := s.order(message, "o-1")
+	s.must(err)
+	_, err = s.owner.Exec(t.Context(), `UPDATE shop.orders SET status = 'CANCELLED'`)
+	s.must(err)
+	s.awaitReply(g, s.byRequest("ann"), repliedQueued, repliedOrder)
+
+	s.must(s.c.MarkOrderCreated(t.Context(), message, "o-1"))
+	s.wantReply(g, s.byRequest("ann"), repliedOrder, "after the mark")
+}
+
 // heldQueries counts queries, and holds those about an id until its channel is closed.
 type heldQueries struct {
 	client.Querier
