@@ -22,10 +22,10 @@ func newGateway(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gateway",
 		Short: "Run the HTTP service through which your backend buys",
-		Long: `Serves POST /v1/reserve and POST /v1/lookup for every sale that is open, and sends the
-order messages. It keeps no state, so run as many instances as you need. It starts even
-while Redis, RocketMQ or PostgreSQL is down. Messages that it cannot send are left to a
-daemon in act mode. See docs/reference/gateway.md.
+		Long: `Serves POST /v1/reserve, /v1/lookup and /v1/availability for every sale that is open,
+and sends the order messages. It keeps no state, so run as many instances as you need. It
+starts even while Redis, RocketMQ or PostgreSQL is down. Messages that it cannot send are
+left to a daemon in act mode. See docs/reference/gateway.md.
 
 Without --config it reads gateway.yaml, then /etc/reconciler-gateway/gateway.yaml, and
 never the daemon's file. It requires gateway.key and gateway.token_sha256.
