@@ -154,6 +154,22 @@ func LoginURL(tb testing.TB, stack *devstack.Stack, databaseURL string, groups .
 	return u.String()
 }
 
+// AdoptionRoles creates the roles that `adopt apply` would create. All tests of the stack share them, so no test's
+// undo.sql may drop them.
+func AdoptionRoles(tb testing.TB, stack *devstack.Stack) {
+	tb.Helper()
+
+	admin(tb, stack, func(ctx context.Context, conn *pgx.Conn) error {
+		return inLock(ctx, conn, "roles", func() error {
+			return errors.Join(
+				devstack.EnsureLogin(ctx, conn, "seckill_reconciler", "seckill_daemon", "seckill_operator"),
+				devstack.EnsureLogin(ctx, conn, "seckill_owner"),
+				devstack.EnsureRole(ctx, conn, "seckill_installer", "NOLOGIN"),
+				devstack.EnsureRole(ctx, conn, "seckill_consumer", "NOLOGIN"))
+		})
+	})
+}
+
 // LimitedLoginURL is loginURL for a new login that has the same permissions and a CONNECTION LIMIT.
 func LimitedLoginURL(tb testing.TB, stack *devstack.Stack, loginURL string, limit int) string {
 	tb.Helper()

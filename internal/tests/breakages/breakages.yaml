@@ -1407,6 +1407,24 @@
   tier: slow
   reports: "× no final answer:"
 
+- name: leave a winner queued until the daemon marks the order
+  file: internal/gateway/backend.go
+  find: b.options.CheckQueued = true
+  replace: b.options.CheckQueued = false
+  package: examples
+  test: TestSlowPlainShopThroughARoll
+  tier: slow
+  reports: "× late answer:"
+
+- name: tell a busy lookup to repeat the purchase
+  file: client/reply.go
+  find: replyToError(err, q.RequestID, NextPoll)
+  replace: replyToError(err, q.RequestID, NextRepeat)
+  package: examples
+  test: TestSlowPlainShopThroughARebuild
+  tier: slow
+  reports: "× wrong advice:"
+
 - name: refuse retrying buyers during a rebuild
   file: internal/sales/rebuild.go
   find: args.Incomplete = true

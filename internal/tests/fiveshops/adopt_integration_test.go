@@ -45,7 +45,7 @@ func TestPlanMarksWhatOnlyAnOperatorKnows(t *testing.T) {
 func TestPlanKeepsSettingsAndNoSecret(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), plain, 100)
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	s.sell(6)
 	s.url = strings.Replace(s.url, "postgres@", "postgres:hunter2@", 1)
 	s.set("ROCKETMQ_ACCESS_KEY=shop", "ROCKETMQ_SECRET_KEY=hunter2", "ROCKETMQ_TLS_ENABLED=true", "LANGUAGE=zh-Hans")
@@ -78,7 +78,7 @@ func TestAPlanForOneSaleHidesNoOrderOfAnother(t *testing.T) {
 func TestPlanningAgainKeepsEdits(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), plain, 100)
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	s.sell(6)
 	s.wantSaid(s.plan(0), "plan again with `--cancelled`")
 	s.wantSaid(s.plan(0, "--cancelled", "status=40"), "replaces the earlier plan")

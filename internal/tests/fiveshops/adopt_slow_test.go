@@ -111,7 +111,7 @@ func TestSlowPlanApplySellUndo(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			t.Parallel()
 			s := open(t, stacktest.Shared(t), b, 100)
-			s.haveRoles()
+			stacktest.AdoptionRoles(s.t, s.stack)
 			s.havePastSales()
 			sold, topic, group := s.sellByMessages(8)
 			before := s.structure()

@@ -14,22 +14,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/adopt"
 	"github.com/seckill/reconciler/internal/connstring"
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
-
-// haveRoles makes the roles that a plan would make. Other tests use them, so no undo.sql may drop them.
-func (s *shop) haveRoles() {
-	s.t.Helper()
-	server := s.connect(s.stack.PostgresURL("postgres", "postgres"))
-	_, err := server.Exec(s.t.Context(), `SELECT pg_advisory_lock(hashtext('fiveshops'))`)
-	s.must(errors.Join(err,
-		devstack.EnsureLogin(s.t.Context(), server, "seckill_reconciler", "seckill_daemon", "seckill_operator"),
-		devstack.EnsureLogin(s.t.Context(), server, "seckill_owner"),
-		devstack.EnsureRole(s.t.Context(), server, "seckill_installer", "NOLOGIN"),
-		devstack.EnsureRole(s.t.Context(), server, "seckill_consumer", "NOLOGIN"),
-		server.Close(s.t.Context())))
-}
 
 // tool runs a program of PostgreSQL.
 func (s *shop) tool(name string, args ...string) (string, error) {
@@ -91,7 +77,7 @@ func sqlState(err error) string {
 func TestAdoptionRefusesWhatNobodyHasDecided(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), plain, 100)
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	s.sell(6)
 	before := s.structure()
 	plan, apply := append([]string{"adopt", "plan", "adoption"}, s.addresses()...), []string{"adopt", "apply", "adoption", "--postgres", s.url}
@@ -150,7 +136,7 @@ func (s *shop) undoDuringARefusal() (said string) {
 func TestUndoDropsNothingThatWasThereBefore(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), builds[2], 100)
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	s.sell(6)
 	plan := append([]string{"adopt", "plan", "adoption"}, s.addresses()...)
 	s.exec(`CREATE SCHEMA seckill; CREATE TABLE seckill.goods (id int)`)

@@ -153,7 +153,7 @@ func chatBot(t *testing.T) (string, func() []string) {
 func TestSlowTheFirstHour(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), plain, 100)
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	_, topic, group := s.sellByMessages(8)
 	s.must(os.Mkdir(filepath.Join(s.dir, "etc"), 0o750))
 	bot, messages := chatBot(t)

@@ -58,7 +58,7 @@ func TestTheSelectDecides(t *testing.T) {
 			sold := s.sell(6)
 			s.must(s.execFor(logLater, sold))
 			s.exec(c.change)
-			s.haveRoles()
+			stacktest.AdoptionRoles(s.t, s.stack)
 			before := s.structure()
 			s.write("own.sql", c.query)
 			s.plan(0, "--orders", "own.sql")

@@ -43,7 +43,7 @@ func (s *shop) wantQuestions(want ...string) {
 // install runs setup.sql, without the examination that needs RocketMQ.
 func (s *shop) install() {
 	s.t.Helper()
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	s.decide()
 	s.must(adopt.Apply(s.t.Context(), filepath.Join(s.dir, "adoption"), s.url, func(string) {}))
 }

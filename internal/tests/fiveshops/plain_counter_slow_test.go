@@ -49,7 +49,7 @@ func TestSlowComingFromAPlainCounter(t *testing.T) {
 	ctx := t.Context()
 	s := openWith(t, `CREATE TABLE orders (id bigserial PRIMARY KEY, activity_id text NOT NULL, sku_id text NOT NULL, user_id text NOT NULL,
 		status text NOT NULL DEFAULT 'new', created_at timestamptz NOT NULL DEFAULT now())`, `SELECT FROM message`)
-	s.haveRoles()
+	stacktest.AdoptionRoles(s.t, s.stack)
 	_, topic, group := s.sellByMessages(1) // for a topic whose consumer has run
 	s.keys = "counter-" + s.keys           // under which Redis has no sale
 	s.set("REDIS_KEY_PREFIX="+string(s.keys), "ROCKETMQ_TOPIC="+topic, "ROCKETMQ_CONSUMER_GROUP="+group)

@@ -1,0 +1,251 @@
+//go:build slow
+
+package examples
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/demo/answercheck"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/plainshop"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+func TestSlowPlainShopThroughARoll(t *testing.T) {
+	t.Parallel()
+
+	s := openBusyShop(t, stacktest.Shared(t), plainshop.Options{})
+	s.awaitWinners()
+
+	roll := answercheck.Period{From: time.Now()}
+	s.Roll(4)
+	s.awaitWinners()
+	roll.Until = time.Now()
+
+	s.gateways[0].Kill() // its next process has never seen the old version
+	s.gateways[0].Start()
+	s.awaitWinners()
+
+	history := s.history()
+	history.Reasons = refusalsOfARoll(roll)
+	wantTrueAnswers(t, history)
+	s.AwaitBalance(plainshop.SKU)
+}
+
+// Redis is reached by a name, which moves to a replica that has fallen behind. The old master stays up as a replica, and
+// keeps its connections.
+func TestSlowPlainShopThroughAFailoverThatLosesWrites(t *testing.T) {
+	t.Parallel()
+
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, RedisArgs: []string{"--repl-diskless-sync-delay", "0"}})
+	master := redisNodeOf(t, stack)
+	replica := redisNodeOf(t, stacktest.Own(t, devstack.Options{Redis: true}))
+	replica.follow(master)
+
+	name := must(faultproxy.Start(master.addr))
+	t.Cleanup(name.Close)
+
+	s := openBusyShop(t, stack, plainshop.Options{RedisAddr: name.Addr()})
+	s.awaitWinners()
+
+	unreplicated := answercheck.Period{From: time.Now()}
+	replica.catchUpAndLeave(master)
+	s.awaitWinners() // Redis loses reservations that have an order,
+	s.Consumer.Pause()
+	s.awaitWinners() // and some that get one later
+
+	master.follow(replica)
+	name.MoveTo(replica.addr)
+	unreplicated.Until = time.Now()
+
+	s.awaitWinners()
+	s.Consumer.Resume()
+	s.awaitWinners()
+
+	history := s.history()
+	history.Excuses = excuseLostReservations(history, unreplicated)
+	wantTrueAnswers(t, history)
+
+	if answercheck.Check(history).Excused[answercheck.RedisLostWrite] == 0 {
+		t.Error("no buyer has noticed a lost write")
+	}
+
+	s.AwaitBalance(plainshop.SKU)
+}
+
+// excuseLostReservations lets the winners of that period hear NOT_FOUND until their order exists. After that, only a
+// lookup by user may, because it has no id by which PostgreSQL could find the order.
+func excuseLostReservations(history answercheck.History, unreplicated answercheck.Period) (excuses []answercheck.Excuse) {
+	committed := map[string]time.Time{}
+	for _, order := range history.Orders {
+		committed[order.RequestID] = order.Committed
+	}
+
+	for _, click := range history.Clicks {
+		wonEarlier := slices.ContainsFunc(click.Answers, func(a answercheck.Answer) bool { return a.Accepted() && a.Heard.Before(unreplicated.From) })
+		if wonEarlier || click.Answers[0].Asked.After(unreplicated.Until) {
+			continue
+		}
+
+		untilOrdered := answercheck.Excuse{RequestID: click.RequestID, Cause: answercheck.RedisLostWrite, Codes: []string{answercheck.NotFound}}
+		byUser := untilOrdered
+		untilOrdered.Until = committed[click.RequestID]
+		byUser.Calls = []answercheck.Call{answercheck.Find}
+		excuses = append(excuses, untilOrdered, byUser)
+	}
+
+	return excuses
+}
+
+// The buyers' ids are email addresses, which the rebuild writes into keys.
+func TestSlowPlainShopThroughARebuild(t *testing.T) {
+	t.Parallel()
+
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
+	s := openBusyShop(t, stack, plainshop.Options{TextUserIDs: true})
+	s.awaitWinners()
+	s.Consumer.Pause() // so that queued buyers lose their reservations too
+	s.awaitWinners()
+
+	must(0, stack.Redis().Restart(t.Context()))
+	s.gateways[0].Kill() // its next process has never seen the sale
+	s.gateways[0].Start()
+	s.awaitNewcomers("buyers find the sale lost", func(a answercheck.Answer) bool { return a.Code == answercheck.Busy })
+	s.Consumer.Resume()
+
+	s.Run("task", "approve", "--kind", "config_missing", "--activity", plainshop.Activity, "--reason", "Redis restarted empty", "--yes")
+	s.awaitWinners()
+
+	wantTrueAnswers(t, s.history())
+	s.AwaitBalance(plainshop.SKU)
+}
+
+func TestSlowPlainShopThroughRestartsAndABrokerOutage(t *testing.T) {
+	t.Parallel()
+
+	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
+	s := openBusyShop(t, stack, plainshop.Options{})
+	gateway := s.gateways[0]
+
+	s.awaitWinners()
+	gateway.Kill()
+	gateway.Start()
+	s.awaitWinners()
+
+	gateway.Stop()
+
+	if !gateway.Succeeds() {
+		t.Error("the service did not stop gracefully")
+	}
+
+	gateway.Start()
+	s.awaitWinners()
+
+	must(0, stack.Brokers()[0].Pause())
+	outage := time.After(time.Minute)
+	s.awaitWinners()
+	gateway.Kill() // with messages that it could not send
+	gateway.Start()
+	s.awaitWinners()
+	<-outage
+	must(0, stack.Brokers()[0].Resume())
+	s.awaitWinners()
+
+	history := s.history()
+	wantTrueAnswers(t, history)
+
+	buyers := map[string]bool{}
+	for _, click := range history.Clicks {
+		buyers[click.UserID] = true
+	}
+
+	if len(history.Orders) != len(buyers) {
+		t.Errorf("%d buyers have %d orders", len(buyers), len(history.Orders))
+	}
+
+	s.AwaitBalance(plainshop.SKU)
+}
+
+// busyShop is a plain shop with two gateways and steady traffic. It never sells out.
+type busyShop struct {
+	*plainshop.Shop
+	*traffic
+	gateways     []*plainshop.Gateway
+	stopWatching func() []answercheck.Period
+}
+
+// shortWaits shorten a run. The daemon still records an order in Redis so late that it hides no late answer.
+var shortWaits = []string{
+	"RECONCILER_FENCER_FIRST_LOOK=8s", "RECONCILER_GATEWAY_RESERVATION_TTL=10s", "RECONCILER_FENCER_SETTLE=3s",
+	"RECONCILER_FENCER_BACKOFF_MAX=2s", "RECONCILER_FENCER_RECHECK=2s",
+	"RECONCILER_RECONCILE_QUICK=@every 10s", "RECONCILER_RECONCILE_SETTLE=500ms",
+}
+
+func openBusyShop(t *testing.T, stack *devstack.Stack, o plainshop.Options) *busyShop {
+	t.Helper()
+
+	o.Settings = slices.Concat(plainshop.Patient(), shortWaits)
+	s := &busyShop{Shop: plainshop.Open(t, stack, o)}
+	s.CreateSale(plainshop.SKU, 100_000, 2)
+	s.StartDaemon()
+	s.gateways = []*plainshop.Gateway{s.StartGateway(), s.StartGateway()}
+
+	s.stopWatching = s.WatchPostgres()
+	s.traffic = startTraffic(t, s.Shop, func(n int) client.Request {
+		click := clickOf(strconv.Itoa(n))
+		if o.TextUserIDs {
+			click.UserID = fmt.Sprintf("buyer+%d@example.com", n)
+		}
+
+		return click
+	})
+
+	return s
+}
+
+// history ends the traffic.
+func (s *busyShop) history() answercheck.History {
+	s.t.Helper()
+
+	clicks := s.finish()
+
+	return answercheck.History{Clicks: clicks, Orders: s.Orders(), SlowPostgres: s.stopWatching()}
+}
+
+type redisNode struct {
+	redis.UniversalClient
+	t    *testing.T
+	addr string
+}
+
+func redisNodeOf(t *testing.T, stack *devstack.Stack) redisNode {
+	t.Helper()
+
+	addr := stack.Redis().Addr()
+
+	return redisNode{stacktest.RedisTarget{Addrs: []string{addr}}.Client(t), t, addr}
+}
+
+func (n redisNode) follow(master redisNode) {
+	host, port, err := net.SplitHostPort(master.addr)
+	must(0, err)
+	must(0, n.Do(n.t.Context(), "replicaof", host, port).Err())
+}
+
+// catchUpAndLeave stops replicating once it has all that the master had before the call.
+func (n redisNode) catchUpAndLeave(master redisNode) {
+	ctx := n.t.Context()
+
+	must(0, master.Set(ctx, "caught-up", 1, 0).Err())
+	stacktest.Eventually(n.t, func() error { return n.Get(ctx, "caught-up").Err() })
+	must(0, n.Do(ctx, "replicaof", "no", "one").Err())
+}

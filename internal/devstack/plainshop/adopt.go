@@ -1,0 +1,61 @@
+package plainshop
+
+import (
+	_ "embed"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+var (
+	//go:embed tables.sql
+	tablesSQL string
+	//go:embed orders.sql
+	ordersSQL []byte
+	//go:embed after_adoption.sql
+	afterAdoptionSQL string
+)
+
+func (s *Shop) createTables(o Options) {
+	s.tb.Helper()
+
+	s.Exec(tablesSQL)
+
+	if o.TextUserIDs {
+		s.Exec(`ALTER TABLE orders ALTER user_id TYPE text`)
+	}
+}
+
+var (
+	// openDecision is a question of the plan. Before a first sale it asks about Redis and the topic, which are set already.
+	openDecision = regexp.MustCompile(`(?m)^.*DECIDE:.*\n`)
+	observing    = regexp.MustCompile(`(?m)^mode: observe$`)
+)
+
+// adopt follows docs/adopt/plain-counter.md.
+func (s *Shop) adopt(database string) {
+	s.tb.Helper()
+
+	stacktest.AdoptionRoles(s.tb, s.stack)
+
+	orders := filepath.Join(s.tb.TempDir(), "orders.sql")
+	s.must(os.WriteFile(orders, ordersSQL, 0o600))
+	s.Run("adopt", "plan", s.dir, "--orders", orders, "--postgres", database)
+
+	s.editConfig(openDecision, "")
+	s.Run("adopt", "apply", s.dir, "--postgres", database)
+
+	s.Exec(afterAdoptionSQL)
+	s.editConfig(observing, "mode: act")
+}
+
+func (s *Shop) editConfig(lines *regexp.Regexp, replacement string) {
+	s.tb.Helper()
+
+	file := filepath.Join(s.dir, "config.yaml")
+	text, err := os.ReadFile(file)
+	s.must(err)
+	s.must(os.WriteFile(file, lines.ReplaceAll(text, []byte(replacement)), 0o600))
+}

@@ -1,0 +1,159 @@
+package plainshop
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/apache/rocketmq-client-go/v2"
+	"github.com/apache/rocketmq-client-go/v2/consumer"
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	_ "github.com/seckill/reconciler/internal/stores/rocketmq" // quiets the client library's log
+)
+
+// Consumer is the shop's order consumer. It runs in the test's process, and uses no code of the product.
+type Consumer struct {
+	db *pgxpool.Pool
+
+	mu        sync.Mutex
+	running   chan struct{}        // closed unless it is paused
+	committed map[string]time.Time // by reservation id
+}
+
+func (s *Shop) startConsumer(login string) *Consumer {
+	s.tb.Helper()
+
+	c := &Consumer{db: s.connect(login), running: make(chan struct{}), committed: map[string]time.Time{}}
+	c.Resume()
+
+	mq, err := rocketmq.NewPushConsumer(
+		consumer.WithNameServer([]string{s.stack.NameServer().Addr()}),
+		consumer.WithGroupName(s.Group),
+		consumer.WithInstance(s.Group), // clients of one name would share their state
+		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
+	)
+	s.must(err)
+
+	ctx := s.tb.Context()
+	s.must(mq.Subscribe(s.Topic, consumer.MessageSelector{}, func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+		return c.consume(ctx, messages), nil
+	}))
+	s.must(mq.Start())
+
+	offsets, ok := mq.(offsetCommitter)
+	if !ok {
+		s.tb.Fatalf("%T cannot commit its offsets on demand", mq)
+	}
+
+	var committing sync.WaitGroup
+
+	committing.Go(func() { commitOften(ctx, offsets) })
+	s.tb.Cleanup(func() {
+		committing.Wait()
+		_ = mq.Shutdown() // the test may have stopped the broker
+	})
+
+	return c
+}
+
+type offsetCommitter interface{ PersistConsumerOffset() error }
+
+// commitOften shortens tests. The library commits its first offsets after ten seconds, and until then a lost message
+// looks like one in the backlog.
+func commitOften(ctx context.Context, offsets offsetCommitter) {
+	for ctx.Err() == nil {
+		_ = offsets.PersistConsumerOffset() // the next round tries again
+
+		time.Sleep(250 * time.Millisecond)
+	}
+}
+
+// Pause holds back further messages, so that a backlog builds up.
+func (c *Consumer) Pause() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.running = make(chan struct{})
+}
+
+// Resume ends a pause.
+func (c *Consumer) Resume() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	close(c.running)
+}
+
+func (c *Consumer) consume(ctx context.Context, messages []*primitive.MessageExt) consumer.ConsumeResult {
+	c.mu.Lock()
+	running := c.running
+	c.mu.Unlock()
+
+	select {
+	case <-running:
+	case <-ctx.Done():
+		return consumer.ConsumeRetryLater
+	}
+
+	for _, m := range messages {
+		if err := c.insert(ctx, m.Body); err != nil && !isFinal(err) {
+			return consumer.ConsumeRetryLater
+		}
+	}
+
+	return consumer.ConsumeSuccess
+}
+
+const insertOrder = `
+WITH ordered AS (
+    INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, request_id) VALUES ($1, $2, $3, $4, $5)
+    RETURNING activity_id, sku_id)
+UPDATE stock SET sold = sold + 1 FROM ordered WHERE (stock.activity_id, stock.sku_id) = (ordered.activity_id, ordered.sku_id)`
+
+func (c *Consumer) insert(ctx context.Context, body []byte) error {
+	var m struct {
+		ActivityID    string `json:"activity_id"`
+		SKUID         string `json:"sku_id"`
+		UserID        string `json:"user_id"`
+		ReservationID string `json:"reservation_id"`
+		RequestID     string `json:"request_id"`
+	}
+
+	if err := json.Unmarshal(body, &m); err != nil {
+		return err
+	}
+
+	if _, err := c.db.Exec(ctx, insertOrder, m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID); err != nil {
+		return err
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.committed[m.ReservationID] = time.Now()
+
+	return nil
+}
+
+// isFinal reports whether no retry can make the order: the trigger has refused it, the buyer has another, or the stock
+// is gone. The shop tells nobody, so the unit of a declined buyer is released only when the reservation expires.
+func isFinal(err error) bool {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+
+	return refused.Code == "SK001" || refused.Code == "SK002" || refused.ConstraintName == "orders_one_active" || refused.ConstraintName == "in_stock"
+}
+
+func (c *Consumer) committedAt(reservationID string) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return c.committed[reservationID]
+}
