@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -31,7 +30,7 @@ func (s *Shop) startConsumer(login string) *Consumer {
 	c := &Consumer{db: s.connect(login), running: make(chan struct{}), committed: map[string]time.Time{}}
 	c.Resume()
 
-	mq, err := rocketmq.NewPushConsumer(
+	mq, err := consumer.NewPushConsumer(
 		consumer.WithNameServer([]string{s.stack.NameServer().Addr()}),
 		consumer.WithGroupName(s.Group),
 		consumer.WithInstance(s.Group), // clients of one name would share their state
@@ -45,14 +44,9 @@ func (s *Shop) startConsumer(login string) *Consumer {
 	}))
 	s.must(mq.Start())
 
-	offsets, ok := mq.(offsetCommitter)
-	if !ok {
-		s.tb.Fatalf("%T cannot commit its offsets on demand", mq)
-	}
-
 	var committing sync.WaitGroup
 
-	committing.Go(func() { commitOften(ctx, offsets) })
+	committing.Go(func() { commitOften(ctx, mq.PersistConsumerOffset) })
 	s.tb.Cleanup(func() {
 		committing.Wait()
 		_ = mq.Shutdown() // the test may have stopped the broker
@@ -61,13 +55,11 @@ func (s *Shop) startConsumer(login string) *Consumer {
 	return c
 }
 
-type offsetCommitter interface{ PersistConsumerOffset() error }
-
 // commitOften shortens tests. The library commits its first offsets after ten seconds, and until then a lost message
 // looks like one in the backlog.
-func commitOften(ctx context.Context, offsets offsetCommitter) {
+func commitOften(ctx context.Context, commit func() error) {
 	for ctx.Err() == nil {
-		_ = offsets.PersistConsumerOffset() // the next round tries again
+		_ = commit() // the next round tries again
 
 		time.Sleep(250 * time.Millisecond)
 	}
