@@ -21,7 +21,8 @@ public interface Redis {
      * replica that lacks the newest reservations. If it is none, retire every connection to that node.
      *
      * <p>The default runs a script that changes nothing, which a replica refuses with READONLY. Prefer the role in the
-     * reply to HELLO, which also shows a replica to a login that may not write.
+     * reply to HELLO, which also shows a replica to a login that may not write. An error that says nothing of the
+     * node's role, such as LOADING or a proxy's own, is a failure.
      *
      * @param bucket what the keys of any one bucket start with
      */
@@ -31,11 +32,15 @@ public interface Redis {
             run(Script.TRANSITION, List.of(bucket + "resv:?", bucket + "send_pending", bucket + "reservation_expiry"),
                     List.of("?", "ENQUEUED", Script.SERVER_TIME, "0", "", "", ""));
             return true;
-        } catch (NoReply e) {
-            throw new Failure(e.getMessage());
         } catch (Failure e) {
-            // A master may refuse it too, for want of memory, replicas, disk space or a permission.
-            return !e.getMessage().contains("READONLY");
+            String reply = String.valueOf(e.getMessage());
+            if (reply.contains("READONLY")) {
+                return false;
+            }
+            if (MasterReads.isRefusalOfAMaster(reply)) {
+                return true;
+            }
+            throw new Failure(reply); // never a NoReply, because the script changes nothing
         }
     }
 

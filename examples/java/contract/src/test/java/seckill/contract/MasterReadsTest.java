@@ -31,6 +31,15 @@ class MasterReadsTest {
         "READONLY,   ENQUEUED,      QUEUED",
         "READONLY,   ORDER_CREATED, ORDER_CREATED",
         "timeout,    ,              SYSTEM_BUSY",
+        "timeout,    RELEASED,      SYSTEM_BUSY",
+        "timeout,    ENQUEUED,      QUEUED",
+        "timeout,    ORDER_CREATED, ORDER_CREATED",
+        "LOADING,    ,              SYSTEM_BUSY",
+        "BUSY,       ,              SYSTEM_BUSY",
+        "MASTERDOWN, ,              SYSTEM_BUSY",
+        "MASTERDOWN, ENQUEUED,      QUEUED",
+        "ERR unknown command, ,         SYSTEM_BUSY",
+        "ERR unknown command, ENQUEUED, QUEUED",
         "OOM,        ,              NOT_FOUND",
         "NOREPLICAS, ,              NOT_FOUND",
         "MISCONF,    ,              NOT_FOUND",
@@ -45,6 +54,33 @@ class MasterReadsTest {
 
         assertEquals(code, heard(() -> purchases(node).result("88001", "alice", "q-1")));
         assertEquals(code, heard(() -> new Reservations(node, NEW, TTL).lookUp("alice", "q-1")));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "true  | OOM command not allowed when used memory > 'maxmemory'.",
+        "true  | WRONGDATA {a}:send_pending",
+        "true  | WRONGTYPE Operation against a key holding the wrong kind of value script: f, on @user_script:1.",
+        "true  | ERR Error running script (call to f): @user_script:1: @user_script: 1: -OOM command not allowed",
+        "true  | ERR The user executing the script can't run this command or subcommand script: f, on @user_script:1.",
+        "true  | ERR ACL failure in script: No permissions to access a key script: f, on @user_script:1.",
+        "false | READONLY Can not run script with write flag on readonly replica",
+        "false | ERR Error running script (call to f): @user_script:1: @user_script: 1: -READONLY You can't write",
+    })
+    void someRefusalsShowTheRole(boolean master, String reply) throws Redis.Failure {
+        node.refuseScripts(reply);
+
+        assertEquals(master, node.isMaster("bucket:"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"LOADING", "BUSY", "MASTERDOWN", "NOAUTH", "ERR bad lua script", "ERR no backend for shop-OOM"})
+    void otherErrorsFailAsAReadDoes(String reply) {
+        node.refuseScripts(reply);
+        Redis.Failure failure = assertThrows(Redis.Failure.class, () -> node.isMaster("bucket:"));
+
+        assertEquals(Redis.Failure.class, failure.getClass());
+        assertEquals(reply, failure.getMessage());
     }
 
     /** The pool's next connection leads to the new master, where the script would take a second unit. */
