@@ -179,8 +179,7 @@ func TestSlowPlainShopThroughRestartsAndABrokerOutage(t *testing.T) {
 type busyShop struct {
 	*plainshop.Shop
 	*traffic
-	gateways     []*plainshop.Gateway
-	stopWatching func() []answercheck.Period
+	gateways []*plainshop.Gateway
 }
 
 // shortWaits shorten a run. The daemon still records an order in Redis so late that it hides no late answer.
@@ -199,7 +198,7 @@ func openBusyShop(t *testing.T, stack *devstack.Stack, o plainshop.Options) *bus
 	s.StartDaemon()
 	s.gateways = []*plainshop.Gateway{s.StartGateway(), s.StartGateway()}
 
-	s.stopWatching = s.WatchPostgres()
+	s.WatchPostgres()
 	s.traffic = startTraffic(t, s.Shop, func(n int) client.Request {
 		click := clickOf(strconv.Itoa(n))
 		if o.TextUserIDs {
@@ -212,13 +211,24 @@ func openBusyShop(t *testing.T, stack *devstack.Stack, o plainshop.Options) *bus
 	return s
 }
 
-// history ends the traffic.
+// minJudgedLookups keeps a run in which PostgreSQL always looked slow from passing for a prompt one.
+const minJudgedLookups = 5
+
+// history ends the traffic once enough lookups can be judged for lateness. A busy machine only takes longer for that.
 func (s *busyShop) history() answercheck.History {
 	s.t.Helper()
 
-	clicks := s.finish()
+	stacktest.Await(s.t, "winners look up old orders while PostgreSQL is healthy", func() bool {
+		return answercheck.Check(s.historyOf(s.Clicks())).JudgedLookups >= minJudgedLookups
+	})
 
-	return answercheck.History{Clicks: clicks, Orders: s.Orders(), SlowPostgres: s.stopWatching()}
+	return s.historyOf(s.finish())
+}
+
+func (s *busyShop) historyOf(clicks []answercheck.Click) answercheck.History {
+	s.t.Helper()
+
+	return answercheck.History{Clicks: clicks, Orders: s.Orders(), SlowPostgres: s.SlowPostgres()}
 }
 
 type redisNode struct {

@@ -24,7 +24,8 @@ func TestASmallSaleInThePlainShop(t *testing.T) {
 
 	var crowd apps.Crowd
 
-	stopWatching := shop.WatchPostgres()
+	shop.WatchPostgres()
+
 	awaitOutcomes := func(except ...string) {
 		t.Helper()
 		stacktest.Await(t, "the apps have their outcomes", func() bool {
@@ -65,7 +66,7 @@ func TestASmallSaleInThePlainShop(t *testing.T) {
 	stacktest.Await(t, "the first buyer hears of the cancellation", func() bool { return shop.Poll(ctx, cancelled).Code == answercheck.OrderCancelled })
 
 	wantTrueAnswers(t, answercheck.History{
-		Clicks: crowd.Clicks(), Orders: shop.Orders(), SlowPostgres: stopWatching(), Reasons: []answercheck.Reason{{Code: answercheck.SoldOut}},
+		Clicks: crowd.Clicks(), Orders: shop.Orders(), SlowPostgres: shop.SlowPostgres(), Reasons: []answercheck.Reason{{Code: answercheck.SoldOut}},
 	})
 }
 
@@ -91,7 +92,7 @@ func wantTrueAnswers(t *testing.T, history answercheck.History) {
 	t.Helper()
 
 	result := answercheck.Check(history)
-	t.Logf("%s; PostgreSQL was slow %d times", result, len(history.SlowPostgres))
+	t.Logf("%s; PostgreSQL was slow %d times, and %d lookups were judged for lateness", result, len(history.SlowPostgres), result.JudgedLookups)
 
 	if err := result.Err(); err != nil {
 		t.Fatalf("buyers were not told the truth in time:\n%v", err)

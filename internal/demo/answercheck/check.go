@@ -43,6 +43,8 @@ func Check(h History) Result {
 	result := Result{Clicks: len(h.Clicks), Excused: map[Cause]int{}}
 	for _, click := range h.Clicks {
 		result.Answers += len(click.Answers)
+		result.JudgedLookups += len(click.answersWhere(func(a Answer) bool { return a.Accepted() && c.orderIsDue(click, a) }))
+
 		violations, excusedBy := c.check(click)
 		result.Violations = append(result.Violations, violations...)
 		for cause := range excusedBy {
@@ -196,12 +198,17 @@ func (*checker) openEnd(click Click) []Answer {
 // lateAnswers judges lookups. The QUEUED of a repeated purchase only tells the app to make one.
 func (c *checker) lateAnswers(click Click) []Answer {
 	return click.answersWhere(func(a Answer) bool {
-		if a.Code != Queued || !a.Call.IsLookup() || !c.orderedBefore(click, a.Asked.Add(-MaxQueuedAfterOrder)) {
-			return false
-		}
-
-		return !slices.ContainsFunc(c.slowPostgres, func(p Period) bool { return p.overlaps(a.Asked, a.Heard) })
+		return a.Code == Queued && c.orderIsDue(click, a)
 	})
+}
+
+// orderIsDue reports whether the answer is to a lookup that may no longer say QUEUED.
+func (c *checker) orderIsDue(click Click, a Answer) bool {
+	if !a.Call.IsLookup() || !c.orderedBefore(click, a.Asked.Add(-MaxQueuedAfterOrder)) {
+		return false
+	}
+
+	return !slices.ContainsFunc(c.slowPostgres, func(p Period) bool { return p.overlaps(a.Asked, a.Heard) })
 }
 
 func (*checker) wrongAdvice(click Click) []Answer {

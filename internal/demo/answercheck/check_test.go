@@ -180,6 +180,25 @@ func TestQueuedIsLateFiveSecondsAfterTheOrder(t *testing.T) {
 	}
 }
 
+func TestOnlyLookupsThatCouldBeLateCountAsJudged(t *testing.T) {
+	t.Parallel()
+
+	click := Click{RequestID: "q", Answers: []Answer{
+		{Call: Poll, Asked: second(1), Heard: second(1), Code: OrderCreated},
+		{Call: Repeat, Asked: second(6), Heard: second(6), Code: OrderCreated},
+		{Call: Poll, Asked: second(7), Heard: second(7), Code: Busy},
+		{Call: Poll, Asked: second(8), Heard: second(8), Code: OrderCreated},
+		{Call: Find, Asked: second(9), Heard: second(9), Code: OrderCreated},
+	}}
+
+	for want, slow := range [][]Period{{{From: second(0)}}, {{From: second(9)}}, nil} {
+		result := Check(History{Clicks: []Click{click}, Orders: committedAt(0), SlowPostgres: slow})
+		if result.JudgedLookups != want {
+			t.Errorf("with PostgreSQL slow in %v, %d lookups are judged, want %d", slow, result.JudgedLookups, want)
+		}
+	}
+}
+
 func TestEachAnswerHasOneRightAdvice(t *testing.T) {
 	t.Parallel()
 

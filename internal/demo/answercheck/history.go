@@ -16,7 +16,7 @@ type History struct {
 	Orders  []Order // at the end of the run, cancelled ones included
 	Reasons []Reason
 	Excuses []Excuse
-	// SlowPostgres lists the periods in which PostgreSQL was slow or down.
+	// SlowPostgres lists the periods in which PostgreSQL was slow or down, or a gateway was still connecting to it.
 	SlowPostgres []Period
 }
 

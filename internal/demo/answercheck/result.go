@@ -9,6 +9,7 @@ import (
 // Result is the outcome of [Check].
 type Result struct {
 	Clicks, Answers int
+	JudgedLookups   int           // answers to which [NoLateAnswer] applied
 	Excused         map[Cause]int // clicks with a false or missing answer, by the cause that excuses it
 	Violations      []Violation   // at most one for each click and rule
 }

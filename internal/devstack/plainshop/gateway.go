@@ -3,6 +3,7 @@ package plainshop
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/demo/answercheck"
@@ -68,7 +69,9 @@ func (g *Gateway) Start() {
 	tb := g.shop.tb
 	tb.Helper()
 
+	began := time.Now()
 	g.Server = stacktest.StartGateway(tb, g.shop.command(tb.Context(), g.settings, "gateway"))
+	g.shop.health.add(answercheck.Period{From: began, Until: time.Now().Add(gatewayWarmUp)})
 }
 
 // Buy implements [buyer.Shop] through the load balancer.

@@ -2,6 +2,7 @@ package plainshop
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,37 +13,72 @@ const (
 	probePause = 50 * time.Millisecond
 	// maxProbeTime is how long a healthy PostgreSQL on a responsive host takes for a trivial read.
 	maxProbeTime = 100 * time.Millisecond
+	// gatewayWarmUp is how long a new gateway may take to connect to PostgreSQL and plan its queries.
+	gatewayWarmUp = 3 * time.Second
 )
 
-// WatchPostgres reads the shop's database at short intervals. stop returns the periods in which that was slow or failed,
-// for [answercheck.History]. They include the stalls of a busy machine, which look the same to a gateway.
-func (s *Shop) WatchPostgres() (stop func() []answercheck.Period) {
-	ctx, cancel := context.WithCancel(s.tb.Context())
+// postgresHealth records when a gateway could not count on a prompt answer from PostgreSQL.
+type postgresHealth struct {
+	mu         sync.Mutex
+	slow       []answercheck.Period
+	probeBegan time.Time // of the newest probe
+}
 
-	var (
-		slow     []answercheck.Period
-		watching sync.WaitGroup
-	)
+func (h *postgresHealth) add(slow answercheck.Period) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	h.slow = append(h.slow, slow)
+}
+
+// probe includes the pause before its read, so that no stall falls between two probes.
+func (h *postgresHealth) probe(read func() error) {
+	began := time.Now()
+
+	h.mu.Lock()
+	h.probeBegan = began
+	h.mu.Unlock()
+
+	time.Sleep(probePause)
+
+	if err := read(); err != nil || isOverdue(began) {
+		h.add(answercheck.Period{From: began, Until: time.Now()})
+	}
+}
+
+func isOverdue(probeBegan time.Time) bool { return time.Since(probeBegan) > probePause+maxProbeTime }
+
+// WatchPostgres reads the shop's database at short intervals until the test ends.
+func (s *Shop) WatchPostgres() {
+	ctx := s.tb.Context()
+	read := func() error {
+		_, err := s.DB.Exec(ctx, `SELECT FROM orders LIMIT 1`)
+
+		return err
+	}
+
+	var watching sync.WaitGroup
 
 	watching.Go(func() {
 		for ctx.Err() == nil {
-			began := time.Now()
-			time.Sleep(probePause)
-
-			_, err := s.DB.Exec(context.WithoutCancel(ctx), `SELECT FROM orders LIMIT 1`)
-			if err != nil || time.Since(began) > probePause+maxProbeTime {
-				slow = append(slow, answercheck.Period{From: began, Until: time.Now()})
-			}
+			s.health.probe(read)
 		}
 	})
+	s.tb.Cleanup(watching.Wait)
+}
 
-	stop = func() []answercheck.Period {
-		cancel()
-		watching.Wait()
+// SlowPostgres returns the periods so far in which a read of [Shop.WatchPostgres] was slow or failed, or a gateway had
+// just started. They include the stalls of a busy machine, which look the same to a gateway.
+func (s *Shop) SlowPostgres() []answercheck.Period {
+	h := &s.health
 
-		return slow
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	slow := slices.Clone(h.slow)
+	if !h.probeBegan.IsZero() && isOverdue(h.probeBegan) {
+		slow = append(slow, answercheck.Period{From: h.probeBegan, Until: time.Now()})
 	}
-	s.tb.Cleanup(func() { stop() })
 
-	return stop
+	return slow
 }

@@ -74,6 +74,8 @@ type Shop struct {
 	dir   string // the plan of the adoption, with the daemon's config.yaml
 	env   []string
 
+	health postgresHealth
+
 	mu       sync.Mutex
 	gateways []*Gateway // behind the load balancer
 	calls    int
