@@ -80,10 +80,37 @@ func TestSlowPlainShopThroughAFailoverThatLosesWrites(t *testing.T) {
 	}
 
 	s.AwaitBalance(plainshop.SKU)
+	s.wantExcusedWinnersFound(history)
+}
+
+// wantExcusedWinnersFound looks up, by user alone, each buyer who has an excuse and an order.
+func (s *busyShop) wantExcusedWinnersFound(history answercheck.History) {
+	s.t.Helper()
+
+	for _, click := range history.Clicks {
+		excused := slices.ContainsFunc(history.Excuses, func(e answercheck.Excuse) bool { return e.RequestID == click.RequestID })
+		ordered := slices.ContainsFunc(history.Orders, func(o answercheck.Order) bool { return o.RequestID == click.RequestID })
+
+		if !excused || !ordered {
+			continue
+		}
+
+		byUser := client.Query{ActivityID: click.ActivityID, SKUID: click.SKUID, UserID: click.UserID}
+
+		stacktest.Eventually(s.t, func() string {
+			answer := s.Poll(s.t.Context(), byUser)
+			if answer.Code == answercheck.OrderCreated {
+				return ""
+			}
+
+			return fmt.Sprintf("user %s has an order, and still hears %s after the repair", click.UserID, answer.Code)
+		})
+	}
 }
 
 // excuseLostReservations lets the winners of that period hear NOT_FOUND until their order exists. After that, only a
-// lookup by user may, because it has no id by which PostgreSQL could find the order.
+// lookup by user may, because it has no id by which PostgreSQL could find the order. That lasts until the daemon has
+// restored the reservation, which may be after the traffic has ended, so wantExcusedWinnersFound checks it.
 func excuseLostReservations(history answercheck.History, unreplicated answercheck.Period) (excuses []answercheck.Excuse) {
 	committed := map[string]time.Time{}
 	for _, order := range history.Orders {
@@ -96,10 +123,14 @@ func excuseLostReservations(history answercheck.History, unreplicated answerchec
 			continue
 		}
 
-		untilOrdered := answercheck.Excuse{RequestID: click.RequestID, Cause: answercheck.RedisLostWrite, Codes: []string{answercheck.NotFound}}
-		byUser := untilOrdered
+		lost := answercheck.Excuse{RequestID: click.RequestID, Cause: answercheck.RedisLostWrite, Codes: []string{answercheck.NotFound}}
+
+		untilOrdered := lost
 		untilOrdered.Until = committed[click.RequestID]
+
+		byUser := lost
 		byUser.Calls = []answercheck.Call{answercheck.Find}
+
 		excuses = append(excuses, untilOrdered, byUser)
 	}
 
