@@ -55,15 +55,38 @@ func (b bench) wantRefusal(s sales.Adjustment, says string) {
 	}
 }
 
-// dyingAfter returns a manager that acts as if killed after the given number of changes to either store.
+// dyingAfter returns a manager that acts as if killed once it has changed the given number of stores. It observes
+// the stores, because one change may ask for permission several times.
 func (b bench) dyingAfter(changes int) *sales.Manager {
-	permit := func(context.Context) error {
-		if changes--; changes < 0 {
+	before := b.progress()
+
+	return b.guardedBy(func(context.Context) error {
+		made := 0
+		for store, now := range b.progress() {
+			if now != before[store] {
+				made++
+			}
+		}
+
+		if made >= changes {
 			return errors.New("killed")
 		}
+
 		return nil
+	})
+}
+
+// progress returns what an adjustment changes first in each store: the journal's rows, and the buckets' units.
+func (b bench) progress() [2]int64 {
+	var rows, units int64
+	b.succeeds(b.Postgres.Pool().QueryRow(b.t.Context(), `SELECT count(*) FROM seckill.stock_supply`).Scan(&rows))
+
+	for _, bucket := range b.Redis.Snapshots(b.t.Context(), b.spec.Scopes()) {
+		b.succeeds(bucket.Err)
+		units += bucket.Initial
 	}
-	return b.guardedBy(permit)
+
+	return [2]int64{rows, units}
 }
 
 func (b bench) guardedBy(permit func(context.Context) error) *sales.Manager {
