@@ -30,6 +30,8 @@ type Faults struct {
 	DropReplies bool
 	// Delay holds back each chunk on its way down.
 	Delay time.Duration
+	// Jitter holds back each chunk on its way up, for a random time of at most this.
+	Jitter time.Duration
 	// BytesPerSecond limits the way down; 0 is no limit.
 	BytesPerSecond int
 	// Loss is the share of chunks, in either direction, that are lost. Each arrives after the delay Resend, as if TCP
@@ -195,7 +197,7 @@ func (p *Proxy) up(c *pair) {
 	for {
 		n, err := c.client.Read(buf)
 		f, alive := p.waitStall()
-		if !alive || !p.pause(f.lost(), n) {
+		if !alive || !p.pause(f.lost()+f.jitter(), n) {
 			return
 		}
 		c.asking.Store(true)
@@ -287,6 +289,11 @@ func (f Faults) lost() time.Duration {
 		return 0
 	}
 	return f.Resend
+}
+
+// jitter draws the delay of a chunk on its way up.
+func (f Faults) jitter() time.Duration {
+	return time.Duration(rand.Float64() * float64(f.Jitter)) //nolint:gosec // the delay is no secret
 }
 
 // pause holds n bytes back; false if the proxy ended meanwhile.

@@ -24,6 +24,11 @@ type fakeNode struct {
 	slowdown int           // how many times longer than estimated a command takes
 	latency  time.Duration // of the network, there and back
 	jitter   time.Duration // the most that the network adds in each direction
+	// lag, if set, is added to each request on its way to the node.
+	lag func(*rand.Rand) time.Duration
+	// stalls are another application's slow commands, or times in which another process has the core.
+	stalls   stalls
+	changes  []func()
 	pipeline func(trip []redis.Cmder) error
 
 	own, trips atomic.Int64
@@ -33,7 +38,25 @@ type fakeNode struct {
 	began               time.Time
 	arrivals, network   *rand.Rand
 	nextPurchase, idles time.Time
+	nextStall           time.Time
 	purchases           []time.Duration // how long each took
+}
+
+// stalls occupy a node for some time, at a fixed interval.
+type stalls struct{ length, every time.Duration }
+
+// change alters the node's conditions some time after its client is made.
+func (n *fakeNode) change(after time.Duration, alter func(*fakeNode)) {
+	n.changes = append(n.changes, func() {
+		time.AfterFunc(after, func() {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+
+			n.sell()
+			alter(n)
+			n.nextStall = time.Now()
+		})
+	})
 }
 
 func (n *fakeNode) client(t *testing.T, l *Limiter, address string) *redis.Client {
@@ -43,25 +66,34 @@ func (n *fakeNode) client(t *testing.T, l *Limiter, address string) *redis.Clien
 	l.attach(client)
 	client.AddHook(n)
 	n.began, n.nextPurchase = time.Now(), time.Now()
+	n.nextStall = time.Now()
 	n.arrivals, n.network = rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(2, 2))
+
+	for _, schedule := range n.changes {
+		schedule()
+	}
+
 	return client
 }
 
 // serve is a round trip that holds the node for so long. It returns when the node began to run it.
 func (n *fakeNode) serve(work time.Duration) (ran time.Time) {
-	n.travel()
+	n.travel(true)
 	n.mu.Lock()
 	n.sell()
 	ran = n.enqueue(time.Now(), work)
 	n.mu.Unlock()
 	time.Sleep(time.Until(ran.Add(work)))
-	n.travel()
+	n.travel(false)
 	return ran
 }
 
-func (n *fakeNode) travel() {
+func (n *fakeNode) travel(request bool) {
 	n.mu.Lock()
 	delay := n.latency/2 + time.Duration(n.network.Float64()*float64(n.jitter))
+	if request && n.lag != nil {
+		delay += n.lag(n.network)
+	}
 	n.mu.Unlock()
 	time.Sleep(delay)
 }
@@ -78,10 +110,20 @@ func (n *fakeNode) enqueue(arrived time.Time, work time.Duration) (ran time.Time
 // sell runs the purchases that have arrived by now, at random intervals.
 func (n *fakeNode) sell() {
 	for n.load > 0 && n.nextPurchase.Before(time.Now()) {
+		n.stallUntil(n.nextPurchase)
 		interval := float64(time.Second) / float64(n.buyers)
 		n.enqueue(n.nextPurchase, time.Duration(n.load*interval))
 		n.purchases = append(n.purchases, n.idles.Sub(n.nextPurchase))
 		n.nextPurchase = n.nextPurchase.Add(time.Duration(n.arrivals.ExpFloat64() * interval))
+	}
+
+	n.stallUntil(time.Now())
+}
+
+func (n *fakeNode) stallUntil(until time.Time) {
+	for n.stalls.length > 0 && n.nextStall.Before(until) {
+		n.enqueue(n.nextStall, n.stalls.length)
+		n.nextStall = n.nextStall.Add(n.stalls.every)
 	}
 }
 

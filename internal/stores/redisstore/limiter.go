@@ -18,8 +18,8 @@ import (
 const longestTrip = time.Millisecond
 
 // A Limiter keeps a process from getting in the buyers' way. It cuts pipelines into short round trips, and gives
-// them only a share of the time of a node on which buyers are busy. Work that yields gets less while commands queue
-// up there. It is safe for concurrent use.
+// them only a share of the time of a node on which buyers are busy. Work that yields gets less while it makes
+// commands queue up there. It is safe for concurrent use.
 type Limiter struct {
 	percent int
 	// HeldBack, if set, is told of each wait. Set it before the first command.
@@ -179,21 +179,43 @@ func (h limitHook) admit(ctx context.Context, work *Work, cmds []redis.Cmder, yi
 		if h.pace.slowedLately() {
 			n, cost = nextTrip(cmds, loadOf)
 		}
+		h.awaitPause(ctx, work, yield)
 		h.awaitPace(ctx, work, cost, yield.spend(total(cmds[:n], loadOf)))
 	}
 	h.awaitShare(ctx, work, total(cmds[:n], costOf))
+	h.pace.noteSent(total(cmds[:n], costOf))
 	return n
 }
 
+// awaitPause keeps work with a guaranteed share out of a pause, whose measurement it would spoil. The work does not
+// make up for that time, which would be a burst.
+func (h limitHook) awaitPause(ctx context.Context, work *Work, yield *allowance) {
+	if work.Limit == 0 || !h.pace.paused() {
+		return
+	}
+
+	began := time.Now()
+	defer h.heldSince(began, work)
+
+	waiting, cancel := context.WithDeadline(ctx, yield.end)
+	defer cancel()
+
+	h.pace.awaitPause(waiting, func() { h.pace.probe(ctx, h.client) })
+	yield.until = yield.until.Add(time.Since(began))
+}
+
 func (h limitHook) awaitPace(ctx context.Context, work *Work, cost time.Duration, latest time.Time) {
+	// A congested node slows the work down until it needs no waits. So it is also probed within its share.
+	probe := func() { h.pace.probe(ctx, h.client) }
+	probe()
+
 	if h.pace.allow(cost) || !h.buyers.busy(ctx, h.client) {
 		return
 	}
 	defer h.heldSince(time.Now(), work)
-	h.pace.probe(ctx, h.client)
 	waiting, cancel := context.WithDeadline(ctx, latest)
 	defer cancel()
-	h.pace.await(waiting, cost)
+	h.pace.await(waiting, work, cost, probe)
 }
 
 // awaitShare returns when the round trip may go, or when ctx is about to end: the commands then fail by themselves.

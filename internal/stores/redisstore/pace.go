@@ -4,60 +4,63 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// Shares of a node's time. The pace rises by a step after a probe that met no queue, and falls by a factor after one
-// that did, like TCP's congestion window.
 const (
-	lowestShare = 0.01 // so that recovery always progresses
-	firstShare  = 0.08
-	shareStep   = 0.004
-	shareFactor = 0.6
-)
-
-const (
-	probeInterval = 20 * time.Millisecond
-	// A node counts as congested if two probes in a row wait this long. One may just have met a single slow command.
-	toleratedWait = 700 * time.Microsecond
+	probeInterval      = 20 * time.Millisecond
+	pauseProbeInterval = 5 * time.Millisecond
 	// After this time without a probe, the share says nothing about the node any more.
 	shareLifetime = 2 * time.Second
 	// Enough for one probe to meet no queue, and few enough to follow a change of the network or of a clock.
 	delaySamples = 250
 )
 
-// A pace is the share of one node's time that is left for work that yields. It follows how long commands wait in the
-// node's queue, since purchases wait there too.
+// A pace spaces the round trips of work that yields, so that they take the share of one node's time that
+// [congestion] allows. It probes how long commands wait in the node's queue, since purchases wait there too.
 type pace struct {
 	ceiling float64
-	share   atomic.Pointer[float64]
-	slowed  atomic.Pointer[time.Time] // when the share last fell
 
 	turn chan struct{} // held by the round trip that goes next
-	free time.Time     // when it may go; guarded by turn
+	// Work without a time limit holds one place in the queue for the turn. So work with a limit gets every second turn.
+	unlimited chan struct{}
+
+	mu         sync.Mutex
+	congestion congestion
+	free       time.Time // when the next round trip may go
 
 	probing           sync.Mutex
-	probed            time.Time
+	probed            time.Time // when the last probe ended
 	oneWay, roundTrip recentDelays
-	lastWait          time.Duration
 }
 
 func newPace(percent int) *pace {
-	p := &pace{ceiling: float64(percent) / 100, turn: make(chan struct{}, 1)}
-	p.setShare(firstShare)
-	return p
-}
+	ceiling := float64(percent) / 100
 
-func (p *pace) setShare(share float64) {
-	p.share.Store(new(min(max(share, lowestShare), p.ceiling)))
+	return &pace{ceiling: ceiling, congestion: newCongestion(ceiling), turn: make(chan struct{}, 1), unlimited: make(chan struct{}, 1)}
 }
 
 func (p *pace) slowedLately() bool {
-	at := p.slowed.Load()
-	return at != nil && time.Since(*at) < shareLifetime
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return time.Since(p.congestion.slowedAt) < shareLifetime
+}
+
+func (p *pace) paused() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return p.congestion.paused()
+}
+
+func (p *pace) untilFree() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return time.Until(p.free)
 }
 
 // allow takes the time for a round trip if it may go at once.
@@ -68,37 +71,82 @@ func (p *pace) allow(cost time.Duration) bool {
 	default:
 		return false
 	}
-	if time.Now().Before(p.free) {
+
+	if p.paused() || p.untilFree() > 0 {
 		return false
 	}
+
 	p.take(cost)
+
 	return true
 }
 
-// await returns when a round trip may go, and at the latest when ctx ends. Round trips go in the order of their calls.
-func (p *pace) await(ctx context.Context, cost time.Duration) {
-	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
-	case <-ctx.Done():
-		return
+// await returns when a round trip may go, and at the latest when ctx ends. During a pause it calls probe.
+func (p *pace) await(ctx context.Context, work *Work, cost time.Duration, probe func()) {
+	places := []chan struct{}{p.unlimited, p.turn}
+	if work.Limit > 0 {
+		places = places[1:]
 	}
-	select {
-	case <-time.After(time.Until(p.free)):
-	case <-ctx.Done():
-		p.free = time.Now() // what goes early leaves no debt
+
+	for _, place := range places {
+		select {
+		case place <- struct{}{}:
+			defer func() { <-place }()
+		case <-ctx.Done():
+		}
 	}
+
+	sleep(ctx, p.untilFree())
+
+	p.awaitPause(ctx, probe)
 	p.take(cost)
 }
 
+// awaitPause probes until a pause or ctx has ended.
+func (p *pace) awaitPause(ctx context.Context, probe func()) {
+	for p.paused() && ctx.Err() == nil {
+		probe()
+		sleep(ctx, pauseProbeInterval)
+	}
+}
+
+// noteSent takes note of a round trip of any work, whether it yields or not.
+func (p *pace) noteSent(cost time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.congestion.pause != nil {
+		p.congestion.pause.ownWork += cost
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
 // take delays the next round trip. It makes up for a late start, but never sends two at once to a congested node.
+// A round trip that could not wait for its turn counts too, though others always keep the lowest share.
 func (p *pace) take(cost time.Duration) {
-	share, burst := *p.share.Load(), longestTrip
+	burst := longestTrip
 	if p.slowedLately() {
 		burst /= 4
 	}
-	late := min(time.Since(p.free), time.Duration(float64(burst)/share))
-	p.free = time.Now().Add(time.Duration(float64(cost)/share) - late)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	late := min(time.Since(p.free), timeFor(burst, p.congestion.share))
+	gap := timeFor(cost, p.congestion.share) - late
+	longestGap := timeFor(max(cost, longestTrip), lowestShare)
+	p.free = time.Now().Add(min(gap, longestGap))
+}
+
+// timeFor is how long some work takes with a share of the node's time.
+func timeFor(cost time.Duration, share float64) time.Duration {
+	return time.Duration(float64(cost) / share)
 }
 
 // probe adapts the share, unless that was done a moment ago.
@@ -107,26 +155,32 @@ func (p *pace) probe(ctx context.Context, node *redis.Client) {
 		return
 	}
 	defer p.probing.Unlock()
+
+	interval := max(probeInterval, 8*p.roundTrip.least) // Far from the node, probes would take up the work's time.
+	if p.paused() {
+		interval = pauseProbeInterval
+	}
+
 	age := time.Since(p.probed)
-	if age < max(probeInterval, 8*p.roundTrip.least) { // far from the node, probes would take up the work's time
+	if age < interval {
 		return
 	}
-	if age > shareLifetime {
-		p.setShare(firstShare)
-	}
-	p.probed = time.Now()
+
 	wait, err := p.queueTime(ctx, node)
+	p.probed = time.Now()
+
 	if err != nil {
 		return // the work's own commands will report it
 	}
-	// A network's jitter grows with its latency.
-	if min(wait, p.lastWait) > max(toleratedWait, p.roundTrip.least/2) {
-		p.setShare(*p.share.Load() * shareFactor)
-		p.slowed.Store(new(time.Now()))
-	} else {
-		p.setShare(*p.share.Load() + shareStep)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if age > shareLifetime {
+		p.congestion = newCongestion(p.ceiling)
 	}
-	p.lastWait = wait
+
+	p.congestion.observe(wait, p.roundTrip.least)
 }
 
 // queueTime measures how long a command waits in the node's queue: by how much its one-way delay exceeds the recent

@@ -89,7 +89,7 @@ func TestADistantNodeWithTimeToSpareGetsTheWholeShare(t *testing.T) {
 						return recoverBacklog(ctx, node.client(t, NewLimiter(20), "127.0.0.1:1"), work)
 					}
 					paced, fixed := took(yielding(t)), took(t.Context())
-					if paced > fixed+fixed/10 {
+					if paced > fixed+fixed/8 {
 						t.Errorf("%s away, jitter %s, %d buyers: took %s, and %s with a fixed share", latency, jitter, buyers, paced, fixed)
 					}
 				})

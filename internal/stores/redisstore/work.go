@@ -69,6 +69,7 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 type allowance struct {
 	stretch float64 // times the cost
 	until   time.Time
+	end     time.Time // of all yielding, so that the pipeline ends in time
 }
 
 // allowanceFor returns the allowance of a pipeline. share is the most that the work may use of a node's time.
@@ -85,11 +86,15 @@ func (w *Work) allowanceFor(ctx context.Context, cmds []redis.Cmder, share float
 	if w.Limit > 0 {
 		stretch = min(stretch, 1/max(guaranteedShare, share*float64(time.Since(w.began))/float64(w.Limit)))
 	}
-	return &allowance{stretch: stretch, until: time.Now()}
+	return &allowance{stretch: stretch, until: time.Now(), end: until}
 }
 
 // spend returns the time until which the next round trip may yield.
 func (a *allowance) spend(cost time.Duration) time.Time {
 	a.until = a.until.Add(time.Duration(a.stretch * float64(cost)))
+	if a.until.After(a.end) {
+		return a.end
+	}
+
 	return a.until
 }

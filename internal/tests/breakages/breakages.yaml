@@ -1462,11 +1462,18 @@
   test: TestAnAcceptedChangeOfTimesHidesNoLaterOne
 
 - name: keep the pace on a congested Redis
-  file: internal/stores/redisstore/pace.go
-  find: p.setShare(*p.share.Load() * shareFactor)
-  replace: p.setShare(*p.share.Load() + shareStep)
+  file: internal/stores/redisstore/congestion.go
+  find: max(c.share*fall, lowestShare)
+  replace: max(c.share*fall, c.share)
   package: internal/stores/redisstore
   test: TestBuyersHardlyNoticeARecovery
+
+- name: yield for delay that others cause
+  file: internal/stores/redisstore/congestion.go
+  find: c.baseline + c.tolerance
+  replace: c.tolerance
+  package: internal/stores/redisstore
+  test: TestDelayThatOthersCauseDoesNotSlowReleases
 
 - name: ask for permission only before the limiter's wait
   file: internal/stores/redisstore/store.go

@@ -1,0 +1,151 @@
+package redisstore
+
+import (
+	"slices"
+	"time"
+)
+
+// Shares of a node's time. The share rises slowly while probes meet no congestion, and falls quickly when they do.
+const (
+	lowestShare  = 0.02 // the most at which a nearly full core still meets the target for the purchases' P99
+	firstShare   = 0.08
+	shareStep    = 0.003
+	shareFall    = 0.6
+	steepestFall = 0.25
+)
+
+const (
+	// toleratedWait is how much the daemon may add to the delay that the node and the network have without it.
+	toleratedWait = time.Millisecond
+	// A probe that waits no longer than this has met an empty queue.
+	emptyQueueWait = 500 * time.Microsecond
+	// A pause first lets the daemon's queue drain, and then takes its samples.
+	longestDrain    = 250 * time.Millisecond
+	longestSampling = 250 * time.Millisecond
+	pauseSamples    = 20
+	// A baseline lasts this many times as long as its samples took. So pauses take about a tenth of the time, and a
+	// change of the network is followed within about two seconds.
+	baselineLifetimes = 9
+)
+
+// congestion finds the share of a node's time that the daemon can use without delaying others.
+//
+// A probe's delay alone does not show who causes it: jitter, stalls and another application's slow commands look like
+// a queue. So the daemon pauses to measure a baseline, and yields only for delay above that.
+type congestion struct {
+	share, ceiling float64
+	slowedAt       time.Time // when the share last fell
+	lastWait       time.Duration
+	tolerance      time.Duration // for delay above the baseline
+
+	baseline      time.Duration // the second longest wait in the last pause
+	typicalWait   time.Duration // the median wait in the last pause
+	baselineUntil time.Time
+	pause         *pause // nil while the daemon works
+}
+
+// A pause is a measurement of the delay without the daemon's work.
+type pause struct {
+	began   time.Time
+	drained time.Time     // zero until the daemon's queue has drained
+	suspect time.Duration // the delay that led to the pause
+	waits   []time.Duration
+	ownWork time.Duration // what the daemon has sent nevertheless
+}
+
+func newCongestion(ceiling float64) congestion {
+	return congestion{share: min(firstShare, ceiling), ceiling: ceiling}
+}
+
+// paused reports whether work should wait for a measurement. That ends in time even if the probes fail.
+func (c *congestion) paused() bool {
+	return c.pause != nil && time.Since(c.pause.began) < longestDrain+longestSampling
+}
+
+// observe takes note of how long a probe has waited. latency is the network's round trip.
+func (c *congestion) observe(wait, latency time.Duration) {
+	c.tolerance = max(toleratedWait, latency/2) // A network's jitter grows with its latency.
+
+	if c.pause != nil {
+		if complete := c.pause.add(wait); complete {
+			c.endPause()
+		}
+
+		return
+	}
+
+	// A single probe may have met a stall or a slow command, so a delay counts only if the next one meets it too.
+	lasting := min(wait, c.lastWait)
+	c.lastWait = wait
+
+	if lasting > c.tolerance && time.Now().After(c.baselineUntil) {
+		c.pause = &pause{began: time.Now(), suspect: lasting}
+		return
+	}
+
+	c.adapt(lasting, shareFall)
+}
+
+func (c *congestion) endPause() {
+	ended := c.pause
+	c.pause = nil
+	c.lastWait = 0
+
+	slices.Sort(ended.waits)
+	typicalWait := ended.waits[len(ended.waits)/2]
+	baseline := ended.waits[max(len(ended.waits)-2, 0)] // The longest wait may have been a single stall.
+
+	if ended.disturbed() { // The daemon's other work may have caused these waits, so they must not raise the baseline.
+		typicalWait = min(typicalWait, c.typicalWait)
+		baseline = min(baseline, c.baseline)
+	}
+
+	c.typicalWait = typicalWait
+	c.baseline = baseline
+
+	length := min(time.Since(ended.drained), longestSampling)
+	c.baselineUntil = time.Now().Add(baselineLifetimes * length)
+
+	c.adapt(ended.suspect, steepestFall)
+}
+
+func (c *congestion) adapt(wait time.Duration, fall float64) {
+	tolerated := c.baseline + c.tolerance
+	if wait <= tolerated {
+		if wait <= c.typicalWait+c.tolerance { // A longer wait may be the beginning of a queue.
+			c.share = min(c.share+shareStep, c.ceiling)
+		}
+
+		return
+	}
+
+	if wait > 2*tolerated { // The queue grows fast, as when a rush begins.
+		fall = steepestFall
+	}
+
+	c.share = max(c.share*fall, lowestShare)
+	c.slowedAt = time.Now()
+}
+
+// disturbed reports whether work that does not pause has taken more than the lowest share.
+func (p *pause) disturbed() bool {
+	const underWay = 2 * longestTrip
+
+	return timeFor(p.ownWork-underWay, lowestShare) > time.Since(p.began)
+}
+
+// add takes note of a probe's wait, and reports whether the measurement is complete. Samples begin once the queue has
+// been empty. Otherwise the daemon's own queue would pass for the baseline, and raise it with every pause.
+func (p *pause) add(wait time.Duration) bool {
+	if p.drained.IsZero() {
+		if wait <= emptyQueueWait || time.Since(p.began) >= longestDrain {
+			p.drained = time.Now()
+		}
+
+		return false
+	}
+
+	p.waits = append(p.waits, wait)
+
+	return len(p.waits) == pauseSamples || time.Since(p.drained) >= longestSampling
+}
