@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -18,8 +19,8 @@ const (
 	// A control with fewer buyers, who leave about half of the core idle even on a slow machine.
 	lightRate       = 400
 	withFewerBuyers = ", at 400 purchases per second"
-	// leastReleases is per second. It is near the daemon's floor, because a slow machine leaves it no more.
-	leastReleases = 150
+	// On a congested core the daemon falls to its lowest share, which is a small part of its speed without buyers.
+	minRatioUnderLoad = 0.1
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
@@ -55,6 +56,11 @@ func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(se
 }
 
 func (d drain) perSecond() float64 { return d.rate }
+
+// asReference is a drain without buyers as the baseline of one under load.
+func (d drain) asReference() reference {
+	return reference{name: "without buyers", value: d.rate, want: bound{atLeast: minRatioUnderLoad}}
+}
 
 // withJobsPaused runs work once the daemon's jobs have come to rest.
 func (s *realShop) withJobsPaused(work func()) {
@@ -143,7 +149,8 @@ func (s *realShop) measureStuck(sales workSales) {
 	for _, row := range usual.rows("") {
 		s.add(row)
 	}
-	s.addBusyCore(busy, busyDrains, crowded.rate)
+	s.addBusyCore(busy, busyDrains, alone, crowded.rate)
+	s.measureJitter(load{realShop: s, sales: sales, rate: lightRate})
 	settled := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { buyers.during(settle) })
 	s.add(result{work: workSettle, unit: "/s", value: settled.rate, does: "10,000 expired reservations with orders, under the same load."})
 	if s.live == wholeShop {
@@ -155,9 +162,9 @@ func (s *realShop) measureStuck(sales workSales) {
 func (s *realShop) addReleases(drains []drain, alone drain, quiet span) {
 	rates := inEach(drains, drain.perSecond)
 	s.add(result{
-		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: leastReleases},
+		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
 		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "The time that the buyers leave on Redis's core: the daemon slows down when commands wait there, and River does not. " +
+		limit: "The time that the buyers leave on Redis's core: the daemon slows down when it makes commands wait there, and River does not. " +
 			"With time to spare, the limit is `redis.busy_percent`, and then the core of the daemon and PostgreSQL. " +
 			"The time also includes the wait for the first release.",
 	})
@@ -179,13 +186,13 @@ func (s *realShop) addReleases(drains []drain, alone drain, quiet span) {
 	})
 }
 
-func (s *realShop) addBusyCore(busy scenario, drains []drain, purchases int) {
+func (s *realShop) addBusyCore(busy scenario, drains []drain, alone drain, purchases int) {
 	rates := inEach(drains, drain.perSecond)
 	s.add(result{
-		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: leastReleases},
+		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
 		does: fmt.Sprintf("A competing process runs on Redis's core, so that it is a fifth idle without releases. "+
 			"The buyers use at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(purchases), "")),
-		limit: "The daemon slows down when commands wait in Redis.",
+		limit: "The daemon slows down when it makes commands wait in Redis.",
 	})
 	s.addLatencies(busy, onABusyCore)
 }
@@ -196,6 +203,33 @@ func (s *realShop) addLatencies(sc scenario, suffix string) {
 		row.does, row.limit = "", ""
 		s.add(row)
 	}
+}
+
+// measureJitter shows that the daemon does not yield for delay that the network causes.
+func (s *realShop) measureJitter(buyers load) {
+	const jitter = 6 * time.Millisecond
+
+	defer s.far.delay(time.Millisecond)
+
+	rateWith := func(faults faultproxy.Faults) float64 {
+		s.far.redisProxy().Set(faults)
+		return buyers.withReleases(&scenario{}).rate
+	}
+
+	var uneven, steady []float64
+	for range turns {
+		uneven = append(uneven, rateWith(faultproxy.Faults{Jitter: jitter}))
+		steady = append(steady, rateWith(faultproxy.Faults{Delay: jitter / 2}))
+	}
+
+	baseline := medianOf("with a steady 3 ms", steady)
+	baseline.want = bound{atLeast: 0.6}
+
+	s.add(result{
+		work: "Release throughput with network jitter", unit: "/s", value: quantile(uneven, 0.5), turns: uneven, beside: []reference{baseline},
+		does:  "Each request to Redis is delayed by 0 to 6 ms, at 400 purchases per second.",
+		limit: "The round trips, and the pauses in which the daemon finds that it does not cause the delay.",
+	})
 }
 
 func (s *realShop) measureFewerBuyers(buyers load, toOtherHalf func(pid int)) {

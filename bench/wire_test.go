@@ -34,6 +34,8 @@ func (s *shop) aMillisecondAway() remote {
 	return r
 }
 
+func (r remote) redisProxy() *faultproxy.Proxy { return r.proxies[0] }
+
 func (r remote) delay(d time.Duration) {
 	for _, proxy := range r.proxies {
 		proxy.Set(faultproxy.Faults{Delay: d})
