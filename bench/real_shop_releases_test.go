@@ -150,7 +150,7 @@ func (s *realShop) measureStuck(sales workSales) {
 		s.add(row)
 	}
 	s.addBusyCore(busy, busyDrains, alone, crowded.rate)
-	s.measureJitter(load{realShop: s, sales: sales, rate: lightRate})
+	s.measureUnevenNetworks(load{realShop: s, sales: sales, rate: lightRate})
 	settled := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { buyers.during(settle) })
 	s.add(result{work: workSettle, unit: "/s", value: settled.rate, does: "10,000 expired reservations with orders, under the same load."})
 	if s.live == wholeShop {
@@ -205,29 +205,41 @@ func (s *realShop) addLatencies(sc scenario, suffix string) {
 	}
 }
 
-// measureJitter shows that the daemon does not yield for delay that the network causes.
-func (s *realShop) measureJitter(buyers load) {
-	const jitter = 6 * time.Millisecond
-
+// measureUnevenNetworks shows that the daemon does not yield for delay that the network causes.
+func (s *realShop) measureUnevenNetworks(buyers load) {
 	defer s.far.delay(time.Millisecond)
 
-	rateWith := func(faults faultproxy.Faults) float64 {
-		s.far.redisProxy().Set(faults)
-		return buyers.withReleases(&scenario{}).rate
+	for _, jitter := range []time.Duration{2 * time.Millisecond, 6 * time.Millisecond} {
+		s.compareNetworks(fmt.Sprintf("jitter of 0 to %d ms", jitter.Milliseconds()), jitter/2, buyers, func() drain {
+			s.far.redisProxy().Set(faultproxy.Faults{Jitter: jitter})
+			return buyers.withReleases(&scenario{})
+		})
 	}
 
+	s.compareNetworks("a stall of 100 ms every second", time.Millisecond, buyers, func() drain {
+		stop := s.far.stallRedis(100*time.Millisecond, time.Second)
+		defer stop()
+
+		return buyers.withReleases(&scenario{})
+	})
+}
+
+// compareNetworks measures releases over an uneven network, in turns with those over a steady one.
+func (s *realShop) compareNetworks(fault string, steadyDelay time.Duration, buyers load, withFault func() drain) {
 	var uneven, steady []float64
 	for range turns {
-		uneven = append(uneven, rateWith(faultproxy.Faults{Jitter: jitter}))
-		steady = append(steady, rateWith(faultproxy.Faults{Delay: jitter / 2}))
+		uneven = append(uneven, withFault().rate)
+
+		s.far.redisProxy().Set(faultproxy.Faults{Delay: steadyDelay})
+		steady = append(steady, buyers.withReleases(&scenario{}).rate)
 	}
 
-	baseline := medianOf("with a steady 3 ms", steady)
+	baseline := medianOf(fmt.Sprintf("with a steady %d ms", steadyDelay.Milliseconds()), steady)
 	baseline.want = bound{atLeast: 0.6}
 
 	s.add(result{
-		work: "Release throughput with network jitter", unit: "/s", value: quantile(uneven, 0.5), turns: uneven, beside: []reference{baseline},
-		does:  "Each request to Redis is delayed by 0 to 6 ms, at 400 purchases per second.",
+		work: "Release throughput with " + fault, unit: "/s", value: quantile(uneven, 0.5), turns: uneven, beside: []reference{baseline},
+		does:  "On the daemon's way to Redis, at 400 purchases per second.",
 		limit: "The round trips, and the pauses in which the daemon finds that it does not cause the delay.",
 	})
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"net/url"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -39,6 +40,26 @@ func (r remote) redisProxy() *faultproxy.Proxy { return r.proxies[0] }
 func (r remote) delay(d time.Duration) {
 	for _, proxy := range r.proxies {
 		proxy.Set(faultproxy.Faults{Delay: d})
+	}
+}
+
+// stallRedis interrupts the traffic to Redis at an interval, until stop is called.
+func (r remote) stallRedis(length, every time.Duration) (stop func()) {
+	done := make(chan struct{})
+
+	var stalling sync.WaitGroup
+	stalling.Go(func() {
+		for !closed(done) {
+			r.redisProxy().Set(faultproxy.Faults{Stall: true})
+			time.Sleep(length)
+			r.redisProxy().Set(faultproxy.Faults{Delay: time.Millisecond})
+			time.Sleep(every - length)
+		}
+	})
+
+	return func() {
+		close(done)
+		stalling.Wait()
 	}
 }
 

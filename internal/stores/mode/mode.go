@@ -11,8 +11,8 @@
 //
 // The mode is checked twice. Workers ask [Switch.Observes] before each batch, and then
 // only decide and report. The stores ask [Switch.Permit] before each write and each send,
-// after any wait for a limiter or a connection. So after a switch, only the calls already
-// on the wire take effect.
+// after any wait for the limiter, a PostgreSQL connection or a broker. So after a switch, only
+// the calls that are on the wire, or that wait for a Redis connection, take effect.
 package mode
 
 import (

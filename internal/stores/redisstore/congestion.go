@@ -7,7 +7,7 @@ import (
 
 // Shares of a node's time. The share rises slowly while probes meet no congestion, and falls quickly when they do.
 const (
-	lowestShare  = 0.02 // the most at which a nearly full core still meets the target for the purchases' P99
+	lowestShare  = 0.015 // the most at which a nearly full core still meets the target for the purchases' P99
 	firstShare   = 0.08
 	shareStep    = 0.003
 	shareFall    = 0.6
@@ -22,10 +22,11 @@ const (
 	// A pause first lets the daemon's queue drain, and then takes its samples.
 	longestDrain    = 250 * time.Millisecond
 	longestSampling = 250 * time.Millisecond
-	pauseSamples    = 20
-	// A baseline lasts this many times as long as its samples took. So pauses take about a tenth of the time, and a
-	// change of the network is followed within about two seconds.
+	pauseSamples    = 30
+	// A baseline lasts this many times as long as its pause, so that pauses take about a tenth of the time. But a
+	// change of the network is followed within two seconds.
 	baselineLifetimes = 9
+	longestBaseline   = 1750 * time.Millisecond
 )
 
 // congestion finds the share of a node's time that the daemon can use without delaying others.
@@ -36,7 +37,7 @@ type congestion struct {
 	share, ceiling float64
 	slowedAt       time.Time // when the share last fell
 	lastWait       time.Duration
-	tolerance      time.Duration // for delay above the baseline
+	latency        time.Duration // the network's round trip
 
 	baseline      time.Duration // the second longest wait in the last pause
 	typicalWait   time.Duration // the median wait in the last pause
@@ -49,8 +50,10 @@ type pause struct {
 	began   time.Time
 	drained time.Time     // zero until the daemon's queue has drained
 	suspect time.Duration // the delay that led to the pause
-	waits   []time.Duration
-	ownWork time.Duration // what the daemon has sent nevertheless
+	// emptyWait is the longest wait that shows an empty queue. With jitter, hardly any probe waits less than emptyQueueWait.
+	emptyWait time.Duration
+	waits     []time.Duration
+	ownWork   time.Duration // what the daemon has sent nevertheless
 }
 
 func newCongestion(ceiling float64) congestion {
@@ -62,9 +65,44 @@ func (c *congestion) paused() bool {
 	return c.pause != nil && time.Since(c.pause.began) < longestDrain+longestSampling
 }
 
+// tolerance is for delay above the baseline. A network's jitter grows with its latency.
+func (c *congestion) tolerance() time.Duration { return max(toleratedWait, c.latency/2) }
+
+// unexplained reports whether a wait calls for a new baseline, if it lasts.
+func (c *congestion) unexplained(wait time.Duration) bool {
+	return wait > c.tolerance() && time.Now().After(c.baselineUntil)
+}
+
+// usualInterval is the time between probes. Far from the node, they would otherwise take up the work's time.
+func (c *congestion) usualInterval() time.Duration { return max(probeInterval, 8*c.latency) }
+
+// interval is the time until the next probe. A short delay is checked again soon, before a queue can grow. A long one
+// may be a stall, whose backlog needs time to drain.
+func (c *congestion) interval() time.Duration {
+	mayGrowFast := c.share > firstShare && c.lastWait > c.baseline+c.tolerance()
+
+	switch {
+	case c.paused():
+		return pauseProbeInterval
+	case c.unexplained(c.lastWait), mayGrowFast:
+		return min(c.lastWait, c.usualInterval())
+	default:
+		return c.usualInterval()
+	}
+}
+
+// step is how much the share rises with a probe. Rare probes raise it more.
+func (c *congestion) step() float64 {
+	if c.usualInterval() > 2*probeInterval {
+		return 2 * shareStep
+	}
+
+	return shareStep
+}
+
 // observe takes note of how long a probe has waited. latency is the network's round trip.
 func (c *congestion) observe(wait, latency time.Duration) {
-	c.tolerance = max(toleratedWait, latency/2) // A network's jitter grows with its latency.
+	c.latency = latency
 
 	if c.pause != nil {
 		if complete := c.pause.add(wait); complete {
@@ -78,8 +116,8 @@ func (c *congestion) observe(wait, latency time.Duration) {
 	lasting := min(wait, c.lastWait)
 	c.lastWait = wait
 
-	if lasting > c.tolerance && time.Now().After(c.baselineUntil) {
-		c.pause = &pause{began: time.Now(), suspect: lasting}
+	if c.unexplained(lasting) {
+		c.pause = &pause{began: time.Now(), suspect: lasting, emptyWait: max(emptyQueueWait, c.typicalWait/2)}
 		return
 	}
 
@@ -103,17 +141,17 @@ func (c *congestion) endPause() {
 	c.typicalWait = typicalWait
 	c.baseline = baseline
 
-	length := min(time.Since(ended.drained), longestSampling)
-	c.baselineUntil = time.Now().Add(baselineLifetimes * length)
+	lifetime := min(baselineLifetimes*time.Since(ended.began), longestBaseline)
+	c.baselineUntil = time.Now().Add(lifetime)
 
 	c.adapt(ended.suspect, steepestFall)
 }
 
 func (c *congestion) adapt(wait time.Duration, fall float64) {
-	tolerated := c.baseline + c.tolerance
+	tolerated := c.baseline + c.tolerance()
 	if wait <= tolerated {
-		if wait <= c.typicalWait+c.tolerance { // A longer wait may be the beginning of a queue.
-			c.share = min(c.share+shareStep, c.ceiling)
+		if wait <= c.typicalWait+c.tolerance() { // A longer wait may be the beginning of a queue.
+			c.share = min(c.share+c.step(), c.ceiling)
 		}
 
 		return
@@ -138,7 +176,7 @@ func (p *pause) disturbed() bool {
 // been empty. Otherwise the daemon's own queue would pass for the baseline, and raise it with every pause.
 func (p *pause) add(wait time.Duration) bool {
 	if p.drained.IsZero() {
-		if wait <= emptyQueueWait || time.Since(p.began) >= longestDrain {
+		if wait <= p.emptyWait || time.Since(p.began) >= longestDrain {
 			p.drained = time.Now()
 		}
 

@@ -164,7 +164,7 @@ func TestCongestionIsFoundAmongOtherDelays(t *testing.T) {
 
 			alone.client(t, NewLimiter(20), "127.0.0.1:2")
 
-			if share := shareOf(yielding(t), t, node, 0, period); share < 0.018 {
+			if share := shareOf(yielding(t), t, node, 0, period); share < 0.013 {
 				t.Errorf("releases got only %.1f%% of the time", 100*share)
 			}
 

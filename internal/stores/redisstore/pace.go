@@ -11,7 +11,7 @@ import (
 
 const (
 	probeInterval      = 20 * time.Millisecond
-	pauseProbeInterval = 5 * time.Millisecond
+	pauseProbeInterval = 2 * time.Millisecond // at least; see [pauseProbeGap]
 	// After this time without a probe, the share says nothing about the node any more.
 	shareLifetime = 2 * time.Second
 	// Enough for one probe to meet no queue, and few enough to follow a change of the network or of a clock.
@@ -54,6 +54,13 @@ func (p *pace) paused() bool {
 	defer p.mu.Unlock()
 
 	return p.congestion.paused()
+}
+
+func (p *pace) interval() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return p.congestion.interval()
 }
 
 func (p *pace) untilFree() time.Duration {
@@ -104,10 +111,21 @@ func (p *pace) await(ctx context.Context, work *Work, cost time.Duration, probe 
 
 // awaitPause probes until a pause or ctx has ended.
 func (p *pace) awaitPause(ctx context.Context, probe func()) {
-	for p.paused() && ctx.Err() == nil {
+	for n := 0; p.paused() && ctx.Err() == nil; n++ {
 		probe()
-		sleep(ctx, pauseProbeInterval)
+		sleep(ctx, pauseProbeGap(n))
 	}
+}
+
+// pauseProbeGap is the time after the nth probe of a pause. With equal gaps, all probes could fall between another
+// application's periodic commands, and the baseline would miss those.
+func pauseProbeGap(n int) time.Duration {
+	const (
+		spread = 3 * time.Millisecond
+		step   = spread * 618 / 1000 // The golden ratio spreads any number of gaps evenly.
+	)
+
+	return pauseProbeInterval + (time.Duration(n)*step)%spread
 }
 
 // noteSent takes note of a round trip of any work, whether it yields or not.
@@ -156,13 +174,8 @@ func (p *pace) probe(ctx context.Context, node *redis.Client) {
 	}
 	defer p.probing.Unlock()
 
-	interval := max(probeInterval, 8*p.roundTrip.least) // Far from the node, probes would take up the work's time.
-	if p.paused() {
-		interval = pauseProbeInterval
-	}
-
 	age := time.Since(p.probed)
-	if age < interval {
+	if age < p.interval() {
 		return
 	}
 

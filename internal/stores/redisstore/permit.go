@@ -63,37 +63,41 @@ func (w *Work) unlessHeld(ctx context.Context, chains [][]reservation.Effect) co
 	}
 
 	return withPermit(ctx, func(ctx context.Context) error {
-		held, err := w.heldScopes(ctx)
-		if err != nil || len(held) == 0 {
-			return err
-		}
-
-		for _, chain := range chains {
-			if len(chain) > 0 && held[chain[0].Scope] {
-				return fmt.Errorf("an operator now holds %s: the next pass continues with the other buckets", chain[0].Scope)
-			}
-		}
-
-		return nil
+		return w.checkHolds(ctx, chains)
 	})
 }
 
-func (w *Work) heldScopes(ctx context.Context) (map[reservation.Scope]bool, error) {
+// checkHolds refuses only after a new reading, because a known hold may have ended.
+func (w *Work) checkHolds(ctx context.Context, chains [][]reservation.Effect) error {
 	w.holds.mu.Lock()
 	defer w.holds.mu.Unlock()
 
 	heldBack := w.HeldBack()
-	if heldBack-w.holds.heldBack < holdsLifetime {
-		return w.holds.held, nil
+	if heldBack-w.holds.heldBack < holdsLifetime && refuseHeld(w.holds.held, chains) == nil {
+		return nil
 	}
 
 	held, err := w.Holds(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read which scopes are held: %w", err)
+		return fmt.Errorf("read which scopes are held: %w", err)
 	}
 
 	w.holds.held = held
 	w.holds.heldBack = heldBack
 
-	return held, nil
+	return refuseHeld(held, chains)
+}
+
+func refuseHeld(held map[reservation.Scope]bool, chains [][]reservation.Effect) error {
+	if len(held) == 0 {
+		return nil
+	}
+
+	for _, chain := range chains {
+		if len(chain) > 0 && held[chain[0].Scope] {
+			return fmt.Errorf("an operator now holds %s: the next pass continues with the other buckets", chain[0].Scope)
+		}
+	}
+
+	return nil
 }

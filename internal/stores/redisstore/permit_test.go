@@ -109,3 +109,27 @@ func TestAHoldStopsABatchThatWaitsForTheLimiter(t *testing.T) {
 		})
 	}
 }
+
+func TestWritesResumeAsSoonAsAHoldEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var held atomic.Bool
+
+		store, _ := watchedStore(t)
+		work := &Work{Yields: true, Holds: func(context.Context) (map[reservation.Scope]bool, error) {
+			return map[reservation.Scope]bool{someBucket: held.Load()}, nil
+		}}
+		ctx := work.In(t.Context())
+
+		held.Store(true)
+
+		if err := reindexMany(ctx, store); !errors.Is(err, lua.ErrNotAllowed) {
+			t.Fatalf("during the hold: %v", err)
+		}
+
+		held.Store(false)
+
+		if err := reindexMany(ctx, store); err != nil {
+			t.Errorf("after the hold: %v", err)
+		}
+	})
+}

@@ -1470,8 +1470,8 @@
 
 - name: yield for delay that others cause
   file: internal/stores/redisstore/congestion.go
-  find: c.baseline + c.tolerance
-  replace: c.tolerance
+  find: c.baseline + c.tolerance()
+  replace: c.tolerance()
   package: internal/stores/redisstore
   test: TestDelayThatOthersCauseDoesNotSlowReleases
 
