@@ -9,7 +9,7 @@ import (
 const (
 	lowestShare  = 0.015 // the most at which a nearly full core still meets the target for the purchases' P99
 	firstShare   = 0.08
-	shareStep    = 0.003
+	shareStep    = 0.002
 	shareFall    = 0.6
 	steepestFall = 0.25
 )
@@ -94,7 +94,7 @@ func (c *congestion) interval() time.Duration {
 // step is how much the share rises with a probe. Rare probes raise it more.
 func (c *congestion) step() float64 {
 	if c.usualInterval() > 2*probeInterval {
-		return 2 * shareStep
+		return 3 * shareStep
 	}
 
 	return shareStep
