@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -53,6 +54,7 @@ type reconciliation struct {
 	limit        time.Duration
 	deep         bool
 	lastFindings string // only changes are logged
+	leftWork     bool   // the last pass ran out of time
 }
 
 // storeLimit is the extra time for storing the report.
@@ -86,7 +88,7 @@ func (d *Daemon) compare(ctx context.Context, c *reconciliation) (schedule.Resul
 	d.logReapplied(out.Report)
 	d.placeOrders(limited, out.Report)
 	d.deleteRoutineReports(ctx)
-	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx), d.watchRedis(ctx, c, out.Report))
+	return counted(out), errors.Join(context.Cause(ctx), c.failure(d.log, out.Report), out.NotStored, d.keepCurrent(ctx), d.watchRedis(ctx, c, out.Report))
 }
 
 // watchRedis follows only the quick job, whose passes do not overlap.
@@ -154,6 +156,41 @@ func counted(out reconcilerun.Outcome) schedule.Result {
 		}
 	}
 	return items
+}
+
+// failure is the job's error for a report. A quick pass that only leaves work to the next one has not failed, and gets
+// a warning. Its report is incomplete all the same, which the status summary and the metrics show.
+func (c *reconciliation) failure(log *slog.Logger, r *reconcile.Report) error {
+	leftBefore := c.leftWork
+
+	c.leftWork = !c.deep && onlyLacksTime(r)
+	if !c.leftWork {
+		return verdictError(r)
+	}
+
+	if !leftBefore {
+		log.Warn("the reconciliation ran out of time, and the next one continues it; if this lasts, raise reconcile.quick_limit",
+			"job", c.name, "run_id", r.RunID, "unchecked", len(r.Incomplete))
+	}
+
+	return nil
+}
+
+// onlyLacksTime reports whether a run has given a verdict to some scopes, and has left all others to the next run.
+func onlyLacksTime(r *reconcile.Report) bool {
+	for _, gap := range r.Incomplete {
+		if gap.Source != reconcile.SourceTime || gap.Scope == nil {
+			return false
+		}
+	}
+
+	for _, scope := range r.Scopes {
+		if scope.Verdict != reconcile.VerdictIncomplete {
+			return len(r.Incomplete) > 0
+		}
+	}
+
+	return false
 }
 
 // verdictError says why a report is incomplete. Drift is not an error.
