@@ -124,7 +124,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		return result, errors.Join(err, d.consumerWatch.ReviewAllRejected(ctx))
 	}
 	// It stands first, and so runs at once: the status summary is not complete without it.
-	jobs := []schedule.Job{{Name: JobImpact, Schedule: "@every " + monitor.ImpactInterval.String(), Limit: time.Minute, Run: impacts}}
+	jobs := []schedule.Job{{Name: JobImpact, Schedule: "@every " + monitor.ImpactInterval.String(), Limit: time.Minute, Run: yielding(impacts)}}
 	for _, w := range d.workers() {
 		jobs = append(jobs, d.workerJob(w))
 	}
@@ -145,9 +145,20 @@ func (d *Daemon) jobs() []schedule.Job {
 		d.saleReportsJob(),
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
-		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},
-		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: probe})
+		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: yielding(d.Monitor.Samples)},
+		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: yielding(probe)})
 	return slices.DeleteFunc(jobs, func(j schedule.Job) bool { return OffBy(c, j.Name) != "" })
+}
+
+// surveyYield is for how long a job that reads every bucket gives way to buyers. That delays it by at most about half
+// of this time, so it stays within its limit, and its results within [pgstore.ObservationLasts].
+const surveyYield = 15 * time.Second
+
+// yielding slows a job that reads every bucket down on a congested Redis.
+func yielding(run func(context.Context) (schedule.Result, error)) func(context.Context) (schedule.Result, error) {
+	return func(ctx context.Context) (schedule.Result, error) {
+		return run((&redisstore.Work{Yields: true, Limit: surveyYield}).In(ctx))
+	}
 }
 
 func (d *Daemon) workerJob(w periodicJob) schedule.Job {
@@ -311,7 +322,7 @@ func (d *Daemon) returnOnce(ctx context.Context) JobVerdict {
 
 // salesJob keeps the registry in step with the shop's own tool. That part also runs in mode observe.
 func (d *Daemon) salesJob() schedule.Job {
-	return schedule.Job{Name: JobSales, Schedule: "@every 15s", Limit: 2 * time.Minute, Run: d.keepUpWithSales}
+	return schedule.Job{Name: JobSales, Schedule: "@every 15s", Limit: 2 * time.Minute, Run: yielding(d.keepUpWithSales)}
 }
 
 func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
