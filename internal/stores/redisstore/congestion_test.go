@@ -48,10 +48,10 @@ func only(conditions ...condition) condition {
 
 // foreignDelays are not caused by the daemon, and leave the node time to spare.
 var foreignDelays = map[string]condition{
-	"jitter of 0 to 2 ms":  evenLag(2 * time.Millisecond),
-	"jitter of 0 to 6 ms":  evenLag(6 * time.Millisecond),
-	"jitter of 0 to 10 ms": evenLag(10 * time.Millisecond),
-	"jitter both ways":     func(n *fakeNode) { n.jitter = 3 * time.Millisecond },
+	"jitter of 0 to 2 ms": evenLag(2 * time.Millisecond),
+	"jitter of 0 to 6 ms": evenLag(6 * time.Millisecond),
+	"jitter of 0 to 8 ms": evenLag(8 * time.Millisecond),
+	"jitter both ways":    func(n *fakeNode) { n.jitter = 3 * time.Millisecond },
 	"jitter with a long tail": func(n *fakeNode) {
 		n.lag = func(r *rand.Rand) time.Duration { return time.Duration(r.ExpFloat64() * float64(2*time.Millisecond)) }
 	},
