@@ -1,7 +1,6 @@
 package plainshop
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
