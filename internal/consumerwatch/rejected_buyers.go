@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -127,9 +128,17 @@ func (r *rejectionReview) runsSinceOrder(ctx context.Context, skus []string, sin
 	runs, err := r.Postgres.RejectionsOfSKUs(ctx, r.id, starts, rejectionsRead)
 
 	for _, sku := range skus {
-		if r.unnamed[sku] {
-			runs[sku] = withYounger(runs[sku], runs[pgstore.NoSKU], r.now.Sub(starts[sku]))
+		if !r.unnamed[sku] {
+			continue
 		}
+
+		// The claims' ages were taken a moment after r.now, so comparing them would drop the oldest one.
+		age := time.Duration(math.MaxInt64)
+		if starts[sku].After(starts[pgstore.NoSKU]) {
+			age = r.now.Sub(starts[sku])
+		}
+
+		runs[sku] = withYounger(runs[sku], runs[pgstore.NoSKU], age)
 	}
 
 	return runs, err
