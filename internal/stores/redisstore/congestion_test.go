@@ -113,6 +113,8 @@ func TestDelayThatOthersCauseDoesNotSlowReleases(t *testing.T) {
 
 	for name, delay := range foreignDelays {
 		simulate(t, name, func(t *testing.T) {
+			t.Helper()
+
 			fixed := shareOf(t.Context(), t, nodeWith(delay), 0, period/4)
 
 			for before, c := range map[string]struct {
@@ -154,6 +156,8 @@ func TestCongestionIsFoundAmongOtherDelays(t *testing.T) {
 		"congestion that comes and goes": {sharedCore, idle, sharedCore, idle, sharedCore},
 	} {
 		simulate(t, name, func(t *testing.T) {
+			t.Helper()
+
 			node := nodeWith()
 			alone := nodeWith()
 
@@ -228,11 +232,15 @@ func besideOtherWork(t *testing.T, node *fakeNode, other *Work) float64 {
 
 func TestTheDaemonsOtherWorkIsNoForeignDelay(t *testing.T) {
 	simulate(t, "it congests the node", func(t *testing.T) {
+		t.Helper()
+
 		if share := besideOtherWork(t, nodeWith(loaded(0.75, 2)), &Work{}); share > 0.04 {
 			t.Errorf("releases got %.1f%% of the time", 100*share)
 		}
 	})
 	simulate(t, "a reconciliation over an uneven network", func(t *testing.T) {
+		t.Helper()
+
 		if share := besideOtherWork(t, nodeWith(evenLag(6*time.Millisecond)), &Work{Yields: true, Limit: time.Hour}); share < 0.06 {
 			t.Errorf("releases got only %.1f%% of the time", 100*share)
 		}

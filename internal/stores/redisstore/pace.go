@@ -98,7 +98,7 @@ func (p *pace) await(ctx context.Context, work *Work, cost time.Duration, probe 
 	for _, place := range places {
 		select {
 		case place <- struct{}{}:
-			defer func() { <-place }()
+			defer func() { <-place }() //nolint:revive // both places are held until the round trip may go
 		case <-ctx.Done():
 		}
 	}

@@ -43,7 +43,7 @@ type notAllowedError struct{ error }
 
 func (e notAllowedError) Unwrap() error { return e.error }
 
-func (notAllowedError) Is(target error) bool { return errors.Is(lua.ErrNotAllowed, target) }
+func (notAllowedError) Is(target error) bool { return errors.Is(lua.ErrNotAllowed, target) } //nolint:staticcheck // it matches whatever that sentinel matches
 
 // holdsLifetime is how long work may wait for the limiter before it reads the holds again.
 const holdsLifetime = 100 * time.Millisecond
