@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -138,95 +139,96 @@ type needs struct {
 }
 
 // registry lists the checks, cheapest first.
-var registry = raisedBy(RaisedByReconcile, slices.Concat(quickChecks, transferChecks, setChecks, deepChecks))
+var registry = withSourceAndSeverity(slices.Concat(quickChecks, transferChecks, setChecks, deepChecks))
 
-func raisedBy(source string, checks []Check) []Check {
+func withSourceAndSeverity(checks []Check) []Check {
 	for i := range checks {
-		checks[i].Source = source
+		checks[i].Source = RaisedByReconcile
+		checks[i].Severity = Severity(taskkind.Of(checks[i].ID).Severity)
 	}
 	return checks
 }
 
 var quickChecks = []Check{
 	{
-		ID: CheckConfigMissing, Severity: SeverityCritical, Level: LevelQuick,
+		ID: CheckConfigMissing, Level: LevelQuick,
 		Compares: "the registry with the keys meta and stock of each confirmed scope",
 		Cost:     "two HMGET a scope",
 		Repair:   RepairManual,
 		needs:    needs{config: true}, compare: missingConfig,
 	},
 	{
-		ID: CheckInvariantBroken, Severity: SeverityCritical, Level: LevelQuick,
+		ID: CheckInvariantBroken, Level: LevelQuick,
 		Compares: "initial with available + reserved of each scope, none of them negative",
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
 		needs:    needs{}, compare: brokenInvariant,
 	},
 	{
-		ID: CheckAllocationMismatch, Severity: SeverityCritical, Level: LevelQuick,
+		ID: CheckAllocationMismatch, Level: LevelQuick,
 		Compares: "the units allocated to a version with the initial stocks of its buckets and what is in transit",
 		Cost:     "one script call a bucket",
 		Repair:   RepairManual,
 		needs:    needs{siblings: true, transfers: true}, compare: mismatchedAllocation,
 	},
 	{
-		ID: CheckCountDrift, Severity: SeverityCritical, Level: LevelQuick,
+		ID: CheckCountDrift, Level: LevelQuick,
 		Compares: "reserved with the undecided reservations in Redis and the orders in PostgreSQL",
 		Cost:     "two script calls a scope, the pages of reservation_expiry, a count of the SKU's orders, its cancelled orders",
 		Repair:   RepairNone,
 		needs:    needs{orders: true}, compare: countDrift,
 	},
 	{
-		ID: CheckUnregisteredScope, Severity: SeverityError, Level: LevelQuick,
+		ID: CheckUnregisteredScope, Level: LevelQuick,
 		Compares: "the registry with the versions and buckets that orders of a registered SKU name, and with those that Redis holds up to current_version",
 		Cost:     "a count of the SKU's orders, and one key",
 		Repair:   RepairManual,
 		needs:    needs{allOrders: true}, compare: unregisteredScopes,
 	},
 	{
-		ID: CheckOversold, Severity: SeverityCritical, Level: LevelQuick,
+		ID: CheckOversold, Level: LevelQuick,
 		Compares: "the active orders of a version, and of the versions that rolls have joined, with their units, where all its buckets are selected",
 		Cost:     "the counts of count_drift",
 		Repair:   RepairManual,
 		needs:    needs{orders: true, sold: true}, compare: oversoldVersions,
 	},
 	{
-		ID: CheckStateRegressed, Severity: SeverityError, Level: LevelQuick,
+		ID: CheckStateRegressed, Level: LevelQuick,
 		Compares: "the state of each scope in the registry with that in Redis",
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
 		needs:    needs{}, compare: regressedStates,
 	},
 	{
-		ID: CheckTimesChanged, Severity: SeverityError, Level: LevelQuick,
+		ID: CheckTimesChanged, Level: LevelQuick,
 		Compares: "the times of each imported or rescheduled version in Redis with the registry, and among its buckets",
 		Cost:     "one key for each such scope",
 		Repair:   RepairManual,
 		needs:    needs{}, compare: changedTimes,
 	},
 	{
-		ID: CheckRetentionRisk, Severity: SeverityWarning, Level: LevelQuick,
+		ID: CheckRetentionRisk, Level: LevelQuick,
 		Compares: "the end of each scope's retention with what is undecided in it",
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
 		needs:    needs{}, compare: retentionRisks,
 	},
 	{
-		ID: CheckSoldMismatch, Severity: SeverityError, Level: LevelQuick,
+		ID: CheckSoldMismatch, Level: LevelQuick,
 		Compares: "PostgreSQL's counter of a version's sold units with its orders, where the view seckill.stock_evidence says where the counter is",
 		Cost:     "the counts of count_drift, and the version's row of the counter, in one snapshot",
 		Repair:   RepairManual,
 		needs:    needs{orders: true, sold: true}, compare: mismatchedSold,
 	},
 	{
-		ID: CheckOffersTooMany, Severity: SeverityError, Level: LevelQuick,
+		ID: CheckOffersTooMany, Level: LevelQuick,
 		Compares: "the units that Redis offers of a version on sale with those that seckill.stock_evidence shows as free, or that late payments of rolled versions have left: Redis offers more",
 		Cost:     "the reads of sold_mismatch",
 		Repair:   RepairManual,
 		needs:    needs{orders: true, sold: true}, compare: tooManyOffered,
 	},
 	{
-		ID: CheckOffersTooFew, Severity: SeverityWarning, Level: LevelQuick,
+		ID: CheckOffersTooFew, Level: LevelQuick,
 		Compares: "the same: the shop has units free that Redis does not offer, or no row for the version",
 		Cost:     "the reads of sold_mismatch",
 		Repair:   RepairManual,
@@ -237,7 +239,7 @@ var quickChecks = []Check{
 // deepChecks are made once a run, and not for each scope.
 var deepChecks = []Check{
 	{
-		ID: CheckEnvironment, Severity: SeverityWarning, Level: LevelDeep,
+		ID: CheckEnvironment, Level: LevelDeep,
 		Compares: "the settings of each Redis server that takes writes, and of PostgreSQL, with what the promises rest on",
 		Cost:     "INFO, ACL WHOAMI and ACL GETUSER on each server, one row of PostgreSQL",
 		Repair:   RepairManual,

@@ -25,14 +25,14 @@ const defaultStuckAfter = time.Minute
 
 var transferChecks = []Check{
 	{
-		ID: CheckStuckTransfer, Severity: SeverityError, Level: LevelQuick,
+		ID: CheckStuckTransfer, Level: LevelQuick,
 		Compares: "the units that each transfer took out of a bucket with those that came into the other",
 		Cost:     "the journal of transfers, and one script call a bucket of the versions that have any",
 		Repair:   RepairAutomatic,
 		needs:    needs{transfers: true}, compare: stuckTransfers,
 	},
 	{
-		ID: CheckTransferConflict, Severity: SeverityCritical, Level: LevelQuick,
+		ID: CheckTransferConflict, Level: LevelQuick,
 		Compares: "the markers of transfers with the journal and, where units are still to be moved, the sums of the version",
 		Cost:     "the same reads",
 		Repair:   RepairManual,

@@ -38,7 +38,7 @@ func TestTaskLifeCycles(t *testing.T) {
 		task := reservation.Task{Kind: kind, Cause: cause}
 		want[task], tasks = strings.TrimSpace(words), append(tasks, task)
 	}
-	for _, kind := range taskkind.Where(func(taskkind.Traits) bool { return true }) {
+	for _, kind := range taskkind.All() {
 		if task := (reservation.Task{Kind: kind, Cause: "other"}); !slices.Contains(tasks, task) {
 			want[task], tasks = "(a line for the new kind)", append(tasks, task)
 		}

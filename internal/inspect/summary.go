@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
@@ -175,14 +176,14 @@ func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 	return line
 }
 
-var riskPhrases = map[texts.Risk]string{
-	texts.Oversold: "money.double_sale", texts.Oversell: "money.oversell", texts.OrderInDoubt: "money.order_in_doubt",
-	texts.Unguarded: "money.unguarded", texts.BuyersWait: "money.buyers_wait", texts.StockHeld: "money.stock_held",
+var riskPhrases = map[taskkind.Risk]string{
+	taskkind.Oversold: "money.double_sale", taskkind.Oversell: "money.oversell", taskkind.OrderInDoubt: "money.order_in_doubt",
+	taskkind.Unguarded: "money.unguarded", taskkind.BuyersWait: "money.buyers_wait", taskkind.StockHeld: "money.stock_held",
 }
 
 // worstRisk returns the first cause or symptom of the worst risk, and how many orders or reservations have that risk.
 func worstRisk(todo []Problem, symptoms []symptom) (_ Problem, n int64) {
-	worst, count := Problem{risk: texts.NoRisk}, map[[2]string]int64{}
+	worst, count := Problem{risk: taskkind.NoRisk}, map[[2]string]int64{}
 	for _, p := range todo {
 		if p.risk.Rank() < worst.risk.Rank() {
 			worst = p
@@ -196,7 +197,7 @@ func worstRisk(todo []Problem, symptoms []symptom) (_ Problem, n int64) {
 	for _, s := range symptoms {
 		switch {
 		case s.risk.Rank() >= worst.risk.Rank():
-		case s.impacts == BuyersStuck && worst.risk != texts.NoRisk: // the first line names the buyers, so this one keeps the cause
+		case s.impacts == BuyersStuck && worst.risk != taskkind.NoRisk: // the first line names the buyers, so this one keeps the cause
 			worst.risk = s.risk
 		default:
 			worst, count = s.Problem, map[[2]string]int64{{}: s.count}
@@ -219,10 +220,10 @@ func (f *facts) money(h StatusSummary, symptoms []symptom) Line {
 		}
 	case orders == "unknown":
 		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: texts.Say("money.unknown_detail")}
-		if i := slices.IndexFunc(h.Todo, func(p Problem) bool { return p.rank > rankDaemon && !p.deliberate() && p.risk == texts.NoRisk }); i >= 0 {
+		if i := slices.IndexFunc(h.Todo, func(p Problem) bool { return p.rank > rankDaemon && !p.deliberate() && p.risk == taskkind.NoRisk }); i >= 0 {
 			line.Detail = texts.Sentences(sentence(h.Todo[i].Title), line.Detail)
 		}
-	case worst.risk == texts.NoRisk:
+	case worst.risk == taskkind.NoRisk:
 		line = Line{Level: Good, Short: texts.Say("money.none"), Detail: f.lastReconciliation(), Path: "/reports"}
 	case worst.stops || worst.rank == rankService || strings.HasPrefix(worst.kind, "buyers_"): // the first line names it already
 		line = Line{Level: Warn, Short: line.Short}

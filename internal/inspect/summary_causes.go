@@ -32,7 +32,7 @@ type Problem struct {
 	cause       string
 	version     reservation.VersionID // zero: it concerns all sales
 	task        int64
-	risk        texts.Risk
+	risk        taskkind.Risk
 	count       int64
 	affected    byActivity // by the symptoms that it explains
 	stops       bool       // it keeps a sale from selling
@@ -89,8 +89,8 @@ const (
 	rankDeliberate // an operator's pause, which outranks no fault
 )
 
-func rankOf(risk texts.Risk) rank {
-	if risk == texts.Oversold || risk == texts.Oversell || risk == texts.Unguarded {
+func rankOf(risk taskkind.Risk) rank {
+	if risk == taskkind.Oversold || risk == taskkind.Oversell || risk == taskkind.Unguarded {
 		return rankGrave
 	}
 	return rankTask
@@ -161,7 +161,7 @@ func (f *facts) causes(s sales) *problems {
 
 func outage(service, cause string) Problem {
 	return Problem{
-		Title: texts.Say("problem.away", "service", service), Command: "reconciler doctor", risk: texts.BuyersWait,
+		Title: texts.Say("problem.away", "service", service), Command: "reconciler doctor", risk: taskkind.BuyersWait,
 		Step: texts.Say("problem.away_step", "service", service, "why", texts.Cause(cause), "remedy", remedy(cause)),
 	}
 }
@@ -206,7 +206,7 @@ func ofBrokers(task string) bool {
 // idleDaemon returns the reasons why the daemon does not do all its work.
 func (f *facts) idleDaemon(s sales) (all []Problem) {
 	add := func(r rank, name, path string, title, step texts.Text) {
-		all = append(all, Problem{Title: title, Step: step, Path: path, rank: r, kind: name, risk: texts.NoRisk})
+		all = append(all, Problem{Title: title, Step: step, Path: path, rank: r, kind: name, risk: taskkind.NoRisk})
 	}
 	if !f.lease.Held && !f.postgresDown {
 		step := texts.Say("problem.no_daemon_step")
@@ -274,13 +274,13 @@ func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Ti
 // chosenIdleness returns the choices that are a cause only once they leave a symptom unmended.
 func (f *facts) chosenIdleness() (all []Problem) {
 	if f.Mode.Mode() != config.ModeAct {
-		all = append(all, Problem{Title: texts.Say("problem.observes"), Step: texts.Say("problem.observes_step"), rank: rankDaemon, kind: "observe", risk: texts.NoRisk})
+		all = append(all, Problem{Title: texts.Say("problem.observes"), Step: texts.Say("problem.observes_step"), rank: rankDaemon, kind: "observe", risk: taskkind.NoRisk})
 	}
 	for _, s := range f.Scopes {
 		if id := s.Scope.VersionID(); s.Hold != nil {
 			all = append(all, Problem{
 				Title: in(texts.Say("problem.held", "by", s.Hold.By, "reason", s.Hold.Reason), id), Path: salePath(id), rank: rankDaemon, kind: "held", version: id,
-				Step: texts.Say("problem.held_step", "by", s.Hold.By, "flags", texts.VersionFlags(id)), risk: texts.NoRisk,
+				Step: texts.Say("problem.held_step", "by", s.Hold.By, "flags", texts.VersionFlags(id)), risk: taskkind.NoRisk,
 			})
 		}
 	}
@@ -398,7 +398,7 @@ func (f *facts) haltsWithoutTask() (all []Problem) {
 // warnings returns what will do harm if it is left alone.
 func (f *facts) warnings(s sales) (all []Problem) {
 	add := func(p Problem) {
-		if p.rank, p.risk = rankRest, cmp.Or(p.risk, texts.NoRisk); f.covers(p.version) {
+		if p.rank, p.risk = rankRest, cmp.Or(p.risk, taskkind.NoRisk); f.covers(p.version) {
 			all = append(all, p)
 		}
 	}

@@ -3,7 +3,7 @@ package inspect
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -11,7 +11,7 @@ import (
 // that by kind and cause. These are the cases that depend on the sale's state.
 
 // riskOfAllocation judges buckets that do not add up to their version's total. Only a surplus can be oversold.
-func (f *facts) riskOfAllocation(id reservation.VersionID) texts.Risk {
+func (f *facts) riskOfAllocation(id reservation.VersionID) taskkind.Risk {
 	var surplus, buckets int64
 	for i, s := range f.Scopes {
 		if s.Scope.VersionID() != id {
@@ -19,17 +19,17 @@ func (f *facts) riskOfAllocation(id reservation.VersionID) texts.Risk {
 		}
 		b := f.Snapshots[i]
 		if b.Err != nil || !b.Configured() {
-			return texts.Oversell // a surplus cannot be ruled out
+			return taskkind.Oversell // a surplus cannot be ruled out
 		}
 		surplus, buckets = surplus+b.Initial-(s.Initial+s.Added-s.Withdrawn), buckets+1
 	}
 	switch {
 	case surplus > 0 || buckets == 0:
-		return texts.Oversell
+		return taskkind.Oversell
 	case surplus < 0:
-		return texts.StockHeld
+		return taskkind.StockHeld
 	default:
-		return texts.Unguarded
+		return taskkind.Unguarded
 	}
 }
 

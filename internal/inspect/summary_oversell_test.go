@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -67,7 +68,7 @@ func TestOversellingAndFailoversAreNamedOnlyWithEvidence(t *testing.T) {
 			if twice && (h.Level != Bad || len(h.Troubles()) == 0) {
 				t.Errorf("%s/%s is %s, and notifies of %v", kind, cause, h.Level, h.Troubles())
 			}
-			if risk := entry.In(texts.English).Risk; risk == texts.Unguarded {
+			if risk := entry.In(texts.English).Risk; risk == taskkind.Unguarded {
 				t.Errorf("%s/%s has the unreleased risk %s in JSON", kind, cause, risk)
 			}
 		}

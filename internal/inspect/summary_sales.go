@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -130,7 +131,7 @@ func (s *sales) stop(id reservation.VersionID, p Problem) {
 	stopped := Stopped{id, p.Title, p.Path, p.Command, p.deliberate()}
 	p.Title, p.version = in(p.Title, id), id
 	if p.deliberate() {
-		p.risk = texts.NoRisk
+		p.risk = taskkind.NoRisk
 		s.paused = append(s.paused, stopped)
 		s.problems = append(s.problems, p)
 		return
@@ -145,7 +146,7 @@ func (s *sales) stop(id reservation.VersionID, p Problem) {
 	p.stops = true
 	p.rank = rankSale
 	p.notifies = atOnce
-	p.risk = texts.StockHeld
+	p.risk = taskkind.StockHeld
 	s.problems = append(s.problems, p)
 }
 

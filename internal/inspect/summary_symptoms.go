@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
@@ -217,7 +218,7 @@ func stuckBuyers(waits []waiting) (all []symptom) {
 		all = append(all, symptom{
 			Problem: Problem{
 				Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != worker.WaitUnknown), "text", w.reason), Step: w.step,
-				Path: salePath(w.Sale), rank: rankBuyers, kind: "buyers_" + w.Cause, version: w.Sale, risk: texts.BuyersWait, count: int64(w.Buyers),
+				Path: salePath(w.Sale), rank: rankBuyers, kind: "buyers_" + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
 			},
 			impacts: BuyersStuck, lasted: w.Longest, buyers: w.buyers,
 			explains: func(c Problem) bool {
@@ -230,7 +231,7 @@ func stuckBuyers(waits []waiting) (all []symptom) {
 
 // stockImpact returns the units and orders that have long been on the wrong side. Any task of their sale may be why.
 func (f *facts) stockImpact(s sales) (all []symptom) {
-	add := func(condition string, h pgstore.SaleImpact, name string, risk texts.Risk, title, step texts.Text) {
+	add := func(condition string, h pgstore.SaleImpact, name string, risk taskkind.Risk, title, step texts.Text) {
 		p := Problem{Title: in(title, h.Sale), Step: step, Path: salePath(h.Sale), rank: rankOf(risk), kind: name, version: h.Sale, risk: risk, count: h.Units}
 		explains := func(c Problem) bool {
 			return mayAffectStock(c, h.Sale) || condition == UnitsUnsold && c.kind == kindResellingBlocked
@@ -248,22 +249,22 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 		if b.Reason == string(reselling.ReasonUnclear) && !slices.ContainsFunc(stock.Unsold, func(h pgstore.SaleImpact) bool { return h.Sale == b.Sale }) {
 			condition = UnitsUnsold
 		}
-		add(condition, pgstore.SaleImpact{Sale: b.Sale, Units: int64(b.Units), Lasted: b.Longest}, kindResellingBlocked, texts.StockHeld, title, step)
+		add(condition, pgstore.SaleImpact{Sale: b.Sale, Units: int64(b.Units), Lasted: b.Longest}, kindResellingBlocked, taskkind.StockHeld, title, step)
 	}
 	restore := f.restoreAdvice()
 	for _, h := range f.withoutUnit {
 		step := cmp.Or(restore[h.Sale], f.shortageAdvice(h.Sale))
-		add(OrdersWithoutStock, h, "orders_without_unit", texts.Oversold, texts.Say("harm.without_unit", "n", h.Units), step)
+		add(OrdersWithoutStock, h, "orders_without_unit", taskkind.Oversold, texts.Say("harm.without_unit", "n", h.Units), step)
 	}
 	for _, h := range stock.Lacking {
 		if s.status[h.Sale] == SaleSelling {
 			step := cmp.Or(restore[h.Sale], texts.Say("harm.doctor_step"))
-			add(OrdersWithoutStock, h, "units_lacking", texts.BuyersWait, texts.Say("harm.lacking", "n", h.Units, "time", span(h.Lasted)), step)
+			add(OrdersWithoutStock, h, "units_lacking", taskkind.BuyersWait, texts.Say("harm.lacking", "n", h.Units, "time", span(h.Lasted)), step)
 		}
 	}
 	for _, h := range stock.Unsold {
 		if s.status[h.Sale] == SaleSelling || s.status[h.Sale] == SaleSoldOut {
-			add(UnitsUnsold, h, "units_unsold", texts.StockHeld, texts.Say("harm.unsold", "n", h.Units, "time", span(h.Lasted)), f.unsoldAdvice(h))
+			add(UnitsUnsold, h, "units_unsold", taskkind.StockHeld, texts.Say("harm.unsold", "n", h.Units, "time", span(h.Lasted)), f.unsoldAdvice(h))
 		}
 	}
 	return all
@@ -309,7 +310,7 @@ func (f *facts) restoreAdvice() map[reservation.VersionID]texts.Text {
 
 // mayAffectStock reports whether a cause can leave a sale's units or orders on the wrong side.
 func mayAffectStock(c Problem, sale reservation.VersionID) bool {
-	return stopsWork(c) || c.notifies == atOnce && c.risk != texts.NoRisk && (c.version == sale || c.rank <= rankHalt && c.rank != rankBuyers)
+	return stopsWork(c) || c.notifies == atOnce && c.risk != taskkind.NoRisk && (c.version == sale || c.rank <= rankHalt && c.rank != rankBuyers)
 }
 
 // addDoubt adds a reason why some conditions cannot be ruled out, if it applies.
@@ -322,7 +323,7 @@ func (f *facts) doubts(s sales) (all []symptom) {
 		if atStake && len(hides) > 0 && !slices.Contains([]string{kindUnwatched, kindJustBegun, kindOldEvictions}, p.kind) {
 			p.notifies = ifItLasts
 		}
-		if p.rank, p.risk = cmp.Or(p.rank, rankRest), texts.NoRisk; applies && f.covers(p.version) {
+		if p.rank, p.risk = cmp.Or(p.rank, rankRest), taskkind.NoRisk; applies && f.covers(p.version) {
 			all = append(all, symptom{Problem: p, hides: hides, explains: explains})
 		}
 	}
@@ -390,7 +391,7 @@ func (f *facts) doubtReconciliation(add addDoubt) {
 		if risk.Money() && !hasTask[id] {
 			hides = []string{OrdersWithoutStock}
 		}
-		add(risk != texts.NoRisk, hides, func(c Problem) bool { return c.version == id && (c.notifies == atOnce || c.kind == report.kind) }, report)
+		add(risk != taskkind.NoRisk, hides, func(c Problem) bool { return c.version == id && (c.notifies == atOnce || c.kind == report.kind) }, report)
 	}
 }
 

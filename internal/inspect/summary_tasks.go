@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -14,12 +15,12 @@ import (
 type SaleTask struct {
 	ID    int64
 	Title texts.Text
-	Risk  texts.Risk
+	Risk  taskkind.Risk
 }
 
 // Level is bad unless the task merely keeps units unsold.
 func (t SaleTask) Level() string {
-	if t.Risk == texts.StockHeld {
+	if t.Risk == taskkind.StockHeld {
 		return Warn
 	}
 	return Bad
@@ -30,7 +31,7 @@ func (f *facts) worstTasks() map[reservation.VersionID]*SaleTask {
 	worst := map[reservation.VersionID]*SaleTask{}
 	for _, t := range inTurn(f.tasks) {
 		entry := texts.Kind(t.Kind, t.About())
-		if entry.Risk == texts.NoRisk || !t.Notifies() {
+		if entry.Risk == taskkind.NoRisk || !t.Notifies() {
 			continue
 		}
 		for _, id := range salesOf(t) {

@@ -9,7 +9,6 @@ import (
 	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -126,7 +125,7 @@ func harmfulDrift(report *reconcile.Report) []reconcile.Finding {
 	waiting := map[reconcile.Scope]bool{}
 	for _, f := range report.Findings {
 		switch {
-		case !f.Stands() || !f.Severity.Drift() || taskkind.Of(f.Check).OnlyReported || texts.Kind(f.Check, texts.About{}).Risk == texts.NoRisk:
+		case !f.Stands() || !f.Severity.Drift() || taskkind.Of(f.Check).OnlyReported || taskkind.Of(f.Check).Risk == taskkind.NoRisk:
 		case f.Check == reconcile.CheckDeficit:
 			waiting[f.Scope] = true
 		case f.Check == reconcile.CheckCountDrift:
@@ -166,7 +165,7 @@ func (m *driftMemory) deepScopes(ctx context.Context, store *pgstore.Store, q Re
 	held, _ := store.Registry.HeldScopes(ctx) // without them, held scopes are merely read too
 	for _, d := range m.left {
 		repairable := q.Options.Repair != nil && !slices.Contains(held, d.Scope)
-		worthIt := repairable || texts.Kind(d.Check, texts.About{}).Risk != texts.NoRisk
+		worthIt := repairable || taskkind.Of(d.Check).Risk != taskkind.NoRisk
 		if worthIt && reconcile.NeedsMembers(d.Check, "") && len(scopes) < recheckedAtOnce {
 			scopes = append(scopes, d.Scope)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -43,7 +44,7 @@ func TestALastingCountDriftMayOversellOnlyIfUnitsAreMissing(t *testing.T) {
 	t.Parallel()
 	scope := reconcile.Scope{ActivityID: "a", SKUID: "s", Version: 1}
 	open := []pgstore.Task{{Kind: reconcile.CheckCountDrift, Scope: scope.Reservation().Tag(), Cause: CauseLasting}}
-	for deviation, want := range map[int64]texts.Risk{-1: texts.Oversell, 1: texts.StockHeld} {
+	for deviation, want := range map[int64]taskkind.Risk{-1: taskkind.Oversell, 1: taskkind.StockHeld} {
 		report := &reconcile.Report{
 			Scopes:   []reconcile.ScopeReport{{Scope: scope, Deviation: &deviation}},
 			Findings: []reconcile.Finding{{Check: reconcile.CheckCountDrift, Severity: reconcile.SeverityError, Scope: scope}},

@@ -9,6 +9,13 @@ import "slices"
 // Traits is the row of a kind or cause. The zero value is the cautious one, and is what a kind from a newer release gets:
 // no detector closes it, it notifies, offers nothing to approve or accept, and blocks a recount.
 type Traits struct {
+	Severity Severity // the same for all causes of a kind
+	Risk     Risk
+	// Compares describes a kind that is no check of package reconcile, for `reconcile --list-checks`.
+	Compares string
+	// NothingToRepair makes that list show the repair "none" instead of "manual".
+	NothingToRepair bool
+
 	// The life cycle of its task.
 
 	Closer    Closer

@@ -12,9 +12,9 @@ type key struct{ kind, cause string }
 // rows is [table], with what each cause inherits from its kind filled in.
 var rows = func() map[key]Traits {
 	all := make(map[key]Traits, len(table))
-	for id, row := range table {
-		kind, cause, _ := strings.Cut(id, "/")
-		all[key{kind, cause}] = inherit(row, table[kind])
+	for _, row := range table {
+		kind, cause, _ := strings.Cut(row.id, "/")
+		all[key{kind, cause}] = inherit(row.traits, all[key{kind: kind}]) // a kind precedes its causes
 	}
 	return all
 }()
@@ -30,6 +30,16 @@ func inherit(row, ofKind Traits) Traits {
 		row.Remedy = NoRemedy
 	}
 	return row
+}
+
+// All lists the kinds, in the order of the table.
+func All() (kinds []string) {
+	for _, row := range table {
+		if !strings.Contains(row.id, "/") {
+			kinds = append(kinds, row.id)
+		}
+	}
+	return kinds
 }
 
 // Of returns the row of a kind. Use [OfTask] where the cause is known.

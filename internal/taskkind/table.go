@@ -3,107 +3,213 @@ package taskkind
 // TaskAllRejected is the kind of task for an activity whose consumer rejects every buyer, or every buyer of a SKU.
 const TaskAllRejected = "all_rejected"
 
-// table has a row for every kind that the program raises, and each names its closer. Tests demand that. A row KIND/CAUSE
-// replaces the traits that it sets, and inherits the others.
-var table = map[string]Traits{
-	// Halts.
-	"control_failed":                  {Closer: SanityChecks, Dismissal: PermanentIfResolved, Halt: HoldsReleases},
-	"control_failed/no_orders_here":   {ResolvedPerActivity: true},
-	"control_failed/orders_unclaimed": {Dismissal: Refused, DoubtsClaims: true},
-	"fence_not_ready":                 {Closer: Operator, Halt: ReportsHalt, DoubtsClaims: true},
-	"release_storm":                   {Closer: Operator, Halt: HoldsReleases},
-	"release_storm/max_release":       {Closer: ConsumerWatch, Dismissal: Temporary, Remedy: Declined},
-	"release_storm/not_refenced":      {ResolvedPerActivity: true},
-	"return_storm":                    {Closer: Operator, Halt: HaltsReselling},
-
-	"postgres_changed":                           {Closer: Refence, Dismissal: Refused, Halt: HoldsReleases, DoubtsClaims: true},
-	"postgres_changed/claims_lost":               {Notifies: AfterMaintenance},
-	"postgres_changed/database_changed":          {Notifies: AfterMaintenance},
-	"postgres_changed/designated":                {Notifies: AfterMaintenance},
-	"postgres_changed/other_server":              {Closer: Operator}, // by designating a server
-	"postgres_changed/system_identifier_changed": {Notifies: AfterMaintenance},
-	"postgres_changed/timeline_changed":          {Notifies: AfterMaintenance},
-
+// table has a row for every kind that the program raises, with at least its severity, risk and closer.
+// A row KIND/CAUSE replaces the traits that it sets, and inherits the others.
+var table = []struct {
+	id     string
+	traits Traits
+}{
 	// Messages.
-	TaskAllRejected:                     {Closer: RejectionWatch, Dismissal: PermanentIfRejected, DelaysNobody: true},
-	"dead_letter":                       {Closer: BuyerWaits, AboutWaits: true, Remedy: DeadLetter},
-	"evidence_stuck":                    {Closer: BuyerWaits, Gathered: true, AboutWaits: true, Remedy: Stuck},
-	"rejection_storm":                   {Closer: Operator, DelaysNobody: true, AllowsRecount: true},
-	"rejection_storm/rejected_in_redis": {Closer: ConsumerWatch, Dismissal: Temporary},
-	"send_blocked":                      {Closer: BuyerWaits, Gathered: true, AboutWaits: true},
-
+	{"send_blocked", Traits{
+		Severity: Error, Risk: BuyersWait, Closer: BuyerWaits,
+		Gathered: true, AboutWaits: true, NothingToRepair: true,
+		Compares: "scanner: RocketMQ takes no message (no route, busy, flow control, connection refused)",
+	}},
+	{"send_refused", Traits{
+		Severity: Error, Risk: BuyersWait, Closer: Operator,
+		AboutWaits: true,
+		Compares:   "scanner: RocketMQ refuses the message itself (too large, illegal)",
+	}},
 	// The broker's refusals are forgotten from time to time, so only the daemon's own are known to be over.
-	"send_refused":                {Closer: Operator, AboutWaits: true},
-	"send_refused/body_none":      {Closer: BuyerWaits, Remedy: Unsent},
-	"send_refused/field_unusable": {Closer: BuyerWaits, Remedy: Unsent},
+	{"send_refused/body_none", Traits{Closer: BuyerWaits, Remedy: Unsent}},
+	{"send_refused/field_unusable", Traits{Closer: BuyerWaits, Remedy: Unsent}},
+	{"evidence_stuck", Traits{
+		Severity: Error, Risk: BuyersWait, Closer: BuyerWaits,
+		Gathered: true, AboutWaits: true, Remedy: Stuck,
+		Compares: "fencer: an expired reservation whose message cannot be located for fencer.escalate_after",
+	}},
+	{"evidence_stuck/no_later_order", Traits{Risk: StockHeld}},
+	{"dead_letter", Traits{
+		Severity: Error, Risk: BuyersWait, Closer: BuyerWaits,
+		AboutWaits: true, Remedy: DeadLetter,
+		Compares: "fencer: an expired reservation whose message is in the dead-letter queue",
+	}},
+
+	// The consumer.
+	{"release_storm", Traits{
+		Severity: Critical, Risk: BuyersWait, Closer: Operator,
+		Halt:     HoldsReleases,
+		Compares: "gate, first-look: releases and silent reservations with fencer.max_release; refence (not_refenced): a scope that could not be fenced again",
+	}},
+	{"release_storm/max_release", Traits{Closer: ConsumerWatch, Dismissal: Temporary, Remedy: Declined}},
+	{"release_storm/not_refenced", Traits{Risk: Unguarded, ResolvedPerActivity: true}},
+	{"rejection_storm", Traits{
+		Severity: Error, Risk: BuyersWait, Closer: Operator,
+		DelaysNobody: true, AllowsRecount: true,
+		Compares: "first-look: an activity's Redis-only rejections with all its reservations",
+	}},
+	{"rejection_storm/rejected_in_redis", Traits{Closer: ConsumerWatch, Dismissal: Temporary}},
+	{TaskAllRejected, Traits{
+		Severity: Error, Risk: BuyersWait, Closer: RejectionWatch,
+		Dismissal: PermanentIfRejected, DelaysNobody: true,
+		Compares: "harms: the rejected buyers of an activity, and of each SKU, with its last order",
+	}},
+
+	// Reselling.
+	{"return_storm", Traits{
+		Severity: Error, Risk: StockHeld, Closer: Operator,
+		Halt:     HaltsReselling,
+		Compares: "returns: the returned units of a scope with returns.max_return",
+	}},
+	{"returns_waiting", Traits{
+		Severity: Error, Risk: StockHeld, Closer: Reselling,
+		Compares: "returns: the shop's counter of sold units with the version's active orders",
+	}},
+	{"returns_waiting/sold_above_orders", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
+	{"returns_waiting/sold_below_orders", Traits{Remedy: ShopStock}},
+
+	// The safeguards of a release.
+	{"postgres_changed", Traits{
+		Severity: Critical, Risk: Unguarded, Closer: Refence,
+		Dismissal: Refused, Halt: HoldsReleases, DoubtsClaims: true, NothingToRepair: true,
+		Compares: "every pass: identity, timeline and WAL position of PostgreSQL with those of the passes before, and with the scopes' notes in Redis",
+	}},
+	{"postgres_changed/claims_lost", Traits{Notifies: AfterMaintenance}},
+	{"postgres_changed/database_changed", Traits{Notifies: AfterMaintenance}},
+	{"postgres_changed/designated", Traits{Notifies: AfterMaintenance}},
+	{"postgres_changed/other_server", Traits{Risk: BuyersWait, Closer: Operator}}, // by designating a server
+	{"postgres_changed/system_identifier_changed", Traits{Notifies: AfterMaintenance}},
+	{"postgres_changed/timeline_changed", Traits{Notifies: AfterMaintenance}},
+	{"fence_not_ready", Traits{
+		Severity: Critical, Risk: Unguarded, Closer: Operator,
+		Halt: ReportsHalt, DoubtsClaims: true,
+		Compares: "gate: every order table with the order trigger that it needs",
+	}},
+	{"control_failed", Traits{
+		Severity: Critical, Risk: BuyersWait, Closer: SanityChecks,
+		Dismissal: PermanentIfResolved, Halt: HoldsReleases,
+		Compares: "before a release: a sample of a version's reservations with their orders, claims and messages",
+	}},
+	{"control_failed/no_orders_here", Traits{ResolvedPerActivity: true}},
+	{"control_failed/orders_unclaimed", Traits{Risk: Unguarded, Dismissal: Refused, DoubtsClaims: true}},
 
 	// Sales, and the servers.
-	"config_missing":  {Closer: Reconciliation, Remedy: Rebuild},
-	"environment":     {Closer: Reconciliation},
-	"retention_risk":  {Closer: Reconciliation, OnlyReported: true},
-	"state_regressed": {Closer: Reconciliation, Turn: ReapplyTurn, Needs: NeedsRegistry},
-	"times_changed":   {Closer: Reconciliation, Accept: Always, Turn: ReapplyTurn, Needs: NeedsRegistry},
-
+	{"config_missing", Traits{Severity: Critical, Risk: StockHeld, Closer: Reconciliation, Remedy: Rebuild}},
+	{"environment", Traits{Severity: Warning, Risk: NoRisk, Closer: Reconciliation}},
+	{"retention_risk", Traits{Severity: Warning, Risk: BuyersWait, Closer: Reconciliation, OnlyReported: true}},
+	{"state_regressed", Traits{Severity: Error, Risk: Unguarded, Closer: Reconciliation, Turn: ReapplyTurn, Needs: NeedsRegistry}},
+	{"times_changed", Traits{Severity: Error, Risk: StockHeld, Closer: Reconciliation, Accept: Always, Turn: ReapplyTurn, Needs: NeedsRegistry}},
+	{"unregistered_scope", Traits{Severity: Error, Risk: StockHeld, Closer: Reconciliation}},
 	// A shop may register only some of its sales, so one that was merely found notifies only if its import has failed.
-	"unregistered_scope":                   {Closer: Reconciliation},
-	"unregistered_scope/discovered":        {Closer: Discovery, Notifies: WithSample},
-	"unregistered_scope/no_order_yet":      {Closer: Discovery, Dismissal: PermanentIfRejected, Remedy: Import},
-	"unregistered_scope/orders":            {Accept: Always},
-	"unregistered_scope/registration_lost": {Closer: Discovery},
+	{"unregistered_scope/discovered", Traits{Closer: Discovery, Notifies: WithSample}},
+	{"unregistered_scope/no_order_yet", Traits{Risk: BuyersWait, Closer: Discovery, Dismissal: PermanentIfRejected, Remedy: Import}},
+	{"unregistered_scope/orders", Traits{Accept: Always}},
+	{"unregistered_scope/registration_lost", Traits{Risk: OrderInDoubt, Closer: Discovery}},
 
 	// The stock in Redis.
-	"allocation_mismatch":   {Closer: Reconciliation, Remedy: Recount, Accept: OnceClosed, AboutVersion: true, Needs: NeedsRegistry},
-	"count_drift":           {Closer: Reconciliation, Remedy: Recount, Accept: OnceClosed, ExplainsNoDrift: true, AllowsRecount: true},
-	"invariant_broken":      {Closer: Reconciliation, Remedy: Recount, Accept: OnceClosed},
-	"oversold":              {Closer: Reconciliation, Accept: Always},
-	"stuck_transfer":        {Closer: Reconciliation, Turn: TransferTurn, Needs: NeedsRegistry},
-	"transfer_conflict":     {Closer: Reconciliation, AboutVersion: true, Needs: NeedsRegistry},
-	"transfer_conflict/sum": {Remedy: Recount},
-	"transfer_stranded":     {Closer: Operator},
+	{"allocation_mismatch", Traits{
+		Severity: Critical, Risk: Oversell, Closer: Reconciliation,
+		Remedy: Recount, Accept: OnceClosed, AboutVersion: true, Needs: NeedsRegistry,
+	}},
+	{"count_drift", Traits{
+		Severity: Critical, Risk: Oversell, Closer: Reconciliation,
+		Remedy: Recount, Accept: OnceClosed, ExplainsNoDrift: true, AllowsRecount: true,
+	}},
+	{"count_drift/beside_deficit", Traits{Risk: StockHeld}},
+	{"count_drift/lasting_surplus", Traits{Risk: StockHeld}},
+	{"count_drift/units_held_by_nobody", Traits{Risk: StockHeld}},
+	{"invariant_broken", Traits{Severity: Critical, Risk: StockHeld, Closer: Reconciliation, Remedy: Recount, Accept: OnceClosed}},
+	{"oversold", Traits{Severity: Critical, Risk: Oversell, Closer: Reconciliation, Accept: Always}},
+	{"stuck_transfer", Traits{Severity: Error, Risk: StockHeld, Closer: Reconciliation, Turn: TransferTurn, Needs: NeedsRegistry}},
+	{"transfer_conflict", Traits{Severity: Critical, Risk: Oversell, Closer: Reconciliation, AboutVersion: true, Needs: NeedsRegistry}},
+	{"transfer_conflict/sum", Traits{Remedy: Recount}},
+	{"transfer_stranded", Traits{
+		Severity: Error, Risk: StockHeld, Closer: Operator,
+		Compares: "transfer: units on their way from or to a bucket that Redis has lost and a person has closed",
+	}},
 
 	// The shop's own stock.
-	"cancelled_order_holds_stock":          {Closer: SoldOutWatch, Accept: Always, OnlyReported: true, Turn: ReturnTurn, AllowsRecount: true},
-	"cancelled_order_holds_stock/sold_out": {Notifies: Silent}, // a shop may leave its cancelled orders unsold
-	"offers_too_few":                       {Closer: Reconciliation, Remedy: ShopStock, Needs: NeedsStockView},
-	"offers_too_few/no_stock_row":          {Closer: StockRowWatch, Dismissal: PermanentIfRejected, Remedy: notInherited},
-	"offers_too_many":                      {Closer: Reconciliation, Precedence: BeforeHalts, Remedy: ShopStock, Turn: FollowTurn, ExplainsNoDrift: true, Needs: NeedsStockView},
-	"returns_waiting":                      {Closer: Reselling},
-	"returns_waiting/sold_above_orders":    {Precedence: BeforeHalts, Remedy: ShopStock},
-	"returns_waiting/sold_below_orders":    {Remedy: ShopStock},
-	"sold_mismatch":                        {Closer: Reconciliation, Accept: Always, Needs: NeedsStockView},
+	{"cancelled_order_holds_stock", Traits{
+		Severity: Info, Risk: StockHeld, Closer: SoldOutWatch,
+		Accept: Always, OnlyReported: true, Turn: ReturnTurn, AllowsRecount: true,
+	}},
+	{"cancelled_order_holds_stock/sold_out", Traits{Notifies: Silent}}, // a shop may leave its cancelled orders unsold
+	{"offers_too_few", Traits{Severity: Warning, Risk: StockHeld, Closer: Reconciliation, Remedy: ShopStock, Needs: NeedsStockView}},
+	{"offers_too_few/no_stock_row", Traits{Risk: BuyersWait, Closer: StockRowWatch, Dismissal: PermanentIfRejected, Remedy: notInherited}},
+	{"offers_too_many", Traits{
+		Severity: Error, Risk: BuyersWait, Closer: Reconciliation,
+		Precedence: BeforeHalts, Remedy: ShopStock, Turn: FollowTurn, ExplainsNoDrift: true, Needs: NeedsStockView,
+	}},
+	{"sold_mismatch", Traits{Severity: Error, Risk: Unguarded, Closer: Reconciliation, Accept: Always, Needs: NeedsStockView}},
+	{"sold_mismatch/above", Traits{Risk: StockHeld}},
+	{"sold_mismatch/beyond_total", Traits{Risk: Oversell}},
 
 	// A reservation against its claim and its orders.
-	"duplicate_order":             {Closer: Reconciliation, Remedy: BothSides, Accept: Always, AboutOrders: true},
-	"order_after_fence":           {Closer: Reconciliation, Remedy: BothSides, Accept: Always, AboutOrders: true, Needs: NeedsClaims},
-	"order_after_release":         {Closer: Reconciliation, Remedy: LateOrder, Accept: OnceClosed, AboutOrders: true, AllowsRecount: true, CausedByLag: true},
-	"order_after_release_pending": {Closer: Reconciliation, Remedy: Confirm, Turn: StatusTurn, AllowsRecount: true},
-	"order_created_without_order": {Closer: Reconciliation, Remedy: LostOrder, Accept: Always, AboutOrders: true, CausedByLag: true},
-	"order_missing":               {Closer: Reconciliation, Remedy: RolledBack, Accept: Always, AboutOrders: true, Needs: NeedsClaims},
-	"order_renumbered":            {Closer: Reconciliation, Turn: RenumberTurn, AllowsRecount: true, CausedByLag: true},
-	"order_scope_mismatch":        {Closer: Reconciliation, Remedy: BothSides, Accept: Always},
-	"order_without_claim":         {Closer: Reconciliation, Remedy: BothSides, Needs: NeedsClaims},
-	"release_without_claim":       {Closer: Reconciliation, Turn: FenceTurn, AllowsRecount: true, Needs: NeedsClaims},
-	"status_behind":               {Closer: Reconciliation, Turn: StatusTurn, AllowsRecount: true},
-	"unknown_order_status":        {Closer: Reconciliation, Remedy: BothSides},
+	{"duplicate_order", Traits{Severity: Critical, Risk: Oversold, Closer: Reconciliation, Remedy: BothSides, Accept: Always, AboutOrders: true}},
+	{"order_after_fence", Traits{
+		Severity: Critical, Risk: Oversold, Closer: Reconciliation,
+		Remedy: BothSides, Accept: Always, AboutOrders: true, Needs: NeedsClaims,
+	}},
+	{"order_after_release", Traits{
+		Severity: Critical, Risk: Oversold, Closer: Reconciliation,
+		Remedy: LateOrder, Accept: OnceClosed, AboutOrders: true, AllowsRecount: true, CausedByLag: true,
+	}},
+	{"order_after_release_pending", Traits{
+		Severity: Error, Risk: NoRisk, Closer: Reconciliation,
+		Remedy: Confirm, Turn: StatusTurn, AllowsRecount: true,
+	}},
+	{"order_created_without_order", Traits{
+		Severity: Critical, Risk: OrderInDoubt, Closer: Reconciliation,
+		Remedy: LostOrder, Accept: Always, AboutOrders: true, CausedByLag: true,
+	}},
+	{"order_missing", Traits{
+		Severity: Error, Risk: OrderInDoubt, Closer: Reconciliation,
+		Remedy: RolledBack, Accept: Always, AboutOrders: true, Needs: NeedsClaims,
+	}},
+	{"order_renumbered", Traits{Severity: Info, Risk: NoRisk, Closer: Reconciliation, Turn: RenumberTurn, AllowsRecount: true, CausedByLag: true}},
+	{"order_scope_mismatch", Traits{Severity: Critical, Risk: OrderInDoubt, Closer: Reconciliation, Remedy: BothSides, Accept: Always}},
+	{"order_without_claim", Traits{Severity: Error, Risk: NoRisk, Closer: Reconciliation, Remedy: BothSides, Needs: NeedsClaims}},
+	{"release_without_claim", Traits{
+		Severity: Error, Risk: Unguarded, Closer: Reconciliation,
+		Turn: FenceTurn, AllowsRecount: true, Needs: NeedsClaims,
+	}},
+	{"status_behind", Traits{Severity: Error, Risk: NoRisk, Closer: Reconciliation, Turn: StatusTurn, AllowsRecount: true}},
+	{"unknown_order_status", Traits{Severity: Error, Risk: NoRisk, Closer: Reconciliation, Remedy: BothSides}},
 
 	// A reservation that Redis has lost.
-	"deficit":                      {Closer: Reconciliation, Remedy: BothSides, Accept: OnceClosed, Turn: RestoreTurn, Needs: NeedsRepair},
-	"leaked_reservation":           {Closer: Reconciliation, Remedy: Leak, Accept: OnceClosed, AllowsRecount: true},
-	"lost_reservation":             {Closer: Reconciliation, Turn: RestoreTurn, AboutOrders: true, AllowsRecount: true},
-	"lost_reservation/other_redis": {Closer: RedisWatch, Precedence: BeforeRepairs},
-	"order_without_version":        {Closer: Reconciliation, FoundBy: "count_drift"},
-	"orphan_member":                {Closer: Reconciliation, Remedy: Orphan, AllowsRecount: true},
-	"restore_impossible":           {Closer: Reconciliation, Remedy: BothSides, Accept: OnceClosed, FoundBy: "lost_reservation"},
+	{"deficit", Traits{
+		Severity: Critical, Risk: Oversold, Closer: Reconciliation,
+		Remedy: BothSides, Accept: OnceClosed, Turn: RestoreTurn, Needs: NeedsRepair,
+	}},
+	{"leaked_reservation", Traits{Severity: Error, Risk: StockHeld, Closer: Reconciliation, Remedy: Leak, Accept: OnceClosed, AllowsRecount: true}},
+	{"lost_reservation", Traits{Severity: Critical, Risk: Oversell, Closer: Reconciliation, Turn: RestoreTurn, AboutOrders: true, AllowsRecount: true}},
+	{"lost_reservation/other_redis", Traits{Closer: RedisWatch, Precedence: BeforeRepairs}},
+	{"order_without_version", Traits{
+		Severity: Critical, Risk: Oversell, Closer: Reconciliation,
+		FoundBy:  "count_drift",
+		Compares: "count_drift: an order that names none of its SKU's versions, and whose reservation Redis has lost",
+	}},
+	{"orphan_member", Traits{Severity: Error, Risk: StockHeld, Closer: Reconciliation, Remedy: Orphan, AllowsRecount: true}},
+	{"restore_impossible", Traits{
+		Severity: Critical, Risk: Oversell, Closer: Reconciliation,
+		Remedy: BothSides, Accept: OnceClosed, FoundBy: "lost_reservation",
+		Compares: "lost_reservation: an order that names no user or no request, so that its reservation cannot be rebuilt",
+	}},
 
 	// The keys of a reservation.
-	"leftover_member":         {Closer: Reconciliation, Turn: IndexTurn},
-	"missing_ttl":             {Closer: Reconciliation, OnlyReported: true, ExplainsNoDrift: true, AllowsRecount: true},
-	"request_result_mismatch": {Closer: Reconciliation, Accept: Always, ExplainsNoDrift: true, AllowsRecount: true},
-	"unindexed_reservation":   {Closer: Reconciliation, Turn: IndexTurn},
-	"user_marker_mismatch":    {Closer: Reconciliation, Remedy: BothSides, Accept: Always, Turn: IndexTurn, ExplainsNoDrift: true, AllowsRecount: true},
-
+	{"leftover_member", Traits{Severity: Error, Risk: NoRisk, Closer: Reconciliation, Turn: IndexTurn}},
+	{"missing_ttl", Traits{Severity: Error, Risk: NoRisk, Closer: Reconciliation, OnlyReported: true, ExplainsNoDrift: true, AllowsRecount: true}},
+	{"request_result_mismatch", Traits{
+		Severity: Error, Risk: NoRisk, Closer: Reconciliation,
+		Accept: Always, ExplainsNoDrift: true, AllowsRecount: true,
+	}},
+	{"unindexed_reservation", Traits{Severity: Error, Risk: BuyersWait, Closer: Reconciliation, Turn: IndexTurn}},
+	{"user_marker_mismatch", Traits{
+		Severity: Error, Risk: NoRisk, Closer: Reconciliation,
+		Remedy: BothSides, Accept: Always, Turn: IndexTurn, ExplainsNoDrift: true, AllowsRecount: true,
+	}},
+	{"malformed_reservation", Traits{Severity: Error, Risk: BuyersWait, Closer: Reconciliation, Remedy: BothSides}},
 	// A script may refuse a hash that looks right to a reconciliation.
-	"malformed_reservation":             {Closer: Reconciliation, Remedy: BothSides},
-	"malformed_reservation/id_conflict": {Closer: Operator},
-	"malformed_reservation/wrong_data":  {Closer: Operator},
+	{"malformed_reservation/id_conflict", Traits{Closer: Operator}},
+	{"malformed_reservation/wrong_data", Traits{Closer: Operator}},
 }

@@ -15,17 +15,30 @@ func TestEveryKindAndCauseHasExactlyOneCloser(t *testing.T) {
 	}
 }
 
+func TestEveryRowIsUniqueAndRated(t *testing.T) {
+	t.Parallel()
+	if len(rows) != len(table) {
+		t.Errorf("the table has %d rows with %d different ids", len(table), len(rows))
+	}
+
+	for k, row := range rows {
+		if row.Severity == "" || row.Risk.Rank() < 0 {
+			t.Errorf("%v has the severity %q and the risk %q", k, row.Severity, row.Risk)
+		}
+	}
+}
+
 func TestCausesFitTheirKind(t *testing.T) {
 	t.Parallel()
 	for k, row := range rows {
-		kind, known := table[k.kind]
+		kind, known := rows[key{kind: k.kind}]
 		switch {
 		case !known:
 			t.Errorf("%v: its kind has no row", k)
 		case k.cause != "" && row == kind:
 			t.Errorf("%v does not differ from its kind", k)
-		case row.Halt != kind.Halt:
-			t.Errorf("%v: halts are looked up by kind", k)
+		case row.Halt != kind.Halt, row.Severity != kind.Severity:
+			t.Errorf("%v: halts and severities are looked up by kind", k)
 		case row.Remedy != NoRemedy && row.Remedy != RemedyOf(k.kind):
 			t.Errorf("%v: its kind has two remedies", k)
 		case row.Dismissal == PermanentIfRejected && row.Halts(), row.Dismissal == PermanentIfResolved && !row.Halts():
@@ -40,11 +53,12 @@ func TestACauseInheritsWhatItDoesNotSet(t *testing.T) {
 		kind, cause string
 		want        Traits
 	}{
-		{"send_refused", "message_illegal", Traits{Closer: Operator, AboutWaits: true}},
-		{"send_refused", "field_unusable: sku", Traits{Closer: BuyerWaits, AboutWaits: true, Remedy: Unsent}},
-		{"offers_too_few", "no_stock_row", Traits{Closer: StockRowWatch, Dismissal: PermanentIfRejected, Needs: NeedsStockView}},
-		{"returns_waiting", "no_stock_row", Traits{Closer: Reselling}},
+		{"send_refused", "message_illegal", Traits{Severity: Error, Risk: BuyersWait, Closer: Operator, AboutWaits: true}},
+		{"send_refused", "field_unusable: sku", Traits{Severity: Error, Risk: BuyersWait, Closer: BuyerWaits, AboutWaits: true, Remedy: Unsent}},
+		{"offers_too_few", "no_stock_row", Traits{Severity: Warning, Risk: BuyersWait, Closer: StockRowWatch, Dismissal: PermanentIfRejected, Needs: NeedsStockView}},
+		{"returns_waiting", "no_stock_row", Traits{Severity: Error, Risk: StockHeld, Closer: Reselling}},
 	} {
+		c.want.Compares = Of(c.kind).Compares
 		if got := OfTask(c.kind, c.cause); got != c.want {
 			t.Errorf("%s/%s: %+v, want %+v", c.kind, c.cause, got, c.want)
 		}

@@ -8,50 +8,21 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Risk is the harm that a task or finding can do.
-type Risk string
-
-// The risks.
-const (
-	Oversold     Risk = "double_sale"    // an existing order may have no unit of its own
-	Oversell     Risk = "oversell"       // more may be sold than there is
-	OrderInDoubt Risk = "order_in_doubt" // a buyer may have paid for an order that is missing or wrong
-	Unguarded    Risk = "unguarded"      // a safeguard is off or unverified, but nothing shows that a unit can be sold twice
-	BuyersWait   Risk = "buyers_wait"
-	StockHeld    Risk = "stock_held" // units stay unsold
-	NoRisk       Risk = "none"
-)
-
-// Rank orders risks, the worst first.
-func (r Risk) Rank() int {
-	return slices.Index([]Risk{Oversold, Oversell, OrderInDoubt, Unguarded, BuyersWait, StockHeld, NoRisk}, r)
-}
-
-// Money reports whether the shop may take money for something that it cannot deliver.
-func (r Risk) Money() bool { return r.Rank() <= Unguarded.Rank() }
-
-// published is the risk's value in JSON, which keeps to the released ones.
-func (r Risk) published() Risk {
-	if r == Unguarded {
-		return Oversell
-	}
-	return r
-}
-
 // Entry explains a kind of task or finding, or an alert. kinds.yaml describes the fields.
 type Entry struct {
-	Name    string `yaml:"-"`
-	Risk    Risk   `yaml:"risk"`
-	Title   Text   `yaml:"title"`
-	Means   Text   `yaml:"means"`
-	Steps   []Text `yaml:"steps"`
-	Wait    Text   `yaml:"wait"`
-	Ask     Text   `yaml:"ask"`
-	ByCause bool   `yaml:"by_cause"`
-	SameAs  string `yaml:"same_as"`
+	Name    string        `yaml:"-"`
+	Risk    taskkind.Risk `yaml:"-"`
+	Title   Text          `yaml:"title"`
+	Means   Text          `yaml:"means"`
+	Steps   []Text        `yaml:"steps"`
+	Wait    Text          `yaml:"wait"`
+	Ask     Text          `yaml:"ask"`
+	ByCause bool          `yaml:"by_cause"`
+	SameAs  string        `yaml:"same_as"`
 
 	PauseStep int  `yaml:"pause_step"` // which step pauses the sale, from 1; 0: none
 	NamesTask bool `yaml:"-"`          // a step has a command that needs an open task
@@ -59,21 +30,29 @@ type Entry struct {
 
 // Advice is an entry in one language, as JSON and the webhook carry it.
 type Advice struct {
-	Language Language `json:"language"`
-	Risk     Risk     `json:"risk"`
-	Title    string   `json:"title"`
-	Means    string   `json:"means"`
-	Steps    []string `json:"steps"`
-	Wait     string   `json:"wait"`
+	Language Language      `json:"language"`
+	Risk     taskkind.Risk `json:"risk"`
+	Title    string        `json:"title"`
+	Means    string        `json:"means"`
+	Steps    []string      `json:"steps"`
+	Wait     string        `json:"wait"`
 }
 
 // In returns the entry in one language.
 func (e Entry) In(lang Language) Advice {
-	a := Advice{Language: cmp.Or(lang, English), Risk: e.Risk.published(), Title: e.Title.In(lang), Means: e.Means.In(lang), Wait: e.Wait.In(lang)}
+	a := Advice{Language: cmp.Or(lang, English), Risk: publishedRisk(e.Risk), Title: e.Title.In(lang), Means: e.Means.In(lang), Wait: e.Wait.In(lang)}
 	for _, step := range e.Steps {
 		a.Steps = append(a.Steps, step.In(lang))
 	}
 	return a
+}
+
+// publishedRisk is a risk's value in JSON, which keeps to the released ones.
+func publishedRisk(risk taskkind.Risk) taskkind.Risk {
+	if risk == taskkind.Unguarded {
+		return taskkind.Oversell
+	}
+	return risk
 }
 
 // About is the case at hand. For whatever is left empty, commands show a placeholder in capitals.
@@ -108,16 +87,17 @@ func Kind(kind string, about About) Entry {
 	e, known := kinds()[kind]
 	if !known {
 		return Entry{
-			Name: kind, Risk: Unguarded, Title: Say("unknown.title", "kind", kind), Means: Say("unknown.means"),
+			Name: kind, Risk: taskkind.Unguarded, Title: Say("unknown.title", "kind", kind), Means: Say("unknown.means"),
 			Steps: []Text{Say("unknown.step")}, Wait: Say("unknown.wait"),
 		}
 	}
-	cause, _, _ := strings.Cut(about.Cause, ": ") // a detail may follow
-	special := kinds()[kind+"/"+cause]
+	special := kinds()[kind+"/"+taskkind.CauseName(about.Cause)]
 	if special.SameAs != "" {
 		special = kinds()[kind+"/"+special.SameAs]
 	}
-	e.Name, e.Risk, e.Title = kind, cmp.Or(special.Risk, e.Risk), cmp.Or(special.Title, e.Title)
+	e.Name = kind
+	e.Risk = taskkind.OfTask(kind, about.Cause).Risk
+	e.Title = cmp.Or(special.Title, e.Title)
 	e.Means, e.Wait, e.Ask = cmp.Or(special.Means, e.Means), cmp.Or(special.Wait, e.Wait), cmp.Or(special.Ask, e.Ask)
 	if special.Steps != nil {
 		e.Steps, e.PauseStep = special.Steps, special.PauseStep

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -12,8 +13,7 @@ import (
 
 // Severity is that of the task's kind. A kind from a newer release counts as an error.
 func (t Task) Severity() reconcile.Severity {
-	kind, _ := reconcile.FindCheck(t.Kind)
-	return cmp.Or(kind.Severity, reconcile.SeverityError)
+	return reconcile.Severity(cmp.Or(t.Traits().Severity, taskkind.Error))
 }
 
 // Activities lists those that the task names, in order. A task of the whole installation names none.

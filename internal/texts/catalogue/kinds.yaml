@@ -1,7 +1,5 @@
-# Every kind of task and finding. After a change, run `go generate ./internal/texts`.
+# The texts of each row of internal/taskkind/table.go. After a change, run `go generate ./internal/texts`.
 #
-#   risk      double_sale, oversell, order_in_doubt, unguarded, buyers_wait, stock_held or none. The first two say
-#             "oversold", so they need evidence that a sold unit has a second buyer or is on sale again
 #   means     what it means for buyers and money
 #   steps     what to do; `status` shows the first step alone
 #   pause_step  the number of the step that pauses the sale, if one does
@@ -15,7 +13,6 @@
 # The English title of a halt is a log message, so it must not change.
 
 release_storm:
-  risk: buyers_wait
   title:
     en: 'Too many buyers have no order: releasing is halted'
     zh: 大量用户未成单，释放已熔断
@@ -56,7 +53,6 @@ release_storm:
     zh: Topic、消费组和消费者的排查结论是什么？
 
 release_storm/not_refenced:
-  risk: unguarded
   title:
     en: 'Old releases could not be secured: releasing is halted'
     zh: 历史释放未能补设禁单标记，已熔断
@@ -80,7 +76,6 @@ release_storm/not_refenced:
     zh: 如何确认旧消息不会再成单？
 
 rejection_storm:
-  risk: buyers_wait
   title:
     en: The consumer is rejecting most buyers in an activity
     zh: 消费者拒绝了该活动的大多数用户
@@ -105,7 +100,6 @@ rejection_storm:
     zh: 不会超卖，但被拒绝的用户需要重新抢购。
 
 all_rejected:
-  risk: buyers_wait
   title:
     en: The consumer is rejecting every buyer of a SKU or an activity
     zh: 消费者拒绝了某个 SKU 或整个活动的所有用户
@@ -133,7 +127,6 @@ all_rejected:
     zh: 不会超卖，但消费者故障期间没有人能买到。
 
 postgres_changed:
-  risk: unguarded
   title:
     en: 'PostgreSQL failed over or was restored: releasing is halted'
     zh: PostgreSQL 发生切换或恢复，释放已熔断
@@ -169,7 +162,6 @@ postgres_changed/not_noted: {same_as: claims_lost}
 postgres_changed/system_identifier_changed: {same_as: claims_lost}
 
 postgres_changed/other_server:
-  risk: buyers_wait
   title:
     en: 'Connected to the wrong PostgreSQL: all repairs are halted'
     zh: 连接的 PostgreSQL 与记录不符，修复已全部停止
@@ -190,7 +182,6 @@ postgres_changed/other_server:
     zh: 保持现状是安全的。指定错了服务器会导致一货两卖。
 
 fence_not_ready:
-  risk: unguarded
   title:
     en: 'The order trigger is not in place: releasing is halted'
     zh: 禁单标记机制未就绪，释放已熔断
@@ -215,7 +206,6 @@ fence_not_ready:
     zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
 
 control_failed:
-  risk: buyers_wait
   title:
     en: 'The daemon may be looking in the wrong place: releasing is halted'
     zh: 守护进程可能查错了地方，释放已暂停
@@ -258,7 +248,6 @@ control_failed/no_orders_here:
       zh: 仅当确认是生产库、且这些订单确已不存在时，才跳过此项校验：`reconciler task resolve --kind control_failed --cause no_orders_here --activity {activity} --reason "排查结论"`，然后重新执行被拒绝的审批。否则校验通过后任务自动关闭。
 
 control_failed/orders_unclaimed:
-  risk: unguarded
   title:
     en: 'The order trigger misses orders: releasing is halted'
     zh: 有订单未经过触发器，释放已暂停
@@ -324,7 +313,6 @@ control_failed/message_differs:
       zh: 仅当确认消费者不依赖这些差异时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
 
 send_blocked:
-  risk: buyers_wait
   by_cause: true
   title:
     en: RocketMQ is not accepting order messages
@@ -342,7 +330,6 @@ send_blocked:
     zh: 没有资损风险，但故障持续多久，用户就要等多久。
 
 send_refused:
-  risk: buyers_wait
   title:
     en: RocketMQ rejected an order message
     zh: 下单消息被 RocketMQ 拒收
@@ -398,7 +385,6 @@ send_refused/field_unusable:
       zh: 也可以释放已过期的预占，这些用户将失去购买资格：`reconciler task approve {task} --reason "理由"`。
 
 evidence_stuck:
-  risk: buyers_wait
   by_cause: true
   title:
     en: Expired reservations cannot be settled
@@ -423,7 +409,6 @@ evidence_stuck:
     zh: 可以等：不会误释放，也不会超卖。
 
 evidence_stuck/no_later_order:
-  risk: stock_held
   title:
     en: 'The consumer created no order for some buyers: releasing their units needs approval'
     zh: 消费者没有为部分用户成单，这些库存等待人工确认
@@ -444,7 +429,6 @@ evidence_stuck/no_later_order:
     zh: 等待是安全的，但这些库存无法再售。如果有后续用户成单，任务会自动关闭。
 
 dead_letter:
-  risk: buyers_wait
   title:
     en: Order messages are in the dead-letter queue
     zh: 下单消息进入死信队列
@@ -469,7 +453,6 @@ dead_letter:
     zh: 在 `fencer.dead_letter_after` 到期前可以等。到期后库存自动释放，用户失去购买资格。
 
 config_missing:
-  risk: stock_held
   title:
     en: Redis has lost the sale's stock
     zh: Redis 中的库存数据丢失
@@ -500,7 +483,6 @@ config_missing:
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
 
 invariant_broken:
-  risk: stock_held
   title:
     en: The stock numbers do not add up
     zh: 库存账目不平
@@ -527,7 +509,6 @@ invariant_broken:
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
 
 allocation_mismatch:
-  risk: oversell
   title:
     en: The buckets do not add up to the sale's total
     zh: 各桶库存之和与总量不符
@@ -558,7 +539,6 @@ allocation_mismatch:
     zh: 只有秒杀已暂停，或各桶之和偏少时才可以等。
 
 count_drift:
-  risk: oversell
   title:
     en: Reserved stock does not match reservations and orders
     zh: 已占库存与预占、订单对不上
@@ -587,7 +567,6 @@ count_drift:
     zh: 偏差为正可以等；偏差为负请立即暂停该桶。
 
 count_drift/units_held_by_nobody:
-  risk: stock_held
   title:
     en: Reserved units have no buyer
     zh: 有库存被白白占用
@@ -601,7 +580,6 @@ count_drift/units_held_by_nobody:
 count_drift/lasting_surplus: {same_as: units_held_by_nobody}
 
 count_drift/beside_deficit:
-  risk: stock_held
   title:
     en: Orders need stock while reserved units have no buyer
     zh: 订单缺库存，却有库存被白白占用
@@ -649,7 +627,6 @@ count_drift/held_units_for_sale:
     zh: 暂停该桶之后才可以等。
 
 unregistered_scope:
-  risk: stock_held
   title:
     en: A sale is not registered
     zh: 存在未登记的秒杀版本
@@ -668,7 +645,6 @@ unregistered_scope:
     zh: 秒杀已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
 
 unregistered_scope/registration_lost:
-  risk: order_in_doubt
   title:
     en: PostgreSQL has lost a whole sale
     zh: PostgreSQL 丢失了整场秒杀
@@ -691,7 +667,6 @@ unregistered_scope/registration_lost:
     zh: 不能等。重新登记并补设禁单标记之前，请保持消费者停止。
 
 unregistered_scope/no_order_yet:
-  risk: buyers_wait
   title:
     en: Buyers are waiting in a new, unregistered version
     zh: 未登记的新版本中有用户在等待
@@ -715,7 +690,6 @@ unregistered_scope/no_order_yet:
     zh: 不处理，这些用户就会一直排队。
 
 oversold:
-  risk: oversell
   title:
     en: More orders than units
     zh: 已超卖
@@ -743,7 +717,6 @@ oversold:
     zh: 不能等，须在发货前处理。
 
 state_regressed:
-  risk: unguarded
   title:
     en: A pause, resume or close was lost
     zh: 暂停、恢复或关闭操作丢失
@@ -766,7 +739,6 @@ state_regressed:
     zh: Redis 中为 `ACTIVE` 时不能等。
 
 times_changed:
-  risk: stock_held
   by_cause: true
   title:
     en: A sale's schedule differs between Redis and the registry
@@ -794,7 +766,6 @@ times_changed:
     zh: 登记的结束时间之前可以等。之后已取消订单的库存可能不再回售。
 
 retention_risk:
-  risk: buyers_wait
   title:
     en: Open reservations are about to be deleted
     zh: 待判定预占即将过保留期
@@ -809,7 +780,6 @@ retention_risk:
     zh: 须在保留期结束前处理。
 
 sold_mismatch:
-  risk: unguarded
   title:
     en: The shop's sold counter and its orders disagree
     zh: 商城已售计数与订单数不符
@@ -833,7 +803,6 @@ sold_mismatch:
     zh: 计数高于订单数且未超过总量时可以等，否则请暂停秒杀。
 
 sold_mismatch/above:
-  risk: stock_held
   title:
     en: The shop counts more sold units than orders
     zh: 商城已售计数多于订单数
@@ -876,7 +845,6 @@ sold_mismatch/below:
     zh: Redis 仍在限量，短时间可以等；但切换版本之前必须修正。
 
 sold_mismatch/beyond_total:
-  risk: oversell
   title:
     en: The shop has sold more than its total
     zh: 商城已售计数超过总量
@@ -897,7 +865,6 @@ sold_mismatch/beyond_total:
     zh: 不能等，须在发货前处理。
 
 offers_too_many:
-  risk: buyers_wait
   title:
     en: Redis offers more units than the shop has
     zh: Redis 的可售数量多于商城库存
@@ -934,7 +901,6 @@ offers_too_many/paid_after_roll:
       zh: 也可以在商城取消这些订单，任务会在下一次对账后自动结束。
 
 offers_too_few:
-  risk: stock_held
   title:
     en: Stock in Redis does not match the shop's stock
     zh: Redis 的可售数量与商城库存不符
@@ -958,7 +924,6 @@ offers_too_few:
     zh: 总量偏高时可以等，只是多出的部分卖不出去。缺少的记录须在秒杀开始前补上。
 
 offers_too_few/no_stock_row:
-  risk: buyers_wait
   title:
     en: A SKU is on sale, but the shop has no stock row for it
     zh: SKU 正在售卖，商城却没有它的库存记录
@@ -996,7 +961,6 @@ offers_too_few/followed_units_free:
     zh: 可以等，只是这部分库存卖不出去。
 
 environment:
-  risk: none
   title:
     en: A server setting puts data at risk
     zh: 服务端配置存在隐患
@@ -1011,7 +975,6 @@ environment:
     zh: 请在下一场秒杀前改好。
 
 stuck_transfer:
-  risk: stock_held
   title:
     en: A transfer or stock adjustment is stuck
     zh: 调拨或库存增减卡住
@@ -1028,7 +991,6 @@ stuck_transfer:
     zh: 一般可以等；但调入多于调出时，Redis 会多卖出这部分库存。
 
 transfer_conflict:
-  risk: oversell
   title:
     en: Transfer records do not match the stock
     zh: 调拨记录与库存矛盾
@@ -1067,7 +1029,6 @@ transfer_conflict/marker:
       zh: 停掉改动该桶 Redis 键 `transfer:<id>` 的程序，并写回原值。其中 `amount` 是该桶已调出或调入的件数。调拨的记账方式见 `docs/operate/stock.md`。
 
 transfer_stranded:
-  risk: stock_held
   title:
     en: Units were in transit when a bucket was abandoned
     zh: 库存桶废弃时仍有在途库存
@@ -1086,7 +1047,6 @@ transfer_stranded:
     zh: 可以等，只是这部分库存会少卖。
 
 malformed_reservation:
-  risk: buyers_wait
   title:
     en: A reservation record is malformed
     zh: 预占记录损坏
@@ -1107,7 +1067,6 @@ malformed_reservation:
     zh: 数量不再增长就可以等。
 
 lost_reservation:
-  risk: oversell
   title:
     en: Redis has lost an order's reservation
     zh: 订单对应的预占在 Redis 中丢失
@@ -1144,7 +1103,6 @@ lost_reservation/other_redis:
     zh: 不能等。消息丢失的用户会一直等待，其库存也不会回补。
 
 deficit:
-  risk: double_sale
   title:
     en: No unit is left for an existing order
     zh: 已有订单无库存可扣
@@ -1172,7 +1130,6 @@ deficit:
     zh: 还有待判定预占可能释放库存时可以等，但须在发货前处理。
 
 restore_impossible:
-  risk: oversell
   title:
     en: A lost reservation cannot be rebuilt
     zh: 丢失的预占无法重建
@@ -1189,7 +1146,6 @@ restore_impossible:
     zh: 该桶不在售卖时才可以等。
 
 order_without_version:
-  risk: oversell
   title:
     en: An order's version is unknown
     zh: 订单无法确定所属版本
@@ -1210,7 +1166,6 @@ order_without_version:
     zh: 该 SKU 不在售卖时才可以等。
 
 status_behind:
-  risk: none
   title:
     en: Redis lags behind PostgreSQL
     zh: Redis 状态落后于 PostgreSQL
@@ -1227,7 +1182,6 @@ status_behind:
     zh: 可以等，在 `act` 模式下，守护进程最迟在预占到期时自动同步。
 
 order_after_release_pending:
-  risk: none
   title:
     en: An order arrived while a release was pending
     zh: 预占即将释放时订单到达
@@ -1250,7 +1204,6 @@ order_after_release_pending/confirm_manual:
       zh: 确认成单（不改动库存）：`reconciler task approve {task} --reason "理由"`。
 
 order_after_release:
-  risk: double_sale
   title:
     en: An order exists for a released unit
     zh: 库存已释放，订单却存在
@@ -1273,7 +1226,6 @@ order_after_release:
     zh: 不能等，剩余库存随时可能售罄。
 
 release_without_claim:
-  risk: unguarded
   title:
     en: A released reservation is not fenced
     zh: 已释放的预占缺少禁单标记
@@ -1288,7 +1240,6 @@ release_without_claim:
     zh: 请立即修复，此操作不改动库存。
 
 order_created_without_order:
-  risk: order_in_doubt
   title:
     en: A confirmed order is not in PostgreSQL
     zh: 已告知成单，订单却不存在
@@ -1316,7 +1267,6 @@ order_created_without_order:
     zh: 这件库存不会被再次卖出，但请当天通知订单团队。
 
 order_after_fence:
-  risk: double_sale
   title:
     en: An order bypassed the fence
     zh: 订单绕过了禁单标记
@@ -1335,7 +1285,6 @@ order_after_fence:
     zh: 不能等，须在发货前处理。
 
 order_missing:
-  risk: order_in_doubt
   title:
     en: An order has disappeared
     zh: 订单记录消失
@@ -1364,7 +1313,6 @@ order_missing:
     zh: 这件库存不会被再次卖出，但请当天通知订单团队。
 
 order_without_claim:
-  risk: none
   title:
     en: An order bypassed the order trigger
     zh: 订单未经过触发器
@@ -1383,7 +1331,6 @@ order_without_claim:
     zh: 触发器恢复后没有资损风险，但在该订单补上裁决记录之前不会释放任何库存。
 
 duplicate_order:
-  risk: double_sale
   title:
     en: A reservation has duplicate orders
     zh: 同一预占重复下单
@@ -1402,7 +1349,6 @@ duplicate_order:
     zh: 不能等，须在发货前处理。
 
 order_scope_mismatch:
-  risk: order_in_doubt
   title:
     en: An order does not match its reservation
     zh: 订单与预占信息不符
@@ -1426,7 +1372,6 @@ order_scope_mismatch:
     zh: 库存会保持占用，但须在发货前处理。
 
 unknown_order_status:
-  risk: none
   title:
     en: An order has an unknown status
     zh: 订单状态无法识别
@@ -1443,7 +1388,6 @@ unknown_order_status:
     zh: 不会超卖。但开启回补后，该版本已取消订单的库存在此期间可能无法重新上架。
 
 orphan_member:
-  risk: stock_held
   title:
     en: A reservation's record is missing, but its unit is still held
     zh: 预占记录丢失，库存仍被占用
@@ -1466,7 +1410,6 @@ orphan_member:
     zh: 可以等，只是这部分库存会少卖。
 
 leaked_reservation:
-  risk: stock_held
   title:
     en: An accepted request has no reservation or order
     zh: 请求已受理，预占和订单却都不存在
@@ -1492,7 +1435,6 @@ leaked_reservation:
     zh: 可以等，只是这部分库存会少卖。
 
 unindexed_reservation:
-  risk: buyers_wait
   title:
     en: A reservation is missing from the pending indexes
     zh: 预占不在待处理索引中
@@ -1507,7 +1449,6 @@ unindexed_reservation:
     zh: 没有资损风险，但修复之前用户会一直等。
 
 leftover_member:
-  risk: none
   title:
     en: A decided reservation is still in a pending index
     zh: 已了结的预占仍留在索引中
@@ -1522,7 +1463,6 @@ leftover_member:
     zh: 可以等，到期后守护进程会自动清理。
 
 user_marker_mismatch:
-  risk: none
   title:
     en: A buyer's purchase limit key is incorrect
     zh: 用户的限购键有误
@@ -1543,7 +1483,6 @@ user_marker_mismatch:
     zh: 可以等，只影响这几位用户。
 
 request_result_mismatch:
-  risk: none
   title:
     en: A request's stored result is incorrect or missing
     zh: 请求的幂等结果缺失或有误
@@ -1564,7 +1503,6 @@ request_result_mismatch:
     zh: 可以等。
 
 missing_ttl:
-  risk: none
   title:
     en: A key has no TTL
     zh: 键未设置过期时间
@@ -1579,7 +1517,6 @@ missing_ttl:
     zh: 可以等。
 
 order_renumbered:
-  risk: none
   title:
     en: An order number has changed
     zh: 订单号已变更
@@ -1596,7 +1533,6 @@ order_renumbered:
     zh: 可以等。
 
 return_storm:
-  risk: stock_held
   title:
     en: 'Too many cancelled orders: returns are halted'
     zh: 取消订单过多，库存退回已熔断
@@ -1620,7 +1556,6 @@ return_storm:
     zh: 你是如何核实这些订单确已取消的？
 
 returns_waiting:
-  risk: stock_held
   by_cause: true
   title:
     en: Units from cancelled orders cannot be returned
@@ -1668,7 +1603,6 @@ returns_waiting/sold_below_orders:
       zh: 否则请调高计数，任务随后会自动结束。
 
 cancelled_order_holds_stock:
-  risk: stock_held
   title:
     en: A cancelled order still holds its unit
     zh: 已取消的订单仍占用库存
