@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 )
 
 // SetHelplessLimit changes how long the instance keeps the lease while it cannot work.
@@ -30,4 +31,18 @@ func (d *Daemon) ApproverOn(postgres *pgstore.Store) (*approval.Approver, error)
 	return svc.NewApprover(services.Workers{
 		Messages: d.Evidence, Consumers: d.Evidence, Resender: d.dispatch, Gate: d.gate, SanityChecks: d.sanityChecks,
 	})
+}
+
+// JobsOfClosers lists the jobs in which each closer runs, as their own work or as a detector.
+func (d *Daemon) JobsOfClosers() map[taskkind.Closer][]string {
+	jobs := map[taskkind.Closer][]string{
+		taskkind.Reconciliation: {JobReconcileQuick, JobReconcileDeep},
+		taskkind.Refence:        {JobRefence},
+		taskkind.Discovery:      {JobSales},
+		taskkind.Reselling:      {JobReselling},
+	}
+	for _, listed := range d.detectors() {
+		jobs[listed.name] = listed.jobs
+	}
+	return jobs
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/scanner"
 	"github.com/seckill/reconciler/transfer"
@@ -120,8 +121,7 @@ func (d *Daemon) workers() []periodicJob {
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
 	impacts := func(ctx context.Context) (schedule.Result, error) {
-		result, err := d.Monitor.MeasureImpact(ctx, d.scopes)
-		return result, errors.Join(err, d.consumerWatch.ReviewAllRejected(ctx))
+		return d.Monitor.MeasureImpact(ctx, d.scopes)
 	}
 	// It stands first, and so runs at once: the status summary is not complete without it.
 	jobs := []schedule.Job{{Name: JobImpact, Schedule: "@every " + monitor.ImpactInterval.String(), Limit: time.Minute, Run: yielding(impacts)}}
@@ -132,8 +132,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		return d.Monitor.Backlog(ctx, d.scopes, d.policy())
 	}
 	probe := func(ctx context.Context) (schedule.Result, error) {
-		result, err := d.Monitor.Probe(ctx, d.scopes)
-		return result, errors.Join(err, d.sanityChecks.Review(ctx))
+		return d.Monitor.Probe(ctx, d.scopes)
 	}
 	jobs = append(jobs,
 		d.reconciliationJob(&reconciliation{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
@@ -147,6 +146,13 @@ func (d *Daemon) jobs() []schedule.Job {
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: yielding(d.Monitor.Samples)},
 		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: yielding(probe)})
+
+	detectors := d.detectors()
+	for i, job := range jobs {
+		jobs[i].Run = withDetectors(detectors, job.Name, job.Run)
+		jobs[i].RunByHand = withDetectors(detectors, job.Name, job.RunByHand)
+	}
+
 	return slices.DeleteFunc(jobs, func(j schedule.Job) bool { return OffBy(c, j.Name) != "" })
 }
 
@@ -157,8 +163,12 @@ const surveyYield = 15 * time.Second
 // yielding slows a job that reads every bucket down on a congested Redis.
 func yielding(run func(context.Context) (schedule.Result, error)) func(context.Context) (schedule.Result, error) {
 	return func(ctx context.Context) (schedule.Result, error) {
-		return run((&redisstore.Work{Yields: true, Limit: surveyYield}).In(ctx))
+		return run(yieldingIn(ctx))
 	}
+}
+
+func yieldingIn(ctx context.Context) context.Context {
+	return (&redisstore.Work{Yields: true, Limit: surveyYield}).In(ctx)
 }
 
 func (d *Daemon) workerJob(w periodicJob) schedule.Job {
@@ -262,7 +272,7 @@ func (d *Daemon) earlyCheckJob() schedule.Job {
 func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	began := time.Now()
 	seen, tally := d.earlyCheck.Pass(ctx)
-	tally.Failed(d.consumerWatch.Review(ctx, seen))
+	tally.Failed(d.detect(ctx, taskkind.ConsumerWatch, func(ctx context.Context) error { return d.consumerWatch.Review(ctx, seen) }))
 	d.recordPass(tally)
 	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)

@@ -57,21 +57,6 @@ func TestTaskLifeCycles(t *testing.T) {
 	}
 }
 
-// jobsOf lists the jobs in which each detector runs.
-var jobsOf = map[taskkind.Closer][]string{
-	taskkind.Reconciliation: {daemon.JobReconcileQuick, daemon.JobReconcileDeep},
-	taskkind.RedisWatch:     {daemon.JobReconcileQuick},
-	taskkind.ConsumerWatch:  {daemon.JobEarlyCheck},
-	taskkind.RejectionWatch: {daemon.JobImpact},
-	taskkind.SanityChecks:   {daemon.JobProbe},
-	taskkind.Refence:        {daemon.JobRefence},
-	taskkind.Discovery:      {daemon.JobSales},
-	taskkind.Reselling:      {daemon.JobReselling},
-	taskkind.BuyerWaits:     {daemon.JobEarlyCheck, daemon.JobBacklog},
-	taskkind.SoldOutWatch:   {daemon.JobProbe},
-	taskkind.StockRowWatch:  {daemon.JobImpact},
-}
-
 // lifeCycles opens tasks in a healthy sale, and describes in words what happens to them.
 type lifeCycles struct {
 	*sale
@@ -143,7 +128,7 @@ func (l lifeCycles) recordClosers(tasks []reservation.Task) {
 					timing = "at_once"
 				}
 				l.note(t, fmt.Sprintf("%s:%s", job, timing), true)
-				if closer := t.Traits().Closer; !slices.Contains(jobsOf[closer], job) {
+				if closer := t.Traits().Closer; !slices.Contains(l.daemon.JobsOfClosers()[closer], job) {
 					l.t.Errorf("the job %s has closed %s/%s, whose closer is %s", job, t.Kind, t.Cause, closer)
 				}
 				l.note(t, fmt.Sprintf("as:%q", t.DecidedBy), t.DecidedBy != "reconciler")

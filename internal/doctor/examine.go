@@ -195,11 +195,16 @@ func examineDaemon(ctx context.Context, c config.Config, store *pgstore.Store) (
 	lease, _ := store.LeaseHolder(ctx, pgstore.LeaseDaemon) // PostgreSQL's rows name a failure
 	jobs, _ := store.Jobs.List(ctx)
 	stale := inspect.StaleJobs(c, lease, jobs)
+	partial := inspect.JobsWithFailedDetector(lease, jobs)
+
 	for _, j := range jobs {
-		if r := (&rows{area: AreaDaemon, subject: j.Name}); slices.Contains(stale, j.Name) {
+		r := &rows{area: AreaDaemon, subject: j.Name}
+		if slices.Contains(stale, j.Name) {
 			r.add("job", Warning, "no run has succeeded for over a minute: "+cmp.Or(j.LastError, "the job is stuck"), "fix the cause, or restart the daemon")
-			list = append(list, r.list...)
+		} else if slices.Contains(partial, j.Name) {
+			r.add("job", Warning, "some problems may go unreported: "+j.LastError, "fix the cause, or restart the daemon")
 		}
+		list = append(list, r.list...)
 	}
 	return list
 }

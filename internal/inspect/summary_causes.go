@@ -227,13 +227,45 @@ func (f *facts) idleDaemon(s sales) (all []Problem) {
 	}
 	// Jobs also fail while a service is down or releases are halted, and those causes say more.
 	halted := f.fenceErr != nil || f.authorityErr != nil || slices.ContainsFunc(f.tasks, func(t pgstore.Task) bool { return taskkind.Of(t.Kind).Halts() })
-	if stale := StaleJobs(f.Config, f.lease, f.jobs); len(stale) > 0 && !halted && cmp.Or(f.redisErr, f.RocketMQErr) == nil && len(f.refused) == 0 {
+	if halted || cmp.Or(f.redisErr, f.RocketMQErr) != nil || len(f.refused) > 0 {
+		return all
+	}
+
+	if stale := StaleJobs(f.Config, f.lease, f.jobs); len(stale) > 0 {
 		add(rankDaemon, "daemon_fails", "/jobs", texts.Say("problem.jobs_fail", "jobs", strings.Join(stale, ", ")), texts.Say("problem.jobs_fail_step"))
 		if f.atStake(s) { // what those jobs leave undecided hides customer impact from the measurements
 			all[len(all)-1].notifies = atOnce
 		}
 	}
+
+	return append(all, f.failingDetectors(s)...)
+}
+
+// failingDetectors returns a problem for each job with a failed detector, because a task may then be missing.
+func (f *facts) failingDetectors(s sales) (all []Problem) {
+	for _, job := range JobsWithFailedDetector(f.lease, f.jobs) {
+		p := Problem{
+			Title: texts.Say("problem.detector_fails", "job", job), Step: texts.Say("problem.detector_fails_step"),
+			Path: "/jobs", rank: rankRest, kind: "detector_fails", risk: taskkind.NoRisk,
+		}
+		if _, needed := leaderJobs(f.Config)[job]; needed && f.atStake(s) {
+			p.notifies = ifItLasts
+		}
+
+		all = append(all, p)
+	}
+
 	return all
+}
+
+// JobsWithFailedDetector names the jobs in whose last run under this holder of the lease only a detector failed.
+func JobsWithFailedDetector(lease pgstore.LeaseHolder, jobs []pgstore.Job) (names []string) {
+	for _, j := range jobs {
+		if lease.Held && !j.Paused && j.DetectorFailed() && j.LastFinishedAt.After(lease.AcquiredAt) {
+			names = append(names, j.Name)
+		}
+	}
+	return names
 }
 
 // leaderJobs are the jobs without which buyers or units stay stuck, or harm goes unseen, with their intervals.

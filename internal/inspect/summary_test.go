@@ -120,6 +120,9 @@ func TestStatusSummary(t *testing.T) {
 		{"without PostgreSQL the lease is unknown", Bad, "cannot be checked. 1 thing needs you.", "PostgreSQL: it is unreachable", func(f *facts) {
 			f.postgresDown, f.lease.Held = true, false
 		}},
+		{"a failed detector is no all-clear", Warn, "1 thing needs you.", "rest of the job keeps running", func(f *facts) {
+			f.jobs = []pgstore.Job{{Name: worker.JobImpact, LastFinishedAt: f.now, LastSuccessAt: f.now, LastError: "detector rejection_watch: refused"}}
+		}},
 		{"without a daemon nothing is measured", Warn, "1 thing needs you.", "Start the daemon", func(f *facts) {
 			f.seen, f.lease.Held = pgstore.Observations{}, false
 		}},

@@ -95,7 +95,7 @@ type Outcome string
 // The outcomes.
 const (
 	Succeeded Outcome = "success"
-	Partial   Outcome = "partial" // some scopes were skipped
+	Partial   Outcome = "partial" // some scopes were skipped, or a detector failed
 	Failed    Outcome = "error"
 	Panicked  Outcome = "panic"
 	TimedOut  Outcome = "timeout"   // failed after its time limit
@@ -110,8 +110,8 @@ type Run struct {
 	Finished time.Time // zero while it is running
 	Outcome  Outcome
 	Items    Result
-	Err      error  // nil exactly when Outcome is Succeeded or Partial
-	Skipped  error  // why scopes were left out, if Outcome is Partial
+	Err      error  // nil if Outcome is Succeeded; if it is Partial, nil unless a detector failed
+	Skipped  error  // why scopes were left out, if nothing failed
 	Changed  bool   // it did something that is worth a line in the log
 	TraceID  string // of its trace; empty if it was not traced
 }

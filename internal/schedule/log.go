@@ -56,7 +56,11 @@ func (s *Scheduler) logRun(log *slog.Logger, e *entry, run Run) {
 		if p, ok := errors.AsType[*panicError](run.Err); ok {
 			attrs = append(attrs, "stack", string(p.stack))
 		}
-		log.Log(s.base, s.failed(e, run.Outcome, slog.LevelError), "job failed", attrs...)
+		message := "job failed"
+		if run.Outcome == Partial {
+			message = "a detector failed, so its tasks are not updated; the rest of the job has run"
+		}
+		log.Log(s.base, s.failed(e, run.Outcome, slog.LevelError), message, attrs...)
 	case run.Changed:
 		log.Info("job done", attrs...)
 	default:

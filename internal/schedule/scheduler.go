@@ -247,7 +247,7 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	if manual && e.job.RunByHand != nil {
 		work = e.job.RunByHand
 	}
-	run.Items, run.Err = recovering(ctx, work)
+	run.Items, run.Err = Recovering(ctx, work)
 	run.Finished = time.Now()
 	run.Outcome, run.Changed = outcome(ctx, run.Err), run.Items.changed(e.job.Quiet)
 	run.markPartial()
@@ -286,6 +286,8 @@ func outcome(ctx context.Context, err error) Outcome {
 	switch {
 	case err == nil:
 		return Succeeded
+	case onlyDetectorsFailed(err) && !errors.Is(ctx.Err(), context.Canceled):
+		return Partial
 	case panicked:
 		return Panicked
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -305,8 +307,8 @@ type panicError struct {
 
 func (p *panicError) Error() string { return fmt.Sprintf("panic: %v", p.value) }
 
-// recovering turns a panic into an error.
-func recovering(ctx context.Context, run func(context.Context) (Result, error)) (items Result, err error) {
+// Recovering turns a panic into an error.
+func Recovering(ctx context.Context, run func(context.Context) (Result, error)) (items Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			items, err = nil, &panicError{value: v, stack: debug.Stack()}

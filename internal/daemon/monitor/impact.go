@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -27,6 +29,8 @@ const ImpactInterval = 20 * time.Second
 type stockWatch struct {
 	stranded map[reservation.VersionID]*strandedUnits
 	lacking  condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
+
+	withoutRow []reservation.VersionID // as of the last successful [Monitor.watchStockRows]
 
 	searchedAt      time.Time
 	unwatched       condition.Tracker[reservation.VersionID] // selling, but not registered
@@ -140,20 +144,27 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return err
 	}
 	sales, err := m.readStock(ctx, on.Scopes, on.Snapshots)
-	if err == nil {
-		err = m.watchStockRows(ctx, on, sales)
-	}
 	if err != nil {
 		return err
 	}
+
+	rowsErr := m.detect(ctx, taskkind.StockRowWatch, func(ctx context.Context) error { return m.watchStockRows(ctx, on, sales) })
+	for _, id := range m.impacts.withoutRow {
+		if sale := sales[id]; sale != nil {
+			sale.visible = true // as a counter of 0 units
+		}
+	}
+
 	impacts := pgstore.StockImpact{Lacking: m.lackingUnits(ctx, on.Scopes, sales), Unwatched: m.unwatchedVersions(ctx, registered)}
 	if impacts.Unsold, err = m.unsoldUnits(ctx, sales); err != nil {
-		return err
+		return errors.Join(err, rowsErr)
 	}
+
 	m.impacts.mu.Lock()
 	m.impacts.stored = impacts
 	m.impacts.mu.Unlock()
-	return m.stores.Postgres.NoteStockImpact(ctx, impacts)
+
+	return errors.Join(m.stores.Postgres.NoteStockImpact(ctx, impacts), rowsErr)
 }
 
 // sumBuckets omits versions with no open bucket or with an unreadable one. The status summary reports those.

@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -155,7 +156,10 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 			idle[r.Scope] = s.TimeMS
 		}
 	}
-	return errors.Join(m.measure(ctx, live, idle), m.watchSoldOut(ctx, registered, snapshots))
+
+	review := func(ctx context.Context) error { return m.watchSoldOut(ctx, registered, snapshots) }
+
+	return errors.Join(m.measure(ctx, live, idle), m.detect(ctx, taskkind.SoldOutWatch, review))
 }
 
 // pastRetention reports whether a scope's retention has passed, by its node's clock or, failing that, by ours.

@@ -23,21 +23,29 @@ func (m *Monitor) watchStockRows(ctx context.Context, on inspect.Sources, sales 
 	if err != nil {
 		return err
 	}
+
 	findings := pgstore.Findings{Reason: "over: the stock row exists, or the SKU is no longer selling"}
 	if !slices.ContainsFunc(on.Snapshots, redisstore.Snapshot.Unreachable) { // an unread sale may still be selling
 		findings.Covers = pgstore.Everything
 	}
-	byTag := map[string]*saleStock{}
+	byTag := map[string]reservation.VersionID{}
 	for _, id := range lacking {
 		tag := id.Scope(0).Tag()
-		byTag[tag] = sales[id]
+		byTag[tag] = id
 		findings.Firing = append(findings.Firing, reservation.TaskReport{Kind: reconcile.CheckOffersTooFew, Scope: tag, Cause: reconcile.CauseNoStockRow, Count: 1})
 	}
+
 	reported, err := evaluation.Report(ctx, findings)
-	for _, task := range reported.Firing {
-		byTag[task.Scope].visible = true
+	if err != nil {
+		return err
 	}
-	return err
+
+	m.impacts.withoutRow = nil
+	for _, task := range reported.Firing {
+		m.impacts.withoutRow = append(m.impacts.withoutRow, byTag[task.Scope])
+	}
+
+	return nil
 }
 
 // sellingWithoutCounter lists the versions that buyers can reserve or are queued in, and that the stock view does not show.

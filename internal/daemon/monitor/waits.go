@@ -51,7 +51,11 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.
 	if !seen.Complete {
 		return err
 	}
-	return errors.Join(err, m.resolveAnswered(ctx, began.Add(-fencer.CountedFrom(policy)), seen))
+
+	coveredUntil := began.Add(-fencer.CountedFrom(policy))
+	review := func(ctx context.Context) error { return m.resolveAnswered(ctx, coveredUntil, seen) }
+
+	return errors.Join(err, m.detect(ctx, taskkind.BuyerWaits, review))
 }
 
 func (m *Monitor) recordWaits(ctx context.Context, waits worker.Waits) error {

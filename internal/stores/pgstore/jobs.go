@@ -28,7 +28,12 @@ type Job struct {
 	LastFinishedAt time.Time
 	LastSuccessAt  time.Time
 	LastResult     json.RawMessage // of the last run that finished, success or not
-	LastError      string          // empty: the last run succeeded
+	LastError      string          // of the last run, or of its detectors
+}
+
+// DetectorFailed reports whether the last run did the job's own work, but one of its detectors failed.
+func (j Job) DetectorFailed() bool {
+	return j.LastError != "" && !j.LastSuccessAt.IsZero() && j.LastSuccessAt.Equal(j.LastFinishedAt)
 }
 
 // JobRun is one run that has ended.
@@ -38,6 +43,7 @@ type JobRun struct {
 	FinishedAt time.Time
 	Result     any    // encoded as JSON
 	Error      string // empty: success
+	Partial    bool   // the job has done its own work, so the run is a success even with an Error
 }
 
 // Record notes the end of a run.
@@ -48,12 +54,12 @@ func (s Jobs) Record(ctx context.Context, run JobRun) error {
 	}
 	_, err = s.pool.Exec(ctx, `
 		INSERT INTO seckill.job AS j (name, last_started_at, last_finished_at, last_success_at, last_result, last_error)
-		VALUES ($1, $2, $3, CASE WHEN $5 = '' THEN $3::timestamptz END, $4, nullif($5, ''))
+		VALUES ($1, $2, $3, CASE WHEN $5 = '' OR $6 THEN $3::timestamptz END, $4, nullif($5, ''))
 		ON CONFLICT (name) DO UPDATE SET
 			last_started_at = excluded.last_started_at, last_finished_at = excluded.last_finished_at,
 			last_success_at = coalesce(excluded.last_success_at, j.last_success_at),
 			last_result = excluded.last_result, last_error = excluded.last_error`,
-		run.Name, run.StartedAt, run.FinishedAt, result, storable(run.Error))
+		run.Name, run.StartedAt, run.FinishedAt, result, storable(run.Error), run.Partial)
 	return failed("record job "+run.Name, err)
 }
 

@@ -22,6 +22,7 @@ its disk is {n} % full: 磁盘已用 {n}%
 '{name} is valid until {time}: after that, new connections will fail': '{name} 有效期至 {time}：之后将无法建立新连接'
 renew the certificate: 请更新证书
 'no run has succeeded for over a minute: {error}': 已超过一分钟没有成功运行：{error}
+'some problems may go unreported: {error}': 部分问题可能漏报：{error}
 the job is stuck: 作业卡住
 fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
 no notification channel is configured, so the daemon tells nobody when a sale needs an operator: 未配置通知渠道，秒杀需要人工处理时，守护进程不会通知任何人

@@ -512,6 +512,12 @@ problem.unsearched:
 problem.unsearched_step:
   en: Fix the error shown at the end of `reconciler status`. To disable this search, set `scopes.discover` to `off`.
   zh: 排除 `reconciler status` 最后给出的错误。如不需要这项查找，将 `scopes.discover` 设为 `off`。
+problem.detector_fails:
+  en: A detector of the job `{job}` has failed, so some problems may go unreported
+  zh: 作业 `{job}` 中有检测器运行失败，部分问题可能漏报
+problem.detector_fails_step:
+  en: 'Find and fix the error: `reconciler job list`. The rest of the job keeps running.'
+  zh: 查看错误并排除原因：`reconciler job list`。该作业的其余部分仍在运行。
 problem.jobs_fail:
   en: 'The daemon cannot work: for over a minute, no run of `{jobs}` has succeeded'
   zh: 守护进程无法工作：`{jobs}` 已超过一分钟没有成功运行

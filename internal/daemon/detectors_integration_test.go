@@ -1,0 +1,62 @@
+//go:build integration
+
+package daemon_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// Two detectors of one job each have a problem to report, and PostgreSQL refuses the task of one.
+func TestAFailingDetectorIsReportedAndStopsNothing(t *testing.T) {
+	t.Parallel()
+	for failing, kinds := range map[taskkind.Closer]struct{ refused, opened string }{
+		taskkind.StockRowWatch:  {reconcile.CheckOffersTooFew, taskkind.TaskAllRejected},
+		taskkind.RejectionWatch: {taskkind.TaskAllRejected, reconcile.CheckOffersTooFew},
+	} {
+		t.Run(string(failing), func(t *testing.T) {
+			t.Parallel()
+			s := newSale(t, stacktest.Shared(t))
+			s.exec(`UPDATE shop.stock SET sku_id = 'other'`)
+			s.beside(200).rejectBuyers(100, true)
+			s.exec(`ALTER TABLE seckill.manual_task ADD CHECK (kind <> '` + kinds.refused + `')`)
+
+			s.serve()
+
+			var harms pgstore.Job
+			s.eventually(patience, func() error {
+				jobs, err := s.operator().Jobs.List(t.Context())
+				i := slices.IndexFunc(jobs, func(j pgstore.Job) bool { return j.Name == daemon.JobImpact })
+				if i < 0 {
+					return fmt.Errorf("the job has not run: %w", err)
+				}
+				harms = jobs[i]
+				return nil
+			})
+
+			if harms.LastSuccessAt.IsZero() || !strings.HasPrefix(harms.LastError, "detector "+string(failing)) {
+				t.Errorf("the job's record is %+v", harms)
+			}
+			if len(s.tasksOf(kinds.opened)) == 0 {
+				t.Errorf("no task %s among %v", kinds.opened, s.tasks())
+			}
+
+			summary := s.open().StatusSummary(t.Context())
+			if !slices.Contains(summary.Conditions, inspect.Condition{Type: inspect.UnitsUnsold, Status: "false"}) {
+				t.Errorf("the stock was not measured: %+v", summary.Conditions)
+			}
+			if !strings.Contains(fmt.Sprint(summary.Troubles()), "A detector of the job `harms` has failed") {
+				t.Errorf("nobody is notified: %v", summary.Troubles())
+			}
+		})
+	}
+}
