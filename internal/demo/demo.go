@@ -215,7 +215,7 @@ func (p *play) sell(ctx context.Context) error {
 		Activity: s.activity, Secret: []byte("the demo's secret"), TTL: ttl, Redis: s.client, Sender: s.sender,
 		Orders: s.owner, Transfers: s.transfers,
 	}
-	p.late = &shop.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate, Apps: &buyer.Crowd{}}
+	p.late = &shop.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate, Apps: &buyer.Apps{}}
 	faultOf := func(reservationID string) shop.Fault {
 		if p.late.Ledger().Has(reservationID) {
 			return shop.None
@@ -227,7 +227,7 @@ func (p *play) sell(ctx context.Context) error {
 	}
 	p.sale = &shop.Sale{
 		Gateway: gateway,
-		Users:   p.o.Users, Popularity: p.o.popularity(), Rate: p.o.Rate, Faults: faults, Recall: true, Apps: &buyer.Crowd{},
+		Users:   p.o.Users, Popularity: p.o.popularity(), Rate: p.o.Rate, Faults: faults, Recall: true, Apps: &buyer.Apps{},
 		Delays: shop.Delays{Mark: markLate, Send: sendLate, Replay: replayLate},
 		Outage: &shop.Outage{Broker: s.stack.Brokers()[0], At: outageStart, For: outageTime},
 		Rollback: &shop.Rollback{

@@ -6,7 +6,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
-	"golang.org/x/sync/errgroup"
 )
 
 // Names of the Redis services.
@@ -24,21 +23,10 @@ const (
 	patientTimeout = "60000"
 )
 
-func (s *Stack) bringUpRedis(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	if s.parts.Redis {
-		g.Go(func() error { return s.bringUpStandalone(ctx) })
+func (s *Basic) bringUpStandalone(ctx context.Context) error {
+	if !s.parts.Redis {
+		return nil
 	}
-	if s.parts.Cluster {
-		g.Go(func() error { return s.bringUpCluster(ctx) })
-	}
-	if s.parts.Sentinel {
-		g.Go(func() error { return s.bringUpSentinel(ctx) })
-	}
-	return g.Wait()
-}
-
-func (s *Stack) bringUpStandalone(ctx context.Context) error {
 	svc, err := s.service(redisName, 1, 0, func(rec *record) error {
 		s.defineRedis(rec, kindRedis)
 		return nil
@@ -49,7 +37,7 @@ func (s *Stack) bringUpStandalone(ctx context.Context) error {
 	return s.run(ctx, svc)
 }
 
-func (s *Stack) defineRedis(rec *record, k kind, extra ...string) {
+func (s *Basic) defineRedis(rec *record, k kind, extra ...string) {
 	rec.Kind, rec.Version, rec.Launch.Path = k, s.install.redis.version, s.install.redis.path
 	rec.Launch.Args = []string{
 		"--port", strconv.Itoa(rec.Port), "--bind", "127.0.0.1", "--dir", rec.Dir,

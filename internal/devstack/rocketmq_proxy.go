@@ -95,7 +95,7 @@ func writeCertificate(certificateFile, keyFile string) error {
 }
 
 // proxyReady sends a request through the proxy to a broker. A refusal by ACL counts as an answer.
-func (s *Stack) proxyReady(ctx context.Context, svc *Service) error {
+func (s *Basic) proxyReady(ctx context.Context, svc *Service) error {
 	peer := remoting.NewPeer(svc.Addr(), remoting.Options{CallTimeout: answerLimit, Broker: s.Brokers()[0].Name()})
 	defer peer.Close()
 	if _, err := peer.MaxOffset(ctx, clusterOfMQ, 0); err != nil && !remoting.IsDenied(err) {
@@ -104,12 +104,12 @@ func (s *Stack) proxyReady(ctx context.Context, svc *Service) error {
 	return nil
 }
 
-func (in *Installer) proxyJarDir() string {
+func (in *serverInstaller) proxyJarDir() string {
 	return filepath.Join(in.cache, "rocketmq-proxy-"+in.rocketmqVersion, "lib")
 }
 
 // mayStartProxy refuses before anything is installed or started.
-func (in *Installer) mayStartProxy(p parts) error {
+func (in *serverInstaller) mayStartProxy(p parts) error {
 	switch {
 	case p.Proxy && p.Brokers == 0:
 		return errors.New("a proxy needs a broker")
@@ -121,7 +121,7 @@ func (in *Installer) mayStartProxy(p parts) error {
 	}
 }
 
-func (in *Installer) ensureProxy(ctx context.Context) error {
+func (in *serverInstaller) ensureProxy(ctx context.Context) error {
 	return in.fetchJars(ctx, in.proxyJarDir(), "RocketMQ's proxy", in.rocketmqVersion, "rocketmq-proxy")
 }
 

@@ -2,19 +2,17 @@ package buyer
 
 import (
 	"context"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/demo/answercheck"
 )
 
-// Crowd is a set of apps. The zero value is empty. It is safe for concurrent use, but only one goroutine at a time may
-// call [Crowd.Continue], [Crowd.Reload] and [Crowd.ClickAgain].
+// Crowd adds the behaviours that only tests play, so that the demo does not link them. The zero value is empty.
+// Only one goroutine at a time may call [Apps.Continue], [Crowd.Reload] and [Crowd.ClickAgain].
 type Crowd struct {
-	mu      sync.Mutex // never held during a call
-	apps    []*app
+	Apps
+
 	reloads int
 }
 
@@ -50,36 +48,6 @@ func (c *Crowd) ArriveAndTimeOut(ctx context.Context, shop Shop, r client.Reques
 	}
 
 	c.add(a)
-}
-
-// Join adds a buyer whose first attempt the caller has made.
-func (c *Crowd) Join(r client.Request, first answercheck.Answer) {
-	a := newApp(r)
-	first.Call = answercheck.Buy
-	a.hear(first)
-	c.add(a)
-}
-
-func (c *Crowd) add(a *app) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.apps = append(c.apps, a)
-}
-
-// maxRound keeps slow answers from holding up the caller's other work, such as new arrivals.
-const maxRound = 300 * time.Millisecond
-
-// Continue makes the next call of the apps that are due, the most overdue first. It starts none after maxRound.
-func (c *Crowd) Continue(ctx context.Context, shop Shop) {
-	now := time.Now()
-	due := c.where(func(a *app) bool { return a.waiting() && !a.due.After(now) })
-	slices.SortStableFunc(due, func(a, b *app) int { return a.due.Compare(b.due) })
-	for _, a := range due {
-		if time.Since(now) >= maxRound {
-			return
-		}
-		c.call(ctx, shop, a, a.next)
-	}
 }
 
 // Reload has one buyer who holds a unit ask again, as after reloading the page or losing a response. With
@@ -128,46 +96,7 @@ func (c *Crowd) nextToReload() *app {
 	return holders[(c.reloads-c.reloads/3-1)%len(holders)]
 }
 
-func (c *Crowd) call(ctx context.Context, shop Shop, a *app, call answercheck.Call) {
-	if ctx.Err() != nil {
-		return
-	}
-	answer := a.ask(ctx, shop, call)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	a.hear(answer)
-}
-
-func (c *Crowd) where(matches func(*app) bool) (found []*app) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, a := range c.apps {
-		if matches(a) {
-			found = append(found, a)
-		}
-	}
-	return found
-}
-
-// Clicks lists all clicks with their answers so far.
-func (c *Crowd) Clicks() []answercheck.Click { return c.clicks(func(*app) bool { return true }) }
-
-// Waiting lists the clicks whose app is still asking.
-func (c *Crowd) Waiting() []answercheck.Click { return c.clicks((*app).waiting) }
-
-func (c *Crowd) clicks(matches func(*app) bool) (found []answercheck.Click) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, a := range c.apps {
-		if click := a.click; matches(a) {
-			click.Answers = slices.Clip(click.Answers)
-			found = append(found, click)
-		}
-	}
-	return found
-}
-
-// GiveUp stops the apps that are still asking. It must not run concurrently with [Crowd.Continue].
+// GiveUp stops the apps that are still asking. It must not run concurrently with [Apps.Continue].
 func (c *Crowd) GiveUp() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -43,7 +43,7 @@ type Sale struct {
 	// Recall keeps the users who are told SOLD_OUT, for [Sale.TurnedAway].
 	Recall bool
 	// Apps, if set, gets an app for each request. They repeat and poll through [Sale.Buy] and [Sale.Poll].
-	Apps *buyer.Crowd
+	Apps *buyer.Apps
 
 	ledger Ledger
 	// paging is held by pages until they are delivered. A rollback waits for them,
