@@ -194,6 +194,7 @@ func newBasic(opts Options) (*Basic, error) {
 	if s.log == nil {
 		s.log = io.Discard
 	}
+
 	var err error
 	if opts.Dir == "" {
 		s.temp = true
@@ -207,6 +208,7 @@ func newBasic(opts Options) (*Basic, error) {
 	} else if s.dir, err = filepath.Abs(opts.Dir); err != nil {
 		return nil, fmt.Errorf("find the stack's directory: %w", err)
 	}
+
 	s.install, err = newServerInstaller(opts.Cache, s.log)
 	if err != nil {
 		return nil, err
@@ -250,12 +252,14 @@ func (s *Basic) service(name string, n, offset int, define func(*record) error) 
 	if svc := s.Service(name); svc != nil {
 		return svc, nil
 	}
+
 	s.portsMu.Lock()
 	first, err := s.ports.take(n)
 	s.portsMu.Unlock()
 	if err != nil {
 		return nil, err
 	}
+
 	rec := record{Name: name, Port: first + offset, Dir: filepath.Join(s.dir, name)}
 	if name == postgresName && s.postgresDir != "" {
 		rec.Dir = s.postgresDir
@@ -268,6 +272,7 @@ func (s *Basic) service(name string, n, offset int, define func(*record) error) 
 	if err := define(&rec); err != nil {
 		return nil, err
 	}
+
 	svc := &Service{stack: s, rec: rec}
 	s.mu.Lock()
 	s.services = append(s.services, svc)
@@ -295,6 +300,7 @@ func (s *Basic) start(svc *Service) error {
 	s.portsMu.Lock()
 	locks := slices.Clone(s.ports.locks)
 	s.portsMu.Unlock()
+
 	if s.spawn == nil {
 		cmd, id, err = svc.rec.Launch.start(locks, 0)
 	} else {
@@ -303,6 +309,7 @@ func (s *Basic) start(svc *Service) error {
 	if err != nil {
 		return err
 	}
+
 	svc.rec.Process = id
 	reaped := make(chan struct{})
 	svc.reaped = reaped

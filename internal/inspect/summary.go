@@ -183,7 +183,8 @@ var riskPhrases = map[taskkind.Risk]string{
 
 // worstRisk returns the first cause or symptom of the worst risk, and how many orders or reservations have that risk.
 func worstRisk(todo []Problem, symptoms []symptom) (_ Problem, n int64) {
-	worst, count := Problem{risk: taskkind.NoRisk}, map[[2]string]int64{}
+	worst := Problem{risk: taskkind.NoRisk}
+	count := map[[2]string]int64{}
 	for _, p := range todo {
 		if p.risk.Rank() < worst.risk.Rank() {
 			worst = p

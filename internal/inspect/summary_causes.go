@@ -430,7 +430,9 @@ func (f *facts) haltsWithoutTask() (all []Problem) {
 // warnings returns what will do harm if it is left alone.
 func (f *facts) warnings(s sales) (all []Problem) {
 	add := func(p Problem) {
-		if p.rank, p.risk = rankRest, cmp.Or(p.risk, taskkind.NoRisk); f.covers(p.version) {
+		p.rank = rankRest
+		p.risk = cmp.Or(p.risk, taskkind.NoRisk)
+		if f.covers(p.version) {
 			all = append(all, p)
 		}
 	}

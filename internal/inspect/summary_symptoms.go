@@ -310,7 +310,10 @@ func (f *facts) restoreAdvice() map[reservation.VersionID]texts.Text {
 
 // mayAffectStock reports whether a cause can leave a sale's units or orders on the wrong side.
 func mayAffectStock(c Problem, sale reservation.VersionID) bool {
-	return stopsWork(c) || c.notifies == atOnce && c.risk != taskkind.NoRisk && (c.version == sale || c.rank <= rankHalt && c.rank != rankBuyers)
+	harmful := c.notifies == atOnce && c.risk != taskkind.NoRisk
+	reachesSale := c.version == sale || (c.rank <= rankHalt && c.rank != rankBuyers)
+
+	return stopsWork(c) || (harmful && reachesSale)
 }
 
 // addDoubt adds a reason why some conditions cannot be ruled out, if it applies.
@@ -323,7 +326,9 @@ func (f *facts) doubts(s sales) (all []symptom) {
 		if atStake && len(hides) > 0 && !slices.Contains([]string{kindUnwatched, kindJustBegun, kindOldEvictions}, p.kind) {
 			p.notifies = ifItLasts
 		}
-		if p.rank, p.risk = cmp.Or(p.rank, rankRest), taskkind.NoRisk; applies && f.covers(p.version) {
+		p.rank = cmp.Or(p.rank, rankRest)
+		p.risk = taskkind.NoRisk
+		if applies && f.covers(p.version) {
 			all = append(all, symptom{Problem: p, hides: hides, explains: explains})
 		}
 	}
