@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/lua"
 )
 
@@ -28,9 +29,14 @@ type shedding struct {
 	cause       error
 }
 
+var errQueueTimeout = &advice.Error{
+	ForLibrary: "not sent: Redis had no capacity within Options.QueueWait; repeat the request",
+	ForService: "not sent: Redis had no capacity within gateway.queue_wait; repeat the request",
+}
+
 var (
 	queueFull    = shedding{shedQueueFull, KindOverloaded, errors.New("not sent: the bucket's queue is full; repeat the request")}
-	queueTimeout = shedding{shedQueueTimeout, KindOverloaded, errors.New("not sent: Redis had no capacity within Options.QueueWait; repeat the request")}
+	queueTimeout = shedding{shedQueueTimeout, KindOverloaded, errQueueTimeout}
 	sendBacklog  = shedding{shedSendBacklog, KindOverloaded, errors.New("not sent: too many order messages were waiting for the broker; repeat the request")}
 	unreachable  = shedding{shedUnreachable, lua.KindName(lua.ErrUnreachable), lua.ErrUnreachable}
 )

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -73,8 +74,12 @@ func readCatalogMetas(ctx context.Context, rdb redis.UniversalClient, keys reser
 // errUnusable marks a sale that Redis has, but that a [RedisCatalog] cannot sell.
 var errUnusable = errors.New("it cannot be sold")
 
-var errNoBucketCount = errors.New("its meta has no bucket count, as in an imported sale or one created before release 0.7.0: " +
-	"it must be listed in a catalog from NewCatalog")
+const noBucketCount = "its meta has no bucket count, as in an imported sale or one created before release 0.7.0: "
+
+var errNoBucketCount = &advice.Error{
+	ForLibrary: noBucketCount + "it must be listed in a catalog from NewCatalog",
+	ForService: noBucketCount + "`reconciler scope roll` opens a version that has one",
+}
 
 // sales returns the meta's version, and then the previous ones.
 func (m catalogMeta) sales(a Activity, skuID string) ([]Sale, error) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -102,7 +103,10 @@ const (
 
 var (
 	errNotReadYet     = errors.New("its sale has not been read from Redis yet")
-	errTooManyUnknown = errors.New("not read: too many requests name SKUs that Redis does not have; set Activity.SKUs to refuse those")
+	errTooManyUnknown = &advice.Error{
+		ForLibrary: "not read: too many requests name SKUs that Redis does not have; set Activity.SKUs to refuse those",
+		ForService: "not read: too many requests name SKUs that Redis does not have",
+	}
 )
 
 // RedisCatalog is a [ScopeSource] and [VersionSource] that reads versions and bucket counts from Redis. It sells

@@ -128,3 +128,17 @@ func (e *RefusedError) Response() Response { return ResponseTo(e, e.RequestID) }
 // ErrNotFound means that every store answered, none knows the request or reservation, and no missing key could hide it.
 // A purchase that has had no answer may still arrive: see [Found].SaleOver.
 var ErrNotFound = errors.New("no such request or reservation")
+
+// scriptError is the reason that reserve.lua gives beside its code.
+type scriptError string
+
+func (e scriptError) Error() string { return string(e) }
+
+// errTTLTooLong means that Redis has refused [Options].ReservationTTL. That is no fault of the request, which can
+// reserve once the option is lowered.
+const errTTLTooLong scriptError = "RESERVATION_TTL_TOO_LONG"
+
+// errorAttr logs an error as its text, even a [BusyError], and still lets a log handler inspect its type.
+func errorAttr(err error) slog.Attr {
+	return slog.Any("error", fmt.Errorf("%w", err))
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -86,6 +87,11 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	return found, nil
 }
 
+var errNeedsOrders = &advice.Error{
+	ForLibrary: "set Options.Orders to tell an expired sale from a lost one",
+	ForService: "set gateway.postgres_url to tell an expired sale from a lost one",
+}
+
 func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	if err := q.validate(); err != nil {
 		return Found{}, &RefusedError{q.RequestID, CodeInvalidRequest, err}
@@ -106,7 +112,7 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	case err == nil:
 		return found, nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
-		err = fmt.Errorf("%w; set Options.Orders to tell an expired sale from a lost one", err)
+		err = fmt.Errorf("%w; %w", err, errNeedsOrders)
 	}
 	return Found{}, s.places[0].busy(q, err)
 }

@@ -109,6 +109,6 @@ func (g *Gateway) countError(ctx context.Context, counters answerCounters, sku s
 	report.log.Do(func() {
 		g.o.Logger.LogAttrs(ctx, slog.LevelWarn, "buyers are turned away from a sale that the gateway cannot find: check its Redis, its key prefix and `reconciler status`",
 			slog.String("reason", reason), slog.String("activity_id", fmt.Sprintf("%.140s", sku.activityID)),
-			slog.String("sku_id", fmt.Sprintf("%.140s", sku.skuID)), slog.String("error", err.Error()))
+			slog.String("sku_id", fmt.Sprintf("%.140s", sku.skuID)), errorAttr(err))
 	})
 }

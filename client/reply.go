@@ -79,16 +79,9 @@ func replyToState(requestID string, f Found) Reply {
 	return reply
 }
 
-// ttlTooLong reports whether Redis has refused [Options].ReservationTTL. That is no fault of the request, which can
-// reserve once the option is lowered.
-func ttlTooLong(err error) bool {
-	refused, ok := errors.AsType[*RefusedError](err)
-	return ok && refused.Err != nil && refused.Err.Error() == "RESERVATION_TTL_TOO_LONG"
-}
-
 func replyToError(err error, requestID string, again Next) Reply {
 	response := ResponseTo(err, requestID)
-	if ttlTooLong(err) {
+	if errors.Is(err, errTTLTooLong) {
 		response.Code, response.Retryable = CodeSystemBusy, true
 	}
 	if !response.Retryable {

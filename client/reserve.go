@@ -458,7 +458,7 @@ func reason(r lua.ReserveReply) error {
 	if r.Status == r.Code.String() {
 		return nil
 	}
-	return errors.New(r.Status)
+	return scriptError(r.Status)
 }
 
 // failed tells the breaker of a failure, and returns it.

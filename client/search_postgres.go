@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/internal/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
@@ -16,7 +17,10 @@ import (
 // lookupWait lets a short burst of lookups pass the limit one after another.
 const lookupWait = 100 * time.Millisecond
 
-var errLookupLimit = errors.New("not read: Options.MaxLookups queries to PostgreSQL are running; repeat the lookup")
+var errLookupLimit = &advice.Error{
+	ForLibrary: "not read: Options.MaxLookups queries to PostgreSQL are running; repeat the lookup",
+	ForService: "not read: postgres.max_conns queries to PostgreSQL are running; repeat the lookup",
+}
 
 // searchPostgres is [Gateway.searchOrders] within the limit on lookups.
 func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error {

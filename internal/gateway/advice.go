@@ -2,45 +2,49 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"slices"
 	"strings"
+
+	"github.com/seckill/reconciler/internal/advice"
 )
 
-// settingNames rewrites what the errors of package client advise a Go program into what an operator of the service can do.
-var settingNames = strings.NewReplacer(
-	"Options.QueueWait", "gateway.queue_wait",
-	"Options.Orders", "gateway.postgres_url",
-	"Options.MaxLookups", "postgres.max_conns",
-	"; set Activity.SKUs to refuse those", "",
-	"it must be listed in a catalog from NewCatalog", "`reconciler scope roll` opens a version that has one",
-)
-
-// adviceHandler applies [settingNames] to the attribute "error" of each line.
+// adviceHandler logs each [advice.Error] in its wording for the service.
 type adviceHandler struct{ slog.Handler }
 
 // Handle is part of [slog.Handler].
 func (h adviceHandler) Handle(ctx context.Context, record slog.Record) error {
-	rewritten := slog.NewRecord(record.Time, record.Level, record.Message, record.PC)
+	reworded := slog.NewRecord(record.Time, record.Level, record.Message, record.PC)
 	for attr := range record.Attrs {
-		rewritten.AddAttrs(withSettingNames(attr))
+		reworded.AddAttrs(forService(attr))
 	}
-	return h.Handler.Handle(ctx, rewritten)
+
+	return h.Handler.Handle(ctx, reworded)
 }
 
-func withSettingNames(attr slog.Attr) slog.Attr {
-	if err, ok := attr.Value.Any().(error); ok && attr.Key == "error" {
-		return slog.String(attr.Key, settingNames.Replace(err.Error()))
-	}
-	switch value := attr.Value.Resolve(); {
-	case value.Kind() == slog.KindGroup:
-		members := make([]slog.Attr, 0, len(value.Group()))
-		for _, member := range value.Group() {
-			members = append(members, withSettingNames(member))
-		}
-		return slog.GroupAttrs(attr.Key, members...)
-	case value.Kind() == slog.KindString && attr.Key == "error":
-		return slog.String(attr.Key, settingNames.Replace(value.String()))
-	default:
+func forService(attr slog.Attr) slog.Attr {
+	err, _ := attr.Value.Any().(error)
+	advised, ok := errors.AsType[*advice.Error](err)
+	if !ok {
 		return attr
 	}
+
+	// The errors around it name the request and the sale, so their text is kept.
+	text := strings.ReplaceAll(err.Error(), advised.ForLibrary, advised.ForService)
+
+	value := attr.Value.Resolve()
+	if value.Kind() != slog.KindGroup {
+		return slog.String(attr.Key, text)
+	}
+
+	// A client.BusyError logs itself as several fields.
+	fields := slices.Clone(value.Group())
+	for i := range fields {
+		if fields[i].Key == "error" {
+			fields[i].Value = slog.StringValue(text)
+		}
+	}
+
+	return slog.GroupAttrs(attr.Key, fields...)
 }

@@ -34,7 +34,7 @@ var rules = []rule{
 	{why: "the decisions are pure", from: `\./(reservation|internal/ledger)`, to: `.*\..*|net(/.*)?|os`},
 	{why: "texts know only the model and the kinds of task", from: `\./internal/texts`, to: ours, exceptTo: `\./(reservation|internal/taskkind)`},
 	{why: "scripts, kinds and purchases know only the model", from: `\./(lua|internal/(taskkind|purchase))`, to: ours, exceptTo: `\./reservation`},
-	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/purchase|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
+	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/(advice|purchase)|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
 	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|taskkind|ledger|purchase|required))`},
 	{why: "what workers and stores share lies below both", from: `\./internal/(worker|pgauthority)`, to: ours, exceptTo: `\./(reservation|internal/(worker|required))`},
 	{why: "what a reconciliation calls does not call it back", from: `\./(transfer|compensator|internal/(stockcount|reselling))`, to: `\./(reconcile|internal/reconcilerun)`},
