@@ -43,7 +43,7 @@ gateway:
   # Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
   # trip to Redis takes more than half of that.
   redis_timeout: 0s
-  # Maximum open connections to the API. Further ones are closed immediately.
+  # Maximum open connections to the API. A further one replaces an idle one, or is closed.
   max_connections: 10000
   # Maximum concurrent sends to RocketMQ.
   send_concurrency: 64

@@ -41,7 +41,7 @@ type SKUAvailability struct {
 // All callers share the reads, so a bucket is read at most twice a second. SKUs that the source does not know cost
 // only what a [RedisCatalog] allows for made-up ones. It waits for Redis for at most two seconds.
 func (g *Gateway) Availability(ctx context.Context, activityID string, skuIDs ...string) Availability {
-	clockRead := g.page.clock.refresh(ctx, g.redis, g.warnOfUnknownSKUs)
+	clockRead := g.page.clock.refresh(ctx, g.redis, g.warnings.pages.report)
 	sales := g.salesToShow(ctx, activityID, skuIDs)
 	stocks := g.readStocks(ctx, sales)
 

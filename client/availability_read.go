@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/time/rate"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -26,7 +25,6 @@ const (
 type pageReads struct {
 	unproven *RedisCatalog // nil unless the source is a RedisCatalog
 	clock    redisClock
-	failures rate.Sometimes // paces the warnings
 
 	mu     sync.Mutex
 	stocks map[saleKey]*stockRead // only running and recent reads
@@ -41,7 +39,7 @@ type stockRead struct {
 }
 
 func newPageReads(source ScopeSource) (_ *pageReads, err error) {
-	reads := &pageReads{failures: rate.Sometimes{Interval: notFoundLogPause}, stocks: map[saleKey]*stockRead{}}
+	reads := &pageReads{stocks: map[saleKey]*stockRead{}}
 	if catalog, ok := source.(*RedisCatalog); ok {
 		reads.unproven, err = catalog.withOwnLimits()
 	}
@@ -137,7 +135,7 @@ func (g *Gateway) runStockReads(ctx context.Context, reads []*stockRead) {
 	for i, read := range reads {
 		stock, err := sumBuckets(replies[i])
 		if err != nil {
-			g.warnOfUnknownSKUs(ctx, readsFailed(ctx, g.redis, fmt.Errorf("read %s: %w", read.sale.scope(0), err)))
+			g.warnings.pages.report(ctx, readsFailed(ctx, g.redis, fmt.Errorf("read %s: %w", read.sale.scope(0), err)))
 		}
 
 		read.stock = stock
@@ -145,12 +143,6 @@ func (g *Gateway) runStockReads(ctx context.Context, reads []*stockRead) {
 	}
 
 	time.AfterFunc(keepStock-time.Since(reads[0].began), func() { g.page.forget(reads) })
-}
-
-func (g *Gateway) warnOfUnknownSKUs(ctx context.Context, err error) {
-	g.page.failures.Do(func() {
-		g.o.Logger.WarnContext(ctx, "product pages may show SKUs as UNKNOWN, because a read has failed: check Redis, and the gateway's permissions", "error", err)
-	})
 }
 
 // bucketReplies are the reads of one bucket.

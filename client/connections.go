@@ -2,27 +2,24 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/time/rate"
+
+	"github.com/seckill/reconciler/internal/stores/redisstore/deployment"
 )
 
 // retirePause keeps a crowd from opening a connection for each call while the address still leads to a replica.
 const retirePause = 100 * time.Millisecond
 
-var errRetired = errors.New("the connection may lead to a replica")
-
 // connections is a hook that retires all connections of a client once one of them has met a replica. go-redis closes
 // only that one, so each of the others would fail a buyer too.
 //
-// A retired connection finishes its call, because it may already lead to the new master. It then fails the health check
-// that the pool makes before the next call.
+// A retired connection finishes its call, because it may already lead to the new master.
 type connections struct {
 	generation atomic.Int64 // the connections of earlier ones are retired
 	pace       rate.Sometimes
@@ -63,7 +60,7 @@ func (c *connections) DialHook(next redis.DialHook) redis.DialHook {
 			return nil, err
 		}
 
-		return &retirableConn{Conn: conn, of: c, generation: generation}, nil
+		return deployment.Retirable(conn, func() bool { return generation < c.generation.Load() }), nil
 	}
 }
 
@@ -94,30 +91,3 @@ func (c *connections) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.
 func refusedByReplica(cmd redis.Cmder) bool {
 	return !answered(cmd) && redis.IsReadOnlyError(cmd.Err())
 }
-
-type retirableConn struct {
-	net.Conn
-
-	of         *connections
-	generation int64
-}
-
-// SyscallConn is where the pool's health check begins.
-func (c *retirableConn) SyscallConn() (syscall.RawConn, error) {
-	if c.generation < c.of.generation.Load() {
-		return nil, errRetired
-	}
-
-	if socket, ok := c.Conn.(syscall.Conn); ok {
-		return socket.SyscallConn()
-	}
-
-	return hiddenSocket{}, nil
-}
-
-// hiddenSocket passes the health check, which go-redis skips for a connection without a socket of its own, as with TLS.
-type hiddenSocket struct{}
-
-func (hiddenSocket) Control(func(uintptr)) error    { return nil }
-func (hiddenSocket) Read(func(uintptr) bool) error  { return nil }
-func (hiddenSocket) Write(func(uintptr) bool) error { return nil }

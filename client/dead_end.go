@@ -79,6 +79,7 @@ func (g *Gateway) queryOrders(ctx context.Context, reads ...*ordersRead) {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
 	err := g.searchOrders(ctx, searches...)
+	g.warnings.lostSales.report(ctx, err)
 	for _, r := range reads {
 		r.err = err
 	}

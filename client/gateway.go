@@ -33,7 +33,7 @@ type Options struct {
 	// Orders is PostgreSQL for [Gateway.Lookup], and for purchases of a sale that Redis lacks. Its login must read
 	// seckill.reservation_claim and seckill.order_evidence on the primary; nil: Redis alone.
 	Orders Querier
-	Logger *slog.Logger // logs stopped SKUs, and sales that cannot be found; may be nil
+	Logger *slog.Logger // logs stopped SKUs, sales that cannot be found, and store errors that no call returns; may be nil
 	// KeyPrefix is the daemon's redis.key_prefix; empty: "seckill:".
 	KeyPrefix string
 	// QueueWait is how long a request of [Gateway.Reserve] may wait in its bucket's queue; 0: 1 s. It should exceed
@@ -114,6 +114,7 @@ type Gateway struct {
 	deadEnds   deadEndReads
 	retentions *retentions
 	page       *pageReads
+	warnings   warnings
 
 	queuedReads *sharedReads[*queuedRead]
 
@@ -155,6 +156,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	g := &Gateway{
 		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
 		sales: map[skuKey]*saleState{}, validSales: isCatalog, clock: newProcessClock(o.Budget), retentions: &retentions{},
+		warnings: newWarnings(o.Logger),
 	}
 	if g.page, err = newPageReads(source); err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)

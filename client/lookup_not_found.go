@@ -48,6 +48,7 @@ func (g *Gateway) endedBefore(ctx context.Context, p *place, moment time.Time) b
 	if cluster, ok := node.(*redis.ClusterClient); ok {
 		master, err := cluster.MasterForKey(ctx, g.keys.Meta(p.scope))
 		if err != nil {
+			g.warnings.saleEnd.report(ctx, err)
 			return false
 		}
 
@@ -55,6 +56,7 @@ func (g *Gateway) endedBefore(ctx context.Context, p *place, moment time.Time) b
 	}
 
 	now, err := node.Time(ctx).Result()
+	g.warnings.saleEnd.report(ctx, err)
 
 	return err == nil && now.Sub(end) >= time.Since(moment)
 }

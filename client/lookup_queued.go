@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -37,15 +36,8 @@ type queuedRead struct {
 // newQueuedReads has a budget of its own, which only reservations that Redis has can use. Nothing is cached, so a poll
 // that arrives after a commit sees it.
 func (g *Gateway) newQueuedReads() *sharedReads[*queuedRead] {
-	failures := &rate.Sometimes{Interval: notFoundLogPause}
-
 	query := func(ctx context.Context, reads ...*queuedRead) {
-		if err := g.queryQueued(ctx, reads); err != nil {
-			failures.Do(func() {
-				g.o.Logger.LogAttrs(ctx, slog.LevelWarn, "winners hear QUEUED until their order is marked in Redis, because the gateway "+
-					"cannot read the orders: check PostgreSQL, and the gateway's login and privileges", slog.String("error", err.Error()))
-			})
-		}
+		g.warnings.queued.report(ctx, g.queryQueued(ctx, reads))
 	}
 
 	return newSharedReads(queuedIDsPerQuery, query).paced(rate.NewLimiter(queuedQueriesPerSecond, queuedQueryBurst), maxQueuedLookups)

@@ -25,7 +25,7 @@ func (g *Gateway) newRetryReads() retryReads {
 		redis:    newSharedReads(placesPerRead, withinBudgets(g, g.searchOtherVersions)),
 		versions: newSharedReads(maxQueued, withinBudgets(g, g.checkVersions)),
 		orders: newSharedReads(placesPerRead, func(ctx context.Context, searches ...*search) {
-			_ = g.searchPostgres(ctx, searches...) // see findInLostVersions
+			g.warnings.lostSales.report(ctx, g.searchPostgres(ctx, searches...)) // see findInLostVersions
 		}),
 	}
 }
@@ -82,7 +82,7 @@ func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuV
 	return true
 }
 
-// findInLostVersions asks PostgreSQL about earlier versions that Redis lacks. A failure is ignored: those versions
+// findInLostVersions asks PostgreSQL about earlier versions that Redis lacks. A failure is only logged: those versions
 // have usually just expired, and purchases must not depend on PostgreSQL.
 func (g *Gateway) findInLostVersions(ctx context.Context, s *search) *search {
 	if g.o.Orders == nil || s.holdsUnit() || !s.lacksVersion() {

@@ -42,8 +42,13 @@ func (g *Gateway) queryRegistry(ctx context.Context, reads ...*registryRead) {
 	})
 	versions, err := claims.SaleVersions(ctx, g.o.Orders, skus)
 	if errors.Is(err, claims.ErrCannotTell) && g.deadEnds.queries.Wait(ctx) == nil {
-		versions, _ = claims.SKUVersions(ctx, g.o.Orders, skus)
+		var fallbackErr error
+		versions, fallbackErr = claims.SKUVersions(ctx, g.o.Orders, skus)
+		err = errors.Join(err, fallbackErr)
 	}
+
+	g.warnings.lostSales.report(ctx, err)
+
 	for _, r := range reads {
 		r.registration = registration{versions[r.sku], err == nil}
 	}

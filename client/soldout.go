@@ -124,6 +124,7 @@ type notices struct {
 	keys     reservation.Keyspace
 	o        Options
 	onNotice func(s *scopeState, payload string)
+	failure  *warning
 
 	ctx    context.Context //nolint:containedctx // the life of the background work
 	cancel context.CancelFunc
@@ -137,6 +138,7 @@ type notices struct {
 
 func newNotices(rdb redis.UniversalClient, o Options, onNotice func(*scopeState, string)) *notices {
 	n := &notices{rdb: rdb, keys: reservation.Keyspace(o.KeyPrefix), o: o, onNotice: onNotice, wake: make(chan struct{}, 1), wanted: map[string]*scopeState{}}
+	n.failure = newWarning(o.Logger, "other gateways were not told of a sold-out bucket, and find out from Redis instead: check Redis, and the gateway's permission to publish")
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.wg.Go(n.listen)
 	return n
@@ -239,7 +241,7 @@ func (n *notices) follow(pubsub *redis.PubSub, subscribed map[string]bool) {
 	}
 }
 
-// publish notifies the other gateways in the background, ignoring errors.
+// publish notifies the other gateways in the background.
 func (n *notices) publish(scope reservation.Scope, payload string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -249,6 +251,6 @@ func (n *notices) publish(scope reservation.Scope, payload string) {
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, n.o.Timeout)
 		defer cancel()
-		_ = n.rdb.Publish(ctx, n.keys.Events(scope), payload).Err()
+		n.failure.report(ctx, n.rdb.Publish(ctx, n.keys.Events(scope), payload).Err())
 	})
 }

@@ -83,9 +83,13 @@ gateway:
 	api, metrics, container := stacktest.FreeAddr(t), stacktest.FreeAddr(t), p.Containers[0]
 	server := stacktest.StartServer(t, p.command(t, "RECONCILER_GATEWAY_LISTEN="+api, "RECONCILER_GATEWAY_METRICS_LISTEN="+metrics))
 	for _, url := range []string{
-		"http://" + metrics + container.StartupProbe.HTTPGet.Path, "http://" + metrics + container.ReadinessProbe.HTTPGet.Path,
+		"http://" + metrics + container.StartupProbe.HTTPGet.Path, "http://" + metrics + "/readyz",
 		"http://" + metrics + container.LivenessProbe.HTTPGet.Path, "http://" + metrics + "/metrics", "https://" + api + "/healthz",
 	} {
 		server.Await(url+" answers", func() bool { return c.status(url) == http.StatusOK })
+	}
+
+	if status := c.status("http://" + metrics + container.ReadinessProbe.HTTPGet.Path); status != http.StatusServiceUnavailable {
+		t.Errorf("the readiness probe of a pod that has never reached Redis gets status %d", status)
 	}
 }

@@ -97,6 +97,8 @@ func (a *app) reloadGateway(cmd *cobra.Command, service *gateway.Service, starte
 	if err == nil {
 		err = a.setLevel(loaded.Config)
 	}
+
+	service.RecordReload(err)
 	if err != nil {
 		slog.Error("reload refused: the settings from before stay in force", "error", err)
 		return

@@ -50,7 +50,7 @@ type Gateway struct {
 	// Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
 	// trip to Redis takes more than half of that.
 	RedisTimeout time.Duration `yaml:"redis_timeout"`
-	// Maximum open connections to the API. Further ones are closed immediately.
+	// Maximum open connections to the API. A further one replaces an idle one, or is closed.
 	MaxConnections int `yaml:"max_connections"`
 	// Maximum concurrent sends to RocketMQ.
 	SendConcurrency int `yaml:"send_concurrency"`

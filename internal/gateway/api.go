@@ -56,9 +56,11 @@ var jsonType = []string{"application/json"}
 
 // serveAPI routes by hand, so that a wrong path or method also gets JSON and is counted.
 func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
+	markHandled(r)
+
 	began, route := time.Now(), routeOther
 	var answer response
-	switch path, reads := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead; {
+	switch path := r.URL.Path; {
 	case path == pathReserve:
 		route = routeReserve
 		answer = call(s, w, r, parseRequest, s.backend.reserve, client.NextRepeat)
@@ -68,24 +70,35 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	case path == pathAvailability:
 		route = routeAvailability
 		answer = s.availability(w, r)
-	case path == pathHealth && reads:
-		serveHealth(w, r)
-		return
-	case path == pathReady && reads:
-		s.serveReadiness(w, r)
+	case isProbe(r):
+		s.serveProbe(w, r)
 		return
 	default:
-		answer = reject(http.StatusNotFound, "there is no such route: use POST "+pathReserve+", "+pathLookup+" or "+pathAvailability)
+		answer = s.unknownRoute(r)
 	}
+
 	header := w.Header()
 	header["Content-Type"] = jsonType
 	// A caller without a token must not keep one of the limited connections, nor make the server wait for its body.
 	if s.stopping.Load() || answer.status != http.StatusOK && answer.status != http.StatusBadRequest {
 		header.Set("Connection", "close")
 	}
-	s.metrics.responded(route, answer.status, time.Since(began))
+	s.metrics.responded(route, answer.status, answer.Code, time.Since(began))
 	w.WriteHeader(answer.status)
 	_ = json.NewEncoder(w).Encode(answer.body()) //nolint:errchkjson // the caller may be gone, and will then repeat the call
+}
+
+// unknownRoute counts a call as failed only if it has credentials. Others come from scanners and health checks.
+func (s *Service) unknownRoute(r *http.Request) response {
+	if r.Header.Get("Authorization") != "" {
+		s.metrics.unhandledCall(reasonUnknownRoute)
+
+		if s.log.due(reasonUnknownRoute) { // The path is not logged, because it may have a user id.
+			s.log.Warn("a call had an unknown path, so its caller cannot buy: check that your backend's base URL has no path and no trailing slash", "from", r.RemoteAddr)
+		}
+	}
+
+	return reject(http.StatusNotFound, "there is no such route: use POST "+pathReserve+", "+pathLookup+" or "+pathAvailability)
 }
 
 // handleFunc answers the requests of one route.
@@ -175,17 +188,4 @@ func readBody(r *http.Request) ([]byte, error) {
 		return nil, errTooLarge
 	}
 	return body, err
-}
-
-func serveHealth(w http.ResponseWriter, _ *http.Request) {
-	_, _ = io.WriteString(w, "ok\n") // the caller may be gone
-}
-
-// serveReadiness asks no store. While one is down, SYSTEM_BUSY serves buyers better than a load balancer's 502.
-func (s *Service) serveReadiness(w http.ResponseWriter, r *http.Request) {
-	if s.stopping.Load() {
-		http.Error(w, "stopping", http.StatusServiceUnavailable)
-		return
-	}
-	serveHealth(w, r)
 }

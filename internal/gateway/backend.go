@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
-	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
@@ -18,13 +18,11 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// reconnectPause separates the attempts to learn Redis's topology.
-const reconnectPause = 250 * time.Millisecond
-
 // backend is the service's connection to the stores.
 type backend struct {
 	settings config.Config
 	options  client.Options
+	limit    *connectionLimit
 	metrics  *metrics
 	log      *throttledLog
 
@@ -33,19 +31,24 @@ type backend struct {
 	postgres *pgstore.Store // nil without a login
 
 	// gateway and redis are nil until Redis's topology is known. With redis.mode auto, that needs an answer.
-	gateway        atomic.Pointer[client.Gateway]
-	redis          io.Closer
-	connecting     sync.WaitGroup
-	stopConnecting context.CancelFunc
+	gateway  atomic.Pointer[client.Gateway]
+	redis    *redisstore.GatewayClient
+	accepted atomic.Bool // Redis has passed a check at least once
+
+	redisStatus, postgresStatus, brokerStatus *storeStatus
+
+	lifetime   context.Context //nolint:containedctx // ends with close
+	end        context.CancelFunc
+	background sync.WaitGroup
 }
 
 // openBackend fails only for wrong settings, and not because a store is down.
-func openBackend(ctx context.Context, c config.Config, m *metrics, log *throttledLog) (*backend, error) {
+func openBackend(ctx context.Context, c config.Config, limit *connectionLimit, m *metrics, log *throttledLog) (*backend, error) {
 	options, err := clientOptions(c)
 	if err != nil {
 		return nil, err
 	}
-	b := &backend{settings: c, options: options, metrics: m, log: log}
+	b := &backend{settings: c, options: options, limit: limit, metrics: m, log: log}
 	messages := c.RocketMQ
 	messages.SendConcurrency = c.Gateway.SendConcurrency // it also bounds each connection's calls
 	if b.sender, err = rocketmq.NewOrderSender(messages, nil); err != nil {
@@ -53,18 +56,24 @@ func openBackend(ctx context.Context, c config.Config, m *metrics, log *throttle
 	}
 	b.sends = newSendQueue(c, b.sender.SendAsGateway, b.mark, m, log)
 	b.options.Messages.SendRoom, b.options.Logger = b.sends.room, log.Logger
-	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	b.stopConnecting = cancel
-	if err = b.openPostgres(background); err == nil {
+	b.lifetime, b.end = context.WithCancel(context.WithoutCancel(ctx))
+
+	err = b.openPostgres(b.lifetime)
+	if err == nil {
 		err = b.connect(ctx)
 	}
-	switch {
-	case errors.Is(err, redisstore.ErrUnreachable):
-		b.connecting.Go(func() { b.reconnect(background, err) })
-	case err != nil:
+	if err != nil && !errors.Is(err, redisstore.ErrUnreachable) {
 		return nil, errors.Join(err, b.close(ctx))
 	}
+
+	b.watchStores()
+
 	return b, nil
+}
+
+// inBackground runs work whose context ends at the stop. Redis and PostgreSQL stay open until it has returned.
+func (b *backend) inBackground(work func(context.Context)) {
+	b.background.Go(func() { work(b.lifetime) })
 }
 
 func (b *backend) openPostgres(ctx context.Context) (err error) {
@@ -91,10 +100,12 @@ func (b *backend) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rdb, err := stores.OpenGatewayRedis(ctx, b.settings.Redis)
+	opened, err := stores.OpenGatewayRedis(ctx, b.settings.Redis)
 	if err != nil {
 		return err
 	}
+
+	rdb := opened.Client
 	catalog, err := client.NewRedisCatalogOfAll(rdb, []byte(b.settings.Gateway.Key), activities...)
 	if err == nil {
 		err = catalog.SetKeyPrefix(b.options.KeyPrefix)
@@ -107,24 +118,18 @@ func (b *backend) connect(ctx context.Context) error {
 		return errors.Join(err, rdb.Close())
 	}
 	b.metrics.registry.MustRegister(gateway)
-	b.redis = rdb
+	b.redis = opened
 	b.gateway.Store(gateway)
 	return nil
 }
 
-func (b *backend) reconnect(ctx context.Context, err error) {
-	for err != nil {
-		if b.log.due("redis") {
-			b.log.Warn("buyers get SYSTEM_BUSY until Redis answers: check that it runs, and the redis settings", "error", err)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(reconnectPause):
-		}
-		err = b.connect(ctx)
+// redisClient is nil until Redis's topology is known.
+func (b *backend) redisClient() redis.UniversalClient {
+	if b.gateway.Load() == nil {
+		return nil
 	}
-	b.log.Info("Redis answers")
+
+	return b.redis.Client
 }
 
 func notConnected(requestID string) error {
@@ -167,12 +172,13 @@ func (b *backend) mark(ctx context.Context, sent []client.Sent) error {
 
 // close finishes the queued sends while ctx lasts.
 func (b *backend) close(ctx context.Context) error {
-	b.stopConnecting()
-	b.connecting.Wait()
+	b.end()
 	err := errors.Join(b.sends.close(ctx), b.sender.Close(ctx))
+	b.background.Wait()
+
 	if gateway := b.gateway.Load(); gateway != nil {
 		gateway.Close()
-		_ = b.redis.Close() // whatever is still in flight was given up
+		_ = b.redis.Client.Close() // whatever is still in flight was given up
 	}
 	if b.postgres != nil {
 		b.postgres.Close()

@@ -33,9 +33,10 @@ func (l *throttledLog) due(problem string) bool {
 	return true
 }
 
-// Write takes the errors of an HTTP server, such as failed TLS handshakes.
+// Write takes the errors of an HTTP server. It leaves failed handshakes to [connection.reportUnhandled], which can tell
+// them from health checks.
 func (l *throttledLog) Write(line []byte) (int, error) {
-	if l.due("http") {
+	if !strings.HasPrefix(string(line), "http: TLS handshake error") && l.due("http") {
 		l.Warn("a connection has failed", "error", strings.TrimSpace(string(line)))
 	}
 	return len(line), nil

@@ -3,6 +3,7 @@ package gateway
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -37,12 +38,20 @@ const (
 	outcomeDropped = "dropped" // the queue overflowed, or was closed
 )
 
+// The reasons why a call reaches no handler.
+const (
+	reasonHandshake    = "tls_handshake"
+	reasonUnreadable   = "unreadable_request"
+	reasonUnknownRoute = "unknown_route"
+)
+
 // kindTTLTooLong is the one cause of SYSTEM_BUSY that is no [client.BusyError].
 const kindTTLTooLong = "ttl_too_long"
 
 // metrics are the service's own. Package client counts the answers by their code.
 type metrics struct {
 	registry *prometheus.Registry
+	calls    *callCounter
 
 	responses          *prometheus.CounterVec
 	answered           [len(routeNames)]prometheus.Counter // the responses with status 200
@@ -52,6 +61,9 @@ type metrics struct {
 	messages           *prometheus.CounterVec
 	sendDuration       prometheus.Histogram
 	markErrors         prometheus.Counter
+	unhandled          *prometheus.CounterVec
+	storeUp            *prometheus.GaugeVec
+	reloadRefused      prometheus.Gauge
 }
 
 func newMetrics(version string) *metrics {
@@ -64,7 +76,12 @@ func newMetrics(version string) *metrics {
 	histogram := func(name, help string) prometheus.HistogramOpts {
 		return prometheus.HistogramOpts{Name: metricPrefix + name, Help: help, Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}}
 	}
+	gauge := func(name, help string) prometheus.GaugeOpts {
+		return prometheus.GaugeOpts{Name: metricPrefix + name, Help: help}
+	}
+
 	m := &metrics{
+		calls:              newCallCounter(),
 		registry:           registry,
 		responses:          create.NewCounterVec(counter("http_responses_total", "Responses of the API."), []string{"route", "status"}),
 		busy:               create.NewCounterVec(counter("http_busy_total", "SYSTEM_BUSY answers, by cause."), []string{"kind"}),
@@ -72,17 +89,22 @@ func newMetrics(version string) *metrics {
 		messages:           create.NewCounterVec(counter("messages_total", "Order messages, by outcome. The daemon sends all but the stored ones."), []string{"outcome"}),
 		sendDuration:       create.NewHistogram(histogram("send_duration_seconds", "Time of a send that a broker acknowledged.")),
 		markErrors:         create.NewCounter(counter("mark_errors_total", "Batches of send outcomes that Redis has not fully recorded.")),
+		unhandled:          create.NewCounterVec(counter("http_unhandled_total", "Calls that reached no handler, by reason."), []string{"reason"}),
+		storeUp:            create.NewGaugeVec(gauge("dependency_up", "Whether the store passed this instance's last check."), []string{"dependency"}),
+		reloadRefused:      create.NewGauge(gauge("reload_refused", "Whether the last reload was refused.")),
 	}
-	create.NewGauge(prometheus.GaugeOpts{
-		Name: metricPrefix + "build_info", Help: "Always 1; the label is the version.", ConstLabels: prometheus.Labels{"version": version},
-	}).Set(1)
+	m.info("build_info", "Always 1; the label is the version.", prometheus.Labels{"version": version})
 	duration := create.NewHistogramVec(histogram("http_duration_seconds", "Time from a request's headers to its answer."), []string{"route"})
 
 	// increase() misses a series that first appears during a short sale.
 	for route, name := range routeNames {
 		m.answered[route], m.duration[route] = m.responses.WithLabelValues(name, "200"), duration.WithLabelValues(name)
-		m.responses.WithLabelValues(name, "400")
-		m.responses.WithLabelValues(name, "401")
+		for status := range errorCodes {
+			m.responses.WithLabelValues(name, strconv.Itoa(status))
+		}
+	}
+	for _, reason := range []string{reasonHandshake, reasonUnreadable, reasonUnknownRoute} {
+		m.unhandled.WithLabelValues(reason)
 	}
 	for _, kind := range []string{client.KindOverloaded, client.KindScopeUnknown, client.KindConfigMissing, lua.KindName(lua.ErrUnreachable), kindTTLTooLong} {
 		m.busy.WithLabelValues(kind)
@@ -93,17 +115,33 @@ func newMetrics(version string) *metrics {
 	return m
 }
 
+// info exports a constant 1, whose labels carry the information.
+func (m *metrics) info(name, help string, labels prometheus.Labels) {
+	promauto.With(m.registry).NewGauge(prometheus.GaugeOpts{Name: metricPrefix + name, Help: help, ConstLabels: labels}).Set(1)
+}
+
 func (m *metrics) gauge(name, help string, read func() int) {
 	promauto.With(m.registry).NewGaugeFunc(prometheus.GaugeOpts{Name: metricPrefix + name, Help: help}, func() float64 { return float64(read()) })
 }
 
-func (m *metrics) responded(r route, status int, took time.Duration) {
+func (m *metrics) responded(r route, status int, code string, took time.Duration) {
+	m.calls.responded(r, status, code)
 	m.duration[r].Observe(took.Seconds())
 	if status == http.StatusOK {
 		m.answered[r].Inc()
 		return
 	}
 	m.responses.WithLabelValues(routeNames[r], strconv.Itoa(status)).Inc()
+}
+
+func (m *metrics) unhandledCall(reason string) {
+	m.calls.refusedCall(strings.ToUpper(reason))
+	m.unhandled.WithLabelValues(reason).Inc()
+}
+
+func (m *metrics) refusedConnection() {
+	m.calls.refusedConnection()
+	m.refusedConnections.Inc()
 }
 
 func (m *metrics) handler() http.Handler {

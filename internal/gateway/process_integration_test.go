@@ -109,3 +109,36 @@ func TestTheDaemonSendsWhatAKilledGatewayLeft(t *testing.T) {
 		t.Errorf("the daemon has sent %v", m)
 	}
 }
+
+func TestTheCommandTellsOfALowFileLimitAndARefusedReload(t *testing.T) {
+	t.Parallel()
+
+	dir := t.TempDir()
+	writeSettings(t, dir, testToken, "shutdown_delay: 0s")
+
+	metricsAddr := stacktest.FreeAddr(t)
+	unlimited := program(t, dir, withoutStores(t), "gateway", "--listen", "127.0.0.1:0")
+	cmd := exec.Command("sh", append([]string{"-c", `ulimit -n 256 && exec "$@" 2>log`, "sh"}, unlimited.Args...)...)
+	cmd.Dir = dir
+	cmd.Env = unlimited.Env
+	cmd.Env = append(cmd.Env, "RECONCILER_GATEWAY_METRICS_LISTEN="+metricsAddr)
+
+	server := stacktest.StartServer(t, cmd)
+	monitor := newCaller(t, metricsAddr)
+	awaitMetric := func(line string) {
+		server.Await(line, func() bool { return strings.Contains(monitor.do(http.MethodGet, "/metrics", "", nil).Body, line) })
+	}
+
+	server.Await("a lower limit", func() bool {
+		logged, _ := os.ReadFile(filepath.Join(dir, "log"))
+		return strings.Contains(string(logged), "open files is too low")
+	})
+
+	writeSettings(t, dir, testToken, "not: a setting")
+	must(t, cmd.Process.Signal(syscall.SIGHUP))
+	awaitMetric("reload_refused 1")
+
+	writeSettings(t, dir, testToken, "shutdown_delay: 0s")
+	must(t, cmd.Process.Signal(syscall.SIGHUP))
+	awaitMetric("reload_refused 0")
+}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
 )
 
 // What one caller may send or hold up.
@@ -40,11 +41,12 @@ type Service struct {
 	metrics  *metrics
 	tokens   tokens
 	backend  *backend
-	headroom *headroom
+
+	encryption *tls.Config // nil without TLS
+	keys       gatewayreport.Keys
 
 	api, monitor *server // monitor is nil without gateway.metrics_listen
 	failed       chan error
-	connections  atomic.Int64
 	stopping     atomic.Bool
 }
 
@@ -56,21 +58,35 @@ type server struct {
 
 // Start listens and serves in the background, whether or not the stores answer. End it with [Service.Stop].
 func Start(ctx context.Context, c config.Config, version string, logger *slog.Logger) (*Service, error) {
-	s := &Service{settings: c.Gateway, log: newThrottledLog(logger), metrics: newMetrics(version), headroom: newHeadroom(), failed: make(chan error, 2)}
+	s := &Service{settings: c.Gateway, log: newThrottledLog(logger), metrics: newMetrics(version), failed: make(chan error, 2)}
 	if err := s.Reload(c); err != nil {
 		return nil, err
 	}
-	encryption, err := admin.ServerTLS("gateway", c.Gateway.TLSCertFile, c.Gateway.TLSKeyFile)
+
+	var err error
+	s.encryption, err = admin.ServerTLS("gateway", c.Gateway.TLSCertFile, c.Gateway.TLSKeyFile)
 	if err != nil {
 		return nil, err
 	}
-	if s.backend, err = openBackend(ctx, c, s.metrics, s.log); err != nil {
+
+	if err := s.announceSettings(c); err != nil {
 		return nil, err
 	}
-	if err := s.listen(ctx, encryption); err != nil {
+
+	limit, err := newConnectionLimit(c, s.log)
+	if err != nil {
+		return nil, err
+	}
+
+	s.backend, err = openBackend(ctx, c, limit, s.metrics, s.log)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := s.listen(ctx, limit); err != nil {
 		return nil, errors.Join(err, s.backend.close(ctx))
 	}
-	s.metrics.gauge("http_connections", "Open connections to the API.", func() int { return int(s.connections.Load()) })
+
 	go s.serve(s.api)
 	if s.monitor != nil {
 		go s.serve(s.monitor)
@@ -78,24 +94,74 @@ func Start(ctx context.Context, c config.Config, version string, logger *slog.Lo
 	return s, nil
 }
 
-func (s *Service) listen(ctx context.Context, encryption *tls.Config) (err error) {
-	if s.api, err = s.newServer(ctx, s.settings.Listen, http.HandlerFunc(s.serveAPI)); err != nil {
+// announceSettings warns about likely mistakes, and exports what must be the same on all instances.
+func (s *Service) announceSettings(c config.Config) (err error) {
+	s.keys, err = gatewayreport.KeysOf(c.Gateway)
+	if err != nil {
+		return err
+	}
+
+	s.metrics.info("config_info", "Always 1; the labels are fingerprints of the settings that all instances must share.", map[string]string{
+		"key": s.keys.Base, "all_keys": s.keys.Fingerprint(), "messages": gatewayreport.MessagesOf(c.RocketMQ).Fingerprint(),
+	})
+	warnAboutKeys(c.Gateway, s.log)
+	s.announceCertificate()
+
+	return nil
+}
+
+func (s *Service) listen(ctx context.Context, limit *connectionLimit) error {
+	if err := s.listenForCalls(ctx, limit); err != nil {
 		return fmt.Errorf("gateway.listen: %w", err)
 	}
-	s.api.ConnState = s.limitConnections
-	if encryption != nil { // it offers no HTTP/2, so the limit on connections also bounds the requests
-		s.api.listener = tls.NewListener(s.api.listener, encryption)
-	}
+
 	if s.settings.MetricsListen == "" {
 		return nil
 	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+pathHealth, serveHealth)
-	mux.HandleFunc("GET "+pathReady, s.serveReadiness)
-	mux.Handle("GET /metrics", s.metrics.handler())
-	if s.monitor, err = s.newServer(ctx, s.settings.MetricsListen, mux); err != nil {
+
+	if err := s.listenForMonitors(ctx); err != nil {
 		return errors.Join(fmt.Errorf("gateway.metrics_listen: %w", err), s.api.listener.Close())
 	}
+
+	return nil
+}
+
+func (s *Service) listenForCalls(ctx context.Context, limit *connectionLimit) (err error) {
+	s.api, err = s.newServer(ctx, s.settings.Listen, http.HandlerFunc(s.serveAPI))
+	if err != nil {
+		return err
+	}
+
+	limited := &listener{Listener: s.api.listener, limit: limit.current, headroom: newHeadroom(), metrics: s.metrics, log: s.log}
+	s.metrics.gauge("http_connections", "Open connections to the API.", limited.connections)
+
+	s.api.listener = limited
+	s.api.ConnContext = withConnection
+	s.api.ConnState = followConnection
+	s.api.DisableGeneralOptionsHandler = true // It would let a caller without a token keep its connection.
+
+	if s.encryption != nil { // It offers no HTTP/2, so the limit on connections also bounds the requests.
+		s.api.listener = tls.NewListener(limited, s.encryption)
+	}
+
+	return nil
+}
+
+func (s *Service) listenForMonitors(ctx context.Context) (err error) {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", s.metrics.handler())
+	for _, path := range []string{pathHealth, pathReady} {
+		mux.HandleFunc("GET "+path, s.serveProbe)
+		mux.HandleFunc("OPTIONS "+path, s.serveProbe)
+	}
+
+	s.monitor, err = s.newServer(ctx, s.settings.MetricsListen, mux)
+	if err != nil {
+		return err
+	}
+
+	s.monitor.SetKeepAlivesEnabled(false) // Idle connections would use up the files that are spared for probes.
+
 	return nil
 }
 
@@ -121,26 +187,6 @@ func (s *Service) serve(server *server) {
 	}
 }
 
-// limitConnections closes a connection beyond the limit. Left in the kernel's backlog, its caller would only time out.
-func (s *Service) limitConnections(conn net.Conn, state http.ConnState) {
-	if state == http.StateClosed {
-		s.headroom.fit(s.connections.Add(-1))
-	}
-	if state != http.StateNew {
-		return
-	}
-	open := s.connections.Add(1)
-	s.headroom.fit(open)
-	if open > int64(s.settings.MaxConnections) {
-		_ = conn.Close() // nothing was written
-		s.metrics.refusedConnections.Inc()
-		if s.log.due("connections") {
-			go s.log.Warn("callers are turned away, because too many connections are open: add instances, or raise gateway.max_connections",
-				"max_connections", s.settings.MaxConnections) // a slow log must not hold up the accept loop
-		}
-	}
-}
-
 // Addr is the address of the API.
 func (s *Service) Addr() string { return s.api.listener.Addr().String() }
 
@@ -161,6 +207,15 @@ func (s *Service) Reload(c config.Config) error {
 		return err
 	}
 	return s.tokens.set(c.Gateway.TokenSHA256)
+}
+
+// RecordReload exports the result of a reload, which can fail before its settings reach [Service.Reload].
+func (s *Service) RecordReload(err error) {
+	if err != nil {
+		s.metrics.reloadRefused.Set(1)
+	} else {
+		s.metrics.reloadRefused.Set(0)
+	}
 }
 
 // Stop reports not ready, serves on for gateway.shutdown_delay, and then finishes the requests and their sends.

@@ -71,8 +71,9 @@ func TestAPurchaseFromClickToOrder(t *testing.T) {
 				}
 			}
 
+			awaitCheck(t, s.backend.redisStatus, "")
 			page := metricstest.Gateway(t)
-			if missing := page.Missing(s.exported(), func(metricstest.Documented) bool { return true }); len(missing) > 0 || s.exported()["seckill_reserve_lua_rc_total"] == nil {
+			if missing := page.Missing(s.exported(), func(d metricstest.Documented) bool { return !d.Rare }); len(missing) > 0 || s.exported()["seckill_reserve_lua_rc_total"] == nil {
 				t.Errorf("not exported: %v, or the library's metrics", missing)
 			}
 			maps.Copy(page, metricstest.Client(t))

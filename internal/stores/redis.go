@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
@@ -44,7 +42,7 @@ func OpenRedisUnder(ctx context.Context, c config.Redis, limiter *redisstore.Lim
 }
 
 // OpenGatewayRedis opens Redis for package client. A server has to answer only if redis.mode is auto.
-func OpenGatewayRedis(ctx context.Context, c config.Redis) (redis.UniversalClient, error) {
+func OpenGatewayRedis(ctx context.Context, c config.Redis) (*redisstore.GatewayClient, error) {
 	routeRedisLog()
 	return redisstore.OpenForGateway(ctx, c)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"runtime"
 	"slices"
 	"sync/atomic"
 
@@ -41,16 +40,6 @@ func Open(ctx context.Context, c config.Redis) (*Clients, error) {
 		return nil, err
 	}
 	return &Clients{Mutating: newClient(mode, options), Reading: newClient(mode, options), Keys: reservation.Keyspace(c.KeyPrefix)}, nil
-}
-
-// OpenForGateway is [Open] for package client, which needs one client with pools as large as go-redis makes them.
-func OpenForGateway(ctx context.Context, c config.Redis) (redis.UniversalClient, error) {
-	mode, options, err := resolve(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	options.PoolSize, options.PipelinePoolSize = max(c.PoolSize, 10*runtime.GOMAXPROCS(0)), 0
-	return deployment.NewClient(mode, options), nil
 }
 
 // resolve returns the kind of deployment, and the options to connect to it.

@@ -51,8 +51,9 @@ spec:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 2
             failureThreshold: 60
+          {{- /* A pod that Redis has never accepted must not replace one that sells. */}}
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            httpGet: {path: "/readyz?strict", port: metrics}
             timeoutSeconds: 5
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}

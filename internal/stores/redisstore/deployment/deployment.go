@@ -1,5 +1,5 @@
-// Package deployment finds out whether addresses lead to a single Redis server, a cluster or sentinels. The daemon
-// and package client share it.
+// Package deployment finds out whether addresses lead to a single Redis server, a cluster or sentinels, and makes
+// their clients and connections. The daemon and package client share it.
 package deployment
 
 import (

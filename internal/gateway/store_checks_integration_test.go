@@ -1,0 +1,115 @@
+//go:build integration
+
+package gateway
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+const pathStrict = pathReady + "?" + strictParameter
+
+// awaitCheck waits until a store fails with that cause, or works if it is empty.
+func awaitCheck(t *testing.T, status *storeStatus, cause string) {
+	t.Helper()
+
+	stacktest.Eventually(t, func() string {
+		h := status.current()
+		if (h.state == storeWorks) == (cause == "") && strings.Contains(h.cause, cause) {
+			return ""
+		}
+
+		return fmt.Sprintf("%s is %+v, want the cause %q", status.label, h, cause)
+	})
+}
+
+func TestARolloutWaitsUntilRedisHasAcceptedTheInstance(t *testing.T) {
+	t.Parallel()
+
+	for _, target := range stacktest.RedisTargets(t) {
+		sale := newSale(t, target)
+
+		for cause, mistake := range map[string]func(*config.Redis){
+			"WRONGPASS": func(c *config.Redis) { c.Password = "outdated" },
+			"NOPERM":    func(c *config.Redis) { c.KeyPrefix = "other:" },
+			"":          func(*config.Redis) {},
+		} {
+			c := sale.settings
+			mistake(&c.Redis)
+			s := start(t, c)
+			awaitCheck(t, s.backend.redisStatus, cause)
+
+			if ready := s.status(pathStrict) == http.StatusOK; ready != (cause == "") || s.status(pathReady) != http.StatusOK {
+				t.Errorf("%s, %q: strictly ready: %t", target.Name, cause, ready)
+			}
+		}
+	}
+}
+
+func TestAnAcceptedInstanceStaysReady(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 1)
+	s := start(t, sale.settings)
+	awaitCheck(t, s.backend.redisStatus, "")
+
+	must(t, sale.rdb.Do(t.Context(), "acl", "deluser", sale.settings.Redis.Username).Err())
+	awaitCheck(t, s.backend.redisStatus, "WRONGPASS")
+
+	if status := s.status(pathStrict); status != http.StatusOK {
+		t.Errorf("status %d", status)
+	}
+}
+
+func TestAWrongTopicShowsBeforeTheFirstBuyer(t *testing.T) {
+	t.Parallel()
+
+	c := onSale(t, 1).settings
+	awaitCheck(t, start(t, c).backend.brokerStatus, "")
+
+	c.RocketMQ.Routes = []config.Route{{Activities: []string{"1"}, Topic: "mistyped"}}
+	awaitCheck(t, start(t, c).backend.brokerStatus, "topic mistyped")
+}
+
+func TestAnUnusablePostgresLoginIsLogged(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 1)
+	database := stacktest.Database(t, sale.stack)
+	db, err := pgx.Connect(t.Context(), database)
+	must(t, err)
+	defer db.Close(t.Context())
+
+	sale.settings.Gateway.PostgresURL = stacktest.LoginURL(t, sale.stack, database)
+	login, err := url.Parse(sale.settings.Gateway.PostgresURL)
+	must(t, err)
+
+	for _, step := range []struct{ sql, cause string }{
+		{`GRANT USAGE ON SCHEMA seckill TO the_login`, "permission denied"},
+		{`GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO the_login`, ""},
+		{`DROP FUNCTION seckill.sale_versions`, "migrate up"},
+	} {
+		_, err = db.Exec(t.Context(), strings.ReplaceAll(step.sql, "the_login", login.User.Username()))
+		must(t, err)
+
+		s := start(t, sale.settings)
+		awaitCheck(t, s.backend.postgresStatus, step.cause)
+
+		stacktest.Await(t, "a stale link's answer, or the cause in the log", func() bool {
+			answer := s.post(pathReserve, anyPurchase)
+			if step.cause == "" {
+				return answer.Code == "NOT_ON_SALE"
+			}
+
+			return strings.Contains(s.logged.String(), "because PostgreSQL cannot tell")
+		})
+	}
+}

@@ -1,0 +1,99 @@
+package redisstore
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/redisstore/deployment"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// GatewayClient is the gateway service's access to Redis.
+type GatewayClient struct {
+	Client redis.UniversalClient
+
+	keys    reservation.Keyspace
+	renewal *renewal // nil with sentinels, which announce a new master
+	checks  atomic.Int64
+}
+
+// OpenForGateway is [Open] for package client, which needs one client with pools as large as go-redis makes them.
+// Call [GatewayClient.Renew] every few seconds.
+func OpenForGateway(ctx context.Context, c config.Redis) (*GatewayClient, error) {
+	mode, options, err := resolve(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+
+	options.PoolSize = gatewayPoolSize(c)
+	options.PipelinePoolSize = redis.DefaultPipelinePoolSize
+
+	g := &GatewayClient{keys: reservation.Keyspace(c.KeyPrefix)}
+	if options.ConnMaxLifetime > 0 {
+		g.renewal = newRenewal(options)
+	}
+
+	g.Client = deployment.NewClient(mode, options)
+
+	return g, nil
+}
+
+func gatewayPoolSize(c config.Redis) int { return max(c.PoolSize, 10*runtime.GOMAXPROCS(0)) }
+
+// GatewayConnections is how many connections a [GatewayClient] may have to each master.
+func GatewayConnections(c config.Redis) int {
+	const subscriptionAndTrial = 2
+
+	return gatewayPoolSize(c) + redis.DefaultPipelinePoolSize + subscriptionAndTrial
+}
+
+// Renew retires the old connections to each master that accepts a new one, so that they follow a name to another server.
+func (g *GatewayClient) Renew(ctx context.Context) error {
+	if g.renewal == nil {
+		return nil
+	}
+
+	return eachMaster(ctx, g.Client, func(ctx context.Context, node *redis.Client) error {
+		return g.renewal.try(ctx, node.Options().Addr)
+	})
+}
+
+// CheckAccess fails unless a master lets this login read and write a sale's keys. It changes nothing.
+func (g *GatewayClient) CheckAccess(ctx context.Context) error {
+	// The bucket varies, so that one failed node of a cluster does not fail every check.
+	const buckets = 64
+	scope := reservation.Scope{ActivityID: "gateway-check", SKUID: "0", Version: 1, Bucket: g.checks.Add(1) % buckets}
+
+	pipe := g.Client.Pipeline()
+	pipe.HMGet(ctx, g.keys.Meta(scope), "state")
+	pipe.ZRem(ctx, g.keys.Index(scope, reservation.SendPending), "")
+	_, err := pipe.Exec(ctx)
+
+	return err
+}
+
+// Ping asks every master for a sign of life, and returns how many it has asked.
+func (g *GatewayClient) Ping(ctx context.Context) (masters int, err error) {
+	var asked atomic.Int64
+
+	err = eachMaster(ctx, g.Client, func(ctx context.Context, node *redis.Client) error {
+		asked.Add(1)
+		return pingAsGateway(ctx, node)
+	})
+
+	return int(asked.Load()), err
+}
+
+// pingAsGateway accepts NOPERM, because selling needs no PING, and that reply also proves the login.
+func pingAsGateway(ctx context.Context, node *redis.Client) error {
+	if err := ping(ctx, node); err != nil && !redis.HasErrorPrefix(err, "NOPERM") {
+		return fmt.Errorf("%s: %w", node.Options().Addr, err)
+	}
+
+	return nil
+}
