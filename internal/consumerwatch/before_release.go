@@ -15,22 +15,30 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Hold is part of [worker.SanityChecks]. Before row 14 releases a reservation, it makes sure that the rules were applied with that
-// reservation counted, and holds it back if they cannot be. It also marks the releases that an operator has approved.
+// Hold is part of [worker.SanityChecks]. It makes sure that no silent reservation is released (row 14 of the decision table)
+// before the rules have counted it. It also marks the releases that an operator has approved.
+//
+// A case is held only if that check fails or is inconclusive. If the check opens a halt, the case is still returned as free:
+// the compensator's gate then stops its release.
 func (d *Detector) Hold(ctx context.Context, cases []worker.Case, tally *worker.Tally) (free, held []worker.Case) {
 	silent, free := worker.Split(cases, func(c *worker.Case) bool {
 		return c.Action.Verb == reservation.VerbRelease && c.Action.Cause == worker.CauseConsumed && !c.Input.Member.Reservation.Status.Releasing()
 	})
+
 	if err := d.markApproved(ctx, silent); err != nil {
 		tally.Failed(err)
 		return free, silent
 	}
+
+	// Check one activity at a time, so that a failure holds back only its own releases.
 	for len(silent) > 0 {
 		id := silent[0].Member().Scope.ActivityID
-		var alike []worker.Case
-		alike, silent = worker.Split(silent, func(c *worker.Case) bool { return c.Input.Member.Scope.ActivityID == id })
-		cleared, unchecked := worker.Split(alike, func(c *worker.Case) bool { return c.BeyondLimit || d.wasChecked(c) })
+		ofActivity, others := worker.Split(silent, func(c *worker.Case) bool { return c.Input.Member.Scope.ActivityID == id })
+		silent = others
+
+		cleared, unchecked := worker.Split(ofActivity, func(c *worker.Case) bool { return c.BeyondLimit || d.wasChecked(c) })
 		free = append(free, cleared...)
+
 		if err := d.check(ctx, id, unchecked); err != nil {
 			tally.Failed(fmt.Errorf("releases in activity %s wait until its silent reservations can be counted: %w", id, err))
 			held = append(held, unchecked...)
@@ -38,9 +46,11 @@ func (d *Detector) Hold(ctx context.Context, cases []worker.Case, tally *worker.
 			free = append(free, unchecked...)
 		}
 	}
+
 	return free, held
 }
 
+// markApproved exempts the cases whose release an operator has approved from the release limit.
 func (d *Detector) markApproved(ctx context.Context, cases []worker.Case) error {
 	ids := make([]string, len(cases))
 	for i := range cases {
@@ -60,31 +70,38 @@ func (d *Detector) check(ctx context.Context, id string, cases []worker.Case) er
 	if len(cases) == 0 || d.Limit().Percent >= 100 {
 		return nil
 	}
+
 	evaluation, err := d.evaluate(ctx)
 	if err != nil {
 		return err
 	}
+
 	g := d.newGroup(d.GroupOf(id), evaluation.Open())
-	running := slices.DeleteFunc(worker.ScopesOf(cases), g.halted)
-	if len(running) == 0 {
+	notHalted := slices.DeleteFunc(worker.ScopesOf(cases), g.halted)
+	if len(notHalted) == 0 {
 		return nil
 	}
+
 	if err := g.readStock(ctx, id); err != nil {
 		return err
 	}
-	for _, s := range running {
+
+	for _, s := range notHalted {
 		if err := g.unreachable[s]; err != nil {
 			return err
 		}
 	}
+
+	// Concurrent batches of the fencer share one scan of the consumer group.
 	result, err, _ := d.scans.Do(strconv.Itoa(g.index), func() (any, error) { return g.scanAndHalt(ctx) })
 	if unclear, _ := result.(map[string]bool); err == nil && unclear[id] {
 		return errInconclusive
 	}
+
 	return err
 }
 
-// scanAndHalt is [group.haltIfSilent] without the result of an early check.
+// scanAndHalt finds the consumer group's unanswered reservations, as an early check would, and runs [group.haltIfSilent].
 func (g *group) scanAndHalt(ctx context.Context) (unclear map[string]bool, _ error) {
 	activities, err := g.listActivities(ctx)
 	if err == nil {
@@ -93,29 +110,37 @@ func (g *group) scanAndHalt(ctx context.Context) (unclear map[string]bool, _ err
 	if err != nil {
 		return nil, err
 	}
+
 	var occupied []reservation.Scope
-	indexed := 0
+	undecided := 0
 	for _, id := range activities {
 		for _, s := range g.scopes[id] {
 			if n := int(g.stock[s].Expiry); n > 0 {
 				occupied = append(occupied, s)
-				indexed += n
+				undecided += n
 			}
 		}
 	}
-	if err := g.readReleases(ctx); err != nil || g.limit.alwaysAllows(indexed+len(g.released)) {
+
+	// Skip the scan if the limit would hold even with every undecided reservation silent.
+	if err := g.readReleases(ctx); err != nil || g.limit.alwaysAllows(undecided+len(g.released)) {
 		return nil, err
 	}
+
 	if err := g.walkUndecided(ctx, occupied, g.addUnanswered); err != nil {
 		return nil, err
 	}
-	for s, all := range g.unanswered { // a reservation that was deferred during the walk is met twice
+
+	// A reservation that the fencer rescheduled during the walk was read twice.
+	for s, all := range g.unanswered {
 		slices.SortFunc(all, func(x, y worker.Unanswered) int { return strings.Compare(x.ID, y.ID) })
 		g.unanswered[s] = slices.CompactFunc(all, func(x, y worker.Unanswered) bool { return x.ID == y.ID })
 	}
+
 	if unclear, err = g.haltIfSilent(ctx); err == nil {
 		g.remember(unclear)
 	}
+
 	return unclear, err
 }
 
@@ -132,6 +157,8 @@ func (g *group) walkUndecided(ctx context.Context, scopes []reservation.Scope, h
 	return nil
 }
 
+// addUnanswered adds the pages' unanswered reservations to the check. It looks up only the overdue ones in RocketMQ,
+// because no other can be silent.
 func (g *group) addUnanswered(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 	var inputs []reservation.Input
 	var nowMS int64
@@ -145,12 +172,14 @@ func (g *group) addUnanswered(ctx context.Context, pages []reservation.Page, tal
 		}
 	}
 	inputs = g.unclaimed(ctx, inputs, tally)
+
 	var queries []reservation.MessageQuery
 	for i := range inputs {
 		if worker.UnansweredOf(&inputs[i]).Overdue {
 			queries = append(queries, inputs[i].Member.InScope().MessageQuery())
 		}
 	}
+
 	messages := g.Fencer.Messages.Gather(ctx, nowMS, queries)
 	for _, in := range g.unclaimed(ctx, inputs, tally) { // the consumer may have answered meanwhile
 		in.Messages = messages[in.Member.Reservation.MessageID]
@@ -158,6 +187,7 @@ func (g *group) addUnanswered(ctx context.Context, pages []reservation.Page, tal
 	}
 }
 
+// unclaimed keeps the reservations for which PostgreSQL shows neither a claim nor an order.
 func (g *group) unclaimed(ctx context.Context, inputs []reservation.Input, tally *worker.Tally) []reservation.Input {
 	ids := make([]string, len(inputs))
 	for i := range inputs {
@@ -167,7 +197,7 @@ func (g *group) unclaimed(ctx context.Context, inputs []reservation.Input, tally
 	return slices.DeleteFunc(inputs, func(in reservation.Input) bool { return orders.Of(in.Member).State != reservation.OrderNone })
 }
 
-// checked is the silent reservations that a consumer group's last check counted. It saves their releases another scan.
+// checked lists the silent reservations that a consumer group's last check counted. Releasing them needs no new scan.
 type checked struct {
 	ids map[string]bool
 	at  time.Time
@@ -175,19 +205,24 @@ type checked struct {
 
 func (c checked) stale() bool { return time.Since(c.at) > 30*time.Second }
 
+// remember records the silent reservations that this check has judged conclusively, for [Detector.wasChecked].
 func (g *group) remember(unclear map[string]bool) {
 	counted := g.unanswered.where(func(s reservation.Scope, u worker.Unanswered) bool {
 		return u.Silent() && g.unreachable[s] == nil && !unclear[s.ActivityID]
 	})
+
 	c := checked{ids: counted.idSet(), at: time.Now()}
 	if len(c.ids) == 0 {
 		return
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if g.checked == nil {
 		g.checked = map[int]checked{}
 	}
+
 	g.checked[g.index] = c
 }
 

@@ -18,23 +18,25 @@ const (
 	hashBatch  = 500
 )
 
-// census holds when the reservations that a check has met were made. The zero value is empty.
+// census records when each reservation that a check has seen was made. It provides the total with which the silent
+// reservations are compared. The zero value is empty.
 //
-// Redis has no index of decided reservations, so they are found through their claims. Only the hash tells when one was
-// made: a consumer with a backlog claims reservations that are much older.
+// Redis has no index of decided reservations, so they are found through their claims. Their times come from their hashes,
+// because a consumer with a backlog writes a claim long after the reservation was made.
 type census struct {
 	reservedAtMS map[string]int64   // by reservation
 	byActivity   map[string][]int64 // "" holds the claims that name no activity
 }
 
 func (c *census) has(id string) bool {
-	_, met := c.reservedAtMS[id]
-	return met
+	_, seen := c.reservedAtMS[id]
+	return seen
 }
 
 func (c *census) add(activityID, id string, reservedAtMS int64) {
 	if c.reservedAtMS == nil {
-		c.reservedAtMS, c.byActivity = map[string]int64{}, map[string][]int64{}
+		c.reservedAtMS = map[string]int64{}
+		c.byActivity = map[string][]int64{}
 	}
 	if !c.has(id) {
 		c.reservedAtMS[id] = reservedAtMS
@@ -44,19 +46,26 @@ func (c *census) add(activityID, id string, reservedAtMS int64) {
 
 func (c *census) all() []int64 { return slices.Sorted(maps.Values(c.reservedAtMS)) }
 
-// reservedAt lists the activity's part of the census, oldest first. The claims that name no activity may be another's,
-// so they count only up to its purchases.
+// reservedAt lists when the activity's reservations in the census were made, oldest first.
+//
+// A claim that names no activity may belong to another one, so such claims count only up to the activity's purchases in
+// Redis. For example, with 100 purchases, 70 known reservations and 50 such claims, the newest 30 of those claims count.
 func (a activity) reservedAt() []int64 {
-	own, unnamed := a.census.byActivity[a.id], a.census.byActivity[""]
+	own := a.census.byActivity[a.id]
+	unnamed := a.census.byActivity[""]
 	slices.Sort(unnamed)
-	room := min(max(a.purchases()-len(own), 0), len(unnamed))
-	all := slices.Concat(own, unnamed[len(unnamed)-room:])
+
+	unaccounted := max(a.purchases()-len(own), 0)
+	attributed := min(unaccounted, len(unnamed))
+
+	all := slices.Concat(own, unnamed[len(unnamed)-attributed:])
 	slices.Sort(all)
+
 	return all
 }
 
-// count adds the claims' reservations to the census.
-func (g *group) count(ctx context.Context, claims []pgstore.RecentClaim) error {
+// addClaimsToCensus adds the claims' reservations, and reads the times that are not cached from Redis.
+func (g *group) addClaimsToCensus(ctx context.Context, claims []pgstore.RecentClaim) error {
 	var undated []pgstore.RecentClaim
 	for _, c := range claims {
 		if atMS, known := g.times.get(c.ID); known {
@@ -65,17 +74,22 @@ func (g *group) count(ctx context.Context, claims []pgstore.RecentClaim) error {
 			undated = append(undated, c)
 		}
 	}
+
 	attempts, err := g.attemptsOf(ctx, undated)
 	for i, one := range attempts {
 		g.census.add(one.Scope.ActivityID, one.ID, one.reservedAtMS)
-		if one.userID != "" && undated[i].ActivityID != "" {
+
+		timeIsFromHash := one.userID != ""
+		if timeIsFromHash && undated[i].ActivityID != "" {
 			g.times.put(one.ID, one.reservedAtMS)
 		}
 	}
+
 	return err
 }
 
-// timeCache saves a check the hashes that the previous one has read. The zero value is empty.
+// timeCache keeps reservation times from one check to the next, so that their hashes are not read again.
+// The zero value is empty.
 type timeCache struct {
 	mu                sync.Mutex
 	current, previous map[string]int64
@@ -84,12 +98,17 @@ type timeCache struct {
 func (c *timeCache) get(id string) (reservedAtMS int64, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if reservedAtMS, known = c.current[id]; known {
+
+	reservedAtMS, known = c.current[id]
+	if known {
 		return reservedAtMS, true
 	}
-	if reservedAtMS, known = c.previous[id]; known {
+
+	reservedAtMS, known = c.previous[id]
+	if known {
 		c.current[id] = reservedAtMS
 	}
+
 	return reservedAtMS, known
 }
 
@@ -106,32 +125,46 @@ func (c *timeCache) put(id string, reservedAtMS int64) {
 func (c *timeCache) rotate() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.previous, c.current = c.current, map[string]int64{}
+	c.previous = c.current
+	c.current = map[string]int64{}
 }
 
-// periodSince is the period in which the reservations since that time were claimed.
+// periodSince returns how far back to search for the claims of all reservations made since sinceMS, on Redis's clock.
 func (g *group) periodSince(sinceMS int64) time.Duration {
 	return time.Duration(g.nowMS-sinceMS)*time.Millisecond + readingLag
 }
 
-// needsNoMore ends [group.pageBack].
+// needsNoMore is what the judge of [group.pageBack] returns once older claims cannot change its verdict.
 const needsNoMore = math.MaxInt64
 
-// pageBack passes ever longer lists of the newest claims to judge, which returns since when it needs every reservation.
-// Missing reservations can only make a consumer look worse, so a healthy one needs a short list.
-func (g *group) pageBack(most int, list func(most int) ([]pgstore.RecentClaim, error), judge func([]pgstore.RecentClaim) (sinceMS int64, _ error)) error {
-	for ; ; most *= 4 {
-		claims, err := list(most)
+// pageBack reads only as many claims as a verdict needs. A missing claim can only make the consumer look worse, so a short
+// list can clear a consumer, but only a complete one can show that it is faulty.
+//
+// list returns up to maxClaims claims, newest first. judge returns the time since which it needs every reservation, or
+// [needsNoMore]. Until the list reaches back that far, it is read again with four times the limit.
+func (g *group) pageBack(maxClaims int, list func(maxClaims int) ([]pgstore.RecentClaim, error), judge func([]pgstore.RecentClaim) (sinceMS int64, _ error)) error {
+	for {
+		claims, err := list(maxClaims)
 		if err != nil {
 			return err
 		}
-		sinceMS, err := judge(claims)
-		if err != nil || len(claims) < most {
+
+		neededSinceMS, err := judge(claims)
+		if err != nil {
 			return err
 		}
-		if completeSinceMS := g.nowMS - (claims[len(claims)-1].Age - readingLag).Milliseconds(); completeSinceMS <= sinceMS {
+		if len(claims) < maxClaims { // there are no older ones
 			return nil
 		}
+
+		// A claim is never older than its reservation, so the list covers the reservations made since its oldest claim.
+		oldest := claims[len(claims)-1]
+		completeSinceMS := g.nowMS - (oldest.Age - readingLag).Milliseconds()
+		if completeSinceMS <= neededSinceMS {
+			return nil
+		}
+
+		maxClaims *= 4
 	}
 }
 
@@ -141,18 +174,23 @@ func (g *group) attemptsOf(ctx context.Context, claims []pgstore.RecentClaim) ([
 	if len(claims) == 0 {
 		return nil, nil
 	}
+
 	named := map[string]bool{}
 	for _, c := range claims {
 		named[c.ActivityID] = true
 	}
+
 	delete(named, "")
 	if err := g.readStock(ctx, slices.Collect(maps.Keys(named))...); err != nil {
 		return nil, err
 	}
+
 	bySKU := map[string][]reservation.Scope{}
 	for s := range g.stock {
 		bySKU[s.SKUID] = append(bySKU[s.SKUID], s)
 	}
+
+	// Start with what each claim says. It need not name its bucket, so look for the hash in every bucket that fits.
 	attempts := make([]attempt, len(claims))
 	byID := make(map[string]*attempt, len(claims))
 	var refs []reservation.Ref
@@ -165,11 +203,13 @@ func (g *group) attemptsOf(ctx context.Context, claims []pgstore.RecentClaim) ([
 			}
 		}
 	}
+
 	err := g.readMembers(ctx, refs, func(m reservation.Member) {
 		if m.Reservation.ReservedAtMS > 0 {
 			*byID[m.ID] = attemptOf(m)
 		}
 	})
+
 	return attempts, err
 }
 
@@ -177,7 +217,7 @@ func attemptOf(m reservation.Member) attempt {
 	return attempt{Ref: reservation.Ref{Scope: m.Scope, ID: m.ID}, userID: m.Reservation.UserID, reservedAtMS: m.Reservation.ReservedAtMS}
 }
 
-// readMembers skips reservations whose keys are damaged.
+// readMembers reads reservations from Redis in batches, and visits each one whose keys are not damaged.
 func (d *Detector) readMembers(ctx context.Context, refs []reservation.Ref, visit func(reservation.Member)) error {
 	for batch := range slices.Chunk(refs, hashBatch) {
 		for _, reply := range d.Redis.Members(ctx, batch) {
@@ -188,5 +228,6 @@ func (d *Detector) readMembers(ctx context.Context, refs []reservation.Ref, visi
 			}
 		}
 	}
+
 	return nil
 }

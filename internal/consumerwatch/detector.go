@@ -2,6 +2,15 @@
 //
 // It opens and closes release_storm, rejection_storm and all_rejected by the rules in docs/learn/protocol.md, and releases nothing: the
 // compensator's gate enforces the halts. Decisions are stored in PostgreSQL, so a restart loses none.
+//
+// The package uses these terms:
+//
+//   - A reservation is unanswered while it has neither an order nor a rejection.
+//   - It is silent if the consumer has also taken its message, and should have answered by now.
+//   - A halt is the release_storm task of one bucket. While it is open, the bucket's silent reservations are not released.
+//
+// Start with limits.go, which has the rules. measure.go and census.go read their input, halts.go opens halts, and
+// recovery.go closes them. [Detector.Review] runs all this after each early check. [Detector.Hold] opens halts before a release.
 package consumerwatch
 
 import (
@@ -39,7 +48,7 @@ type Detector struct {
 	checked map[int]checked // by consumer group
 }
 
-// buckets holds unanswered reservations.
+// buckets holds unanswered reservations, by bucket.
 type buckets map[reservation.Scope][]worker.Unanswered
 
 func (b buckets) where(keep func(reservation.Scope, worker.Unanswered) bool) buckets {
@@ -103,6 +112,7 @@ func (d *Detector) Review(ctx context.Context, seen fencer.Seen) error {
 	if err != nil {
 		return err
 	}
+
 	var errs []error
 	groups := d.groups(seen.Unanswered, evaluation.Open())
 	for _, index := range slices.Sorted(maps.Keys(groups)) {
@@ -112,10 +122,12 @@ func (d *Detector) Review(ctx context.Context, seen fencer.Seen) error {
 			g.remember(unclear)
 			err = g.closeAllRecovered(ctx, evaluation, unclear)
 		}
+
 		if err != nil {
 			errs = append(errs, fmt.Errorf("check for silent reservations: %w", err))
 		}
 	}
+
 	return errors.Join(append(errs, d.reviewRejections(ctx, evaluation))...)
 }
 

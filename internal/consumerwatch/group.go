@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// group is one check of the activities that share a consumer group.
+// group holds the state of one check of the activities that share a consumer group. It is discarded afterwards.
 type group struct {
 	*Detector
 
@@ -19,7 +19,7 @@ type group struct {
 	unanswered buckets
 	halts      map[reservation.Scope]pgstore.Task
 
-	silent buckets // those that no operator has decided; set by haltIfSilent
+	silent buckets // the silent reservations that no operator has decided; set by haltIfSilent
 	census census
 
 	// Set by readReleases.
@@ -40,16 +40,19 @@ type activity struct {
 	id string
 }
 
+// newGroup starts a check. It picks the consumer group's halts from the open tasks.
 func (d *Detector) newGroup(index int, tasks []pgstore.Task) *group {
 	g := &group{
 		Detector: d, index: index, limit: limit{d.Limit()}, unanswered: buckets{}, halts: map[reservation.Scope]pgstore.Task{},
 		scopes: map[string][]reservation.Scope{}, stock: map[reservation.Scope]redisstore.Snapshot{}, unreachable: map[reservation.Scope]error{},
 	}
+
 	for _, t := range tasks {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.HaltsByLimit() && d.GroupOf(scope.ActivityID) == index {
 			g.halts[scope] = t
 		}
 	}
+
 	return g
 }
 
@@ -63,12 +66,15 @@ func (d *Detector) groups(unanswered buckets, tasks []pgstore.Task) map[int]*gro
 		}
 		return groups[index]
 	}
+
 	for _, t := range tasks {
 		groupOf(scopeOf(t).ActivityID)
 	}
+
 	for scope, all := range unanswered {
 		groupOf(scope.ActivityID).unanswered[scope] = all
 	}
+
 	return groups
 }
 
@@ -106,12 +112,14 @@ func (g *group) registered(ctx context.Context, activityIDs []string) (scopes []
 	for _, id := range activityIDs {
 		wanted[id] = true
 	}
+
 	all, err := g.Scopes.Registered(ctx)
 	for i := range all {
 		if wanted[all[i].Scope.ActivityID] {
 			scopes = append(scopes, all[i].Scope)
 		}
 	}
+
 	return scopes, err
 }
 
@@ -128,19 +136,23 @@ func (g *group) readReleases(ctx context.Context) (err error) {
 	return err
 }
 
-// readStock reads each activity's buckets once. It leaves out unreadable ones, so that they block no others.
+// readStock reads the buckets of the activities that this check has not read yet. It leaves out unreachable, lost and
+// damaged buckets, so that they block no others.
 func (g *group) readStock(ctx context.Context, activityIDs ...string) error {
 	unread := slices.DeleteFunc(slices.Clone(activityIDs), func(id string) bool { return g.scopes[id] != nil })
 	if len(unread) == 0 {
 		return nil
 	}
+
 	scopes, err := g.registered(ctx, unread)
 	if err != nil {
 		return err
 	}
+
 	for _, id := range unread {
 		g.scopes[id] = []reservation.Scope{}
 	}
+
 	for i, snapshot := range g.Redis.Snapshots(ctx, scopes) {
 		switch s := scopes[i]; {
 		case snapshot.Err == nil && snapshot.Configured():
@@ -151,6 +163,7 @@ func (g *group) readStock(ctx context.Context, activityIDs ...string) error {
 			g.unreachable[s] = snapshot.Err
 		}
 	}
+
 	return nil
 }
 
@@ -159,6 +172,7 @@ func (g *group) readable(scope reservation.Scope) bool {
 	return read
 }
 
+// purchases counts all reservations ever made in the activity's readable buckets, including released and returned ones.
 func (a activity) purchases() (n int) {
 	for _, s := range a.scopes[a.id] {
 		n += int(a.stock[s].Purchases())

@@ -11,7 +11,7 @@ func TestWhichHaltsClose(t *testing.T) {
 		return progress{pgstore.Task{Count: buyers, Sample: make([]string, min(buyers, 20))}, answered, waiting, waiting, false}
 	}
 	onlyLaterBuyers := halt(5, 0, false)
-	onlyLaterBuyers.holds = true
+	onlyLaterBuyers.hasUnanswered = true
 	draining := halt(5, 4, true)
 	draining.draining = true
 	for name, c := range map[string]struct {

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// all_rejected fires for so many distinct buyers without an order in between, over more than so long.
+	// all_rejected fires once rejectedBuyersToFire distinct buyers are rejected, over more than rejectingFor, in one run.
+	// A run is the rejections of a SKU or an activity since its last order.
 	rejectedBuyersToFire = 100
 	rejectingFor         = time.Minute
 
@@ -33,18 +34,21 @@ type rejection struct {
 }
 
 // rejectsEverybody judges the rejections of an activity or a SKU since its last order, newest first. It returns one for each buyer,
-// or none if they are too few or too brief.
+// or none if they are too few or too brief. So 100 buyers over two minutes fire the task. The same buyers within 30 seconds do not,
+// and neither do 500 rejections of 5 buyers.
 func rejectsEverybody(rejections []rejection) (byBuyer []rejection) {
-	met := map[string]bool{}
+	seen := map[string]bool{}
 	for _, r := range rejections {
-		if !met[r.userID] {
-			met[r.userID] = true
+		if !seen[r.userID] {
+			seen[r.userID] = true
 			byBuyer = append(byBuyer, r)
 		}
 	}
+
 	if len(byBuyer) < rejectedBuyersToFire || rejections[len(rejections)-1].age-rejections[0].age <= rejectingFor {
 		return nil
 	}
+
 	return byBuyer
 }
 
@@ -76,7 +80,7 @@ func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, sin
 		return nil, err
 	}
 
-	// Where one search cannot read all runs, each pass begins with others.
+	// A search stops at maxHashesRead. Shuffling gives every SKU a chance to be read in some pass.
 	rand.Shuffle(len(skus), func(i, j int) { skus[i], skus[j] = skus[j], skus[i] }) //nolint:gosec // the order is no secret
 
 	var search claimSearch
@@ -99,6 +103,9 @@ func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, sin
 
 // runsSinceOrder returns the claims that may be each SKU's rejections since its last order, newest first. It leaves out the
 // SKUs that have too few rejections in all, which spares most sales the search for their orders.
+//
+// A claim need not name its SKU. Such claims are read once, under [pgstore.NoSKU], from the earliest start that any SKU needs.
+// Each SKU that is known to have some then gets those since its own start. Redis later shows which of them are really its own.
 func (r *rejectionReview) runsSinceOrder(ctx context.Context, skus []string, since time.Time) (map[string][]pgstore.RecentClaim, error) {
 	counts, err := r.Postgres.CountRejections(ctx, r.id, since)
 

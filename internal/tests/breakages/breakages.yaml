@@ -1296,8 +1296,8 @@
 
 - name: lift a halt for other buyers' orders
   file: internal/consumerwatch/recovery.go
-  find: "2*answered > named"
-  replace: "answered <= named"
+  find: "2*answered > reported"
+  replace: "answered <= reported"
   package: internal/daemon
   test: TestOtherBuyersOrdersLiftNoHalt
 
