@@ -58,15 +58,18 @@ func (b *Rebuilder) describeStates(ctx context.Context, p *Plan) error {
 	if err != nil {
 		return err
 	}
+
 	pauses, err := b.postgres.Registry.Pauses(ctx, registered)
 	rebuilt := setOf(p.scopes())
 	states := map[reservation.VersionID][]texts.Text{}
 	for _, bucket := range registered {
-		id, state := bucket.Scope.VersionID(), stateAfter(bucket, pauses[bucket.Scope])
+		id := bucket.Scope.VersionID()
+		state := stateAfter(bucket, pauses[bucket.Scope])
 		if rebuilt[bucket.Scope] && !slices.Contains(states[id], state) {
 			states[id] = append(states[id], state)
 		}
 	}
+
 	for _, v := range p.with(Planned) {
 		v.Detail = texts.Clauses(states[v.VersionID]...)
 		v.awaitsShop = slices.Contains(states[v.VersionID], texts.Say("rebuild.imported"))
@@ -75,6 +78,7 @@ func (b *Rebuilder) describeStates(ctx context.Context, p *Plan) error {
 			v.Detail = texts.Clauses(v.Detail, texts.Say("rebuild.orders_missing", "n", n))
 		}
 	}
+
 	return err
 }
 

@@ -23,16 +23,19 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 	if err != nil || len(quiet) == 0 {
 		return err
 	}
+
 	now, err := b.postgres.ServerTime(ctx)
 	if err != nil {
 		return err
 	}
+
 	settled := map[string][]pgstore.ClosedBucket{} // by activity
 	for _, bucket := range quiet {
 		if id := bucket.Scope.ActivityID; !now.Before(b.lastSend(bucket)) {
 			settled[id] = append(settled[id], bucket)
 		}
 	}
+
 	var drained []reservation.Scope
 	groups := map[int]worker.Group{} // by route, so that a broker that hangs costs one timeout
 	for _, id := range slices.Sorted(maps.Keys(settled)) {
@@ -40,47 +43,64 @@ func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 		if _, read := groups[route]; !read {
 			groups[route] = b.consumers.Backlog(ctx, id)
 		}
+
 		passed, err := b.passedBy(ctx, groups[route], settled[id])
 		if err != nil {
 			return err
 		}
 		drained = append(drained, passed...)
 	}
+
 	return b.postgres.Registry.NoteDrained(ctx, drained)
 }
 
-// quietBuckets records which closed buckets are quiet now, and returns the undrained ones that were so before too.
-// A failover can reopen a drained one.
+// quietBuckets records in the registry which closed buckets have become quiet (see [isQuiet]) or have stopped being so.
+// It returns the candidates for draining: those that were already quiet, still are, and are not drained yet.
 func (b *Rebuilder) quietBuckets(ctx context.Context, activityID string) (still []pgstore.ClosedBucket, _ error) {
 	buckets, err := b.postgres.Registry.ClosedBuckets(ctx, activityID)
 	if err != nil {
 		return nil, err
 	}
+
 	scopes := make([]reservation.Scope, len(buckets))
 	for i, bucket := range buckets {
 		scopes[i] = bucket.Scope
 	}
+
 	var began, ended []reservation.Scope
 	for i, snapshot := range b.redis.Snapshots(ctx, scopes) {
-		switch was, is := !buckets[i].QuietSince.IsZero(), isQuiet(snapshot); {
-		case buckets[i].Drained && (is || snapshot.Err != nil):
-		case was && is:
+		wasQuiet := !buckets[i].QuietSince.IsZero()
+		quietNow := isQuiet(snapshot)
+
+		switch {
+		case buckets[i].Drained && (quietNow || snapshot.Err != nil):
+			// It stays drained unless Redis shows it in use again, as after a failover.
+		case wasQuiet && quietNow:
 			still = append(still, buckets[i])
-		case is:
+		case quietNow:
 			began = append(began, scopes[i])
-		case was:
+		case wasQuiet:
 			ended = append(ended, scopes[i])
 		}
 	}
+
 	if err := b.postgres.Registry.NoteNotQuiet(ctx, ended); err != nil {
 		return nil, err
 	}
+
 	return still, b.postgres.Registry.NoteQuiet(ctx, began)
 }
 
 // isQuiet reports whether a bucket takes no new reservation, and has none that the daemon could send again.
 func isQuiet(s redisstore.Snapshot) bool {
-	return s.Err == nil && (!s.Configured() || s.State == lua.StateClosed && s.Pending+s.Expiry == 0)
+	if s.Err != nil {
+		return false
+	}
+
+	lost := !s.Configured()
+	closedAndDecided := s.State == lua.StateClosed && s.Pending+s.Expiry == 0
+
+	return lost || closedAndDecided
 }
 
 // lastSend is when a send that was under way as the bucket became quiet has certainly ended.
@@ -93,15 +113,18 @@ func (b *Rebuilder) passedBy(ctx context.Context, group worker.Group, buckets []
 	if unreadable(group) {
 		return nil, nil
 	}
+
 	claims, err := b.postgres.RecentAnswers(ctx, buckets[0].Scope.ActivityID, b.config.Fencer.Settle, recentClaims)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, bucket := range buckets {
 		claimed := func(c pgstore.RecentClaim) bool { return c.MayBeIn(bucket.Scope) }
 		if hasPassed(group, b.lastSend(bucket)) && !slices.ContainsFunc(claims, claimed) {
 			passed = append(passed, bucket.Scope)
 		}
 	}
+
 	return passed, nil
 }

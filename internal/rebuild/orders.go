@@ -14,6 +14,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// This file reads from PostgreSQL which reservations hold a unit in the lost buckets. Any that it missed would put a sold
+// unit on sale again. So a version is refused if one of its orders cannot be assigned to a bucket or restored.
+
 const pageSize = 500
 
 // holderKind says why a reservation holds a unit. If units run out, the earlier kinds get them.
@@ -26,7 +29,7 @@ const (
 	holderKinds
 )
 
-// holder is a reservation to restore. It is all that a rebuild keeps in memory for an order.
+// holder is a reservation that holds a unit, and must be restored. It is all that a rebuild keeps in memory for an order.
 type holder struct {
 	scope                          *reservation.Scope
 	id, userID, requestID, orderID string
@@ -35,16 +38,20 @@ type holder struct {
 
 func newHolder(scope *reservation.Scope, id string, record reservation.Record) *holder {
 	o, kind, _ := purchaseOf(record)
-	if kind == missingOrder { // the reservation id stands in for what only the order knew
+
+	// The request id, and perhaps the user id, have gone with the order. The reservation id serves as a unique placeholder.
+	if kind == missingOrder {
 		o.RequestID = id
 		if reservation.ValidateBuyerID(o.UserID) != nil {
 			o.UserID = id
 		}
 	}
+
 	return &holder{scope: scope, id: id, userID: o.UserID, requestID: o.RequestID, orderID: o.OrderID, createdAt: o.CreatedAt}
 }
 
-// request takes a unit, even if the order was cancelled meanwhile: reselling returns that as usual.
+// request marks the order as active, so that the restore takes a unit for every kind of holder. If an order has been
+// cancelled since it was read, reselling returns its unit as usual.
 func (h *holder) request() reservation.RestoreRequest {
 	return reservation.RestoreRequest{
 		Ref:   reservation.Ref{Scope: *h.scope, ID: h.id},
@@ -52,16 +59,20 @@ func (h *holder) request() reservation.RestoreRequest {
 	}
 }
 
-// purchaseOf returns an order as it was reserved, and why it holds a unit.
+// purchaseOf returns an order as it was reserved, before any edit, and why it holds a unit. ordered is false if the
+// reservation has neither an order nor an ORDER claim.
 func purchaseOf(record reservation.Record) (_ reservation.Order, _ holderKind, ordered bool) {
-	o, claim := purchase.Of(record), record.Claim
+	o := purchase.Of(record)
+	claim := record.Claim
+
 	switch {
 	case len(record.Orders) > 0 && (o.Active || !o.StatusKnown):
 		return o, activeOrder, true
 	case len(record.Orders) > 0:
 		return o, cancelledOrder, true
 	case claim != nil && claim.Outcome == reservation.OutcomeOrder:
-		o.OrderID, o.CreatedAt = claim.OrderID, claim.ClaimedAt
+		o.OrderID = claim.OrderID
+		o.CreatedAt = claim.ClaimedAt
 		return o, missingOrder, true
 	default:
 		return reservation.Order{Version: -1, Bucket: -1}, missingOrder, false
@@ -89,24 +100,27 @@ type skuOrders struct {
 	unnamed  map[string]pgstore.OrderPlace // see [pgstore.SoldReservations]
 }
 
+// readOrders fills in the holders of the planned versions. It lists the sold reservations from one snapshot, and then
+// reads their details, several SKUs at a time.
 func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 	planned := map[string]map[int64]*Version{}
-	numbers := map[string][]int64{}
+	versionNumbers := map[string][]int64{}
 	since := time.Now()
 	for _, v := range p.with(Planned) {
 		if planned[v.SKUID] == nil {
 			planned[v.SKUID] = map[int64]*Version{}
 		}
 		planned[v.SKUID][v.Version] = v
-		numbers[v.SKUID] = append(numbers[v.SKUID], v.Version)
+		versionNumbers[v.SKUID] = append(versionNumbers[v.SKUID], v.Version)
 		since = slices.MinFunc([]time.Time{since, v.buckets[0].ClaimsSince()}, time.Time.Compare)
 	}
+
 	skus, err := b.postgres.Registry.SKUs(ctx, p.ActivityID, "")
 	if err != nil {
 		return err
 	}
 
-	sold, err := b.postgres.SoldReservations(ctx, p.ActivityID, numbers, since)
+	sold, err := b.postgres.SoldReservations(ctx, p.ActivityID, versionNumbers, since)
 	if err != nil {
 		return err
 	}
@@ -132,8 +146,10 @@ func (b *Rebuilder) readOrders(ctx context.Context, p *Plan) error {
 	return b.refuseHiddenOrders(ctx, p, since, sold.WithoutOrder)
 }
 
-// refuseHiddenOrders stops the rebuild for an order that the view hides, unless its claim names its activity and SKU
-// or it was read before it was hidden. Any of the units that would go on sale may be its own.
+// refuseHiddenOrders looks for orders that exist in an order table but that the order view hides, as after a soft delete.
+//
+// Such an order is accounted for if its claim names its activity and SKU (placed lists those, by SKU), or if it was read
+// before it was hidden. Any other could own a unit of any version, so all planned versions are refused.
 func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.Time, placed map[string][]string) error {
 	ids, err := b.postgres.ClaimsOutsideView(ctx, reservation.Selection{ActivityID: p.ActivityID}, since)
 	if err != nil || len(ids) == 0 {
@@ -146,6 +162,7 @@ func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.
 			delete(unplaced, id)
 		}
 	}
+
 	for _, v := range p.Versions {
 		for _, h := range slices.Concat(v.holders[:]...) {
 			delete(unplaced, h.id)
@@ -158,11 +175,12 @@ func (b *Rebuilder) refuseHiddenOrders(ctx context.Context, p *Plan, since time.
 			v.stop(Refused, hidden[0].Refusal())
 		}
 	}
+
 	return err
 }
 
-// read takes the SKU's sold reservations. Each is judged by its claim and orders together, so it keeps its unit if its
-// order has been archived since it was listed.
+// read adds the SKU's sold reservations to their versions. Each is judged by its claim and orders together, so it keeps
+// its unit if its order has been archived since it was listed.
 func (s skuOrders) read(ctx context.Context, ids []string) error {
 	sku := s.reading.SKU
 	for _, v := range s.versions {
@@ -170,26 +188,32 @@ func (s skuOrders) read(ctx context.Context, ids []string) error {
 			s.reading.Add(&stockcount.ScopeReading{Scope: scope})
 		}
 	}
+
+	// An edited order may now name another SKU, but its unit still comes from this one.
 	for _, accepted := range sku.Accepted {
 		if accepted.IsEdit() {
 			ids = append(ids, accepted.Subject)
 		}
 	}
+
 	slices.Sort(ids)
 	for page := range slices.Chunk(slices.Compact(ids), pageSize) {
 		if err := s.readPage(ctx, page); err != nil {
 			return err
 		}
 	}
+
 	for _, bucket := range s.reading.Scopes {
 		if u := bucket.Unplaced; u.Orders > 0 {
 			s.versions[bucket.Scope.Version].stop(Refused,
 				texts.Say("rebuild.no_version", "n", u.Orders, "example", u.Example, "activity", sku.ActivityID, "sku", sku.SKUID))
 		}
 	}
+
 	return nil
 }
 
+// readPage finds the bucket of each reservation, and adds it to that version's holders.
 func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 	records, err := s.postgres.Records(ctx, ids)
 	if err != nil {
@@ -202,30 +226,40 @@ func (s skuOrders) readPage(ctx context.Context, ids []string) error {
 	if err := s.allocator.Counter().FindVersions(ctx, s.reading, orders); err != nil {
 		return err
 	}
-	var lost []stockcount.MemberQuery
+
+	var mustBeGone []stockcount.MemberQuery
 	for _, o := range orders {
-		owner, placed := s.reading.OwnerOf(o)
-		_, kind, _ := purchaseOf(records[o.ReservationID])
-		if kind == cancelledOrder && owner != nil {
-			v := s.versions[owner.Scope.Version]
-			v.cancelled = append(v.cancelled, reservation.Ref{Scope: owner.Scope, ID: o.ReservationID})
+		record := records[o.ReservationID]
+		bucket, versionKnown := s.reading.OwnerOf(o) // nil unless that bucket is being rebuilt
+		_, kind, _ := purchaseOf(record)
+
+		// Every cancelled order gets its request result back. With reselling on, it gets no unit.
+		if kind == cancelledOrder && bucket != nil {
+			v := s.versions[bucket.Scope.Version]
+			v.cancelled = append(v.cancelled, reservation.Ref{Scope: bucket.Scope, ID: o.ReservationID})
 		}
+
 		if kind == cancelledOrder && s.config.Returns.Enabled {
 			continue
 		}
-		if !placed {
+
+		if !versionKnown { // this refuses every version that the order may belong to
 			s.reading.NoteUnplaced(o, s.unplacedIn)
 		}
-		if owner == nil {
+		if bucket == nil {
 			continue
 		}
-		v := s.versions[owner.Scope.Version]
-		v.add(newHolder(&owner.Scope, o.ReservationID, records[o.ReservationID]), records[o.ReservationID])
-		if slices.Contains(v.lost, owner.Scope) && !s.DiscardKeys {
-			lost = append(lost, stockcount.MemberQuery{Ref: reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
+
+		v := s.versions[bucket.Scope.Version]
+		v.addHolder(newHolder(&bucket.Scope, o.ReservationID, record), record)
+
+		if slices.Contains(v.lost, bucket.Scope) && !s.DiscardKeys {
+			ref := reservation.Ref{Scope: bucket.Scope, ID: o.ReservationID}
+			mustBeGone = append(mustBeGone, stockcount.MemberQuery{Ref: ref, UserID: o.UserID, RequestID: o.RequestID})
 		}
 	}
-	return s.refuseSurvivors(ctx, lost)
+
+	return s.refuseSurvivors(ctx, mustBeGone)
 }
 
 // placeArchived completes the claims of the orders that have left the view since they were listed.
@@ -253,12 +287,14 @@ func (s skuOrders) ordersOf(ids []string, records map[string]reservation.Record)
 		if !ordered || !ours || reservation.ValidateID(id) != nil {
 			continue
 		}
+
 		order := stockcount.Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Version: o.Version, Bucket: o.Bucket}
 		if claim := records[id].Claim; claim != nil {
 			order.ClaimedAt = claim.ClaimedAt
 		}
 		orders = append(orders, order)
 	}
+
 	return orders
 }
 
@@ -269,13 +305,15 @@ func (s skuOrders) unplacedIn(scope reservation.Scope) *stockcount.Unplaced {
 	return nil
 }
 
-func (v *Version) add(h *holder, record reservation.Record) {
+// addHolder counts the holder's unit, and refuses the version if its order lacks a column that the restore needs.
+func (v *Version) addHolder(h *holder, record reservation.Record) {
 	_, kind, _ := purchaseOf(record)
 	v.holders[kind] = append(v.holders[kind], h)
 	v.Left = max(v.Left-1, 0)
 	if kind == activeOrder {
 		v.Sold++
 	}
+
 	for _, o := range record.Orders {
 		if column := missingColumn(o); column != "" && v.Outcome == Planned {
 			v.stop(Refused, texts.Say("rebuild.no_column", "example", h.id, "column", column))
@@ -283,11 +321,13 @@ func (v *Version) add(h *holder, record reservation.Record) {
 	}
 }
 
-// refuseSurvivors finds reservations that have outlived their bucket's stock. restore.lua would take no unit for them.
+// refuseSurvivors refuses a version if a reservation of a lost bucket still has its hash, user key or request result.
+// restore.lua takes those as proof that the unit is already deducted, so the new stock would offer it again.
 func (s skuOrders) refuseSurvivors(ctx context.Context, queries []stockcount.MemberQuery) error {
 	if found, err := s.redis.AnyMemberKey(ctx, queries); err != nil || !found {
 		return err
 	}
+
 	for i, state := range s.redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return state.Err
@@ -296,5 +336,6 @@ func (s skuOrders) refuseSurvivors(ctx context.Context, queries []stockcount.Mem
 			s.versions[scope.Version].stop(Refused, s.partlyLostText(scope))
 		}
 	}
+
 	return nil
 }

@@ -22,7 +22,8 @@ type Overrides struct {
 	DiscardKeys bool
 }
 
-// command approves an activity's rebuild with these overrides. Advice keeps those in force, or two refusals would take turns.
+// command returns the command line that approves an activity's rebuild with these overrides. Advice must repeat the
+// overrides already given, or following it would bring back the previous refusal.
 func (o Overrides) command(activityID string) string {
 	command := texts.RebuildCommand(activityID)
 	if o.DiscardKeys {
@@ -34,52 +35,64 @@ func (o Overrides) command(activityID string) string {
 	return command
 }
 
-// applyOverrides comes after the wait, in which the consumer may still need the surviving keys.
+// applyOverrides audits the overrides in use, and deletes the surviving keys if asked to. It runs after the wait,
+// during which the consumer may still need those keys.
 func (r *run) applyOverrides(ctx context.Context) error {
 	if r.ignoredLag > 0 {
 		if err := r.auditLost(ctx, "rebuild_backlog_ignored", map[string]any{"backlog": r.ignoredLag}); err != nil {
 			return err
 		}
 	}
+
 	if !r.DiscardKeys || len(r.plan.lost()) == 0 {
 		return nil
 	}
+
 	if err := r.auditLost(ctx, "rebuild_keys_discarded", nil); err != nil {
 		return err
 	}
+
 	if err := r.discardKeys(ctx); err != nil {
 		return fmt.Errorf("delete the surviving keys: %w", err)
 	}
+
 	return nil
 }
 
-// discardKeys also works where SCAN is forbidden, as for the Redis user of release 0.1.0.
+// discardKeys deletes the lost buckets' surviving keys. If SCAN is forbidden, as for the Redis user of release 0.1.0,
+// it derives their names from the orders and transfers in PostgreSQL.
 func (r *run) discardKeys(ctx context.Context) error {
 	if err := r.redis.DiscardKeys(ctx, r.plan.lost()); !errors.Is(err, redisstore.ErrNoScan) {
 		return err
 	}
+
 	books, err := r.readBooks(ctx, r.plan)
 	if err != nil {
 		return err
 	}
+
 	for _, v := range r.plan.with(Planned) {
 		if len(v.lost) == 0 {
 			continue
 		}
+
 		buyers, err := r.everOrdered(ctx, v)
 		if err != nil {
 			return err
 		}
+
 		for _, scope := range v.lost {
 			if err := r.redis.DiscardNamedKeys(ctx, scope, keyIDs(scope, buyers, books[v.VersionID])); err != nil {
 				return err
 			}
 		}
 	}
+
 	return nil
 }
 
-// everOrdered adds the orders that hold no unit to a version's holders. A negative bucket is unknown.
+// everOrdered returns the version's holders and its cancelled orders, since both may have left keys.
+// A cancelled order's bucket is negative if it is unknown.
 func (r *run) everOrdered(ctx context.Context, v *Version) ([]*holder, error) {
 	ids, err := r.postgres.OrderedReservations(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
 	if err != nil {
@@ -100,25 +113,30 @@ func (r *run) everOrdered(ctx context.Context, v *Version) ([]*holder, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		for _, id := range page {
 			if o, kind, _ := purchaseOf(records[id]); kind == cancelledOrder || wasCancelled[id] {
 				all = append(all, newHolder(new(v.Scope(o.Bucket)), id, records[id]))
 			}
 		}
 	}
+
 	return all, nil
 }
 
-// keyIDs lists what PostgreSQL knows of a bucket's keys.
+// keyIDs lists the ids that a bucket's keys may be named after. A buyer whose bucket is unknown counts for every bucket.
 func keyIDs(scope reservation.Scope, buyers []*holder, books transfer.Books) (ids redisstore.KeyIDs) {
 	for _, h := range buyers {
 		if purchase.KnownOr(h.scope.Bucket, scope.Bucket) == scope.Bucket {
-			ids.Reservations, ids.Users = append(ids.Reservations, h.id), append(ids.Users, h.userID)
+			ids.Reservations = append(ids.Reservations, h.id)
+			ids.Users = append(ids.Users, h.userID)
 		}
 	}
+
 	for _, t := range books.Version.Transfers {
 		ids.Transfers = append(ids.Transfers, t.ID)
 	}
+
 	return ids
 }
 

@@ -38,10 +38,10 @@ type Plan struct {
 type Version struct {
 	reservation.VersionID
 
-	Scopes  []reservation.Scope
-	Units   int64
-	Sold    int64
-	Left    int64 // available; an estimate until the verification
+	Scopes  []reservation.Scope // the buckets to rebuild
+	Units   int64               // their stock, after transfers and stock adjustments
+	Sold    int64               // their active orders
+	Left    int64               // available; an estimate until the verification
 	Outcome Outcome
 	Detail  texts.Text // what happens to the sale, or why nothing does
 
@@ -55,7 +55,7 @@ type Version struct {
 	restocks   texts.Text // what becomes of the cancelled orders of an imported sale
 }
 
-// Withheld counts the units that stay off sale for cancelled or missing orders.
+// Withheld counts the units that stay off sale for cancelled or missing orders: 5 of 100 units, if 60 are sold and 35 are left.
 func (v *Version) Withheld() int64 { return max(v.Units-v.Sold-v.Left, 0) }
 
 // unfinished reports whether an earlier attempt has begun to rebuild it.
@@ -63,10 +63,11 @@ func (v *Version) unfinished() bool {
 	return slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool { return b.Rebuilding })
 }
 
-// stop keeps the first reason.
+// stop takes the version out of the remaining steps, which work only on [Planned] versions. The first reason is kept.
 func (v *Version) stop(outcome Outcome, why texts.Text) {
 	if v.Outcome == Planned {
-		v.Outcome, v.Detail = outcome, why
+		v.Outcome = outcome
+		v.Detail = why
 	}
 }
 
@@ -79,6 +80,7 @@ func (p *Plan) Buckets() int { return len(p.scopes()) }
 // Complete reports whether every version was rebuilt and verified.
 func (p *Plan) Complete() bool { return len(p.with(Rebuilt)) == len(p.Versions) }
 
+// with returns the versions that have one of the outcomes.
 func (p *Plan) with(outcomes ...Outcome) []*Version {
 	return slices.DeleteFunc(slices.Clone(p.Versions), func(v *Version) bool { return !slices.Contains(outcomes, v.Outcome) })
 }
@@ -128,8 +130,10 @@ func (b *Rebuilder) PreviewLocked(ctx context.Context, activityID string) (*Plan
 	return b.Preview(ctx, activityID)
 }
 
-// planWait finds the buckets to wait for. It reads the orders only if an unfinished rebuild could continue at once,
-// which must not wait for a lost version that its orders refuse.
+// planWait returns a plan that says which lost buckets to wait for. It usually skips the orders, which are read after the wait.
+//
+// The exception is an unfinished rebuild beside lost buckets. If their orders refuse those buckets anyway, the unfinished
+// rebuild can continue without any wait.
 func (b *Rebuilder) planWait(ctx context.Context, activityID string) (*Plan, error) {
 	p, err := b.findLost(ctx, activityID)
 	if err != nil || len(p.lost()) == 0 || !slices.ContainsFunc(p.with(Planned), (*Version).unfinished) {
@@ -141,35 +145,45 @@ func (b *Rebuilder) planWait(ctx context.Context, activityID string) (*Plan, err
 // withoutOrders frees the memory that grows with the orders. Callers keep a plan, but need only its numbers.
 func (p *Plan) withoutOrders() *Plan {
 	for _, v := range p.Versions {
-		v.holders, v.cancelled = [holderKinds][]*holder{}, nil
+		v.holders = [holderKinds][]*holder{}
+		v.cancelled = nil
 	}
 	return p
 }
 
+// readPlan finds the lost buckets and reads all that is needed to rebuild them. Each step may refuse a version.
 func (b *Rebuilder) readPlan(ctx context.Context, activityID string) (*Plan, error) {
 	p, err := b.findLost(ctx, activityID)
 	if err != nil || !p.Approvable() {
 		return p, err
 	}
+
 	for _, read := range []func(context.Context, *Plan) error{b.readUnits, b.readOrders, b.readRestocks, b.describeStates} {
 		if err := read(ctx, p); err != nil {
 			return nil, err
 		}
 	}
+
 	return p, nil
 }
 
+// findLost returns a plan with the versions that need a rebuild, but without their units and orders.
 func (b *Rebuilder) findLost(ctx context.Context, activityID string) (*Plan, error) {
 	if err := reservation.ValidateSaleID(activityID); err != nil {
 		return nil, fmt.Errorf("activity: %w", err)
 	}
+
 	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID}, Live: true})
 	if err != nil {
 		return nil, err
 	}
+
 	p := &Plan{ActivityID: activityID, Redis: redisAddress(b.config.Redis), Postgres: postgresAddress(b.config.Postgres)}
 	snapshots := b.redis.Snapshots(ctx, pgstore.ScopesOf(registered))
-	for first, end := 0, 1; end <= len(registered); end++ {
+
+	// The buckets of a version are adjacent, so registered[first:end] is one version wherever the next bucket has another.
+	first := 0
+	for end := 1; end <= len(registered); end++ {
 		if end < len(registered) && registered[end].Scope.VersionID() == registered[first].Scope.VersionID() {
 			continue
 		}
@@ -178,34 +192,42 @@ func (b *Rebuilder) findLost(ctx context.Context, activityID string) (*Plan, err
 		}
 		first = end
 	}
+
 	return p, nil
 }
 
-// lostVersion is nil if no open bucket needs a rebuild. An unreachable one may need it.
+// lostVersion plans the rebuild of one version. It returns nil if every bucket is intact or closed. An unreachable bucket
+// may be lost, so its version is listed, and refused.
 func (b *Rebuilder) lostVersion(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) *Version {
 	v := &Version{VersionID: buckets[0].Scope.VersionID(), buckets: buckets}
 	needed := false
 	for i, bucket := range buckets {
 		snapshot := snapshots[i]
+
+		// A bucket that was never confirmed in Redis is unopened, not lost.
 		lost := snapshot.Err == nil && !snapshot.Configured() && !bucket.ConfirmedAt.IsZero()
 		if lost {
 			v.lost = append(v.lost, bucket.Scope)
 		}
+
 		if lost || bucket.Rebuilding || snapshot.Unreachable() {
 			v.Scopes = append(v.Scopes, bucket.Scope)
 			needed = needed || bucket.State != reservation.ScopeClosed
 		}
+
 		if why := b.obstacle(bucket, snapshot); !why.IsZero() {
 			v.stop(Refused, why)
 		}
 	}
+
 	if !needed {
 		return nil
 	}
+
 	return v
 }
 
-// obstacle says why a bucket prevents the rebuild of its version.
+// obstacle says why a bucket prevents the rebuild of its version, or returns the zero text.
 func (b *Rebuilder) obstacle(bucket pgstore.RegisteredScope, s redisstore.Snapshot) texts.Text {
 	switch condition := stores.ConditionOf(bucket, s); {
 	case s.Err != nil:
@@ -218,50 +240,68 @@ func (b *Rebuilder) obstacle(bucket pgstore.RegisteredScope, s redisstore.Snapsh
 		return heldText(bucket.Scope)
 	case b.DiscardKeys:
 		return texts.Text{}
-	case !s.Configured() && (s.State != "" || max(s.RetentionUntilMS, s.Initial, s.Available, s.Reserved) != lua.Missing || s.Pending+s.Expiry > 0):
+	case !s.Configured() && hasSurvivingKeys(s):
 		return b.partlyLostText(bucket.Scope)
 	default:
 		return texts.Text{}
 	}
 }
 
-// readUnits works out what the journal gives each bucket.
+// hasSurvivingKeys reports whether Redis still has any part of a bucket's meta hash, stock or indexes.
+func hasSurvivingKeys(s redisstore.Snapshot) bool {
+	hasNumber := max(s.RetentionUntilMS, s.Initial, s.Available, s.Reserved) != lua.Missing
+	hasIndexEntry := s.Pending+s.Expiry > 0
+
+	return s.State != "" || hasNumber || hasIndexEntry
+}
+
+// readUnits computes the stock that each version's rebuilt buckets will have. For example, a bucket that was registered
+// with 50 units, received 30 and gave away 10 has 70. All of them count as left until the orders are read.
 func (b *Rebuilder) readUnits(ctx context.Context, p *Plan) error {
 	all, err := b.readBooks(ctx, p)
 	if err != nil {
 		return err
 	}
+
 	for _, v := range p.with(Planned) {
 		books, live := all[v.VersionID]
 		if !live {
 			v.stop(Refused, texts.Say("rebuild.expired"))
 			continue
 		}
+
 		b.checkMarkers(v, books)
 		for _, bucket := range v.buckets {
 			if slices.Contains(v.Scopes, bucket.Scope) {
 				v.Units += bucket.Initial
 			}
 		}
-		for _, leg := range v.legs(books, transfer.LegIn, nil) {
+
+		for _, leg := range v.legsToReplay(books, transfer.LegIn, nil) {
 			v.Units += leg.Target
 		}
-		for _, leg := range v.legs(books, transfer.LegOut, nil) {
+
+		for _, leg := range v.legsToReplay(books, transfer.LegOut, nil) {
 			v.Units -= leg.Target
 		}
 		v.Left = v.Units
 	}
+
 	return nil
 }
 
-// checkMarkers refuses a lost bucket that still has a marker: its transfer could not be replayed.
+// checkMarkers refuses a version if a lost bucket still has a transfer marker. The replay would take that leg as done,
+// and move no units.
 func (b *Rebuilder) checkMarkers(v *Version, books transfer.Books) {
-	if err := unread(books); err != nil {
+	if err := bucketReadError(books); err != nil {
 		v.stop(Refused, texts.Say("rebuild.unreadable", "error", err))
 	}
+
 	for _, scope := range v.lost {
 		for _, marker := range books.Buckets[scope.Bucket].Markers {
-			if marker.UpdatedAtMS > 0 && !b.DiscardKeys { // the books invent those of an abandoned bucket, without a time
+			// For an abandoned bucket, the books contain derived markers, which have no time.
+			inRedis := marker.UpdatedAtMS > 0
+			if inRedis && !b.DiscardKeys {
 				v.stop(Refused, b.partlyLostText(scope))
 			}
 		}

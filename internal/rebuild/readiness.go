@@ -27,23 +27,28 @@ func SampleOrders(ctx context.Context, store *pgstore.Store) (r Readiness, _ err
 	if err != nil || len(ids) == 0 {
 		return r, err
 	}
+
 	records, err := store.Records(ctx, ids)
 	if err != nil {
 		return r, err
 	}
+
 	several, err := skusWithSeveralVersions(ctx, store)
 	for _, id := range ids {
 		if len(records[id].Orders) == 0 {
 			continue
 		}
+
 		r.Sampled++
 		if column := missingColumn(records[id].Orders[0]); column != "" {
 			r.note(column, id)
 		}
+
 		if o, _, _ := purchaseOf(records[id]); o.Version < 0 && several[[2]string{o.ActivityID, o.SKUID}] {
 			r.note("activity_version", id)
 		}
 	}
+
 	return r, err
 }
 
@@ -55,6 +60,8 @@ func (r *Readiness) note(column, id string) {
 	r.Gaps = append(r.Gaps, Gap{column, 1, id})
 }
 
+// skusWithSeveralVersions says, by activity and SKU, whether there is more than one live version. Listing only bucket 0
+// gives one row per version.
 func skusWithSeveralVersions(ctx context.Context, store *pgstore.Store) (map[[2]string]bool, error) {
 	live, err := store.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{Bucket: new(int64)}, Live: true})
 	several := map[[2]string]bool{}

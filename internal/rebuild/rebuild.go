@@ -3,6 +3,9 @@
 // New keys look like a replica that has missed every purchase. They answer SYSTEM_BUSY until the transfers are
 // replayed, the orders are restored and a deep reconciliation agrees. Every step is idempotent, so running it again
 // continues an interrupted rebuild. internal/tests/model has the protocol.
+//
+// Start with [Rebuilder.Run]. plan.go, orders.go and restock.go decide what to rebuild. The steps follow in wait.go,
+// transfers.go, restore.go, verify.go and reopen.go.
 package rebuild
 
 import (
@@ -117,9 +120,9 @@ type run struct {
 	plan              *Plan
 	keeper            *allocator.Keeper
 
-	moved      []string // see [pgstore.Registry.BeginRebuild]
-	restored   int      // holders, for the progress
-	ignoredLag int64
+	moved      []string // transfers that had moved units when the rebuild began; see [Version.legsToReplay]
+	restored   int      // holders processed so far, for the progress report
+	ignoredLag int64    // the backlog that [Overrides].IgnoreBacklog has skipped, for the audit trail
 }
 
 // Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
@@ -129,34 +132,42 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	if err := b.postgres.MayChange(ctx); err != nil {
 		return nil, err
 	}
+
 	unlock, err := b.postgres.LockRebuild(ctx, activityID)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
+
 	r := &run{Rebuilder: b, id: reconcile.NewRunID(), actor: actor, reason: reason, keeper: b.allocator.As(actor)}
 	if r.plan, err = b.planWait(ctx, activityID); err != nil || !r.plan.Approvable() {
 		return r.plan, err
 	}
+
 	if err := r.mayStart(ctx); err != nil {
 		return nil, err
 	}
+
 	if err := r.awaitConsumer(ctx); err != nil {
 		return nil, err
 	}
+
 	if err := b.NoteDrained(ctx, activityID); err != nil {
 		return nil, err
 	}
+
 	if err := r.write(ctx); err != nil {
 		if _, refused := errors.AsType[*RefusedError](err); !refused {
 			err = fmt.Errorf("%w. The rebuild is unfinished: continue it with `%s`", cmp.Or(context.Cause(ctx), err), b.command(activityID))
 		}
 		return nil, err
 	}
+
 	return r.plan.withoutOrders(), nil
 }
 
-// mayStart also consults the authority records of other sales, because the lost buckets have none.
+// mayStart fails unless this PostgreSQL is authoritative. The lost buckets no longer record which server they belong to,
+// so the records of other sales are checked too.
 func (r *run) mayStart(ctx context.Context) error {
 	if err := r.authority.Verify(ctx); err != nil {
 		return err
@@ -164,6 +175,7 @@ func (r *run) mayStart(ctx context.Context) error {
 	return r.authority.MayMoveStock(ctx, r.plan.scopes())
 }
 
+// write runs all steps after the wait. It holds the activity's repair lock, so that no other repair interferes.
 func (r *run) write(ctx context.Context) error {
 	r.report(RecordStart, texts.Text{})
 	unlock, err := r.postgres.AwaitRepairLock(ctx, r.plan.ActivityID)
@@ -171,19 +183,24 @@ func (r *run) write(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
+
 	if err := r.replan(ctx); err != nil || !r.plan.Approvable() {
 		return err
 	}
+
 	if err := r.openTasks(ctx); err != nil {
 		return err
 	}
+
 	if err := r.applyOverrides(ctx); err != nil {
 		return err
 	}
+
 	if r.moved, err = r.postgres.Registry.BeginRebuild(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
 		return err
 	}
-	for _, step := range []struct {
+
+	steps := []struct {
 		name Step
 		run  func(context.Context) error
 	}{
@@ -192,7 +209,9 @@ func (r *run) write(ctx context.Context) error {
 		{RestoreOrders, r.restoreOrders},
 		{Verify, r.verify},
 		{Reopen, r.reopen},
-	} {
+	}
+
+	for _, step := range steps {
 		r.report(step.name, texts.Text{})
 		if err := r.mayWrite(ctx); err != nil {
 			return err
@@ -201,20 +220,24 @@ func (r *run) write(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
-// replan reads the orders, including those of the queued buyers. The wait does not cover a bucket that was lost meanwhile.
+// replan reads the full plan, which now includes the orders created during the wait. It refuses the rebuild if another
+// bucket was lost meanwhile, because nobody has waited for that bucket's queued buyers.
 func (r *run) replan(ctx context.Context) (err error) {
 	awaited := setOf(r.plan.lost())
 	if r.plan, err = r.readPlan(ctx, r.plan.ActivityID); err != nil {
 		return err
 	}
+
 	for _, scope := range r.plan.lost() {
 		if !awaited[scope] {
 			return &RefusedError{texts.Say("rebuild.lost_meanwhile", "scope", scope)}
 		}
 	}
+
 	return r.mayStart(ctx)
 }
 

@@ -10,14 +10,17 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// readRestocks drops the cancelled orders that hold no unit. The shop of an imported sale may have restocked them in
-// Redis itself, and will not do so again. Only its stock view can show that.
+// readRestocks decides which cancelled orders keep a unit while reselling is off, and removes the others from the holders.
+//
+// They normally all do, up to one unit per buyer. But the shop of an imported sale may have put their units back on sale in
+// Redis itself, and will not do so a second time. Only its stock view can show that.
 func (b *Rebuilder) readRestocks(ctx context.Context, p *Plan) error {
 	for _, v := range p.with(Planned) {
 		cancelled := len(v.holders[cancelledOrder])
 		if cancelled == 0 {
 			continue
 		}
+
 		v.dropRepeatBuyers()
 		if v.buckets[0].Imported {
 			visible, err := b.dropRestocked(ctx, v)
@@ -28,6 +31,7 @@ func (b *Rebuilder) readRestocks(ctx context.Context, p *Plan) error {
 		}
 		v.Left = max(v.Units-v.held(activeOrder, missingOrder, cancelledOrder), 0)
 	}
+
 	return nil
 }
 
@@ -38,6 +42,7 @@ func restocksText(cancelled, kept int, visible bool) texts.Text {
 	return texts.Say("rebuild.restocks", "restocked", cancelled-kept, "kept", kept)
 }
 
+// held counts the units that holders of these kinds need.
 func (v *Version) held(kinds ...holderKind) (units int64) {
 	for _, kind := range kinds {
 		units += int64(len(v.holders[kind]))
@@ -45,7 +50,8 @@ func (v *Version) held(kinds ...holderKind) (units int64) {
 	return units
 }
 
-// dropRepeatBuyers keeps one unit for each buyer, who could buy again only because the earlier unit was released.
+// dropRepeatBuyers removes the cancelled orders of buyers who hold another unit. A buyer can hold only one, so the
+// second purchase proves that the first unit was returned.
 func (v *Version) dropRepeatBuyers() {
 	holding := map[string]bool{}
 	for _, h := range slices.Concat(v.holders[activeOrder], v.holders[missingOrder]) {
@@ -58,23 +64,37 @@ func (v *Version) dropRepeatBuyers() {
 	})
 }
 
-// dropRestocked reads the surviving buckets before the shop's row, so that a sale in between frees no unit.
+// dropRestocked keeps only as many cancelled orders as the shop's stock row still counts as sold. Without such a row,
+// visible is false and all are kept.
+//
+// For example, a version of 100 units has 60 active and 10 cancelled orders, and the row shows 64 of 100 sold. The shop has
+// restocked 6, so 64 - 60 = 4 cancelled orders keep a unit, and 36 units go on sale.
 func (b *Rebuilder) dropRestocked(ctx context.Context, v *Version) (visible bool, _ error) {
-	units, held := v.Units, v.held(activeOrder, missingOrder)
+	units := v.Units
+	held := v.held(activeOrder, missingOrder)
+
+	// The row covers the whole version, so add the surviving buckets. Read them before the row: an order that is created
+	// in between then keeps one unit too many off sale, instead of freeing one.
 	survivors := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), func(s reservation.Scope) bool { return slices.Contains(v.Scopes, s) })
 	for _, s := range b.redis.Snapshots(ctx, survivors) {
 		if s.Err != nil {
 			return false, s.Err
 		}
 		if s.Configured() {
-			units, held = units+s.Initial, held+max(s.Reserved-s.Expiry, 0)
+			ordered := max(s.Reserved-s.Expiry, 0) // reserved units, minus those of undecided reservations
+			units += s.Initial
+			held += ordered
 		}
 	}
+
 	stock, err := b.postgres.ShopStock(ctx, v.VersionID)
 	if err != nil || !stock.Visible {
 		return false, err
 	}
+
 	holding := ledger.Row{Total: stock.Total, Sold: stock.Sold}.HeldByCancelled(units, held)
-	v.holders[cancelledOrder] = v.holders[cancelledOrder][:min(holding, v.held(cancelledOrder))]
+	kept := min(holding, v.held(cancelledOrder))
+	v.holders[cancelledOrder] = v.holders[cancelledOrder][:kept]
+
 	return true, nil
 }

@@ -23,50 +23,62 @@ const pageLimit = 30 * time.Second
 // the audit entries of every page under way.
 const restoreLanes = 2
 
-// restoreOrders works page by page. A deep repair would keep a finding in memory for every order, and wait to confirm
-// that each is lost. It is needed only to fetch units from other buckets.
+// restoreOrders recreates the holders' reservations, each of which takes a unit. Active orders come first, so that the
+// other kinds get only the units that remain.
+//
+// A deep repair could restore the orders too, but would keep a finding in memory for each, and wait to confirm it.
+// It is used only if a bucket runs out, because it can fetch units from other buckets.
 func (r *run) restoreOrders(ctx context.Context) error {
-	waiting, err := r.restoreAll(ctx, activeOrder)
+	withoutUnit, err := r.restoreAll(ctx, activeOrder)
 	if err != nil {
 		return err
 	}
+
 	if err := r.finishTransfers(ctx); err != nil {
 		return err
 	}
-	if len(waiting) > 0 {
+
+	if len(withoutUnit) > 0 {
 		if _, err := r.repair(ctx, r.plan.with(Planned)); err != nil {
 			return err
 		}
 	}
+
 	if _, err := r.restoreAll(ctx, missingOrder); err != nil {
 		return err
 	}
+
 	if _, err := r.restoreAll(ctx, cancelledOrder); err != nil {
 		return err
 	}
-	refs := waiting
+
+	refs := withoutUnit
 	for _, v := range r.plan.with(Planned) {
 		refs = append(refs, v.cancelled...)
 	}
+
 	for page := range slices.Chunk(refs, pageSize) {
 		if err := r.restoreResults(ctx, page); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
-// restoreResults covers the orders that have got no unit, and so no record. Without a request result, a retry of theirs
-// would be refused permanently, or take a unit as a new request.
+// restoreResults recreates the request results of orders that may have got no unit, and so no reservation. Without a request
+// result, the buyer's retry would be refused permanently, or take a unit as a new request.
 func (r *run) restoreResults(ctx context.Context, refs []reservation.Ref) error {
 	ids := make([]string, len(refs))
 	for i, ref := range refs {
 		ids[i] = ref.ID
 	}
+
 	records, err := r.postgres.Records(ctx, ids)
 	if err != nil {
 		return err
 	}
+
 	var requests []reservation.RestoreRequest
 	for _, ref := range refs {
 		if o, kind, ordered := purchaseOf(records[ref.ID]); ordered && missingColumn(o) == "" {
@@ -74,49 +86,59 @@ func (r *run) restoreResults(ctx context.Context, refs []reservation.Ref) error 
 			requests = append(requests, reservation.RestoreRequest{Ref: ref, Order: o})
 		}
 	}
+
 	if err := r.mayWrite(ctx); err != nil {
 		return err
 	}
+
 	for i, reply := range (redisstore.Mender{Mendable: r.redis}).RestoreResults(ctx, requests) {
 		if reply.Err != nil {
 			return fmt.Errorf("restore the request result of reservation %s: %w", requests[i].ID, reply.Err)
 		}
 	}
+
 	return nil
 }
 
-// restoreAll returns the reservations whose bucket has run out of units.
-func (r *run) restoreAll(ctx context.Context, kind holderKind) (waiting []reservation.Ref, _ error) {
+// restoreAll restores the holders of one kind, and returns those whose bucket had no unit left.
+func (r *run) restoreAll(ctx context.Context, kind holderKind) (withoutUnit []reservation.Ref, _ error) {
 	var holders []*holder
 	var total int64
 	for _, v := range r.plan.with(Planned) {
 		holders = append(holders, v.holders[kind]...)
 		total += v.held(activeOrder, missingOrder, cancelledOrder)
 	}
-	lanes := 1 // a page of the other kinds must see the buyers of the earlier pages
+
+	// Only active orders are restored concurrently. For the others, [run.withoutRepeatBuyers] must see the earlier pages.
+	lanes := 1
 	if kind == activeOrder {
 		lanes = min(r.postgres.SpareConcurrency(ctx), restoreLanes)
 	}
+
 	var mu sync.Mutex
 	pages := slices.Collect(slices.Chunk(holders, pageSize))
-	err := worker.Each(len(pages), lanes, func(i int) error { // a page that has changed Redis writes its audit entries even if another fails
+	err := worker.Each(len(pages), lanes, func(i int) error {
 		page := pages[i]
 		requests, err := r.requests(ctx, page, kind)
 		if err != nil {
 			return err
 		}
+
 		deficits, err := r.restore(ctx, requests)
 		if err != nil {
 			return err
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
-		waiting = append(waiting, deficits...)
+
+		withoutUnit = append(withoutUnit, deficits...)
 		r.restored += len(page)
 		r.report(RestoreOrders, texts.Say("rebuild.count", "done", r.restored, "total", total))
 		return nil
 	})
-	return waiting, err
+
+	return withoutUnit, err
 }
 
 func (r *run) requests(ctx context.Context, holders []*holder, kind holderKind) ([]reservation.RestoreRequest, error) {
@@ -136,6 +158,7 @@ func (r *run) withoutRepeatBuyers(ctx context.Context, requests []reservation.Re
 	for i, request := range requests {
 		queries[i] = reconcile.MemberQuery{Ref: request.Ref, UserID: request.Order.UserID}
 	}
+
 	seen := map[string]bool{}
 	for i, state := range r.redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
@@ -147,10 +170,12 @@ func (r *run) withoutRepeatBuyers(ctx context.Context, requests []reservation.Re
 		}
 		seen[userKey] = true
 	}
+
 	return kept, nil
 }
 
-// restore leaves a reservation that the script refuses to the verification.
+// restore restores and audits one page, and returns the reservations for which no unit was left. A reservation that the
+// script refuses for another reason is reported later, by [run.verify].
 func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest) (deficits []reservation.Ref, err error) {
 	var scopes []reservation.Scope
 	for _, request := range requests {
@@ -158,11 +183,15 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 			scopes = append(scopes, request.Scope)
 		}
 	}
+
 	if err := cmp.Or(r.mayWrite(ctx), r.authority.MayMoveStock(ctx, scopes)); err != nil {
 		return nil, err
 	}
+
+	// A page that has changed Redis must write its audit entries, even if the rebuild is interrupted or another page fails.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
 	defer cancel()
+
 	var notes []reconcile.RepairNote
 	for i, reply := range r.runScripts(ctx, requests) {
 		switch request := requests[i]; {
@@ -177,11 +206,13 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 			})
 		}
 	}
-	return deficits, cmp.Or(err, r.postgres.NoteRepairs(ctx, notes))
+	auditErr := r.postgres.NoteRepairs(ctx, notes)
+
+	return deficits, cmp.Or(err, auditErr)
 }
 
-// runScripts splits a page, so that all lanes together queue only one. Next to buyers, the limiter could hold more back
-// for longer than redis.command_timeout. It stops after a part with an error.
+// runScripts sends a page to Redis in parts, and stops after a part with an error. Two lanes with parts of 250 queue at most
+// 500 scripts. While buyers load Redis, the rate limiter could delay a longer queue beyond redis.command_timeout.
 func (r *run) runScripts(ctx context.Context, requests []reservation.RestoreRequest) (replies []redisstore.Restored) {
 	for part := range slices.Chunk(requests, pageSize/restoreLanes) {
 		replies = append(replies, redisstore.Mender{Mendable: r.redis}.Restore(ctx, part)...)

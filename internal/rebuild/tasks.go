@@ -56,11 +56,13 @@ func (r *run) resolveTasks(ctx context.Context, scopes []reservation.Scope) erro
 	if err != nil {
 		return err
 	}
+
 	var ids []int64
 	for _, scope := range scopes {
 		if t, open := tasks[scope.Tag()]; open {
 			ids = append(ids, t.ID)
 		}
 	}
+
 	return r.postgres.Tasks.ResolveRepaired(ctx, ids, r.actor, r.reason)
 }

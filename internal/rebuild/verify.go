@@ -20,18 +20,20 @@ func (r *run) repairOptions() *reconcile.RepairOptions {
 	return reconcilerun.RepairOptions(r.config, r.keeper, r.actor, 0, func(int) bool { return true })
 }
 
-// repairRate is 0, for no limit, while no bucket outside the rebuild is on sale: reconcile.rate would protect no buyer,
-// and keep those of the rebuild waiting. A rate below the default always holds, since it may protect the servers.
+// repairRate returns the rate limit of the verification, or 0 for none. reconcile.rate protects the buyers of other sales,
+// so it is lifted while no other bucket is on sale. A rate below the default always applies, since it may protect the servers.
 func (b *Rebuilder) repairRate(ctx context.Context) (int, error) {
 	rate := b.config.Reconcile.Rate
 	if rate < config.Default().Reconcile.Rate {
 		return rate, nil
 	}
+
 	now := time.Now()
 	active, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{States: []string{reservation.ScopeActive}, Live: true, EndsAfter: now})
 	if slices.ContainsFunc(active, func(s pgstore.RegisteredScope) bool { return !s.Rebuilding && !s.StartsAt.After(now) }) {
 		return rate, nil
 	}
+
 	return 0, err
 }
 
@@ -42,52 +44,69 @@ func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Repor
 	if err != nil {
 		return nil, err
 	}
+
 	wanted := idsOf(versions)
 	o := reconcilerun.Options(r.config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
-	o.Repair, o.AwaitLatePayments, o.Rate = r.repairOptions(), false, rate
+	o.Repair = r.repairOptions()
+	o.AwaitLatePayments = false
+	o.Rate = rate
+
 	for _, check := range reconcile.Checks() {
 		if check.Severity.Drift() && check.ID != reconcile.CheckOrderRenumbered {
 			o.Checks = append(o.Checks, check.ID)
 		}
 	}
+
 	report, err := r.repairer.Reconciler(redisstore.Mender{Mendable: r.redis}, r.keeper).Run(ctx, o)
+
 	return report, errors.Join(err, context.Cause(ctx))
 }
 
-// verify stops the versions that must not reopen. It repeats the repair for those in which it has made progress.
+// verify runs a deep repair, and stops the versions that must not reopen. A version that is still wrong gets another round
+// as long as the repair restores some of its reservations.
 func (r *run) verify(ctx context.Context) error {
 	for pending := r.plan.with(Planned); len(pending) > 0; {
 		report, err := r.repair(ctx, pending)
 		if err != nil {
 			return err
 		}
+
 		if err := r.finishTransfers(ctx); err != nil { // surviving buckets may have begun new ones
 			return err
 		}
+
 		books, err := r.readBooks(ctx, r.plan)
 		if err != nil {
 			return err
 		}
-		pending = slices.DeleteFunc(pending, func(v *Version) bool {
+
+		var again []*Version
+		for _, v := range pending {
 			own := report.OfVersion(v.VersionID)
 			outcome, why := judge(own, books[v.VersionID])
 			if outcome == Blocked && restoredSome(own) {
-				return false
+				again = append(again, v)
+				continue
 			}
+
 			if outcome != Unverified {
 				v.takeNumbers(own, books[v.VersionID])
 			}
-			v.stop(outcome, why)
-			return true
-		})
+			v.stop(outcome, why) // with the outcome Planned, the version continues
+		}
+		pending = again
 	}
+
 	return nil
 }
 
 // takeNumbers replaces the estimates with what was verified.
 func (v *Version) takeNumbers(report *reconcile.Report, books transfer.Books) {
-	v.Units, v.Sold, v.Left = 0, 0, 0
+	v.Units = 0
+	v.Sold = 0
+	v.Left = 0
+
 	for _, s := range report.Scopes {
 		if slices.Contains(v.Scopes, s.Reservation()) && s.Postgres != nil {
 			v.Units += books.Buckets[s.Bucket].Initial
@@ -101,19 +120,23 @@ func restoredSome(report *reconcile.Report) bool {
 	return slices.ContainsFunc(report.Findings, func(f reconcile.Finding) bool { return f.Check == reconcile.CheckLostReservation && !f.Stands() })
 }
 
-// judge returns [Planned] if the version may reopen.
+// judge returns [Unverified] if some evidence could not be read, [Blocked] if the version's stock is or may be wrong,
+// and [Planned] if it may reopen.
 func judge(report *reconcile.Report, books transfer.Books) (Outcome, texts.Text) {
 	if report == nil {
 		return Unverified, texts.Say("rebuild.expired")
 	}
+
 	if err := books.Check(); err != nil && !errors.Is(err, transfer.ErrContradictory) {
 		return Unverified, texts.Say("rebuild.unreadable", "error", err)
 	}
+
 	for _, gap := range report.Incomplete {
 		if gap.Source != reconcile.SourceRounds {
 			return Unverified, texts.Say("rebuild.unreadable", "error", texts.Translate(gap.Reason))
 		}
 	}
+
 	switch check := blockingCheck(report); {
 	case check != "":
 		return Blocked, kindText(check)
@@ -128,17 +151,26 @@ func judge(report *reconcile.Report, books transfer.Books) (Outcome, texts.Text)
 	}
 }
 
-// blockingCheck names a finding by which the version's stock is wrong, or is "".
+// blockingCheck returns the check of a finding that shows the version's stock to be wrong, or "".
+//
+// Two findings put no sold unit on sale, but shift a bucket's deviation, the reserved units minus those that its orders and
+// undecided reservations account for. A missing order keeps a unit, which adds 1. An order without a unit (a deficit)
+// subtracts 1, and is harmless only if the version is sold out.
+//
+// For example, 62 reserved units for 60 orders are a deviation of 2. With two missing orders the version may reopen.
+// With only one, count_drift blocks it.
 func blockingCheck(report *reconcile.Report) string {
 	soldOut := !slices.ContainsFunc(report.Scopes, func(s reconcile.ScopeReport) bool {
 		return s.Redis == nil || s.Redis.Available == nil || *s.Redis.Available > 0
 	})
+
 	explained := map[reconcile.Scope]int64{} // the deviation that harmless findings account for
 	var drifting []reconcile.Scope
 	for _, f := range report.Findings {
 		if !f.Stands() || !f.Severity.Drift() {
 			continue
 		}
+
 		switch f.Check {
 		case reconcile.CheckLostReservation, reconcile.CheckAllocationMismatch, reconcile.CheckOffersTooMany, reconcile.CheckInvariantBroken:
 			return f.Check
@@ -153,6 +185,7 @@ func blockingCheck(report *reconcile.Report) string {
 			drifting = append(drifting, f.Scope)
 		}
 	}
+
 	return unexplainedDrift(report, drifting, explained)
 }
 

@@ -20,47 +20,66 @@ const (
 	recentClaims = 50_000
 )
 
-// A wait lasts until an activity's queued buyers have their orders, so that no new buyer takes their units. This is no
-// proof: retries, dead letters, POP and proxies can deliver later. Such an order is repaired as after a failover.
+// A wait lasts until an activity's queued buyers have their orders, so that no new buyer takes their units. It has three stages:
+//
+//  1. The consumer group passes all messages from before the loss.
+//  2. fencer.settle elapses, so that the last orders can commit.
+//  3. The backlog is still gone, and no lost bucket has had a new claim for fencer.settle.
+//
+// This is no proof: retries, dead letters, POP and proxies can deliver later. Such an order is repaired as after a failover.
 type wait struct {
 	*Rebuilder
 
-	plan          *Plan
-	lostBy, until time.Time
-	drainedAt     time.Time // when the backlog was first seen gone
-	settling      bool      // fencer.settle has not passed since then
-	ignoredLag    int64
+	plan       *Plan
+	lostBy     time.Time // the buckets were lost at or before this time
+	until      time.Time // when the wait gives up, and refuses the rebuild
+	drainedAt  time.Time // when stage 1 ended; zero until then
+	settling   bool      // it is in stage 2
+	ignoredLag int64     // the backlog that [Overrides].IgnoreBacklog has skipped
 }
 
-// newWait is nil if an earlier attempt has waited, and created the keys.
+// newWait starts a wait. It returns nil if no bucket lacks its keys, as when an earlier attempt has waited and created them.
 func (b *Rebuilder) newWait(ctx context.Context, plan *Plan) (*wait, error) {
 	if len(plan.lost()) == 0 {
 		return nil, nil
 	}
+
 	patience := cmp.Or(b.Patience, defaultPatience)
 	if deadline, limited := ctx.Deadline(); limited {
 		patience = min(patience, time.Until(deadline)/2)
 	}
+
 	w := &wait{Rebuilder: b, plan: plan, until: time.Now().Add(patience)}
 	var err error
 	if w.lostBy, err = w.lossTime(ctx); err != nil {
 		return nil, err
 	}
+
 	if _, err := b.quietBuckets(ctx, plan.ActivityID); err != nil { // so that closed buckets settle during this wait
 		return nil, err
 	}
+
 	return w, nil
 }
 
-// covers reports whether the plan's lost buckets were already lost, and have not been rebuilt, since the wait began.
+// covers reports whether the wait is valid for a newer plan: each of its versions has the same lost buckets and registry
+// entries as when the wait began. A bucket that was rebuilt and lost again has new buyers to wait for.
 func (w *wait) covers(plan *Plan) bool {
-	return !slices.ContainsFunc(plan.with(Planned), func(v *Version) bool {
+	for _, v := range plan.with(Planned) {
 		before := w.plan.version(v.VersionID)
-		return before == nil || before.Outcome != Planned || !slices.Equal(before.lost, v.lost) || !slices.EqualFunc(before.buckets, v.buckets, pgstore.RegisteredScope.Same)
-	})
+		if before == nil || before.Outcome != Planned {
+			return false
+		}
+		if !slices.Equal(before.lost, v.lost) || !slices.EqualFunc(before.buckets, v.buckets, pgstore.RegisteredScope.Same) {
+			return false
+		}
+	}
+
+	return true
 }
 
-// awaitConsumer continues the wait that [Rebuilder.InTurn] has begun, but reads the backlog and the claims again.
+// awaitConsumer blocks until the wait is over. It takes over a wait that [Rebuilder.InTurn] has begun, but polls it at least
+// once more.
 func (r *run) awaitConsumer(ctx context.Context) (err error) {
 	w := r.begun
 	if w == nil || !w.covers(r.plan) {
@@ -68,6 +87,7 @@ func (r *run) awaitConsumer(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	r.report(Wait, texts.Text{})
 	w.plan = r.plan
 	for {
@@ -88,26 +108,32 @@ func (w *wait) poll(ctx context.Context) (time.Duration, error) {
 	if left := settle - time.Since(w.drainedAt); left > 0 {
 		return left, nil
 	}
+
 	w.settling = false
 	if drained, err := w.drained(ctx); !drained {
 		w.drainedAt = time.Time{}
 		return pollEvery, err
 	}
+
 	if w.drainedAt.IsZero() && settle > 0 {
-		w.drainedAt, w.settling = time.Now(), true
+		w.drainedAt = time.Now()
+		w.settling = true
 		w.report(Wait, texts.Say("rebuild.settling", "settle", settle))
 		return settle, nil
 	}
+
 	if claimed, err := w.claimedLately(ctx); err != nil || !claimed {
 		return 0, err
 	}
 	if time.Now().After(w.until) {
 		return 0, &RefusedError{texts.Say("rebuild.still_ordering", "redis", w.plan.Redis)}
 	}
+
 	return pollEvery, nil
 }
 
-// drained ignores messages that were sent after the loss, because other sales may share the topic.
+// drained reports whether the consumer group has passed the messages from before the loss. Later ones do not count,
+// because other sales may share the topic.
 func (w *wait) drained(ctx context.Context) (bool, error) {
 	switch g := w.consumers.Backlog(ctx, w.plan.ActivityID); {
 	case ctx.Err() != nil:
@@ -128,7 +154,7 @@ func (w *wait) drained(ctx context.Context) (bool, error) {
 	}
 }
 
-// unreadable excludes a group that has never connected: its lag is the whole topic.
+// unreadable reports whether the group's backlog is unknown. That of a group that has never connected is known: the whole topic.
 func unreadable(g worker.Group) bool { return g.Unread != "" && !g.Absent }
 
 // hasPassed reports whether the group has passed all messages that were stored by the given time.
@@ -140,31 +166,37 @@ func (w *wait) claimedLately(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	bySKU := map[string][]*Version{}
 	for _, v := range w.plan.with(Planned) {
 		bySKU[v.SKUID] = append(bySKU[v.SKUID], v)
 	}
+
 	var ids []string
 	for _, c := range claims {
 		if c.SKUID == "" || mayBeLost(bySKU[c.SKUID], reservation.Order{Version: c.Version, Bucket: c.Bucket}) {
 			ids = append(ids, c.ID)
 		}
 	}
+
 	for page := range slices.Chunk(ids, pageSize) { // the order tells what its claim omits
 		records, err := w.postgres.Records(ctx, page)
 		if err != nil {
 			return false, err
 		}
+
 		for _, record := range records {
 			if o := purchase.Of(record); o.ActivityID == w.plan.ActivityID && mayBeLost(bySKU[o.SKUID], o) {
 				return true, nil
 			}
 		}
 	}
+
 	return false, nil
 }
 
-// mayBeLost reports whether an order may belong to a lost bucket of its SKU's versions.
+// mayBeLost reports whether an order may belong to a lost bucket of its SKU's versions. An unknown version matches any.
+// An unknown bucket is computed from the user id, or else matches any.
 func mayBeLost(versions []*Version, o reservation.Order) bool {
 	return slices.ContainsFunc(versions, func(v *Version) bool {
 		bucket := o.Bucket
@@ -176,12 +208,14 @@ func mayBeLost(versions []*Version, o reservation.Order) bool {
 	})
 }
 
-// lossTime returns a time at which all lost buckets had stopped selling: when the last of their tasks was opened.
+// lossTime returns a time by which all lost buckets had stopped selling. That is when the last of their config_missing tasks
+// was opened, or now if one has no task yet.
 func (w *wait) lossTime(ctx context.Context) (time.Time, error) {
 	tasks, err := w.tasks(ctx, w.plan.ActivityID)
 	if err != nil {
 		return time.Time{}, err
 	}
+
 	var latest pgstore.Task
 	for _, v := range w.plan.with(Planned) {
 		for _, scope := range v.unclosed() {
@@ -193,6 +227,7 @@ func (w *wait) lossTime(ctx context.Context) (time.Time, error) {
 			}
 		}
 	}
+
 	return latest.FirstSeenAt, nil
 }
 
