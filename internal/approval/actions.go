@@ -17,10 +17,14 @@ import (
 
 // The actions that several remedies share.
 
-func (r *Result) set(o Outcome, detail texts.Text) { r.Outcome, r.Detail = o, detail }
+func (r *Result) set(o Outcome, detail texts.Text) {
+	r.Outcome = o
+	r.Detail = detail
+}
 
 func (r *Result) failed(err error) { r.set(Failed, texts.Say("approval.error", "error", err)) }
 
+// judge sets the outcome from the replies to a reservation's chain of scripts.
 func (r *Result) judge(applied []reservation.Applied) {
 	switch last := worker.Deciding(applied); {
 	case last.Result == reservation.Failed:
@@ -54,28 +58,35 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	if results[0].Action == RestoreReleased {
 		restore = mender.RestoreReleased
 	}
+
 	requests := make([]reservation.RestoreRequest, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
 		order := purchase.Of(s.record)
 		if r.Action == TakeUnit { // the script compares request and user with the hash, which exists
-			restore, order.RequestID, order.UserID = mender.TakeUnits, s.Reservation.RequestID, s.Reservation.UserID
+			restore = mender.TakeUnits
+			order.RequestID = s.Reservation.RequestID
+			order.UserID = s.Reservation.UserID
 		}
 		requests[i] = reservation.RestoreRequest{Ref: reservation.Ref{Scope: r.Scope, ID: r.ID}, Order: order}
 	}
+
 	soldOut := false
 	for i, reply := range restore(ctx, requests) {
 		results[i].restored(reply)
 		if reply.Code == lua.RestoreDeficit && w.transferErr != nil {
 			results[i].Detail = texts.Clauses(results[i].Detail, texts.Say("approval.error", "error", w.transferErr))
 		}
-		soldOut = soldOut || reply.Err == nil && reply.Code == lua.RestoreWithUnit && reply.Available == 0
+		tookLastUnit := reply.Err == nil && reply.Code == lua.RestoreWithUnit && reply.Available == 0
+		soldOut = soldOut || tookLastUnit
 	}
+
 	if soldOut {
 		_ = a.redis.PublishSoldOut(ctx, w.plan.Scope) // best effort
 	}
 }
 
+// restored sets the outcome from the reply of restore.lua.
 func (r *Result) restored(reply redisstore.Restored) {
 	switch {
 	case reply.Err != nil:
@@ -112,7 +123,7 @@ func releaseStep(reason string) step {
 	}}
 }
 
-// releaseCase is a release as the gate and the scripts take it.
+// releaseCase describes a release to the compensator. path lists the status changes that lead to RELEASE_PENDING.
 func releaseCase(s subject, path []reservation.Status, reason string) worker.Case {
 	index := reservation.ReservationExpiry
 	if !s.InExpiry && s.InPending {
@@ -129,28 +140,33 @@ func (a *Approver) passSanityChecks(ctx context.Context, w *work, results []*Res
 	if len(results) == 0 {
 		return results
 	}
+
 	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		cases[i] = releaseCase(w.subjects[r.ID], nil, "")
-		if a.remedy.beyondLimit && r.Action == Release { // these rest on their messages too
+		if a.remedy.beyondLimit && r.Action == Release { // these rely on message evidence, so that is checked too
 			cases[i].Input.Messages = w.subjects[r.ID].messages
 		}
 	}
+
 	tally := worker.NewTally()
 	_, held := a.sanityChecks.Hold(ctx, cases, tally)
 	worker.Finish(ctx, a.postgres, tally)
+
 	return slices.DeleteFunc(slices.Clone(results), func(r *Result) bool {
 		if !slices.ContainsFunc(held, func(c worker.Case) bool { return c.Member().ID == r.ID }) {
 			return false
 		}
-		if r.set(Refused, texts.Say("approval.control_failed")); tally.Err() != nil {
+		r.set(Refused, texts.Say("approval.control_failed"))
+		if tally.Err() != nil {
 			r.failed(tally.Err())
 		}
 		return true
 	})
 }
 
-// fence returns the results whose fence stands. An order that was faster wins.
+// fence writes a FENCED claim for each reservation, so that it can never get an order. It returns the results for which that
+// succeeded, whose outcome the caller must set. The others get their outcome here, as when an order was created first.
 func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason string) []*Result {
 	results = a.passSanityChecks(ctx, w, results)
 	exempt := a.remedy.beyondLimit || w.plan.exemptByMax()
@@ -160,29 +176,35 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 	if len(results) == 0 {
 		return nil
 	}
+
 	byID := map[string]*Result{}
 	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		byID[r.ID] = r
 		cases[i] = releaseCase(w.subjects[r.ID], nil, reason)
 		cases[i].BeyondLimit = exempt
-		r.set(Refused, texts.Say("approval.no_writes"))
+		r.set(Refused, texts.Say("approval.no_writes")) // remains only if the compensator does not report the case
 	}
+
 	tally := worker.NewTally()
 	fenced := a.compensator().Fence(ctx, cases, tally)
 	var won []*Result
 	for _, c := range fenced.Won {
 		won = append(won, byID[c.Member().ID])
 	}
+
 	for _, c := range fenced.Lost {
 		byID[c.Member().ID].set(Moved, texts.Say("approval.fence_lost"))
 	}
+
 	for _, c := range fenced.Halted {
 		byID[c.Member().ID].set(Refused, texts.Say("approval.halted"))
 	}
+
 	for _, c := range fenced.Unknown {
 		byID[c.Member().ID].set(Refused, texts.Say("approval.fence_unknown"))
 	}
+
 	if err := tally.Err(); err != nil {
 		for _, r := range results {
 			if r.Outcome == Refused {
@@ -190,9 +212,11 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 			}
 		}
 	}
+
 	return won
 }
 
+// release puts the units of fenced or rejected reservations back. cases[i] belongs to results[i].
 func (a *Approver) release(ctx context.Context, results []*Result, cases []worker.Case) {
 	for i, applied := range a.compensator().GiveBack(ctx, cases, worker.NewTally()) {
 		results[i].judge(applied)
@@ -227,14 +251,17 @@ func (a *Approver) resendable(s subject) (Action, texts.Text) {
 
 // resend sends the messages again. The claim lets at most one of all their copies become an order.
 func (a *Approver) resend(ctx context.Context, w *work, results []*Result) {
-	if results = a.passSanityChecks(ctx, w, results); len(results) == 0 {
+	results = a.passSanityChecks(ctx, w, results)
+	if len(results) == 0 {
 		return
 	}
+
 	cases := make([]worker.Case, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
 		cases[i].Input = reservation.Input{Member: s.Member, Orders: s.orders, NowMS: s.nowMS, Policy: a.policy}
 	}
+
 	tally := worker.NewTally()
 	sent := a.resender.SendAgain(ctx, cases, tally)
 	for _, r := range results {

@@ -30,20 +30,24 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 	if by.Actor == "" || by.Reason == "" {
 		return report, errors.New("an approval needs an operator's name and a reason")
 	}
+
 	a = a.forTask(plan.Task, plan.Selection)
 	a.actor = by.Actor
 	if a.chosen == Accept {
 		err := a.accept(ctx, &report, by)
 		return report, err
 	}
+
 	apply := a.remedy.apply
 	if apply == nil {
 		apply = (*Approver).applyPages
 	}
+
 	err := apply(a, ctx, &report, by)
 	if err == nil && plan.Rebuild == nil {
 		report.Resolved, err = a.resolve(ctx, report, by)
 	}
+
 	return report, err
 }
 
@@ -59,10 +63,11 @@ func (a *Approver) applyPages(ctx context.Context, report *Report, by Act) error
 			}
 		}
 	}
+
 	return nil
 }
 
-// work is one page of proposals with their current evidence.
+// work is one page of proposals with their current evidence. A result with an empty outcome is due: it is still to be carried out.
 type work struct {
 	plan     Plan
 	by       Act
@@ -78,8 +83,7 @@ func (a *Approver) checkPage(ctx context.Context, plan Plan, proposals []Proposa
 	for _, p := range proposals {
 		w.results = append(w.results, Result{Proposal: p, Outcome: Nothing, Detail: p.Why})
 	}
-	// Asked right before every page: an approval may take long, and the task may
-	// be decided or the scope held meanwhile.
+	// Check before every page, because somebody may decide the task or hold the bucket during a long approval.
 	if err := a.mayApply(ctx, plan, proposals); err != nil {
 		return nil, err
 	}
@@ -92,34 +96,43 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 	if err != nil {
 		return nil, err
 	}
+
 	if units := a.unitsToTransfer(w); units > 0 {
 		transferErr := a.fillDeficit(ctx, plan.Scope, units)
-		// A transfer takes time and reopens the bucket to buyers.
+
+		// Check again, because a transfer takes time and lets buyers reserve in the bucket again.
 		if w, err = a.checkPage(ctx, plan, proposals, by); err != nil {
 			return nil, err
 		}
 		w.transferErr = transferErr
 	}
+
 	due := w.due()
 	if len(due) == 0 {
 		return w.results, a.finish(ctx, w)
 	}
+
 	// The audit entry comes before the change.
 	if err := a.postgres.AuditEach(ctx, w.entries(due, "repair_started")); err != nil {
 		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}
+
 	a.carryOut(ctx, w, due)
+
 	// Record the outcome even if the caller has given up.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
 	defer cancel()
+
 	a.readAfter(ctx, w, due)
 	err = a.postgres.AuditEach(ctx, w.entries(due, "repair_ended"))
 	if err != nil {
 		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
+
 	return w.results, errors.Join(err, a.finish(ctx, w))
 }
 
+// afterLimit is the timeout for recording the outcome of a repair.
 const afterLimit = 15 * time.Second
 
 // mayApply fails if the mode, the task's state, a hold or a halt forbids the proposals now.
@@ -127,14 +140,17 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 	if err := a.postgres.MayChange(ctx); err != nil {
 		return err
 	}
+
 	t, err := a.postgres.Tasks.Get(ctx, plan.Task.ID)
 	if err != nil {
 		return err
 	}
+
 	// The first orders of a resend can close its task. The remaining buyers still need their messages.
 	if err := Check(t, plan.Selection); err != nil && !t.Recovered() {
 		return err
 	}
+
 	held, err := a.postgres.Registry.HeldScopes(ctx)
 	if err != nil {
 		return fmt.Errorf("read the held scopes: %w", err)
@@ -145,9 +161,11 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 	if !slices.ContainsFunc(proposals, func(p Proposal) bool { return p.Action.movesStock() }) {
 		return a.guard.Authority.Verify(ctx)
 	}
+
 	if err := a.gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)
 	}
+
 	return nil
 }
 
@@ -157,15 +175,18 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 	for i, r := range w.results {
 		ids[i] = r.ID
 	}
+
 	subjects, err := a.subjects(ctx, w.plan.Task, w.plan.Scope, ids)
 	if err != nil {
 		return err
 	}
+
 	before := a.stock(ctx, w.plan.Scope)
 	w.subjects = map[string]subject{}
 	for _, s := range subjects {
 		w.subjects[s.ID] = s
 	}
+
 	for i := range w.results {
 		r := &w.results[i]
 		s := w.subjects[r.ID]
@@ -174,20 +195,24 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 		if r.Action == None {
 			continue
 		}
+
 		now := a.propose(s)
-		switch moved := r.Expected.moved(r.Before.World); {
+		moved := r.Expected.moved(r.Before.World)
+
+		switch {
 		case r.Action.endsAs(r.Before.Status), r.Action == Fence && r.Before.Claim == reservation.OutcomeFenced:
-			r.Outcome, r.Detail = Already, texts.Say("approval.already", "status", cmp.Or(string(r.Before.Status), string(r.Before.Claim)))
+			r.set(Already, texts.Say("approval.already", "status", cmp.Or(string(r.Before.Status), string(r.Before.Claim))))
 		case r.Action == Resend && r.Before.Orders == reservation.OrderExists:
-			r.Outcome, r.Detail = Already, texts.Say("approval.ordered")
+			r.set(Already, texts.Say("approval.ordered"))
 		case !moved.IsZero():
-			r.Outcome, r.Detail = Moved, moved
+			r.set(Moved, moved)
 		case now.Action != r.Action:
-			r.Outcome, r.Detail = Moved, texts.Clauses(changed("action", r.Action, now.Action), now.Why)
+			r.set(Moved, texts.Clauses(changed("action", r.Action, now.Action), now.Why))
 		default:
-			r.Outcome = ""
+			r.Outcome = "" // it is due
 		}
 	}
+
 	return nil
 }
 
@@ -218,11 +243,13 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 	for i, r := range due {
 		ids[i] = r.ID
 	}
+
 	reader := *a
 	allResent := !slices.ContainsFunc(due, func(r *Result) bool { return r.Action != Resend || r.Outcome != Applied })
 	if allResent { // the broker's acknowledgement says enough, and saves a search per bucket
 		reader.remedy.readsMessages = false
 	}
+
 	subjects, err := reader.subjects(ctx, w.plan.Task, w.plan.Scope, ids)
 	stock := a.stock(ctx, w.plan.Scope)
 	for i, r := range due {
@@ -231,12 +258,13 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 			r.Detail = texts.Clauses(r.Detail, texts.Say("approval.after_unread", "error", err))
 			continue
 		}
+
 		r.After.World = subjects[i].world()
 		if allResent && a.remedy.readsMessages {
 			r.After.Message = reservation.MessagePending
 		}
 		if r.Outcome != Applied && r.Outcome != Failed && r.Action.endsAs(r.After.Status) {
-			r.Outcome, r.Detail = Already, texts.Named(texts.Say("approval.faster"), string(r.After.Status))
+			r.set(Already, texts.Named(texts.Say("approval.faster"), string(r.After.Status)))
 		}
 	}
 }
@@ -253,30 +281,35 @@ func (a *Approver) finish(ctx context.Context, w *work) error {
 		default: // still proposed
 		}
 	}
+
 	if err := a.postgres.Tasks.DropProposals(ctx, w.plan.Task.ID, append(done, moved...)); err != nil {
 		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if len(moved) == 0 {
 		return nil
 	}
+
 	proposals, err := a.proposeFor(ctx, w.plan.Task, w.plan.Scope, moved)
 	if err != nil {
 		return fmt.Errorf("renew the outdated proposals: %w", err)
 	}
+
 	return a.Keep(ctx, Plan{Task: w.plan.Task, Proposals: proposals})
 }
 
-// finishOne is [Approver.finish] for a proposal about a bucket or a version. now is what replaces it, if anything.
+// finishOne is [Approver.finish] for a proposal about a bucket or a version. If now is not nil, it is stored as the new proposal.
 func (a *Approver) finishOne(ctx context.Context, plan Plan, r *Result, now *Proposal) error {
 	if r.Outcome == Refused || r.Outcome == Failed { // still proposed
 		return nil
 	}
+
 	if err := a.postgres.Tasks.DropProposals(ctx, plan.Task.ID, []string{r.ID}); err != nil {
 		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if now == nil {
 		return nil
 	}
+
 	return a.Keep(ctx, Plan{Task: plan.Task, Proposals: []Proposal{*now}})
 }
 
@@ -286,7 +319,8 @@ func (a *Approver) mayBeOver(ctx context.Context, report Report) bool {
 	if done := counts[Applied] + counts[Already]; done > 0 && done == len(report.Results) {
 		return true
 	}
-	// A bucket that Redis has lost only looks empty.
+	// A search that finds all buyers may also end the task with nothing done. The bucket must still exist, since one that
+	// Redis has lost only looks empty.
 	return a.remedy.findsAll && counts[Failed]+counts[Refused] == 0 && a.stock(ctx, report.Plan.Scope) != nil
 }
 
@@ -298,23 +332,36 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 	if a.remedy.beyondLimit {
 		return a.liftHalt(ctx, report.Plan, by)
 	}
-	t, sel := report.Plan.Task, report.Plan.Selection
-	if report.Plan.Truncated || a.remedy.blind && len(sel.Reservations) > 0 { // searching the others would ask RocketMQ
+
+	// Releasing named reservations without evidence does not query RocketMQ. A search for the others would, so it is skipped.
+	sel := report.Plan.Selection
+	namedWithoutEvidence := a.remedy.blind && len(sel.Reservations) > 0
+	if report.Plan.Truncated || namedWithoutEvidence {
 		return false, nil
 	}
-	sent := map[string]bool{} // their orders are still to come; if none does, the task is opened again
+
+	// A resent reservation counts as handled. If it gets no order, the task is opened again.
+	resent := map[string]bool{}
 	for _, r := range report.Results {
 		if r.Action == Resend && (r.Outcome == Applied || r.Outcome == Already) {
-			sent[r.ID] = true
+			resent[r.ID] = true
 		}
 	}
+
+	// Some searches still find the resent ones, so ask for one more than those.
 	finder := *a
-	finder.resent = sent
-	left, err := finder.findProposals(ctx, t, Selection{Max: len(sent) + 1, Many: sel.Many, Action: sel.Action})
-	if err != nil || left.Unclear > 0 || slices.ContainsFunc(left.Proposals, func(p Proposal) bool { return !sent[p.ID] }) {
+	finder.resent = resent
+	left, err := finder.findProposals(ctx, report.Plan.Task, Selection{Max: len(resent) + 1, Many: sel.Many, Action: sel.Action})
+	if err != nil {
 		return false, err
 	}
-	return a.resolveTask(ctx, t, by)
+
+	anyUnhandled := slices.ContainsFunc(left.Proposals, func(p Proposal) bool { return !resent[p.ID] })
+	if anyUnhandled || left.Unclear > 0 {
+		return false, nil
+	}
+
+	return a.resolveTask(ctx, report.Plan.Task, by)
 }
 
 func (a *Approver) resolveTask(ctx context.Context, t pgstore.Task, by Act) (bool, error) {
@@ -341,12 +388,17 @@ func (w *work) entries(results []*Result, action string) []pgstore.AuditEntry {
 		detail := map[string]any{
 			"task": strconv.FormatInt(w.plan.Task.ID, 10), "kind": w.plan.Task.Kind, "action": r.Action, "before": r.Before,
 		}
+
 		if r.Outcome != "" {
-			detail["outcome"], detail["detail"], detail["after"] = r.Outcome, r.Detail, r.After
+			detail["outcome"] = r.Outcome
+			detail["detail"] = r.Detail
+			detail["after"] = r.After
 		}
+
 		entries[i] = pgstore.AuditEntry{
 			Actor: w.by.Actor, Action: action, Scope: w.plan.Scope.Tag(), Subject: r.ID, Reason: w.by.Reason, Detail: detail,
 		}
 	}
+
 	return entries
 }

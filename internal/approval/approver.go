@@ -25,7 +25,7 @@ type Messages interface {
 	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
 }
 
-// Gate is the way to a fence (package fencer).
+// Gate checks that stock may move, and writes fences. Package fencer implements it.
 type Gate interface {
 	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
 	compensator.Gate
@@ -100,7 +100,8 @@ func ForEndingTasks(postgres *pgstore.Store) *Approver { return &Approver{postgr
 // Session returns an approver for one command or request, with the settings now in force and its own rebuilder.
 func (a *Approver) Session() *Approver {
 	session := *a
-	session.config, session.rebuilder = a.settings(), a.rebuilder.Session()
+	session.config = a.settings()
+	session.rebuilder = a.rebuilder.Session()
 	session.policy = session.config.Policy()
 	return &session
 }
@@ -124,9 +125,11 @@ func Check(t pgstore.Task, sel Selection) error {
 	if !slices.Contains(pgstore.Unresolved, t.State) {
 		return &pgstore.TaskDecidedError{ID: t.ID, State: t.State, By: t.DecidedBy}
 	}
+
 	if chosen := sel.choice(t); chosen != "" {
 		return checkChoice(t, chosen)
 	}
+
 	switch r := remedyOf(t); {
 	case r.find == nil:
 		return &NoActionError{t.Kind, advice(t)}
@@ -137,8 +140,8 @@ func Check(t pgstore.Task, sel Selection) error {
 	}
 }
 
-// CheckUnseen is [Check] for an approval that names no plan which was shown. That passes the limit on releases only if
-// it says how far, so that a script which approves every open task lifts no halt.
+// CheckUnseen is [Check] for an approval without a preview. Such an approval may exceed the release limit only if it names
+// the reservations or states a maximum. So a script that approves every open task lifts no halt.
 func CheckUnseen(t pgstore.Task, sel Selection) error {
 	err := Check(t, sel)
 	if err == nil && remedyOf(t).beyondLimit && len(sel.Reservations) == 0 && !sel.Many && !sel.ResendsSilent(t) {

@@ -25,7 +25,8 @@ type reconciliation struct {
 	uses   string // the only check whose findings the caller uses; empty: all
 }
 
-// evidence compares every reservation of the bucket, as reconcile --deep does. See [reconciliation] for uses.
+// evidence compares every reservation of the bucket, as reconcile --deep does. uses names the only check whose findings
+// the caller needs, or is "" for all.
 func (a *Approver) evidence(ctx context.Context, scope reservation.Scope, uses string) (*reconcile.Report, error) {
 	checks := []string{reconcile.CheckCountDrift}
 	for _, c := range reconcile.Checks() {
@@ -42,14 +43,17 @@ func (a *Approver) settledReport(ctx context.Context, c reconciliation) (*reconc
 	if report := a.reportWithoutWaiting(ctx, c); report != nil {
 		return report, nil
 	}
+
 	report, err := a.runReconciliation(ctx, c, reconcile.Options{Filter: c.in, Settle: a.config.Reconcile.Settle})
 	if err != nil {
 		return nil, fmt.Errorf("compare Redis and PostgreSQL in SKU %s: %w", c.in.SKUID, err)
 	}
+
 	if len(report.Incomplete) > 0 {
 		i := report.Incomplete[0]
 		return nil, fmt.Errorf("SKU %s %w: %s: %s", c.in.SKUID, ErrIncomplete, i.Source, i.Reason)
 	}
+
 	return report, nil
 }
 
@@ -59,7 +63,8 @@ func (a *Approver) runReconciliation(ctx context.Context, c reconciliation, o re
 	if slices.Contains(c.checks, reconcile.CheckCountDrift) { // a recount reads the transfers itself, since the stock may be damaged
 		r.Transfers = nil
 	}
-	o.Checks, o.Deep = c.checks, true
+	o.Checks = c.checks
+	o.Deep = true
 	return r.Run(ctx, o)
 }
 
@@ -75,11 +80,14 @@ func (a *Approver) WaitingOnce(tasks []pgstore.Task) *Approver {
 			shared.anyBucket = shared.anyBucket || taskkind.Of(t.Kind).AboutVersion
 		}
 	}
+
 	with := *a
 	with.sharedWait = shared
+
 	return &with
 }
 
+// sharedWait remembers which differences in the tasks' buckets have already lasted for reconcile.settle.
 type sharedWait struct {
 	buckets   map[reservation.Scope]bool
 	skus      map[[2]string]bool
@@ -99,39 +107,50 @@ func differenceOf(f reconcile.Finding) difference {
 	return difference{f.Scope, f.Check, f.Subject, f.Difference().Facts}
 }
 
-// reportWithoutWaiting returns nil unless all its findings are known to last. Errors are left to the reconciliation that waits.
+// reportWithoutWaiting reconciles without waiting for reconcile.settle. It returns the report only if the shared wait has
+// confirmed every finding that the caller uses. Otherwise, and on any error, it returns nil, and the caller must wait itself.
 func (a *Approver) reportWithoutWaiting(ctx context.Context, c reconciliation) *reconcile.Report {
 	if a.sharedWait == nil {
 		return nil
 	}
+
 	lasting := a.lastingDifferences(ctx, c)
 	isNew := func(f reconcile.Finding) bool {
 		return (c.uses == "" || f.Check == c.uses) && !lasting[differenceOf(f)]
 	}
+
 	report, err := a.runReconciliation(ctx, c, reconcile.Options{Filter: c.in})
 	if err != nil || len(report.Incomplete) > 0 || slices.ContainsFunc(report.Findings, isNew) {
 		return nil
 	}
+
 	return report
 }
 
-// lastingDifferences makes the reconciliation's checks for all tasks, on first use.
+// lastingDifferences runs c's checks on the buckets of all tasks, waits for reconcile.settle, and returns the differences
+// that remain. The result is cached for each set of checks, and is empty after an error.
 func (a *Approver) lastingDifferences(ctx context.Context, c reconciliation) map[difference]bool {
-	shared, checks := a.sharedWait, strings.Join(c.checks, ",")
+	shared := a.sharedWait
+	checks := strings.Join(c.checks, ",")
 	if lasting, known := shared.lasting[checks]; known {
 		return lasting
 	}
+
 	wholeSKUs := c.in.Bucket == nil || shared.anyBucket
 	ofTasks := func(s reservation.Scope) bool {
-		return shared.buckets[s] || wholeSKUs && shared.skus[[2]string{s.ActivityID, s.SKUID}]
+		return shared.buckets[s] || (wholeSKUs && shared.skus[[2]string{s.ActivityID, s.SKUID}])
 	}
-	lasting, began := map[difference]bool{}, time.Now()
+
+	lasting := map[difference]bool{}
+	began := time.Now()
 	if report, err := a.runReconciliation(ctx, c, reconcile.Options{Only: ofTasks, Settle: a.config.Reconcile.Settle}); err == nil {
 		for _, f := range report.Findings {
 			lasting[differenceOf(f)] = true
 		}
 	}
+
 	shared.lasting[checks] = lasting
 	shared.took += time.Since(began)
+
 	return lasting
 }

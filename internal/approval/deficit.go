@@ -10,19 +10,27 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// unitsToTransfer is how many units the due orders need from other buckets, if transfer.fill_deficit allows that.
+// unitsToTransfer returns how many units the page's orders need from other buckets, or 0 unless transfer.fill_deficit is auto.
+// For example, if 5 orders need a unit and the bucket has 2 available, it returns 3.
 func (a *Approver) unitsToTransfer(w *work) int64 {
 	due := w.due()
 	if a.config.Transfer.FillDeficit != config.FillAuto || len(due) == 0 || due[0].Before.Stock == nil {
 		return 0
 	}
+
 	var needed int64
 	for _, r := range due {
-		if s := w.subjects[r.ID]; r.Action == TakeUnit || r.Action == Restore && s.traceless && s.orders.Active {
+		s := w.subjects[r.ID]
+
+		// Any trace in Redis shows that the reservation's unit is still deducted.
+		restoreTakesUnit := r.Action == Restore && s.traceless && s.orders.Active
+		if r.Action == TakeUnit || restoreTakesUnit {
 			needed++
 		}
 	}
-	return max(needed-due[0].Before.Stock.Available, 0)
+	available := due[0].Before.Stock.Available // all results of a page share one reading
+
+	return max(needed-available, 0)
 }
 
 // fillDeficit transfers up to the given number of units to the scope, as a repair does.
@@ -31,6 +39,7 @@ func (a *Approver) fillDeficit(ctx context.Context, scope reservation.Scope, uni
 	if err != nil || len(skus) == 0 {
 		return err
 	}
+
 	for _, v := range skus[0].Versions {
 		if v.Number != scope.Version || v.Successor == 0 {
 			continue
@@ -41,20 +50,27 @@ func (a *Approver) fillDeficit(ctx context.Context, scope reservation.Scope, uni
 		}
 		units = min(units, spare)
 	}
+
 	_, err = a.keeper().Filler().FillDeficit(ctx, scope, units)
+
 	return err
 }
 
-// spareAfterRoll is how many units the other buckets of a rolled version may give to the scope. They still show the
-// successor's units as available, so only those that the roll left behind count.
+// spareAfterRoll returns how many units the other buckets of a rolled version may give to this one. Redis still shows the
+// units that went to the successor as available there, so only those that the version kept count.
+//
+// For example, a version kept 60 of its 100 units. Its buckets now have 57 reserved, and this one has 1 available, which it
+// uses first. The others show 42 available, but may give only 60 - 57 - 1 = 2.
 func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, v reconcile.Version) (int64, error) {
 	if v.Kept == nil { // the roll is unfinished
 		return 0, nil
 	}
+
 	buckets := make([]reservation.Scope, len(v.Buckets))
 	for i, b := range v.Buckets {
 		buckets[i] = scope.VersionID().Scope(b.ID)
 	}
+
 	var taken int64
 	for i, stock := range a.redis.Snapshots(ctx, buckets) {
 		if stock.Err != nil {
@@ -63,10 +79,12 @@ func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, 
 		if !stock.Configured() {
 			return 0, nil
 		}
+
 		taken += stock.Reserved
 		if buckets[i] == scope {
 			taken += stock.Available
 		}
 	}
+
 	return stockcount.Facts(v).Spare(taken), nil
 }

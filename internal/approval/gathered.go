@@ -11,25 +11,30 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// proposeGathered fills the plan of a task that stands for several scopes. The plan then has no scope, and each
-// proposal its own.
+// proposeGathered fills the plan of a gathered task: one that covers several buckets. Each proposal names its own bucket,
+// and the plan names none.
 func (a *Approver) proposeGathered(ctx context.Context, plan *Plan) error {
 	live, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {
 		return err
 	}
+
 	only := plan.Selection.Scope
 	live = slices.DeleteFunc(live, func(r pgstore.RegisteredScope) bool {
-		return !plan.Task.Covers(r.Scope) || only != "" && r.Scope.Tag() != only
+		return !plan.Task.Covers(r.Scope) || (only != "" && r.Scope.Tag() != only)
 	})
+
 	if len(plan.Selection.Reservations) > 0 {
 		return a.proposeWherever(ctx, plan, pgstore.ScopesOf(live))
 	}
+
+	// A remedy searches plan.Scope, so that is set to each bucket in turn.
 	defer func() { plan.Scope = reservation.Scope{} }()
+
 	undecided := a.redis.WithMembers(ctx, reservation.ReservationExpiry, pgstore.ScopesOf(live))
 	for _, r := range live {
 		switch failure, has := undecided[r.Scope]; {
-		case !has:
+		case !has: // it has no undecided reservation
 		case failure != nil, r.Hold != nil: // the other scopes need not wait for it, but the task stays open
 			plan.Unclear++
 		default:
@@ -41,6 +46,7 @@ func (a *Approver) proposeGathered(ctx context.Context, plan *Plan) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -50,16 +56,19 @@ func (a *Approver) proposeWherever(ctx context.Context, plan *Plan, scopes []res
 		if err := reservation.ValidateID(id); err != nil {
 			return fmt.Errorf("the reservation: %w", err)
 		}
+
 		scope, err := a.scopeWith(ctx, id, scopes)
 		if err != nil {
 			return err
 		}
+
 		proposals, err := a.proposeFor(ctx, plan.Task, scope, []string{id})
 		if err != nil {
 			return err
 		}
 		plan.Proposals = append(plan.Proposals, proposals...)
 	}
+
 	return nil
 }
 
@@ -78,11 +87,14 @@ func (a *Approver) firstWithHash(ctx context.Context, id string, scopes []reserv
 	for i, scope := range scopes {
 		refs[i] = reservation.Ref{Scope: scope, ID: id}
 	}
+
 	for i, reply := range a.redis.Held(ctx, refs) {
-		if unread = cmp.Or(unread, reply.Err); reply.There {
+		unread = cmp.Or(unread, reply.Err)
+		if reply.There {
 			return i, unread
 		}
 	}
+
 	return -1, unread
 }
 
@@ -91,14 +103,17 @@ func (p Plan) byScope() (plans []Plan) {
 	if !p.Task.Gathered() {
 		return []Plan{p}
 	}
+
 	places := map[reservation.Scope]int{}
 	for _, proposal := range p.Proposals {
 		i, known := places[proposal.Scope]
 		if !known {
-			i, places[proposal.Scope] = len(plans), len(plans)
+			i = len(plans)
+			places[proposal.Scope] = i
 			plans = append(plans, Plan{Task: p.Task, Selection: p.Selection, Scope: proposal.Scope})
 		}
 		plans[i].Proposals = append(plans[i].Proposals, proposal)
 	}
+
 	return plans
 }

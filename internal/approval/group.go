@@ -62,7 +62,12 @@ type Group struct {
 
 // Excludes returns why the task is not decided with the group, or nil.
 func (g Group) Excludes(t pgstore.Task) error {
-	switch together := t.HaltsByLimit() && !g.Decision.Ends() || t.ResolvedPerActivity() && g.Decision == Resolve; {
+	// A halt is normally decided alone. These two decisions hold for a whole activity, so they may cover all its halts.
+	approvesLimitHalt := t.HaltsByLimit() && !g.Decision.Ends()
+	resolvesActivityHalt := t.ResolvedPerActivity() && g.Decision == Resolve
+	together := approvesLimitHalt || resolvesActivityHalt
+
+	switch {
 	case together && g.ActivityID == "" && !g.spansActivities():
 		return ErrHaltNeedsActivity
 	case taskkind.Of(t.Kind).Halts() && !together:
@@ -87,17 +92,23 @@ type GroupItem struct {
 }
 
 // PreviewGroup says what the decision would do with each task. It changes nothing. A decision that only ends tasks
-// needs no store but PostgreSQL. The tasks for which the group's patience does not last get no item.
+// needs no store but PostgreSQL. Tasks that are not reached within [Group].Patience get no item.
 func (a *Approver) PreviewGroup(ctx context.Context, tasks []pgstore.Task, g Group) ([]GroupItem, error) {
 	a = a.WaitingOnce(tasks).Together(tasks, g.Decision.Action())
 	items := make([]GroupItem, len(tasks))
-	left, began := g.Max, time.Now()
+	left := g.Max // reservations that the remaining tasks may still propose
+	began := time.Now()
+
 	for i, t := range tasks {
 		if i > 0 && g.Patience > 0 && time.Since(began)-a.sharedWait.took > g.Patience {
 			return items[:i], ctx.Err()
 		}
+
 		item := &items[i]
-		switch item.Task, item.LeftOut = t, g.Excludes(t); {
+		item.Task = t
+		item.LeftOut = g.Excludes(t)
+
+		switch {
 		case item.LeftOut != nil:
 		case g.Decision.Ends():
 			item.Fingerprint = fingerprintOf(t)
@@ -110,27 +121,34 @@ func (a *Approver) PreviewGroup(ctx context.Context, tasks []pgstore.Task, g Gro
 			}
 		}
 	}
+
 	return items, ctx.Err()
 }
 
+// proposeItem sets the item's plan and fingerprint, or returns why its task is left out.
 func (a *Approver) proposeItem(ctx context.Context, item *GroupItem, sel Selection) (err error) {
 	if item.Plan, err = a.Propose(ctx, item.Task, sel); err != nil {
 		return err
 	}
+
 	if item.Plan.FindsNobody() {
 		item.Fingerprint = nobodyFingerprint
 		return nil
 	}
+
 	if item.Fingerprint, err = item.Plan.Fingerprint(); item.Fingerprint == "" {
 		return cmp.Or(err, ErrNothingToApprove)
 	}
+
 	return nil
 }
 
-// nobodyFingerprint stands for a plan that finds nobody. That plan's own is empty, which would leave its task out.
+// nobodyFingerprint identifies a plan that finds no buyer, and whose approval only resolves the task. That plan's own
+// fingerprint is empty, which would leave the task out of the group.
 const nobodyFingerprint = "nobody"
 
-// fingerprintOf changes when a task comes to stand for more than the operator saw.
+// fingerprintOf identifies a task that is to be resolved or rejected. It changes with the task's buckets and count, so that
+// the decision covers no more than the operator saw.
 func fingerprintOf(t pgstore.Task) string {
 	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendln(nil, t.ID, t.Kind, t.Cause, t.Scope, t.Scopes, t.Count)))
 }
@@ -153,22 +171,27 @@ type GroupResult struct {
 func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by Act) []GroupResult {
 	results := make([]GroupResult, len(seen))
 	if !d.Ends() {
-		open, _ := a.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}) // without them, the tasks share nothing
+		// The list only lets the tasks share waits and searches. If it cannot be read, each task makes its own.
+		open, _ := a.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
 		tasks := slices.DeleteFunc(open, func(t pgstore.Task) bool {
 			return !slices.ContainsFunc(seen, func(s Seen) bool { return s.TaskID == t.ID })
 		})
 		a = a.WaitingOnce(tasks).Together(tasks, d.Action())
 	}
+
 	for i, s := range seen {
 		r := &results[i]
-		if r.Task, r.Err = a.postgres.Tasks.Get(ctx, s.TaskID); r.Err == nil {
+		r.Task, r.Err = a.postgres.Tasks.Get(ctx, s.TaskID)
+		if r.Err == nil {
 			r.Report, r.Err = a.decideSeen(ctx, d, r.Task, s.Fingerprint, by)
 		}
 		r.Task.ID = s.TaskID
 	}
+
 	return results
 }
 
+// decideSeen decides one task of a group, if it still has the fingerprint of its preview.
 func (a *Approver) decideSeen(ctx context.Context, d Decision, t pgstore.Task, fingerprint string, by Act) (Report, error) {
 	switch err := (Group{Decision: d}).Excludes(t); {
 	case errors.Is(err, ErrHaltInGroup): // the preview has checked the activity
@@ -184,9 +207,11 @@ func (a *Approver) decideSeen(ctx context.Context, d Decision, t pgstore.Task, f
 	case fingerprint == nobodyFingerprint:
 		fingerprint = ""
 	}
+
 	plan, err := a.Shown(ctx, t, d.Action(), fingerprint)
 	if err != nil {
 		return Report{}, err
 	}
+
 	return a.Apply(ctx, plan, by)
 }

@@ -8,6 +8,10 @@
 //
 // An approval can replace a policy or missing message evidence in [reservation.Decide]. It never overrides a claim
 // or an order.
+//
+// The reservations "behind" a task are those that have its problem now. A task stores only a count and a sample, so
+// they are searched for each time. A [subject] is one of them with its evidence, and its [World] is the part of that
+// evidence which the operator approves. If the world has changed by then, the outcome is [Moved].
 package approval
 
 import (
@@ -72,6 +76,7 @@ func (p Proposal) text(r remedy) texts.Text {
 	if p.Expected.Offer != nil {
 		return p.Expected.Offer.does(p.Action)
 	}
+
 	return texts.Effect(string(p.Action))
 }
 
@@ -106,7 +111,7 @@ type World struct {
 	Active  bool                     `json:"order_active"`     // false for a cancelled order
 	Message reservation.MessageState `json:"message"`          // only if the action depends on it
 	Detail  string                   `json:"detail,omitempty"` // why Message is unknown
-	// Newer is another reservation that the user key names, if that one counts or may count.
+	// Newer is the buyer's later reservation, which the user key now names, unless that was released and needs no unit.
 	Newer   string       `json:"newer,omitempty"`
 	Recount *Recounting  `json:"recount,omitempty"` // of a scope
 	Offer   *OfferChange `json:"offer,omitempty"`   // of a version
@@ -154,7 +159,7 @@ type Selection struct {
 	Reservations []string // only these; empty: all of the task's
 	Scope        string   // a tag: of a task that stands for several scopes, only this one; empty: all
 	Max          int      // limit when all are selected; 0: [DefaultMax]
-	Many         bool     // an operator has stated Max, so it may be more than one reservation without evidence
+	Many         bool     // the operator has stated Max, which allows releasing several reservations without evidence
 	Action       Action   // one of [Choices]; empty: the task's plain approval
 }
 
@@ -170,7 +175,7 @@ type Plan struct {
 	Truncated bool // the task has more reservations
 	// Unclear counts reservations whose evidence is missing.
 	Unclear int
-	// InFlight uses what the proposals leave of a stated Max.
+	// InFlight lists further reservations that the approval covers, as far as the proposals leave room in a stated Max.
 	InFlight []InFlight
 	// Warning says why the action may not help.
 	Warning texts.Text

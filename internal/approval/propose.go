@@ -20,12 +20,15 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 	if err != nil {
 		return plan, err
 	}
+
 	stockWarning, err := a.checkResendStock(ctx, plan)
 	if err != nil {
 		plan.Proposals = nil
 		return plan, err
 	}
+
 	plan.Warning = texts.Sentences(cmp.Or(plan.Warning, a.resendWarning(ctx, plan)), stockWarning, plan.caveat())
+
 	return plan, nil
 }
 
@@ -36,27 +39,33 @@ func (p Plan) caveat() texts.Text {
 	return texts.Text{}
 }
 
+// findProposals is [Approver.Propose] without the warnings and the check of the shop's stock.
 func (a *Approver) findProposals(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
 	if sel.Max <= 0 {
 		sel.Max = DefaultMax
 	}
+
 	plan := Plan{Task: t, Selection: sel}
 	if err := Check(t, sel); err != nil {
 		return plan, err
 	}
+
 	a = a.forTask(t, sel)
 	var err error
 	if t.Gathered() {
 		err = a.proposeGathered(ctx, &plan)
 		return plan, err
 	}
+
 	if plan.Scope, err = reservation.ParseTag(t.Scope); err != nil {
 		return plan, fmt.Errorf("task %d: %w", t.ID, err)
 	}
+
 	if a.chosen == Accept {
 		err = a.proposeAccept(ctx, &plan)
 		return plan, err
 	}
+
 	if len(sel.Reservations) > 0 && a.remedy.propose != nil {
 		ids := slices.Compact(slices.Sorted(slices.Values(sel.Reservations)))
 		for _, id := range ids {
@@ -67,9 +76,11 @@ func (a *Approver) findProposals(ctx context.Context, t pgstore.Task, sel Select
 		plan.Proposals, err = a.proposeFor(ctx, t, plan.Scope, ids)
 		return plan, err
 	}
+
 	if err := a.remedy.find(a, ctx, &plan); err != nil && !errors.Is(err, errEnough) {
 		return plan, fmt.Errorf("find the reservations behind task %d: %w", t.ID, err)
 	}
+
 	return plan, nil
 }
 
@@ -90,7 +101,8 @@ func (a *Approver) proposeFor(ctx context.Context, t pgstore.Task, scope reserva
 func (a *Approver) propose(s subject) Proposal {
 	p := Proposal{Scope: s.Scope, ID: s.ID, Expected: s.world()}
 	if reservation.ValidateID(s.ID) != nil {
-		p.Action, p.Why = None, texts.Say("approval.invalid_id")
+		p.Action = None
+		p.Why = texts.Say("approval.invalid_id")
 	} else {
 		p.Action, p.Why = a.remedy.propose(a, s)
 	}
@@ -98,8 +110,8 @@ func (a *Approver) propose(s subject) Proposal {
 	return p
 }
 
-// input is the subject as the decision table takes it. A remedy changes what the approval replaces in it: the policy
-// that opened the task, or the missing message evidence.
+// input converts the subject for [reservation.Decide]. A remedy then overrides the part that the approval replaces: the
+// policy that opened the task, or the missing message evidence. All other rules of the decision table still apply.
 func (a *Approver) input(s subject) reservation.Input {
 	return reservation.Input{Member: s.Member, Orders: s.orders, Messages: s.messages, NowMS: s.nowMS, Policy: a.policy}
 }
@@ -116,6 +128,7 @@ func sampledIDs(t pgstore.Task) []string {
 	return slices.DeleteFunc(slices.Clone(t.Sample), func(id string) bool { return reservation.ValidateID(id) != nil })
 }
 
+// errEnough ends a search whose plan is full. It is not a failure.
 var errEnough = errors.New("more reservations than were asked for")
 
 // search is one search for the reservations behind a task.
@@ -127,7 +140,7 @@ type search struct {
 	// belongs reports whether a subject belongs to the task, and whether that is known.
 	belongs func(subject, Proposal) (belongs, known bool)
 
-	seen map[string]bool // the daemon moves scores meanwhile: a member may come twice
+	seen map[string]bool // a reservation that the daemon reschedules during the search can be read twice
 }
 
 // membersWhere narrows a search by what Redis has of each member.
@@ -143,7 +156,7 @@ func expired(m reservation.Member, nowMS int64) bool {
 	return readable(m) && nowMS >= m.Reservation.ExpiresAtMS
 }
 
-// hasAction takes those subjects for the task's for which something is proposed.
+// hasAction is a [search].belongs that accepts every subject for which an action is proposed.
 func hasAction(_ subject, p Proposal) (belongs, known bool) { return p.Action != None, true }
 
 const findPage = 500
@@ -156,16 +169,21 @@ func (f *search) walk(ctx context.Context, further ...reservation.Index) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
+
 			reply := f.approver.redis.Pages(ctx, []worker.PageRequest{request})[0]
 			if reply.Err != nil {
 				return reply.Err
 			}
+
 			if err := f.take(ctx, reply.Page); err != nil {
 				return err
 			}
-			request.After, end = reply.Next, reply.End
+
+			request.After = reply.Next
+			end = reply.End
 		}
 	}
+
 	return nil
 }
 
@@ -174,18 +192,22 @@ func (f *search) take(ctx context.Context, page reservation.Page) error {
 	if f.seen == nil {
 		f.seen = map[string]bool{}
 	}
+
 	page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool {
 		before := f.seen[m.ID]
 		f.seen[m.ID] = true
 		return before || f.approver.resent[m.ID]
 	})
+
 	if f.narrow != nil {
 		page.Members = f.narrow(page)
 	}
+
 	subjects, err := f.approver.gather(ctx, f.plan.Task, page)
 	if err != nil {
 		return err
 	}
+
 	for _, s := range subjects {
 		p := f.approver.propose(s)
 		switch belongs, known := f.belongs(s, p); {
@@ -199,5 +221,6 @@ func (f *search) take(ctx context.Context, page reservation.Page) error {
 			f.plan.Proposals = append(f.plan.Proposals, p)
 		}
 	}
+
 	return nil
 }

@@ -13,78 +13,151 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// coverShortfall handles a bucket whose reservations and orders hold more units than it has. Its version is oversold
-// only if the other buckets cannot make up for that. Otherwise they offer units that are already sold.
+// This file handles a recount that finds a shortfall: the bucket's orders and undecided reservations hold more units than
+// the bucket has. That happens, for example, after somebody has raised its stock by hand and buyers took the extra units.
+//
+// A recount cannot store negative available stock, and must not create units. The missing ones have to come from the
+// version's other buckets, which until then offer units that are already sold.
+//
+// The examples use a sale of 100 units in two buckets of 50. Bucket 0 has 53 orders, so its shortfall is 3.
+// Stock is written as initial/available/reserved.
+
+// coverShortfall adjusts the proposed stock, r.Becomes, if it has a shortfall. It changes nothing in Redis. If an operator
+// must act first, it returns a [notRecountableError] with advice. In the example, r.Becomes starts as 50/-3/53:
+//
+//	available in bucket 1  bucket 0 in Redis    transfer.fill_deficit  result
+//	2                      any                  any                    refused: the version is oversold
+//	10                     53/0/53, not sound   any                    50/0/50; a second recount gets the 3 units
+//	10                     50/0/50, sound       auto                   53/0/53, after a transfer of 3 units
+//	10                     50/0/50, sound       not auto               refused: the operator must transfer them
 func (a *Approver) coverShortfall(r *Recounting, books transfer.Books, scope reservation.Scope) error {
-	held, initial := r.Becomes.Reserved, r.Becomes.Initial
-	if held <= initial {
+	held := r.Becomes.Reserved
+	initial := r.Becomes.Initial
+
+	shortfall := held - initial
+	if shortfall <= 0 {
 		return nil
 	}
+
 	advice, coverable := shortfallAdvice(books, scope, held)
-	_, acceptsTransfers := soundStock(r.Seen, initial)
-	switch {
-	case coverable && !acceptsTransfers: // this recount repairs the counters, and the next one gets the units
-		r.Becomes = Stock{Initial: initial, Reserved: initial}
-	case coverable && a.config.Transfer.FillDeficit == config.FillAuto:
-		r.Incoming, r.Becomes = held-initial, Stock{Initial: held, Reserved: held}
-	default:
-		return notNow(advice)
+	if !coverable {
+		return notRecountable(advice)
 	}
+
+	// No transfer reaches a bucket with damaged counters, so this recount only repairs them, with nothing left on sale.
+	if !isSoundStock(r.Seen, initial) {
+		r.Becomes = Stock{Initial: initial, Available: 0, Reserved: initial}
+		return nil
+	}
+
+	if a.config.Transfer.FillDeficit != config.FillAuto {
+		return notRecountable(advice)
+	}
+
+	r.Incoming = shortfall
+	r.Becomes = Stock{Initial: initial + shortfall, Available: 0, Reserved: held}
+
 	return nil
 }
 
-// shortfallAdvice says what an operator can do about a shortfall, and whether the other buckets have enough units.
-func shortfallAdvice(books transfer.Books, scope reservation.Scope, held int64) (_ texts.Text, coverable bool) {
+// shortfallAdvice reports whether the other buckets together have enough available units to cover a shortfall.
+// If so, the advice names one transfer, from the bucket that has the most. Otherwise it says that the version is oversold.
+//
+// That transfer may be only the first. For a shortfall of 3, and other buckets with 2 and 1 available, it moves 2 units.
+func shortfallAdvice(books transfer.Books, scope reservation.Scope, held int64) (advice texts.Text, coverable bool) {
 	initial := books.Expected(scope.Bucket)
-	var spare, fullest, most int64
+	shortfall := held - initial
+
+	var availableElsewhere, donor, donorAvailable int64
 	for _, id := range slices.Sorted(maps.Keys(books.Buckets)) {
-		if available := books.Buckets[id].Available; id != scope.Bucket && available > 0 {
-			if spare += available; available > most {
-				fullest, most = id, available
-			}
+		available := books.Buckets[id].Available
+		if id == scope.Bucket || available <= 0 {
+			continue
+		}
+
+		availableElsewhere += available
+		if available > donorAvailable {
+			donor = id
+			donorAvailable = available
 		}
 	}
-	if held > initial+spare {
-		return texts.Say("recount.oversold", "n", held, "initial", initial, "spare", spare), false
+
+	if shortfall > availableElsewhere {
+		return texts.Say("recount.oversold", "n", held, "initial", initial, "spare", availableElsewhere), false
 	}
-	return texts.Say("recount.transfer", "n", held, "initial", initial, "flags", texts.VersionFlags(scope.VersionID()),
-		"from", fullest, "to", scope.Bucket, "units", min(held-initial, most)), true
+
+	units := min(shortfall, donorAvailable)
+	advice = texts.Say("recount.transfer", "n", held, "initial", initial, "flags", texts.VersionFlags(scope.VersionID()),
+		"from", donor, "to", scope.Bucket, "units", units)
+
+	return advice, true
 }
 
-// soundStock parses a stock, and reports whether it adds up to initial. Transfers avoid any other.
-func soundStock(seen lua.StockText, initial int64) (s Stock, sound bool) {
-	var errs [4]error
-	s.Initial, errs[0] = reservation.ParseNumber(seen.Initial)
-	s.Available, errs[1] = reservation.ParseNumber(seen.Available)
-	s.Reserved, errs[2] = reservation.ParseNumber(seen.Reserved)
-	s.ReleasedTotal, errs[3] = reservation.ParseNumber(cmp.Or(seen.ReleasedTotal, "0"))
-	return s, cmp.Or(errs[:]...) == nil && s.Initial == initial && s.Available+s.Reserved == initial
+// isSoundStock reports whether a bucket's counters are numbers, show the expected initial stock, and add up to it.
+func isSoundStock(seen lua.StockText, expectedInitial int64) bool {
+	s, err := parseStock(seen)
+	return err == nil && s.Initial == expectedInitial && s.Available+s.Reserved == expectedInitial
 }
 
-// fetchIncoming transfers a recount's incoming units to its paused bucket, and returns the stock that it must then find.
-// If they do not all arrive, it sets the result.
-func (a *Approver) fetchIncoming(ctx context.Context, r *Result) (_ lua.StockText, arrived bool) {
-	e := r.Expected.Recount
-	if e.Incoming == 0 {
-		return e.Seen, true
+// parseStock parses the fields of a stock hash. A missing released_total counts as 0.
+func parseStock(seen lua.StockText) (Stock, error) {
+	initial, initialErr := reservation.ParseNumber(seen.Initial)
+	available, availableErr := reservation.ParseNumber(seen.Available)
+	reserved, reservedErr := reservation.ParseNumber(seen.Reserved)
+	released, releasedErr := reservation.ParseNumber(cmp.Or(seen.ReleasedTotal, "0"))
+
+	stock := Stock{Initial: initial, Available: available, Reserved: reserved, ReleasedTotal: released}
+
+	return stock, cmp.Or(initialErr, availableErr, reservedErr, releasedErr)
+}
+
+// fetchIncoming runs the transfer that [Approver.coverShortfall] has planned, if any, once the recount is approved. The bucket
+// is paused, so no buyer can take the units.
+//
+// It reports whether all units have arrived. If not, it sets the result's outcome, and the recount must not run.
+// Any units that did arrive stay in the bucket.
+func (a *Approver) fetchIncoming(ctx context.Context, r *Result) (arrived bool) {
+	recount := r.Expected.Recount
+	if recount.Incoming == 0 {
+		return true
 	}
-	if err := a.fillDeficit(ctx, r.Scope, e.Incoming); err != nil {
+
+	if err := a.fillDeficit(ctx, r.Scope, recount.Incoming); err != nil {
 		r.failed(err)
-		return e.Seen, false
+		return false
 	}
+
+	// The other buckets may have sold their units meanwhile, so check what the transfers have brought.
 	books, err := a.books(ctx, r.Scope)
 	if err != nil {
 		r.failed(err)
-		return e.Seen, false
+		return false
 	}
-	if books.Expected(r.Scope.Bucket) < e.Becomes.Initial {
-		advice, _ := shortfallAdvice(books, r.Scope, e.Becomes.Reserved)
+
+	if books.Expected(r.Scope.Bucket) < recount.Becomes.Initial {
+		advice, _ := shortfallAdvice(books, r.Scope, recount.Becomes.Reserved)
 		r.set(Moved, advice)
-		return e.Seen, false
+		return false
 	}
-	stock, _ := soundStock(e.Seen, e.Becomes.Initial-e.Incoming)
-	stock.Initial, stock.Available = e.Becomes.Initial, stock.Available+e.Incoming
+
+	return true
+}
+
+// seenAfterTransfer returns the stock that Redis should show once the incoming units have arrived. recount.lua writes only if
+// it finds exactly that. It is computed instead of read again, so that any other change since the count stops the recount.
+//
+// In the example, the transfer turns 50/0/50 into 53/3/50, which the recount then replaces with 53/0/53.
+func (r *Recounting) seenAfterTransfer() lua.StockText {
+	if r.Incoming == 0 {
+		return r.Seen
+	}
+
+	stock, _ := parseStock(r.Seen) // a transfer is planned only for a sound stock
+	stock.Initial = r.Becomes.Initial
+	stock.Available += r.Incoming
+
 	expected := stock.text()
-	expected.ReleasedTotal = e.Seen.ReleasedTotal // it may be absent
-	return expected, true
+	expected.ReleasedTotal = r.Seen.ReleasedTotal // a missing field must not become "0"
+
+	return expected
 }

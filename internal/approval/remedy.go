@@ -24,7 +24,7 @@ type remedy struct {
 	beyondLimit bool
 	// exemptWithMax: its releases do not count toward max_release if the operator has stated how many they may be.
 	exemptWithMax bool
-	// findsAll: find meets everybody behind the task, so an approval that finds nobody resolves it.
+	// findsAll: find misses no affected reservation, so an approval that finds none resolves the task.
 	findsAll bool
 
 	// find fills the plan with a proposal for all that stands behind its task.
@@ -61,7 +61,8 @@ func remedyOf(t pgstore.Task) remedy { return remedies[t.Traits().Remedy] }
 // forTask returns an approver that works with the task's remedy, and proposes the selection's action.
 func (a *Approver) forTask(t pgstore.Task, sel Selection) *Approver {
 	with := *a
-	with.remedy, with.chosen = remedyOf(t), sel.choice(t)
+	with.remedy = remedyOf(t)
+	with.chosen = sel.choice(t)
 	return &with
 }
 
@@ -79,11 +80,12 @@ func ParseAction(name string) (Action, error) {
 	return Action(name), nil
 }
 
-// Choices lists the actions that can be chosen for a task, the mildest first. closed says whether its bucket is.
+// Choices lists the actions that can be chosen for a task, the mildest first. closed says whether its bucket is closed.
 func Choices(t pgstore.Task, closed bool) []Action {
 	offered := remedyOf(t).choices
 	return slices.DeleteFunc(slices.Clone(choosable), func(a Action) bool {
-		return !slices.Contains(offered, a) && (a != Accept || !mayAccept(t, closed))
+		allowed := slices.Contains(offered, a) || (a == Accept && mayAccept(t, closed))
+		return !allowed
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 
 func mayAccept(t pgstore.Task, closed bool) bool {
 	when := t.Traits().Accept
-	return when == taskkind.Always || closed && when == taskkind.OnceClosed
+	return when == taskkind.Always || (closed && when == taskkind.OnceClosed)
 }
 
 // checkOfTask is the check whose findings stand behind a task.
@@ -34,12 +34,13 @@ func checkOfTask(t pgstore.Task) reconcile.Check {
 	return check
 }
 
-// findings compares both sides afresh, and returns the findings behind a task.
+// findings runs a new reconciliation, and returns its findings that belong to the task.
 func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Finding, error) {
 	check := checkOfTask(t)
 	only := func(stocks reconcile.Stocks, in reconcile.Filter) (*reconcile.Report, error) {
 		return a.settledReport(ctx, reconciliation{stocks: stocks, in: in, checks: []string{check.ID}})
 	}
+
 	var report *reconcile.Report
 	var err error
 	switch {
@@ -52,13 +53,16 @@ func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservati
 	default: // the check may need every bucket of the version
 		report, err = only(a.redis, scope.VersionID().Selection())
 	}
+
 	if err != nil {
 		return nil, err
 	}
-	// The causes of these kinds call for opposite advice, so an operator's answer to one is none to another.
+
+	// The causes of these kinds call for opposite advice, so accepting one cause must not accept another.
 	byCause := t.Kind == reconcile.CheckSoldMismatch || t.Kind == reconcile.CheckUnregisteredScope
+
 	return slices.DeleteFunc(report.Findings, func(f reconcile.Finding) bool {
-		return f.Check != check.ID || f.Scope.Reservation() != scope || byCause && f.Cause() != t.Cause
+		return f.Check != check.ID || f.Scope.Reservation() != scope || (byCause && f.Cause() != t.Cause)
 	}), nil
 }
 
@@ -67,6 +71,7 @@ func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reserv
 	if t.Kind == reconcile.CheckCancelledHoldsStock {
 		return a.unsoldUnits(ctx, scope)
 	}
+
 	if !mayAccept(t, false) {
 		registered, err := a.postgres.Registry.Scope(ctx, scope)
 		if err != nil {
@@ -76,11 +81,13 @@ func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reserv
 			return nil, &NoActionError{t.Kind, "it can be accepted only once its bucket is closed. " + advice(t)}
 		}
 	}
+
 	findings, err := a.findings(ctx, t, scope)
 	differences := make([]reconcile.Acceptance, len(findings))
 	for i, f := range findings {
 		differences[i] = f.Difference()
 	}
+
 	return differences, err
 }
 
@@ -89,15 +96,18 @@ func (a *Approver) proposeAccept(ctx context.Context, plan *Plan) error {
 	differences, err := a.differences(ctx, plan.Task, plan.Scope)
 	if named := plan.Selection.Reservations; len(named) > 0 {
 		differences = slices.DeleteFunc(differences, func(d reconcile.Acceptance) bool { return !slices.Contains(named, d.Subject) })
-	} else if plan.Truncated = len(differences) > plan.Selection.Max; plan.Truncated {
+	} else if len(differences) > plan.Selection.Max {
+		plan.Truncated = true
 		differences = differences[:plan.Selection.Max]
 	}
+
 	for _, d := range differences {
 		plan.Proposals = append(plan.Proposals, Proposal{
 			Scope: plan.Scope, ID: d.Subject, Action: Accept, Expected: worldOf(d),
 			Does: texts.Clauses(texts.Effect(string(Accept)), texts.Verbatim(d.Message)),
 		})
 	}
+
 	return err
 }
 
@@ -106,37 +116,44 @@ func worldOf(d reconcile.Acceptance) World { return World{Status: d.Status, Diff
 // accept records the differences that are still as they were shown. It resolves the task if no other is left.
 func (a *Approver) accept(ctx context.Context, report *Report, by Act) error {
 	plan := report.Plan
-	if a.otherSides[plan.Task.ID] {
+	if a.otherSides[plan.Task.ID] { // [Approver.resolveOtherSide] has resolved it earlier in this decision
 		report.Results, _ = matchDifferences(plan.Proposals, nil)
 		report.Resolved = true
 		return nil
 	}
+
 	if err := a.mayApply(ctx, plan, plan.Proposals); err != nil {
 		return err
 	}
+
 	differences, err := a.differences(ctx, plan.Task, plan.Scope)
 	if err != nil {
 		return err
 	}
+
 	results, due := matchDifferences(plan.Proposals, differences)
 	if len(due) > 0 {
 		if err := a.record(ctx, plan, due, by); err != nil {
 			return err
 		}
 	}
+
 	report.Results = results
 	shown := make([]string, len(results))
 	for i, r := range results {
 		shown[i] = r.ID
 	}
+
 	if err := a.postgres.Tasks.DropProposals(ctx, plan.Task.ID, shown); err != nil {
 		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
+
 	if len(due) == len(differences) {
 		if report.Resolved, err = a.resolveTask(ctx, plan.Task, by); err != nil {
 			return err
 		}
 	}
+
 	return a.resolveOtherSide(ctx, plan.Task, due, by)
 }
 
@@ -146,6 +163,7 @@ func matchDifferences(proposals []Proposal, differences []reconcile.Acceptance) 
 	for _, d := range differences {
 		bySubject[d.Subject] = d
 	}
+
 	for _, p := range proposals {
 		d, stands := bySubject[p.ID]
 		r := Result{Proposal: p, Before: Values{World: worldOf(d)}, After: Values{World: worldOf(d)}}
@@ -155,23 +173,28 @@ func matchDifferences(proposals []Proposal, differences []reconcile.Acceptance) 
 		case worldOf(d) != p.Expected:
 			r.set(Moved, texts.Say("approval.other_difference", "now", d.Message))
 		default:
-			r.Outcome, due = Applied, append(due, d)
+			r.Outcome = Applied
+			due = append(due, d)
 		}
 		results = append(results, r)
 	}
+
 	return results, due
 }
 
-// record completes the differences and stores them.
+// record stores the accepted differences. It first settles their reservations in Redis, or locates their edited orders.
 func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Acceptance, by Act) error {
 	if plan.Task.Kind == reconcile.CheckTimesChanged {
 		if err := a.sales.AcceptRetention(ctx, plan.Scope.VersionID(), by.Actor); err != nil {
 			return err
 		}
 	}
+
 	for i := range due {
-		due[i].By, due[i].Reason = by.Actor, by.Reason
+		due[i].By = by.Actor
+		due[i].Reason = by.Reason
 	}
+
 	for page := range slices.Chunk(due, findPage) {
 		complete := a.settleAccepted
 		if page[0].IsEdit() {
@@ -181,6 +204,7 @@ func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Accept
 			return err
 		}
 	}
+
 	return a.postgres.Accept(ctx, due)
 }
 
@@ -195,19 +219,24 @@ func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, 
 		if d.Status == "" || d.Status.Terminal() {
 			continue
 		}
+
 		m := reservation.Member{Scope: scope, ID: d.Subject, Reservation: reservation.Reservation{Status: d.Status}}
 		var r Result
-		if r.judge(a.redis.Apply(ctx, [][]reservation.Effect{redisstore.MarkOrdered(m)})[0]); r.Outcome != Applied && r.Outcome != Already {
+		replies := a.redis.Apply(ctx, [][]reservation.Effect{redisstore.MarkOrdered(m)})
+		r.judge(replies[0])
+		if r.Outcome != Applied && r.Outcome != Already {
 			return fmt.Errorf("mark reservation %s as ordered: %s", d.Subject, r.Detail.EN)
 		}
 		page[i].Status = reservation.StatusOrderCreated
 	}
+
 	restored, err := a.settleOrphans(ctx, scope, withoutHash)
 	for i, d := range page {
 		if restored[d.Subject] {
 			page[i].Status = reservation.StatusOrderCreated
 		}
 	}
+
 	return err
 }
 
@@ -218,24 +247,28 @@ func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page
 	for i, d := range page {
 		ids[i] = d.Subject
 	}
+
 	records, err := a.postgres.Records(ctx, ids)
 	if err != nil {
 		return err
 	}
+
 	for i, id := range ids {
 		record := records[id]
 		if len(record.Orders) > 0 { // otherwise it has just changed, and the acceptance covers nothing
-			page[i].OrderActivityID, page[i].OrderSKUID = record.Orders[0].ActivityID, record.Orders[0].SKUID
+			page[i].OrderActivityID = record.Orders[0].ActivityID
+			page[i].OrderSKUID = record.Orders[0].SKUID
 		}
 		if page[i].Scope, err = a.homeOf(ctx, reservation.Ref{Scope: scope, ID: id}, record.Claim); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
-// homeOf finds the scope that has a reservation's hash: the one where it was found, or else one of the SKU that its
-// claim names, by default the same SKU. Without a hash anywhere, it is the former.
+// homeOf returns the bucket that has an edited order's reservation. It tries the bucket of the finding, and then the buckets
+// of the claim's SKU, which defaults to the finding's. If none has the hash, it returns the bucket of the finding.
 func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *reservation.Claim) (reservation.Scope, error) {
 	claim = cmp.Or(claim, &reservation.Claim{})
 	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
@@ -244,25 +277,31 @@ func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *res
 	if err != nil {
 		return found.Scope, err
 	}
+
 	scopes := append([]reservation.Scope{found.Scope}, pgstore.ScopesOf(registered)...)
 	at, unread := a.firstWithHash(ctx, found.ID, scopes)
+
 	return scopes[max(at, 0)], unread
 }
 
-// resolveOtherSide resolves the tasks that accepted edits have opened in other scopes, if nothing else is behind them.
+// resolveOtherSide handles an order that was moved to another bucket, and so has opened a task in both. Once the edit is
+// accepted in one task, it resolves the other, unless that has further differences.
 func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accepted []reconcile.Acceptance, by Act) error {
 	if len(accepted) == 0 || !accepted[0].IsEdit() {
 		return nil
 	}
+
 	tasks, err := a.postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{own.Kind}})
 	if err != nil {
 		return err
 	}
+
 	for _, t := range tasks {
 		scope, err := reservation.ParseTag(t.Scope)
 		if err != nil || t.ID == own.ID || !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return t.MayConcern(d.Subject) }) {
 			continue
 		}
+
 		// If it cannot be compared now, it stays open for the next deep reconciliation.
 		if left, err := a.differences(ctx, t, scope); err == nil && len(left) == 0 {
 			if _, err := a.resolveTask(ctx, t, by); err != nil {
@@ -273,6 +312,7 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -282,11 +322,13 @@ func (a *Approver) unsoldUnits(ctx context.Context, scope reservation.Scope) ([]
 	if err != nil {
 		return nil, err
 	}
+
 	v := scope.VersionID()
 	units, err := reselling.Unsold(ctx, a.redis, a.postgres, map[reservation.VersionID]int64{v: registered.Buckets})
 	if err != nil || units[v] == 0 {
 		return nil, err
 	}
+
 	return []reconcile.Acceptance{{
 		Check: reconcile.CheckCancelledHoldsStock, Scope: scope, Subject: scope.Tag(), Facts: strconv.Itoa(units[v]),
 		Message: fmt.Sprintf("units that cancelled orders hold: %d", units[v]),

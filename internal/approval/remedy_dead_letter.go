@@ -33,9 +33,12 @@ func (a *Approver) findDeadLetters(ctx context.Context, plan *Plan) error {
 			return p.Action != None || dead, s.fateKnown()
 		},
 	}
+
 	return f.walk(ctx)
 }
 
+// deadLetter proposes the chosen action if the daemon would release the dead letter (row 13 of the decision table),
+// were its policy to allow that.
 func (a *Approver) deadLetter(s subject) (Action, texts.Text) {
 	in := a.input(s)
 	in.Policy.DeadLetter = reservation.DeadLetterRelease

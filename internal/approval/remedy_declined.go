@@ -44,13 +44,20 @@ func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
 		return err
 	}
 	defer func() { trimInFlight(plan, plan.Selection.Max-len(plan.Proposals)) }()
-	f := search{approver: a, plan: plan, belongs: func(s subject, p Proposal) (bool, bool) {
+
+	f := search{approver: a, plan: plan, belongs: func(s subject, p Proposal) (belongs, known bool) {
+		// A release with a stated maximum also covers queued messages, which would otherwise halt the bucket again.
 		if a.chosen != Resend && plan.Selection.Many && s.inFlight() {
 			plan.InFlight = append(plan.InFlight, InFlight{s.ID, s.cutoffMS()})
 		}
-		belongs := p.Action != None || a.chosen == Resend && s.awaitsDecision() // even if it cannot be resent
-		return belongs, belongs || s.orders.State != reservation.OrderNone || !s.messages.Unread()
+
+		// A buyer whose message cannot be resent is listed too, with the reason.
+		belongs = p.Action != None || (a.chosen == Resend && s.awaitsDecision())
+		lacksEvidence := s.orders.State == reservation.OrderNone && s.messages.Unread()
+
+		return belongs, belongs || !lacksEvidence
 	}}
+
 	for batch := range slices.Chunk(ids, findPage) {
 		page, err := a.read(ctx, plan.Scope, batch)
 		if err == nil {
@@ -60,21 +67,25 @@ func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
+// idsBySendTime lists the bucket's undecided reservations that have been sent or have expired, oldest send first.
 func (a *Approver) idsBySendTime(ctx context.Context, plan *Plan) ([]string, error) {
 	var ids []string
 	sentAtMS := map[string]int64{}
 	listing := search{approver: a, plan: plan, narrow: membersWhere(func(m reservation.Member, nowMS int64) bool {
-		if expired(m, nowMS) || readable(m) && !m.Reservation.Status.Unsent() {
+		if expired(m, nowMS) || (readable(m) && !m.Reservation.Status.Unsent()) {
 			ids = append(ids, m.ID)
 			sentAtMS[m.ID] = m.Reservation.LastAttemptMS()
 		}
-		return false
+		return false // only collect the ids, so that the walk reads no evidence
 	})}
+
 	err := listing.walk(ctx)
 	slices.SortFunc(ids, func(x, y string) int { return cmp.Or(cmp.Compare(sentAtMS[x], sentAtMS[y]), cmp.Compare(x, y)) })
+
 	return ids, err
 }
 
@@ -90,15 +101,18 @@ func (a *Approver) readApprovals(ctx context.Context, _ pgstore.Task, _ reservat
 	return err
 }
 
+// unanswered reports whether the buyer has no order, rejection or claim, and no operator has approved the release.
 func (s subject) unanswered() bool {
 	open := s.Reservation.Status == reservation.StatusEnqueued || s.Reservation.Status.Unsent()
 	return readable(s.Member) && open && s.orders.State == reservation.OrderNone && !s.approved
 }
 
+// awaitsDecision reports whether the consumer has taken the message without answering it.
 func (s subject) awaitsDecision() bool {
 	return s.unanswered() && s.messages.State == reservation.MessageConsumed
 }
 
+// inFlight reports whether an unanswered reservation's message may still reach the consumer.
 func (s subject) inFlight() bool {
 	return s.unanswered() && !s.messages.Unread() &&
 		!slices.Contains([]reservation.MessageState{reservation.MessageConsumed, reservation.MessageAbsent, reservation.MessageDead}, s.messages.State)
@@ -109,9 +123,10 @@ func (s subject) releaseDue() bool {
 	return expired(s.Member, s.nowMS) || s.Reservation.Status == reservation.StatusRejected
 }
 
-// declined proposes for what the consumer has acknowledged without an order. It also releases what is REJECTED in Redis,
-// which an older daemon holds back during the halt.
+// declined proposes a release or a resend for a reservation that the consumer has acknowledged without an order. It also
+// releases those that are REJECTED in Redis, which an older daemon holds back during the halt.
 func (a *Approver) declined(s subject) (Action, texts.Text) {
+	// A halt opens before its reservations expire, so ask what the daemon would do once this one has.
 	atExpiry := a.input(s)
 	atExpiry.NowMS = max(s.nowMS, s.Reservation.ExpiresAtMS)
 	action := reservation.Decide(atExpiry)
@@ -128,7 +143,8 @@ func (a *Approver) declined(s subject) (Action, texts.Text) {
 	}
 }
 
-// releaseDeclined releases the expired reservations, and leaves the others to the daemon.
+// releaseDeclined releases the expired and the rejected reservations. For the others it only records the approval,
+// and the daemon releases them if they expire without an order.
 func (a *Approver) releaseDeclined(ctx context.Context, w *work, results []*Result) {
 	var due, later []*Result
 	for _, r := range results {
@@ -138,21 +154,26 @@ func (a *Approver) releaseDeclined(ctx context.Context, w *work, results []*Resu
 			later = append(later, r)
 		}
 	}
+
 	for _, r := range a.exempt(ctx, w, later) {
 		r.set(Applied, texts.Say("approval.at_expiry"))
 	}
+
 	releaseStep(worker.CauseConsumed).run(a, ctx, w, due)
 }
 
+// applyDeclined carries out the proposals. If any was applied, it also approves the release of the in-flight reservations.
 func (a *Approver) applyDeclined(ctx context.Context, report *Report, by Act) error {
 	plan := report.Plan
 	if err := a.applyPages(ctx, report, by); err != nil || len(plan.InFlight) == 0 || report.Counts()[Applied] == 0 {
 		return err
 	}
+
 	approvals := pgstore.Approvals{}
 	for _, r := range plan.InFlight {
 		approvals[r.ID] = r.CutoffMS
 	}
+
 	err := a.postgres.AuditEach(ctx, []pgstore.AuditEntry{{
 		Actor: by.Actor, Action: "releases_approved", Scope: plan.Scope.Tag(), Subject: strconv.FormatInt(plan.Task.ID, 10), Reason: by.Reason,
 		Detail: map[string]any{"in_flight": len(approvals), "cutoff_ms": plan.InFlight[0].CutoffMS},
@@ -160,6 +181,7 @@ func (a *Approver) applyDeclined(ctx context.Context, report *Report, by Act) er
 	if err != nil {
 		return err
 	}
+
 	return a.postgres.Tasks.ApproveReleases(ctx, plan.Task.ID, approvals)
 }
 
@@ -169,17 +191,27 @@ func (a *Approver) liftHalt(ctx context.Context, plan Plan, by Act) (bool, error
 	if a.chosen == Resend {
 		return false, nil
 	}
-	if len(plan.Selection.Reservations) > 0 || plan.Truncated || plan.Unclear > 0 {
+
+	// After a partial approval, check the oldest remaining reservation. If that is not overdue, none is silent yet.
+	partial := len(plan.Selection.Reservations) > 0 || plan.Truncated || plan.Unclear > 0
+	if partial {
 		left, err := a.Propose(ctx, plan.Task, Selection{Max: 1})
 		if err != nil || left.Unclear > 0 {
 			return false, err
 		}
+
 		for _, oldest := range left.Proposals {
 			subjects, err := a.subjects(ctx, plan.Task, plan.Scope, []string{oldest.ID})
-			if err != nil || worker.UnansweredOf(new(a.input(subjects[0]))).Overdue {
+			if err != nil {
 				return false, err
+			}
+
+			in := a.input(subjects[0])
+			if worker.UnansweredOf(&in).Overdue {
+				return false, nil
 			}
 		}
 	}
+
 	return a.resolveTask(ctx, plan.Task, by)
 }

@@ -27,12 +27,16 @@ func (a *Approver) findUnregistered(ctx context.Context, plan *Plan) error {
 	if err != nil || i < 0 {
 		return err
 	}
+
 	p := Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: Import}
 	if found.Sales[i].NotOurs == reconcile.OtherPostgres {
-		p.Action, p.Why = None, texts.Cause("other_server")
+		p.Action = None
+		p.Why = texts.Cause("other_server")
 	}
+
 	p.Does = p.text(a.remedy)
 	plan.Proposals = []Proposal{p}
+
 	return nil
 }
 
@@ -42,13 +46,16 @@ func (a *Approver) importVersion(ctx context.Context, report *Report, by Act) er
 	if len(plan.Proposals) == 0 {
 		return nil
 	}
+
 	now := Plan{Scope: plan.Scope}
 	if err := a.mayApply(ctx, plan, plan.Proposals); err != nil {
 		return err
 	}
+
 	if err := a.findUnregistered(ctx, &now); err != nil {
 		return err
 	}
+
 	r := Result{Proposal: plan.Proposals[0], Outcome: Applied}
 	switch {
 	case r.Action == None:
@@ -62,6 +69,8 @@ func (a *Approver) importVersion(ctx context.Context, report *Report, by Act) er
 			r.failed(err)
 		}
 	}
+
 	report.Results = append(report.Results, r)
+
 	return a.finishOne(ctx, plan, &r, nil)
 }

@@ -25,20 +25,24 @@ func (a *Approver) proposeLeaked(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
+
 	var ids []string
 	for _, f := range report.Findings {
 		if f.Check == reconcile.CheckLeakedReservation && !f.Evidence.Claimed() {
 			ids = append(ids, f.Subject)
 		}
 	}
+
 	if len(ids) > 0 {
 		plan.Truncated = len(ids) > plan.Selection.Max
 		plan.Proposals, err = a.proposeFor(ctx, plan.Task, plan.Scope, ids[:min(len(ids), plan.Selection.Max)])
 		return err
 	}
-	if *report.Scopes[0].Deviation <= 0 {
+
+	if *report.Scopes[0].Deviation <= 0 { // no surplus unit is reserved
 		return nil
 	}
+
 	return a.proposeRecountFor(ctx, plan)
 }
 
@@ -51,6 +55,7 @@ func (*Approver) leaked(s subject) (Action, texts.Text) {
 	case s.InPending || s.InExpiry:
 		return None, texts.Say("approval.orphan")
 	}
+
 	switch s.orders.State {
 	case reservation.OrderNone:
 		return Fence, texts.Text{}

@@ -33,16 +33,20 @@ func (a *Approver) proposeLostOrders(ctx context.Context, plan *Plan) error {
 	if a.chosen == "" {
 		return a.findSampled(ctx, plan)
 	}
+
 	findings, err := a.findings(ctx, plan.Task, plan.Scope)
 	if err != nil {
 		return err
 	}
+
 	ids := make([]string, min(len(findings), plan.Selection.Max))
 	for i := range ids {
 		ids[i] = findings[i].Subject
 	}
+
 	plan.Truncated = len(ids) < len(findings)
 	plan.Proposals, err = a.proposeFor(ctx, plan.Task, plan.Scope, ids)
+
 	return err
 }
 
@@ -60,12 +64,15 @@ func (a *Approver) readUnclaimedOrders(ctx context.Context, _ pgstore.Task, _ re
 	return err
 }
 
-// lostOrder handles a reservation that Redis has as ordered. It needs PostgreSQL to show neither the order nor a claim
-// for one.
+// lostOrder proposes the chosen action for a reservation that is ORDER_CREATED in Redis, but has neither an order nor an
+// ORDER claim. A fenced or rejected one can only be released.
 func (a *Approver) lostOrder(s subject) (Action, texts.Text) {
 	decided := s.orders.State == reservation.OrderFenced || s.orders.State == reservation.OrderRejected
+	hasNoOrder := decided || s.orders.State == reservation.OrderNone
+	orderedInRedis := readable(s.Member) && s.Reservation.Status == reservation.StatusOrderCreated
+
 	switch {
-	case a.chosen == "", !readable(s.Member), s.Reservation.Status != reservation.StatusOrderCreated, !decided && s.orders.State != reservation.OrderNone:
+	case a.chosen == "", !orderedInRedis, !hasNoOrder:
 		return None, s.bothSides()
 	case !s.hidden.IsZero():
 		return None, s.hidden
@@ -78,8 +85,8 @@ func (a *Approver) lostOrder(s subject) (Action, texts.Text) {
 	}
 }
 
-// releaseLostOrders fences the reservations, takes their confirmation back and gives their units back. After a crash
-// behind the fence, the next approval finds the claim and goes on.
+// releaseLostOrders fences the reservations and releases their units. If it crashes after the fence, the next approval
+// finds the claim and continues.
 func (a *Approver) releaseLostOrders(ctx context.Context, w *work, results []*Result) {
 	var unclaimed, claimed []*Result
 	for _, r := range results {
@@ -89,22 +96,25 @@ func (a *Approver) releaseLostOrders(ctx context.Context, w *work, results []*Re
 			claimed = append(claimed, r)
 		}
 	}
+
 	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
 	a.unconfirm(ctx, w, a.passSanityChecks(ctx, w, claimed), reasonLostOrder)
 	a.unconfirm(ctx, w, a.fence(ctx, w, unclaimed, reasonLostOrder), reasonLostOrder)
 }
 
-// unconfirm runs unconfirm.lua and, where it took effect, compensate.lua.
+// unconfirm moves fenced or rejected reservations from ORDER_CREATED to RELEASE_PENDING, and then releases their units.
 func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result, reason string) {
 	if len(results) == 0 {
 		return
 	}
+
 	calls := make([]*lua.Result[lua.UnconfirmReply], len(results))
 	a.redis.Change(ctx, func(batch *lua.Batch) {
 		for i, r := range results {
 			calls[i] = batch.Unconfirm(r.Scope, lua.UnconfirmArgs{ReservationID: r.ID})
 		}
 	})
+
 	var pending []*Result
 	var cases []worker.Case
 	for i, r := range results {
@@ -113,10 +123,12 @@ func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result, re
 			r.failed(err)
 		case reply.Status == reservation.StatusReleasePending:
 			s := w.subjects[r.ID]
-			pending, cases = append(pending, r), append(cases, releaseCase(s, nil, cmp.Or(s.orders.Reason, reason)))
+			pending = append(pending, r)
+			cases = append(cases, releaseCase(s, nil, cmp.Or(s.orders.Reason, reason)))
 		default:
 			r.set(Refused, refusal("unconfirm", reply.Code))
 		}
 	}
+
 	a.release(ctx, pending, cases)
 }

@@ -54,6 +54,7 @@ func (*Approver) orphan(s subject) (Action, texts.Text) {
 	case !s.InPending && !s.InExpiry:
 		return None, texts.Say("approval.unlisted")
 	}
+
 	switch s.orders.State {
 	case reservation.OrderExists:
 		if s.besideLateOrder {
@@ -67,13 +68,14 @@ func (*Approver) orphan(s subject) (Action, texts.Text) {
 	}
 }
 
-// adopt rebuilds lost hashes and gives their units back. It looks for the request before fencing, so that
-// nothing changes if none is found, unless the operator has chosen to release.
+// adopt fences orphans without an order, recreates their hashes and releases their units. A hash needs the buyer, whom only
+// the request result still names. Without one, the orphan is left unchanged, unless the operator has chosen [Release].
 func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 	ids := make([]string, len(results))
 	for i, r := range results {
 		ids[i] = r.ID
 	}
+
 	requests, err := a.redis.FindRequests(ctx, w.plan.Scope, ids)
 	var unclaimed, claimed []*Result
 	for _, r := range results {
@@ -89,22 +91,25 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 			claimed = append(claimed, r)
 		}
 	}
+
 	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
 	a.adoptClaimed(ctx, w, a.passSanityChecks(ctx, w, claimed), requests)
 	a.adoptClaimed(ctx, w, a.fence(ctx, w, unclaimed, reasonOrphan), requests)
 }
 
-// adoptClaimed runs adopt_orphan.lua and, where it made a hash, compensate.lua.
+// adoptClaimed recreates the hashes of fenced or rejected orphans, and releases their units. Those with an unknown buyer
+// are only removed from the indexes.
 func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result, requests map[string]redisstore.Request) {
-	var nameless []*Result
+	var withoutBuyer []*Result
 	results = slices.DeleteFunc(results, func(r *Result) bool {
 		_, found := requests[r.ID]
 		if !found {
-			nameless = append(nameless, r)
+			withoutBuyer = append(withoutBuyer, r)
 		}
 		return !found
 	})
-	a.giveUp(ctx, nameless)
+
+	a.unindexOrphans(ctx, withoutBuyer)
 	args := make([]lua.AdoptOrphanArgs, len(results))
 	for i, r := range results {
 		request := requests[r.ID]
@@ -113,6 +118,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 			MessageID: reservation.MessageID(r.ID), SchemaVersion: redisstore.SchemaVersion,
 		}
 	}
+
 	var adopted []*Result
 	var cases []worker.Case
 	for i, reply := range a.redis.AdoptOrphans(ctx, w.plan.Scope, args) {
@@ -133,21 +139,24 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 			r.set(Refused, refusal("adopt_orphan", reply.Code))
 		}
 	}
+
 	a.release(ctx, adopted, cases)
 }
 
-// giveUp takes orphans whose buyers nobody knows off the indexes. No script can release them. Their units are then
-// reserved for nobody, and a recount gives them back.
-func (a *Approver) giveUp(ctx context.Context, results []*Result) {
+// unindexOrphans removes orphans with an unknown buyer from the indexes, since no script can release them. Their units stay
+// reserved until a recount frees them.
+func (a *Approver) unindexOrphans(ctx context.Context, results []*Result) {
 	if len(results) == 0 {
 		return
 	}
+
 	calls := make([]*lua.Result[lua.UnindexReply], len(results))
 	a.redis.Change(ctx, func(batch *lua.Batch) {
 		for i, r := range results {
 			calls[i] = batch.Unindex(r.Scope, lua.UnindexArgs{ReservationID: r.ID, Orphan: true})
 		}
 	})
+
 	for i, r := range results {
 		switch reply, err := calls[i].Get(); {
 		case err != nil:
@@ -160,23 +169,26 @@ func (a *Approver) giveUp(ctx context.Context, results []*Result) {
 	}
 }
 
-// settleOrphans ends the orphans among reservations whose orders are gone permanently. No other remedy fits them, since they
-// can be neither restored from an order nor released. It rebuilds their hashes from claim and request result, and
-// gives up those whose buyers nobody knows.
+// settleOrphans handles the orphans among reservations whose missing order an operator has accepted. They have no order to be
+// restored from, and their ORDER claim forbids a release. So it recreates their hashes from the claim and the request result,
+// and returns those ids. An orphan whose buyer or order id is unknown is only removed from the indexes.
 func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, ids []string) (restored map[string]bool, err error) {
 	if ids, err = a.orphansAmong(ctx, scope, ids); err != nil || len(ids) == 0 {
 		return nil, err
 	}
+
 	records, err := a.postgres.Records(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
+
 	requests, err := a.redis.FindRequests(ctx, scope, ids)
 	if err != nil {
 		return nil, err
 	}
+
 	var named []reservation.RestoreRequest
-	var nameless, results []*Result
+	var withoutBuyer, results []*Result
 	for _, id := range ids {
 		request, found := requests[id]
 		if claim := records[id].Claim; found && claim != nil && claim.OrderID != "" {
@@ -184,21 +196,25 @@ func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, i
 			order := reservation.Order{OrderID: claim.OrderID, RequestID: request.RequestID, UserID: request.UserID, CreatedAt: claim.ClaimedAt}
 			named = append(named, reservation.RestoreRequest{Ref: reservation.Ref{Scope: scope, ID: id}, Order: order})
 		} else {
-			nameless = append(nameless, &Result{Proposal: Proposal{Scope: scope, ID: id}})
+			withoutBuyer = append(withoutBuyer, &Result{Proposal: Proposal{Scope: scope, ID: id}})
 		}
 	}
+
 	restored = map[string]bool{}
 	for i, reply := range (redisstore.Mender{Mendable: a.redis}).Restore(ctx, named) {
 		r := &Result{Proposal: Proposal{ID: named[i].ID}}
 		r.restored(reply)
-		results, restored[r.ID] = append(results, r), true
+		results = append(results, r)
+		restored[r.ID] = true
 	}
-	a.giveUp(ctx, nameless)
-	for _, r := range append(results, nameless...) {
+
+	a.unindexOrphans(ctx, withoutBuyer)
+	for _, r := range append(results, withoutBuyer...) {
 		if r.Outcome != Applied {
 			return nil, fmt.Errorf("settle reservation %s, whose record is gone: %s", r.ID, r.Detail.EN)
 		}
 	}
+
 	return restored, nil
 }
 
@@ -206,11 +222,13 @@ func (a *Approver) orphansAmong(ctx context.Context, scope reservation.Scope, id
 	if len(ids) == 0 {
 		return nil, nil
 	}
+
 	page, err := a.read(ctx, scope, ids)
 	for _, m := range page.Members {
 		if m.Missing && (m.InPending || m.InExpiry) {
 			orphans = append(orphans, m.ID)
 		}
 	}
+
 	return orphans, err
 }

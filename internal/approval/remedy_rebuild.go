@@ -21,6 +21,7 @@ func init() {
 // OneRebuildPerActivity drops the tasks that another one's rebuild covers.
 func OneRebuildPerActivity(tasks []pgstore.Task) []pgstore.Task {
 	covered := map[string]bool{}
+
 	return slices.DeleteFunc(slices.Clone(tasks), func(t pgstore.Task) bool {
 		activities := t.Activities()
 		if taskkind.Of(t.Kind).Remedy != taskkind.Rebuild || len(activities) != 1 || t.Past {
@@ -43,6 +44,7 @@ func (a *Approver) InTurn(ctx context.Context, plans []Plan) iter.Seq[int] {
 				return
 			}
 		}
+
 		for activityID := range a.rebuilder.InTurn(ctx, slices.Sorted(maps.Keys(rebuilds))) {
 			if !yield(rebuilds[activityID]) {
 				return
@@ -67,19 +69,24 @@ func (a *Approver) previewRebuild(ctx context.Context, plan *Plan) (err error) {
 	if t := plan.Task; t.Past {
 		return &NoActionError{t.Kind, advice(t)}
 	}
+
 	if sel := plan.Selection; sel.Scope != "" || len(sel.Reservations) > 0 {
 		return &NoActionError{plan.Task.Kind, "a rebuild cannot be limited to one bucket or reservation. " +
 			"To rebuild all lost buckets of the activity, run `" + texts.RebuildCommand(plan.Scope.ActivityID) + "`"}
 	}
+
 	if plan.Rebuild, err = a.rebuilder.Preview(ctx, plan.Scope.ActivityID); err != nil {
 		return err
 	}
+
 	for _, r := range rebuildResults(plan.Rebuild) {
 		plan.Proposals = append(plan.Proposals, r.Proposal)
 	}
+
 	if plan.Rebuild.Approvable() {
 		plan.Warning = plan.Rebuild.Confirmation()
 	}
+
 	return nil
 }
 
@@ -92,23 +99,31 @@ func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) (err err
 			return err
 		}
 	}
+
 	if done.Approvable() {
 		if done, err = a.rebuilder.Run(ctx, done.ActivityID, by.Actor, by.Reason); err != nil {
 			return err
 		}
 	}
+
 	plan := &report.Plan
-	plan.Rebuild, plan.Proposals, plan.Warning = done, nil, texts.Text{}
+	plan.Rebuild = done
+	plan.Proposals = nil
+	plan.Warning = texts.Text{}
+
 	report.Results = rebuildResults(done)
 	for _, r := range report.Results {
 		plan.Proposals = append(plan.Proposals, r.Proposal)
 	}
+
 	if plan.Task.ID == 0 { // see [Approver.UnreportedLoss]
 		report.Resolved = done.Complete()
 		return nil
 	}
+
 	t, err := a.postgres.Tasks.Get(ctx, plan.Task.ID)
 	report.Resolved = t.State == pgstore.TaskResolved
+
 	return err
 }
 
@@ -122,10 +137,13 @@ func rebuildResults(plan *rebuild.Plan) (results []Result) {
 		for _, scope := range v.Scopes {
 			p := Proposal{Scope: scope, ID: scope.Tag(), Action: Rebuild, Does: texts.Clauses(texts.Effect(string(Rebuild)), v.Numbers(), v.Detail)}
 			if v.Outcome == rebuild.Refused {
-				p.Action, p.Does, p.Why = None, texts.Effect(string(None)), v.Detail
+				p.Action = None
+				p.Does = texts.Effect(string(None))
+				p.Why = v.Detail
 			}
 			results = append(results, Result{Proposal: p, Outcome: rebuildOutcomes[v.Outcome], Detail: texts.Clauses(v.Detail, texts.Sentences(plan.Notes...))})
 		}
 	}
+
 	return results
 }

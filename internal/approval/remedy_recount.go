@@ -27,32 +27,36 @@ func init() {
 // If the task is about a whole version, it picks the bucket whose stock differs.
 func (a *Approver) proposeRecountFor(ctx context.Context, plan *Plan) (err error) {
 	if taskkind.Of(plan.Task.Kind).AboutVersion {
-		if plan.Scope, err = a.differing(ctx, plan.Scope); err != nil {
+		if plan.Scope, err = a.bucketWithWrongInitial(ctx, plan.Scope); err != nil {
 			return err
 		}
 	}
+
 	p, err := a.proposeRecount(ctx, plan.Scope)
 	if p != nil {
 		plan.Proposals = []Proposal{*p}
 	}
+
 	return err
 }
 
-// differing returns a bucket of the version whose initial stock is wrong. It prefers the given scope, and
-// falls back on it.
-func (a *Approver) differing(ctx context.Context, scope reservation.Scope) (reservation.Scope, error) {
+// bucketWithWrongInitial returns a bucket of the version whose initial stock differs from what its registration and transfers
+// give it. It returns the given bucket if that is wrong itself, if none is, or if the books cannot be trusted.
+func (a *Approver) bucketWithWrongInitial(ctx context.Context, scope reservation.Scope) (reservation.Scope, error) {
 	versions, err := a.postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
 	if err != nil || len(versions) != 1 {
 		return scope, err
 	}
+
 	books := transfer.Reader{Journal: a.postgres, Stocks: a.redis}.Books(ctx, versions)[0]
 	differs := func(id int64) bool { return books.Buckets[id].Initial != books.Expected(id) }
-	told := books.Check() == nil
+	trusted := books.Check() == nil
 	for _, b := range versions[0].Buckets {
-		if told && !differs(scope.Bucket) && differs(b.ID) {
+		if trusted && !differs(scope.Bucket) && differs(b.ID) {
 			scope.Bucket = b.ID
 		}
 	}
+
 	return scope, nil
 }
 
@@ -61,18 +65,24 @@ func (a *Approver) differing(ctx context.Context, scope reservation.Scope) (rese
 func (a *Approver) proposeRecount(ctx context.Context, scope reservation.Scope) (*Proposal, error) {
 	p := &Proposal{Scope: scope, ID: scope.Tag(), Action: None}
 	counted, err := a.countAtRest(ctx, scope)
-	if why, not := errors.AsType[*notRecountableError](err); not {
-		p.Why, p.NeedsPause = why.why, why.needsPause
+	if obstacle, refused := errors.AsType[*notRecountableError](err); refused {
+		p.Why = obstacle.why
+		p.NeedsPause = obstacle.needsPause
 		p.Expected.Recount = &counted
 		return p, nil
 	}
+
 	if err != nil {
 		return nil, err
 	}
 	if counted.Seen == counted.Becomes.text() {
 		return nil, nil //nolint:nilnil // nothing to propose is no error
 	}
-	p.Action, p.Does, p.Expected.Recount = Recount, counted.does(), &counted
+
+	p.Action = Recount
+	p.Does = counted.does()
+	p.Expected.Recount = &counted
+
 	return p, nil
 }
 
@@ -82,16 +92,19 @@ func (a *Approver) applyRecounts(ctx context.Context, report *Report, by Act) er
 		if p.Expected.Recount == nil {
 			continue
 		}
+
 		results := []Result{{Proposal: p, Outcome: Nothing, Detail: p.Why}}
 		var err error
 		if p.Action == Recount {
 			results, err = a.recount(ctx, report.Plan, p, by)
 		}
+
 		report.Results = append(report.Results, results...)
 		if err != nil {
 			return err
 		}
 	}
+
 	return a.applyPages(ctx, report, by)
 }
 
@@ -100,17 +113,21 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	if err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {
 		return nil, err
 	}
+
 	w := &work{plan: plan, by: by, results: []Result{{Proposal: p}}}
 	r := &w.results[0]
-	// The search comes first. A reservation that a consumer indexes between count and search would be missed by both.
+
+	// Search before counting. In the other order, both would miss a reservation that a consumer indexes in between.
 	found, err := a.findUnindexed(ctx, p)
 	if err != nil {
 		return nil, err
 	}
+
 	now, err := a.proposeRecount(ctx, plan.Scope)
 	if err != nil {
 		return nil, err
 	}
+
 	r.Before = Values{World: World{Recount: p.Expected.Recount}}
 	switch {
 	case now == nil:
@@ -125,40 +142,52 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 			r.set(Moved, moved)
 		}
 	}
-	if r.Outcome != "" {
+
+	if r.Outcome != "" { // the proposal no longer holds
 		return w.results, a.finishOne(ctx, plan, r, now)
 	}
+
 	// Search and count may have taken minutes, in which somebody held the scope or decided the task.
 	if err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {
 		return nil, err
 	}
+
 	if err := a.postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_started")); err != nil {
 		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}
+
 	if len(found.undecided) > 0 {
 		a.reindex(ctx, r, found)
 	} else {
 		a.runRecount(ctx, r)
 	}
+
+	// Record the outcome even if the caller has given up.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
 	defer cancel()
+
 	r.After = a.readRecounted(ctx, plan.Scope)
 	err = a.postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_ended"))
 	if err != nil {
 		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
+
 	return w.results, errors.Join(err, a.finishOne(ctx, plan, r, nil))
 }
 
+// runRecount fetches any missing units, writes the new stock, and tells the gateways whether the bucket is sold out.
 func (a *Approver) runRecount(ctx context.Context, r *Result) {
-	e := r.Expected.Recount
-	seen, arrived := a.fetchIncoming(ctx, r)
+	arrived := a.fetchIncoming(ctx, r)
 	if !arrived {
 		return
 	}
+
+	stock := r.Expected.Recount.Becomes
 	reply, err := a.redis.Recount(ctx, r.Scope, lua.RecountArgs{
-		Seen: seen, Initial: e.Becomes.Initial, Available: e.Becomes.Available, Reserved: e.Becomes.Reserved, ReleasedTotal: e.Becomes.ReleasedTotal,
+		Seen:    r.Expected.Recount.seenAfterTransfer(),
+		Initial: stock.Initial, Available: stock.Available, Reserved: stock.Reserved, ReleasedTotal: stock.ReleasedTotal,
 	})
+
 	switch {
 	case err != nil:
 		r.failed(err)
@@ -171,10 +200,12 @@ func (a *Approver) runRecount(ctx context.Context, r *Result) {
 	default:
 		r.set(Refused, refusal("recount", reply.Code))
 	}
+
 	if r.Outcome != Applied {
 		return
 	}
-	if e.Becomes.Available == 0 {
+
+	if stock.Available == 0 {
 		_ = a.redis.PublishSoldOut(ctx, r.Scope) // best effort
 	} else {
 		_ = a.redis.PublishAvailable(ctx, []reservation.Scope{r.Scope})

@@ -35,8 +35,12 @@ func init() {
 	}
 }
 
-// whyNotRestocked is zero if the shop's sold counter equals its active orders. A surplus cannot be excused, not even a
-// recorded one: it may be this very order, archived or deleted without a restock. Equal sums are no proof, as the caveat says.
+// whyNotRestocked says why the deleted orders cannot be taken as restocked. It returns the zero text if the shop's sold
+// counter equals its active orders.
+//
+// For example, the shop had 60 orders and has deleted one. A counter of 59 allows the release. A counter of 60 does not, even if
+// that surplus was recorded earlier: it may be this very order, archived or deleted without a restock. Two errors can also
+// cancel out, so the operator must still vouch for the restock.
 func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, ledger.Permission{})
 	if why := whyLayoutInDoubt(count.Seen.Chain, task, v); err == nil && !why.IsZero() {
@@ -48,18 +52,23 @@ func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservatio
 	if allocator.Refused(err) {
 		return texts.Say("approval.restock_unknown", "error", err), nil
 	}
-	sold, active := count.Seen.Sold, count.Seen.Active
+
+	sold := count.Seen.Sold
+	active := count.Seen.Active
 	if row, orders, shared := count.Seen.Chain.SharedRow(); shared { // the surplus may be in another version's share
-		sold, active = row.Sold, orders
+		sold = row.Sold
+		active = orders
 	}
+
 	if err != nil || sold == active {
 		return texts.Text{}, err
 	}
+
 	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil
 }
 
-// whyLayoutInDoubt is zero unless a roll has left it open which orders the counter covers. A guess would be made from the
-// very sums that it must prove.
+// whyLayoutInDoubt returns a refusal if, after a roll, it is unknown which versions' orders the sold counter covers.
+// The layout could be guessed from the counter and the orders, but comparing those two would then prove nothing.
 func whyLayoutInDoubt(chain ledger.Chain, task int64, v reservation.VersionID) texts.Text {
 	flags := texts.VersionFlags(v)
 	switch {
@@ -78,7 +87,8 @@ func whyLayoutInDoubt(chain ledger.Chain, task int64, v reservation.VersionID) t
 
 func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }
 
-// releasedAsRolledBack means that PostgreSQL has lost an earlier approval. Fencing again frees no unit, so it needs no restock.
+// releasedAsRolledBack reports whether an earlier approval has released the unit. If the claim is ORDER again, PostgreSQL has
+// lost that approval's fence. Repeating the fence frees no unit, so it needs no restock.
 func (s subject) releasedAsRolledBack() bool {
 	return s.Reservation.Status == reservation.StatusReleased && s.Reservation.ReleaseReason == claims.ReasonOrderRolledBack
 }
@@ -87,10 +97,12 @@ func (a *Approver) readRollback(ctx context.Context, t pgstore.Task, scope reser
 	if a.chosen != Release || !slices.ContainsFunc(subjects, subject.orderMissing) {
 		return nil
 	}
+
 	hidden, err := a.hiddenOrders(ctx, subjects, subject.orderMissing)
 	if err != nil {
 		return err
 	}
+
 	why, err := a.whyNotRestocked(ctx, t.ID, scope.VersionID())
 	for i, s := range subjects {
 		subjects[i].notRestocked = why
@@ -98,6 +110,7 @@ func (a *Approver) readRollback(ctx context.Context, t pgstore.Task, scope reser
 			subjects[i].hidden = h.Refusal()
 		}
 	}
+
 	return err
 }
 
@@ -126,8 +139,10 @@ func (a *Approver) releaseRolledBack(ctx context.Context, w *work, results []*Re
 			continue
 		}
 		path := reservation.Path(s.Reservation.Status, reservation.StatusReleasePending)
-		undecided, cases = append(undecided, r), append(cases, releaseCase(s, path, claims.ReasonOrderRolledBack))
+		undecided = append(undecided, r)
+		cases = append(cases, releaseCase(s, path, claims.ReasonOrderRolledBack))
 	}
+
 	a.release(ctx, undecided, cases)
 	a.unconfirm(ctx, w, confirmed, claims.ReasonOrderRolledBack)
 }
@@ -143,18 +158,24 @@ var errNotRestocked = errors.New("the sold counter differs from the active order
 // fenceRolledBack returns the results whose claim it has fenced, and gives the others their outcome. The shop's counter
 // vouches for these releases, so they do not count toward max_release.
 func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Result) (fenced []*Result) {
-	if results = a.passSanityChecks(ctx, w, results); len(results) > 0 {
+	results = a.passSanityChecks(ctx, w, results)
+	if len(results) > 0 {
 		results = a.exempt(ctx, w, results)
 	}
 	if len(results) == 0 {
 		return nil
 	}
-	ids, needsRestock := make([]string, len(results)), false
+
+	ids := make([]string, len(results))
+	needsRestock := false
 	for i, r := range results {
-		ids[i], needsRestock = r.ID, needsRestock || !w.subjects[r.ID].releasedAsRolledBack()
+		ids[i] = r.ID
+		needsRestock = needsRestock || !w.subjects[r.ID].releasedAsRolledBack()
 	}
+
+	// The counter is checked again while the claims are locked, so that none of these orders can come back in between.
 	var notRestocked texts.Text
-	ids, err := a.postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, func() (err error) {
+	checkRestock := func() (err error) {
 		if !needsRestock {
 			return nil
 		}
@@ -162,21 +183,26 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 			return errNotRestocked
 		}
 		return err
-	})
-	if err == nil { // as after every fence, so that a restore which loses it is noticed
+	}
+
+	fencedIDs, err := a.postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, checkRestock)
+	if err == nil {
+		// Verify PostgreSQL again, as after every fence, so that a restore which loses the fence is noticed.
 		err = a.gate.ReadyIn(ctx, []reservation.Scope{w.plan.Scope})
 	}
+
 	for _, r := range results {
 		switch {
 		case !notRestocked.IsZero():
 			r.set(Refused, notRestocked)
 		case err != nil:
 			r.failed(err)
-		case slices.Contains(ids, r.ID):
+		case slices.Contains(fencedIDs, r.ID):
 			fenced = append(fenced, r)
 		default:
 			r.set(Moved, texts.Say("approval.order_back"))
 		}
 	}
+
 	return fenced
 }

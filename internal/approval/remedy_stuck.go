@@ -36,24 +36,32 @@ func (a *Approver) waitingFor(ctx context.Context, t pgstore.Task, page reservat
 	if len(members) == 0 {
 		return nil
 	}
+
 	queries := make([]reservation.MessageQuery, len(members))
 	for i, m := range members {
 		queries[i] = m.InScope().MessageQuery()
 	}
+
 	messages := a.messages.Gather(ctx, page.NowMS, queries)
+
 	return slices.DeleteFunc(members, func(m reservation.Member) bool {
 		in := reservation.Input{
 			Member: m, Orders: reservation.OrderEvidence{State: reservation.OrderNone}, Messages: messages[m.Reservation.MessageID],
 			NowMS: page.NowMS, Policy: a.policy,
 		}
+
 		action := reservation.Decide(in)
-		if t.Cause == reservation.CauseControlNotMade { // the table does not wait for that
-			return !in.Stuck() || action.Verb != reservation.VerbRelease && action.Verb != reservation.VerbResend
+
+		// The decision table knows nothing of sanity checks. What waits for one is an overdue release or resend.
+		if t.Cause == reservation.CauseControlNotMade {
+			needsSanityCheck := action.Verb == reservation.VerbRelease || action.Verb == reservation.VerbResend
+			return !in.Stuck() || !needsSanityCheck
 		}
 		return action.Task == nil || *action.Task != reservation.Task{Kind: t.Kind, Cause: t.Cause}
 	})
 }
 
+// stuck proposes a release if the daemon would make one, had the message been consumed (row 14 of the decision table).
 func (a *Approver) stuck(s subject) (Action, texts.Text) {
 	in := a.input(s)
 	in.Messages = reservation.MessageEvidence{State: reservation.MessageConsumed}

@@ -28,10 +28,13 @@ func (a *Approver) findUnsent(ctx context.Context, plan *Plan) error {
 	return f.walk(ctx)
 }
 
+// unsent proposes a release if the message cannot be built, and the daemon would release under those policies.
 func (a *Approver) unsent(s subject) (Action, texts.Text) {
 	in := a.input(s)
 	cannotSend := reservation.Unbuildable(reservation.Decide(in).Cause)
-	in.Policy.Unsent, in.Policy.LostMessage = reservation.UnsentRelease, reservation.LostMessageRelease
+
+	in.Policy.Unsent = reservation.UnsentRelease
+	in.Policy.LostMessage = reservation.LostMessageRelease
 	if action := reservation.Decide(in); action.Verb != reservation.VerbRelease || !cannotSend {
 		return s.notNeeded(action)
 	}

@@ -41,21 +41,31 @@ func (e *ShortfallError) Error() string {
 	return fmt.Sprintf("%s To resend only those, approve one task with --max %[2]d or ?max=%[2]d, or name them with --reservation", e.Text().EN, e.Fit)
 }
 
-// stockDemand compares a resend with the stock row that its orders will draw on. It counts reservations without a claim.
+// stockDemand compares a resend with the shop's stock row, from which its orders will be deducted. It counts only reservations
+// without a claim, since no other can get a new order.
+//
+// For example, the row has 10 free units, 3 messages are pending, and 12 orders are lost. So 10 - 3 = 7 units are spare.
+// Resending all 12 is refused, because 3 + 12 = 15 units are needed. Resending with --max 7 is allowed.
 type stockDemand struct {
-	free    int64
-	pending int64 // queued or already resent: their messages come first
-	planned int64 // the plan's, apart from the pending ones
-	lost    int64 // all lost orders of the stock row, likewise; at least planned
+	free    int64 // unsold units of the row
+	pending int64 // undecided or already resent reservations, whose messages come first
+	planned int64 // the plan's resends that are not pending
+	lost    int64 // planned, plus the row's other lost orders that are not pending
 }
 
-// requested is how many lost orders a selection adds to the pending ones. Unless the operator has limited it, that is
-// all of them, so that the order of the tasks does not decide which buyers are left out.
+// requested returns how many units the resend needs on top of the pending ones. proposed counts the plan's resends.
+//
+// Without --max, all lost orders of the row count, including those of other tasks. Otherwise the order of the tasks would
+// decide which buyers are left out. With --max, other tasks can use only what this plan leaves of it. If the plan has 4 of
+// 12 lost orders, --max 7 requests 4 + (7 - 4) = 7.
 func (d stockDemand) requested(sel Selection, proposed int) int64 {
-	if sel.Many {
-		return min(d.lost, d.planned+int64(max(sel.Max-proposed, 0)))
+	if !sel.Many {
+		return d.lost
 	}
-	return d.lost
+
+	leftForOtherTasks := int64(max(sel.Max-proposed, 0))
+
+	return min(d.lost, d.planned+leftForOtherTasks)
 }
 
 func (d stockDemand) spare() int64 { return d.free - d.pending }
@@ -70,6 +80,7 @@ func (a *Approver) checkResendStock(ctx context.Context, plan Plan) (texts.Text,
 	if len(ids) == 0 {
 		return texts.Text{}, nil
 	}
+
 	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
 	row, err := a.stockRowOf(ctx, plan.Scope.VersionID())
 	switch {
@@ -80,22 +91,31 @@ func (a *Approver) checkResendStock(ctx context.Context, plan Plan) (texts.Text,
 	case row == nil:
 		return texts.Text{}, nil
 	}
+
+	// Lost orders outside the plan compete for the same stock, unless the operator has chosen the buyers by name.
 	var lost []string
-	if recreates && len(plan.Selection.Reservations) == 0 && (plan.Truncated || len(row.buckets) > 1) {
+	mayHaveOthers := plan.Truncated || len(row.buckets) > 1
+	if recreates && len(plan.Selection.Reservations) == 0 && mayHaveOthers {
 		if lost, err = a.lostOrders(ctx, row); err != nil {
 			return texts.Text{}, err
 		}
 	}
+
 	demand, err := a.readDemand(ctx, row, ids, lost)
 	if err != nil {
 		return texts.Text{}, err
 	}
+
 	return a.judgeDemand(ctx, plan, row, demand)
 }
 
+// judgeDemand refuses a resend of lost orders that the stock cannot cover, and warns of any other such resend. It also warns
+// if new buyers could take units that the lost orders need: if 2 are left after the resend, but Redis offers 5.
 func (a *Approver) judgeDemand(ctx context.Context, plan Plan, row *stockRow, demand stockDemand) (texts.Text, error) {
 	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
-	switch left := demand.spare() - demand.requested(plan.Selection, len(plan.resends())); {
+	left := demand.spare() - demand.requested(plan.Selection, len(plan.resends()))
+
+	switch {
 	case left < 0 && recreates:
 		short := demand.shortfall(plan.Scope.VersionID())
 		if books, err := a.keeper().Books(ctx, short.Sale); err == nil && books.Check() == nil { // it only refines the advice
@@ -144,14 +164,17 @@ func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*st
 	if err != nil || len(shown) == 0 {
 		return nil, err
 	}
+
 	row := &stockRow{}
 	if row.versions, err = a.postgres.SharingRow(ctx, v); err != nil {
 		return nil, err
 	}
+
 	at := slices.IndexFunc(row.versions, func(id reservation.VersionID) bool { return slices.Contains(shown, id) })
 	if at < 0 {
 		return nil, nil
 	}
+
 	row.id = row.versions[at]
 	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
 	for _, r := range registered {
@@ -159,6 +182,7 @@ func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*st
 			row.buckets = append(row.buckets, r.Scope)
 		}
 	}
+
 	return row, err
 }
 
@@ -167,6 +191,7 @@ func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, err
 	if ids, known := a.lostByRow[row.id]; known {
 		return ids, nil
 	}
+
 	report, err := a.runReconciliation(ctx,
 		reconciliation{stocks: anyStock{a.redis}, checks: []string{reconcile.CheckOrderCreatedWithoutOrder}},
 		reconcile.Options{
@@ -176,23 +201,30 @@ func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, err
 	if err != nil {
 		return nil, fmt.Errorf("count the lost orders of SKU %s: %w", row.id.SKUID, err)
 	}
+
 	var ids []string
 	for _, f := range report.Findings {
 		ids = append(ids, f.Subject)
 	}
+
 	if a.lostByRow != nil {
 		a.lostByRow[row.id] = ids
 	}
+
 	return ids, nil
 }
 
+// readDemand reads the row's free stock, and counts the reservations that still need a unit of it. The lists may overlap.
 func (a *Approver) readDemand(ctx context.Context, row *stockRow, planned, lost []string) (stockDemand, error) {
 	pending, err := a.pendingMessages(ctx, row)
 	if err != nil {
 		return stockDemand{}, err
 	}
-	ids := slices.DeleteFunc(slices.Concat(slices.Collect(maps.Keys(pending)), planned, lost), func(id string) bool { return reservation.ValidateID(id) != nil })
+
+	ids := slices.Concat(slices.Collect(maps.Keys(pending)), planned, lost)
+	ids = slices.DeleteFunc(ids, func(id string) bool { return reservation.ValidateID(id) != nil })
 	free, unclaimed, err := a.postgres.FreeStock(ctx, row.id, ids)
+
 	demand := stockDemand{free: free}
 	planned = slices.Sorted(slices.Values(planned))
 	for _, id := range unclaimed {
@@ -205,6 +237,7 @@ func (a *Approver) readDemand(ctx context.Context, row *stockRow, planned, lost 
 			demand.planned++
 		}
 	}
+
 	return demand, err
 }
 
@@ -218,10 +251,12 @@ func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[stri
 		}
 		maps.Copy(pending, resent)
 	}
+
 	requests := make([]reconcile.PageRequest, len(row.buckets))
 	for i, scope := range row.buckets {
 		requests[i] = reconcile.PageRequest{Scope: scope, Limit: findPage}
 	}
+
 	for len(requests) > 0 {
 		for i, reply := range a.redis.ExpiryPages(ctx, requests) {
 			if reply.Err != nil {
@@ -234,6 +269,7 @@ func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[stri
 		}
 		requests = slices.DeleteFunc(requests, func(r reconcile.PageRequest) bool { return r.Cursor.End })
 	}
+
 	return pending, nil
 }
 

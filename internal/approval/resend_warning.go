@@ -34,6 +34,7 @@ func (a *Approver) compareResend(ctx context.Context, plan Plan) ([]string, erro
 	if len(ids) == 0 {
 		return nil, nil
 	}
+
 	page, err := a.read(ctx, plan.Scope, ids[:min(len(ids), findPage)])
 	var resent []reservation.Reservation
 	for _, m := range page.Members {
@@ -41,8 +42,10 @@ func (a *Approver) compareResend(ctx context.Context, plan Plan) ([]string, erro
 			resent = append(resent, m.InScope())
 		}
 	}
+
 	if err != nil || len(resent) == 0 {
 		return nil, err
 	}
+
 	return a.sanityChecks.CompareResend(ctx, resent)
 }

@@ -26,15 +26,18 @@ func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 			scopes = append(scopes, scope)
 		}
 	}
+
 	with := *a
 	with.otherSides = map[int64]bool{}
 	with.lostByRow = map[reservation.VersionID][]string{}
 	if len(scopes) > 1 {
 		with.messages = &sharedSearch{source: a.messages, pager: a.redis, scopes: scopes}
 	}
+
 	return &with
 }
 
+// sharedSearch caches one RocketMQ search for the undecided reservations of several buckets.
 type sharedSearch struct {
 	source Messages
 	pager  worker.Pager
@@ -45,11 +48,12 @@ type sharedSearch struct {
 	sends map[string]int64 // by message id; a later send outdates what was found
 }
 
-// Gather is part of [Messages].
+// Gather is part of [Messages]. It asks the source only for messages that are not cached, were unreadable, or were sent again since.
 func (s *sharedSearch) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	if time.Since(s.at) > sharedSearchLasts {
 		s.search(ctx)
 	}
+
 	answer := make(map[string]reservation.MessageEvidence, len(queries))
 	var others []reservation.MessageQuery
 	for _, q := range queries {
@@ -59,17 +63,23 @@ func (s *sharedSearch) Gather(ctx context.Context, nowMS int64, queries []reserv
 			others = append(others, q)
 		}
 	}
+
 	maps.Copy(answer, s.source.Gather(ctx, nowMS, others))
+
 	return answer
 }
 
-// search skips what it cannot read: the bucket's own task reports that.
+// search refills the cache. Each bucket gets an equal share of it, up to one page: 200 reservations for each of 100 buckets.
+// An unreadable bucket is skipped, since its own task reports the error.
 func (s *sharedSearch) search(ctx context.Context) {
-	share := min(max(sharedSearchSize/len(s.scopes), 1), findPage)
+	equalShare := max(sharedSearchSize/len(s.scopes), 1)
+	share := min(equalShare, findPage)
+
 	requests := make([]worker.PageRequest, len(s.scopes))
 	for i, scope := range s.scopes {
 		requests[i] = worker.PageRequest{Scope: scope, Index: reservation.ReservationExpiry, Limit: share, All: true}
 	}
+
 	var queries []reservation.MessageQuery
 	var nowMS int64
 	s.sends = map[string]int64{}
@@ -85,6 +95,7 @@ func (s *sharedSearch) search(ctx context.Context) {
 			}
 		}
 	}
+
 	s.found = s.source.Gather(ctx, nowMS, queries)
 	s.at = time.Now()
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// An operator approves what was shown, not what a later search finds. There are two ways to carry a plan from the preview to
+// the approval: the caller returns its fingerprint to [Approver.Shown], or [Approver.Keep] stores it for [Approver.Recall].
+
 // ErrChanged means that the plan has changed since the operator saw it.
 var ErrChanged = errors.New("the proposal is no longer what you were shown: reload the task and check it")
 
@@ -25,22 +28,24 @@ func (p Plan) Fingerprint() (string, error) {
 	if len(due) == 0 {
 		return "", nil
 	}
+
 	slices.SortFunc(due, func(a, b Proposal) int { return strings.Compare(a.ID, b.ID) })
 	sum := sha256.New()
 	if p.exemptByMax() {
 		fmt.Fprintln(sum, "max")
 	}
-	shown := make([]string, 1, len(due)+1)
+
+	ids := make([]string, 0, len(due))
 	for _, p := range due {
 		expected, err := json.Marshal(p.Expected)
 		if err != nil {
 			return "", fmt.Errorf("encode the proposal for %s: %w", p.ID, err)
 		}
 		fmt.Fprintf(sum, "%s %s %s\n", p.ID, p.Action, expected)
-		shown = append(shown, url.PathEscape(p.ID)) // a request's id may hold a comma
+		ids = append(ids, url.PathEscape(p.ID)) // a request's id may hold a comma
 	}
-	shown[0] = hex.EncodeToString(sum.Sum(nil))
-	return strings.Join(shown, ","), nil
+
+	return hex.EncodeToString(sum.Sum(nil)) + "," + strings.Join(ids, ","), nil
 }
 
 // Shown rebuilds the plan with this fingerprint, or returns [ErrChanged]. It looks up the same reservations,
@@ -54,22 +59,28 @@ func (a *Approver) Shown(ctx context.Context, t pgstore.Task, action Action, fin
 		}
 		sel.Reservations = append(sel.Reservations, id)
 	}
+
 	sel.Many = len(sel.Reservations) > 1
 	if slices.ContainsFunc(sel.Reservations, isScope) {
 		sel.Reservations = nil // it is about the whole scope: a task has one such proposal
 	}
+
 	plan, err := a.Propose(ctx, t, sel)
 	if err != nil {
 		return plan, err
 	}
+
 	now, err := plan.Fingerprint()
-	if err == nil && now != fingerprint && remedyOf(t).exemptWithMax { // only the hash tells whether a max was stated
+	if err == nil && now != fingerprint && remedyOf(t).exemptWithMax {
+		// Whether the operator stated a maximum is part of the hash, but cannot be read from it. Try the other possibility.
 		plan.Selection.Many = !plan.Selection.Many
 		now, err = plan.Fingerprint()
 	}
+
 	if err == nil && now != fingerprint {
 		err = ErrChanged
 	}
+
 	return plan, err
 }
 
@@ -91,6 +102,7 @@ func (a *Approver) Keep(ctx context.Context, plan Plan) error {
 		}
 		kept = append(kept, pgstore.Proposal{ReservationID: p.ID, Action: string(p.Action), Expected: expected})
 	}
+
 	return a.postgres.Tasks.SaveProposals(ctx, plan.Task.ID, kept)
 }
 
@@ -108,28 +120,38 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 		}
 		ids = append(ids, more...)
 	}
+
 	kept, err := a.postgres.Tasks.Proposals(ctx, plan.Task.ID, ids)
 	if err != nil {
 		return plan, err
 	}
+
 	plan.Proposals = slices.Clone(plan.Proposals)
 	for _, k := range kept {
 		p := Proposal{Scope: plan.Scope, ID: k.ReservationID, Action: Action(k.Action)}
 		if !plan.Selection.asksFor(plan.Task, p.Action) {
 			continue
 		}
+
 		if err := json.Unmarshal(k.Expected, &p.Expected); err != nil {
 			return plan, fmt.Errorf("read the proposal for %s: %w", p.ID, err)
 		}
+
 		p.Does = p.text(remedyOf(plan.Task))
-		switch i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); {
-		case i < 0 && plan.Task.Gathered(): // only the search knows its scope
+
+		i := slices.IndexFunc(plan.Proposals, func(fresh Proposal) bool { return fresh.ID == p.ID })
+		switch {
+		case i < 0 && plan.Task.Gathered():
+			// Drop it: the task covers several buckets, and a stored proposal does not name its own.
 		case i < 0:
 			plan.Proposals = append(plan.Proposals, p)
-		case p.Action != Accept || p.Expected != plan.Proposals[i].Expected: // the fresh one also describes the difference
+		case p.Action == Accept && p.Expected == plan.Proposals[i].Expected:
+			// Keep the fresh one: it has the same evidence, and also describes the difference.
+		default:
 			p.Scope = plan.Proposals[i].Scope
 			plan.Proposals[i] = p
 		}
 	}
+
 	return plan, nil
 }
