@@ -13,7 +13,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The columns of the SELECT, but for "active".
+// This file works out which columns of a shop's tables hold the fields of an order, so that the SELECT of the order view
+// can be suggested. It compares a sample of reservations from Redis with the rows that contain their ids. For example,
+// if member_no equals the reservation's user id in those rows, it becomes the view's user_id.
+//
+// The data decide. Column names only break ties and rule out coincidences.
+//
+// A field is a column of the view. A [Value] is a candidate for it: a column of the shop, or a key in a JSON column.
+
+// The fields of the order view. Its remaining field, "active", cannot be found by comparing with Redis.
 const (
 	ReservationID = "reservation_id"
 	OrderID       = "order_id"
@@ -26,16 +34,17 @@ const (
 	CreatedAt     = "created_at"
 )
 
-// hashField is a column of the SELECT whose values Redis knows.
+// hashField is a field that a reservation's Redis hash also has.
 type hashField struct {
-	name  string
-	words []string // that shops call it by, the usual one first
-	of    func(reservation.Reservation) string
-	// small: a quantity or a flag equals it by chance, unless it varies in the sample.
-	small bool
+	name     string
+	synonyms []string                             // words that shops use in its column name, the usual one first
+	of       func(reservation.Reservation) string // reads it from a reservation
+
+	// smallNumber marks a field that is typically 0 or 1, which a quantity or a flag can equal by chance.
+	smallNumber bool
 }
 
-// hashFields are in the order in which they take a column.
+// hashFields are in order of priority: a column that matches two fields goes to the earlier one.
 var hashFields = []hashField{
 	{RequestID, []string{"request", "req"}, func(r reservation.Reservation) string { return r.RequestID }, false},
 	{UserID, []string{"user", "member", "customer", "buyer", "account", "uid"}, func(r reservation.Reservation) string { return r.UserID }, false},
@@ -48,22 +57,41 @@ var hashFields = []hashField{
 
 var idSuffix = regexp.MustCompile(`_?(id|no|sn|code|key|number)$`)
 
-// names reports whether the value is called like the field: "sku" or "product_sku_id", but not "product_quantity".
-func (field hashField) names(v Value) bool {
-	name := strings.ToLower(v.name()[strings.LastIndex(v.name(), ".")+1:])
+// matchesName reports whether the column is named like the field. Its name must be a synonym, or end in a synonym and an
+// id suffix. So "sku", "skuId" and "product_sku_id" match the SKU, but "product_quantity" does not.
+func (field hashField) matchesName(v Value) bool {
+	path := v.name()
+	name := strings.ToLower(path[strings.LastIndex(path, ".")+1:]) // the last key of a JSON path
+
 	stem := idSuffix.ReplaceAllString(name, "")
-	return slices.ContainsFunc(field.words, func(word string) bool {
-		return name == word || stem != name && (stem == word || strings.HasSuffix(stem, "_"+word))
+	hasIDSuffix := stem != name
+
+	return slices.ContainsFunc(field.synonyms, func(word string) bool {
+		endsInWord := stem == word || strings.HasSuffix(stem, "_"+word)
+		return name == word || (hasIDSuffix && endsInWord)
 	})
 }
 
-// byChance reports whether a column that equals one value in every row may do so for another reason: a quantity of 1
-// is not the activity 1, nor is a column's default.
-func (field hashField) byChance(v Value, value string) bool {
-	const rareNumber, rareText = 5, 3 // lengths
-	fixed, _ := v.constantDefault()
-	common := len(value) < rareText || len(value) < rareNumber && numberForm.MatchString(value)
-	return field.small || (common || fixed == value) && !field.names(v)
+// mayBeCoincidence judges a column whose matches with the field all have the same text. That is weak evidence if the text is
+// short or is the column's default, so the column must then also be named like the field.
+//
+// For example, in activity 1 a column "quantity" that is always 1 is a coincidence, but "promo_id" is not.
+// In activity 10001 either name is accepted. A version or a bucket is never accepted on a single text.
+func (field hashField) mayBeCoincidence(v Value, text string) bool {
+	const (
+		minTextLength   = 3
+		minNumberLength = 5
+	)
+
+	if field.smallNumber {
+		return true
+	}
+
+	short := len(text) < minTextLength || (len(text) < minNumberLength && numberForm.MatchString(text))
+	columnDefault, _ := v.constantDefault()
+	weakEvidence := short || text == columnDefault
+
+	return weakEvidence && !field.matchesName(v)
 }
 
 // byID holds rows by the reservation that they belong to.
@@ -78,106 +106,151 @@ func (b byID) with(id string, r row) byID {
 	return b
 }
 
-// mapping returns nil if no value of the rows is an id of the sample.
+// mapping treats t as the order table, and maps the fields to its columns and to those of related tables.
+// It returns nil if the rows contain no sampled reservation id.
 func (f *finder) mapping(ctx context.Context, t *Table, rows []row) *Mapping {
-	held := map[Value]byID{}
+	idsByColumn := map[Value]byID{}
 	for _, r := range rows {
 		for v, text := range r {
 			if _, sampled := f.sample[text]; sampled {
-				held[v] = held[v].with(text, r)
+				idsByColumn[v] = idsByColumn[v].with(text, r)
 			}
 		}
 	}
-	if len(held) == 0 {
+
+	if len(idsByColumn) == 0 {
 		return nil
 	}
-	id := ranked(slices.Collect(maps.Keys(held)), func(v Value) []int {
-		return []int{len(held[v]), one(!v.Column.Generated), one(v.Plain()), one(v.Indexed())}
+
+	// The column with the most ids wins. On a tie, prefer one that is not generated, then one outside JSON, then an indexed one.
+	idColumn := ranked(slices.Collect(maps.Keys(idsByColumn)), func(v Value) []int {
+		return []int{len(idsByColumn[v]), one(!v.Column.Generated), one(v.Plain()), one(v.Indexed())}
 	})[0]
-	m := &Mapping{Table: t, Fields: map[string]Value{ReservationID: id}, rows: map[*Table]byID{t: held[id]}}
-	f.takeFields(m, m.rows[t])
+
+	m := &Mapping{Table: t, Fields: map[string]Value{ReservationID: idColumn}, rows: map[*Table]byID{t: idsByColumn[idColumn]}}
+	f.mapFields(m, m.rows[t])
 	f.joinNeighbours(ctx, m)
+
 	m.activities = activitiesBySKU(f.sales)
 	for _, v := range f.sales {
 		m.skus = append(m.skus, v.SKUID)
 	}
 	m.skus = slices.Compact(slices.Sorted(slices.Values(m.skus)))
+
 	return m
 }
 
-// ranked sorts the best first.
-func ranked(values []Value, merits func(Value) []int) []Value {
+// ranked sorts the values in place, highest score first. Scores are compared element by element, so [1 0 0] beats [0 1 1].
+// Equal scores are sorted by name, which makes the result repeatable.
+func ranked(values []Value, score func(Value) []int) []Value {
 	slices.SortFunc(values, func(a, b Value) int {
-		return cmp.Or(slices.Compare(merits(b), merits(a)), cmp.Compare(a.String(), b.String()))
+		return cmp.Or(slices.Compare(score(b), score(a)), cmp.Compare(a.String(), b.String()))
 	})
 	return values
 }
 
-// takeFields maps what is still missing to values of the rows.
-func (f *finder) takeFields(m *Mapping, rows byID) {
+// mapFields maps each unmapped field to its best candidate in the rows. It records a tie as a [Doubt] for the operator.
+func (f *finder) mapFields(m *Mapping, rows byID) {
 	for _, field := range hashFields {
-		merits := func(v Value) []int {
-			numbers := field.name == OrderID
-			return []int{
-				one(v.Plain()), one(numbers && v.references()), one(numbers == v.unique()),
-				one(strings.Contains(strings.ToLower(v.name()), field.words[0])), one(field.names(v)),
-			}
+		candidates := ranked(f.matchingColumns(m, field, rows), field.score)
+		if len(candidates) == 0 {
+			continue
 		}
-		fitting := ranked(f.fitting(m, field, rows), merits)
-		if len(fitting) > 0 {
-			m.Fields[field.name] = fitting[0]
-		}
-		if len(fitting) > 1 && slices.Equal(merits(fitting[0]), merits(fitting[1])) {
-			m.Doubts = append(m.Doubts, Doubt{field.name, fitting[0], fitting[1]})
+
+		best := candidates[0]
+		m.Fields[field.name] = best
+
+		if len(candidates) > 1 && slices.Equal(field.score(best), field.score(candidates[1])) {
+			m.Doubts = append(m.Doubts, Doubt{Field: field.name, Taken: best, Other: candidates[1]})
 		}
 	}
 }
 
-// fitting returns the free values that equal a missing field most often, and for four in five reservations at least:
-// staff may have edited some orders.
-func (f *finder) fitting(m *Mapping, field hashField, rows byID) []Value {
+// score ranks columns whose data match the field equally well. The most important criterion comes first.
+func (field hashField) score(v Value) []int {
+	isOrderID := field.name == OrderID
+	hasUsualWord := strings.Contains(strings.ToLower(v.name()), field.synonyms[0])
+
+	return []int{
+		one(v.Plain()),                   // a column beats a JSON key
+		one(isOrderID && v.references()), // an order line has a foreign key to its order
+		one(isOrderID == v.unique()),     // prefer a unique column for the order id, and a non-unique one otherwise
+		one(hasUsualWord),
+		one(field.matchesName(v)),
+	}
+}
+
+// matchingColumns returns the unused columns that match the field most often, or nil if the field is already mapped.
+//
+// A column must match at least 80% of the reservations, not all, because staff may have edited some orders. So 40 matches
+// among 50 are enough, and 39 are not. A version or a bucket needs all 50.
+func (f *finder) matchingColumns(m *Mapping, field hashField, rows byID) []Value {
+	const minMatchPercent = 80
+
 	if m.Fields[field.name].Found() {
 		return nil
 	}
-	hits, asked := f.hits(rows, field.of)
-	maps.DeleteFunc(hits, func(v Value, equalled []string) bool {
-		taken := m.uses(v) && (v != m.Fields[ReservationID] || field.name != OrderID)
-		constant := !slices.ContainsFunc(equalled, func(value string) bool { return value != equalled[0] })
-		return taken || constant && field.byChance(v, equalled[0])
+
+	matches, compared := f.matches(rows, field.of)
+	maps.DeleteFunc(matches, func(v Value, matched []string) bool {
+		// A column serves one field, except that a shop may use the reservation id as its order id.
+		mayShare := field.name == OrderID && v == m.Fields[ReservationID]
+		if m.uses(v) && !mayShare {
+			return true
+		}
+
+		varies := slices.ContainsFunc(matched, func(text string) bool { return text != matched[0] })
+		return !varies && field.mayBeCoincidence(v, matched[0])
 	})
-	_, most := mostHit(hits)
-	if 5*most < 4*asked || field.small && most < asked {
+
+	requiredPercent := minMatchPercent
+	if field.smallNumber {
+		requiredPercent = 100
+	}
+
+	_, maxMatches := bestMatch(matches)
+	if 100*maxMatches < requiredPercent*compared {
 		return nil
 	}
-	maps.DeleteFunc(hits, func(_ Value, equalled []string) bool { return len(equalled) < most })
-	return slices.Collect(maps.Keys(hits))
+
+	maps.DeleteFunc(matches, func(_ Value, matched []string) bool { return len(matched) < maxMatches })
+
+	return slices.Collect(maps.Keys(matches))
 }
 
-// hits lists, for each value of the rows, what it has equalled: one entry for each reservation whose field it equals.
-// asked counts the reservations that have the field.
-func (f *finder) hits(rows byID, of func(reservation.Reservation) string) (hits map[Value][]string, asked int) {
-	hits = map[Value][]string{}
-	for id, own := range rows {
-		want := of(f.sample[id])
+// matches compares one field of each reservation with every column of that reservation's rows. For each column it lists
+// the texts that matched, one per reservation. compared counts the reservations in which the field is not empty.
+func (f *finder) matches(rows byID, fieldOf func(reservation.Reservation) string) (matches map[Value][]string, compared int) {
+	matches = map[Value][]string{}
+
+	for id, ownRows := range rows {
+		want := fieldOf(f.sample[id])
 		if want == "" {
 			continue
 		}
-		asked++
-		for v := range equalTo(want, own) {
-			hits[v] = append(hits[v], want)
+
+		compared++
+		for v := range equalTo(want, ownRows) {
+			matches[v] = append(matches[v], want)
 		}
 	}
-	return hits, asked
+
+	return matches, compared
 }
 
-func mostHit(hits map[Value][]string) (best Value, n int) {
-	if len(hits) == 0 {
+// bestMatch returns the column with the most matches, and their number. On a tie it prefers the table's own unique key.
+func bestMatch(matches map[Value][]string) (best Value, n int) {
+	if len(matches) == 0 {
 		return Value{}, 0
 	}
-	best = ranked(slices.Collect(maps.Keys(hits)), func(v Value) []int { return []int{len(hits[v]), one(v.identifies())} })[0]
-	return best, len(hits[best])
+
+	score := func(v Value) []int { return []int{len(matches[v]), one(v.identifies())} }
+	best = ranked(slices.Collect(maps.Keys(matches)), score)[0]
+
+	return best, len(matches[best])
 }
 
+// equalTo returns the columns that have the wanted text in any of the rows.
 func equalTo(want string, rows []row) map[Value]bool {
 	equal := map[Value]bool{}
 	for _, r := range rows {
@@ -190,8 +263,10 @@ func equalTo(want string, rows []row) map[Value]bool {
 	return equal
 }
 
-// takeTime maps created_at to the time that lies nearest to the reservations'. A day allows for a time without a zone.
-func (f *finder) takeTime(m *Mapping) {
+// mapCreatedAt maps created_at to the time column that is closest to when the reservations were made. For example, a column
+// that is typically 2 seconds later beats a payment time that is 3 minutes later. Anything under a day is accepted,
+// because a column without a time zone can be hours off.
+func (f *finder) mapCreatedAt(m *Mapping) {
 	nearest := 24 * time.Hour
 	for _, t := range m.orderTables() {
 		for _, c := range t.Columns {
@@ -200,13 +275,15 @@ func (f *finder) takeTime(m *Mapping) {
 				continue
 			}
 			if distance, known := f.distance(v, m.rows[t]); known && distance < nearest {
-				m.Fields[CreatedAt], nearest = v, distance
+				m.Fields[CreatedAt] = v
+				nearest = distance
 			}
 		}
 	}
 }
 
-// distance is the median time between reservation and value. It is unknown if a row lacks the value.
+// distance returns the median gap between a reservation's time and the column's time in its first row. It is unknown if
+// any such row has no valid time there, since a creation time is never NULL.
 func (f *finder) distance(v Value, rows byID) (_ time.Duration, known bool) {
 	var all []time.Duration
 	for id, own := range rows {
@@ -216,15 +293,19 @@ func (f *finder) distance(v Value, rows byID) (_ time.Duration, known bool) {
 		}
 		all = append(all, at.Sub(time.UnixMilli(f.sample[id].ReservedAtMS)).Abs())
 	}
+
 	if len(all) == 0 {
 		return 0, false
 	}
+
 	slices.Sort(all)
+
 	return all[len(all)/2], true
 }
 
-// numberByKey takes a primary key for the order's number, where Redis knows none that the tables have.
-func (m *Mapping) numberByKey() {
+// defaultOrderID uses a key as the order id if no column has matched the order ids in Redis. In a table of order lines
+// that is the column that joins a line to its order. Otherwise it is the table's primary key.
+func (m *Mapping) defaultOrderID() {
 	if m.Fields[OrderID].Found() {
 		return
 	}
@@ -235,11 +316,12 @@ func (m *Mapping) numberByKey() {
 	}
 }
 
-// activitiesBySKU is nil if a SKU is in several activities.
+// activitiesBySKU maps each SKU to its activity, for a shop whose orders name no activity. It returns nil if any SKU is
+// in several activities.
 func activitiesBySKU(sales []reservation.VersionID) map[string]string {
 	activities := map[string]string{}
 	for _, v := range sales {
-		if cmp.Or(activities[v.SKUID], v.ActivityID) != v.ActivityID {
+		if earlier := activities[v.SKUID]; earlier != "" && earlier != v.ActivityID {
 			return nil
 		}
 		activities[v.SKUID] = v.ActivityID

@@ -73,8 +73,8 @@ func Find(ctx context.Context, db Database, s Search) (*Mapping, error) {
 	for _, m := range all {
 		best.Candidates = append(best.Candidates, f.evidence(m))
 	}
-	f.takeTime(best)
-	best.numberByKey()
+	f.mapCreatedAt(best)
+	best.defaultOrderID()
 	f.findOtherValues(ctx, best)
 	best.Missed = f.missed
 	for _, t := range best.Tables() {

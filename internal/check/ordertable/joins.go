@@ -71,7 +71,7 @@ func (f *finder) joinNeighbours(ctx context.Context, m *Mapping) {
 // gives returns those of the fields that the rows have.
 func (f *finder) gives(m *Mapping, fields []string, rows byID) (given []string) {
 	for _, field := range hashFields {
-		if slices.Contains(fields, field.name) && len(f.fitting(m, field, rows)) > 0 {
+		if slices.Contains(fields, field.name) && len(f.matchingColumns(m, field, rows)) > 0 {
 			given = append(given, field.name)
 		}
 	}
@@ -79,7 +79,7 @@ func (f *finder) gives(m *Mapping, fields []string, rows byID) (given []string) 
 }
 
 func (f *finder) join(m *Mapping, j Join, rows byID) {
-	f.takeFields(m, rows)
+	f.mapFields(m, rows)
 	j.Mixed = j.Lines && f.mixed(m.Fields[SKUID], j.Table, rows)
 	m.Joins, m.rows[j.Table] = append(m.Joins, j), rows
 }

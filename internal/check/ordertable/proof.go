@@ -49,8 +49,8 @@ func (f *finder) numbersIn(m *Mapping) (Value, int) {
 	if number := m.Fields[OrderID]; number.Found() {
 		t = number.Table
 	}
-	hits, _ := f.hits(m.rows[t], numberOf)
-	return mostHit(hits)
+	matches, _ := f.matches(m.rows[t], numberOf)
+	return bestMatch(matches)
 }
 
 // oneEach bears a few duplicates: they are what a reconciliation is there to find.
@@ -222,7 +222,7 @@ func (f *finder) possibleOrders(ctx context.Context, best *Mapping, others []*Ma
 // numbers too, but not those of unpaid orders. Orders can lack some as well, if they were deleted or archived.
 func (f *finder) mayPrecede(h holder, best *Mapping) bool {
 	missing := f.count(best, func(r reservation.Reservation) bool { return numberOf(r) != "" && h.rows[r.ID] == nil })
-	skus, _ := f.hits(h.rows, func(r reservation.Reservation) string { return r.SKUID })
+	skus, _ := f.matches(h.rows, func(r reservation.Reservation) string { return r.SKUID })
 	return h.rows.oneEach() && (5*missing <= len(h.rows) || h.madeHere() || len(skus) > 0)
 }
 
