@@ -483,6 +483,7 @@ CREATE TABLE seckill.scope_allocation (
     closed_sold bigint,
     stock_layout text,
     repaid_from_row bigint NOT NULL DEFAULT 0,
+    left_out bigint NOT NULL DEFAULT 0,
     CONSTRAINT scope_allocation_pkey PRIMARY KEY (activity_id, sku_id, activity_version),
     CONSTRAINT scope_allocation_activity_version_check CHECK (activity_version >= 0 AND activity_version <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_allocated_check CHECK (allocated >= 0),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
@@ -52,12 +53,16 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
 		unasked := o.Plan(k.returns, ledger.Permission{})
-		if at == nil || unasked.Lacks() == 0 {
+		if at == nil {
+			continue
+		}
+		if unasked.Lacks() == 0 {
+			out = append(out, hiddenPayments(at, o)...)
 			continue
 		}
 		c := offerContradiction(CheckOffersTooMany, at, o, unasked.Lacks())
 		c.cause = CauseShopHasFewer
-		c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: its total is %d, and %d are sold", c.lo, o.Total, o.Sold)
+		c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: its total is %d, and %d are sold", c.lo, o.Total, o.Sold) + overdraftNote(o)
 		if v.Booked.Withheld < 0 {
 			c.message = fmt.Sprintf("Redis offers %d units too many: an earlier release has put back %d more than it had withheld", c.lo, -v.Booked.Withheld)
 		}
@@ -78,6 +83,21 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 	return out
 }
 
+// hiddenPayments asks for a count where neither a row nor the orders can show a late payment.
+func hiddenPayments(at *scopeReading, o stockcount.Offer) []contradiction {
+	units := o.Chain.HiddenPayments()
+	if units == 0 {
+		return nil
+	}
+
+	c := offerContradiction(CheckOffersTooMany, at, o, units)
+	c.cause = causePaidAfterRoll
+	c.severity = SeverityInfo
+	c.message = fmt.Sprintf("%d orders of earlier versions have given up their units and no longer show as cancelled, and the stock view lacks those versions: "+
+		"if their orders are archived, that can hide late payments, so count the goods and `scope supply --withdraw` any that are missing", units)
+	return []contradiction{c}
+}
+
 // tooFewOffered finds units of the shop that nobody can buy, and versions that the shop does not know.
 func tooFewOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
@@ -95,32 +115,65 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 			c := offerContradiction(CheckOffersTooFew, at, o, taken)
 			c.cause = CauseFreeAgain
 			c.message = fmt.Sprintf("%d units were taken off sale to follow the shop, which has them free again: its total is %d, and %d are sold", taken, o.Total, o.Sold)
-			if unasked.Twice > 0 {
-				c.message += fmt.Sprintf("; %d of them went to late payments, for which an operator may already have withdrawn units", unasked.Twice)
-			}
 			out = append(out, c)
 		case more > 0:
 			c := offerContradiction(CheckOffersTooFew, at, o, more)
 			c.cause = CauseShopHasMore
-			c.message = fmt.Sprintf("the shop has %d units that Redis does not offer: its total is %d, and Redis has %d", more, o.Total, o.Units)
+			c.message = fmt.Sprintf("the shop has %d units that Redis does not offer: its total is %d, and Redis has %d", more, o.Total, o.Units) + overdraftNote(o)
+			if units := o.Chain.InNoRow(); units > 0 {
+				c.message += ". Another " + inNoRowAdvice(units)
+			}
 			out = append(out, c)
-		case followed.Doubtful+followed.InOldRows > 0:
-			c := offerContradiction(CheckOffersTooFew, at, o, followed.Doubtful+followed.InOldRows)
-			c.cause, c.severity, c.message = CauseShopHasMore, SeverityInfo, unprovenUnits(followed)
-			out = append(out, c)
+		default:
+			out = append(out, unitsToCount(at, o, followed.Doubtful)...)
 		}
 	}
 	return out
 }
 
-// unprovenUnits says what to do about free units that only a count of the goods can prove.
-func unprovenUnits(p ledger.Plan) string {
-	if p.Doubtful > 0 {
-		return fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them: "+
-			"if they are in stock, run `scope supply --add %[1]d` (in shop.stock, lower the row's total by %[1]d first); otherwise only lower the total", p.Doubtful)
+// unitsToCount names the units that only a count of the goods can prove.
+func unitsToCount(at *scopeReading, o stockcount.Offer, doubtful int64) []contradiction {
+	inNoRow := o.Chain.InNoRow()
+	var unproven int64
+	for _, carry := range o.Chain.Carries() {
+		unproven += carry.Unproven
 	}
-	return fmt.Sprintf("%d free units in the rows of earlier versions stay off sale, because they may have moved to this version already: "+
-		"take them out of those totals; if they are in stock besides those on sale, also add them to this version's total and run `scope supply --follow`", p.InOldRows)
+
+	c := offerContradiction(CheckOffersTooFew, at, o, doubtful+unproven+inNoRow)
+	if c.lo == 0 {
+		return nil
+	}
+
+	var advice []string
+	if doubtful > 0 {
+		advice = append(advice, fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them: count the goods; "+
+			"if they are in stock, run `scope supply --add %[1]d` (in shop.stock, lower the row's total by %[1]d first); otherwise only lower the total", doubtful))
+	}
+	if unproven > 0 {
+		advice = append(advice, fmt.Sprintf("%d free units in the rows of earlier versions stay off sale, because no cancelled order explains them: "+
+			"count the goods, and follow `reconciler status`", unproven))
+	}
+	if inNoRow > 0 {
+		advice = append(advice, inNoRowAdvice(inNoRow))
+	}
+
+	c.cause = CauseShopHasMore
+	c.severity = SeverityInfo
+	c.message = strings.Join(advice, ". ")
+	return []contradiction{c}
+}
+
+func inNoRowAdvice(units int64) string {
+	return fmt.Sprintf("%[1]d units of cancelled orders of earlier versions are in no row of the stock view: count the goods; "+
+		"only if they are in stock besides those on sale and those that the rows show, raise this version's total by %[1]d and run `scope supply --add %[1]d`", units)
+}
+
+// overdraftNote explains why the shop has fewer units than the version's own row shows.
+func overdraftNote(o stockcount.Offer) string {
+	if units := o.Chain.Overdraft(); units > 0 {
+		return fmt.Sprintf("; the rows of earlier versions have sold %d units beyond their totals", units)
+	}
+	return ""
 }
 
 func offerContradiction(check string, at *scopeReading, o stockcount.Offer, units int64) contradiction {

@@ -104,9 +104,7 @@ func TestAfterARollOnlyRestockedOrdersAreReleased(t *testing.T) {
 func TestCancellationsDoNotMakeTheNewRowASharedOne(t *testing.T) {
 	t.Parallel()
 	s := newStockShop(t)
-	s.sql(`ALTER TABLE public.sales ADD cancelled boolean NOT NULL DEFAULT false;
-		CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT rid AS reservation_id, id AS order_id, rid AS request_id, act AS activity_id,
-		sku AS sku_id, v AS activity_version, b AS bucket_id, rid AS user_id, NOT cancelled AS active, at AS created_at, false AS paid FROM public.sales`)
+	s.allowCancellations()
 	s.sell(3)
 	s.roll(dropOldRow, "separate")
 	s.sell(5)

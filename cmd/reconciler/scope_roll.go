@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -41,7 +42,7 @@ With your own stock table:
      reservation outlasts a minute's pause, it resumes the sale, waits and starts over.
      After other failures the sale stays paused: roll again, or resume it with --abort.
   2. In one transaction, set the old version's total to the units sold, and add the new
-     version's row.
+     version's row with the rest of that total. Step 1 prints both totals.
   3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
      shows the cap. This step records the stock layout: whether the versions share a row.
      To correct it later, pass --stock-layout, for all SKUs or those in --sku.
@@ -246,6 +247,9 @@ type rolledView struct {
 	Sold        int64  `json:"sold"`
 	Left        int64  `json:"left"`
 	Buckets     int64  `json:"buckets"`
+	// The totals to write in a stock table with a row per version, after step 1.
+	OldTotal *int64 `json:"old_total,omitempty"`
+	NewTotal *int64 `json:"new_total,omitempty"`
 }
 
 func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []layoutView) error {
@@ -255,6 +259,10 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 	for i, s := range rolled {
 		views[i] = rolledView{SKUID: s.SKUID, FromVersion: s.From, ToVersion: s.To, Sold: s.Sold, Left: s.Left, Buckets: s.Buckets}
 		rows[i] = table.Row{s.SKUID, s.From, s.To, s.Sold, s.Left, s.Buckets}
+		if s.Totals != nil {
+			views[i].OldTotal = &s.Totals.Old
+			views[i].NewTotal = &s.Totals.New
+		}
 	}
 	return out.print(struct {
 		Schema     int          `json:"schema"`
@@ -265,8 +273,23 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 	}{1, r.ActivityID, prepared, views, layouts}, func() error {
 		err := out.table("no SKU", table.Row{"SKU", "VERSION", "NEW VERSION", "SOLD", "AVAILABLE", "BUCKETS"}, rows)
 		if err == nil && prepared {
-			err = out.line("\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare")
+			err = printNextStep(out, rolled)
 		}
 		return errors.Join(err, printLayouts(out.a.stderr, layouts))
 	})
+}
+
+// printNextStep says what to do with a prepared roll. The totals are sentences, so that scripts which read the table's
+// rows do not mistake them for more SKUs.
+func printNextStep(out *result, rolled []sales.RolledSKU) error {
+	lines := []string{
+		"\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare",
+		"If your own table has a row per version, the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
+	}
+	for _, s := range rolled {
+		if s.Totals != nil {
+			lines = append(lines, fmt.Sprintf("  For SKU %s, set the total of version %d to %d, and that of version %d to %d.", s.SKUID, s.From, s.Totals.Old, s.To, s.Totals.New))
+		}
+	}
+	return out.line("%s", strings.Join(lines, "\n"))
 }

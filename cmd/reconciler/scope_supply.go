@@ -106,12 +106,9 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 	if done.Recovered {
 		a.warn("Redis already has these units, and PostgreSQL had lost their record, so they are recorded without being added again")
 	}
-	if done.Twice > 0 {
-		a.warn(sales.WithdrawnTwice(done.Twice))
-	}
 	if done.Doubtful > 0 {
 		a.warn(fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them. "+
-			"If they are in stock after all, add them with --add %[1]d; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
+			"Count the goods. If they are in stock after all, add them with --add %[1]d; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
 	}
 	if err := printAdjusted(out, s, done, unfinished); err != nil {
 		return err

@@ -253,13 +253,18 @@ func addLeftovers(sheet *tabular.Sheet, s inspect.Status, all bool) {
 		if l.Unproven > 0 {
 			sheet.Line(texts.Say("status.leftover_unproven", "units", l.Unproven))
 		}
+		if units := min(l.Unproven, l.InOldRow()); units > 0 {
+			sheet.Line(texts.Say("status.leftover_refuted", "units", units, "from", l.From.Version))
+		}
 		if !l.Reference && l.InOldRow() > 0 {
 			sheet.Line(texts.Say("status.leftover_own", "units", l.InOldRow(), "from", l.From.Version, "to", l.To.Version))
 		}
-		if l.Unseen > 0 {
-			sheet.Line(texts.Say("status.leftover_unseen", "units", l.Unseen, "to", l.To.Version))
+
+		if l.NeedsFollow {
+			sheet.Line(texts.Say("status.leftover_follow", "flags", texts.VersionFlags(l.To)))
+		} else {
+			sheet.Line(texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
 		}
-		sheet.Line(texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
 	}
 	addMore(sheet, more, "--all")
 }

@@ -187,7 +187,7 @@ func (k *Keeper) Carry(ctx context.Context, l pgstore.Leftover) error {
 	}
 	rows, err := k.Filler().Planner.ProposeSupply(ctx, books, r)
 	if err == nil {
-		err = k.postgres.BeginAdjustment(ctx, r, rows, false)
+		err = k.postgres.BeginAutomaticCarry(ctx, r, rows)
 	}
 	if err != nil {
 		return err

@@ -93,6 +93,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
 		i.readLeftovers(ctx, &s)
+		i.readDoubtful(ctx, f, &s)
 	}
 	if err := cmp.Or(f.authorityErr, f.fenceErr); err != nil {
 		s.NotReady = err.Error()

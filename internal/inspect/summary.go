@@ -303,6 +303,7 @@ type facts struct {
 	drifts         []pgstore.Drift            // of the newest
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
+	doubtful       []pgstore.Doubt
 
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 	unsearched   bool                    // the search for those has failed

@@ -450,7 +450,7 @@ func (f *facts) warnings(s sales) (all []Problem) {
 		p.Title, p.version, p.notifies = in(p.Title, v), v, silent
 		add(p)
 	}
-	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions()) {
+	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions(), f.doubtfulUnits()) {
 		add(p)
 	}
 	if f.unsearched {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/salereport"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reconcile"
@@ -72,52 +71,78 @@ func TestEitherCommandOffersCancelledUnitsOnce(t *testing.T) {
 	}
 }
 
-func TestUnitsThatWereWithdrawnTwiceGoBackOnSale(t *testing.T) {
-	for name, putBack := range map[string]func(*sale, reservation.Scope) reservation.Scope{
-		"--follow": func(s *sale, next reservation.Scope) reservation.Scope {
-			s.followIn(next)
-			return next
-		},
-		"an approval": func(s *sale, next reservation.Scope) reservation.Scope {
-			plan, err := s.keeper().Plan(s.t.Context(), next.VersionID(), ledger.Permission{Raise: true})
-			s.must(err)
-			_, err = s.keeper().Correct(s.t.Context(), plan, "test")
-			s.must(err)
-			return next
-		},
-		"a roll": func(s *sale, _ reservation.Scope) reservation.Scope { return s.roll() },
-	} {
+func (s *sale) adjust(scope reservation.Scope, units int64) {
+	s.t.Helper()
+	_, err := s.operator().Adjustment(s.t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID(), Units: units, Actor: "alice"}})
+	s.must(err)
+}
+
+func TestUnitsThatWereWithdrawnTwiceNeedACount(t *testing.T) {
+	s, late, next := rolledWithCancelled(t)
+	s.adjust(next, -3)
+	s.changeTotal(s.scope, 3)
+	s.pay(late...)
+	s.must(s.twice().Err)
+
+	s.equal("tasks", kindsAndCauses(s.repair()), []string(nil))
+	done := s.followIn(next)
+	s.equal("on sale, and left in doubt", []int64{done.Available, done.Doubtful}, []int64{3, 3})
+
+	next = s.roll()
+	s.equal("on sale after a roll", s.availableIn(next), []int64{3})
+	s.adjust(next, 3)
+	s.must(s.twice().Err)
+	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+}
+
+func TestAddingTheUnitsWithdrawnForLatePaymentsEndsTheAlarm(t *testing.T) {
+	s, late, next := rolledWithCancelled(t)
+	s.adjust(next, -9)
+	s.changeTotal(s.scope, 3)
+	s.pay(late...)
+	oversold := func() int { return s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold] }
+	s.equal("oversold, if the withdrawn units were lost", oversold(), 1)
+
+	s.adjust(next, 3)
+	s.equal("oversold, and on sale", append(s.availableIn(next), int64(oversold())), []int64{0, 0})
+}
+
+func TestARollKeepsAnOverdraftOffSale(t *testing.T) {
+	for name, repaid := range map[string]bool{"after its repayment": true, "before it": false} {
 		t.Run(name, func(t *testing.T) {
-			s, late, next := rolledWithCancelled(t)
-			_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: -3, Actor: "alice"}})
-			s.must(err)
-			s.changeTotal(s.scope, 3)
+			s, late, _ := rolledWithCancelled(t)
 			s.pay(late...)
+			if repaid {
+				s.must(s.twice().Err)
+			}
+
+			last := s.roll()
+			s.equal("the shop's totals", s.shopTotals(), "1 0 9")
+			s.equal("on sale", s.availableIn(last), []int64{6})
 			s.must(s.twice().Err)
-			s.equal("on sale until an operator confirms the units", s.availableIn(next), []int64{3})
-			s.equal("the task", kindsAndCauses(s.repair()), []string{"offers_too_few followed_units_free"})
-			next = putBack(s, next)
-			s.must(s.twice().Err)
-			s.equal("on sale", s.availableIn(next), []int64{6})
 			s.equal("the report", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
-			s.changeTotal(next, 1)
-			s.equal("a delivery opens no task", kindsAndCauses(s.repair()), []string(nil))
-			s.equal("and can be followed", s.followIn(next).Available, int64(7))
+
+			s.changeTotal(s.scope, 3)
+			done := s.followIn(last)
+			s.equal("on sale, and in doubt after only the old total was raised", []int64{done.Available, done.Doubtful}, []int64{6, 3})
 		})
 	}
 }
 
-func TestWithdrawingTheLastUnitsForLatePaymentsIsNoOversale(t *testing.T) {
-	s, late, next := rolledWithCancelled(t)
-	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: -9, Actor: "alice"}})
-	s.must(err)
-	s.changeTotal(s.scope, 3)
-	s.pay(late...)
-	s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 0)
-	s.changeTotal(next, 2)
+func TestOnlyAnOperatorCarriesUnitsThatAVersionNeverKept(t *testing.T) {
+	s, _, next := rolledWithCancelled(t)
+	s.changeTotal(s.scope, 2)
+	s.changeTotal(next, -2)
+	s.equal("refused while Redis still offers them", errors.Is(s.carryTo(next, 2), transfer.ErrSupplyRefused), true)
+
 	s.followIn(next)
 	s.must(s.twice().Err)
-	s.equal("a delivery stays on sale", s.availableIn(next), []int64{2})
+	s.equal("on sale, and advised", append(s.availableIn(next), s.leftover()), []int64{7, 2})
+
+	s.must(s.carryTo(next, 2))
+	s.equal("the shop's totals", s.shopTotals(), "1 9")
+	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 1, 9, 0})
+	s.wantClean()
 }
 
 func TestADeliveryAfterARepayment(t *testing.T) {

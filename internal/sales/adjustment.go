@@ -31,18 +31,11 @@ type Adjusted struct {
 	Available int64 // of the version, afterwards
 	Repeated  bool  // an earlier call began it
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
-	ShopTotal int64 // what the shop's total should be afterwards: Total and the withheld units
+	ShopTotal int64 // what the shop's total should be afterwards: Total, the withheld units and the overdraft of old rows
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
-	Twice     int64 // followed units that seem to have been withdrawn twice
 
 	repayment allocator.Plan
-}
-
-// WithdrawnTwice words the warning about units that go on sale again after both an operator and the daemon withdrew them.
-func WithdrawnTwice(units int64) string {
-	return fmt.Sprintf("%[1]d units go on sale again, because both an operator and the daemon seem to have withdrawn them for late payments. "+
-		"If the operator's withdrawal had another reason, they are not in stock: run `scope supply --withdraw %[1]d`", units)
 }
 
 // Errors of a stock adjustment that was begun. They come with an [Adjusted].
@@ -84,12 +77,23 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil && !errors.Is(err, ErrAdjustmentShort) {
 		return result, err
 	}
-	stock, readErr := m.postgres.ShopStock(ctx, s.Key)
+	shopTotal, readErr := m.shopTotal(ctx, s.Key)
 	if readErr != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, readErr)
 	}
-	result.ShopTotal = stock.Registered
+	result.ShopTotal = shopTotal
 	return result, err
+}
+
+// shopTotal reads [Adjusted].ShopTotal.
+func (m *Manager) shopTotal(ctx context.Context, v reservation.VersionID) (int64, error) {
+	stock, err := m.postgres.ShopStock(ctx, v)
+	if err != nil {
+		return 0, err
+	}
+
+	chain, err := m.postgres.Chain(ctx, v)
+	return stock.Registered + chain.SettledOverdraft(), err
 }
 
 // beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.
@@ -147,8 +151,7 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 	}
 	result := Adjusted{ID: s.ID, OwnStock: !reference}.from(books)
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
-		stock, err := m.postgres.ShopStock(ctx, s.Key) // a dry run ends here, and repeats the advice about the shop's total
-		result.ShopTotal = stock.Registered
+		result.ShopTotal, err = m.shopTotal(ctx, s.Key) // a dry run ends here, and repeats the advice about the shop's total
 		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
 	if s.Units > 0 {
@@ -262,13 +265,13 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil && len(rows) == 0 {
 		return Adjusted{}, err
 	}
-	result := Adjusted{Rows: rows, Units: plan.Units(), Doubtful: plan.Doubtful, Twice: plan.Twice}
+	result := Adjusted{Rows: rows, Units: plan.Units(), Doubtful: plan.Doubtful}
 	books, readErr := m.allocator.Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
 	}
 	if len(rows) > 0 && !s.DryRun {
-		return Adjusted{ID: rows[0].RequestID, Doubtful: plan.Doubtful, Twice: plan.Twice}.from(books), nil
+		return Adjusted{ID: rows[0].RequestID, Doubtful: plan.Doubtful}.from(books), nil
 	}
 	now := Adjusted{ID: transfer.NewID()}.from(books)
 	result.Total, result.Available = now.Total+plan.Units(), max(now.Available+plan.Units(), 0)

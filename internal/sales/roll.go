@@ -70,6 +70,8 @@ type RolledSKU struct {
 	Left    int64 // units of the new version
 	Buckets int64 // of the new version
 	Open    bool  // false: it is prepared, and opened by another call
+	// Totals are what the shop must write before that call, if it has a row per version. nil: unknown, or nothing to write.
+	Totals *ledger.Totals
 }
 
 // ErrUndecided means that reservations of the old version were not decided in time. Rolling again goes on from there.
@@ -195,6 +197,10 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 
 // noteSuccessors ends the stock adjustments of the old versions, and keeps new ones from beginning.
 func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
+	if err := cmp.Or(r.Guarded, m).repayDebts(ctx, old, actor); err != nil {
+		r.notef("the units of recent late payments could not be withdrawn before the roll: %v. Afterwards, run `reconciler reconcile` to see whether any stay off sale", err)
+	}
+
 	before, err := m.readBooks(ctx, idsOfEndings(old)...)
 	if err != nil {
 		return err
@@ -350,7 +356,7 @@ func (c closing) registerSuccessors(ctx context.Context, old []ending, steps []p
 			c.roll.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
 				v.last.SKUID, c.roll.To, given[i], v.last.Version, unsold[i])
 		}
-		rolled[i] = pgstore.Rolled{Sold: stocks[i].Registered - given[i], Left: given[i]}
+		rolled[i] = pgstore.Rolled{Sold: stocks[i].Registered - given[i], Left: given[i], Doubtful: proved.endings[v.last.SKUID].Doubtful}
 	}
 	return rolled, nil
 }
@@ -371,15 +377,16 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		}
 		out[i] = RolledSKU{SKUID: v.last.SKUID, From: v.last.Version, To: r.To, Sold: rolled[i].Sold, Left: rolled[i].Left, Buckets: next.Buckets, Open: !r.Prepare}
 	}
-	if err := m.provision(ctx, ids...); err != nil || r.Prepare {
+	if err := m.provision(ctx, ids...); err != nil {
 		return out, err
 	}
-	if err := m.postgres.RecordLayouts(ctx, ids); err != nil {
-		if ctx.Err() != nil {
-			return nil, err
-		}
-		r.notef("the stock layout is not recorded: %v. Version %d opens anyway. With your own stock table, state the layout with `reconciler scope roll --activity %s --stock-layout LAYOUT`",
-			err, r.To, r.ActivityID)
+	if r.Prepare {
+		m.addTotals(ctx, r, old, out)
+		return out, nil
+	}
+
+	if err := m.recordLayouts(ctx, r, old); err != nil {
+		return nil, err
 	}
 	if err := m.activate(ctx, actor, ids...); err != nil {
 		return nil, err

@@ -238,12 +238,9 @@ func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled) {
 		return
 	}
 	next := r.successor(v.last, rolled.Left)
-	if rolled.Repaid > 0 {
-		r.notef("%s: %d free units of the old row are left out, because late payments of an earlier version took them. If they are in stock after all, add them with `scope supply --add %d`",
-			next, rolled.Repaid, rolled.Repaid)
-	}
-	if rolled.Twice > 0 {
-		r.notef("%s: %s", next, WithdrawnTwice(rolled.Twice))
+	if rolled.Doubtful > 0 {
+		r.notef("%s: %d free units of the old row are left out of the sale, because late payments of an earlier version may have used them. "+
+			"Count the goods. If they are in stock after all, add them with `scope supply --add %d`", next, rolled.Doubtful, rolled.Doubtful)
 	}
 	if next.Buckets < r.Buckets {
 		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, rolled.Left, MinPerBucket)

@@ -230,6 +230,7 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	for i, v := range versions {
 		if offer, counted := offers[v.last.VersionID]; counted {
 			endings[i].Version = offer.Facts()
+			endings[i].Doubtful = offer.Plan(false, ledger.Permission{}).Doubtful
 			if endings[i].Unheld, err = unheld(offer, scopes[i]); err != nil {
 				return nil, unproved(v.last.VersionID, err)
 			}

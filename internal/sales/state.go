@@ -88,7 +88,7 @@ func (m *Manager) writeState(
 	delete(byState, stateLost)
 	if target == lua.StateActive {
 		if prepared := byState[lua.StatePrepared]; len(prepared) > 0 {
-			_ = m.postgres.RecordLayouts(ctx, versionIDs(prepared)) // a failure never keeps a sale closed
+			_, _ = m.postgres.RecordLayouts(ctx, versionIDs(prepared)) // a failure never keeps a sale closed
 		}
 		return m.postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
 	}

@@ -10,7 +10,7 @@ import (
 func Facts(v Version) ledger.Version {
 	facts := ledger.Version{
 		Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed,
-		Withdrawn: v.journal.Withdrawn, Delivered: v.journal.Delivered, RepaidInRow: v.journal.RepaidInRow, RepaidFromRow: v.journal.RepaidFromRow,
+		RepaidInRow: v.journal.RepaidInRow, Gave: v.journal.Gave, LeftOut: v.journal.LeftOut,
 	}
 	for _, b := range v.Buckets {
 		facts.Units += b.Supplied

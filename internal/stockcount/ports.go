@@ -59,13 +59,8 @@ type Corrections struct {
 	Followed   int64 // units that were taken out to follow the shop's total, and are not offered again yet
 }
 
-// JournalSums are further sums of a version's stock adjustments, which only the ledger reads.
-type JournalSums struct {
-	Withdrawn     int64 // units that operators have withdrawn
-	Delivered     int64 // units that were added to follow the shop's total
-	RepaidInRow   int64 // units that went back to rolled versions, and that the shop's row may still have
-	RepaidFromRow int64 // those that it is known not to have
-}
+// JournalSums are further sums of a version's stock changes, which only the ledger reads: see [ledger.Version].
+type JournalSums struct{ RepaidInRow, Gave, LeftOut int64 }
 
 // JournalField returns a version's sums for the registry to set, like [LayoutField].
 func JournalField(v *Version) *JournalSums { return &v.journal }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -41,7 +42,8 @@ func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest, t
 // adjustable is what the checks of a stock adjustment have read.
 type adjustable struct {
 	ShopStock
-	leftover Leftover // of the version that the units come from, if any
+	addition  ledger.Addition
+	overdraft int64 // see [ledger.Chain.SettledOverdraft]
 }
 
 func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
@@ -71,14 +73,17 @@ func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequ
 
 // checkAddition makes sure that the shop has the units, or will get them.
 func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (err error) {
-	if r.From != nil {
-		if stock.leftover, err = checkLeftover(ctx, db, r); err != nil || stock.Reference {
-			return err
-		}
+	if stock.Reference && r.From == nil {
+		return mayRaiseReferenceStock(ctx, db)
 	}
+	if err := stock.explainAddition(ctx, db, r); err != nil || stock.Reference {
+		return err
+	}
+
 	switch {
-	case stock.Reference:
-		err = mayRaiseReferenceStock(ctx, db)
+	case stock.Visible && stock.overdraft > 0 && stock.Total-stock.overdraft < stock.Registered+r.Units:
+		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals",
+			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft)
 	case stock.Visible && stock.Total < stock.Registered+r.Units:
 		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.Total, stock.Registered+r.Units)
 	case !stock.Visible && !totalRaised:
@@ -99,13 +104,11 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 		if err != nil {
 			return err
 		}
-		for _, row := range rows {
-			if err := beginRow(ctx, tx, row, r.From); err != nil {
-				return err
-			}
+		if err := beginAdded(ctx, tx, r.Key, rows, stock.addition); err != nil {
+			return err
 		}
 		if r.From != nil {
-			return carry(ctx, tx, r, stock.leftover)
+			return moveReferenceStock(ctx, tx, r.Key, *r.From, stock.addition.InOldRow)
 		}
 		if !stock.Reference || r.Units < 0 {
 			return nil
@@ -115,6 +118,28 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 			units = min(units, stock.Registered+units-stock.Total)
 		}
 		return raiseReferenceStock(ctx, tx, r.Key, max(units, 0)) // last, because orders wait for this row
+	})
+}
+
+// BeginAutomaticCarry is [Store.BeginAdjustment] for the daemon's carry in shop.stock. It checks again under the lock that
+// the units need no count, since a payment may have taken the proven ones.
+func (s *Store) BeginAutomaticCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
+	return s.change(ctx, "carry the units of a rolled version", func(tx pgx.Tx) error {
+		if err := markAdjusted(ctx, tx, r.Key); err != nil {
+			return err
+		}
+		stock, err := checkAdjustment(ctx, batchTx{tx}, r, false)
+		if err != nil {
+			return err
+		}
+		if !stock.addition.Automatic {
+			return ErrCorrectedMeanwhile
+		}
+
+		if err := beginAdded(ctx, tx, r.Key, rows, stock.addition); err != nil {
+			return err
+		}
+		return moveReferenceStock(ctx, tx, r.Key, *r.From, stock.addition.InOldRow)
 	})
 }
 

@@ -21,20 +21,12 @@ type Leftover struct {
 }
 
 // Leftovers lists the carries of the ledger's plans for all versions on sale.
-func (s *Store) Leftovers(ctx context.Context) ([]Leftover, error) {
-	found, err := leftovers(ctx, s.pool, "", "")
-	return found, failed("look for units that rolls have left behind", err)
-}
-
-func leftovers(ctx context.Context, db batchQuerier, activityID, skuID string) (found []Leftover, _ error) {
-	chains, err := readChains(ctx, db, activityID, skuID)
+func (s *Store) Leftovers(ctx context.Context) (found []Leftover, _ error) {
+	chains, err := chainsOnSale(ctx, s.pool, "", "", ledger.Chain.MayCarry)
 	if err != nil {
-		return nil, err
+		return nil, failed("look for units that rolls have left behind", err)
 	}
-	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.onSale || !c.MayCarry() })
-	if err := countOrders(ctx, db, chains); err != nil {
-		return nil, err
-	}
+
 	for _, c := range chains {
 		for _, carry := range c.Carries() {
 			found = append(found, Leftover{carry, c.id(carry.Version), c.last, c.Find(carry.Version).Layout == ledger.ReferenceLayout})
@@ -43,33 +35,136 @@ func leftovers(ctx context.Context, db batchQuerier, activityID, skuID string) (
 	return found, nil
 }
 
-// checkLeftover refuses more units than the rolled version has left for this one. Only one version can be at the end
-// of its rolls, so the lock of that one keeps two stock adjustments apart.
-func checkLeftover(ctx context.Context, db batchQuerier, r transfer.SupplyRequest) (l Leftover, _ error) {
-	found, err := leftovers(ctx, db, r.Key.ActivityID, r.Key.SKUID)
-	if err != nil {
-		return l, err
-	}
-	if at := slices.IndexFunc(found, func(l Leftover) bool { return l.From.Version == *r.From && l.To == r.Key }); at >= 0 {
-		l = found[at]
-	}
-	if l.Units < r.Units {
-		return l, fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status`",
-			transfer.ErrSupplyRefused, *r.From, l.Units, r.Key.Version, r.Units)
-	}
-	return l, nil
+// Doubt is free units of a version's row that stay off sale, because late payments may have used them.
+type Doubt struct {
+	Version reservation.VersionID
+	Units   int64
 }
 
-// carry takes a stock adjustment's units from the rolled version. In shop.stock it also moves those that are still in the old row.
-func carry(ctx context.Context, tx pgx.Tx, r transfer.SupplyRequest, l Leftover) error {
-	inOldRow := min(r.Units, l.InOldRow())
-	if err := changeKept(ctx, tx, l.From, -r.Units); err != nil || !l.Reference || inOldRow == 0 {
+// Doubts lists the doubtful units of all versions on sale.
+func (s *Store) Doubts(ctx context.Context) (found []Doubt, _ error) {
+	chains, err := chainsOnSale(ctx, s.pool, "", "", ledger.Chain.MayDoubt)
+	if err != nil {
+		return nil, failed("look for units that late payments may have used", err)
+	}
+
+	for _, c := range chains {
+		if units := c.Doubtful(); units > 0 {
+			found = append(found, Doubt{c.last, units})
+		}
+	}
+	return found, nil
+}
+
+// chainsOnSale returns the counted chains that are on sale, and for whose rows wanted holds.
+func chainsOnSale(ctx context.Context, db batchQuerier, activityID, skuID string, wanted func(ledger.Chain) bool) ([]*chain, error) {
+	chains, err := readChains(ctx, db, activityID, skuID)
+	if err != nil {
+		return nil, err
+	}
+
+	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.onSale || !wanted(c.Chain) })
+	return chains, countOrders(ctx, db, chains)
+}
+
+// explainAddition asks the ledger where added units come from, and refuses more than a named version has left. Only one
+// version can be at the end of a chain, so the lock of that one keeps two stock adjustments apart.
+func (stock *adjustable) explainAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest) error {
+	chains, err := chainsOnSale(ctx, db, r.Key.ActivityID, r.Key.SKUID, func(c ledger.Chain) bool { return c.Last().Number == r.Key.Version })
+	if err != nil {
 		return err
 	}
+	var joined ledger.Chain
+	if len(chains) > 0 {
+		joined = chains[0].Chain
+	}
+
+	stock.overdraft = joined.SettledOverdraft()
+	if r.From == nil {
+		stock.addition = joined.Add(r.Units)
+		return nil
+	}
+
+	stock.addition = joined.AddFrom(ledger.Move{Version: *r.From, Units: r.Units})
+	if left := stock.addition.Units(); left < r.Units {
+		return fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status` for the steps and tasks that come first",
+			transfer.ErrSupplyRefused, *r.From, left, r.Key.Version, r.Units)
+	}
+	return nil
+}
+
+// beginAdded records the rows of an adjustment under the kinds that the ledger has found, and takes the carried units from
+// their versions.
+func beginAdded(ctx context.Context, tx pgx.Tx, v reservation.VersionID, rows []transfer.Transfer, a ledger.Addition) error {
+	for _, m := range a.Carries {
+		var carried []transfer.Transfer
+		carried, rows = splitRows(rows, m.Units, transfer.Carried)
+		if err := beginCarried(ctx, tx, v, m.Version, carried); err != nil {
+			return err
+		}
+	}
+
+	followed, rest := splitRows(rows, a.Followed, transfer.Followed)
+	for _, row := range slices.Concat(followed, rest) {
+		if err := beginRow(ctx, tx, row, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginCarried records rows whose units move between v and a rolled version.
+func beginCarried(ctx context.Context, tx pgx.Tx, v reservation.VersionID, rolled int64, rows []transfer.Transfer) error {
+	for _, row := range rows {
+		if err := beginRow(ctx, tx, row, &rolled); err != nil {
+			return err
+		}
+	}
+
+	v.Version = rolled
+	return changeKept(ctx, tx, v, -transfer.Supplied(rows))
+}
+
+// splitRows gives a kind to the first added units of the rows. It cannot divide a row that was
+// recovered after a restore, because Redis already has its marker.
+func splitRows(rows []transfer.Transfer, units int64, kind transfer.SupplyKind) (first, rest []transfer.Transfer) {
+	for _, row := range rows {
+		if row.Kind == transfer.Carried { // as the planner marks all rows of `--from-version`
+			row.Kind = ""
+		}
+		taken := min(row.Units(), units)
+		if taken <= 0 || (taken < row.Amount && !row.Open()) {
+			rest = append(rest, row)
+			continue
+		}
+
+		if taken < row.Amount {
+			other := row
+			other.ID = transfer.NewID()
+			other.Amount -= taken
+			other.Booked -= taken
+			rest = append(rest, other)
+		}
+
+		row.Kind = kind
+		row.Amount = taken
+		row.Booked = taken
+		first = append(first, row)
+		units -= taken
+	}
+	return first, rest
+}
+
+// moveReferenceStock moves free units from a rolled version's row of shop.stock to that of v.
+func moveReferenceStock(ctx context.Context, tx pgx.Tx, v reservation.VersionID, rolled, units int64) error {
+	if units == 0 {
+		return nil
+	}
+
 	var moved bool
-	err := tx.QueryRow(ctx, `SELECT seckill.carry_reference_stock($1, $2, $3, $4, $5)`, versionArgs(l.From, r.Key.Version, inOldRow)...).Scan(&moved)
+	err := tx.QueryRow(ctx, `SELECT seckill.carry_reference_stock($1, $2, $3, $4, $5)`, v.ActivityID, v.SKUID, rolled, v.Version, units).Scan(&moved)
 	if err == nil && !moved {
-		return fmt.Errorf("%w: a payment has just taken units of version %d", transfer.ErrSupplyRefused, l.From.Version)
+		return fmt.Errorf("%w: a payment has just taken units of version %d", transfer.ErrSupplyRefused, rolled)
 	}
 	return err
 }

@@ -12,13 +12,19 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// keptByRoll is the units that a roll left with the version a, or NULL if it was not rolled. Unless they were recorded,
-// they are those that its successor did not get.
-const keptByRoll = `CASE WHEN a.moved_at IS NOT NULL THEN coalesce(a.kept, greatest(0, coalesce(a.allocated, a.total) + a.withheld + a.total_offset
+// notRolledOn is the units of the rolled version a that its successor did not get.
+const notRolledOn = `greatest(0, coalesce(a.allocated, a.total) + a.withheld + a.total_offset
 	+ (SELECT sum(b.added - b.withdrawn)::bigint FROM seckill.scope AS b
 	   WHERE (b.activity_id, b.sku_id, b.activity_version) = (a.activity_id, a.sku_id, a.activity_version))
 	- (SELECT coalesce(n.allocated, n.total) FROM seckill.scope_allocation AS n
-	   WHERE (n.activity_id, n.sku_id, n.activity_version) = (a.activity_id, a.sku_id, a.successor)))) END`
+	   WHERE (n.activity_id, n.sku_id, n.activity_version) = (a.activity_id, a.sku_id, a.successor)))`
+
+// keptByRoll is the units that stay with the version a, or NULL if it was not rolled.
+const keptByRoll = `CASE WHEN a.moved_at IS NOT NULL THEN coalesce(a.kept, ` + notRolledOn + `) END`
+
+// gaveSinceRoll is [ledger.Version].Gave for the version a. It is 0 with shop.stock, where a roll divides the row instead of
+// the registered units, and where each carry checks that row.
+const gaveSinceRoll = `CASE WHEN a.kept IS NULL OR (` + referenceStock + `) THEN 0 ELSE ` + notRolledOn + ` - a.kept END`
 
 // changeKept moves units to a rolled version, or from it.
 func changeKept(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units int64) error {
@@ -47,7 +53,7 @@ func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
 	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
-	       t.by_operators, t.delivered, t.repaid_in_row, a.repaid_from_row, ` + recordedLayout + `
+	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `
 	FROM (
 		SELECT a.*, v.on_sale, v.adjusted, bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
 			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
@@ -67,7 +73,7 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 		var id reservation.VersionID
 		var sells bool
 		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
-			&v.Withdrawn, &v.Delivered, &v.RepaidInRow, &v.RepaidFromRow, &v.Layout)
+			&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout)
 		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
 		return v, err
 	}, rolledSQL(activityID, skuID), activityID, skuID)
@@ -113,6 +119,7 @@ func (c *chain) queueCount(batch *pgx.Batch) {
 	batch.Queue(countSQL, c.countArgs()...).Query(func(rows pgx.Rows) error {
 		counts, err := pgx.CollectRows(rows, scanOrderCount)
 		c.addOrders(counts)
+		c.dropResetRows()
 		return err
 	})
 }
@@ -132,6 +139,16 @@ func (c *chain) addOrders(counts []reconcile.OrderCount) {
 			v.Active, v.Cancelled, v.Unknown = v.Active+n.Active, v.Cancelled+n.Cancelled, v.Unknown+n.Unknown
 		case n.Version < 0:
 			c.AddUnplaced(n.Active + n.Unknown)
+		}
+	}
+}
+
+// dropResetRows treats an old row that the shop has cleared to 0 of 0 as deleted, as a reconciliation does. Otherwise all
+// its orders would count as an overdraft.
+func (c *chain) dropResetRows() {
+	for i, v := range c.Chain {
+		if v.Successor != 0 && v.Active > 0 && v.Row != nil && *v.Row == (ledger.Row{}) {
+			c.Chain[i].Row = nil
 		}
 	}
 }
@@ -171,6 +188,15 @@ func chainsOf(ctx context.Context, db batchQuerier, versions []reservation.Versi
 }
 
 func anyChain(ledger.Chain) bool { return true }
+
+// Indebted returns those of the versions whose predecessors lack units for late payments.
+func (s *Store) Indebted(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
+	chains, err := chainsOf(ctx, s.pool, versions, anyChain)
+	if err != nil {
+		return nil, failed("count the orders of rolled versions", err)
+	}
+	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool { return chains[v].Debt() == 0 }), nil
+}
 
 // Chain returns the versions that rolls have joined to v, or nil if there are none. Its facts are not of one snapshot.
 func (s *Store) Chain(ctx context.Context, v reservation.VersionID) (ledger.Chain, error) {

@@ -29,10 +29,8 @@ type StockCorrection struct {
 const takenOut = `
 	SELECT coalesce(-sum(amount) FILTER (WHERE kind = 'withheld'), 0)::bigint AS withheld,
 	       (greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0) - coalesce(sum(amount) FILTER (WHERE kind = 'followed'), 0))::bigint AS followed,
-	       coalesce(sum(CASE WHEN amount < 0 THEN booked WHEN refund_of IS NOT NULL THEN -amount END) FILTER (WHERE kind = 'supply'), 0)::bigint AS by_operators,
-	       greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0)::bigint AS delivered,
 	       coalesce(-sum(amount) FILTER (WHERE kind = 'carried' AND amount < 0), 0)::bigint - a.repaid_from_row AS repaid_in_row
-	FROM (SELECT kind, amount, booked, refund_of, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
+	FROM (SELECT kind, amount, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
 	      WHERE a.allocated IS NOT NULL AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)) AS journal`
 
 // columns returns scope_allocation's withheld and total_offset after the stock correction. With the version's units they add up
@@ -42,7 +40,7 @@ func (b StockCorrection) columns() (withheld, offset int64) {
 	carried := c.Carried() - c.Repaid()
 	total := b.Seen.Units + carried + before.Withheld + before.Offset
 	if c.Followed != 0 {
-		total = b.Seen.Total
+		total = b.Seen.Total - b.Seen.Chain.Overdraft()
 	}
 	total = min(total, b.Seen.Facts().Granted()+carried+max(c.Followed-before.Followed, 0))
 	withheld = max(before.Withheld-c.Withheld, 0)
@@ -89,15 +87,8 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 // beginRows records a repayment as units that are carried backwards. Older daemons finish such a row and never undo it.
 func (b StockCorrection) beginRows(ctx context.Context, tx pgx.Tx) error {
 	for _, version := range slices.Sorted(maps.Keys(b.Carried)) {
-		rolled := b.Key
-		rolled.Version = version
-		if err := changeKept(ctx, tx, rolled, -transfer.Supplied(b.Carried[version])); err != nil {
+		if err := beginCarried(ctx, tx, b.Key, version, b.Carried[version]); err != nil {
 			return err
-		}
-		for _, row := range b.Carried[version] {
-			if err := beginRow(ctx, tx, row, &version); err != nil {
-				return err
-			}
 		}
 	}
 	for _, row := range b.Rows {

@@ -90,6 +90,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"BeginAdjustment": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
 	},
+	"BeginAutomaticCarry": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.BeginAutomaticCarry(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
+	},
 	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
 	},
@@ -144,7 +147,7 @@ var free = []string{
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// The layout of the shop's stock rows.
-	"ClearLayouts", "ClosingRows", "CountedOwnStockChains", "OwnStockChains", "RecordLayouts", "StateLayout",
+	"ClearLayouts", "ClosingRows", "CountedOwnStockChains", "OwnStockChains", "PreparedRolls", "RecordLayouts", "StateLayout",
 
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
@@ -176,7 +179,7 @@ var free = []string{
 	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
 
 	// What Redis should offer.
-	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Leftovers", "Owed", "ShopCounters",
+	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "ShopCounters",
 	"FreeStock", "LackingStockRows", "SharingRow", "StockRows",
 
 	// The reference stock.

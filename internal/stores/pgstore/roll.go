@@ -28,10 +28,8 @@ type RollStep struct {
 type Rolled struct {
 	Sold int64 // units of the old version that are sold
 	Left int64 // units of the new version
-	// Repaid is the free units of the old row of shop.stock that the new version did not get, because late payments took them.
-	Repaid int64
-	// Twice is the repaid units that it did get, because an operator had withdrawn as many.
-	Twice int64
+	// Doubtful is the free units of the old row that stay off sale, because late payments may have used them.
+	Doubtful int64
 }
 
 // ErrRolling means that a roll, a stock adjustment or a rescheduling of the activity is under way.
@@ -133,9 +131,11 @@ type rolling struct {
 	RollStep
 	Rolled
 	moved       bool  // the successor had its units before
-	total, kept int64 // of the old row of shop.stock, before the roll, and what is left of that for the old version
+	total       int64 // of the old row of shop.stock, before the roll
 	registered  int64 // what that total should be
 	repaidInRow int64 // see [ledger.Version].RepaidInRow
+	rolledInto  bool  // an earlier roll has opened the old version
+	parts       ledger.Split
 }
 
 // read makes the errors of a queued query name the SKU.
@@ -234,7 +234,7 @@ func (s *Store) RollReferenceStock(ctx context.Context, steps []RollStep, actor,
 }
 
 func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason string) ([]Rolled, error) {
-	var reads, writes pgx.Batch
+	var reads, writes, doubts pgx.Batch
 	all := make([]rolling, len(steps))
 	for i, step := range steps {
 		all[i].RollStep = step
@@ -244,7 +244,7 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 	if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
 		return nil, err
 	}
-	chains, err := chainsOf(ctx, batchTx{tx}, withRepaidUnits(all), anyChain)
+	chains, err := chainsOf(ctx, batchTx{tx}, withPredecessors(all), anyChain)
 	if err != nil {
 		return nil, err
 	}
@@ -257,6 +257,7 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 			continue
 		}
 		r.queueMove(&writes)
+		r.queueRepaidInRow(&doubts)
 		next = append(next, r.queueMoved(&writes))
 		entries = append(entries, AuditEntry{
 			Actor: actor, Action: "version_rolled", Reason: reason, Subject: r.String(),
@@ -269,6 +270,11 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 	if err := registerVersions(ctx, tx, next, actor); err != nil {
 		return nil, err
 	}
+	if doubts.Len() > 0 {
+		if err := tx.SendBatch(ctx, &doubts).Close(); err != nil {
+			return nil, err
+		}
+	}
 	return rolled, addAudit(ctx, tx, entries...)
 }
 
@@ -276,8 +282,11 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 // counter of sold units that is below the active orders: the difference to the total would be sold again.
 func (r *rolling) queueStock(batch *pgx.Batch) {
 	var active int64
-	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT repaid_in_row FROM (`+takenOut+`) AS t) FROM seckill.scope_allocation AS a WHERE `+ofVersion,
-		versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&r.registered, &r.repaidInRow) })
+	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT repaid_in_row FROM (`+takenOut+`) AS t),
+		coalesce((SELECT successor = $3 FROM seckill.scope_allocation
+		          WHERE activity_id = $1 AND sku_id = $2 AND activity_version < $3 ORDER BY activity_version DESC LIMIT 1), false)
+		FROM seckill.scope_allocation AS a WHERE `+ofVersion,
+		versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&r.registered, &r.repaidInRow, &r.rolledInto) })
 	r.read(batch.Queue(`SELECT total, sold FROM shop.stock WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
 		if err := row.Scan(&r.total, &r.Sold); !errors.Is(err, pgx.ErrNoRows) {
 			return err
@@ -296,39 +305,47 @@ func (r *rolling) queueStock(batch *pgx.Batch) {
 	})
 }
 
-// withRepaidUnits names the versions whose split depends on the orders of their chain.
-func withRepaidUnits(all []rolling) (versions []reservation.VersionID) {
+// withPredecessors names the versions whose split depends on the orders of their chain.
+func withPredecessors(all []rolling) (versions []reservation.VersionID) {
 	for _, r := range all {
-		if !r.moved && r.repaidInRow > 0 {
+		if !r.moved && r.rolledInto {
 			versions = append(versions, r.VersionID)
 		}
 	}
 	return versions
 }
 
-// split divides the old row, unless its units have moved. joined is its chain, if it has one and has repaid units.
+// split divides the old row, unless its units have moved. joined is its chain, if it has one.
 func (r *rolling) split(joined ledger.Chain) {
 	if r.moved {
 		return
 	}
-	repaid := max(r.repaidInRow, 0)
-	if joined != nil {
-		repaid = joined.RepaidInRow()
+	if joined == nil {
+		joined = ledger.Chain{{RepaidInRow: r.repaidInRow}}
 	}
-	r.kept, r.Left = ledger.Row{Total: r.total, Sold: r.Sold}.Split(r.registered, repaid)
-	r.Repaid = max(r.total-r.Sold-r.Left, 0)
-	r.Twice = max(min(r.repaidInRow, r.total-r.registered)-repaid, 0)
+
+	r.parts = joined.Split(ledger.Row{Total: r.total, Sold: r.Sold}, r.registered)
+	r.Left = r.parts.OnSale
+	r.Doubtful = r.parts.Doubtful
+}
+
+// queueRepaidInRow passes [ledger.Split].RepaidInRow to the registered successor. Its journal has no repayment yet, so
+// [takenOut] finds those units if repaid_from_row starts below zero.
+func (r *rolling) queueRepaidInRow(batch *pgx.Batch) {
+	if r.parts.RepaidInRow > 0 {
+		batch.Queue(`UPDATE seckill.scope_allocation SET repaid_from_row = $4 WHERE `+ofVersion, r.ActivityID, r.SKUID, r.To, -r.parts.RepaidInRow)
+	}
 }
 
 // queueMove caps the old row of shop.stock, and gives a new one what is left.
 func (r *rolling) queueMove(batch *pgx.Batch) {
 	batch.Queue(`UPDATE shop.stock SET total = sold WHERE `+ofVersion, versionArgs(r.VersionID)...)
 	batch.Queue(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`,
-		r.ActivityID, r.SKUID, r.To, r.Left).Exec(func(inserted pgconn.CommandTag) error {
+		r.ActivityID, r.SKUID, r.To, r.parts.Total).Exec(func(inserted pgconn.CommandTag) error {
 		if inserted.RowsAffected() == 0 {
 			return r.named(errors.New("the new version already has stock, but is not registered"))
 		}
 		return nil
 	})
-	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4, stock_layout = 'separate' WHERE `+ofVersion, versionArgs(r.VersionID, r.kept)...)
+	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4, stock_layout = 'separate' WHERE `+ofVersion, versionArgs(r.VersionID, r.parts.Kept)...)
 }

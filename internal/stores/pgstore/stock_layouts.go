@@ -29,17 +29,37 @@ func rowsOf(counters map[reservation.VersionID]ShopCounter) map[reservation.Vers
 	return rows
 }
 
+// RollReadings are the readings of rolls, by the version that they have closed.
+type RollReadings map[reservation.VersionID]ledger.RollReadings
+
 // unrecordedRoll is a roll whose layout can still be decided.
 type unrecordedRoll struct {
 	from, to reservation.VersionID
 	closed   *ledger.Row
 }
 
-// RecordLayouts decides the layouts of the rolls to versions that are about to open. It leaves out those that have one,
-// and those whose version has opened before, since its sales would spoil the comparison. A failure must not keep the
+// RecordLayouts decides the layouts of [Store.PreparedRolls], and returns their readings. A failure must not keep the
 // versions closed: it leaves the layouts unknown, which is safe and which an operator can correct.
-func (s *Store) RecordLayouts(ctx context.Context, opening []reservation.VersionID) error {
-	const action = "record the layout of the stock rows"
+func (s *Store) RecordLayouts(ctx context.Context, opening []reservation.VersionID) (RollReadings, error) {
+	rolls, err := s.PreparedRolls(ctx, opening)
+	if err != nil || len(rolls) == 0 {
+		return nil, err
+	}
+
+	var batch pgx.Batch
+	for from, readings := range rolls {
+		if layout := readings.Layout(); layout != ledger.UnknownLayout {
+			batch.Queue(`UPDATE seckill.scope_allocation SET stock_layout = $4, left_out = $5 WHERE `+ofVersion+` AND stock_layout IS NULL`,
+				versionArgs(from, string(layout), max(-readings.TotalsChange(), 0))...)
+		}
+	}
+	return rolls, s.write(ctx, "record the layout of the stock rows", func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })
+}
+
+// PreparedRolls reads the rows of the rolls to versions that are about to open. It leaves out those that have a layout, and
+// those whose version has opened before, since its sales would spoil the comparison.
+func (s *Store) PreparedRolls(ctx context.Context, opening []reservation.VersionID) (RollReadings, error) {
+	const action = "read the stock rows of the roll"
 	rolls, err := collect(ctx, s, action, func(row pgx.CollectableRow) (r unrecordedRoll, err error) {
 		var total, sold *int64
 		if err = row.Scan(&r.from.ActivityID, &r.from.SKUID, &r.from.Version, &r.to.Version, &total, &sold); total != nil && sold != nil {
@@ -55,19 +75,19 @@ func (s *Store) RecordLayouts(ctx context.Context, opening []reservation.Version
 		AND (SELECT bool_and(state = 'PREPARED') FROM seckill.scope
 		     WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version))`, versionColumns(opening)...)
 	if err != nil || len(rolls) == 0 {
-		return err
+		return nil, err
 	}
+
 	oldRows, newRows, err := s.openingRows(ctx, rolls)
 	if err != nil {
-		return failed(action, err)
+		return nil, failed(action, err)
 	}
-	var batch pgx.Batch
+
+	readings := make(RollReadings, len(rolls))
 	for _, r := range rolls {
-		if layout := (ledger.RollReadings{Closed: r.closed, Old: oldRows[r.from], New: newRows[r.to]}).Layout(); layout != ledger.UnknownLayout {
-			batch.Queue(setLayout+` AND stock_layout IS NULL`, versionArgs(r.from, string(layout))...)
-		}
+		readings[r.from] = ledger.RollReadings{Closed: r.closed, Old: oldRows[r.from], New: newRows[r.to]}
 	}
-	return s.write(ctx, action, func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })
+	return readings, nil
 }
 
 // openingRows reads both sides in one snapshot. Otherwise a cancellation could make a shared row differ from itself.

@@ -59,7 +59,7 @@
   test: TestPlan
 
 - name: put units back after an unsteady reading
-  file: internal/ledger/plan.go
+  file: internal/ledger/planner.go
   find: "case p.Unsteady:"
   replace: "case false:"
   package: internal/ledger
@@ -836,14 +836,14 @@
   test: TestTwoPassesCorrectADifferenceOnce
 
 - name: put withheld units back with the first stock correction
-  file: internal/ledger/plan.go
+  file: internal/ledger/planner.go
   find: "return p.difference() == p.Booked"
   replace: "return true"
   package: internal/reselling
   test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected
 
 - name: raise Redis without an operator
-  file: internal/ledger/plan.go
+  file: internal/ledger/planner.go
   find: "case p.may.Raise:"
   replace: "case true:"
   package: internal/reselling
@@ -878,8 +878,8 @@
   test: TestOrdersAndCounterAreOfOneSnapshot
 
 - name: put back what was never withheld
-  file: internal/ledger/plan.go
-  find: "min(free, max(p.Withheld, 0))"
+  file: internal/ledger/planner.go
+  find: "upTo(p.Withheld, free)"
   replace: "free"
   package: internal/reselling
   test: TestOnlyWhatWasWithheldIsPutBack
@@ -948,14 +948,14 @@
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 
 - name: let a rolled version's debt stay on sale
-  file: internal/ledger/plan.go
-  find: "lacking := offered - p.books.certainRoom()"
+  file: internal/ledger/planner.go
+  find: "lacking := offered - p.books.room()"
   replace: "lacking := int64(0)"
   package: internal/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
 - name: put added stock on sale during an oversale
-  file: internal/ledger/plan.go
+  file: internal/ledger/planner.go
   find: "offered+p.may.Adding)"
   replace: "offered)"
   package: internal/ledger
@@ -983,38 +983,38 @@
   test: TestRoomAndMoves
 
 - name: follow the units of a rolled version as a delivery
-  file: internal/ledger/plan.go
+  file: internal/ledger/planner.go
   find: "arrived := p.carry(gap)"
   replace: "arrived := p.carry(0)"
   package: internal/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
 - name: let the daemon carry the unit of a missing order
-  file: internal/ledger/moves.go
+  file: internal/ledger/carries.go
   find: "max(c.Arrived, c.Unproven)"
   replace: "c.Arrived"
   package: internal/reselling
   test: TestOnlyAnOperatorCarriesTheUnitsOfDeletedOrders
   tier: integration
 
-- name: trust a total that was raised after a withdrawal
+- name: ignore an overdrawn old row
   file: internal/ledger/books.go
-  find: "high -= v.setAside"
-  replace: "_ = v"
+  find: "max(-b.inOldRows(), 0)"
+  replace: "0"
   package: internal/ledger
-  test: TestTheLedgerErrsTowardsNotSelling
+  test: TestTheTableDecides
 
 - name: roll repaid units on
   file: internal/ledger/roll.go
-  find: "min(repaid, max(r.Total-registered, 0))"
-  replace: "0"
+  find: "min(b.repaidInRow(), b.doubt())"
+  replace: "int64(0)"
   package: internal/ledger
-  test: TestWhatARollMoves
+  test: TestARollSplitsTheReferenceRow
 
 - name: grant repaid units again
-  file: internal/ledger/plan.go
-  find: "rest -= p.plan.Doubtful"
-  replace: ""
+  file: internal/ledger/planner.go
+  find: "rest - p.plan.Doubtful"
+  replace: "rest"
   package: internal/ledger
   test: TestPlan
 
@@ -1052,8 +1052,8 @@
 
 - name: carry more than a rolled version has left
   file: internal/stores/pgstore/carries.go
-  find: "if l.Units < r.Units {"
-  replace: "if l.Units < 0 {"
+  find: "left < r.Units {"
+  replace: "left < 0 {"
   package: internal/reselling
   test: TestAShopWithItsOwnTableMovesLeftoversByAnAdjustment
 

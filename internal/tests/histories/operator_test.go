@@ -120,7 +120,11 @@ func (w *world) carry(s step) string {
 			if !l.Reference {
 				w.moveTotals(l.From.Version, l.To.Version, l.InOldRow())
 			}
-			done, err := manager(d).Adjustment(ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
+			command := manager(d).Adjustment
+			if l.NeedsFollow {
+				command = manager(d).FollowShop
+			}
+			done, err := command(ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
 				Key: l.To, Units: l.Units, From: &l.From.Version, Actor: operatorName, Reason: fmt.Sprint("carried at step ", len(w.played)),
 			}})
 			if carried += done.Units; err != nil {

@@ -10,11 +10,13 @@ func TestDebtsOfARolledVersion(t *testing.T) {
 	t.Parallel()
 	type m = debtRules
 	check[debtSale](t, map[string]configuration[m]{
-		"no stock view":           {model: m{}},
-		"the old total is raised": {model: m{view: rowPerVersion}},
-		"the unit is moved back":  {model: m{view: rowPerVersion, movesBack: true}},
-		"one row for the SKU":     {model: m{view: oneRow}},
+		"no stock view":            {model: m{}},
+		"the old total is raised":  {model: m{view: rowPerVersion}},
+		"the unit is moved back":   {model: m{view: rowPerVersion, movesBack: true}},
+		"one row for the SKU":      {model: m{view: oneRow}},
+		"the old row is overdrawn": {model: m{view: rowPerVersion, overdraws: true}},
 
+		"the overdraft is ignored":        {breaks: "the shop lacks", model: m{view: rowPerVersion, overdraws: true, ignoresOverdraft: true}},
 		"nothing charges a debt":          {breaks: "the shop lacks", model: m{neverRepays: true}},
 		"the old version gains nothing":   {breaks: "withdrawn twice", model: m{keptStays: true}},
 		"a stale repayment counts":        {breaks: "false oversale", model: m{noRevisionCheck: true}},
@@ -36,8 +38,9 @@ const (
 type debtRules struct {
 	view      stockView
 	movesBack bool // at some time after a payment, the shop lowers the new version's total
+	overdraws bool // a payment changes no total
 
-	neverRepays, keptStays, noRevisionCheck, addsFirst, booksAsWithheld, ignoresShop, rowIsOldVersions bool // planted faults
+	neverRepays, keptStays, noRevisionCheck, addsFirst, booksAsWithheld, ignoresShop, ignoresOverdraft, rowIsOldVersions bool // planted faults
 }
 
 // The sale had three units. The roll moved two, and left one for its one active order. Two more orders are cancelled.
@@ -124,7 +127,19 @@ func (m debtRules) shopFree(w *debtSale) int8 {
 	if m.view == oneRow {
 		return w.oldTotal + w.newTotal - w.oldActive - w.newActive
 	}
-	return w.newTotal - w.newActive
+	if m.ignoresOverdraft {
+		return w.newTotal - w.newActive
+	}
+	return w.newTotal - w.newActive - max(w.oldActive-w.oldTotal, 0)
+}
+
+// grant is an operator's --follow for a unit that the rows have free, and that the old version does not keep.
+func (m debtRules) grant(w *debtSale) {
+	if m.shopFree(w) > w.offered() && m.capacity(w) <= w.oldActive {
+		w.followed = max(w.followed-1, 0)
+		w.revision++
+		w.adjust(1)
+	}
 }
 
 // follow is what any daemon does about the new version's row, also one that knows no debts.
@@ -169,7 +184,8 @@ func (m debtRules) next(s *steps[debtSale]) {
 		w.settle()
 	})
 	when(now.oldActive < debtOrders, "a late payment arrives", func(w *debtSale) {
-		if w.oldActive++; m.view == rowPerVersion && w.oldActive > w.oldTotal {
+		w.oldActive++
+		if m.view == rowPerVersion && !m.overdraws && w.oldActive > w.oldTotal {
 			w.oldTotal++
 			w.unmoved += oneIf(m.movesBack)
 		}
@@ -189,6 +205,7 @@ func (m debtRules) next(s *steps[debtSale]) {
 	when(true, "a repayment is decided", func(w *debtSale) { w.decided = m.decide(w, 0) })
 	when(true, "it is booked", func(w *debtSale) { m.book(w, w.decided) })
 	when(true, "Redis follows the shop", m.follow)
+	when(m.overdraws, "an operator follows the shop", m.grant)
 	when(true, "a leftover is carried", m.carry)
 }
 

@@ -130,7 +130,7 @@ func TestRepaidSKUsShareTheRoundTripsOfARoll(t *testing.T) {
 	s.wantEach("moving the stock", skus, 0.32, func() {
 		rolled, err := s.postgres.RollReferenceStock(t.Context(), steps, "test", "a new day")
 		s.must(err)
-		if len(rolled) != skus || slices.ContainsFunc(rolled, func(r pgstore.Rolled) bool { return r != pgstore.Rolled{Left: 997, Repaid: 1} }) {
+		if len(rolled) != skus || slices.ContainsFunc(rolled, func(r pgstore.Rolled) bool { return r != pgstore.Rolled{Left: 997, Doubtful: 1} }) {
 			t.Errorf("want the repaid unit left out for each of %d SKUs: %+v", skus, rolled)
 		}
 	})
@@ -152,7 +152,7 @@ func TestStockLayoutsShareTheirRoundTrips(t *testing.T) {
 	}
 	var chains []pgstore.RolledChain
 	s.wantEach("recording and reading the layouts", skus, 0.21, func() {
-		s.must(s.postgres.RecordLayouts(t.Context(), opening))
+		s.must(errOf(s.postgres.RecordLayouts(t.Context(), opening)))
 		chains, err = s.postgres.CountedOwnStockChains(t.Context(), s.activity, "")
 		s.must(err)
 	})

@@ -849,14 +849,17 @@ sold_mismatch/beyond_total:
     en: The shop has sold more than its total
     zh: 商城已售计数超过总量
   means:
-    en: The counter matches the orders, so it is correct. Either the total was lowered or the sale is oversold.
-    zh: 计数与订单一致，本身没有错。要么总量被调低过，要么确实超卖了。
+    en: The counter matches the orders, so it is correct. The total was lowered, orders were paid after a roll, or the sale is oversold.
+    zh: 计数与订单一致，本身没有错。可能是总量被调低过、订单在切换版本后才支付，或者确实超卖了。
   pause_step: 1
   steps:
     - en: 'Do not change the counter. Stop selling: `reconciler scope pause {version}`.'
       zh: 不要动计数，先停售：`reconciler scope pause {version}`。
-    - en: Ask the sale's owner to correct the total or to cancel the surplus orders.
-      zh: 请秒杀负责人修正总量，或取消多出的订单。
+    - en: >-
+        If the version was rolled, move the missing units from the newest version's total to this one, in one transaction.
+        Never raise one total alone: the rows would show units that do not exist. If it was not rolled, or the newest row lacks the units,
+        ask the sale's owner to count the goods, and to restore a wrongly lowered total or cancel the surplus orders.
+      zh: 如果该版本已切换，请在同一个事务中把缺少的数量从最新版本的总量移到该版本。切勿只调高一个总量，否则库存表会显示并不存在的库存。如果未切换，或最新版本也没有足够库存，请秒杀负责人清点实物，恢复被误调低的总量，或取消多出的订单。
     - en: >-
         Resume the sale: `reconciler scope resume {version}`.
       zh: 恢复售卖：`reconciler scope resume {version}`。
@@ -948,9 +951,9 @@ offers_too_few/followed_units_free:
   means:
     en: >-
       Units were taken off sale when the shop ran short. The shop now has them available again, for example because its
-      total was only briefly too low, or because both an operator and the daemon withdrew them for the same late payments.
+      total was only briefly too low.
       They cannot be sold until an operator puts them back on sale.
-    zh: 商城库存不足时撤回过一部分库存，现在商城又有剩余了，例如库存总量曾短暂偏低，或人工和守护进程为同一批延迟支付各撤回了一次。这部分库存无人能买到，只有人工才能重新放出。
+    zh: 商城库存不足时撤回过一部分库存，现在商城又有剩余了，例如库存总量曾短暂偏低。这部分库存无人能买到，只有人工才能重新放出。
   steps:
     - en: 'If the units are in stock, put them back on sale: `reconciler task approve {task} --reason "why"`.'
       zh: 确有货源则重新放出售卖：`reconciler task approve {task} --reason "理由"`。

@@ -1224,19 +1224,29 @@ status.leftover:
   zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消或已删除订单的库存，无人能够购买。'
 status.leftover_unproven:
   en: >-
-    For {units} of them, the stock view shows a free unit but no cancelled order is left. Sell these only if they are really
-    in stock, and not if their orders were archived or are about to be paid.
-  zh: 其中 {units} 件在库存视图中显示为可用，但找不到对应的已取消订单。请确认确有货源再售卖；若订单只是被归档或即将支付，请勿售卖。
+    For {units} of them, the stock view shows a free unit but no cancelled order is left. First count the goods. Sell these only if they are really
+    in stock besides those on sale, and not if their orders were archived or are about to be paid.
+  zh: 其中 {units} 件在库存视图中显示为可用，但找不到对应的已取消订单。请先清点实物，确认在售库存之外确有货源再售卖；若订单只是被归档或即将支付，请勿售卖。
+status.leftover_refuted:
+  en: They must leave the old row either way. If they are not in stock, only lower the total of version {from} by {units}.
+  zh: 无论是否有货，它们都不应留在旧版本的记录中。如果没有货，只需把版本 {from} 的总量调低 {units} 件。
 status.leftover_own:
   en: >-
     If your shop has restocked them, first move {units} units in your stock table from the total of version {from} to that
-    of version {to}. If orders of version {from} were archived, count the goods first.
-  zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}。若版本 {from} 有订单已归档，请先清点实物。
-status.leftover_unseen:
+    of version {to}, unless they are there already. If orders of version {from} were archived, count the goods first.
+  zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}（已计入则不必再移）。若版本 {from} 有订单已归档，请先清点实物。
+status.leftover_follow:
+  en: 'To sell them: `reconciler scope supply {flags} --follow --reason "counted after the roll"`'
+  zh: 要继续售卖，请运行：`reconciler scope supply {flags} --follow --reason "切换版本后已清点"`
+problem.doubtful:
+  en: '{n} units stay off sale, because late payments of an earlier version may have used them'
+  one: 1 unit stays off sale, because a late payment of an earlier version may have used it
+  zh: '{n} 件库存暂不售卖，因为旧版本的延迟支付可能已用掉它们'
+problem.doubtful_step:
   en: >-
-    The stock view shows {units} of them in neither version's row. If they are in stock, first add them to the total of
-    version {to} in your stock table.
-  zh: 其中 {units} 件在库存视图的新旧两行中都没有显示。若确有货源，请先在库存表中把它们加到版本 {to} 的总量中。
+    Count the goods. If the units are missing, lower the total of version {version} in your stock table by {units}. If they are in stock
+    besides those on sale, run `reconciler scope supply {flags} --add {units} --reason "counted"`; with `shop.stock`, lower that total first too.
+  zh: 请清点实物。如果没有货，请把库存表中版本 {version} 的总量调低 {units} 件。如果在售库存之外确有货源，请运行 `reconciler scope supply {flags} --add {units} --reason "已清点"`；使用 `shop.stock` 时，同样要先调低该总量。
 status.leftover_supply:
   en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "cancelled after the roll"`'
   zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
