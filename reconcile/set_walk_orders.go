@@ -250,6 +250,7 @@ func (p *groupPass) idsToCompare(ctx context.Context, pages []orderPage) map[sku
 			bucket, _ := page.walk.OwnerOf(o)
 
 			// A reservation can have several orders. If the page ends among them, the next page skips the rest.
+			// So it is looked up by id, which reads all its orders.
 			mayHaveUnseenOrders := o.ReservationID == page.lastID && !page.final
 
 			if bucket == nil || mayHaveUnseenOrders {

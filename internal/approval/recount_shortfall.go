@@ -20,7 +20,8 @@ import (
 // version's other buckets, which until then offer units that are already sold.
 //
 // The examples use a sale of 100 units in two buckets of 50. Bucket 0 has 53 orders, so its shortfall is 3.
-// Stock is written as initial/available/reserved.
+// Stock is written as initial/available/reserved. It is sound if it adds up and its initial is what the books expect:
+// the bucket's registered units, after its transfers and stock adjustments. So 53/0/53 is not sound in a bucket of 50.
 
 // coverShortfall adjusts the proposed stock, r.Becomes, if it has a shortfall. It changes nothing in Redis. If an operator
 // must act first, it returns a [notRecountableError] with advice. In the example, r.Becomes starts as 50/-3/53:

@@ -27,7 +27,7 @@ func init() {
 
 // findLateOrders searches the bucket's released reservations, including those whose hash is lost, for ones with an order.
 func (a *Approver) findLateOrders(ctx context.Context, plan *Plan) error {
-	f := search{approver: a, plan: plan, belongs: func(s subject, _ Proposal) (bool, bool) {
+	f := search{approver: a, plan: plan, belongs: func(s subject, _ Proposal) (belongs, known bool) {
 		// A reservation without an order needs no repair: it is fenced, or the daemon fences it again.
 		hasOrder := s.orders.State == reservation.OrderExists
 		resold := !s.orders.Active && s.traceless
@@ -217,7 +217,7 @@ func (a *Approver) lostReleases(ctx context.Context, scope reservation.Scope) (l
 
 	lost := lostReleases{candidates: map[string]bool{}, missing: account.Missing()}
 	for _, v := range account.Vanished {
-		if !v.Marked {
+		if !v.Marked { // a release would have deleted its user key
 			lost.candidates[v.ID] = true
 		}
 	}

@@ -79,6 +79,7 @@ func (g *group) addClaimsToCensus(ctx context.Context, claims []pgstore.RecentCl
 	for i, one := range attempts {
 		g.census.add(one.Scope.ActivityID, one.ID, one.reservedAtMS)
 
+		// The cache keeps no activity, so a claim that names none needs its hash in every check.
 		timeIsFromHash := one.userID != ""
 		if timeIsFromHash && undated[i].ActivityID != "" {
 			g.times.put(one.ID, one.reservedAtMS)

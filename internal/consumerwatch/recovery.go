@@ -17,7 +17,8 @@ import (
 // reservations again, so closing it too early cancels purchases that a resend could have saved.
 //
 // A faulty consumer usually halts several buckets of an activity. Their halts form one incident and are judged together.
-// A halt protects the buyers who reserved in its bucket before its task was last reported.
+// A halt protects the buyers who reserved in its bucket before its task was last reported. A check reports it again only
+// if its count has grown. The halt delays the release of later buyers too, but they are not what it waits for.
 //
 // [recovered] is the rule. The other functions read its input and store its result.
 

@@ -14,6 +14,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// This file finds the buyers for the task all_rejected, whose consumer answers every message with a REJECTED claim.
+// Rejections that exist only in Redis belong to rejection_storm instead, in rejections.go.
+//
+// The cheap steps come first: count the claims since the last order, read their buyers from Redis, and then drop the
+// rejections that a healthy shop would also make. The threshold must be met after each step.
+
 const (
 	// all_rejected fires once rejectedBuyersToFire distinct buyers are rejected, over more than rejectingFor, in one run.
 	// A run is the rejections of a SKU or an activity since its last order.

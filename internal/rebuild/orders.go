@@ -25,7 +25,7 @@ type holderKind int
 const (
 	activeOrder    holderKind = iota // or one with an unknown status
 	missingOrder                     // an ORDER claim whose order was deleted or archived
-	cancelledOrder                   // holds a unit only while reselling is off
+	cancelledOrder                   // holds a unit only while reselling is off, and unless [Rebuilder.dropRestocked] frees it
 	holderKinds
 )
 

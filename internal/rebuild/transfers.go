@@ -74,6 +74,8 @@ func bucketReadError(books transfer.Books) error {
 //	both  the journal says OUT or DONE       IN 10, OUT 10  40 and 60
 //	both  the journal shows no leg as run    nothing        50 and 50
 //
+// Replaying only restores what had moved. A transfer that was still open is left to [run.finishTransfers].
+//
 // moved holds the transfers that were OUT or DONE when the rebuild began. The journal may have changed since, because the
 // transfer worker cancels a transfer when it finds the new keys without markers.
 func (v *Version) legsToReplay(books transfer.Books, leg transfer.Leg, moved map[string]bool) (moves []transfer.Move) {

@@ -10,7 +10,8 @@ package taskkind
 // Traits is the row of a kind or cause.
 //
 // The zero value is the cautious one, because a kind from a newer release gets it: no detector closes its task, it
-// notifies at once, it offers nothing to approve or accept, and it blocks a recount.
+// notifies at once, it offers nothing to approve or accept, and it blocks a recount. It halts nothing, though, and has
+// no severity or risk: task lists show it as an [Error], and package texts as [Unguarded].
 type Traits struct {
 	// How the problem is rated and listed.
 

@@ -58,7 +58,8 @@ var hashFields = []hashField{
 var idSuffix = regexp.MustCompile(`_?(id|no|sn|code|key|number)$`)
 
 // matchesName reports whether the column is named like the field. Its name must be a synonym, or end in a synonym and an
-// id suffix. So "sku", "skuId" and "product_sku_id" match the SKU, but "product_quantity" does not.
+// id suffix, with an underscore after any prefix. So "sku", "skuId" and "product_sku_id" match the SKU, but "productSkuId"
+// and "product_quantity" do not.
 func (field hashField) matchesName(v Value) bool {
 	path := v.name()
 	name := strings.ToLower(path[strings.LastIndex(path, ".")+1:]) // the last key of a JSON path

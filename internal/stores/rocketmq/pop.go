@@ -15,9 +15,10 @@ import (
 // This file detects whether the shop's consumer group uses POP, the consume mode that RocketMQ 5 offers besides pull.
 //
 // A pull consumer advances the group's offset after it has processed a message, so a passed offset proves consumption.
-// With POP, the broker advances it on delivery, while the consumer may still be working. Trusting that offset would release
-// reservations whose orders are about to be created. The daemon then uses a probe instead: it resends the message and
-// watches the copy (see "Probes" in docs/adopt/rocketmq.md).
+// With POP, the broker advances it on delivery, while the consumer may still be working. Trusting that offset would fence
+// and release reservations whose orders are about to be created. Nothing would be oversold, but those buyers would lose their
+// purchase. So with POP the daemon uses a probe instead: it resends the message and watches the copy
+// (see "Probes" in docs/adopt/rocketmq.md).
 //
 // A sign is a sentence that describes an observation of POP; "" means that there is none. Brokers forget most signs when
 // they restart, so the first one is stored in the registry in PostgreSQL. Each pass (one lookup of a batch of messages)
