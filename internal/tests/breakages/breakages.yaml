@@ -1019,8 +1019,8 @@
   test: TestPlan
 
 - name: repay a debt without crediting the rolled version
-  file: internal/stores/pgstore/corrections.go
-  find: "-transfer.Supplied(b.Carried[version])"
+  file: internal/stores/pgstore/carries.go
+  find: "-transfer.Supplied(rows)"
   replace: "0"
   package: internal/reselling
   test: TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments
