@@ -13,7 +13,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -37,7 +36,6 @@ type selector struct {
 	sku      string
 	version  int64
 	bucket   int64
-	toPause  bool // see [sales.Choice]
 }
 
 // saleFlags adds --activity --sku --version.
@@ -69,25 +67,33 @@ func (s *selector) orWholeActivity(cmd *cobra.Command) *selector {
 	return s
 }
 
-// exact reports whether one sale is named in full. Nothing of it is left out then.
+// exact reports whether one sale is named by SKU and version.
 func (s *selector) exact() bool { return s.oneSKU() && s.flags.Changed("version") }
 
 func (s *selector) oneSKU() bool { return s.sku != "" && !strings.Contains(s.sku, ",") }
 
-// choose reads the selected sales.
-func (s *selector) choose(ctx context.Context, svc *services.Services) (sales.Chosen, error) {
+// choice is the selection as the actions on sales take it.
+func (s *selector) choice() sales.Choice {
 	f := s.filter()
-	choice := sales.Choice{ActivityID: s.activity, Version: f.Version, Bucket: f.Bucket, ToPause: s.toPause}
+
+	choice := sales.Choice{ActivityID: s.activity, Version: f.Version, Bucket: f.Bucket}
 	if s.sku != "" {
 		choice.SKUs = strings.Split(s.sku, ",")
 	}
-	chosen, err := svc.Sales.Choose(ctx, choice)
-	if errors.Is(err, pgstore.ErrNotFound) && len(choice.SKUs) <= 1 {
-		err = cmp.Or(checkRegistered(ctx, svc.Postgres, f.Selection), err)
-	} else if errors.Is(err, sales.ErrWhichVersion) {
-		err = fmt.Errorf("%w\nsee reconciler scope list --activity %s, and add --version", err, s.activity)
+
+	return choice
+}
+
+// explain says which flag to correct if the error is about the selection. It returns other errors unchanged.
+func (s *selector) explain(ctx context.Context, store *pgstore.Store, err error) error {
+	switch {
+	case errors.Is(err, pgstore.ErrNotFound) && len(s.choice().SKUs) <= 1:
+		return cmp.Or(checkRegistered(ctx, store, s.filter().Selection), err)
+	case errors.Is(err, sales.ErrWhichVersion):
+		return fmt.Errorf("%w\nsee reconciler scope list --activity %s, and add --version", err, s.activity)
+	default:
+		return err
 	}
-	return chosen, err
 }
 
 // filter is the selection as the registry takes it.

@@ -83,11 +83,13 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 		if err != nil {
 			return err
 		}
-		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
-			if err := a.checkCreation(ctx, svc, out, specs, from, agreed); err != nil || agreed.dryRun {
-				return err
+		return a.withReachableScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
+			review := func(preview sales.Creation) error {
+				return a.reviewCreation(ctx, out, preview, specs, from.list, agreed)
 			}
-			if err := a.createScopes(ctx, svc, c.Redis, specs, by.actor); err != nil {
+			request := sales.CreateRequest{Specs: specs, FromList: from.file != "", Force: agreed.force, ActionOptions: actionOptions(by, agreed, review)}
+
+			if err := a.createScopes(ctx, svc, request); err != nil || agreed.dryRun {
 				return err
 			}
 			return showCreated(ctx, svc, out, specs, from.list)
@@ -97,23 +99,21 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 }
 
 // createScopes creates the versions. Progress goes to standard error.
-func (a *app) createScopes(ctx context.Context, svc *services.Services, c config.Redis, specs []sales.Spec, actor string) error {
-	var done func(sales.Spec)
-	if len(specs) > 1 && isTerminal(a.stderr) {
-		bar := progressbar.NewOptions(len(specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),
+func (a *app) createScopes(ctx context.Context, svc *services.Services, request sales.CreateRequest) error {
+	if len(request.Specs) > 1 && !request.DryRun && isTerminal(a.stderr) {
+		bar := progressbar.NewOptions(len(request.Specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),
 			progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true), progressbar.OptionClearOnFinish())
-		done = func(sales.Spec) { _ = bar.Add(1) }
+		request.Progress = func(sales.Spec) { _ = bar.Add(1) }
 		defer func() { _ = bar.Clear() }()
 	}
-	if err := svc.Sales.CreateAll(ctx, specs, actor, done); err != nil {
-		return err
+
+	creation, err := svc.Sales.Create(ctx, request)
+	if errors.Is(err, sales.ErrMistakes) {
+		return a.refuseMistakes(creation.Mistakes, false)
 	}
-	var scopes []reservation.Scope
-	for _, s := range specs {
-		scopes = append(scopes, s.Scopes()...)
-	}
-	a.warn(svc.Sales.AwaitDurability(ctx, c, scopes)...)
-	return nil
+	a.warn(creation.DurabilityWarnings...)
+
+	return err
 }
 
 func showCreated(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, list skulist.List) error {
@@ -134,41 +134,31 @@ func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 
 const forceUsage = "proceed even if the dates or version number look mistyped, or the current sale belongs to another database"
 
-// checkCreation makes every check that comes before a creation. A dry run also prints the preview.
-func (a *app) checkCreation(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, from source, c *consent) error {
-	preview, err := svc.Sales.Preview(ctx, specs)
-	if err == nil && c.dryRun {
-		err = printPreview(out, preview, from.list, true)
+// reviewCreation prints the warnings and prompts. A dry run also prints the preview, and fails if that has mistakes.
+func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Creation, specs []sales.Spec, list skulist.List, c *consent) error {
+	if c.dryRun {
+		if err := printPreview(out, creation.Preview, list, true); err != nil {
+			return err
+		}
 	}
-	if err != nil {
+	if err := a.refuseMistakes(creation.Mistakes, c.force); err != nil {
 		return err
 	}
-	if err := a.refuseMistakes(preview.Mistakes, c.force); err != nil {
-		return err
-	}
-	if err := a.warnOfCreation(ctx, svc, specs, from); err != nil {
-		return err
-	}
-	slips := preview.Slips
-	if doubt := from.list.Doubt; !doubt.IsZero() {
-		slips = append(slips, texts.Sentences(from.list.Summary(), doubt).In(a.language())+" (--units-column)")
-	}
-	replaces := slices.ContainsFunc(preview.Offers, sales.Offer.IsCutShort)
-	show := func(out *result) error { return printPreview(out, preview, from.list, false) }
-	return a.confirm(ctx, c, question{slips: slips, cutsShort: replaces, show: show})
-}
 
-func (a *app) warnOfCreation(ctx context.Context, svc *services.Services, specs []sales.Spec, from source) error {
-	warnings, err := svc.Sales.Warnings(ctx, specs)
-	a.warn(warnings...)
-	var omitted sales.Omitted
-	if err == nil && from.file != "" {
-		omitted, err = svc.Sales.OmittedBy(ctx, specs)
-	}
-	for _, warning := range slices.Concat(sales.DottedIDs(specs), omitted.Warnings()) {
+	a.warn(creation.Warnings...)
+	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings()) {
 		a.warn(warning.In(a.language()))
 	}
-	return err
+
+	slips := creation.Slips
+	if !list.Doubt.IsZero() {
+		slips = append(slips, texts.Sentences(list.Summary(), list.Doubt).In(a.language())+" (--units-column)")
+	}
+
+	return a.confirm(ctx, c, question{
+		slips: slips, cutsShort: slices.ContainsFunc(creation.Offers, sales.Offer.IsCutShort),
+		show: func(out *result) error { return printPreview(out, creation.Preview, list, false) },
+	})
 }
 
 // refuseMistakes fails on what certainly does harm. With force they are warnings.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,9 +34,9 @@ func newScopeShow(a *app) *cobra.Command {
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withScopesIf(cmd, (*stores.Redis).PingAny, func(ctx context.Context, svc *services.Services, _ config.Config) error {
-			chosen, err := sel.choose(ctx, svc)
+			chosen, err := svc.Sales.Choose(ctx, sel.choice())
 			if err != nil {
-				return err
+				return sel.explain(ctx, svc.Postgres, err)
 			}
 			shown := sales.RolledSales{ActivityID: sel.activity}
 			for _, sale := range chosen.Sales {
@@ -51,7 +49,7 @@ func newScopeShow(a *app) *cobra.Command {
 }
 
 func newScopePause(a *app) *cobra.Command {
-	return scopeMove(a, lua.StatePaused, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "pause",
 		Short: "Pause a sale or a whole activity",
 		Long: `Gateways reject all purchases until the sale is resumed. Stuck reservations are still
@@ -60,11 +58,19 @@ and lists the others. If a Redis node is down, it pauses what it can reach, list
 rest, and exits with 3. If Redis has lost a sale, the pause keeps its rebuild from opening it.`,
 		Example: `  reconciler scope pause --activity 10001 --reason "wrong prices"
   reconciler scope pause --activity 10001 --sku 88001 --version 7 --reason "wrong price"`,
-	})
+		Args: args(),
+	}
+
+	state := newStateCommand(a, cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withScopesIf(cmd, (*stores.Redis).PingAny, state.pause)
+	}
+
+	return cmd
 }
 
 func newScopeResume(a *app) *cobra.Command {
-	return scopeMove(a, lua.StateActive, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "resume",
 		Short: "Resume a paused sale or a whole activity",
 		Long: `Without --sku it undoes only the activity-wide pause: individually paused SKUs stay paused
@@ -72,11 +78,20 @@ and are listed. If the activity was never paused as a whole, it resumes every SK
 resume a sale that a roll paused, pass both --sku and --version. This aborts its roll.`,
 		Example: `  reconciler scope resume --activity 10001
   reconciler scope resume --activity 10001 --sku 88001 --version 7`,
-	})
+		Args: args(),
+	}
+
+	state := newStateCommand(a, cmd)
+	cmd.Flags().BoolVar(&state.consent.dryRun, "dry-run", false, "only show what would be resumed")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withScopesIf(cmd, (*stores.Redis).PingAny, state.resume)
+	}
+
+	return cmd
 }
 
 func newScopeClose(a *app) *cobra.Command {
-	return scopeMove(a, lua.StateClosed, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "close",
 		Short: "Permanently close a sale or a whole activity",
 		Long: `A closed version cannot be reopened. The daemon still recovers its stuck reservations
@@ -88,12 +103,20 @@ confirmation, so scripts must pass --yes.`,
 		Example: `  reconciler scope close --activity 10001 --sku 88001 --version 7
   reconciler scope close --activity 10001 --dry-run
   reconciler scope close --activity 10001 --lost --yes --reason "the node is gone"`,
-	})
+		Args: args(),
+	}
+
+	state := newStateCommand(a, cmd)
+	state.consent = consentFlags(cmd, "close even if another PostgreSQL server is authoritative, and do not prompt for a single SKU")
+	cmd.Flags().BoolVar(&state.onlyLost, "lost", false, "only the buckets that Redis has lost")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.withReachableScopes(cmd, state.closeSales) }
+
+	return cmd
 }
 
-// move is a command that changes the state of scopes.
-type move struct {
-	target   lua.State
+// stateCommand holds the flags of pause, resume or close.
+type stateCommand struct {
+	a        *app
 	sel      *selector
 	consent  *consent
 	onlyLost bool
@@ -101,67 +124,82 @@ type move struct {
 	out      *result
 }
 
-// scopeMove completes such a command.
-func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
-	cmd.Args = args()
-	mv := &move{target: target, sel: selectorFlags(cmd, false).orWholeActivity(cmd), consent: &consent{}, by: actFlags(cmd), out: outputFlag(a, cmd)}
-	ping := (*stores.Redis).PingAny
-	switch target {
-	case lua.StatePaused:
-		mv.sel.toPause = true
-	case lua.StateActive:
-		cmd.Flags().BoolVar(&mv.consent.dryRun, "dry-run", false, "only show what would be resumed")
-	default:
-		ping = (*stores.Redis).Ping
-		mv.consent = consentFlags(cmd, "close even if another PostgreSQL server is authoritative, and do not prompt for a single SKU")
-		cmd.Flags().BoolVar(&mv.onlyLost, "lost", false, "only the buckets that Redis has lost")
-	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopesIf(cmd, ping, func(ctx context.Context, svc *services.Services, _ config.Config) error { return mv.run(ctx, a, svc) })
-	}
-	return cmd
+func newStateCommand(a *app, cmd *cobra.Command) *stateCommand {
+	return &stateCommand{a: a, sel: selectorFlags(cmd, false).orWholeActivity(cmd), consent: &consent{}, by: actFlags(cmd), out: outputFlag(a, cmd)}
 }
 
-func (mv *move) run(ctx context.Context, a *app, svc *services.Services) error {
-	chosen, err := mv.sel.choose(ctx, svc)
+func (c *stateCommand) request(review func(sales.StateChange) error) sales.StateRequest {
+	return sales.StateRequest{
+		Choice: c.sel.choice(), Exact: c.sel.exact(), OnlyLost: c.onlyLost, Force: c.consent.force,
+		ActionOptions: actionOptions(c.by, c.consent, review),
+	}
+}
+
+func actionOptions[P any](by *act, c *consent, review func(P) error) sales.ActionOptions[P] {
+	return sales.ActionOptions[P]{Actor: by.actor, Reason: by.reason, DryRun: c.dryRun, Review: review}
+}
+
+func (c *stateCommand) pause(ctx context.Context, svc *services.Services, _ config.Config) error {
+	change, err := svc.Sales.Pause(ctx, c.request(func(preview sales.StateChange) error {
+		c.a.tellLeftOut(preview.Chosen)
+		return nil
+	}))
 	if err != nil {
-		return err
+		return c.sel.explain(ctx, svc.Postgres, err)
 	}
-	if mv.onlyLost {
-		if chosen = chosen.Lost(); len(chosen.Sales) == 0 {
-			a.warn("nothing was closed: Redis shows none of these buckets as lost")
-			return showScopes(ctx, svc, mv.out)
+
+	c.a.warnIfNotCurrent(ctx, svc, c.sel.activity, change.Version)
+	shown := c.a.tellPausedLost(change.Chosen)
+
+	return errors.Join(showBuckets(ctx, svc, c.out, shown), incompleteChange(change))
+}
+
+func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ config.Config) error {
+	change, err := svc.Sales.Resume(ctx, c.request(func(preview sales.StateChange) error {
+		if !c.sel.oneSKU() || c.consent.dryRun {
+			c.a.tellLifted(preview.Chosen)
 		}
+		c.a.tellLeftOut(preview.Chosen)
+
+		return nil
+	}))
+	if err != nil {
+		return c.sel.explain(ctx, svc.Postgres, err)
 	}
-	version := chosen.IDs()[0].Version
-	if chosen, err = svc.Sales.PlanChange(ctx, chosen, mv.target, mv.sel.exact()); err != nil {
-		return err
+
+	if c.consent.dryRun {
+		c.a.sayf("%s", texts.Say("ask.dry_run").In(c.a.language()))
+	} else {
+		c.a.warnIfNotCurrent(ctx, svc, c.sel.activity, change.Version)
 	}
-	if !mv.sel.oneSKU() || mv.consent.dryRun {
-		a.tellLifted(chosen)
-	}
-	leftOut := a.tellLeftOut(chosen)
-	if mv.target == lua.StateClosed {
-		err := a.confirm(ctx, mv.consent, question{
-			cutsShort: slices.ContainsFunc(chosen.Sales, sales.Sale.Selling), wholeActivity: !mv.sel.oneSKU(),
-			show: func(out *result) error { return printClosing(out, chosen, false) },
+
+	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change))
+}
+
+func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _ config.Config) error {
+	change, err := svc.Sales.Close(ctx, c.request(func(preview sales.StateChange) error {
+		c.a.tellLeftOut(preview.Chosen)
+
+		return c.a.confirm(ctx, c.consent, question{
+			cutsShort: slices.ContainsFunc(preview.Sales, sales.Sale.Selling), wholeActivity: !c.sel.oneSKU(),
+			show: func(out *result) error { return printClosing(out, preview.Chosen, false) },
 		})
-		if err != nil {
-			return err
-		}
+	}))
+
+	switch {
+	case errors.Is(err, sales.ErrNoneLost):
+		c.a.warn("nothing was closed: Redis shows none of these buckets as lost")
+		return showScopes(ctx, svc, c.out)
+	case err != nil:
+		return c.sel.explain(ctx, svc.Postgres, err)
+	case c.consent.dryRun:
+		return errors.Join(printClosing(c.out, change.Chosen, true), incompleteChange(change))
 	}
-	if mv.consent.dryRun {
-		return errors.Join(mv.preview(ctx, svc, chosen), leftOut)
-	}
-	if err := a.moveScopes(ctx, svc, chosen, mv.target, mv.by, mv.consent.force); err != nil {
-		return err
-	}
-	a.warnIfNotCurrent(ctx, svc, mv.sel.activity, version)
-	shown := chosen.Scopes()
-	if mv.target == lua.StatePaused {
-		shown = a.tellPausedLost(chosen)
-	}
-	return errors.Join(showBuckets(ctx, svc, mv.out, shown), leftOut)
+
+	c.a.tellAbandoned(change.Abandoned)
+	c.a.warnIfNotCurrent(ctx, svc, c.sel.activity, change.Version)
+
+	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change))
 }
 
 // tellPausedLost names the paused sales that Redis has lost. It returns the other buckets, which have numbers to show.
@@ -179,14 +217,6 @@ func (a *app) tellPausedLost(chosen sales.Chosen) []reservation.Scope {
 		isLost[scope] = true
 	}
 	return slices.DeleteFunc(chosen.Scopes(), func(s reservation.Scope) bool { return isLost[s] })
-}
-
-func (mv *move) preview(ctx context.Context, svc *services.Services, chosen sales.Chosen) error {
-	if mv.target == lua.StateClosed {
-		return printClosing(mv.out, chosen, true)
-	}
-	mv.out.a.sayf("%s", texts.Say("ask.dry_run").In(mv.out.a.language()))
-	return showBuckets(ctx, svc, mv.out, chosen.Scopes())
 }
 
 func showBuckets(ctx context.Context, svc *services.Services, out *result, scopes []reservation.Scope) error {
@@ -207,14 +237,14 @@ func (a *app) tellLifted(chosen sales.Chosen) {
 	}
 }
 
-// tellLeftOut warns of the sales that a change leaves out. It returns an error if one of them needed the change.
-func (a *app) tellLeftOut(chosen sales.Chosen) error {
+// tellLeftOut warns of the sales that a change leaves out. Those that needed it come first.
+func (a *app) tellLeftOut(chosen sales.Chosen) {
 	var reasons []texts.Text
-	skus, failed := map[texts.Text][]string{}, 0
+	skus := map[texts.Text][]string{}
 	for _, out := range chosen.LeftOut {
 		at := len(reasons)
 		if out.Failed {
-			at, failed = 0, failed+1
+			at = 0
 		}
 		if skus[out.Why] = append(skus[out.Why], out.SKUID); len(skus[out.Why]) == 1 {
 			reasons = slices.Insert(reasons, at, out.Why)
@@ -225,7 +255,11 @@ func (a *app) tellLeftOut(chosen sales.Chosen) error {
 		lines = append(lines, texts.Say("left_out.line", "skus", strings.Join(skus[why], ", "), "why", why).In(a.language()))
 	}
 	a.warn(lines...)
-	if failed > 0 {
+}
+
+// incompleteChange returns an error if a sale that needed the change was left out.
+func incompleteChange(change sales.StateChange) error {
+	if failed := len(change.Failures()); failed > 0 {
 		return &verdict{exitIncomplete, fmt.Errorf("%d of the sales were left out although they needed the change: see the warnings", failed)}
 	}
 	return nil
@@ -271,23 +305,7 @@ func addPreview(sheet *tabular.Sheet, header table.Row, rows []table.Row, effect
 	}
 }
 
-// moveScopes moves the scopes, and says which of them Redis has lost.
-func (a *app) moveScopes(ctx context.Context, svc *services.Services, chosen sales.Chosen, target lua.State, by *act, force bool) error {
-	if target == lua.StatePaused {
-		return svc.Sales.Pause(ctx, chosen, by.actor, by.reason)
-	}
-	scopes := chosen.Scopes()
-	if target != lua.StateClosed {
-		return svc.Sales.Change(ctx, scopes, target, by.actor, by.reason)
-	}
-	closeScopes := svc.Sales.Close
-	if force {
-		closeScopes = svc.Sales.ForceClose
-	}
-	lost, err := closeScopes(ctx, scopes, by.actor, by.reason)
-	if err != nil {
-		return err
-	}
+func (a *app) tellAbandoned(lost []reservation.Scope) {
 	var lines []string
 	for _, scope := range lost {
 		lines = append(lines, scope.Tag()+": Redis has lost its meta or stock. It is now registered as CLOSED and abandoned: the daemon skips it and opens no more tasks for it.")
@@ -295,7 +313,6 @@ func (a *app) moveScopes(ctx context.Context, svc *services.Services, chosen sal
 	for _, line := range capped(lines) {
 		a.sayf("%s", line)
 	}
-	return nil
 }
 
 // showScopes prints the selected scopes with their live numbers. A scope that
@@ -391,7 +408,7 @@ or failover.`,
 	f.DurationVar(&r.times.LongerBy, "longer-by", 0, "`duration` to add to the current end time")
 	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error { return r.run(ctx, a, svc) })
+		return a.withReachableScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error { return r.run(ctx, a, svc) })
 	}
 	return cmd
 }
@@ -406,29 +423,29 @@ type rescheduling struct {
 
 func (r *rescheduling) run(ctx context.Context, a *app, svc *services.Services) error {
 	whole := !r.sel.oneSKU()
-	chosen, err := r.sel.choose(ctx, svc)
-	if err == nil && whole {
-		chosen, err = chosen.ForTimes(r.times)
+
+	review := func(preview sales.ScheduleChange) error {
+		a.tellLeftOut(preview.Chosen)
+
+		return a.confirm(ctx, r.consent, question{
+			slips: sales.SlipsOf(preview.Plans), wholeActivity: whole, cutsShort: shortened(preview.Plans) > 0,
+			show: func(out *result) error { return printRescheduled(out, preview.Plans, whole, false, false) },
+		})
 	}
-	if err = cmp.Or(err, a.tellLeftOut(chosen)); err != nil {
-		return err
-	}
-	plans, err := svc.Sales.PreviewTimes(ctx, chosen.IDs(), r.times)
-	if err != nil {
-		return err
-	}
-	err = a.confirm(ctx, r.consent, question{
-		slips: sales.SlipsOf(plans), wholeActivity: whole, cutsShort: shortened(plans) > 0,
-		show: func(out *result) error { return printRescheduled(out, plans, whole, false, false) },
+
+	change, err := svc.Sales.Reschedule(ctx, sales.RescheduleRequest{
+		Choice: r.sel.choice(), Times: r.times, Single: !whole, ActionOptions: actionOptions(r.by, r.consent, review),
 	})
-	if err == nil && !r.consent.dryRun {
-		plans, err = svc.Sales.SetTimes(ctx, chosen.IDs(), r.times, r.by.actor, r.by.reason)
-	}
 	if err != nil {
-		return err
+		if change.Plans == nil { // it was refused before the review
+			a.tellLeftOut(change.Chosen)
+		}
+		return r.sel.explain(ctx, svc.Postgres, err)
 	}
-	a.warnIfNotCurrent(ctx, svc, r.sel.activity, chosen.IDs()[0].Version)
-	return printRescheduled(r.out, plans, whole, r.consent.dryRun, true)
+
+	a.warn(change.Warnings...)
+
+	return printRescheduled(r.out, change.Plans, whole, r.consent.dryRun, true)
 }
 
 // shortened counts the sales whose buyers lose time.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -258,27 +259,9 @@ Exit status: 0, or 3 if part of the version could not be read.`,
 	return cmd
 }
 
-// live reads the transfer's state from its buckets. Past its retention, a transfer has nothing left in Redis.
-func (s mover) live(ctx context.Context, row transfer.Transfer) (transfer.Books, transfer.Pair, error) {
-	versions, err := s.Postgres.Versions(ctx, transfer.FilterOf(row.Key))
-	if err != nil {
-		return transfer.Books{}, transfer.Pair{}, err
-	}
-	for _, b := range (transfer.Reader{Journal: s.Postgres, Stocks: s.Redis}).Books(ctx, versions) {
-		for _, p := range b.Pairs() {
-			if p.Transfer.ID == row.ID {
-				return b, p, nil
-			}
-		}
-	}
-	return transfer.Books{}, transfer.Pair{}, errPast
-}
-
-var errPast = errors.New("the version's retention is over: its keys are gone, and with them every bucket's side of the transfer")
-
 func showTransfer(ctx context.Context, s mover, out *result, row transfer.Transfer) error {
-	books, pair, err := s.live(ctx, row)
-	if errors.Is(err, errPast) {
+	books, pair, err := s.Sales.LiveTransfer(ctx, row)
+	if errors.Is(err, sales.ErrPastRetention) {
 		return printTransfer(out, apitypes.LiveTransfer{Transfer: apitypes.OfTransfer(row), Next: string(transfer.Rest), Why: err.Error()})
 	}
 	if err != nil {
@@ -362,42 +345,14 @@ always completes; create another one to move the units back.`,
 			return err
 		}
 		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
-			row, err := s.Postgres.Transfer(ctx, args[0])
+			row, err := s.Sales.CancelTransfer(ctx, sales.CancelTransferRequest{ID: args[0], Actor: by.actor, Reason: by.reason})
 			if err != nil {
-				return err
-			}
-			if err := s.cancel(ctx, row, *by); err != nil {
 				return refusal(err)
-			}
-			if row, err = s.Postgres.Transfer(ctx, row.ID); err != nil {
-				return err
 			}
 			return showTransfer(ctx, s, out, row)
 		})
 	}
 	return cmd
-}
-
-// cancel stops a transfer if no unit has left the donor. Unreadable buckets prove nothing,
-// so it fails then.
-func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error {
-	if err := s.Authority.Verify(ctx); err != nil {
-		return err
-	}
-	books, pair, err := s.live(ctx, row)
-	switch {
-	case errors.Is(err, errPast):
-		return s.Postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
-	case err != nil:
-		return err
-	}
-	if err := books.Check(); err != nil {
-		return err
-	}
-	if err := transfer.Cancellable(pair); err != nil {
-		return err
-	}
-	return s.Postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
 }
 
 // driveAll carries out the transfers of the versions.

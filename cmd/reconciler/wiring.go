@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -77,6 +78,28 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 // create, pause and close scopes in either mode.
 func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *services.Services, config.Config) error) error {
 	return a.withScopesIf(cmd, (*stores.Redis).Ping, do)
+}
+
+// withReachableScopes is [app.withScopes] for an action that checks the buckets that it needs, so it runs while a
+// Redis node is down. If it fails then, the error and the exit status also report that node.
+func (a *app) withReachableScopes(cmd *cobra.Command, do func(context.Context, *services.Services, config.Config) error) error {
+	var nodeDown error
+
+	ping := func(redis *stores.Redis, ctx context.Context) error {
+		nodeDown = redis.Ping(ctx)
+		if nodeDown == nil {
+			return nil
+		}
+
+		return redis.PingAny(ctx)
+	}
+
+	err := a.withScopesIf(cmd, ping, do)
+	if exitStatus(err) == exitFailed {
+		return errors.Join(err, nodeDown)
+	}
+
+	return err
 }
 
 // withScopesIf is [app.withScopes] with another check of Redis, for commands that work while a node is down.

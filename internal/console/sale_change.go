@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,13 +14,10 @@ import (
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/lua"
 )
 
 // saleActions are the changes that have a page with a preview, for one sale and for many of an activity.
 var saleActions = []string{"pause", "resume", "reschedule", "close", "hold", "unhold"}
-
-var stateAfter = map[string]lua.State{"pause": lua.StatePaused, "resume": lua.StateActive, "close": lua.StateClosed}
 
 // saleChange is a change of some sales of one activity: its preview, or its result.
 type saleChange struct {
@@ -28,11 +26,9 @@ type saleChange struct {
 
 	Action   string
 	Choice   sales.Choice
-	Single   bool // the address names the sale, so nothing is left out
+	Single   bool // the address names the sale
 	OnlyLost bool // of a closing: only the buckets that Redis has lost
 	Ready    bool // the preview has found nothing against it
-
-	version int64 // of the sales
 
 	Plans []sales.Rescheduled
 	Slips []string
@@ -54,66 +50,85 @@ func (c *Console) changeSales(action string) handler {
 	}
 }
 
-// applyChange does what `reconciler scope` does under the action's name.
-func (c *Console) applyChange(r *http.Request, d *saleChange) (err error) {
+// applyChange reads the form, and calls the action that it names.
+func (c *Console) applyChange(r *http.Request, d *saleChange) error {
 	f := &form{r: r}
 	if err := d.read(f); err != nil {
 		return err
 	}
-	if d.Chosen, err = c.manager().Choose(r.Context(), d.Choice); err != nil {
-		return err
-	}
-	d.version = d.Sales[0].Version.Version
-	if d.Action == "reschedule" {
+
+	switch d.Action {
+	case "reschedule":
 		return c.applyTimes(f, d)
+	case "hold", "unhold":
+		return c.applyHold(r, d)
+	default:
+		return c.applyState(r, d)
 	}
-	if d.OnlyLost {
-		if d.Chosen = d.Lost(); len(d.Sales) == 0 {
-			return fmt.Errorf("%w: Redis has lost none of them", sales.ErrNothingLeft)
+}
+
+var stateActions = map[string]func(*sales.Manager, context.Context, sales.StateRequest) (sales.StateChange, error){
+	"pause": (*sales.Manager).Pause, "resume": (*sales.Manager).Resume, "close": (*sales.Manager).Close,
+}
+
+// applyState pauses, resumes or closes.
+func (c *Console) applyState(r *http.Request, d *saleChange) error {
+	action, known := stateActions[d.Action]
+	if !known {
+		return failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", d.Action)
+	}
+
+	// A missing reason is reported at the review, so that the page can show the preview again.
+	reason, reasonErr := reasonOf(r)
+	review := func(preview sales.StateChange) error {
+		d.Ready = len(preview.Sales) > 0
+		if d.DryRun {
+			return nil
 		}
+
+		return reasonErr
 	}
-	if target, known := stateAfter[d.Action]; known {
-		if d.Chosen, err = c.manager().PlanChange(r.Context(), d.Chosen, target, d.Single); err != nil {
-			return err
-		}
-	}
-	d.Ready = len(d.Sales) > 0
-	if d.DryRun {
-		return nil
-	}
-	if err := c.applyToChosen(r, d); err != nil {
+
+	change, err := action(c.manager(), r.Context(), sales.StateRequest{
+		Choice: d.Choice, Exact: d.Single, OnlyLost: d.OnlyLost,
+		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: actorOf(r), Reason: reason, DryRun: d.DryRun, Review: review},
+	})
+	d.Chosen = change.Chosen
+	if err != nil || d.DryRun {
 		return err
 	}
-	err = notAll(d.Chosen)
+
+	err = notAll(change.Failures())
 	d.Ready = err == nil
+
 	return err
 }
 
-func (c *Console) applyToChosen(r *http.Request, d *saleChange) error {
-	if d.Action != "pause" || d.Single {
-		return c.applyToScopes(r, d.Scopes(), d.Action)
-	}
-	reason, err := reasonOf(r)
-	if err != nil {
+func (c *Console) applyHold(r *http.Request, d *saleChange) (err error) {
+	if d.Chosen, err = c.manager().Choose(r.Context(), d.Choice); err != nil {
 		return err
 	}
-	return c.manager().Pause(r.Context(), d.Chosen, actorOf(r), reason)
+
+	d.Ready = true
+	if d.DryRun {
+		return nil
+	}
+
+	return c.holdScopes(r, d.Scopes(), d.Action)
 }
 
 // notAll names the SKUs that needed a change and did not get it, if there are any.
-func notAll(chosen sales.Chosen) error {
-	var skus []string
-	var why texts.Text
-	for _, out := range chosen.LeftOut {
-		if out.Failed {
-			skus = append(skus, out.SKUID)
-			why = cmp.Or(why, out.Why)
-		}
-	}
-	if skus == nil {
+func notAll(failures []sales.LeftOut) error {
+	if len(failures) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w. SKU %s: %s", errNotAll, strings.Join(skus, ", "), why)
+
+	var skus []string
+	for _, out := range failures {
+		skus = append(skus, out.SKUID)
+	}
+
+	return fmt.Errorf("%w. SKU %s: %s", errNotAll, strings.Join(skus, ", "), failures[0].Why)
 }
 
 var errNotAll = errors.New("the change was made for all SKUs but some, whose buyers may still meet the old state")
@@ -121,7 +136,6 @@ var errNotAll = errors.New("the change was made for all SKUs but some, whose buy
 // read takes the sales from the address, or from the form: those that are ticked, or else those that were listed.
 func (d *saleChange) read(f *form) error {
 	d.DryRun, d.Choice.ActivityID, d.Single = f.dryRun(), f.r.PathValue("activity"), f.r.PathValue("sku") != ""
-	d.Choice.ToPause = d.Action == "pause"
 	d.OnlyLost = d.Action == "close" && f.flag("lost")
 	if f.text("bucket") != "" && d.Action != "reschedule" {
 		d.Choice.Bucket = new(f.number("bucket", ""))
@@ -141,38 +155,38 @@ func (d *saleChange) read(f *form) error {
 	return f.err
 }
 
-func (c *Console) applyTimes(f *form, d *saleChange) (err error) {
-	ctx, m := f.r.Context(), c.manager()
+func (c *Console) applyTimes(f *form, d *saleChange) error {
 	times := sales.Times{Starts: f.instant("starts"), Ends: f.instant("ends"), LongerBy: f.duration("longer_by"), EndsWere: f.text("ends_were")}
 	force := f.flag("force")
 	if f.err != nil {
 		return f.err
 	}
-	if !d.Single {
-		if d.Chosen, err = d.ForTimes(times); err != nil {
+
+	reason, reasonErr := reasonOf(f.r)
+	review := func(preview sales.ScheduleChange) error {
+		d.Slips = sales.SlipsOf(preview.Plans)
+		d.Ready = true
+		if d.DryRun {
+			return nil
+		}
+
+		if err := cmp.Or(reasonErr, refuseUnless(force, d.Slips)); err != nil {
 			return err
 		}
+		d.Ready = false // even a failed change may move the times, which outdates the preview
+
+		return nil
 	}
-	plans, err := m.PreviewTimes(ctx, d.IDs(), times)
-	if err != nil {
-		return err
-	}
-	d.Plans, d.Slips, d.Ready = plans, sales.SlipsOf(plans), true
-	if !d.DryRun {
-		reason, err := reasonOf(f.r)
-		if err = cmp.Or(err, refuseUnless(force, d.Slips)); err != nil {
-			return err
-		}
-		if plans, err = m.SetTimes(ctx, d.IDs(), times, actorOf(f.r), reason); err != nil {
-			d.Ready = false // the times may have moved, so the preview is no longer true
-			return err
-		}
-		d.Plans = plans
-	}
-	if current, known, _ := c.Daemon.Redis.CurrentVersion(ctx, d.Choice.ActivityID); known && current != d.Sales[0].Version.Version {
-		d.Slips = append(d.Slips, fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, d.Sales[0].Version.Version))
-	}
-	return nil
+
+	change, err := c.manager().Reschedule(f.r.Context(), sales.RescheduleRequest{
+		Choice: d.Choice, Times: times, Single: d.Single,
+		ActionOptions: sales.ActionOptions[sales.ScheduleChange]{Actor: actorOf(f.r), Reason: reason, DryRun: d.DryRun, Review: review},
+	})
+	d.Chosen = change.Chosen
+	d.Plans = change.Plans
+	d.Slips = append(d.Slips, change.Warnings...)
+
+	return err
 }
 
 // Page is the address of the change.
@@ -295,7 +309,7 @@ type leftOutSale struct {
 }
 
 func activityChangeOf(d *saleChange) any {
-	answer := activityChange{Schema: 1, DryRun: d.DryRun, Version: d.version, Sales: []changedSale{}, LeftOut: []leftOutSale{}, Warnings: d.Slips}
+	answer := activityChange{Schema: 1, DryRun: d.DryRun, Version: d.Version, Sales: []changedSale{}, LeftOut: []leftOutSale{}, Warnings: d.Slips}
 	for _, p := range d.Lifted {
 		answer.Warnings = append(answer.Warnings, texts.Say("resume.lifts", "sku", p.SKUID, "why", p.Why).EN)
 	}

@@ -16,13 +16,11 @@ import (
 // creation is a new version: its form, its preview, or its result.
 type creation struct {
 	step
-	sales.Preview
+	sales.Creation
 
-	Specs    []sales.Spec // one for each SKU
-	Force    bool
-	Warnings []string
-	List     skulist.List
-	Omitted  sales.Omitted
+	Specs []sales.Spec // one for each SKU
+	Force bool
+	List  skulist.List
 }
 
 // Doubts are what needs a second confirmation.
@@ -67,39 +65,25 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// applyCreation does what `reconciler scope create` does.
+// applyCreation reads the form and creates its versions. A request cannot be prompted, so slips need force too.
 func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 	if err := d.read(&form{r: r}); err != nil {
 		return err
 	}
-	ctx, m, specs := r.Context(), c.manager(), d.Specs
-	if d.Preview, err = m.Preview(ctx, specs); err != nil {
-		return err
+
+	review := func(preview sales.Creation) error { return refuseUnless(d.Force || d.DryRun, preview.Slips) }
+
+	d.Creation, err = c.manager().Create(r.Context(), sales.CreateRequest{
+		Specs: d.Specs, Force: d.Force,
+		FromList:      len(d.List.Columns) > 0, // a single id is meant as an addition
+		ActionOptions: sales.ActionOptions[sales.Creation]{Actor: actorOf(r), DryRun: d.DryRun, Review: review},
+	})
+	if errors.Is(err, sales.ErrMistakes) {
+		return refuseUnless(false, d.Doubts())
 	}
-	// Without this right the creation would stop half-way, with a version that is registered and never opens.
-	if err := c.Daemon.Postgres.MayCreateReferenceStock(ctx); err != nil {
-		return err
-	}
-	if len(d.List.Columns) > 0 { // a single id is meant as an addition
-		if d.Omitted, err = m.OmittedBy(ctx, specs); err != nil {
-			return err
-		}
-	}
-	if d.Warnings, err = m.Warnings(ctx, specs); err != nil || d.DryRun {
-		return err
-	}
-	if err := refuseUnless(d.Force, d.Doubts()); err != nil {
-		return err
-	}
-	if err := m.CreateAll(ctx, specs, actorOf(r), nil); err != nil {
-		return err
-	}
-	var scopes []reservation.Scope
-	for _, spec := range specs {
-		scopes = append(scopes, spec.Scopes()...)
-	}
-	d.Warnings = append(d.Warnings, m.AwaitDurability(ctx, c.Daemon.Config().Redis, scopes)...)
-	return nil
+	d.Warnings = append(d.Warnings, d.DurabilityWarnings...)
+
+	return err
 }
 
 // mostSKUsAtOnce bounds one creation, which has to end within the request.

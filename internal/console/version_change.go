@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -37,22 +35,15 @@ func (c *Console) applyToVersion(r *http.Request) (reservation.VersionID, error)
 		}
 		selected.Bucket = &bucket
 	}
-	if r.PostFormValue("action") == "pause" {
-		return id, c.pauseVersion(r, sales.Choice{ActivityID: id.ActivityID, SKUs: []string{id.SKUID}, Version: &id.Version, Bucket: selected.Bucket})
-	}
-	return id, c.changeScopes(r, pgstore.ScopeFilter{Selection: selected}, r.PostFormValue("action"))
-}
 
-// pauseVersion pauses the buckets that can be reached, and fails if there are others.
-func (c *Console) pauseVersion(r *http.Request, choice sales.Choice) error {
-	chosen, err := c.manager().Choose(r.Context(), choice)
-	if err != nil {
-		return err
+	action := r.PostFormValue("action")
+	if action == "hold" || action == "unhold" {
+		return id, c.holdSelection(r, pgstore.ScopeFilter{Selection: selected}, action)
 	}
-	if chosen, err = c.manager().PlanChange(r.Context(), chosen, lua.StatePaused, true); err != nil {
-		return err
-	}
-	return cmp.Or(c.applyToScopes(r, chosen.Scopes(), "pause"), notAll(chosen))
+
+	choice := sales.Choice{ActivityID: id.ActivityID, SKUs: []string{id.SKUID}, Version: &id.Version, Bucket: selected.Bucket}
+
+	return id, c.applyState(r, &saleChange{Action: action, Choice: choice, Single: true})
 }
 
 // changeActivity holds all scopes of an activity, or lets go of them.
@@ -68,11 +59,11 @@ func (c *Console) holdActivity(r *http.Request) error {
 	if action != "hold" && action != "unhold" {
 		return failedWith(http.StatusBadRequest, "%q is not an action on an activity: hold or unhold", action)
 	}
-	return c.changeScopes(r, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity")}, Live: true}, action)
+	return c.holdSelection(r, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity")}, Live: true}, action)
 }
 
-// changeScopes does what `reconciler scope` does under the same name.
-func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, action string) error {
+// holdSelection holds the selected scopes, or lifts their hold.
+func (c *Console) holdSelection(r *http.Request, filter pgstore.ScopeFilter, action string) error {
 	registered, err := c.Daemon.Postgres.Registry.Scopes(r.Context(), filter)
 	if err != nil {
 		return err
@@ -80,56 +71,20 @@ func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, acti
 	if len(registered) == 0 {
 		return failedWith(http.StatusNotFound, "no such scope is registered")
 	}
-	return c.applyToScopes(r, pgstore.ScopesOf(registered), action)
+	return c.holdScopes(r, pgstore.ScopesOf(registered), action)
 }
 
-func (c *Console) applyToScopes(r *http.Request, scopes []reservation.Scope, action string) error {
-	ctx, actor := r.Context(), actorOf(r)
+func (c *Console) holdScopes(r *http.Request, scopes []reservation.Scope, action string) error {
 	reason, err := reasonOf(r)
 	if err != nil {
 		return err
 	}
-	switch action {
-	case "hold":
-		return c.Daemon.Postgres.Registry.HoldScopes(ctx, scopes, actor, reason)
-	case "unhold":
-		return c.Daemon.Postgres.Registry.UnholdScopes(ctx, scopes, actor, reason)
-	}
-	target, known := stateAfter[action]
-	if !known {
-		return failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", action)
-	}
-	manager := c.manager()
-	if target == lua.StateClosed {
-		_, err := manager.Close(ctx, scopes, actor, reason) // the page shows which are lost
-		return err
-	}
-	return manager.Change(ctx, c.changeable(ctx, scopes, target), target, actor, reason)
-}
 
-// changeable leaves out buckets that are closed, not yet open, or lost and not to be paused, so that they do not block the others. If none
-// is left it returns all, and the change then explains its refusal.
-func (c *Console) changeable(ctx context.Context, scopes []reservation.Scope, target lua.State) []reservation.Scope {
-	var some []reservation.Scope
-	for i, s := range c.Daemon.Redis.Snapshots(ctx, scopes) {
-		if s.Err == nil && (s.State == lua.StateClosed || s.State == "" && !c.changeableWhileLost(ctx, scopes[i], target) || s.State == lua.StatePrepared && target == lua.StatePaused) {
-			continue
-		}
-		some = append(some, scopes[i])
+	if action == "hold" {
+		return c.Daemon.Postgres.Registry.HoldScopes(r.Context(), scopes, actorOf(r), reason)
 	}
-	if len(some) == 0 {
-		return scopes
-	}
-	return some
-}
 
-// changeableWhileLost reports whether the change pauses a bucket that a rebuild would open.
-func (c *Console) changeableWhileLost(ctx context.Context, scope reservation.Scope, target lua.State) bool {
-	if target != lua.StatePaused {
-		return false
-	}
-	b, err := c.Daemon.Postgres.Registry.Scope(ctx, scope)
-	return err != nil || b.State == reservation.ScopeActive || b.State == reservation.ScopePaused // the change reports an error
+	return c.Daemon.Postgres.Registry.UnholdScopes(r.Context(), scopes, actorOf(r), reason)
 }
 
 // readVersion reads the live numbers of the version that the path names.

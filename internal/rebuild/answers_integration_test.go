@@ -337,11 +337,11 @@ func TestALostSaleCanBePaused(t *testing.T) {
 		}
 		winner := s.sell(b[0], 1)[0]
 		s.lose(b[0])
-		chosen, err := s.sales.Choose(s.ctx, sales.Choice{ActivityID: s.activity, ToPause: true})
+		_, err := s.sales.Pause(s.ctx, sales.StateRequest{
+			Choice:        sales.Choice{ActivityID: s.activity},
+			ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: "bob", Reason: "wrong price"},
+		})
 		s.must(err)
-		chosen, err = s.sales.PlanChange(s.ctx, chosen, lua.StatePaused, false)
-		s.must(err)
-		s.must(s.sales.Pause(s.ctx, chosen, "bob", "wrong price"))
 		plan := s.rebuild(rebuild.Rebuilt)
 		s.wantText(plan.Versions[0].Detail, "wrong price")
 		if notes := fmt.Sprint(plan.Notes); strings.Contains(notes, "resume") {

@@ -144,11 +144,11 @@ func TestResumingARebuiltActivityKeepsThePausesOfItsSKUs(t *testing.T) {
 	s.exec(`UPDATE shop.stock SET total = 4 WHERE sku_id = 'wrong'`)
 	s.lose(b...)
 	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Blocked)
-	chosen, err := s.sales.Choose(s.ctx, sales.Choice{ActivityID: s.activity})
+	_, err := s.sales.Resume(s.ctx, sales.StateRequest{
+		Choice:        sales.Choice{ActivityID: s.activity},
+		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: "alice", Reason: "as advised"},
+	})
 	s.must(err)
-	chosen, err = s.sales.PlanChange(s.ctx, chosen, lua.StateActive, false)
-	s.must(err)
-	s.must(s.sales.Change(s.ctx, chosen.Scopes(), lua.StateActive, "alice", "as advised"))
 	s.wantStock("PAUSED 10/10, ACTIVE 10/10, PAUSED 10/10", b...)
 }
 

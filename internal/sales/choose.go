@@ -22,12 +22,14 @@ type Choice struct {
 	SKUs       []string // none: all
 	Version    *int64   // nil: the current one
 	Bucket     *int64   // nil: all
-	// ToPause lets the registry name the current version while the Redis node that holds it is down.
-	ToPause bool
+
+	// toPause lets the registry name the current version while the Redis node that holds it is down.
+	toPause bool
 }
 
-// Chosen is the sales that a [Choice] names, by SKU. They all have the same version number.
+// Chosen is the sales that a [Choice] names, by SKU.
 type Chosen struct {
+	Version int64 // of all the sales, including those that are left out
 	Sales   []Sale
 	LeftOut []LeftOut
 	Lifted  []SKUPause // those that a resume ends
@@ -65,6 +67,8 @@ func (m *Manager) Choose(ctx context.Context, c Choice) (Chosen, error) {
 	if err != nil {
 		return chosen, err
 	}
+	chosen.Version = registered[0].Scope.Version
+
 	live, _ := m.liveBuckets(ctx, registered) // a sale can be stopped without knowing whether its version is current
 	for i, b := range live {
 		if i == 0 || b.Scope.SKUID != live[i-1].Scope.SKUID {
@@ -78,7 +82,7 @@ func (m *Manager) Choose(ctx context.Context, c Choice) (Chosen, error) {
 
 func (m *Manager) chosenScopes(ctx context.Context, c Choice) ([]pgstore.RegisteredScope, error) {
 	if c.Version == nil {
-		current, err := m.unambiguousVersion(ctx, c.ActivityID, c.ToPause)
+		current, err := m.unambiguousVersion(ctx, c.ActivityID, c.toPause)
 		if err != nil {
 			return nil, err
 		}
@@ -187,32 +191,31 @@ func (c Chosen) Scopes() (scopes []reservation.Scope) {
 	return scopes
 }
 
-// ForState leaves out the buckets that cannot take the state, or must not get it without being named one by one.
-// Error: [ErrNothingLeft].
-func (c Chosen) ForState(target lua.State) (Chosen, error) {
-	return c.leaveOut(func(b stores.LiveBucket) LeftOut {
-		switch state := b.Redis.State; {
-		case b.Redis.Err != nil:
-			return cmp.Or(unreachable(b), LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true})
-		case state == "" && b.ConfirmedAt.IsZero(), state == lua.StatePrepared && target != lua.StateClosed:
-			return LeftOut{Why: texts.Say("left_out.unopened")}
-		case target == lua.StateClosed:
-		case b.State == reservation.ScopeClosed && state != lua.StateClosed && state != "":
-			return LeftOut{Why: texts.Say("left_out.reopened", "flags", texts.BucketFlags(b.Scope)), Failed: true}
-		case b.State == reservation.ScopeClosed, state == lua.StateClosed:
-			return LeftOut{Why: texts.Say("left_out.closed")}
-		case state == "" && (target != lua.StatePaused || !opened(b.RegisteredScope)):
-			return LeftOut{Why: texts.Say("left_out.lost")}
-		case target == lua.StateActive && b.Successor != 0:
-			return LeftOut{Why: texts.Say("left_out.rolling", "activity", b.Scope.ActivityID, "command", b.RollCommand())}
-		}
-		return LeftOut{}
-	})
+// whyLeftOut says why a bucket cannot take the state, or must not get it unless its sale is named exactly. It returns
+// the zero value for a bucket that is to be changed.
+func whyLeftOut(b stores.LiveBucket, target lua.State) LeftOut {
+	switch state := b.Redis.State; {
+	case b.Redis.Err != nil:
+		return cmp.Or(unreachable(b), LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true})
+	case state == "" && b.ConfirmedAt.IsZero(), state == lua.StatePrepared && target != lua.StateClosed:
+		return LeftOut{Why: texts.Say("left_out.unopened")}
+	case target == lua.StateClosed:
+	case b.State == reservation.ScopeClosed && state != lua.StateClosed && state != "":
+		return LeftOut{Why: texts.Say("left_out.reopened", "flags", texts.BucketFlags(b.Scope)), Failed: true}
+	case b.State == reservation.ScopeClosed, state == lua.StateClosed:
+		return LeftOut{Why: texts.Say("left_out.closed")}
+	case state == "" && (target != lua.StatePaused || !opened(b.RegisteredScope)):
+		return LeftOut{Why: texts.Say("left_out.lost")}
+	case target == lua.StateActive && b.Successor != 0:
+		return LeftOut{Why: texts.Say("left_out.rolling", "activity", b.Scope.ActivityID, "command", b.RollCommand())}
+	}
+
+	return LeftOut{}
 }
 
 // Lost keeps only the buckets that Redis has lost, and that are not abandoned yet.
 func (c Chosen) Lost() Chosen {
-	lost := Chosen{named: c.named}
+	lost := Chosen{Version: c.Version, named: c.named, LeftOut: c.LeftOut}
 	for _, s := range c.Sales {
 		s.Live = slices.DeleteFunc(slices.Clone(s.Live), func(b stores.LiveBucket) bool {
 			return b.Redis.Err != nil || b.Redis.Configured() || b.ConfirmedAt.IsZero() || b.State == reservation.ScopeClosed
@@ -224,9 +227,9 @@ func (c Chosen) Lost() Chosen {
 	return lost
 }
 
-// ForTimes leaves out the sales whose times cannot move. While others still sell, it also leaves out those that have
+// forTimes leaves out the sales whose times cannot move. While others still sell, it also leaves out those that have
 // ended and were not named: somebody may have ended them on purpose. Error: [ErrNothingLeft].
-func (c Chosen) ForTimes(t Times) (Chosen, error) {
+func (c Chosen) forTimes(t Times) (Chosen, error) {
 	skipEnded := !c.named && (t.Ends != nil || t.LongerBy > 0 || t.Starts != nil) && slices.ContainsFunc(c.Sales, Sale.Selling)
 	lost := map[reservation.VersionID]bool{}
 	for _, id := range c.Lost().IDs() {
@@ -248,7 +251,7 @@ func (c Chosen) ForTimes(t Times) (Chosen, error) {
 
 // leaveOut drops the buckets for which why gives a reason, and notes each reason once for each sale.
 func (c Chosen) leaveOut(why func(stores.LiveBucket) LeftOut) (Chosen, error) {
-	rest := Chosen{named: c.named, LeftOut: slices.Clone(c.LeftOut)}
+	rest := Chosen{Version: c.Version, named: c.named, LeftOut: slices.Clone(c.LeftOut)}
 	var unread error
 	for _, s := range c.Sales {
 		var kept []stores.LiveBucket

@@ -12,7 +12,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -65,22 +64,24 @@ func (b bench) wantChosen(c sales.Chosen, err error, want string) {
 func TestOneStoppedSKUBlocksNoOther(t *testing.T) {
 	t.Parallel()
 	b := newCampaign(t, "closed", "lost", "open", "reopened", "rolling")
-	_, err := b.Close(t.Context(), b.choose("closed", "reopened").Scopes(), "olga", "over")
+	_, err := b.CloseBuckets(t.Context(), b.choose("closed", "reopened").Scopes(), "olga", "over")
 	b.succeed(err)
 	b.succeed(b.redis.HSet(t.Context(), b.bucketOf("reopened").MetaKey(), "state", "ACTIVE").Err())
 	b.succeed(b.redis.Del(t.Context(), b.bucketOf("lost").MetaKey(), b.bucketOf("lost").StockKey()).Err())
 	_, err = b.owner.Exec(t.Context(), `UPDATE seckill.scope_allocation SET successor = 8 WHERE sku_id = 'rolling'`)
 	b.succeed(err)
 
-	paused, err := b.choose().ForState(lua.StatePaused)
-	b.wantChosen(paused, err, "[lost open rolling] without [closed reopened (failed)]")
-	b.succeed(b.Change(t.Context(), paused.Scopes(), lua.StatePaused, "olga", "wrong prices"))
-	resumed, err := b.choose().ForState(lua.StateActive)
-	b.wantChosen(resumed, err, "[open] without [closed lost reopened (failed) rolling]")
+	preview := b.stateRequest("olga")
+	preview.DryRun = true
+
+	paused, err := b.Pause(t.Context(), b.stateRequest("olga"))
+	b.wantChosen(paused.Chosen, err, "[lost open rolling] without [closed reopened (failed)]")
+	resumed, err := b.Resume(t.Context(), preview)
+	b.wantChosen(resumed.Chosen, err, "[open] without [closed lost reopened (failed) rolling]")
 	b.wantChosen(b.choose().Lost(), nil, "[lost] without []")
-	closed, err := b.choose().ForState(lua.StateClosed)
-	b.wantChosen(closed, err, "[closed lost open reopened rolling] without []")
-	if _, err := b.choose("rolling").ForState(lua.StateActive); !errors.Is(err, sales.ErrNothingLeft) {
+	closed, err := b.Close(t.Context(), preview)
+	b.wantChosen(closed.Chosen, err, "[closed lost open reopened rolling] without []")
+	if _, err := b.Resume(t.Context(), b.stateRequest("olga", "rolling")); !errors.Is(err, sales.ErrNothingLeft) {
 		t.Errorf("resuming only what a roll has paused: %v", err)
 	}
 	if _, err := b.Choose(t.Context(), sales.Choice{ActivityID: b.spec.ActivityID, SKUs: []string{"open", "typo"}}); !errors.Is(err, pgstore.ErrNotFound) {
@@ -109,9 +110,11 @@ func TestEachSaleGetsLongerByTheSameTimeOrNoneDoes(t *testing.T) {
 	t.Parallel()
 	b := newCampaign(t, "early", "ended", "late")
 	set := func(times sales.Times, skus ...string) ([]sales.Rescheduled, error) {
-		chosen, err := b.choose(skus...).ForTimes(times)
-		b.succeed(err)
-		return b.SetTimes(t.Context(), chosen.IDs(), times, "olga", "test")
+		change, err := b.Reschedule(t.Context(), sales.RescheduleRequest{
+			Choice: sales.Choice{ActivityID: b.spec.ActivityID, SKUs: skus}, Times: times,
+			ActionOptions: sales.ActionOptions[sales.ScheduleChange]{Actor: "olga", Reason: "test"},
+		})
+		return change.Plans, err
 	}
 	ends := func() (all []time.Duration) {
 		for _, s := range b.choose().Sales {
@@ -141,7 +144,7 @@ func TestEachSaleGetsLongerByTheSameTimeOrNoneDoes(t *testing.T) {
 	if diff := cmp.Diff([]time.Duration{2 * time.Hour, 0, 102 * time.Hour}, ends()); diff != "" {
 		t.Error(diff)
 	}
-	plans, err = b.PreviewTimes(t.Context(), b.choose("early", "late").IDs(), sales.Times{Ends: &sales.Instant{At: time.Now().Add(5 * time.Hour)}})
+	plans, err = set(sales.Times{Ends: &sales.Instant{At: time.Now().Add(5 * time.Hour)}}, "early", "late")
 	if err != nil || len(sales.SlipsOf(plans)) != 1 || plans[0].Shortens || !plans[1].Shortens {
 		t.Errorf("one end for both: %+v, %v", plans, err)
 	}

@@ -14,8 +14,8 @@ import (
 // Omitted is the SKUs that stay in a version although its list lacks them: a creation never closes anything.
 type Omitted []reservation.VersionID
 
-// OmittedBy finds the open SKUs of the described versions that the descriptions leave out.
-func (m *Manager) OmittedBy(ctx context.Context, specs []Spec) (omitted Omitted, _ error) {
+// omittedBy finds the open SKUs of the described versions that the descriptions leave out.
+func (m *Manager) omittedBy(ctx context.Context, specs []Spec) (omitted Omitted, _ error) {
 	seen := map[reservation.VersionID]bool{}
 	var filters []pgstore.ScopeFilter
 	for _, s := range specs {

@@ -31,23 +31,9 @@ func PausedBy(p pgstore.Pause) texts.Text {
 	return texts.Say("labelled", "label", by, "text", strings.ReplaceAll(p.Reason, "`", "'")) // or it would pass for a suggested command
 }
 
-// PlanChange leaves out the buckets that cannot take the state, or must not get it without being named. If exact is set,
-// the operator has named SKU and version, and only a pause leaves anything out: the buckets that it cannot reach.
-//
-// Resuming an activity undoes only the pause of the activity, which may leave no sale. Error: [ErrNothingLeft].
-func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, exact bool) (_ Chosen, err error) {
-	all := c.Scopes()
-	switch {
-	case !exact:
-		c, err = c.ForState(target)
-	case target == lua.StatePaused:
-		if reachable, _ := c.leaveOut(unreachable); len(reachable.Sales) > 0 { // otherwise the pause reports the outage
-			c = reachable
-		}
-	}
-	if err != nil || target != lua.StateActive {
-		return c, err
-	}
+// choosePausesToLift decides whether a resume ends the pauses of single SKUs. It does if the operator has named the
+// SKUs, or if the activity was never paused as a whole. all includes the buckets that are already left out.
+func (m *Manager) choosePausesToLift(ctx context.Context, c Chosen, all []reservation.Scope) (Chosen, error) {
 	var registered []pgstore.RegisteredScope
 	for _, s := range c.Sales {
 		for _, b := range s.Live {
@@ -58,6 +44,7 @@ func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, ex
 	if err != nil {
 		return c, err
 	}
+
 	if !c.named {
 		wasPaused, err := m.postgres.Registry.EverPausedAsActivity(ctx, all)
 		// A rebuild leaves imported sales paused, and that counts as a pause of the activity.
@@ -66,6 +53,7 @@ func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, ex
 			return c.withoutSKUPauses(pauses), err
 		}
 	}
+
 	for _, b := range registered {
 		if p, found := pauses[b.Scope].Newest(ownPauses...); found {
 			c.Lifted = append(c.Lifted, SKUPause{b.Scope.VersionID(), PausedBy(p)})
@@ -101,8 +89,8 @@ func unreachable(b stores.LiveBucket) LeftOut {
 	return LeftOut{Why: texts.Say("left_out.unread", "error", texts.Cause(redisstore.Cause(b.Redis.Err))), Failed: true}
 }
 
-// Pause pauses the chosen buckets, and records whether the operator named their SKUs.
-func (m *Manager) Pause(ctx context.Context, c Chosen, actor, reason string) error {
+// pauseChosen pauses the chosen buckets, and records whether the operator named their SKUs.
+func (m *Manager) pauseChosen(ctx context.Context, c Chosen, actor, reason string) error {
 	if c.named {
 		return m.Change(ctx, c.Scopes(), lua.StatePaused, actor, reason)
 	}

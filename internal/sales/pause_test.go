@@ -13,17 +13,23 @@ import (
 // operate pauses or resumes the named SKUs, or the whole activity, as the command and the console do.
 func (b bench) operate(target lua.State, actor string, skus ...string) sales.Chosen {
 	b.t.Helper()
-	ctx := b.t.Context()
-	chosen, err := b.Choose(ctx, sales.Choice{ActivityID: b.spec.ActivityID, SKUs: skus})
-	b.succeeds(err)
-	chosen, err = b.PlanChange(ctx, chosen, target, false)
-	b.succeeds(err)
+
+	action := b.Resume
 	if target == lua.StatePaused {
-		b.succeeds(b.Pause(ctx, chosen, actor, "reason of "+actor))
-	} else {
-		b.succeeds(b.Change(ctx, chosen.Scopes(), target, actor, ""))
+		action = b.Pause
 	}
-	return chosen
+
+	change, err := action(b.t.Context(), b.stateRequest(actor, skus...))
+	b.succeeds(err)
+
+	return change.Chosen
+}
+
+func (b bench) stateRequest(actor string, skus ...string) sales.StateRequest {
+	return sales.StateRequest{
+		Choice:        sales.Choice{ActivityID: b.spec.ActivityID, SKUs: skus},
+		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: actor, Reason: "reason of " + actor},
+	}
 }
 
 func (b bench) wantState(spec sales.Spec, want lua.State) {

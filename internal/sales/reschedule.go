@@ -74,8 +74,8 @@ func (t Times) check(ids []reservation.VersionID) error {
 	return nil
 }
 
-// PreviewTimes makes the checks of [Manager.SetTimes], and changes nothing.
-func (m *Manager) PreviewTimes(ctx context.Context, ids []reservation.VersionID, t Times) ([]Rescheduled, error) {
+// previewTimes makes the checks of [Manager.SetTimes], and changes nothing.
+func (m *Manager) previewTimes(ctx context.Context, ids []reservation.VersionID, t Times) ([]Rescheduled, error) {
 	if err := t.check(ids); err != nil {
 		return nil, err
 	}
@@ -227,7 +227,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 	if _, err := m.FollowOwners(ctx, ids[0].ActivityID, onlySKU, actor); err != nil {
 		return nil, err
 	}
-	plans, err := m.PreviewTimes(ctx, ids, t)
+	plans, err := m.previewTimes(ctx, ids, t)
 	if err != nil {
 		return plans, err
 	}

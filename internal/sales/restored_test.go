@@ -26,7 +26,7 @@ func TestRegistryRestoredToBeforeARoll(t *testing.T) {
 	b.exec(`UPDATE seckill.scope SET state = 'ACTIVE' WHERE activity_id = $1`, b.spec.ActivityID)
 	want := map[string]int{reconcile.CheckUnregisteredScope: 1, reconcile.CheckStateRegressed: int(b.spec.Buckets)}
 	b.wantFindings(want)
-	if _, err := b.Close(t.Context(), b.spec.Scopes(), "test", "as it was"); err != nil {
+	if _, err := b.CloseBuckets(t.Context(), b.spec.Scopes(), "test", "as it was"); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.Import(t.Context(), b.spec.ActivityID, b.spec.SKUID, 8, b.spec.Buckets, "test"); err != nil {

@@ -28,7 +28,7 @@ func TestRollEndsOpenAdjustments(t *testing.T) {
 		"a lost bucket's is cancelled": {func(b bench) {
 			lost := b.interrupted(b.request(-4), movedInRedis).Scope()
 			b.redis.Del(b.t.Context(), lost.MetaKey(), lost.StockKey())
-			_, err := b.Close(b.t.Context(), b.spec.Scopes()[lost.Bucket:][:1], "ann", "lost")
+			_, err := b.CloseBuckets(b.t.Context(), b.spec.Scopes()[lost.Bucket:][:1], "ann", "lost")
 			b.succeeds(err)
 		}, 18},
 	} {

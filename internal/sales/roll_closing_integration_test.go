@@ -31,7 +31,7 @@ func TestRollClosesNoSKUWhileOneIsInDoubt(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.wantAllStates(7, reservation.ScopePaused)
-	if _, err := b.Close(t.Context(), b.second().Scopes(), "test", "given up"); err != nil {
+	if _, err := b.CloseBuckets(t.Context(), b.second().Scopes(), "test", "given up"); err != nil {
 		t.Fatal(err)
 	}
 	if rolled, err := b.roll(); err != nil || len(rolled) != 1 {
@@ -161,7 +161,7 @@ func TestClosedCanOnlyBeClosedAgain(t *testing.T) {
 		t.Errorf("the late note of a resume: %v", err)
 	}
 	b.wantFindings(map[string]int{"state_regressed": 1})
-	if _, err := b.Close(t.Context(), scopes, "test", ""); err != nil {
+	if _, err := b.CloseBuckets(t.Context(), scopes, "test", ""); err != nil {
 		t.Fatal(err)
 	}
 	b.wantFindings(map[string]int{})

@@ -362,7 +362,7 @@ func TestRollWithALostBucket(t *testing.T) {
 				t.Errorf("with a lost bucket: %v, want ConfigMissingError", err)
 			}
 			b.wantStatesApart([]lua.State{"ACTIVE", "", "ACTIVE", "ACTIVE"}, "ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
-			if _, err := b.Close(t.Context(), []reservation.Scope{lost}, "test", "the server is gone"); err != nil {
+			if _, err := b.CloseBuckets(t.Context(), []reservation.Scope{lost}, "test", "the server is gone"); err != nil {
 				t.Fatal(err)
 			}
 			if name != "shop.stock" { // the other buckets are still reconciled

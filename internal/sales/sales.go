@@ -1,5 +1,7 @@
 // Package sales creates versions, changes their state and rolls them. See docs/operate/scopes.md.
 //
+// The files action_*.go have one function for each operator action that the commands, the console and the API share.
+//
 // A creation can be repeated after a crash because of its order: the registry, every bucket in
 // Redis as PREPARED, the registry's confirmation, every bucket ACTIVE, and last current_version.
 // The missing keys of a confirmed bucket are a loss: only an approved rebuild creates them again.

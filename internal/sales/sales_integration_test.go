@@ -202,7 +202,7 @@ func TestClosingALostBucketRequestsAReconciliation(t *testing.T) {
 		t.Fatal(err)
 	}
 	for bucket, want := range []int{0, 1} { // only the second is lost
-		if _, err := b.Close(ctx, scopes[bucket:bucket+1], "test", "the server is gone"); err != nil {
+		if _, err := b.CloseBuckets(ctx, scopes[bucket:bucket+1], "test", "the server is gone"); err != nil {
 			t.Fatal(err)
 		}
 		if jobs, err := b.Postgres.Jobs.TakeRunRequests(ctx); err != nil || len(jobs) != want {
@@ -225,19 +225,19 @@ func TestCloseOfWhatIsLost(t *testing.T) {
 		t.Errorf("a change that gives nothing up: %v", err)
 	}
 	b.wantStatesApart([]lua.State{"ACTIVE", "", "ACTIVE", "ACTIVE"}, "ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
-	lost, err := b.Close(t.Context(), scopes[:3], "test", "the server is gone")
+	lost, err := b.CloseBuckets(t.Context(), scopes[:3], "test", "the server is gone")
 	if diff := cmp.Diff(scopes[1:3], lost); diff != "" || err != nil {
 		t.Errorf("given up %v, %v", lost, err)
 	}
 	b.wantStatesApart([]lua.State{"CLOSED", "", "CLOSED", "ACTIVE"}, "CLOSED", "CLOSED", "CLOSED", "ACTIVE")
-	if again, err := b.Close(t.Context(), scopes[:3], "test", "again"); err != nil || len(again) != 2 {
+	if again, err := b.CloseBuckets(t.Context(), scopes[:3], "test", "again"); err != nil || len(again) != 2 {
 		t.Errorf("again: %v, %v", again, err)
 	}
 	if err := b.createOnly(b.spec); !errors.As(err, &missing) {
 		t.Errorf("what was given up was filled again: %v", err)
 	}
 	b.exec(`UPDATE seckill.scope SET confirmed_at = NULL, state = 'PREPARED' WHERE activity_id = $1 AND bucket_id = 1`, b.spec.ActivityID)
-	if lost, err := b.Close(t.Context(), scopes[1:2], "test", ""); err == nil {
+	if lost, err := b.CloseBuckets(t.Context(), scopes[1:2], "test", ""); err == nil {
 		t.Errorf("what was never there was closed: %v", lost)
 	}
 }

@@ -256,24 +256,24 @@ func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.Registe
 	return m.postgres.Registry.CallOffRolls(ctx, rolling)
 }
 
-// Close is [Manager.ForceClose] for sales that this database decides. A copy of production's database knows
+// refuseForeignClose fails unless this database decides the sales. A copy of production's database knows
 // production's sales, and must not end them by accident.
-func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
+func (m *Manager) refuseForeignClose(ctx context.Context, scopes []reservation.Scope) error {
 	notes, err := m.postgres.ReadAuthorityRecords(ctx, m.redis, scopes)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if objection := notes.Objection(); objection != "" {
-		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
+		return fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
 			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `scope close` command with --force", pgauthority.ErrOtherServer, objection)
 	}
-	return m.ForceClose(ctx, scopes, actor, reason)
+	return nil
 }
 
-// ForceClose ends the sale in the scopes permanently. Scopes that Redis has lost are abandoned: workers
+// closeAndEndRolls ends the sale in the scopes permanently. Scopes that Redis has lost are abandoned: workers
 // stop reporting them, and they are returned so that the operator can be told. Closing a whole
 // version calls off its unfinished roll.
-func (m *Manager) ForceClose(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
+func (m *Manager) closeAndEndRolls(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
 	if lost, err = m.closeScopes(ctx, scopes, actor, reason); err != nil {
 		return nil, err
 	}

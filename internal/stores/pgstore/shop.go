@@ -129,7 +129,10 @@ func (s *Store) MayCreateReferenceStock(ctx context.Context) error {
 	var refused bool
 	err := s.pool.QueryRow(ctx, referenceStock+` AND NOT EXISTS (
 		SELECT FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
-		WHERE (n.nspname, c.relname) = ('shop', 'stock') AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'INSERT'))`).Scan(&refused)
+		WHERE (n.nspname, c.relname) = ('shop', 'stock') AND has_schema_privilege(n.oid, 'USAGE') AND NOT EXISTS (
+			SELECT FROM pg_attribute AS a
+			WHERE a.attrelid = c.oid AND a.attname IN ('activity_id', 'sku_id', 'activity_version', 'total')
+			AND NOT has_column_privilege(c.oid, a.attnum, 'INSERT')))`).Scan(&refused)
 	if refused {
 		return ErrNotOperator
 	}

@@ -57,20 +57,20 @@ func (c *campaign) resumeAll(s step) {
 }
 
 func (c *campaign) switchTo(target lua.State, s step) {
-	choice := sales.Choice{ActivityID: s.option("activity"), SKUs: strings.Fields(s.option("sku")), ToPause: target == lua.StatePaused}
+	request := sales.StateRequest{
+		Choice:        sales.Choice{ActivityID: s.option("activity"), SKUs: strings.Fields(s.option("sku"))},
+		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: operatorName, Reason: reason},
+	}
+
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {
-		chosen, err := m.Choose(ctx, choice)
-		if err != nil {
-			return err
+		action := m.Resume
+		if target == lua.StatePaused {
+			action = m.Pause
 		}
-		chosen, err = m.PlanChange(ctx, chosen, target, false)
-		if err != nil {
-			return err
-		}
-		if choice.ToPause {
-			return m.Pause(ctx, chosen, operatorName, reason)
-		}
-		return m.Change(ctx, chosen.Scopes(), target, operatorName, reason)
+
+		_, err := action(ctx, request)
+
+		return err
 	})
 }
 

@@ -25,6 +25,15 @@ func TestOnlyTheGuardChecksPostgres(t *testing.T) {
 	readUses(t).forbid(t, `.*\.(CompareIdentity|ReportOtherServer|SaveIdentity|RenewRecords)\(\)`, outside(`internal/pgauthority/.*`))
 }
 
+// A front end that assembles an action from its steps drifts apart from the others.
+func TestFrontEndsCallWholeActions(t *testing.T) {
+	t.Parallel()
+
+	const step = `.*\.(Change|CreateAll|SetTimes|SetScopeState|PauseScopes|ResumeScopes|MayCreateReferenceStock|Cancellable|Postgres\.CancelTransfer)\(\)`
+
+	readUses(t).forbid(t, step, matcher(`(cmd/reconciler|internal/console)/.*`, ""))
+}
+
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
 func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()

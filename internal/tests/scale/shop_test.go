@@ -92,10 +92,10 @@ func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 		scopes = append(scopes, specs[i].Scopes()...)
 	}
 	s.skus += n
-	m := s.services().Sales
-	_, err := m.Preview(s.t.Context(), specs)
+	_, err := s.services().Sales.Create(s.t.Context(), sales.CreateRequest{
+		Specs: specs, FromList: true, Force: true, ActionOptions: sales.ActionOptions[sales.Creation]{Actor: "test"},
+	})
 	s.must(err)
-	s.must(m.CreateAll(s.t.Context(), specs, "test", nil))
 	return scopes
 }
 

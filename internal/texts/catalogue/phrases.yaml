@@ -1524,6 +1524,9 @@ task.confirm_end:
 left_out.closed:
   en: It is closed permanently.
   zh: 已永久关闭。
+left_out.closed_buckets:
+  en: This applies only to its permanently closed buckets.
+  zh: 仅跳过其已永久关闭的库存桶。
 left_out.ended:
   en: It has ended. To sell it again, name this SKU.
   zh: 已结束。如需重新售卖，请单独指定该 SKU。

@@ -1,0 +1,115 @@
+package sales
+
+import (
+	"context"
+	"errors"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// CreateRequest asks to create versions, or to finish their interrupted creation.
+type CreateRequest struct {
+	ActionOptions[Creation]
+
+	Specs []Spec
+	// FromList means that the specs should name all SKUs of their versions, so the omitted ones are reported.
+	FromList bool
+	// Force creates the versions despite [Preview.Mistakes].
+	Force bool
+	// Progress, if set, is called for each version that has been opened.
+	Progress func(Spec)
+}
+
+// Creation is the preview or result of a [CreateRequest].
+type Creation struct {
+	Preview
+
+	Warnings []string
+	Omitted  Omitted
+	// DurabilityWarnings name the Redis servers that did not confirm the new buckets.
+	DurabilityWarnings []string
+}
+
+// ErrMistakes refuses a creation that has [Preview.Mistakes] and is not forced. A dry run only lists them.
+var ErrMistakes = errors.New("nothing was created, because it would harm another sale")
+
+// Create registers the versions, writes their stock to Redis and puts them on sale.
+func (m *Manager) Create(ctx context.Context, r CreateRequest) (Creation, error) {
+	creation, err := m.planCreation(ctx, r)
+	if err != nil {
+		return creation, err
+	}
+
+	if len(creation.Mistakes) > 0 && !r.Force && !r.DryRun {
+		return creation, ErrMistakes
+	}
+	if err := r.review(creation); err != nil || r.DryRun {
+		return creation, err
+	}
+
+	// An operator may create a sale in either mode. The console has the daemon's store, which in observe mode would
+	// refuse to write the previous version into its claims, and leave the new one PREPARED.
+	unguarded := *m
+	unguarded.postgres = m.postgres.Guarded(nil)
+
+	if err := unguarded.CreateAll(ctx, r.Specs, r.Actor, r.Progress); err != nil {
+		return creation, err
+	}
+	creation.DurabilityWarnings = m.AwaitDurability(ctx, m.settings().Redis, scopesOfSpecs(r.Specs))
+
+	return creation, nil
+}
+
+func (m *Manager) planCreation(ctx context.Context, r CreateRequest) (creation Creation, err error) {
+	if creation.Preview, err = m.Preview(ctx, r.Specs); err != nil {
+		return creation, err
+	}
+	if err := m.checkCanFinish(ctx, scopesOfSpecs(r.Specs)); err != nil {
+		return creation, err
+	}
+
+	if r.FromList {
+		if creation.Omitted, err = m.omittedBy(ctx, r.Specs); err != nil {
+			return creation, err
+		}
+	}
+	creation.Warnings, err = m.Warnings(ctx, r.Specs)
+
+	return creation, err
+}
+
+// checkCanFinish refuses a creation that would stop halfway and leave PREPARED versions: the login may not add their
+// stock rows, a bucket cannot be read, or Redis has lost a bucket of a version that is listed again.
+func (m *Manager) checkCanFinish(ctx context.Context, scopes []reservation.Scope) error {
+	if err := m.postgres.MayCreateReferenceStock(ctx); err != nil {
+		return err
+	}
+
+	for _, snapshot := range m.redis.Snapshots(ctx, scopes) {
+		if snapshot.Err != nil {
+			return snapshot.Err
+		}
+	}
+
+	registered, err := m.registered(ctx, versionIDs(scopes)...)
+	if err != nil {
+		return err
+	}
+
+	var confirmed []reservation.Scope
+	for _, bucket := range registered {
+		if !bucket.ConfirmedAt.IsZero() {
+			confirmed = append(confirmed, bucket.Scope)
+		}
+	}
+
+	return m.stillThere(ctx, confirmed)
+}
+
+func scopesOfSpecs(specs []Spec) (scopes []reservation.Scope) {
+	for _, spec := range specs {
+		scopes = append(scopes, spec.Scopes()...)
+	}
+
+	return scopes
+}

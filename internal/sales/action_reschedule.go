@@ -1,0 +1,66 @@
+package sales
+
+import (
+	"context"
+	"fmt"
+)
+
+// RescheduleRequest asks to move the start or the end of sales.
+type RescheduleRequest struct {
+	Choice
+	ActionOptions[ScheduleChange]
+
+	Times Times
+	// Single means that the request is for one sale. If its times cannot move, it is refused instead of left out.
+	Single bool
+}
+
+// ScheduleChange is the preview or result of a [RescheduleRequest].
+type ScheduleChange struct {
+	Chosen
+
+	Plans    []Rescheduled // one for each sale, once they have passed the checks
+	Warnings []string
+}
+
+// Reschedule moves the times of the sales that it does not leave out, all or none.
+func (m *Manager) Reschedule(ctx context.Context, r RescheduleRequest) (change ScheduleChange, err error) {
+	if change.Chosen, err = m.Choose(ctx, r.Choice); err != nil {
+		return change, err
+	}
+
+	if !r.Single {
+		if change.Chosen, err = change.forTimes(r.Times); err != nil {
+			return change, err
+		}
+	}
+
+	plans, err := m.previewTimes(ctx, change.IDs(), r.Times)
+	if err != nil {
+		return change, err
+	}
+	change.Plans = plans
+	change.Warnings = m.NotCurrentWarnings(ctx, r.ActivityID, change.Version)
+
+	if err := r.review(change); err != nil || r.DryRun {
+		return change, err
+	}
+
+	plans, err = m.SetTimes(ctx, change.IDs(), r.Times, r.Actor, r.Reason)
+	if err != nil {
+		return change, err
+	}
+	change.Plans = plans
+
+	return change, nil
+}
+
+// NotCurrentWarnings warns if buyers will not notice a change to the version, because gateways sell another one.
+func (m *Manager) NotCurrentWarnings(ctx context.Context, activityID string, version int64) []string {
+	current, known, _ := m.redis.CurrentVersion(ctx, activityID) // a hint must not fail the change
+	if !known || current == version {
+		return nil
+	}
+
+	return []string{fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, version)}
+}

@@ -1,0 +1,164 @@
+package sales
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// StateRequest asks to pause, resume or close sales.
+type StateRequest struct {
+	Choice
+	ActionOptions[StateChange]
+
+	// Exact means that the operator has named one sale by SKU and version. Only such a resume aborts a roll or opens
+	// a PREPARED bucket. An exact resume or close changes nothing if a bucket cannot be read.
+	Exact bool
+	// OnlyLost limits a close to the buckets that Redis has lost.
+	OnlyLost bool
+	// Force allows a close although another PostgreSQL server is authoritative.
+	Force bool
+}
+
+// StateChange is the preview or result of a [StateRequest]. It shows the buckets as they were before the change.
+type StateChange struct {
+	Chosen
+
+	Abandoned []reservation.Scope // the lost buckets that were closed
+}
+
+// Failures lists the sales that needed the change and were left out. The action returns no error for them, because
+// it has changed the others.
+func (c StateChange) Failures() []LeftOut {
+	return slices.DeleteFunc(slices.Clone(c.LeftOut), func(out LeftOut) bool { return !out.Failed })
+}
+
+// ErrNoneLost is the result of closing only the lost buckets if there are none.
+var ErrNoneLost = fmt.Errorf("%w: Redis has lost none of them", ErrNothingLeft)
+
+// Pause stops every chosen bucket that it can, whatever the state of the others.
+func (m *Manager) Pause(ctx context.Context, r StateRequest) (change StateChange, err error) {
+	r.toPause = true
+	if change.Chosen, err = m.Choose(ctx, r.Choice); err != nil {
+		return change, err
+	}
+
+	if change.Chosen, err = change.forState(lua.StatePaused, r.Exact); err != nil {
+		return change, err
+	}
+
+	if err := r.review(change); err != nil || r.DryRun {
+		return change, err
+	}
+
+	return change, m.pauseChosen(ctx, change.Chosen, r.Actor, r.Reason)
+}
+
+// Resume puts paused buckets on sale again. Resuming a whole activity undoes only the pause of the activity, so the
+// result may have no sales.
+func (m *Manager) Resume(ctx context.Context, r StateRequest) (change StateChange, err error) {
+	all, err := m.Choose(ctx, r.Choice)
+	if err != nil {
+		return change, err
+	}
+
+	if change.Chosen, err = all.forState(lua.StateActive, r.Exact); err != nil {
+		return change, err
+	}
+	if change.Chosen, err = m.choosePausesToLift(ctx, change.Chosen, all.Scopes()); err != nil {
+		return change, err
+	}
+
+	if err := r.review(change); err != nil || r.DryRun {
+		return change, err
+	}
+
+	return change, m.Change(ctx, change.Scopes(), lua.StateActive, r.Actor, r.Reason)
+}
+
+// Close ends the chosen sales permanently, and abandons their lost buckets.
+func (m *Manager) Close(ctx context.Context, r StateRequest) (change StateChange, err error) {
+	if change.Chosen, err = m.Choose(ctx, r.Choice); err != nil {
+		return change, err
+	}
+
+	if r.OnlyLost {
+		change.Chosen, err = change.forAbandoning()
+	} else {
+		change.Chosen, err = change.forState(lua.StateClosed, r.Exact)
+	}
+	if err != nil {
+		return change, err
+	}
+
+	if err := r.review(change); err != nil || r.DryRun {
+		return change, err
+	}
+
+	if !r.Force {
+		if err := m.refuseForeignClose(ctx, change.Scopes()); err != nil {
+			return change, err
+		}
+	}
+
+	change.Abandoned, err = m.closeAndEndRolls(ctx, change.Scopes(), r.Actor, r.Reason)
+
+	return change, err
+}
+
+// forState leaves out the buckets that would keep the others from taking the state. Error: [ErrNothingLeft].
+func (c Chosen) forState(target lua.State, exact bool) (Chosen, error) {
+	if !exact {
+		return c.leaveOut(func(b stores.LiveBucket) LeftOut { return whyLeftOut(b, target) })
+	}
+
+	rest, _ := c.leaveOut(func(b stores.LiveBucket) LeftOut { return whyLeftOutOfExact(b, target) })
+	if len(rest.Sales) == 0 {
+		return c, nil // the change then refuses, with the reason for each bucket
+	}
+
+	return rest, nil
+}
+
+// whyLeftOutOfExact is [whyLeftOut] for a request with [StateRequest.Exact].
+func whyLeftOutOfExact(b stores.LiveBucket, target lua.State) LeftOut {
+	lost := b.Redis.Err == nil && b.Redis.State == stateLost
+	abandoned := lost && b.State == reservation.ScopeClosed
+
+	switch {
+	case target == lua.StateClosed:
+		return LeftOut{}
+	case abandoned, b.Redis.State == lua.StateClosed:
+		return LeftOut{Why: texts.Say("left_out.closed_buckets")}
+	case lost, target == lua.StatePaused:
+		return whyLeftOut(b, target)
+	default:
+		return LeftOut{}
+	}
+}
+
+// forAbandoning keeps the lost buckets. An unreachable bucket may be lost too, so it is listed as left out, and its
+// error replaces [ErrNoneLost].
+func (c Chosen) forAbandoning() (Chosen, error) {
+	nothingToClose := ErrNoneLost
+
+	reachable, _ := c.leaveOut(func(b stores.LiveBucket) LeftOut {
+		if b.Redis.Unreachable() {
+			nothingToClose = fmt.Errorf("nothing was closed: cannot tell whether Redis has lost %s: %w", b.Scope, b.Redis.Err)
+		}
+
+		return LeftOut{Why: unreachable(b).Why}
+	})
+
+	lost := reachable.Lost()
+	if len(lost.Sales) == 0 {
+		return lost, nothingToClose
+	}
+
+	return lost, nil
+}

@@ -1,0 +1,118 @@
+//go:build integration
+
+package frontends
+
+import "testing"
+
+// effect is what an action leaves behind. See [shop.effectOn] for the notation.
+type effect struct {
+	succeeded              bool
+	redis, registry, audit string
+}
+
+// Each row runs on a sale of two buckets. Bucket 0 sells, or is paused before a resume. Bucket 1 has the row's state.
+// A creation loads the sale's list again with a second SKU. A transfer goes from bucket 0 to bucket 1.
+var table = []struct {
+	action, state string
+	want          effect
+}{
+	{"pause", "active", effect{true, "PAUSED PAUSED", "PAUSED PAUSED", "0:PAUSED 1:PAUSED"}},
+	{"pause", "paused", effect{true, "PAUSED PAUSED", "PAUSED PAUSED", "0:PAUSED 1:PAUSED"}},
+	{"pause", "closed", effect{true, "PAUSED CLOSED", "PAUSED CLOSED", "0:PAUSED"}},
+	{"pause", "lost", effect{true, "PAUSED -", "PAUSED PAUSED", "0:PAUSED 1:PAUSED"}},
+	{"pause", "abandoned", effect{true, "PAUSED -", "PAUSED CLOSED", "0:PAUSED"}},
+	{"pause", "unreachable", effect{false, "PAUSED ACTIVE", "PAUSED ACTIVE", "0:PAUSED"}},
+	{"pause", "unopened", effect{true, "PAUSED PREPARED", "PAUSED PREPARED", "0:PAUSED"}},
+	{"pause", "reopened", effect{false, "PAUSED ACTIVE", "PAUSED CLOSED", "0:PAUSED"}},
+	{"pause", "damaged", effect{false, "PAUSED -", "PAUSED ACTIVE", "0:PAUSED"}},
+
+	{"resume", "active", effect{true, "ACTIVE ACTIVE", "ACTIVE ACTIVE", "0:ACTIVE 1:ACTIVE"}},
+	{"resume", "paused", effect{true, "ACTIVE ACTIVE", "ACTIVE ACTIVE", "0:ACTIVE 1:ACTIVE"}},
+	{"resume", "closed", effect{true, "ACTIVE CLOSED", "ACTIVE CLOSED", "0:ACTIVE"}},
+	{"resume", "lost", effect{true, "ACTIVE -", "ACTIVE ACTIVE", "0:ACTIVE"}},
+	{"resume", "abandoned", effect{true, "ACTIVE -", "ACTIVE CLOSED", "0:ACTIVE"}},
+	{"resume", "unreachable", effect{false, "PAUSED ACTIVE", "PAUSED ACTIVE", ""}},
+
+	{"close", "active", effect{true, "CLOSED CLOSED", "CLOSED CLOSED", "0:CLOSED 1:CLOSED"}},
+	{"close", "paused", effect{true, "CLOSED CLOSED", "CLOSED CLOSED", "0:CLOSED 1:CLOSED"}},
+	{"close", "closed", effect{true, "CLOSED CLOSED", "CLOSED CLOSED", "0:CLOSED 1:CLOSED"}},
+	{"close", "lost", effect{true, "CLOSED -", "CLOSED CLOSED", "0:CLOSED 1:CLOSED"}},
+	{"close", "abandoned", effect{true, "CLOSED -", "CLOSED CLOSED", "0:CLOSED 1:CLOSED"}},
+	{"close", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
+
+	{"abandon", "lost", effect{true, "ACTIVE -", "ACTIVE CLOSED", "1:CLOSED"}},
+	{"abandon", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
+
+	{"reschedule", "active", effect{true, "ACTIVE+1h ACTIVE+1h", "ACTIVE+1h ACTIVE+1h", "version_times"}},
+	{"reschedule", "paused", effect{true, "ACTIVE+1h PAUSED+1h", "ACTIVE+1h PAUSED+1h", "version_times"}},
+	{"reschedule", "closed", effect{true, "ACTIVE+1h CLOSED", "ACTIVE+1h CLOSED+1h", "version_times"}},
+	{"reschedule", "lost", effect{false, "ACTIVE -", "ACTIVE ACTIVE", ""}},
+	{"reschedule", "abandoned", effect{true, "ACTIVE+1h -", "ACTIVE+1h CLOSED+1h", "version_times"}},
+	{"reschedule", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
+
+	{"create", "active", effect{true, "ACTIVE ACTIVE ACTIVE ACTIVE", "ACTIVE ACTIVE ACTIVE ACTIVE", created}},
+	{"create", "paused", effect{true, "ACTIVE PAUSED ACTIVE ACTIVE", "ACTIVE PAUSED ACTIVE ACTIVE", created}},
+	{"create", "closed", effect{true, "ACTIVE CLOSED ACTIVE ACTIVE", "ACTIVE CLOSED ACTIVE ACTIVE", created}},
+	{"create", "lost", effect{false, "ACTIVE -", "ACTIVE ACTIVE", ""}},
+	{"create", "abandoned", effect{false, "ACTIVE -", "ACTIVE CLOSED", ""}},
+	{"create", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
+	{"create", "second SKU unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
+
+	{"cancel", "active", effect{true, "ACTIVE ACTIVE", "ACTIVE ACTIVE CANCELLED", "0:transfer_cancelled"}},
+	{"cancel", "paused", effect{true, "ACTIVE PAUSED", "ACTIVE PAUSED CANCELLED", "0:transfer_cancelled"}},
+	{"cancel", "closed", effect{true, "ACTIVE CLOSED", "ACTIVE CLOSED CANCELLED", "0:transfer_cancelled"}},
+	{"cancel", "lost", effect{false, "ACTIVE -", "ACTIVE ACTIVE PLANNED", ""}},
+	{"cancel", "abandoned", effect{true, "ACTIVE -", "ACTIVE CLOSED CANCELLED", "0:transfer_cancelled"}},
+	{"cancel", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE PLANNED", ""}},
+}
+
+const created = "0:ACTIVE 1:ACTIVE version_registered"
+
+// A resume or close of a whole activity does not wait for an unreachable bucket, unlike that of one sale.
+var wantOfActivity = map[string]effect{
+	"resume/unreachable": {false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", "0:ACTIVE"},
+	"close/unreachable":  {false, "CLOSED ACTIVE", "CLOSED ACTIVE", "0:CLOSED"},
+}
+
+func TestEveryFrontEndHasTheSameEffect(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t)
+
+	for _, row := range table {
+		for _, way := range s.frontEnds(row.action) {
+			name := row.action + "/" + row.state
+
+			want := row.want
+			if other, differs := wantOfActivity[name]; differs && way.wholeActivity {
+				want = other
+			}
+
+			sale := s.newSale()
+			switch row.action {
+			case "resume":
+				s.setState(sale.Scope(0), "paused")
+			case "cancel":
+				s.planTransfer(sale)
+			}
+			s.setState(sale.Scope(1), row.state)
+
+			err := way.run(sale)
+			if got := s.effectOn(sale, err); got != want {
+				t.Errorf("%s by %s:\n got %+v\nwant %+v\n%.600v", name, way.name, got, want, err)
+			}
+			s.retire(sale)
+		}
+	}
+
+	// The plain shop's orders name no version, so a new version first writes the old one into their claims. That the
+	// daemon only observes must not stop an operator halfway.
+	for _, way := range s.creations(sku, "2") {
+		sale := s.newSale()
+		s.sellOneUnit(sale)
+
+		if err := way.run(sale); err != nil {
+			t.Errorf("a second version by %s: %.600v", way.name, err)
+		}
+	}
+}
