@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -244,7 +245,7 @@ func TestOrderOfALostVersion(t *testing.T) {
 	}
 	s.wantLookup(g, "cat", nothing, "no order")
 	s.wantRetry(g, "cat", client.StateQueued, "no order")
-	down := s.selling(1, client.Options{Orders: pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))})
+	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))})
 	s.wantLookup(down, "bob", unknown, "PostgreSQL is down")
 	s.wantRetry(down, "dan", client.StateQueued, "PostgreSQL is down")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -102,7 +103,7 @@ func TestASKUThatNoStoreKnowsIsNotOnSale(t *testing.T) {
 	for _, link := range []*sale{&typo, &otherActivity} {
 		link.want(g, "bob", notOnSale, notOnSale)
 		link.want(s.newGateway(nil), "bob", unknown, unknown, "no login")
-		link.want(s.newGateway(pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))), "bob", unknown, unknown, "PostgreSQL is down")
+		link.want(s.newGateway(saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))), "bob", unknown, unknown, "PostgreSQL is down")
 	}
 
 	// No refusal is cached.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -15,13 +16,14 @@ func TestSlowAStandbyRefusesNobody(t *testing.T) {
 	s := newSoldShop(t)
 	stack := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
 	url := stacktest.Database(t, stack)
-	s.owner = pool(t, url)
+	s.owner = saletest.Pool(t, url)
 	s.register(s.Version)
 	s.exec(drainAll)
 	s.loseSale()
 	server, err := stack.StartStandby(t.Context())
 	s.must(err)
-	primary, standby := s.newGateway(s.owner), s.newGateway(pool(t, strings.Replace(url, stack.Postgres().Addr(), server.Addr(), 1)))
+	primary := s.newGateway(s.owner)
+	standby := s.newGateway(saletest.Pool(t, strings.Replace(url, stack.Postgres().Addr(), server.Addr(), 1)))
 
 	typo := *s.sale
 	typo.SKUID += "-typo"

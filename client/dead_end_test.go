@@ -43,8 +43,7 @@ func newSoldShop(t *testing.T) *soldShop {
 
 func (s *soldShop) exec(sql string) {
 	s.t.Helper()
-	_, err := s.owner.Exec(s.t.Context(), sql)
-	s.must(err)
+	saletest.Exec(s.t, s.owner, sql)
 }
 
 func (s *soldShop) register(version int64) {

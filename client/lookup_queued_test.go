@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -49,7 +50,7 @@ func TestAQueuedBuyerHearsWhatPostgresHasDecided(t *testing.T) {
 	s.wantReply(g, s.byRequest("hidden"), repliedQueued, "another version is unreadable")
 	s.wantReply(s.selling(1, client.Options{Orders: s.owner}), s.byRequest("ordered"), repliedQueued, "without the option")
 
-	down := s.selling(1, client.Options{Orders: pool(t, "postgres://nobody@"+stacktest.DeadAddr(t)), CheckQueued: true})
+	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t)), CheckQueued: true})
 	s.wantReply(down, s.byRequest("ordered"), repliedQueued, "PostgreSQL is down")
 }
 

@@ -33,7 +33,8 @@ func shopOn(t *testing.T, target string, buckets, units int64) *shop {
 	s := &shop{sale: on(t, target, buckets, units)}
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)
-	s.owner, s.consumer = pool(t, url), pool(t, stacktest.LoginURL(t, stack, url, "seckill_consumer"))
+	s.owner = saletest.Pool(t, url)
+	s.consumer = saletest.Pool(t, stacktest.LoginURL(t, stack, url, "seckill_consumer"))
 	_, err := s.owner.Exec(t.Context(), `INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4)`,
 		s.ActivityID, s.SKUID, s.Version, units)
 	s.must(err)
@@ -42,16 +43,6 @@ func shopOn(t *testing.T, target string, buckets, units int64) *shop {
 	s.c, err = client.NewConsumer(rdb, client.ConsumerOptions{Timeout: patient})
 	s.must(err)
 	return s
-}
-
-func pool(t *testing.T, url string) *pgxpool.Pool {
-	t.Helper()
-	p, err := pgxpool.New(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Close)
-	return p
 }
 
 // sent makes a reservation and marks its message as enqueued.
@@ -334,7 +325,7 @@ func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	if e := busy(t, err, client.KindNotRead); !e.Response().Retryable {
 		t.Errorf("%+v", e.Response())
 	}
-	dead := pool(t, "postgres://"+stacktest.DeadAddr(t)+"/x?connect_timeout=1")
+	dead := saletest.Pool(t, "postgres://"+stacktest.DeadAddr(t)+"/x?connect_timeout=1")
 	both := s.gateway(away, client.Options{Orders: dead, Timeout: 5 * time.Second})
 	_, err = both.Lookup(t.Context(), query)
 	busy(t, err, client.KindNotRead)

@@ -26,6 +26,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
@@ -244,12 +245,9 @@ func (s *sale) insist(path, user, request string) (code string) {
 
 func (s *sale) buy(user string) (code string) { return s.insist("/buy", user, requestOf(user)) }
 
-func (s *sale) count(query string, args ...any) (n int64) {
+func (s *sale) count(query string, args ...any) int64 {
 	s.t.Helper()
-	if err := s.db.QueryRow(s.t.Context(), "SELECT count(*) FROM "+query, args...).Scan(&n); err != nil {
-		s.t.Fatal(err)
-	}
-	return n
+	return saletest.Value[int64](s.t, s.db, "SELECT count(*) FROM "+query, args...)
 }
 
 // giveEarlierOrder makes the shop refuse the user's next order.

@@ -1,13 +1,11 @@
 package migrations_test
 
 import (
-	"context"
-	"errors"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -81,22 +79,13 @@ func (a adopter) claims(t *testing.T) map[string]string {
 	return claims
 }
 
-func connect(t *testing.T, url string) *pgx.Conn {
-	t.Helper()
-	conn, err := pgx.Connect(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-	return conn
-}
-
-func exec(t *testing.T, conn *pgx.Conn, sql string, args ...any) {
-	t.Helper()
-	if _, err := conn.Exec(t.Context(), sql, args...); err != nil {
-		t.Fatalf("%s: %v", sql, err)
-	}
-}
+// Short names for the helpers that nearly every test here uses.
+var (
+	connect = saletest.Connect
+	exec    = saletest.Exec
+	state   = saletest.SQLState
+	all     = saletest.Column[string]
+)
 
 // refused runs sql, which the server must refuse with the SQLSTATE.
 func refused(t *testing.T, conn *pgx.Conn, want, sql string, args ...any) {
@@ -107,33 +96,9 @@ func refused(t *testing.T, conn *pgx.Conn, want, sql string, args ...any) {
 	}
 }
 
-func state(err error) string {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return refused.Code
-	}
-	return ""
-}
-
 func get[T any](t *testing.T, conn *pgx.Conn, sql string, args ...any) T {
 	t.Helper()
-	var value T
-	if err := conn.QueryRow(t.Context(), sql, args...).Scan(&value); err != nil {
-		t.Fatalf("%s: %v", sql, err)
-	}
-	return value
-}
-
-func all(t *testing.T, conn *pgx.Conn, sql string, args ...any) []string {
-	t.Helper()
-	rows, err := conn.Query(t.Context(), sql, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	values, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		t.Fatalf("%s: %v", sql, err)
-	}
-	return values
+	return saletest.Value[T](t, conn, sql, args...)
 }
 
 // waitFor polls until the query returns true. Only the test's own time limit bounds it.

@@ -200,9 +200,7 @@ func compensate(ctx context.Context, runner *lua.Runner, bookings []booking) err
 
 func (s *sale) exec(sql string, args ...any) {
 	s.t.Helper()
-	if _, err := s.db.Exec(s.t.Context(), sql, args...); err != nil {
-		s.t.Fatal(err)
-	}
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
 func (s *sale) do(args ...any) {

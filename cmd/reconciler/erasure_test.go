@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -19,13 +17,8 @@ import (
 // tablesContaining searches every column of every table in schema seckill.
 func (s *ownShop) tablesContaining(text string) []string {
 	s.t.Helper()
-	rows, _ := s.db.Query(s.t.Context(), `SELECT tablename::text FROM pg_tables WHERE CASE WHEN schemaname = 'seckill'
+	return saletest.Column[string](s.t, s.db, `SELECT tablename::text FROM pg_tables WHERE CASE WHEN schemaname = 'seckill'
 		THEN strpos(query_to_xml(format('TABLE seckill.%I', tablename), false, false, '')::text, $1) > 0 END ORDER BY 1`, text)
-	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return tables
 }
 
 func TestTheDocumentedErasureLeavesNoUserID(t *testing.T) {

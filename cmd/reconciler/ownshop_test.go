@@ -72,9 +72,7 @@ func (s *ownShop) run(status int, line string, texts ...string) string {
 
 func (s *ownShop) sql(statement string, args ...any) {
 	s.t.Helper()
-	if _, err := s.db.Exec(s.t.Context(), statement, args...); err != nil {
-		s.t.Fatal(err)
-	}
+	saletest.Exec(s.t, s.db, statement, args...)
 }
 
 func (s *ownShop) inRedis(args ...any) {

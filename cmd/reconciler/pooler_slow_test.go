@@ -223,12 +223,9 @@ func (s *pooledShop) sell() {
 	s.inRedis("set", reservation.Keyspace("").CurrentVersion(s.scope.ActivityID), 1)
 }
 
-func (s *pooledShop) value(sql string) (value string) {
+func (s *pooledShop) value(sql string) string {
 	s.t.Helper()
-	if err := s.db.QueryRow(s.t.Context(), sql).Scan(&value); err != nil {
-		s.t.Fatal(err)
-	}
-	return value
+	return saletest.Value[string](s.t, s.db, sql)
 }
 
 // through runs a command line with the database at url.

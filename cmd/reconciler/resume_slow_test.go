@@ -19,6 +19,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -95,9 +96,7 @@ func (r *reconciled) crowd() {
 
 func (r *reconciled) exec1(sql string, args ...any) {
 	r.t.Helper()
-	if _, err := r.db.Exec(r.t.Context(), sql, args...); err != nil {
-		r.t.Fatal(err)
-	}
+	saletest.Exec(r.t, r.db, sql, args...)
 }
 
 var processed = regexp.MustCompile(`total_commands_processed:(\d+)`)

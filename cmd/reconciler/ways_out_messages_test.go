@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -141,12 +142,9 @@ func (s *troubledShop) startConsumerOf(field string) {
 	}
 }
 
-func (s *troubledShop) has(table, user string) (found bool) {
+func (s *troubledShop) has(table, user string) bool {
 	s.t.Helper()
-	if err := s.db.QueryRow(s.t.Context(), `SELECT EXISTS (SELECT FROM `+table+` WHERE reservation_id = $1)`, user).Scan(&found); err != nil {
-		s.t.Fatal(err)
-	}
-	return found
+	return saletest.Value[bool](s.t, s.db, `SELECT EXISTS (SELECT FROM `+table+` WHERE reservation_id = $1)`, user)
 }
 
 func (s *troubledShop) awaitOrder(user string) {

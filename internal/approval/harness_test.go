@@ -99,9 +99,7 @@ func (s *shop) run(b *lua.Batch) {
 
 func (s *shop) exec(sql string, args ...any) {
 	s.t.Helper()
-	if _, err := s.db.Exec(s.t.Context(), sql, args...); err != nil {
-		s.t.Fatalf("%s: %v", sql, err)
-	}
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
 // reserve makes an expired reservation and moves it through the given statuses.
@@ -285,17 +283,9 @@ func wantOutcomes(t *testing.T, report approval.Report, want map[approval.Outcom
 // audited lists a reservation's audit rows: actor, action, reason, and the status and reserved units before and after.
 func (s *shop) audited(id string) []string {
 	s.t.Helper()
-	rows, err := s.db.Query(s.t.Context(), `
+	return saletest.Column[string](s.t, s.db, `
 		SELECT concat_ws(' ', actor, action, reason, detail->>'action', detail->>'outcome',
 		       coalesce(nullif(detail#>>'{before,status}', ''), 'gone'), detail#>>'{before,stock,reserved}',
 		       detail#>>'{after,status}', detail#>>'{after,stock,reserved}')
 		FROM seckill.audit_log WHERE subject = $1 ORDER BY id`, id)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	entries, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return entries
 }

@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -14,12 +15,9 @@ func (s *shop) sellToo(skus ...string) (scopes []reservation.Scope) {
 	return scopes
 }
 
-func (s *shop) count(query string, args ...any) (n int) {
+func (s *shop) count(query string, args ...any) int {
 	s.t.Helper()
-	if err := s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM `+query, args...).Scan(&n); err != nil {
-		s.t.Fatal(err)
-	}
-	return n
+	return saletest.Value[int](s.t, s.db, `SELECT count(*) FROM `+query, args...)
 }
 
 // marked lists the fields that a page marks as wrong.

@@ -219,13 +219,10 @@ func (s *shop) orphan() (id string, task int64) {
 }
 
 // ask opens a task, as a worker does.
-func (s *shop) ask(scope reservation.Scope, kind, cause string, sample ...string) (task int64) {
+func (s *shop) ask(scope reservation.Scope, kind, cause string, sample ...string) int64 {
 	s.t.Helper()
-	if err := s.db.QueryRow(s.t.Context(), `INSERT INTO seckill.manual_task (kind, scope, cause, count, sample) VALUES ($1, $2, $3, 1, $4) RETURNING id`,
-		kind, scope.Tag(), cause, append([]string{}, sample...)).Scan(&task); err != nil {
-		s.t.Fatal(err)
-	}
-	return task
+	return saletest.Value[int64](s.t, s.db, `INSERT INTO seckill.manual_task (kind, scope, cause, count, sample) VALUES ($1, $2, $3, 1, $4) RETURNING id`,
+		kind, scope.Tag(), cause, append([]string{}, sample...))
 }
 
 // visitor is a browser, or an API client if it has a bearer token.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
@@ -104,9 +105,7 @@ func (v *visitor) search(id string) string {
 
 func (s *shop) exec(sql string, args ...any) {
 	s.t.Helper()
-	if _, err := s.db.Exec(s.t.Context(), sql, args...); err != nil {
-		s.t.Fatal(err)
-	}
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
 // taskPage is the address of the open task of a kind.

@@ -415,12 +415,9 @@ func (s *sale) taskCauses(kind string) map[string]int64 {
 }
 
 // fences counts the FENCED claims.
-func (s *sale) fences() (n int) {
+func (s *sale) fences() int {
 	s.t.Helper()
-	if err := s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM seckill.reservation_claim WHERE outcome = 'FENCED'`).Scan(&n); err != nil {
-		s.t.Fatal(err)
-	}
-	return n
+	return saletest.Value[int](s.t, s.db, `SELECT count(*) FROM seckill.reservation_claim WHERE outcome = 'FENCED'`)
 }
 
 // decided returns how often the job's last pass decided by this row and cause.

@@ -3,14 +3,12 @@
 package daemon_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -23,24 +21,6 @@ import (
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reservation"
 )
-
-// lockedBuffer is a buffer that a daemon writes to while a test reads.
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
-}
 
 // logFields are the names that a line may have: slog's own, those of package observe, and
 // those of jobs and services.
@@ -57,7 +37,7 @@ var logFields = []string{
 // The log must have one line for each change. It must have no user id, no secret and no field outside logFields.
 func TestLog(t *testing.T) {
 	const secret = "hunter2"
-	out := &lockedBuffer{}
+	out := &saletest.Output{}
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
 		busy(c)
 		c.Reconcile.Quick, c.Reconcile.Repair = "* * * * * *", config.RepairAuto

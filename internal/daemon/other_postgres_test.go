@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/daemon"
@@ -67,12 +66,7 @@ func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
 // changesOfPostgres returns the causes of all postgres_changed tasks, including resolved ones.
 func (s *sale) changesOfPostgres() []string {
 	s.t.Helper()
-	rows, _ := s.db.Query(s.t.Context(), `SELECT cause FROM seckill.manual_task WHERE kind = 'postgres_changed' ORDER BY id`)
-	causes, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return causes
+	return saletest.Column[string](s.t, s.db, `SELECT cause FROM seckill.manual_task WHERE kind = 'postgres_changed' ORDER BY id`)
 }
 
 // doctorFinds checks that exactly one of doctor's rows about the deciding server is not OK.

@@ -156,9 +156,7 @@ func (s *sale) run(b *lua.Batch) {
 
 func (s *sale) exec(sql string, args ...any) {
 	s.t.Helper()
-	if _, err := s.db.Exec(s.t.Context(), sql, args...); err != nil {
-		s.t.Fatalf("%s: %v", sql, err)
-	}
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
 // reserve makes a reservation that expires after ttl.

@@ -66,10 +66,7 @@ func (b *bucketed) open() {
 	}
 }
 
-func (b *bucketed) orders() (n int64) {
+func (b *bucketed) orders() int64 {
 	b.t.Helper()
-	if err := b.db.QueryRow(b.t.Context(), `SELECT count(*) FROM shop.orders WHERE activity_id = $1 AND activity_version = 2`, b.activity.ActivityID).Scan(&n); err != nil {
-		b.t.Fatal(err)
-	}
-	return n
+	return saletest.Value[int64](b.t, b.db, `SELECT count(*) FROM shop.orders WHERE activity_id = $1 AND activity_version = 2`, b.activity.ActivityID)
 }

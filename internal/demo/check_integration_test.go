@@ -15,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/demo"
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/lua"
@@ -55,7 +56,7 @@ func open(t *testing.T) *books {
 	}))
 	t.Cleanup(func() { _ = b.client.Close() })
 	url := stacktest.Database(t, stack)
-	b.db = b.pool(url)
+	b.db = saletest.Pool(b.t, url)
 	scripts, err := lua.NewRunner(b.client)
 	if err != nil {
 		t.Fatal(err)
@@ -67,19 +68,9 @@ func open(t *testing.T) *books {
 		Activity: b.activity, Secret: []byte("secret"), TTL: time.Hour, Timeout: stacktest.Patience,
 		Redis: b.client, Sender: stored{},
 	}, &shop.Consumer{
-		Kind: shop.Claiming, Redis: b.client, DB: b.pool(stacktest.LoginURL(t, stack, url, "seckill_consumer")),
+		Kind: shop.Claiming, Redis: b.client, DB: saletest.Pool(b.t, stacktest.LoginURL(t, stack, url, "seckill_consumer")),
 	})
 	return b
-}
-
-func (b *books) pool(url string) *pgxpool.Pool {
-	b.t.Helper()
-	p, err := pgxpool.New(b.t.Context(), url)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	b.t.Cleanup(p.Close)
-	return p
 }
 
 // tell plays the sale, and does the daemon's part by hand.
@@ -176,9 +167,7 @@ func (b *books) scope(r reservation.Reservation) reservation.Scope { return b.ac
 
 func (b *books) sql(statement string, args ...any) {
 	b.t.Helper()
-	if _, err := b.db.Exec(b.t.Context(), statement, args...); err != nil {
-		b.t.Fatalf("%s: %v", statement, err)
-	}
+	saletest.Exec(b.t, b.db, statement, args...)
 }
 
 func (b *books) redis(args ...any) {

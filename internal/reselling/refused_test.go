@@ -2,12 +2,15 @@
 
 package reselling_test
 
-import "testing"
+import (
+	"testing"
 
-func (s *sale) audited() (entries int) {
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+)
+
+func (s *sale) audited() int {
 	s.t.Helper()
-	s.must(s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM seckill.audit_log WHERE action = 'return'`).Scan(&entries))
-	return entries
+	return saletest.Value[int](s.t, s.db, `SELECT count(*) FROM seckill.audit_log WHERE action = 'return'`)
 }
 
 func TestARefusalIsATaskAndNoAuditEntry(t *testing.T) {

@@ -100,8 +100,7 @@ func (s *sale) must(err error) {
 
 func (s *sale) sql(statement string, args ...any) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.t.Context(), statement, args...)
-	s.must(err)
+	saletest.Exec(s.t, s.db, statement, args...)
 }
 
 // unguarded changes claims in spite of their triggers.

@@ -106,10 +106,9 @@ func (s *sale) status(scope reservation.Scope, name string) string {
 }
 
 // text is the one value of a query.
-func (s *sale) text(query string) (value string) {
+func (s *sale) text(query string) string {
 	s.t.Helper()
-	s.must(s.db.QueryRow(s.t.Context(), `SELECT coalesce((`+query+`)::text, '')`).Scan(&value))
-	return value
+	return saletest.Value[string](s.t, s.db, `SELECT coalesce((`+query+`)::text, '')`)
 }
 
 func (s *sale) shopTotals() string {

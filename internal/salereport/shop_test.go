@@ -71,14 +71,12 @@ func (s *shop) must(err error) {
 
 func (s *shop) sql(statement string, args ...any) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.t.Context(), statement, args...)
-	s.must(err)
+	saletest.Exec(s.t, s.db, statement, args...)
 }
 
-func (s *shop) number(query string, args ...any) (n int64) {
+func (s *shop) number(query string, args ...any) int64 {
 	s.t.Helper()
-	s.must(s.db.QueryRow(s.t.Context(), query, args...).Scan(&n))
-	return n
+	return saletest.Value[int64](s.t, s.db, query, args...)
 }
 
 // view installs a view with the column paid.

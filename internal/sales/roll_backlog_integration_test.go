@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/texts"
@@ -90,10 +91,9 @@ func TestARollResumesTheSaleAndSaysWhyIfABacklogOutlastsIt(t *testing.T) {
 }
 
 // rollPauses counts how often a roll has paused the sale.
-func (b bench) rollPauses() (n int) {
+func (b bench) rollPauses() int {
 	b.t.Helper()
-	b.succeeds(b.owner.QueryRow(b.t.Context(), `SELECT count(*) FROM seckill.audit_log WHERE action = 'scope_state' AND detail ? 'announced'`).Scan(&n))
-	return n
+	return saletest.Value[int](b.t, b.owner, `SELECT count(*) FROM seckill.audit_log WHERE action = 'scope_state' AND detail ? 'announced'`)
 }
 
 func TestARollOutwaitsAStalledConsumerWhileTheSaleGoesOn(t *testing.T) {

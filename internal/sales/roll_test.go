@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
@@ -32,9 +33,7 @@ func (b bench) sell(spec sales.Spec, users int) {
 
 func (b bench) exec(sql string, args ...any) {
 	b.t.Helper()
-	if _, err := b.owner.Exec(b.t.Context(), sql, args...); err != nil {
-		b.t.Fatal(err)
-	}
+	saletest.Exec(b.t, b.owner, sql, args...)
 }
 
 // stock is total and sold of a version in shop.stock.

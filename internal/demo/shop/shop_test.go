@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -81,8 +82,8 @@ func open(t *testing.T, redisName string, buckets, total int64) *fixture {
 	s.activity = shop.Activity{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Buckets: buckets, Total: total}
 	s.topic, s.group = stacktest.Topic(t, stack, 4)
 	url := stacktest.Database(t, stack)
-	s.owner = pool(t, url)
-	s.consumer = pool(t, stacktest.LoginURL(t, stack, url, "seckill_consumer"))
+	s.owner = saletest.Pool(t, url)
+	s.consumer = saletest.Pool(t, stacktest.LoginURL(t, stack, url, "seckill_consumer"))
 	var err error
 	s.sender, err = rocketmq.NewSender(config.RocketMQ{
 		NameServers: []string{stack.NameServer().Addr()}, Topic: s.topic, ConsumerGroup: s.group, SendTimeout: stacktest.Patience,
@@ -134,16 +135,6 @@ func (s sureSender) Send(ctx context.Context, messages []rocketmq.Outgoing) []ro
 		}
 	}
 	return results
-}
-
-func pool(t *testing.T, url string) *pgxpool.Pool {
-	t.Helper()
-	p, err := pgxpool.New(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Close)
-	return p
 }
 
 // order makes an order consumer. start connects it to the broker.
@@ -308,9 +299,7 @@ func (s *fixture) stock() stock {
 // exec runs a statement as the database's owner.
 func (s *fixture) exec(sql string, args ...any) {
 	s.t.Helper()
-	if _, err := s.owner.Exec(s.t.Context(), sql, args...); err != nil {
-		s.t.Fatal(err)
-	}
+	saletest.Exec(s.t, s.owner, sql, args...)
 }
 
 // fence does what the daemon does before it releases.

@@ -2,6 +2,7 @@
 // ([Register]), in Redis ([Provision]), in the reference shop ([Stock]), or in
 // all of them ([Open]). It is on sale from a minute ago for an hour, and kept
 // for a day. [Scripts] and [Store] are the ways into Redis, and a [Purchase] is reserved and ordered.
+// [Exec], [Value] and [Column] run SQL, and fail the test on an error.
 package saletest
 
 import (

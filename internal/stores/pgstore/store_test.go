@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -62,22 +62,12 @@ func open(t *testing.T, c config.Postgres, options ...pgstore.Option) *pgstore.S
 	return store
 }
 
-func connect(t *testing.T, url string) *pgx.Conn {
-	t.Helper()
-	conn, err := pgx.Connect(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-	return conn
-}
-
-func exec(t *testing.T, conn *pgx.Conn, sql string, args ...any) {
-	t.Helper()
-	if _, err := conn.Exec(t.Context(), sql, args...); err != nil {
-		t.Fatalf("%s: %v", sql, err)
-	}
-}
+// Short names for the helpers that nearly every test here uses.
+var (
+	connect = saletest.Connect
+	exec    = saletest.Exec
+	state   = saletest.SQLState
+)
 
 // order inserts into shop.orders as an order consumer does.
 func order(ctx context.Context, db interface {
@@ -87,13 +77,6 @@ func order(ctx context.Context, db interface {
 	_, err := db.Exec(ctx, `INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 		VALUES ('o-' || $1, $1, 'q-' || $1, $2, $3, $4, $5, 'u-' || $1)`, id, s.ActivityID, s.SKUID, s.Version, s.Bucket)
 	return err
-}
-
-func state(err error) string {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return refused.Code
-	}
-	return ""
 }
 
 func requests(s reservation.Scope, ids ...string) []reservation.FenceRequest {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -56,7 +57,7 @@ func (l *laden) leastPermissions() {
 		conn := l.connect(role)
 		for _, sql := range statements {
 			_, err := conn.Exec(l.t.Context(), sql)
-			if state := sqlState(err); state != "42501" { // insufficient_privilege
+			if state := saletest.SQLState(err); state != "42501" { // insufficient_privilege
 				l.t.Errorf("%s may run %q: %v", role, sql, err)
 			}
 		}
@@ -104,12 +105,12 @@ func (l *laden) stuckReservationsSettle() {
 	l.order(existed, crashed)
 	_, err := l.consumer.Exec(l.t.Context(), `INSERT INTO retail.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
 		unguarded.UserID, l.activity, unguarded.ReservationID, unguarded.RequestID)
-	if sqlState(err) != "SK001" {
+	if saletest.SQLState(err) != "SK001" {
 		l.t.Errorf("a late order without a claim: %v, want SK001", err)
 	}
 	_, err = l.consumer.Exec(l.t.Context(), `INSERT INTO retail.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
 		crashed.UserID, l.activity, crashed.ReservationID, crashed.RequestID)
-	if sqlState(err) != "SK002" {
+	if saletest.SQLState(err) != "SK002" {
 		l.t.Errorf("a second order of one reservation: %v, want SK002", err)
 	}
 	l.agree(4, 2)
@@ -200,7 +201,7 @@ func (l *laden) newPartitions() {
 	l.becomes(orderCreated, late)
 	l.becomes(released, fencedOff)
 	stop()
-	if _, err := l.consumer.Exec(l.t.Context(), insert, args(fencedOff)...); sqlState(err) != "SK001" {
+	if _, err := l.consumer.Exec(l.t.Context(), insert, args(fencedOff)...); saletest.SQLState(err) != "SK001" {
 		l.t.Errorf("a late order in the new partition: %v, want SK001", err)
 	}
 

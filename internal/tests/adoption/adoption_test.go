@@ -5,10 +5,6 @@
 package adoption_test
 
 import (
-	"errors"
-
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,11 +31,4 @@ func (l *laden) agree(active, cancelled int64) {
 	if len(found) > 0 || r.Verdict != "consistent" || got != [2]int64{active, cancelled} {
 		l.t.Errorf("%s with %v; %d active and %d cancelled orders, want %d and %d", r.Verdict, found, got[0], got[1], active, cancelled)
 	}
-}
-
-func sqlState(err error) string {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return refused.Code
-	}
-	return ""
 }

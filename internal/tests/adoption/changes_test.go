@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -105,7 +106,7 @@ func (l *laden) saleGoesOn() {
 	defer stop()
 	l.becomes(orderCreated, ordered)
 	l.becomes(released, lost)
-	if err := l.insertUnclaimed(lost); sqlState(err) != "SK001" {
+	if err := l.insertUnclaimed(lost); saletest.SQLState(err) != "SK001" {
 		l.t.Errorf("a late order: %v, want SK001", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -162,7 +163,7 @@ func (m *move) guaranteesHeld() {
 	m.becomes(released, m.unsold...)
 	for _, late := range m.unsold { // S1
 		_, err := m.consumer.Exec(m.t.Context(), `INSERT INTO retail.orders (customer_no, campaign, reservation) VALUES (1, $1, $2)`, m.activity, late.ReservationID)
-		if sqlState(err) != "SK001" {
+		if saletest.SQLState(err) != "SK001" {
 			m.t.Errorf("a late order of the released %s: %v, want SK001", late.ReservationID, err)
 		}
 	}

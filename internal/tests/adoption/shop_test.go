@@ -25,6 +25,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/lua"
@@ -154,12 +155,7 @@ func (l *laden) login(role string) string {
 
 func (l *laden) connect(role string) *pgx.Conn {
 	l.t.Helper()
-	conn, err := pgx.Connect(l.t.Context(), l.login(role))
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	l.t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(l.t.Context())) })
-	return conn
+	return saletest.Connect(l.t, l.login(role))
 }
 
 // exec runs one statement, or several that take no arguments.
@@ -178,11 +174,7 @@ func (l *laden) exec(conn *pgx.Conn, sql string, args ...any) {
 
 func one[T any](l *laden, sql string, args ...any) T {
 	l.t.Helper()
-	var value T
-	if err := l.super.QueryRow(l.t.Context(), sql, args...).Scan(&value); err != nil {
-		l.t.Fatalf("%s: %v", sql, err)
-	}
-	return value
+	return saletest.Value[T](l.t, l.super, sql, args...)
 }
 
 // follow carries out the guide's blocks under the headings with these prefixes. It runs every command, and runs SQL one

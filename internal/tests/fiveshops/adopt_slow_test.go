@@ -15,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -146,7 +147,7 @@ func TestSlowPlanApplySellUndo(t *testing.T) {
 				s.becomes(reservation.StatusOrderCreated, crashed)
 				s.becomes(reservation.StatusReleased, lostMessage)
 			})
-			if err := s.insert(lostMessage); sqlState(err) != "SK001" {
+			if err := s.insert(lostMessage); saletest.SQLState(err) != "SK001" {
 				t.Errorf("a late order for a released unit: %v", err)
 			}
 			if b.name == "misleading" {
@@ -243,7 +244,7 @@ func (s *shop) orderIsMadeAgain(r reservation.Reservation) {
 	s.t.Helper()
 	const again = `INSERT INTO t_order (order_no, reservation_id, activity_id, sku_id, user_id) VALUES ('again', $1, 10001, 88001, $2)`
 	s.exec(`DELETE FROM t_order WHERE reservation_id = $1`, r.ID)
-	if _, err := s.db.Exec(s.t.Context(), again, r.ID, r.UserID); sqlState(err) != "SK002" {
+	if _, err := s.db.Exec(s.t.Context(), again, r.ID, r.UserID); saletest.SQLState(err) != "SK002" {
 		s.t.Errorf("an order that is made again with another number: %v", err)
 	}
 	s.exec(`SET ROLE seckill_owner;` + strings.ReplaceAll(s.codeBlocks("adopt/special-cases.md")["sql"][0], "RESERVATION_ID", r.ID) + `RESET ROLE; RESET search_path`)
@@ -259,7 +260,7 @@ func (s *shop) copyOfTheStructureWorks() {
 	s.must(errors.Join(dumped, loaded))
 	conn := s.connect(url)
 	const flushAndOrder = `TRUNCATE t_order; INSERT INTO t_order (order_no, reservation_id, activity_id, sku_id, user_id) VALUES (left(gen_random_uuid()::text, 32), 'r1', 1, 1, 'u');`
-	if _, err := conn.Exec(s.t.Context(), flushAndOrder+flushAndOrder); sqlState(err) != "SK002" {
+	if _, err := conn.Exec(s.t.Context(), flushAndOrder+flushAndOrder); saletest.SQLState(err) != "SK002" {
 		s.t.Errorf("an order after a flush: %v", err)
 	}
 	_, err := conn.Exec(s.t.Context(), `DROP SCHEMA seckill CASCADE;`+flushAndOrder+flushAndOrder)

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/adopt"
 	"github.com/seckill/reconciler/internal/connstring"
@@ -65,13 +64,6 @@ func (s *shop) undo(url string, confirmed bool) string {
 		s.t.Fatal(err, out)
 	}
 	return out
-}
-
-func sqlState(err error) string {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return refused.Code
-	}
-	return ""
 }
 
 func TestAdoptionRefusesWhatNobodyHasDecided(t *testing.T) {

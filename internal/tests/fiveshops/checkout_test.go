@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -50,7 +51,7 @@ func TestAnUnreadableOrderNumberFailsNoOrderAndHidesNoDuplicate(t *testing.T) {
 	s.exec(`REVOKE SELECT ON store."Order" FROM seckill_owner`)
 	r := s.reserve(1, reservation.StatusEnqueued)[0]
 	s.must(s.insert(r))
-	if _, err := s.db.Exec(t.Context(), `INSERT INTO store.line (head, variant, hold) VALUES (1, 1, $1)`, r.ID); sqlState(err) != "SK002" {
+	if _, err := s.db.Exec(t.Context(), `INSERT INTO store.line (head, variant, hold) VALUES (1, 1, $1)`, r.ID); saletest.SQLState(err) != "SK002" {
 		t.Errorf("a second order: %v", err)
 	}
 }
@@ -68,7 +69,7 @@ func TestLinesOfAnOrderWithAnEmptyNumberAreOneOrder(t *testing.T) {
 	for _, want := range []string{"", "SK002"} {
 		var head int64
 		s.must(s.db.QueryRow(t.Context(), order).Scan(&head))
-		if _, err := s.db.Exec(t.Context(), `INSERT INTO store.line (head, variant, hold) VALUES ($1, 1, 'r'), ($1, 9999, 'r')`, head); sqlState(err) != want {
+		if _, err := s.db.Exec(t.Context(), `INSERT INTO store.line (head, variant, hold) VALUES ($1, 1, 'r'), ($1, 9999, 'r')`, head); saletest.SQLState(err) != want {
 			t.Errorf("order %d: %v, want SQLSTATE %q", head, err, want)
 		}
 	}

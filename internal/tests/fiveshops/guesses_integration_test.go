@@ -15,6 +15,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -71,7 +72,7 @@ func TestTheSelectDecides(t *testing.T) {
 				t.Errorf("the trigger is on %s, and the lookups are %v", fenced, lookups)
 			}
 			s.exec(`INSERT INTO orders (no) VALUES ('ordinary-1'), ('ordinary-2')`)
-			if _, err := s.db.Exec(t.Context(), `INSERT INTO orders (no, hold) SELECT 'again', hold FROM orders WHERE no = $1`, numberOf(sold[0])); sqlState(err) != "SK002" {
+			if _, err := s.db.Exec(t.Context(), `INSERT INTO orders (no, hold) SELECT 'again', hold FROM orders WHERE no = $1`, numberOf(sold[0])); saletest.SQLState(err) != "SK002" {
 				t.Errorf("a second order for a reservation: %v", err)
 			}
 			s.undo(s.url, true)

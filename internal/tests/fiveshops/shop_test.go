@@ -20,6 +20,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -134,22 +135,17 @@ func (s *shop) must(err error) {
 
 func (s *shop) connect(url string) *pgx.Conn {
 	s.t.Helper()
-	conn, err := pgx.Connect(s.t.Context(), url)
-	s.must(err)
-	s.t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(s.t.Context())) })
-	return conn
+	return saletest.Connect(s.t, url)
 }
 
 func (s *shop) exec(sql string, args ...any) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.t.Context(), sql, args...)
-	s.must(err)
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
-func (s *shop) number(conn *pgx.Conn, sql string, args ...any) (n int64) {
+func (s *shop) number(conn *pgx.Conn, sql string, args ...any) int64 {
 	s.t.Helper()
-	s.must(conn.QueryRow(s.t.Context(), sql, args...).Scan(&n))
-	return n
+	return saletest.Value[int64](s.t, conn, sql, args...)
 }
 
 // provision does the part of the shop's own tool.

@@ -91,7 +91,7 @@ func newSite(t *testing.T, redisAddr string) site {
 	url := stacktest.Database(t, stack)
 	// The tables are tiny, so each statement is planned only once.
 	const planOnce = `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET plan_cache_mode = force_generic_plan', current_database()); END $$`
-	setup := openPool(t, url)
+	setup := saletest.Pool(t, url)
 	defer setup.Close()
 	if _, err := setup.Exec(t.Context(), planOnce); err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func (s site) world(t *testing.T, c config.Config) *world {
 	t.Helper()
 	c.Redis.Addrs, c.Postgres.URL, c.RocketMQ.NameServers = []string{s.redis}, s.daemon, []string{s.nameServer}
 	w := &world{
-		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct, db: openPool(t, s.superuser), shop: openPool(t, s.shop),
+		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct, db: saletest.Pool(t, s.superuser), shop: saletest.Pool(t, s.shop),
 		settings: c, processes: map[string]*process{}, damaged: map[string]bool{},
 	}
 	w.intercept = func(p *process) { w.must(p.daemon.Intercept(p, p)) }
@@ -142,16 +142,6 @@ func settings() config.Config {
 	c.Fencer.MaxRelease.Min = 1_000_000
 	c.Returns.Grace, c.Returns.MaxReturn.Min = time.Nanosecond, 1_000_000
 	return c
-}
-
-func openPool(t *testing.T, url string) *pgxpool.Pool {
-	t.Helper()
-	pool, err := pgxpool.New(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(pool.Close)
-	return pool
 }
 
 func (w *world) redisClient(hooks ...redis.Hook) *redis.Client {

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -244,20 +245,17 @@ func (s *site) write(name, content string) string {
 
 func (s *site) exec(statement string) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.t.Context(), statement)
-	s.must(err)
+	saletest.Exec(s.t, s.db, statement)
 }
 
-func (s *site) count(query string) (n int) {
+func (s *site) count(query string) int {
 	s.t.Helper()
-	s.must(s.db.QueryRow(s.t.Context(), query).Scan(&n))
-	return n
+	return saletest.Value[int](s.t, s.db, query)
 }
 
-func (s *site) text(query string, args ...any) (text string) {
+func (s *site) text(query string, args ...any) string {
 	s.t.Helper()
-	s.must(s.db.QueryRow(s.t.Context(), query, args...).Scan(&text))
-	return text
+	return saletest.Value[string](s.t, s.db, query, args...)
 }
 
 func (s *site) must(err error) {

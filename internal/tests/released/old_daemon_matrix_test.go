@@ -21,6 +21,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/lua"
@@ -198,8 +199,7 @@ func (s *mixedShop) await(what string, reached func() bool) {
 
 func (s *mixedShop) sql(statement string) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.t.Context(), statement)
-	s.must(err)
+	saletest.Exec(s.t, s.db, statement)
 }
 
 func (s *mixedShop) stock() (got stock) {
