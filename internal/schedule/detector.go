@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -35,6 +36,11 @@ func onlyDetectorsFailed(err error) bool {
 	return detectors > 0 && others == 0
 }
 
+// joined is the result of [errors.Join].
+type joined interface{ Unwrap() []error }
+
+var _ joined = errors.Join(ErrStopped).(joined) //nolint:errcheck,errorlint // its type is private, so this is checked at startup
+
 // countFailures counts the parts of a joined error. Skipped scopes are no failure.
 func countFailures(err error) (detectors, others int) {
 	switch err := err.(type) { //nolint:errorlint // every part counts, and errors.As stops at the first match
@@ -42,7 +48,7 @@ func countFailures(err error) (detectors, others int) {
 		return 0, 0
 	case *detectorError:
 		return 1, 0
-	case interface{ Unwrap() []error }:
+	case joined:
 		for _, part := range err.Unwrap() {
 			moreDetectors, moreOthers := countFailures(part)
 			detectors += moreDetectors
