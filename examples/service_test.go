@@ -21,6 +21,7 @@ func (s *sale) startService(addr string, settings ...string) *stacktest.Server {
 	s.t.Helper()
 	cmd := exec.Command(stacktest.Program(s.t), "gateway")
 	cmd.Env = slices.Concat(s.env, stacktest.GatewaySettings(addr, secret), settings, []string{"RECONCILER_GATEWAY_POSTGRES_URL=" + s.lookupLogin()})
+	cmd.Env = append(cmd.Env, stacktest.UnreportedGateway(s.t, s.stack.Redis().Addr())...)
 	cmd.SysProcAttr = ownSession()
 	return stacktest.StartGateway(s.t, cmd)
 }

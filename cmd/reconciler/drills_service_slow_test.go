@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"slices"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/demo/answercheck"
 	"github.com/seckill/reconciler/internal/demo/buyer"
@@ -28,6 +30,9 @@ func (s *drillShop) addService() {
 		"RECONCILER_GATEWAY_POSTGRES_URL=" + stacktest.LoginURL(s.t, s.stack, s.db.Config().ConnString(), "pg_read_all_data"),
 		"RECONCILER_GATEWAY_RESERVATION_TTL=1h", "RECONCILER_SCANNER_SEND_GRACE=3s",
 	})
+	if standalone, ok := s.redis.(*redis.Client); ok {
+		cmd.Env = append(cmd.Env, stacktest.UnreportedGateway(s.t, standalone.Options().Addr)...)
+	}
 	stacktest.StartGateway(s.t, cmd)
 	s.turn.Lock()
 	defer s.turn.Unlock()

@@ -34,8 +34,9 @@ func newStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show whether customers can buy, whether money is at risk, and what to do",
 		Long: `The first three lines show what cannot be sold, the worst risk and the next step. They are
-followed by other problems that need attention, the daemon's state, and the undecided
-reservations with what they wait for. All data is read live, and nothing is changed.
+followed by other problems that need attention, the daemon's state, the gateway service's
+instances, and the undecided reservations with what they wait for. All data is read live,
+and nothing is changed.
 
 If Redis or PostgreSQL is down, it shows the data from the other and exits with 3.`,
 		Example: "  reconciler status\n  reconciler status --watch --lang zh-Hans",
@@ -105,6 +106,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		sheet := out.a.sheet()
 		addProblems(sheet, s.StatusSummary, all)
 		out.a.addDaemon(sheet, s)
+		out.a.addGateways(sheet, s.Gateways, all)
 		addBacklog(sheet, s, all)
 		addWaiting(sheet, s)
 		addReturns(sheet, s, all)

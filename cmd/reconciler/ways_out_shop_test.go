@@ -44,7 +44,12 @@ var briskSettings = []string{
 
 func newTroubledShop(t *testing.T, buckets int) *troubledShop {
 	t.Helper()
-	stack := stacktest.Shared(t)
+
+	return newTroubledShopOn(t, stacktest.Shared(t), buckets)
+}
+
+func newTroubledShopOn(t *testing.T, stack *devstack.Stack, buckets int) *troubledShop {
+	t.Helper()
 	s := newEmptyShop(t, stack, stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}})
 	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
 	s.sell("zoe")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -19,6 +21,7 @@ type wayOut struct {
 	raisedBy    raiser
 	about       string // only findings whose subject has this text count
 	buckets     int    // 0 means 1
+	ownRedis    bool   // the trouble concerns every sale on its Redis
 	stage       func(*troubledShop)
 	steps       []step // in the order of the advice; later steps are not needed
 }
@@ -33,7 +36,7 @@ const (
 )
 
 // waysOut must have an entry for every kind of the catalogue, and for every cause that has advice of its own.
-var waysOut = slices.Concat(waysOutOfStock, waysOutOfOrders, waysOutOfRecords, waysOutOfMessages, waysOutOfHalts)
+var waysOut = slices.Concat(waysOutOfStock, waysOutOfOrders, waysOutOfRecords, waysOutOfMessages, waysOutOfHalts, waysOutOfGateways)
 
 func (w wayOut) String() string {
 	return strings.Join(slices.DeleteFunc([]string{w.kind, w.cause, w.name}, func(part string) bool { return part == "" }), " ")
@@ -112,7 +115,12 @@ func TestEveryKindHasAWayOut(t *testing.T) {
 // play stages the trouble, follows its advice, and checks that all is well and stays so.
 func (w wayOut) play(t *testing.T) {
 	t.Helper()
-	s := newTroubledShop(t, cmp.Or(w.buckets, 1))
+	stack := stacktest.Shared(t)
+	if w.ownRedis {
+		stack = stacktest.PartlyOwn(t, devstack.Options{Redis: true})
+	}
+
+	s := newTroubledShopOn(t, stack, cmp.Or(w.buckets, 1))
 	w.stage(s)
 	if w.raisedBy == noTask {
 		found := s.findings(w, s.compareBy("--deep"))

@@ -25,6 +25,7 @@ type Status struct {
 	Incomplete    []string              `json:"incomplete"`
 	Reselling     []ReturnWait          `json:"returns,omitempty"`
 	Adjustments   []Adjustments         `json:"supplies,omitempty"`
+	Gateways      *Gateways             `json:"gateways,omitempty"`
 	// NeverFenced are the scopes whose releases wait for their first fencing.
 	NeverFenced []string   `json:"awaits_first_fencing,omitempty"`
 	Leftovers   []Leftover `json:"leftovers,omitempty"`
@@ -84,7 +85,7 @@ type Waits struct {
 func OfStatus(s inspect.Status) Status {
 	v := Status{
 		Schema: 1, Mode: OfMode(s.Mode), Waiting: NonNil(s.Waiting), Checked: s.Checked, Truncated: s.Truncated, StatusSummary: s.StatusSummary, NotReady: s.NotReady,
-		Incomplete: NonNil(s.Incomplete), Scopes: []Backlog{}, Halts: []Task{}, Jobs: []Job{},
+		Incomplete: NonNil(s.Incomplete), Scopes: []Backlog{}, Halts: []Task{}, Jobs: []Job{}, Gateways: ofGateways(s.Gateways),
 		Lease: Lease{s.Lease.Held, s.Lease.Holder, OrNull(s.Lease.AcquiredAt), OrNull(s.Lease.HeartbeatAt)},
 	}
 	if s.PostgresErr == nil {

@@ -24,6 +24,7 @@ type overviewData struct {
 	Sales         salesList
 	Campaigns     []activityRow
 	MoreCampaigns int
+	Gateways      gatewayList
 	Problems      []unread
 	Known         *knownData // nil if PostgreSQL cannot be read
 }
@@ -85,6 +86,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	asked.Go(func() { from.Mode = c.modeFor(r, admin.CallerOf(r.Context())) })
 	asked.Wait()
 	asked.Go(func() { from.Snapshots = c.Daemon.Monitor.Snapshots(r.Context(), from.Scopes, c.Patience) })
+	asked.Go(func() { data.Gateways = c.gateways(r, from.Scopes) })
 	if data.Outage == nil {
 		from.Postgres = c.Daemon.Postgres
 		data.Known, data.Outage = c.known(r.Context())

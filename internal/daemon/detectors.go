@@ -25,8 +25,11 @@ type detector struct {
 // detectors lists every closer of package taskkind, except those that are a job's own work: reconciliation, refence,
 // discovery and reselling.
 func (d *Daemon) detectors() []detector {
+	watchGateways := func(ctx context.Context) error { return d.Monitor.WatchGateways(ctx, d.scopes) }
+
 	return []detector{
 		{name: taskkind.StockRowWatch, jobs: []string{JobImpact}, limit: 15 * time.Second},
+		{name: taskkind.GatewayWatch, jobs: []string{JobImpact}, limit: 15 * time.Second, review: watchGateways},
 		{name: taskkind.RejectionWatch, jobs: []string{JobImpact}, limit: 30 * time.Second, review: d.consumerWatch.ReviewAllRejected},
 		{name: taskkind.SoldOutWatch, jobs: []string{JobProbe}, limit: 20 * time.Second},
 		{name: taskkind.SanityChecks, jobs: []string{JobProbe}, limit: 30 * time.Second, review: d.sanityChecks.Review},

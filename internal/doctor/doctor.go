@@ -32,6 +32,7 @@ const (
 	AreaRocketMQ = "rocketmq"
 	AreaClocks   = "clocks"
 	AreaDaemon   = "daemon"
+	AreaGateways = "gateways"
 )
 
 // Row is one check of one subject.
@@ -61,7 +62,7 @@ type Report struct {
 // Complete sorts the rows by area and subject, and counts them.
 func (r *Report) Complete() {
 	r.Schema = 1
-	areas := []string{AreaRedis, AreaKeys, AreaPostgres, AreaRocketMQ, AreaClocks, AreaDaemon}
+	areas := []string{AreaRedis, AreaKeys, AreaPostgres, AreaRocketMQ, AreaClocks, AreaDaemon, AreaGateways}
 	slices.SortStableFunc(r.Rows, func(a, b Row) int {
 		return cmp.Or(cmp.Compare(slices.Index(areas, a.Area), slices.Index(areas, b.Area)), cmp.Compare(a.Subject, b.Subject))
 	})

@@ -28,7 +28,9 @@ func Examine(ctx context.Context, c config.Config) Report {
 	routes := c.RocketMQ.Routed()
 	messages, messagesErrs := make([]servicehealth.RocketMQ, len(routes)), make([]error, len(routes))
 	popSeen := make([]string, len(routes))
+	var gateways gatewayFacts
 	var asking sync.WaitGroup
+	asking.Go(func() { gateways.readRedis(ctx, c.Redis) })
 	asking.Go(func() { nodes, nodesErr = stores.ExamineRedis(ctx, c.Redis) })
 	asking.Go(func() { scripts = Scripts(stores.ExamineScripts(ctx, c.Redis)) })
 	asking.Go(func() {
@@ -38,6 +40,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 
 			controlling.Go(func() { buyerWait = longestBuyerWait(ctx, c.Redis, store) })
 			controlling.Go(func() { sanityCheckRows = examineSanityChecks(ctx, c, store) })
+			controlling.Go(func() { gateways.readPostgres(ctx, store) })
 			for i, route := range routes {
 				popSeen[i], _, _ = store.Brokers.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
 			}
@@ -66,6 +69,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report.Rows = append(report.Rows, Clocks(nodes, postgres, allBrokers(messages), c.RocketMQ.SweepMargin)...)
 	report.Rows = append(report.Rows, examineCertificates(ctx, c, nodes, postgres, messages)...)
 	report.Rows = append(report.Rows, notifications(c)...)
+	report.Rows = append(report.Rows, gateways.rows(c)...)
 	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErrs[0]} {
 		if err != nil {
 			report.Rows = append(report.Rows, Row{

@@ -49,12 +49,21 @@ func onSale(t *testing.T, units int64) *sale {
 	return s
 }
 
+const reportsRule = "~seckill:reconciler:gateways"
+
+// gatewayUser lacks the optional [reportsRule], because the daemons of other tests would see its reports.
 func gatewayUser(t *testing.T, target stacktest.RedisTarget) string {
 	t.Helper()
 	text, err := os.ReadFile("../../deploy/redis/users.acl")
 	must(t, err)
 	_, line, _ := strings.Cut(string(text), "user seckill-gateway ")
 	line, _, _ = strings.Cut(line, "\n")
+
+	if !strings.Contains(line, reportsRule) {
+		t.Fatalf("users.acl lacks %s", reportsRule)
+	}
+	line = strings.Replace(line, reportsRule, "", 1)
+
 	name := "gateway-" + rand.Text()
 	create := []any{"acl", "setuser", name, ">password"}
 	for rule := range strings.FieldsSeq(line) {

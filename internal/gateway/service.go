@@ -87,6 +87,8 @@ func Start(ctx context.Context, c config.Config, version string, logger *slog.Lo
 		return nil, errors.Join(err, s.backend.close(ctx))
 	}
 
+	s.backend.inBackground(newReporter(s, c, version).run)
+
 	go s.serve(s.api)
 	if s.monitor != nil {
 		go s.serve(s.monitor)

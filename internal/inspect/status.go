@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/reselling"
 	salesfinder "github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/servicehealth"
@@ -28,6 +29,8 @@ type Status struct {
 	StatusSummary StatusSummary
 	// PostgresErr and RedisErr are set if the service is down. What only it knows is empty then.
 	PostgresErr, RedisErr error
+
+	Gateways gatewayreport.Fleet
 
 	Lease       pgstore.LeaseHolder
 	Mode        mode.State
@@ -86,6 +89,9 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	}
 	f.redisErr = s.RedisErr
 	f.readRedis(ctx)
+	if f.redisErr == nil { // a Redis that hangs is not waited for again
+		s.Gateways = ReadGateways(ctx, i.Stores.Redis, i.Config, f.Scopes)
+	}
 	if s.RedisErr == nil && s.PostgresErr == nil {
 		f.readBoth(ctx, len(s.Scopes))
 		i.countWaiting(ctx, s.Scopes, most, &s)

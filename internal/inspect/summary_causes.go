@@ -450,7 +450,7 @@ func (f *facts) warnings(s sales) (all []Problem) {
 		p.Title, p.version, p.notifies = in(p.Title, v), v, silent
 		add(p)
 	}
-	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions(), f.doubtfulUnits()) {
+	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions(), f.doubtfulUnits(), f.uncheckedGateways()) {
 		add(p)
 	}
 	if f.unsearched {
@@ -502,6 +502,8 @@ func (h StatusSummary) Troubles() (all []Trouble) {
 		case p.kind == kindRollUnfinished:
 			t.Key += " " + p.version.ActivityID
 			t.Title = h.rollTitle(p)
+		case p.kind == taskkind.TaskGatewayUnhealthy: // an old warning must not hide an outage
+			t.Key += " " + p.cause
 		case p.stops:
 			t.Key = "stopped " + p.version.String()
 		}

@@ -18,6 +18,7 @@ const (
 	Reselling      Closer = "reselling"
 	BuyerWaits     Closer = "buyer_waits" // monitor: no reservation waits for the cause any more
 	SoldOutWatch   Closer = "sold_out_watch"
+	GatewayWatch   Closer = "gateway_watch" // monitor: the reports of the gateway service
 	StockRowWatch  Closer = "stock_row_watch"
 )
 

@@ -3,6 +3,9 @@ package taskkind
 // TaskAllRejected is the kind of task for an activity whose consumer rejects every buyer, or every buyer of a SKU.
 const TaskAllRejected = "all_rejected"
 
+// TaskGatewayUnhealthy is the kind of task for a lasting problem in the reports of the gateway service.
+const TaskGatewayUnhealthy = "gateway_unhealthy"
+
 // table has a row for every kind that the program raises, with at least its severity, risk and closer.
 // A row KIND/CAUSE replaces the traits that it sets, and inherits the others.
 var table = []struct {
@@ -54,6 +57,15 @@ var table = []struct {
 		Dismissal: PermanentIfRejected, DelaysNobody: true,
 		Compares: "harms: the rejected buyers of an activity, and of each SKU, with its last order",
 	}},
+
+	// The gateway service. Its reports are advisory, so they explain no other problem.
+	{TaskGatewayUnhealthy, Traits{
+		Severity: Error, Risk: NoRisk, Closer: GatewayWatch,
+		DelaysNobody: true, AllowsRecount: true, NothingToRepair: true,
+		Compares: "harms: the reports of the gateway service's instances with each other, and with the daemon's settings",
+	}},
+	{TaskGatewayUnhealthy + "/calls_fail", Traits{Precedence: BeforeHalts}},
+	{TaskGatewayUnhealthy + "/not_reporting", Traits{Precedence: BeforeHalts, Dismissal: Temporary}},
 
 	// Reselling.
 	{"return_storm", Traits{

@@ -31,3 +31,22 @@ func StartGateway(tb testing.TB, cmd *exec.Cmd) *Server {
 func PatientGateway() []string {
 	return []string{"RECONCILER_GATEWAY_QUEUE_WAIT=" + Patience.String(), "RECONCILER_GATEWAY_REDIS_TIMEOUT=" + Patience.String()}
 }
+
+// UnreportedGateway are the variables for a service that uses the default key prefix. On the shared Redis, they give it
+// a login that may not write reports, which the daemons of all other tests would see.
+func UnreportedGateway(tb testing.TB, redisAddr string) []string {
+	tb.Helper()
+
+	if redisAddr != Shared(tb).Redis().Addr() {
+		return nil
+	}
+
+	const user = "unreported-gateway"
+
+	admin := RedisTarget{Addrs: []string{redisAddr}}.Client(tb)
+	if err := admin.ACLSetUser(tb.Context(), user, "on", ">"+user, "~*{a:*", "~*activity:*", "&*", "+@all").Err(); err != nil {
+		tb.Fatal(err)
+	}
+
+	return []string{"RECONCILER_REDIS_USERNAME=" + user, "RECONCILER_REDIS_PASSWORD=" + user}
+}

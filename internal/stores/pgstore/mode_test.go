@@ -169,7 +169,7 @@ var free = []string{
 
 	// What the daemon has seen, for the status summary.
 	"NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
-	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteStockImpact", "Pauses", "TakenOffSale",
+	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses", "TakenOffSale",
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "Brokers.Forget", "Brokers.Forgotten", "RecordQueues",

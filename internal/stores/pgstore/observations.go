@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -25,7 +26,8 @@ type Observations struct {
 	Reselling []BlockedReselling
 	Disks     map[string]float64 // the used share of each broker's disk that is filling up
 	Evictions Evictions
-	OnSale    map[string]int64 // the last value of current_version, for each activity with imported sales that ever had the key
+	Gateways  *gatewayreport.Watch // nil unless a gateway service has reported
+	OnSale    map[string]int64     // the last value of current_version, for each activity with imported sales that ever had the key
 }
 
 // StockImpact are the sales in which Redis has long offered other units than the shop has free.
@@ -69,6 +71,7 @@ const (
 	subjectStock     = "stock"
 	subjectDisks     = "disks"
 	subjectEvictions = "evictions"
+	subjectGateways  = "gateways"
 	subjectOnSale    = "versions on sale"
 )
 
@@ -100,6 +103,11 @@ func (s *Store) NoteEvictions(ctx context.Context, evictions Evictions) error {
 // NoteVersionsOnSale replaces [Observations].OnSale.
 func (s *Store) NoteVersionsOnSale(ctx context.Context, byActivity map[string]int64) error {
 	return s.observe(ctx, subjectOnSale, byActivity)
+}
+
+// NoteGateways replaces what is known of the gateway service.
+func (s *Store) NoteGateways(ctx context.Context, watch gatewayreport.Watch) error {
+	return s.observe(ctx, subjectGateways, watch)
 }
 
 func (s *Store) observe(ctx context.Context, subject string, value any) error {
@@ -141,7 +149,7 @@ func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Ob
 		var subject, value string
 		into := map[string]any{
 			subjectWaits: &o.Waits, subjectStock: &o.Stock, subjectReselling: &o.Reselling, subjectDisks: &o.Disks, subjectEvictions: &o.Evictions,
-			subjectOnSale: &o.OnSale,
+			subjectOnSale: &o.OnSale, subjectGateways: &o.Gateways,
 		}
 		_, err = pgx.ForEachRow(rows, []any{&subject, &value}, func() error {
 			if into[subject] == nil { // of a newer release

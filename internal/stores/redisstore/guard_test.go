@@ -71,6 +71,7 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 // depends on. A new method that changes data belongs in changes, and must run its batch through Store.change.
 var (
 	reads = []string{
+		"AcceptsGatewayReports", "GatewayReports",
 		"AnyMemberKey", "Backlogs", "Disturbed", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "FindTransferMarkers", "Held", "Immortal", "IndexPages", "KeySizes", "UserKeys",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "RequestsIn", "ResultPages",
 		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Records", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes", "ShardSizesOfAll",

@@ -794,3 +794,26 @@ redis_refused:
   steps:
     - en: Run `reconciler reconcile --deep` and repair the corrupt key that it reports. The units are then returned.
       zh: 请运行 `reconciler reconcile --deep`，并修复它指出的损坏的键，库存随后即可退回。
+
+# The gateway service
+not_reporting:
+  en: gateways were reporting, and none is now
+  zh: 网关此前一直在上报，现在全部失联
+calls_fail:
+  en: most calls are refused or get SYSTEM_BUSY
+  zh: 大多数调用被拒绝或返回 SYSTEM_BUSY
+keys_differ:
+  en: the instances' keys differ
+  zh: 各实例的密钥不一致
+message_settings_differ:
+  en: the message settings differ from the daemon's
+  zh: 消息配置与守护进程不一致
+certificate_expires:
+  en: the certificate expires within a week, or has expired
+  zh: 证书将在一周内到期，或已过期
+postgres_login_fails:
+  en: the PostgreSQL login does not work
+  zh: PostgreSQL 账号无法使用
+broker_fails:
+  en: order messages cannot be sent
+  zh: 无法发送下单消息

@@ -622,6 +622,66 @@ for_skus:
   en: For {n} SKUs
   one: For 1 SKU
   zh: 涉及 {n} 个 SKU
+gateway_fails:
+  en: fails
+  zh: 故障
+gateway_reporting:
+  en: reporting
+  zh: 上报中
+gateway_silent:
+  en: silent
+  zh: 已失联
+gateway_stopped:
+  en: stopped
+  zh: 已停止
+gateway_unchecked:
+  en: unchecked
+  zh: 未检查
+gateway_unused:
+  en: unused
+  zh: 未使用
+gateway_works:
+  en: works
+  zh: 正常
+gateways:
+  en: Gateways
+  zh: 网关
+gateways_all:
+  en: show all instances
+  zh: 显示全部实例
+gateways_calls:
+  en: Calls
+  zh: 调用数
+gateways_certificate:
+  en: certificate expires
+  zh: 证书到期时间
+gateways_failed:
+  en: Failed
+  zh: 失败数
+gateways_instance:
+  en: Instance
+  zh: 实例
+gateways_lookups:
+  en: Lookups
+  zh: 结果查询
+gateways_note:
+  en: Calls of the last {n} minutes, including repeats. Failed calls were refused or got SYSTEM_BUSY.
+  zh: 统计最近 {n} 分钟的调用，含重试。失败指被拒绝或返回 SYSTEM_BUSY。
+gateways_pages:
+  en: Product pages
+  zh: 商品页查询
+gateways_purchases:
+  en: Purchases
+  zh: 抢购
+gateways_refused:
+  en: Refused calls and connections
+  zh: 被拒绝的调用和连接
+gateways_started:
+  en: started
+  zh: 启动于
+gateways_troubled:
+  en: has a problem
+  zh: 有问题
 group_done:
   en: '{n} tasks decided.'
   one: 1 task decided.

@@ -5,6 +5,20 @@ Redis has lost it before its account was stored: 账单保存之前，Redis 已�
 its account was never stored, so only the refusals and releases that still have a claim are listed, without their users: 该版本从未保存账单，只能列出仍有裁决记录的拒单和释放，且没有用户 ID
 its list of buyers who got no order was deleted, as by purge.buyers_after; the account still counts them: 未成单用户名单已被删除（例如因 purge.buyers_after），账单中的人数不受影响
 
+# The gateway service
+gateways were reporting, and none is now: 网关此前一直在上报，现在全部失联
+"most calls are refused or get SYSTEM_BUSY: {detail}": 大多数调用被拒绝或返回 SYSTEM_BUSY：{detail}
+"the instances' keys differ: {detail}": 各实例的密钥不一致：{detail}
+"the message settings differ from the daemon's: {detail}": 消息配置与守护进程不一致：{detail}
+"the certificate expires within a week, or has expired: {detail}": 证书将在一周内到期，或已过期：{detail}
+"the PostgreSQL login does not work: {detail}": PostgreSQL 账号无法使用：{detail}
+"order messages cannot be sent: {detail}": 无法发送下单消息：{detail}
+fix this unless a rolling update is under way: 如果不是正在滚动更新，请修正
+'in the last {n} minutes: purchases ({purchases}), lookups ({lookups}), product pages ({pages}), refused ({refused})': 最近 {n} 分钟：抢购（{purchases}），结果查询（{lookups}），商品页查询（{pages}），被拒绝（{refused}）
+it was shut down at {time}: 已于 {time} 停止
+it has not reported since {time}: 自 {time} 起未再上报
+'version {version}, running since {time}, failed calls: {failed} of {all}': 版本 {version}，启动于 {time}，{all} 次调用中有 {failed} 次失败
+
 # Disks, certificates and the daemon's jobs
 see the row of each server, and check redis.addrs and redis.mode: 请查看各服务器的检查结果，并核对 redis.addrs 和 redis.mode
 see the row of each broker: 请查看各 Broker 的检查结果

@@ -1644,3 +1644,99 @@ cancelled_order_holds_stock/sold_out:
   wait:
     en: Waiting is safe. The task closes when the sale ends, and these units then stay unsold.
     zh: 可以等。秒杀结束时任务自动关闭，这部分库存不再售出。
+
+gateway_unhealthy:
+  title:
+    en: The gateway service has a problem
+    zh: 网关服务异常
+  means:
+    en: The reports of the gateway service show a lasting problem during a sale, or shortly before one. Nothing is halted, and the task closes automatically once the problem is gone.
+    zh: 秒杀期间或即将开始时，网关服务的上报显示有持续存在的问题。不会触发熔断，问题消失后任务自动关闭。
+  steps:
+    - en: Read the instance's log, and fix the cause that it names.
+      zh: 查看该实例的日志，排除其中指出的原因。
+  wait:
+    en: Nothing is oversold, but buyers may be unable to buy until it is fixed.
+    zh: 不会超卖，但修复之前用户可能无法购买。
+
+gateway_unhealthy/not_reporting:
+  title:
+    en: No gateway is reporting
+    zh: 所有网关都已失联
+  means:
+    en: Instances of the gateway service were reporting, and none has for over a minute, although Redis works for the daemon. If they are down or cannot reach Redis, nobody can buy through them.
+    zh: 网关服务的实例此前一直在上报，现已超过一分钟没有任何上报，而守护进程访问 Redis 正常。如果它们已宕机或连不上 Redis，用户就无法通过它们购买。
+  steps:
+    - en: Start the gateway service. If it is running, its log says why it cannot write to Redis.
+      zh: 启动网关服务。如果它正在运行，其日志会说明为何无法写入 Redis。
+    - en: 'If you have retired the service, dismiss the task until a gateway reports again: `reconciler task reject {task} --reason "why"`.'
+      zh: 如果已停用网关服务，可忽略此任务，直到再有网关上报：`reconciler task reject {task} --reason "理由"`。
+
+gateway_unhealthy/calls_fail:
+  title:
+    en: Most calls to the gateways fail
+    zh: 网关的大多数调用失败
+  means:
+    en: For over a minute, most calls were refused or got SYSTEM_BUSY, so those buyers cannot buy or learn their outcome.
+    zh: 一分多钟以来，大多数调用被拒绝或返回 SYSTEM_BUSY，这些用户无法购买，也查不到结果。
+  steps:
+    - en: 'See which codes the gateways answer with: `reconciler status`. Their logs name the cause of SYSTEM_BUSY.'
+      zh: 查看网关返回的结果码：`reconciler status`。SYSTEM_BUSY 的原因见网关日志。
+    - en: For UNAUTHORIZED, compare your backend's token with `gateway.token_sha256`. For TLS_HANDSHAKE, check the certificate and the backend's URL. For CONNECTION_LIMIT, add instances. For other codes, read the error that your backend receives.
+      zh: 若为 UNAUTHORIZED，请核对后端的令牌与 `gateway.token_sha256`。若为 TLS_HANDSHAKE，请检查证书和后端使用的地址。若为 CONNECTION_LIMIT，请增加实例。其他结果码请查看后端收到的报错。
+
+gateway_unhealthy/keys_differ:
+  title:
+    en: The gateways have different keys
+    zh: 各网关的密钥不一致
+  means:
+    en: For over ten minutes, instances have derived different reservation ids for the same purchase. If Redis loses a reservation, an instance with another key does not find its order.
+    zh: 十多分钟以来，各实例为同一次购买生成的预占 ID 不同。一旦 Redis 丢失预占，密钥不同的实例就找不到对应的订单。
+  steps:
+    - en: Give every instance the `gateway.key` and `gateway.new_keys` that the sale started with, and restart those that differ. A trailing space or line break can make a key differ.
+      zh: 让所有实例都使用秒杀开始时的 `gateway.key` 和 `gateway.new_keys`，并重启不一致的实例。末尾多出的空格或换行也可能导致密钥不同。
+  wait:
+    en: Buyers can buy, but after a Redis failover some winners may not hear of their order.
+    zh: 用户仍可购买，但 Redis 切换后，部分抢到的用户可能查不到订单。
+
+gateway_unhealthy/message_settings_differ:
+  title:
+    en: A gateway sends other messages than the daemon would
+    zh: 有网关发送的消息与守护进程不一致
+  means:
+    en: For over ten minutes, an instance has had another topic, tag, route or message format than the daemon. The consumer may miss or reject the messages of one of them.
+    zh: 十多分钟以来，有实例的 Topic、Tag、路由或消息格式与守护进程不同。其中一方的消息可能无法被消费者收到或处理。
+  steps:
+    - en: 'Give the gateways and the daemon the same `rocketmq` settings, and restart the side that was wrong. See which settings differ: `reconciler status`.'
+      zh: 让网关和守护进程使用相同的 `rocketmq` 配置，并重启配置有误的一方。查看哪些配置不同：`reconciler status`。
+  wait:
+    en: Nothing is oversold, but buyers may get their orders late, or not at all.
+    zh: 不会超卖，但用户可能延迟成单，甚至无法成单。
+
+gateway_unhealthy/certificate_expires:
+  title:
+    en: A gateway's certificate expires within a week, or has expired
+    zh: 有网关的证书将在一周内到期，或已过期
+  means:
+    en: Once the certificate has expired, your backend cannot connect to that instance.
+    zh: 证书过期后，后端将无法连接该实例。
+  steps:
+    - en: Renew the files in `gateway.tls_cert_file` and `gateway.tls_key_file`. The gateway needs no restart.
+      zh: 更新 `gateway.tls_cert_file` 和 `gateway.tls_key_file` 指向的文件，无需重启网关。
+  wait:
+    en: Only until the certificate expires.
+    zh: 只能等到证书到期之前。
+
+gateway_unhealthy/postgres_login_fails:
+  title:
+    en: A gateway cannot use its PostgreSQL login
+    zh: 有网关无法使用其 PostgreSQL 账号
+  means:
+    en: That instance still sells. But its winners hear QUEUED until their order is marked in Redis, and a lookup that needs PostgreSQL gets SYSTEM_BUSY.
+    zh: 该实例仍可售卖。但在订单写回 Redis 之前，抢到的用户只会得到 QUEUED；需要读取 PostgreSQL 的查询会返回 SYSTEM_BUSY。
+  steps:
+    - en: 'Correct `gateway.postgres_url` and restart the instance, or grant the login its privileges. See the error: `reconciler status`.'
+      zh: 修正 `gateway.postgres_url` 并重启实例，或为该账号授予所需权限。查看报错：`reconciler status`。
+  wait:
+    en: Nothing is oversold, but buyers wait longer for their answers.
+    zh: 不会超卖，但用户要等更久才能得到结果。

@@ -4,6 +4,19 @@
 order: 订单
 claim: 裁决
 
+# gateways
+GATEWAY: 网关
+STARTED: 启动时间
+CALLS: 调用数
+FAILED: 失败数
+fails: 故障
+reporting: 上报中
+silent: 已失联
+stopped: 已停止
+unchecked: 未检查
+unused: 未使用
+works: 正常
+
 # scope, and groups of tasks
 VERSION: 版本
 NEW VERSION: 新版本

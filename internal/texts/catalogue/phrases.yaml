@@ -506,6 +506,12 @@ problem.job_paused:
 problem.job_paused_step:
   en: Ask {by} whether the job can resume. Then run `reconciler job resume {job}`.
   zh: 先与 {by} 确认可以恢复，再执行 `reconciler job resume {job}`。
+problem.gateways_unchecked:
+  en: A fault of Redis has kept the daemon from checking the gateways
+  zh: Redis 故障导致守护进程无法检查网关
+problem.gateways_unchecked_step:
+  en: 'A fault of Redis has kept the daemon from checking the gateways. If this lasts, run `reconciler doctor`.'
+  zh: Redis 故障导致守护进程无法检查网关。若持续存在，请运行 `reconciler doctor`。
 problem.unsearched:
   en: The search for unregistered sales failed, so a sale may be unmonitored
   zh: 查找未登记的秒杀失败，可能有秒杀无人看护
@@ -1163,6 +1169,9 @@ status.halts:
   en: 'HALTED: {n} tasks are blocking releases'
   one: 'HALTED: 1 task is blocking releases'
   zh: 已熔断：{n} 个任务阻止了释放
+status.gateway_answers:
+  en: 'Calls in the last {minutes} minutes: purchases ({purchases}), lookups ({lookups}), product pages ({pages}), refused ({refused}).'
+  zh: 最近 {minutes} 分钟的调用：抢购（{purchases}），结果查询（{lookups}），商品页查询（{pages}），被拒绝（{refused}）。
 status.held_back:
   en: >-
     Buyer traffic is high, so the daemon is throttling its Redis usage, and a backlog drains more slowly ({jobs}). If it

@@ -1,0 +1,118 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// shownGateways is how many instances the table lists without --all.
+const shownGateways = 10
+
+// gatewayFacts are read from Redis and PostgreSQL side by side, so that the instances are listed while PostgreSQL is down.
+type gatewayFacts struct {
+	reading gatewayreport.Reading
+	err     error
+
+	scopes []pgstore.RegisteredScope
+	tasks  []pgstore.Task
+}
+
+func (g *gatewayFacts) readRedis(ctx context.Context, c config.Redis) {
+	redis, err := stores.OpenRedis(ctx, c)
+	if err != nil {
+		return // Redis's rows name the failure
+	}
+	defer redis.Close()
+
+	g.reading, g.err = redis.GatewayReports(ctx)
+}
+
+// readPostgres leaves it to PostgreSQL's rows to name a failure.
+func (g *gatewayFacts) readPostgres(ctx context.Context, store *pgstore.Store) {
+	g.scopes, _ = store.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	g.tasks, _ = store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{taskkind.TaskGatewayUnhealthy}})
+}
+
+// rows are never broken or unread, because reports must not change the exit status.
+func (g *gatewayFacts) rows(c config.Config) []Row {
+	r := &rows{area: AreaGateways}
+	if g.err != nil {
+		r.note("reports", "not checked: "+g.err.Error())
+
+		return r.list
+	}
+
+	fleet := inspect.AssessGateways(g.reading, c, inspect.NeedGateways(g.scopes, g.reading.Now))
+	if cause := gatewayreport.CauseNotReporting; fleet.Reporting() == 0 && g.hasTask(cause) {
+		r.add("reports", Warning, texts.Cause(cause).EN, gatewayRemedy(cause))
+	}
+
+	if a := fleet.Answers; len(fleet.Instances) > 0 {
+		r.note("answers", fmt.Sprintf("in the last %.0f minutes: purchases (%s), lookups (%s), product pages (%d), refused (%s)",
+			gatewayreport.Window.Minutes(), a.Purchases, a.Lookups, a.Pages, a.Refused))
+	}
+
+	for i, instance := range fleet.Instances {
+		r.subject = instance.Name
+		if i < shownGateways {
+			r.note("instance", describeGateway(instance))
+		} else {
+			r.ok("instance", describeGateway(instance))
+		}
+
+		for _, p := range instance.Problems {
+			r.gatewayProblem(p, g.mayBeUpdate(p.Cause, fleet))
+		}
+	}
+
+	return r.list
+}
+
+func (g *gatewayFacts) hasTask(cause string) bool {
+	return slices.ContainsFunc(g.tasks, func(t pgstore.Task) bool { return t.Cause == cause })
+}
+
+// mayBeUpdate reports whether a rolling update can explain a problem.
+func (g *gatewayFacts) mayBeUpdate(cause string, fleet gatewayreport.Fleet) bool {
+	aboutSettings := cause == gatewayreport.CauseKeys || cause == gatewayreport.CauseMessages
+	justStarted := func(i gatewayreport.Instance) bool { return i.At.Sub(i.StartedAt) < gatewayreport.RollingUpdate }
+
+	return aboutSettings && !g.hasTask(cause) && slices.ContainsFunc(fleet.Instances, justStarted)
+}
+
+func (r *rows) gatewayProblem(p gatewayreport.Problem, mayBeUpdate bool) {
+	check := strings.ReplaceAll(p.Cause, "_", "-")
+	why := texts.Cause(p.Cause).EN + ": " + p.Detail
+
+	if mayBeUpdate {
+		r.note(check, why+"; fix this unless a rolling update is under way")
+	} else {
+		r.add(check, Warning, why, gatewayRemedy(p.Cause))
+	}
+}
+
+func gatewayRemedy(cause string) string {
+	return texts.Kind(taskkind.TaskGatewayUnhealthy, texts.About{Cause: cause}).Steps[0].EN
+}
+
+func describeGateway(g gatewayreport.Instance) string {
+	switch g.State {
+	case gatewayreport.Stopped:
+		return "it was shut down at " + g.At.Format(time.RFC3339)
+	case gatewayreport.Silent:
+		return "it has not reported since " + g.At.Format(time.RFC3339)
+	default:
+		return fmt.Sprintf("version %s, running since %s, failed calls: %d of %d", g.Version, g.StartedAt.Format(time.RFC3339), g.Answers.Failed(), g.Answers.Total())
+	}
+}

@@ -1,0 +1,55 @@
+package doctor
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+func TestGatewaysWarnAtWorst(t *testing.T) {
+	now := time.Now()
+	english := regexp.MustCompile(`[a-z]+ [a-z]+`)
+	wrongTopic := gatewayreport.Messages{"rocketmq.topic": "other"}
+	reading := func(r gatewayreport.Report) gatewayreport.Reading {
+		return gatewayreport.Reading{Now: now, Reports: []gatewayreport.Stored{{Report: r, At: now}}}
+	}
+	updating := reading(gatewayreport.Report{StartedAt: now, Messages: wrongTopic})
+
+	for name, c := range map[string]struct {
+		facts gatewayFacts
+		want  string
+	}{
+		"no service":           {gatewayFacts{}, ""},
+		"unreadable":           {gatewayFacts{err: errors.New("NOPERM")}, ""},
+		"stopped":              {gatewayFacts{reading: reading(gatewayreport.Report{Stopped: true, Messages: wrongTopic})}, ""},
+		"missing":              {gatewayFacts{tasks: []pgstore.Task{{Cause: gatewayreport.CauseNotReporting}}}, "reports"},
+		"rolling update":       {gatewayFacts{reading: updating}, ""},
+		"restarted, but wrong": {gatewayFacts{reading: updating, tasks: []pgstore.Task{{Cause: gatewayreport.CauseMessages}}}, "message-settings-differ"},
+		"long wrong":           {gatewayFacts{reading: reading(gatewayreport.Report{Messages: wrongTopic})}, "message-settings-differ"},
+		"expired":              {gatewayFacts{reading: reading(gatewayreport.Report{CertificateExpiry: now.Add(-time.Hour)})}, "certificate-expires"},
+		"no broker":            {gatewayFacts{reading: reading(gatewayreport.Report{Broker: gatewayreport.Store{State: gatewayreport.StoreFails}})}, "broker-fails"},
+	} {
+		var warnings []string
+		for _, row := range c.facts.rows(config.Default()) {
+			chinese := texts.Translate(row.Why).ZH + texts.Translate(row.Remedy).ZH
+			if row.State == Broken || row.Unread || english.MatchString(strings.ReplaceAll(chinese, "reconciler ", "")) {
+				t.Errorf("%s: %+v, %s", name, row, chinese)
+			}
+
+			if row.State == Warning {
+				warnings = append(warnings, row.Check)
+			}
+		}
+
+		if got := strings.Join(warnings, " "); got != c.want {
+			t.Errorf("%s: warns of %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package inspect
+
+import (
+	"context"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// NeedGateways returns the buckets whose sale is on, or starts soon.
+func NeedGateways(scopes []pgstore.RegisteredScope, now time.Time) (near []pgstore.RegisteredScope) {
+	for _, s := range scopes {
+		if s.State != reservation.ScopeClosed && now.Before(s.EndsAt) && s.StartsAt.Sub(now) <= gatewayreport.Lead {
+			near = append(near, s)
+		}
+	}
+
+	return near
+}
+
+// AssessGateways judges the reports for the buckets of [NeedGateways].
+func AssessGateways(reading gatewayreport.Reading, c config.Config, near []pgstore.RegisteredScope) gatewayreport.Fleet {
+	versions := make([]reservation.VersionID, len(near))
+	for i, s := range near {
+		versions[i] = s.Scope.VersionID()
+	}
+
+	return reading.Assess(gatewayreport.MessagesOf(c.RocketMQ), versions)
+}
+
+// ReadGateways returns the instances of the gateway service. It is empty if the reports are unreadable, which must
+// fail no command. The status summary says so to a shop that runs the service.
+func ReadGateways(ctx context.Context, redis *redisstore.Store, c config.Config, scopes []pgstore.RegisteredScope) gatewayreport.Fleet {
+	reading, _ := redis.GatewayReports(ctx)
+
+	return AssessGateways(reading, c, NeedGateways(scopes, reading.Now))
+}
+
+// gatewaysStopSales is true for the causes with which most buyers cannot buy.
+func gatewaysStopSales(cause string) bool {
+	return cause == gatewayreport.CauseNotReporting || cause == gatewayreport.CauseCallsFail
+}
+
+// withGateways adds the gateway service's tasks to the line that says whether customers can buy.
+func (l Line) withGateways(todo []Problem) Line {
+	for _, p := range todo {
+		switch {
+		case p.kind != taskkind.TaskGatewayUnhealthy:
+		case gatewaysStopSales(p.cause):
+			l = l.withProblem(sentence(p.Title), p.Path, p.Command)
+		case l.Level == Good:
+			l = Line{Warn, texts.Sentences(sentence(p.Title), l.Short), l.Detail, p.Path, p.Command}
+		default:
+			l.Detail = texts.Sentences(l.Detail, sentence(p.Title))
+		}
+	}
+
+	return l
+}
+
+// uncheckedGateways covers a fault of Redis that affects only the reports, as that of one node in a cluster.
+func (f *facts) uncheckedGateways() []Problem {
+	if f.seen.Gateways == nil || !f.seen.Gateways.Blind || f.redisErr != nil || len(f.refused) > 0 {
+		return nil
+	}
+
+	return []Problem{{
+		Title: texts.Say("problem.gateways_unchecked"), Step: texts.Say("problem.gateways_unchecked_step"),
+		Command: "reconciler doctor", kind: "gateways_unchecked",
+	}}
+}
