@@ -79,7 +79,8 @@ type Buyers struct {
 func (b *Buyers) Add(other Buyers) {
 	addEach(b.parts(), other.parts())
 	b.Queued = Sum(b.Ordered, b.Cancelled, b.Refused, b.Released, b.Waiting, b.Unexplained)
-	b.RefusedBy, b.ReleasedBy = addReasons(b.RefusedBy, other.RefusedBy), addReasons(b.ReleasedBy, other.ReleasedBy)
+	b.RefusedBy = addReasons(b.RefusedBy, other.RefusedBy)
+	b.ReleasedBy = addReasons(b.ReleasedBy, other.ReleasedBy)
 }
 
 func (b *Buyers) parts() []*Count {

@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
-// clockSkew is more than clocks differ, and less than time zones do.
+// clockSkew is the tolerance for comparing times. It exceeds the drift between servers, and is below any time zone's offset.
 const clockSkew = 10 * time.Minute
 
 // OrderClock says which time is shown for an order: that of its claim, unless the claim is backfilled or purged. It then
@@ -24,12 +24,22 @@ func (c *OrderClock) Check(o pgstore.OrderStamps, from, until, now time.Time) {
 	if o.CreatedAt.IsZero() {
 		return
 	}
+
+	// An order is created after its reservation and no later than its claim. A claim from the same transaction is exact.
+	earliest := from
 	if claimedWithOrder(o) {
-		from = o.ClaimedAt
+		earliest = o.ClaimedAt
 	}
 	latest := cmp.Or(o.ClaimedAt, now)
-	c.impossible = c.impossible || o.CreatedAt.Before(from.Add(-clockSkew)) || o.CreatedAt.After(latest.Add(clockSkew))
-	c.prompt = c.prompt || o.CreatedAt.Before(until.Add(clockSkew))
+
+	if o.CreatedAt.Before(earliest.Add(-clockSkew)) || o.CreatedAt.After(latest.Add(clockSkew)) {
+		c.impossible = true
+	}
+
+	// A column that is hours ahead can pass that test if the claims were backfilled. No order then looks prompt.
+	if o.CreatedAt.Before(until.Add(clockSkew)) {
+		c.prompt = true
+	}
 }
 
 // TimeOf returns the time to show for a checked order. It is zero if none is credible.
@@ -53,8 +63,11 @@ func VersionOf(o pgstore.OrderStamps, buckets []pgstore.RegisteredScope) (versio
 	if claimedWithOrder(o) {
 		at = o.ClaimedAt
 	}
+
 	for _, b := range slices.Backward(buckets) {
-		if !at.Before(b.StartsAt.Truncate(time.Second)) && (b.Imported || !at.Before(b.CreatedAt)) { // created_at may lack fractions
+		started := !at.Before(b.StartsAt.Truncate(time.Second)) // created_at may lack fractions
+		existed := b.Imported || !at.Before(b.CreatedAt)        // an imported version sold before it was registered
+		if started && existed {
 			return b.Scope.Version, true
 		}
 	}

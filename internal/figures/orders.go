@@ -24,24 +24,30 @@ type Orders struct {
 
 // ReadOrders counts the orders of some buckets of one activity.
 func ReadOrders(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]Orders, error) {
-	now, bySKU := time.Now(), map[string][]pgstore.RegisteredScope{}
+	now := time.Now()
+
+	bySKU := map[string][]pgstore.RegisteredScope{}
 	for _, stock := range pgstore.StocksOf(scopes) {
 		bySKU[stock.Scopes[0].Scope.SKUID] = stock.Scopes
 	}
+
 	found := map[reservation.VersionID][]pgstore.TimedOrder{}
 	hasPaid, err := store.EachOrderOfActivity(ctx, scopes, func(o pgstore.TimedOrder) {
-		if o.Version < 0 {
-			var begun bool
-			if o.Version, begun = VersionOf(o.OrderStamps, bySKU[o.SKUID]); !begun {
+		if o.Version < 0 { // the order names none
+			version, begun := VersionOf(o.OrderStamps, bySKU[o.SKUID])
+			if !begun {
 				return // it belongs to an earlier sale
 			}
+			o.Version = version
 		}
+
 		id := reservation.VersionID{ActivityID: scopes[0].Scope.ActivityID, SKUID: o.SKUID, Version: o.Version}
 		found[id] = append(found[id], o)
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	all := map[reservation.VersionID]Orders{}
 	for _, buckets := range pgstore.SplitScopes(scopes, reservation.Scope.VersionID) {
 		id := buckets[0].Scope.VersionID()
@@ -51,6 +57,7 @@ func ReadOrders(ctx context.Context, store *pgstore.Store, scopes []pgstore.Regi
 		}
 		all[id] = orders
 	}
+
 	return all, nil
 }
 
@@ -59,6 +66,7 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 	for _, o := range found {
 		clock.Check(o.OrderStamps, sale.StartsAt, sale.EndsAt, now)
 	}
+
 	orders := Orders{Holding: Unknown, CountedAt: now}
 	for _, o := range found {
 		switch {
@@ -70,6 +78,7 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 		case o.Cancelled:
 			orders.Cancelled++
 		}
+
 		if at := clock.TimeOf(o.OrderStamps); !at.IsZero() {
 			orders.MadeAt = append(orders.MadeAt, at)
 			if o.Active {
@@ -77,8 +86,10 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 			}
 		}
 	}
+
 	slices.SortFunc(orders.MadeAt, time.Time.Compare)
 	slices.SortFunc(orders.SoldAt, time.Time.Compare)
+
 	return orders
 }
 
@@ -86,12 +97,14 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 func NoteHolding(orders map[reservation.VersionID]Orders, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {
 	holding := map[reservation.VersionID]Count{}
 	for i, s := range snapshots {
-		id, units := scopes[i].Scope.VersionID(), Unknown
+		id := scopes[i].Scope.VersionID()
+		units := Unknown
 		if s.Err == nil && s.Configured() {
 			units = Count(max(s.Reserved-s.Expiry, 0))
 		}
 		holding[id] = Sum(holding[id], units)
 	}
+
 	for id, o := range orders {
 		o.Holding = holding[id]
 		orders[id] = o
@@ -99,7 +112,7 @@ func NoteHolding(orders map[reservation.VersionID]Orders, scopes []pgstore.Regis
 }
 
 // Reconciled returns the order counts of a reconciliation, which may be nil. It reads no orders. A reconciliation skips
-// ended versions that stand still, so those get the counts of their stored sale reports.
+// ended versions that no longer change, so those get the counts of their stored sale reports.
 func Reconciled(
 	ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope, run *pgstore.StoredRun, results map[reservation.Scope]pgstore.ScopeResult,
 ) (map[reservation.VersionID]Orders, error) {
@@ -107,7 +120,8 @@ func Reconciled(
 	var skipped []reservation.VersionID
 	for _, buckets := range pgstore.SplitScopes(scopes, reservation.Scope.VersionID) {
 		id := buckets[0].Scope.VersionID()
-		orders, counted := Orders{Paid: Unknown}, run != nil
+		orders := Orders{Paid: Unknown}
+		counted := run != nil
 		for _, b := range buckets {
 			result := results[b.Scope]
 			counted = counted && result.Counted
@@ -115,6 +129,7 @@ func Reconciled(
 			orders.Cancelled += result.Orders.Cancelled
 			orders.Holding += Count(result.Orders.Holding)
 		}
+
 		if counted {
 			orders.CountedAt = run.StartedAt
 			all[id] = orders
@@ -122,12 +137,15 @@ func Reconciled(
 			skipped = append(skipped, id)
 		}
 	}
+
 	if skipped == nil {
 		return all, nil
 	}
+
 	stored, err := store.SaleReports.StoredOrders(ctx, skipped)
 	for _, s := range stored {
 		all[s.VersionID] = Orders{Active: s.Active, Cancelled: s.Cancelled, Paid: Unknown, Holding: Unknown, CountedAt: s.CheckedAt}
 	}
+
 	return all, err
 }

@@ -42,8 +42,10 @@ func (t Table) Last(id reservation.VersionID) reservation.VersionID {
 	return id
 }
 
-// Read works out the figures of any number of SKUs in a fixed number of queries, and reads no orders or claims. store is
-// nil while PostgreSQL is down. Then, and beside an error, the table only lacks where the units of adjusted SKUs came from.
+// Read works out the figures of any number of SKUs in a fixed number of queries, and reads no orders or claims.
+//
+// The store is nil while PostgreSQL is down. The table is usable then, and also if Read returns an error: only the offered,
+// added and withdrawn units of SKUs with stock adjustments are unknown.
 func Read(ctx context.Context, store *pgstore.Store, from Sources) (Table, error) {
 	stocks, err := readStocks(ctx, store, from.Scopes)
 	t := newTable()
@@ -76,111 +78,72 @@ func readStocks(ctx context.Context, store *pgstore.Store, scopes []pgstore.Regi
 // add adds the versions of one SKU.
 func (t Table) add(stock Stock, snapshots []redisstore.Snapshot, orders map[reservation.VersionID]Orders) {
 	var versions []Counted
-	var own []Figures
+	var estimates []Figures
 	for _, buckets := range pgstore.SplitScopes(stock.Scopes, reservation.Scope.VersionID) {
 		f, notInRedis := estimate(buckets, snapshots[:len(buckets)], orders[buckets[0].Scope.VersionID()])
-		versions, own = append(versions, Counted{buckets, f.Units, f.Buyers.Cancelled, notInRedis}), append(own, f)
+		versions = append(versions, Counted{Buckets: buckets, Units: f.Units, Cancelled: f.Buyers.Cancelled, NotInRedis: notInRedis})
+		estimates = append(estimates, f)
 		snapshots = snapshots[len(buckets):]
 	}
-	capUncounted(stock, versions, own)
-	shares, originsKnown := Join(stock, versions), stock.explainsAdjustments()
-	for i := len(versions) - 1; i >= 0; i-- {
+
+	capUncounted(stock, versions, estimates)
+	originsKnown := stock.explainsAdjustments()
+
+	// The newest version comes first, so that each rolled one finds the end of its chain.
+	for i, share := range slices.Backward(Join(stock, versions)) {
 		first := versions[i].Buckets[0]
 		id := first.Scope.VersionID()
-		if own[i].Units = shares[i].Units; !originsKnown {
-			u := &own[i].Units
-			u.Offered, u.Added, u.Withdrawn, u.SoldWithoutOrder = Unknown, Unknown, Unknown, Unknown
-		}
-		if shares[i].Rolled {
+		if share.Rolled {
 			t.last[id] = t.Last(Successor(first))
 		}
-		var version Figures
-		version.Add(own[i])
-		chain := t.Chain(id)
-		chain.Add(version)
-		t.versions[id], t.chains[t.Last(id)] = version, chain
+
+		f := estimates[i]
+		f.Units = share.Units
+		if !originsKnown {
+			f.Units.forgetOrigins()
+		}
+
+		t.addVersion(id, f)
 	}
+}
+
+// addVersion stores a version's figures, and adds them to those of its chain.
+func (t Table) addVersion(id reservation.VersionID, f Figures) {
+	var version Figures
+	version.Add(f) // this also works out the unexplained units and the queued buyers
+	t.versions[id] = version
+
+	chain := t.Chain(id)
+	chain.Add(version)
+	t.chains[t.Last(id)] = chain
+}
+
+func (u *Units) forgetOrigins() {
+	u.Offered = Unknown
+	u.Added = Unknown
+	u.Withdrawn = Unknown
+	u.SoldWithoutOrder = Unknown
 }
 
 // capUncounted limits what a rolled version has sold to the units that stayed with it, unless its orders were counted after
-// the roll. Redis still shows the cancelled orders whose units have moved on, which would look like late payments.
-func capUncounted(stock Stock, versions []Counted, own []Figures) {
+// the roll.
+//
+// Suppose 2 of 12 orders are cancelled, and a roll moves their units on. Redis and older counts still show 12 sold of the
+// 10 units that stayed. [Join] would take the 2 for late payments, and subtract them from the new version.
+func capUncounted(stock Stock, versions []Counted, estimates []Figures) {
 	for i, share := range Join(stock, versions) {
-		if !share.Rolled {
+		successor, rolled := successorOf(versions[i], versions)
+		rolledAt := cmp.Or(successor.CurrentSince, successor.CreatedAt)
+		if !rolled || estimates[i].CountedAt.After(rolledAt) {
 			continue
 		}
-		next := slices.IndexFunc(versions, func(v Counted) bool { return v.Buckets[0].Scope.Version == versions[i].Buckets[0].Successor })
-		successor := versions[next].Buckets[0]
-		if own[i].CountedAt.After(cmp.Or(successor.CurrentSince, successor.CreatedAt)) {
-			continue
-		}
+
+		stayed := max(share.Units.forOrders(), 0)
+
 		u := &versions[i].Units
-		u.Sold = min(u.Sold, max(share.Units.forOrders(), 0))
+		u.Sold = min(u.Sold, stayed)
 		u.Paid = min(u.Paid, u.Sold)
-		u.Unpaid, own[i].Buyers.Ordered = u.Sold.Minus(u.Paid), u.Sold
+		u.Unpaid = u.Sold.Minus(u.Paid)
+		estimates[i].Buyers.Ordered = u.Sold
 	}
-}
-
-// explainsAdjustments is false if the SKU has stock adjustments, and their kinds were not read.
-func (s Stock) explainsAdjustments() bool {
-	for _, b := range s.Scopes {
-		if b.Added+b.Withdrawn > 0 {
-			return len(s.Adjustments) > 0
-		}
-	}
-	return true
-}
-
-// estimate counts a version without reading its reservations. Redis cannot tell an active order from a cancelled or deleted
-// one that still holds its unit, so the order counts decide. What Redis has sold since a reconciliation is added to them.
-func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) (f Figures, notInRedis Count) {
-	u, notInRedis := &f.Units, NotInRedis(buckets, snapshots)
-	var reserved, undecided Count
-	for i, s := range snapshots {
-		switch {
-		case s.Err == nil && s.Configured():
-			u.Left, reserved, undecided = u.Left+Count(s.Available), reserved+Count(s.Reserved), undecided+Count(s.Expiry)
-		case buckets[i].ConfirmedAt.IsZero(): // it was never opened
-			u.Left += Count(buckets[i].Initial)
-		default:
-			notInRedis = Unknown
-		}
-	}
-	switch {
-	case !anyRetired(buckets, snapshots):
-	case orders.Holding == Unknown: // all units count as taken, and [Join] removes those that have moved on
-		reserved = Allocated(buckets)
-	default: // a count from before the loss may lack the last sales, which Redis cannot add any more
-		orders = Orders{}
-	}
-	holding := max(reserved-undecided, 0)
-	u.Sold, u.Paid, u.Unpaid = holding, Unknown, Unknown
-	f.Buyers = Buyers{Cancelled: Unknown, Refused: Unknown, Released: Unknown, Unexplained: Unknown, TurnedAway: Unknown}
-	if f.CountedAt = orders.CountedAt; !f.CountedAt.IsZero() {
-		active, heldThen, soldSince := Count(orders.Active), holding, Count(0)
-		if orders.Holding != Unknown {
-			heldThen, soldSince = min(orders.Holding, holding), max(holding-max(orders.Holding, active), 0)
-		}
-		f.Buyers.Cancelled = Count(orders.Cancelled)
-		u.HeldByCancelled = min(max(heldThen-active, 0), f.Buyers.Cancelled)
-		u.Sold = active + soldSince
-		u.Paid, u.Unpaid = orders.Paid, u.Sold.Minus(orders.Paid)
-	}
-	u.HeldForWaiting = min(undecided, max(reserved-u.Sold-u.HeldByCancelled, 0))
-	f.Buyers.Ordered, f.Buyers.Waiting = u.Sold, undecided
-	return f, notInRedis
-}
-
-// Retired reports whether Redis has lost a bucket that a roll has closed and emptied. Nothing rebuilds such a bucket.
-func Retired(bucket pgstore.RegisteredScope, s redisstore.Snapshot) bool {
-	return bucket.Moved && bucket.State == reservation.ScopeClosed && s.Err == nil && !s.Configured()
-}
-
-func anyRetired(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) bool {
-	for i, b := range buckets {
-		if Retired(b, snapshots[i]) {
-			return true
-		}
-	}
-	return false
 }

@@ -1,0 +1,59 @@
+package figures
+
+import (
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Allocated is the units of a version's buckets, with all stock adjustments and those that a roll has moved on.
+func Allocated(buckets []pgstore.RegisteredScope) Count {
+	units := buckets[0].Total
+	for _, b := range buckets {
+		units += b.Added - b.Withdrawn
+	}
+	return Count(units)
+}
+
+// NotInRedis is by how much a version's units exceed those of its buckets in Redis. It is 0 unless Redis has them all.
+func NotInRedis(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) Count {
+	if snapshots == nil {
+		return 0
+	}
+	gap := Allocated(buckets)
+	for _, s := range snapshots {
+		if s.Err != nil || !s.Configured() {
+			return 0
+		}
+		gap -= Count(s.Initial)
+	}
+	return gap
+}
+
+// Ended reports whether none of the buckets can sell any more.
+func Ended(buckets []pgstore.RegisteredScope) bool {
+	now := time.Now()
+	return !slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return !b.EndedBy(now) })
+}
+
+// Successor is the version that a roll has begun after the bucket's.
+func Successor(bucket pgstore.RegisteredScope) reservation.VersionID {
+	return reservation.VersionID{ActivityID: bucket.Scope.ActivityID, SKUID: bucket.Scope.SKUID, Version: bucket.Successor}
+}
+
+// Retired reports whether Redis has lost a bucket that a roll has closed and emptied. Nothing rebuilds such a bucket.
+func Retired(bucket pgstore.RegisteredScope, s redisstore.Snapshot) bool {
+	return bucket.Moved && bucket.State == reservation.ScopeClosed && s.Err == nil && !s.Configured()
+}
+
+func anyRetired(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) bool {
+	for i, b := range buckets {
+		if Retired(b, snapshots[i]) {
+			return true
+		}
+	}
+	return false
+}

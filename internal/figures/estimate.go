@@ -1,0 +1,92 @@
+package figures
+
+import (
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+)
+
+// redisCounters are the counters of a version's buckets, added up.
+type redisCounters struct {
+	available  Count
+	reserved   Count // includes the undecided reservations
+	undecided  Count
+	notInRedis Count // see [Counted]
+}
+
+func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) redisCounters {
+	sum := redisCounters{notInRedis: NotInRedis(buckets, snapshots)}
+
+	for i, s := range snapshots {
+		switch {
+		case s.Err == nil && s.Configured():
+			sum.available += Count(s.Available)
+			sum.reserved += Count(s.Reserved)
+			sum.undecided += Count(s.Expiry)
+		case buckets[i].ConfirmedAt.IsZero(): // it was never opened
+			sum.available += Count(buckets[i].Initial)
+		default:
+			sum.notInRedis = Unknown
+		}
+	}
+
+	return sum
+}
+
+// estimate works out where a version's units are from its counters in Redis and a count of its orders. It reads no
+// reservations. Without that count, every decided reservation that holds a unit counts as sold.
+func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) (f Figures, notInRedis Count) {
+	redis := sumCounters(buckets, snapshots)
+
+	if anyRetired(buckets, snapshots) {
+		if orders.Holding == Unknown {
+			// The count does not depend on Redis. All units count as reserved, and [Join] removes those that have moved on.
+			redis.reserved = Allocated(buckets)
+		} else {
+			// The count is from before the loss. It may lack the last sales, which Redis can no longer add.
+			orders = Orders{}
+		}
+	}
+
+	holding := max(redis.reserved-redis.undecided, 0)
+	f = Figures{
+		Units:     Units{Left: redis.available, Sold: holding, Paid: Unknown, Unpaid: Unknown},
+		Buyers:    Buyers{Waiting: redis.undecided, Cancelled: Unknown, Refused: Unknown, Released: Unknown, Unexplained: Unknown, TurnedAway: Unknown},
+		CountedAt: orders.CountedAt,
+	}
+
+	if !orders.CountedAt.IsZero() {
+		f.applyOrders(orders, holding)
+	}
+
+	// An undecided reservation may have its order already. Its unit is then sold, and no longer held for a waiting buyer.
+	withoutOrder := max(redis.reserved-f.Units.Sold-f.Units.HeldByCancelled, 0)
+	f.Units.HeldForWaiting = min(redis.undecided, withoutOrder)
+	f.Buyers.Ordered = f.Units.Sold
+
+	return f, redis.notInRedis
+}
+
+// applyOrders divides the units that decided reservations are holding into sold ones and those of cancelled orders, which
+// Redis cannot tell apart.
+//
+// Suppose a count found 7 active and 5 cancelled orders while Redis held 10 units, and Redis now holds 30. Then cancelled
+// orders hold 3 units, and 20 were sold since the count, which makes 27 sold.
+func (f *Figures) applyOrders(orders Orders, holding Count) {
+	active := Count(orders.Active)
+	heldAtCount := holding
+
+	var soldSince Count
+	if orders.Holding != Unknown {
+		heldAtCount = min(orders.Holding, holding) // some may have been returned since
+		coveredByCount := max(orders.Holding, active)
+		soldSince = max(holding-coveredByCount, 0)
+	}
+
+	heldWithoutActiveOrder := max(heldAtCount-active, 0)
+	f.Buyers.Cancelled = Count(orders.Cancelled)
+	f.Units.HeldByCancelled = min(heldWithoutActiveOrder, f.Buyers.Cancelled)
+
+	f.Units.Sold = active + soldSince
+	f.Units.Paid = orders.Paid
+	f.Units.Unpaid = f.Units.Sold.Minus(orders.Paid)
+}
