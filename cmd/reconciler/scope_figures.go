@@ -67,7 +67,7 @@ func rolledVersions(ctx context.Context, store *pgstore.Store, shown []pgstore.R
 func readFigures(ctx context.Context, svc *services.Services, scopes []pgstore.RegisteredScope) (_ figures.Table, err error) {
 	from := figures.Sources{Scopes: scopes, Snapshots: svc.Redis.Snapshots(ctx, pgstore.ScopesOf(scopes))}
 	for i, snapshot := range from.Snapshots {
-		if b := scopes[i]; !b.Moved && !b.ConfirmedAt.IsZero() && (snapshot.Err != nil || !snapshot.Configured()) {
+		if b := scopes[i]; !figures.PresenceOf(b, snapshot).Countable() {
 			return figures.Table{}, fmt.Errorf("%s: %w", b.Scope, cmp.Or(snapshot.Err, redisstore.ErrNoStock))
 		}
 	}

@@ -50,8 +50,7 @@ type bucketRow struct {
 
 	OldestWait time.Duration
 	version    reservation.VersionID
-	lost       bool // Redis answers, and has no keys of it
-	retired    bool // see [figures.Retired]
+	presence   figures.Presence
 }
 
 // readSales reads the versions of from.Scopes, and the status summary that rests on the same numbers.
@@ -73,7 +72,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources, orders or
 			row = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt, registeredAt: s.CreatedAt}
 			byID[id], rows = row, append(rows, row)
 		}
-		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), id, live.Err == nil && !live.Configured(), figures.Retired(s, live)})
+		row.add(bucketRow{apitypes.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), id, figures.PresenceOf(s, live)})
 	}
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
@@ -112,7 +111,7 @@ func (c *Console) readChosen(
 func (v *versionRow) add(b bucketRow) {
 	v.Buckets = append(v.Buckets, b)
 	v.Held = v.Held || b.Hold != nil
-	if b.retired {
+	if b.Retired() {
 		v.Retired++
 		return
 	}
@@ -155,7 +154,7 @@ func (v *versionRow) Closable() bool {
 
 // Lost reports whether Redis has lost a bucket that is not given up yet.
 func (v *versionRow) Lost() bool {
-	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.lost && b.ConfirmedAt != nil && b.State != reservation.ScopeClosed })
+	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.presence == figures.Lost })
 }
 
 // WaitsLong reports whether a reservation has waited long enough to count as trouble.
@@ -218,6 +217,9 @@ func (v *versionRow) urgency() int {
 	return slices.Index(append(v.troubles(), v.busy(), v.Status == inspect.SaleSelling, v.upcoming(), v.Status != inspect.SaleEnded, true), true)
 }
 
+// Retired reports whether Redis has lost the bucket after a roll, which needs no repair.
+func (b bucketRow) Retired() bool { return b.presence == figures.Retired }
+
 // AddsUp reports whether the numbers were read and fit each other.
 func (b bucketRow) AddsUp() bool {
 	return b.Redis != nil && b.Redis.Initial == b.Redis.Available+b.Redis.Reserved
@@ -232,7 +234,7 @@ func unreadBuckets(rows []*versionRow) []unread {
 	var all []unread
 	for _, v := range rows {
 		for _, b := range v.Buckets {
-			if b.Error != "" && !b.retired {
+			if b.Error != "" && !b.Retired() {
 				all = append(all, unread{Source: reconcile.SourceRedis, Scope: v.Scope(b.BucketID).Tag(), Reason: b.Error})
 			}
 		}

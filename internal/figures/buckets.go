@@ -43,17 +43,3 @@ func Ended(buckets []pgstore.RegisteredScope) bool {
 func Successor(bucket pgstore.RegisteredScope) reservation.VersionID {
 	return reservation.VersionID{ActivityID: bucket.Scope.ActivityID, SKUID: bucket.Scope.SKUID, Version: bucket.Successor}
 }
-
-// Retired reports whether Redis has lost a bucket that a roll has closed and emptied. Nothing rebuilds such a bucket.
-func Retired(bucket pgstore.RegisteredScope, s redisstore.Snapshot) bool {
-	return bucket.Moved && bucket.State == reservation.ScopeClosed && s.Err == nil && !s.Configured()
-}
-
-func anyRetired(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) bool {
-	for i, b := range buckets {
-		if Retired(b, snapshots[i]) {
-			return true
-		}
-	}
-	return false
-}

@@ -11,19 +11,23 @@ type redisCounters struct {
 	reserved   Count // includes the undecided reservations
 	undecided  Count
 	notInRedis Count // see [Counted]
+	anyRetired bool
 }
 
 func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) redisCounters {
 	sum := redisCounters{notInRedis: NotInRedis(buckets, snapshots)}
 
 	for i, s := range snapshots {
-		switch {
-		case s.Err == nil && s.Configured():
+		switch PresenceOf(buckets[i], s) {
+		case Present:
 			sum.available += Count(s.Available)
 			sum.reserved += Count(s.Reserved)
 			sum.undecided += Count(s.Expiry)
-		case buckets[i].ConfirmedAt.IsZero(): // it was never opened
+		case Unopened:
 			sum.available += Count(buckets[i].Initial)
+		case Retired:
+			sum.anyRetired = true
+			sum.notInRedis = Unknown
 		default:
 			sum.notInRedis = Unknown
 		}
@@ -37,7 +41,7 @@ func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snaps
 func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) (f Figures, notInRedis Count) {
 	redis := sumCounters(buckets, snapshots)
 
-	if anyRetired(buckets, snapshots) {
+	if redis.anyRetired {
 		if orders.Holding == Unknown {
 			// The count does not depend on Redis. All units count as reserved, and [Join] removes those that have moved on.
 			redis.reserved = Allocated(buckets)

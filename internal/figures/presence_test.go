@@ -1,0 +1,38 @@
+package figures
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestOnlyARolledOrUnopenedBucketMayBeMissing(t *testing.T) {
+	t.Parallel()
+
+	there := redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{State: lua.StateActive}}
+	gone := redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{Initial: -1, Available: -1, Reserved: -1}}
+	silent := redisstore.Snapshot{Err: io.EOF}
+	opened := time.Now()
+
+	for name, c := range map[string]struct {
+		bucket           pgstore.RegisteredScope
+		ifGone, ifSilent Presence
+		mayBeGone        bool
+	}{
+		"prepared":               {pgstore.RegisteredScope{State: reservation.ScopePrepared}, Unopened, Unopened, true},
+		"selling":                {pgstore.RegisteredScope{State: reservation.ScopeActive, ConfirmedAt: opened}, Lost, Unreadable, false},
+		"closed":                 {pgstore.RegisteredScope{State: reservation.ScopeClosed, ConfirmedAt: opened}, Abandoned, Unreadable, false},
+		"rolled":                 {pgstore.RegisteredScope{State: reservation.ScopeClosed, ConfirmedAt: opened, Moved: true}, Retired, Unreadable, true},
+		"rolled, but still open": {pgstore.RegisteredScope{State: reservation.ScopeActive, ConfirmedAt: opened, Moved: true}, Lost, Unreadable, false},
+	} {
+		got := [3]Presence{PresenceOf(c.bucket, there), PresenceOf(c.bucket, gone), PresenceOf(c.bucket, silent)}
+		if got != [3]Presence{Present, c.ifGone, c.ifSilent} || got[1].Countable() != c.mayBeGone {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
