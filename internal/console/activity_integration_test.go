@@ -125,6 +125,10 @@ func TestARollAfterCancellationsShowsTheUnitsOnSale(t *testing.T) {
 		reads(t, v.page(versionPath(tee)), "Available 40 Total: 40")
 		s.daemon.Once(t.Context())
 	}
+
+	tee.Version = 7
+	s.redis.Del(t.Context(), tee.MetaKey(), tee.StockKey())
+	reads(t, v.page(versionPath(tee)), "rolled to v8", "needs no repair", "!unreadable")
 }
 
 func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {

@@ -1494,6 +1494,9 @@ returns_off:
 returns_wait:
   en: Cancelled orders that still hold a unit
   zh: 仍占用库存的已取消订单
+retired_note:
+  en: Redis no longer has this bucket. The roll had already moved its unsold units on, so it needs no repair.
+  zh: Redis 中已没有此库存桶。未售出的库存在切换版本时已转走，因此无需修复。
 rolled_note:
   en: 'This version was rolled, and its unsold units have moved on. The totals of its buckets still include them. The sale continues in:'
   zh: 此版本已切换，未售出的库存已转走，但仍计在各库存桶的总量中。秒杀继续于：
