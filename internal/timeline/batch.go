@@ -162,6 +162,9 @@ func (b *batch) event() Event {
 	e.Kind, e.Actor = Command, first.Actor
 	for _, r := range told {
 		e.Reason = cmp.Or(e.Reason, r.Reason)
+		if r.Action == "version_rolled" { // see [withRolls]: only the pause and the close may have the reason
+			e.Reason = cmp.Or(e.Reason, b.reason)
+		}
 	}
 	decided := skuSet{}
 	for _, r := range b.records {

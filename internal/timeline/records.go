@@ -16,18 +16,16 @@ var affectAllSales = []string{"mode_switched", "job_paused", "job_resumed", "pos
 
 // records selects the claims and audit entries that the timeline shows.
 func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Task) []record {
-	taskIDs, rolledInto := map[string]bool{}, successorsOf(f.Scopes)
+	taskIDs := map[string]bool{}
 	for _, t := range tasks {
 		taskIDs[strconv.FormatInt(t.ID, 10)] = true
 	}
 	var shown, releases []record
-	for _, r := range recordsOf(f.Entries) {
+	for _, r := range withRolls(recordsOf(f.Entries), f.Scopes) {
 		show := wanted[r.version]
 		switch {
 		case r.Action == "withdrawal_booked": // it follows the withdrawal's own entry
 			show = false
-		case r.Action == "version_registered": // a roll creates no units
-			show = show && !rolledInto[r.version]
 		case r.Action == pgstore.ActionReleased && show:
 			show, releases = false, append(releases, r)
 		case r.closesTask(): // the end of a task is an event of its own
@@ -40,16 +38,6 @@ func (f Facts) records(wanted map[reservation.VersionID]bool, tasks []pgstore.Ta
 		}
 	}
 	return append(shown, f.withoutOrder(wanted, releases)...)
-}
-
-func successorsOf(scopes []pgstore.RegisteredScope) map[reservation.VersionID]bool {
-	successors := map[reservation.VersionID]bool{}
-	for _, r := range scopes {
-		if r.Successor != 0 {
-			successors[figures.Successor(r)] = true
-		}
-	}
-	return successors
 }
 
 // withoutOrder returns the records of the buyers who got nothing. Each is either refused or released, as in the sale report.

@@ -67,6 +67,8 @@ var phrases = map[string]string{
 	"scope_unhold":        "timeline.unheld",
 	"transfer_planned":    "timeline.transferred",
 
+	"scope_state/ACTIVE/" + kindRollOpened: "timeline.roll_opened",
+
 	"supply_begun":                    "timeline.added",
 	"supply_begun/withdrawn":          "timeline.withdrew",
 	"supply_begun//carried":           "timeline.returned",

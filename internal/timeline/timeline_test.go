@@ -174,6 +174,25 @@ var cases = []struct {
 		},
 	},
 	{
+		name: "a roll with the shop's own stock table neither closes nor resumes the sale",
+		record: func(f *facts) {
+			f.roll("20:10:01", 2)
+			f.Scopes[1].CurrentSince = at("20:11:01")
+			next := f.Scopes[1].Scope
+
+			f.alice("step 1", "more buckets", "20:10:00", 0, "scope_state/PAUSED", 1)
+			f.alice("step 1", "more buckets", "20:10:01", 0, "scope_state/CLOSED", 1)
+			f.alice("step 1", "", "20:10:01", 0, "version_registered", 2).Place = next.VersionID().String()
+			f.alice("step 3", "", "20:11:00", 0, "scope_state/ACTIVE", 1).Place = next.Tag()
+			f.alice("pause", "", "20:20:00", 0, "scope_state/PAUSED", 1).Place = next.Tag()
+			f.alice("resume", "", "20:21:00", 0, "scope_state/ACTIVE", 1).Place = next.Tag()
+		},
+		want: []string{
+			"20:00:00 Opened: SKU 0, 2 units", `20:10:00 alice rolled SKU 0 to a new version ("more buckets")`,
+			"20:11:00 alice opened the new version of SKU 0", "20:20:00 alice paused SKU 0", "20:21:00 alice resumed SKU 0",
+		},
+	},
+	{
 		name:   "a sale that is rolled before its start opens in the new version",
 		record: func(f *facts) { f.roll("19:30:00", 2); f.orders(0, 2, "20:00:01", "20:00:02") },
 		want:   []string{"20:00:00 Opened: SKU 0, 2 units", "20:00:02 SKU 0 sold out, after 2 s"},

@@ -2043,6 +2043,9 @@ timeline.rescheduled:
 timeline.stock_layout_stated:
   en: stated the stock layout of {skus}
   zh: 声明了 {skus} 的库存布局
+timeline.roll_opened:
+  en: opened the new version of {skus}
+  zh: 开放了 {skus} 的新版本
 timeline.roll_restored:
   en: restored the lost roll of {skus}
   zh: 恢复了 {skus} 丢失的版本切换记录

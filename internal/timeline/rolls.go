@@ -1,0 +1,53 @@
+package timeline
+
+import (
+	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// kindRollOpened marks the change of state with which a roll opens its new version.
+const kindRollOpened = "roll_opened"
+
+// withRolls rewrites the records that are steps of a roll.
+//
+// Only a roll of shop.stock writes an audit entry of its own. Any other roll closes the old version, registers the new
+// one and later activates it, which would read as "closed", "created" and "resumed". The registry shows that these were a roll.
+func withRolls(records []record, scopes []pgstore.RegisteredScope) (told []record) {
+	registered := map[reservation.VersionID]pgstore.RegisteredScope{}
+	predecessors := map[reservation.VersionID]reservation.VersionID{}
+	for _, b := range scopes {
+		registered[b.Scope.VersionID()] = b
+		if b.Moved {
+			predecessors[figures.Successor(b)] = b.Scope.VersionID()
+		}
+	}
+
+	audited := map[reservation.VersionID]bool{}
+	for _, r := range records {
+		if r.Action == "version_rolled" {
+			audited[r.version] = true
+		}
+	}
+
+	for _, r := range records {
+		old, continues := predecessors[r.version]
+		version := registered[r.version]
+
+		switch {
+		case !continues:
+		case r.Action == "version_registered":
+			if audited[old] || version.Imported { // whoever imports a version has not rolled it
+				continue
+			}
+			r.Action = "version_rolled"
+			r.version = old
+		case r.Action == "scope_state" && r.Variant == reservation.ScopeActive && r.First.Before(version.CurrentSince):
+			r.Kind = kindRollOpened
+		}
+
+		told = append(told, r)
+	}
+
+	return told
+}
