@@ -32,17 +32,22 @@ type Share struct {
 func Join(stock Stock, versions []Counted) []Share {
 	shares := make([]Share, len(versions))
 	predecessors := map[int64]ledger.Chain{} // by version: those that were rolled into it
+	histories := map[int64]rowHistory{}      // by version
 
 	for i, v := range versions {
 		id := v.Buckets[0].Scope.VersionID()
 		successor, rolled := successorOf(v, versions)
-		row, hasRow := stock.Rows[id]
+		earlier := histories[id.Version]
+		row, hasRow := stock.rowOf(id, earlier)
 
 		share := Share{Units: stock.withOrigins(v), Rolled: rolled}
+		share.Units.SoldWithoutOrder += stock.followedSales(v, share.Units, earlier)
 		share.Carried, _ = stock.adjusted(id.Version, transfer.Carried)
 
 		switch {
 		case rolled:
+			histories[successor.Scope.Version] = stock.historyAfter(earlier, v, share.Units, successor)
+
 			handedOver := Count(successor.Total) + stock.carriedFrom(id.Version)
 			share.Surplus = stock.followRolledRow(&share.Units, v, handedOver)
 			share.Units.handOver(handedOver, v.Cancelled)
@@ -94,14 +99,6 @@ func (s Stock) withOrigins(v Counted) Units {
 	u.Withdrawn = withdrawn - repaid - putBack
 	u.SoldWithoutOrder = withheld - putBack
 
-	// Without reselling, nothing is withheld. Redis then follows the shop's row, whether its total fell or its counter rose.
-	if row, hasRow := s.Rows[id]; hasRow {
-		raised, lowered := s.adjusted(id.Version, transfer.Followed)
-		beyondOrders := Count(row.Sold) - u.Sold - u.SoldWithoutOrder
-		followedSales := min(beyondOrders, lowered-raised)
-		u.SoldWithoutOrder += max(followedSales, 0)
-	}
-
 	return u
 }
 
@@ -123,6 +120,13 @@ func (s Stock) followRolledRow(u *Units, v Counted, handedOver Count) (surplus C
 	keptWithoutOrder := max(Count(kept)-u.Sold, 0)
 	obsolete := max(u.SoldWithoutOrder-keptWithoutOrder, 0)
 	u.addSoldWithoutOrder(-obsolete)
+
+	// The roll may be the first to notice such sales. If Redis had 80 units available, but the row keeps 25 for 20 orders and
+	// hands over 75, then 5 were sold without an order. Cancelled orders that were not restocked come first.
+	held := max(u.HeldByCancelled, 0)
+	stayedAvailable := max(u.Left, 0) + held + surplus - handedOver
+	unnoticed := min(stayedAvailable, keptWithoutOrder-u.SoldWithoutOrder) - held
+	u.addSoldWithoutOrder(max(unnoticed, 0))
 
 	return surplus
 }

@@ -2,6 +2,7 @@ package figures
 
 import (
 	"context"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -25,9 +26,12 @@ type Stock struct {
 func ReadShopRows(ctx context.Context, store *pgstore.Store, stocks []*Stock) error {
 	var needed []reservation.VersionID
 	for _, stock := range stocks {
-		for _, buckets := range pgstore.SplitScopes(stock.Scopes, reservation.Scope.VersionID) {
-			if stock.needsRow(buckets) {
-				needed = append(needed, buckets[0].Scope.VersionID())
+		versions := pgstore.SplitScopes(stock.Scopes, reservation.Scope.VersionID)
+		for _, buckets := range versions {
+			id := buckets[0].Scope.VersionID()
+			// The view may show a shared row only under a rolled version.
+			if stock.needsRow(buckets) || (stock.sharesRow(id.Version) && slices.ContainsFunc(versions, stock.needsRow)) {
+				needed = append(needed, id)
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -18,7 +19,14 @@ type SKUStock struct {
 	Moving      []int64      // the versions that have an unfinished stock adjustment or transfer
 	// Kept is what each rolled version has kept: its units at the roll, with those that were carried since. It is known
 	// only if the roll split a row of shop.stock, or the shop's own tool made the successor.
-	Kept map[int64]int64
+	Kept  map[int64]int64
+	Rolls map[int64]RollRecord // by rolled version
+}
+
+// RollRecord is what a roll has recorded of the shop's own stock table.
+type RollRecord struct {
+	Layout     ledger.Layout
+	ClosingRow *ledger.Row // what the stock view showed when the version closed, or nil
 }
 
 // Adjustment is one stock adjustment by an operator, or the sum of alike ones that keep Redis in line with the shop.
@@ -97,6 +105,7 @@ func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error
 	var batch pgx.Batch
 	if rolled != nil {
 		queueKept(&batch, rolled, owners)
+		queueRolls(&batch, rolled, owners)
 	}
 	if mayMove != nil {
 		queueMoving(&batch, mayMove, owners)
@@ -132,6 +141,28 @@ func queueKept(batch *pgx.Batch, versions []reservation.VersionID, owners map[re
 			}
 			owners[v].Kept[v.Version] = kept
 		})
+}
+
+func queueRolls(batch *pgx.Batch, versions []reservation.VersionID, owners map[reservation.VersionID]*SKUStock) {
+	queued := batch.Queue(`SELECT v.place, coalesce(a.stock_layout, ''), a.closed_total, a.closed_sold FROM `+versionsInOrder+`
+		CROSS JOIN LATERAL (SELECT stock_layout, closed_total, closed_sold FROM seckill.scope_allocation
+			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a`, versionColumns(versions)...)
+
+	var place int64
+	var layout ledger.Layout
+	var total, sold *int64
+	eachRow(queued, []any{&place, &layout, &total, &sold}, func() {
+		roll := RollRecord{Layout: layout}
+		if total != nil && sold != nil {
+			roll.ClosingRow = &ledger.Row{Total: *total, Sold: *sold}
+		}
+
+		v := versions[place-1]
+		if owners[v].Rolls == nil {
+			owners[v].Rolls = map[int64]RollRecord{}
+		}
+		owners[v].Rolls[v.Version] = roll
+	})
 }
 
 func queueMoving(batch *pgx.Batch, versions []reservation.VersionID, owners map[reservation.VersionID]*SKUStock) {
