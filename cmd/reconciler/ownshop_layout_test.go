@@ -307,3 +307,34 @@ func TestResumingAPreparedVersionRecordsItsLayout(t *testing.T) {
 	s.run(exitDone, "scope resume $SKU --version 2")
 	s.run(exitDone, "scope show $SKU --version 2", "Stock layout separate")
 }
+
+// The row has units beyond the second round, so the archived order passes for a sale of the first.
+func TestEarlierSalesProveNoRestock(t *testing.T) {
+	t.Parallel()
+
+	s := newStockShop(t)
+	s.sql(`CREATE OR REPLACE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id,
+		(SELECT max(activity_version) FROM seckill.scope_allocation WHERE (activity_id, sku_id) = (act, sku)) AS activity_version, total, sold FROM public.stock`)
+	s.sell(2)
+
+	s.run(exitDone, "scope close $SKU --version 1")
+	s.run(exitDone, "scope create $SKU --version 2 --total 5 --starts now --ends +1h")
+	s.sql(keepOneRow, 1)
+	s.version = 2
+	s.sell(3)
+
+	s.deleteNewestOrders(1, 0)
+	s.run(exitFailed, releaseMissing, "may not be restocked")
+
+	s.sql(`UPDATE stock SET total = 8, sold = 2`) // restocked, and without the first round
+	s.run(exitDone, releaseMissing)
+
+	// A SKU has no version in this view until it is created.
+	s.sql(`INSERT INTO stock SELECT act, 'stocked', 2, 10, 0 FROM stock`)
+	for sku, warns := range map[string]bool{"stocked": false, "unstocked": true} {
+		create := fmt.Sprintf("scope create --activity %s --sku %s --version 2 --total 10 --starts now --ends +1h --dry-run", s.scope.ActivityID, sku)
+		if _, stdout, stderr := s.program(strings.Fields(create)...); strings.Contains(stdout+stderr, "has rows for other SKUs") != warns {
+			t.Errorf("SKU %s: want a warning: %t\n%s%s", sku, warns, stdout, stderr)
+		}
+	}
+}

@@ -42,7 +42,8 @@ With your own stock table:
      reservation outlasts a minute's pause, it resumes the sale, waits and starts over.
      After other failures the sale stays paused: roll again, or resume it with --abort.
   2. In one transaction, set the old version's total to the units sold, and add the new
-     version's row with the rest of that total. Step 1 prints both totals.
+     version's row with the rest of that total. Step 1 prints both totals. With one row
+     per SKU and the recommended stock view, skip this step.
   3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
      shows the cap. This step records the stock layout: whether the versions share a row.
      To correct it later, pass --stock-layout, for all SKUs or those in --sku.
@@ -284,6 +285,7 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 func printNextStep(out *result, rolled []sales.RolledSKU) error {
 	lines := []string{
 		"\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare",
+		"With one row per SKU and the recommended stock view, change nothing, and add --old-stock-capped.",
 		"If your own table has a row per version, the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
 	}
 	for _, s := range rolled {

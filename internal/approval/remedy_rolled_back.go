@@ -60,6 +60,7 @@ func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservatio
 		active = orders
 	}
 
+	sold += count.Seen.Chain.EarlierSales() // they are inferred from the counter, so this order may be among them
 	if err != nil || sold == active {
 		return texts.Text{}, err
 	}

@@ -70,6 +70,7 @@ func (r *rows) adjustments(p servicehealth.Postgres) {
 		return
 	}
 	for _, v := range p.Adjustments {
+		expected := v.Total + v.OfOthers
 		has := fmt.Sprintf("%s has %d units (%d added, %d withdrawn)", v.VersionID, v.Total, v.Added, v.Withdrawn)
 		switch {
 		case v.Unfinished > 0:
@@ -77,12 +78,12 @@ func (r *rows) adjustments(p servicehealth.Postgres) {
 				"see `reconciler transfer list --open`; the daemon finishes it in act mode")
 		case !v.Visible:
 			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")
-		case v.InShop < v.Total:
+		case v.InShop < expected:
 			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: the last buyers will be queued and then refused", has, v.InShop),
 				"if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`")
-		case v.InShop > v.Total && v.Withdrawn > 0:
+		case v.InShop > expected && v.Withdrawn > 0:
 			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: after a failover, withdrawn units could be sold", has, v.InShop),
-				fmt.Sprintf("lower the total in your stock table to %d", v.Total))
+				fmt.Sprintf("lower the total in your stock table to %d", expected))
 		default:
 			r.ok(name, has)
 		}

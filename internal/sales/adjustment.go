@@ -31,7 +31,7 @@ type Adjusted struct {
 	Available int64 // of the version, afterwards
 	Repeated  bool  // an earlier call began it
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
-	ShopTotal int64 // what the shop's total should be afterwards: Total, the withheld units and the overdraft of old rows
+	ShopTotal int64 // what the shop's total should be afterwards: Total, the withheld units, and other versions' part of the row or overdraft
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
 
@@ -93,7 +93,7 @@ func (m *Manager) shopTotal(ctx context.Context, v reservation.VersionID) (int64
 	}
 
 	chain, err := m.postgres.Chain(ctx, v)
-	return stock.Registered + chain.SettledOverdraft(), err
+	return stock.Registered + stock.OfOthers + chain.SettledOverdraft(), err
 }
 
 // beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.

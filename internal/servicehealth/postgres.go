@@ -144,6 +144,7 @@ type AdjustedVersion struct {
 // ShopTotal sets a supplied version beside the shop's stock table.
 type ShopTotal struct {
 	AdjustedVersion
-	Visible bool  // seckill.stock_evidence shows the version
-	InShop  int64 // its total there
+	Visible  bool  // seckill.stock_evidence shows the version
+	InShop   int64 // its total there
+	OfOthers int64 // the part of InShop that belongs to other versions
 }

@@ -11,6 +11,7 @@ func Facts(v Version) ledger.Version {
 	facts := ledger.Version{
 		Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed,
 		RepaidInRow: v.journal.RepaidInRow, Gave: v.journal.Gave, LeftOut: v.journal.LeftOut,
+		RowServedEarlier: v.rowServedEarlier,
 	}
 	for _, b := range v.Buckets {
 		facts.Units += b.Supplied
@@ -71,6 +72,7 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 			unplaced = max(unplaced, k.unplaced[v.Number])
 		}
 		chain.AddUnplaced(unplaced)
+		chain.DeductEarlierSales()
 		for _, v := range chain.Shares() {
 			k.SKU.chains[v.Number] = chain
 			if v.Row != nil {

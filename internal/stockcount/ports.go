@@ -44,11 +44,16 @@ type Version struct {
 	Kept      *int64        // the units that the roll left with it; nil until the successor has the others
 	layout    ledger.Layout // as recorded for that roll
 	journal   JournalSums
+
+	rowServedEarlier bool
 }
 
 // LayoutField returns the layout that a version's roll has recorded, for the registry to set. It is no exported field or
 // method, because package reconcile publishes those.
 func LayoutField(v *Version) *ledger.Layout { return &v.layout }
+
+// RowServedEarlierField returns [ledger.Version].RowServedEarlier for the registry to set, like [LayoutField].
+func RowServedEarlierField(v *Version) *bool { return &v.rowServedEarlier }
 
 // Corrections is what registry and journal hold about a version's differences to the shop.
 type Corrections struct {

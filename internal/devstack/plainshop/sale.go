@@ -30,7 +30,6 @@ func (s *Shop) Roll(buckets int) {
 	roll := []string{"scope", "roll", "--activity", Activity, "--buckets", strconv.Itoa(buckets), "--reason", "another bucket count", "--yes"}
 
 	s.Run(roll...)
-	s.Exec(`UPDATE stock SET version = version + 1 WHERE activity_id = $1`, Activity)
 	s.Run(append(roll, "--old-stock-capped")...)
 }
 
@@ -78,7 +77,8 @@ func (s *Shop) imbalance(sku string) error {
 	var version, total, orders int64
 
 	err := s.DB.QueryRow(s.tb.Context(), `
-		SELECT version, total, (SELECT count(*) FROM orders WHERE activity_id = $1 AND sku_id = $2 AND status <> 'cancelled')
+		SELECT (SELECT max(activity_version) FROM seckill.scope_allocation WHERE (activity_id, sku_id) = (stock.activity_id::text, stock.sku_id::text)),
+		       total, (SELECT count(*) FROM orders WHERE activity_id = $1 AND sku_id = $2 AND status <> 'cancelled')
 		FROM stock WHERE activity_id = $1 AND sku_id = $2`, Activity, sku).Scan(&version, &total, &orders)
 	if err != nil {
 		return err

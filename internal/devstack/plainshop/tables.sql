@@ -11,11 +11,10 @@ CREATE TABLE orders (
 );
 CREATE UNIQUE INDEX orders_one_active ON orders (activity_id, sku_id, user_id) WHERE status <> 'cancelled';
 
--- One row serves all versions of a SKU. The stock view shows it under the version on sale.
+-- One row serves all versions of a SKU. The stock view shows it under the newest one.
 CREATE TABLE stock (
     activity_id bigint,
     sku_id      bigint,
-    version     bigint NOT NULL DEFAULT 1,
     total       bigint NOT NULL,
     sold        bigint NOT NULL DEFAULT 0 CONSTRAINT in_stock CHECK (sold <= total),
     PRIMARY KEY (activity_id, sku_id)

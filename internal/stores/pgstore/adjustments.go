@@ -85,7 +85,8 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals",
 			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft)
 	case stock.Visible && stock.Total < stock.Registered+r.Units:
-		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.Total, stock.Registered+r.Units)
+		lacking := stock.Registered + r.Units - stock.Total
+		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.RowTotal, stock.RowTotal+lacking)
 	case !stock.Visible && !totalRaised:
 		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
 	}

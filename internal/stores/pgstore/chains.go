@@ -45,27 +45,29 @@ func (c *chain) id(version int64) reservation.VersionID {
 	return id
 }
 
-// rolledSQL reads the retained versions of the SKUs that have a rolled one. OFFSET 0 forces one lookup for each. A plain
-// join reads the versions of all past sales.
+// rolledSQL reads the retained versions of the SKUs that have a rolled one, and those that inherit a stock row. OFFSET 0
+// forces one lookup for each. A plain join reads the versions of all past sales.
 //
 //nolint:unqueryvet // the outer query names the columns
 func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
 	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
-	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `
+	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier
 	FROM (
-		SELECT a.*, v.on_sale, v.adjusted, bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
+		SELECT a.*, v.on_sale, v.adjusted, ` + rowServedEarlier + ` AS served_earlier,
+		       bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
 			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
 			       bool_or(ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')) AS on_sale
 			FROM seckill.scope WHERE ` + chosenSKUs(activityID, skuID) + ` AND retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
 		CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
 			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
 	) AS a CROSS JOIN LATERAL (` + takenOut + `) AS t
-	WHERE a.rolled ORDER BY 1, 2, 3`
+	WHERE a.rolled OR a.served_earlier ORDER BY 1, 2, 3`
 }
 
 // readChains reads the chains of the chosen SKUs with their rows, but without their orders. An empty id matches all.
+// A version that was never rolled is a chain only if it inherits its row.
 func readChains(ctx context.Context, db querier, activityID, skuID string) (chains []*chain, _ error) {
 	var ids []reservation.VersionID
 	onSale := map[reservation.VersionID]bool{}
@@ -73,7 +75,7 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 		var id reservation.VersionID
 		var sells bool
 		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
-			&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout)
+			&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier)
 		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
 		return v, err
 	}, rolledSQL(activityID, skuID), activityID, skuID)
@@ -89,7 +91,7 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 		if counter, visible := counters[id]; visible {
 			versions[i].Row = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
 		}
-		if joined := ledger.ChainOf(versions[first:i+1], id.Version); len(joined) > 1 && versions[i].Successor == 0 {
+		if joined := ledger.ChainOf(versions[first:i+1], id.Version); (len(joined) > 1 || joined.InheritsRow()) && versions[i].Successor == 0 {
 			chains = append(chains, &chain{Chain: joined, last: id, onSale: onSale[id]})
 		}
 	}
@@ -119,6 +121,7 @@ func (c *chain) queueCount(batch *pgx.Batch) {
 	batch.Queue(countSQL, c.countArgs()...).Query(func(rows pgx.Rows) error {
 		counts, err := pgx.CollectRows(rows, scanOrderCount)
 		c.addOrders(counts)
+		c.DeductEarlierSales()
 		c.dropResetRows()
 		return err
 	})
@@ -187,7 +190,11 @@ func chainsOf(ctx context.Context, db batchQuerier, versions []reservation.Versi
 	return found, nil
 }
 
-func anyChain(ledger.Chain) bool { return true }
+// anyChain accepts every chain that a roll has joined.
+func anyChain(c ledger.Chain) bool { return len(c) > 1 }
+
+// rowCountsOthers reports whether a version's stock row may also count the sales of other versions.
+func rowCountsOthers(c ledger.Chain) bool { return c.MayShareRow() || c.InheritsRow() }
 
 // Indebted returns those of the versions whose predecessors lack units for late payments.
 func (s *Store) Indebted(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {

@@ -198,18 +198,18 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 	return differences, failed("count the orders of rolled versions", useShares(ctx, snapshot.tx, versions, differences))
 }
 
-// useShares corrects the differences of the versions that share a row with rolled ones.
+// useShares corrects the differences of the versions that share a row with earlier ones.
 func useShares(ctx context.Context, db batchQuerier, versions []reservation.VersionID, differences map[reservation.VersionID]int64) error {
 	chains, err := readChains(ctx, db, "", "")
 	if err != nil {
 		return err
 	}
-	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !c.MayShareRow() || !slices.Contains(versions, c.last) })
+	chains = slices.DeleteFunc(chains, func(c *chain) bool { return !rowCountsOthers(c.Chain) || !slices.Contains(versions, c.last) })
 	if err := countOrders(ctx, db, chains); err != nil {
 		return err
 	}
 	for _, c := range chains {
-		if last := c.Shares().Last(); c.SharesRow() && last.Unknown == 0 {
+		if last := c.Shares().Last(); (c.SharesRow() || c.InheritsRow()) && last.Unknown == 0 {
 			differences[c.last] = last.Row.Sold - last.Active
 		}
 	}

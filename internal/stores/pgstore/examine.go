@@ -95,7 +95,7 @@ func (s *Store) shopTotals(ctx context.Context) ([]servicehealth.ShopTotal, erro
 			return nil, err
 		}
 		v.Total = stock.Registered // withheld units are part of the shop's total
-		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.Total}
+		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.RowTotal, OfOthers: stock.OfOthers}
 	}
 	return totals, err
 }

@@ -159,6 +159,10 @@ type ShopStock struct {
 	Visible     bool  // seckill.stock_evidence shows the version
 	Total, Sold int64 // if Visible; of a row that rolled versions share, this version's part
 	Registered  int64 // what Total should be: the registry's total, with all stock adjustments and withheld units
+
+	// RowTotal is the total that the shop sees in its table, and OfOthers the part of it that belongs to other versions.
+	// Advice about that table must use them: with 20 units kept by a rolled version, a version of 80 needs a total of 100.
+	RowTotal, OfOthers int64
 }
 
 // ShopStock reads a registered version's stock.
@@ -213,12 +217,9 @@ func readShopStocks(ctx context.Context, db batchQuerier, versions []reservation
 			rolled = append(rolled, r.id)
 		}
 	}
-	chains, err := chainsOf(ctx, db, rolled, ledger.Chain.MayShareRow)
+	chains, err := chainsOf(ctx, db, rolled, rowCountsOthers)
 	for _, r := range readings {
-		if joined := chains[r.id]; joined.SharesRow() {
-			share := joined.Shares().Find(r.id.Version).Row
-			r.Visible, r.Total, r.Sold = true, share.Total, share.Sold
-		}
+		r.takeShare(chains[r.id])
 	}
 	return stocks, err
 }
@@ -228,18 +229,46 @@ type stockReading struct {
 	*ShopStock
 	id     reservation.VersionID
 	view   stockView
-	rolled bool // a roll has joined it to another version
+	rolled bool // a roll has joined it to another version, or it inherits its row
 }
 
 func (r *stockReading) queue(batch *pgx.Batch) {
 	batch.Queue(`SELECT `+registeredTotal+`,
 		       moved_at IS NOT NULL OR EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
-		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.id)...).
+		       OR `+rowServedEarlier+`
+		FROM seckill.scope_allocation AS a WHERE `+ofVersion, versionArgs(r.id)...).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&r.Registered, &r.rolled) })
 	if r.view.exists {
 		batch.Queue(`SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
 			FROM `+r.view.ofVersion(), versionArgs(r.id)...).
-			QueryRow(func(row pgx.Row) error { return row.Scan(&r.Visible, &r.Total, &r.Sold) })
+			QueryRow(func(row pgx.Row) error {
+				err := row.Scan(&r.Visible, &r.Total, &r.Sold)
+				r.RowTotal = r.Total
+				return err
+			})
+	}
+}
+
+// takeShare replaces a row that also counts other versions with this version's part of it. The chain may be nil.
+func (r *stockReading) takeShare(joined ledger.Chain) {
+	version := joined.Shares().Find(r.id.Version)
+	if version == nil || version.Row == nil {
+		return
+	}
+
+	r.Visible = true
+	r.Total = version.Row.Total
+	r.Sold = version.Row.Sold
+
+	whole, _, shared := joined.SharedRow()
+	if !shared {
+		whole = *version.Row
+	}
+
+	r.RowTotal = whole.Total + joined.EarlierSales()
+	r.OfOthers = r.RowTotal - r.Total
+	if shared && version.Successor == 0 { // its share includes the units of cancelled orders that are not carried yet
+		r.OfOthers = joined.KeptByRolled() + joined.EarlierSales()
 	}
 }
 

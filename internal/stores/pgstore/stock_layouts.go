@@ -152,7 +152,7 @@ func (s *Store) CountedOwnStockChains(ctx context.Context, activityID, skuID str
 
 func ownChains(ctx context.Context, db querier, activityID, skuID string) ([]*chain, error) {
 	chains, err := readChains(ctx, db, activityID, skuID)
-	return slices.DeleteFunc(chains, func(c *chain) bool { return c.Chain[0].Layout == ledger.ReferenceLayout }), err
+	return slices.DeleteFunc(chains, func(c *chain) bool { return len(c.Chain) < 2 || c.Chain[0].Layout == ledger.ReferenceLayout }), err
 }
 
 // readOwnChains reads in one snapshot. Otherwise orders that commit in between would seem to be missing from a shared row.

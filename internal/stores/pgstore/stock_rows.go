@@ -13,6 +13,11 @@ import (
 // StockRows lists the versions that seckill.stock_evidence has a row for, in some activities. Without that view
 // there are none.
 func (s *Store) StockRows(ctx context.Context, activityIDs ...string) ([]reservation.VersionID, error) {
+	return s.stockRows(ctx, `activity_version::bigint`, activityIDs)
+}
+
+// stockRows lists each row under the version that an SQL expression gives it.
+func (s *Store) stockRows(ctx context.Context, version string, activityIDs []string) ([]reservation.VersionID, error) {
 	const action = "list the rows of seckill.stock_evidence"
 	view, err := describeStockView(ctx, s.pool)
 	if err != nil || !view.exists {
@@ -20,9 +25,9 @@ func (s *Store) StockRows(ctx context.Context, activityIDs ...string) ([]reserva
 	}
 
 	return collect(ctx, s, action, pgx.RowToStructByPos[reservation.VersionID], `
-		SELECT DISTINCT activity_id COLLATE "C", sku_id COLLATE "C", activity_version::bigint
+		SELECT DISTINCT activity_id COLLATE "C", sku_id COLLATE "C", `+version+`
 		FROM `+view.where(view.activity.equalsAny("$1::text[]"))+` AS e
-		WHERE (sku_id, activity_version, total, sold) IS NOT NULL`,
+		WHERE (sku_id, `+version+`, total, sold) IS NOT NULL`,
 		slices.Compact(slices.Sorted(slices.Values(activityIDs))))
 }
 
@@ -67,7 +72,8 @@ func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.Ver
 	for i, v := range versions {
 		activities[i] = v.ActivityID
 	}
-	rows, err := s.StockRows(ctx, activities...)
+	// A view that follows the registry shows a row under a version only once that is created. -1 stands for any version.
+	rows, err := s.stockRows(ctx, `CASE WHEN `+viewFollowsRegistry+` THEN -1 ELSE activity_version::bigint END`, activities)
 	if err != nil {
 		return nil, err
 	}

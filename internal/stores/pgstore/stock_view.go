@@ -25,6 +25,17 @@ const stockColumnsSQL = `
 	SELECT name::text, type, format_type(type, NULL) = 'citext' FROM c
 	WHERE (SELECT typtype FROM pg_type WHERE oid = c.type) <> 'd'`
 
+// viewFollowsRegistry is true if the stock view takes its version from the registry, as the manual's does. The shop's
+// table then has one row for each SKU, whatever its versions.
+const viewFollowsRegistry = `EXISTS (SELECT FROM pg_depend
+	WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass
+	AND objid = (SELECT oid FROM pg_rewrite WHERE ev_class = to_regclass('seckill.stock_evidence') AND rulename = '_RETURN')
+	AND refobjid IN ('seckill.scope_allocation'::regclass, 'seckill.scope'::regclass))`
+
+// rowServedEarlier is [ledger.Version].RowServedEarlier of the version a.
+const rowServedEarlier = `(` + viewFollowsRegistry + ` AND a.activity_version >
+	(SELECT min(activity_version) FROM seckill.scope_allocation WHERE (activity_id, sku_id) = (a.activity_id, a.sku_id)))`
+
 func describeStockView(ctx context.Context, db querier) (stockView, error) {
 	columns, err := query(ctx, db, func(row pgx.CollectableRow) (c idColumn, err error) {
 		err = row.Scan(&c.name, &c.typ, &c.citext)
