@@ -62,6 +62,15 @@ func (s *oneRowShop) wantText(got, want string) {
 	}
 }
 
+func (s *oneRowShop) deleteFirstVersion() {
+	ctx := s.t.Context()
+
+	keys := s.Redis.Scan(ctx, 0, string(s.Keys)+"*:v:1:*", 10_000).Iterator()
+	for keys.Next(ctx) {
+		s.Redis.Del(ctx, keys.Val())
+	}
+}
+
 func openOneRowShop(t *testing.T, settings ...string) *oneRowShop {
 	t.Helper()
 
@@ -90,9 +99,15 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 
 	s.Exec(`UPDATE seckill.scope SET starts_at = now() - interval '9 days', ends_at = now() - interval '8 days',
 		retention_until = now() - interval '1 day' WHERE activity_version = 1`)
-	for keys := s.Redis.Scan(t.Context(), 0, string(s.Keys)+"*:v:1:*", 10_000).Iterator(); keys.Next(t.Context()); {
-		s.Redis.Del(t.Context(), keys.Val())
-	}
+	s.deleteFirstVersion()
+
+	// The shop's orders name no version. Until their claims do, no unit of a rolled version is proven.
+	s.Run("job", "run", "reconcile-quick")
+	stacktest.Await(t, "the daemon has recorded the orders' version", func() (placed bool) {
+		err := s.DB.QueryRow(t.Context(), `SELECT bool_and(activity_version IS NOT NULL) FROM seckill.reservation_claim`).Scan(&placed)
+
+		return err == nil && placed
+	})
 
 	cancel(8) // of version 2
 	s.wantText(s.Run("status"), "--add 1 --from-version 2")
@@ -149,4 +164,9 @@ func TestARollKeepsSalesByStaffInThePlainShopsReport(t *testing.T) {
 	}
 
 	s.wantText(s.Run(report...), `rolled SKU 88001 to a new version ("another bucket count")`)
+
+	s.deleteFirstVersion()
+	if status := s.Run("status", "--all"); strings.Contains(status, "unreadable") {
+		t.Errorf("a lost rolled version needs nobody:\n%s", status)
+	}
 }

@@ -192,6 +192,10 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 		b, stock := s.Backlogs[i], s.Stocks[i]
 		row := table.Row{b.Scope.Tag(), b.Pending, age(b.PendingAge.Seconds()), b.ExpiryDue, age(b.ExpiryAge.Seconds())}
 		switch {
+		case s.Retired[b.Scope]:
+			if all {
+				rows = append(rows, append(row, reservation.ScopeClosed))
+			}
 		case b.Err != nil || stock.Err != nil || !stock.Configured():
 			rows = append(rows, table.Row{b.Scope.Tag(), texts.Label("unreadable")})
 		case all || s.PostgresErr != nil || b.Pending+b.ExpiryDue+stock.Expiry > 0:
@@ -248,24 +252,11 @@ func addAdjustments(sheet *tabular.Sheet, s inspect.Status, all bool) {
 }
 
 func addLeftovers(sheet *tabular.Sheet, s inspect.Status, all bool) {
-	leftovers, more := firstRows(s.Leftovers, all)
+	leftovers, more := firstRows(s.StatusSummary.Leftovers, all)
 	for _, l := range leftovers {
 		sheet.Gap()
-		sheet.Line(texts.Say("status.leftover", "name", l.From.String(), "units", l.Units))
-		if l.Unproven > 0 {
-			sheet.Line(texts.Say("status.leftover_unproven", "units", l.Unproven))
-		}
-		if units := min(l.Unproven, l.InOldRow()); units > 0 {
-			sheet.Line(texts.Say("status.leftover_refuted", "units", units, "from", l.From.Version))
-		}
-		if !l.Reference && l.InOldRow() > 0 {
-			sheet.Line(texts.Say("status.leftover_own", "units", l.InOldRow(), "from", l.From.Version, "to", l.To.Version))
-		}
-
-		if l.NeedsFollow {
-			sheet.Line(texts.Say("status.leftover_follow", "flags", texts.VersionFlags(l.To)))
-		} else {
-			sheet.Line(texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
+		for _, sentence := range l.Advice() {
+			sheet.Line(sentence)
 		}
 	}
 	addMore(sheet, more, "--all")

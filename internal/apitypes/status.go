@@ -106,7 +106,7 @@ func OfStatus(s inspect.Status) Status {
 	for _, w := range s.Reselling {
 		v.Reselling = append(v.Reselling, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})
 	}
-	for _, l := range s.Leftovers {
+	for _, l := range s.StatusSummary.Leftovers {
 		if units := l.Units - l.Unproven; units > 0 {
 			v.Leftovers = append(v.Leftovers, Leftover{l.From.String(), l.To.String(), units})
 		}

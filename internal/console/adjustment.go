@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
@@ -41,12 +42,12 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	if data.Request.DryRun {
 		data.Request.ID = transfer.NewID()
 	}
-	data.Adjusted, err = c.manager().Adjustment(r.Context(), data.Request)
+	data.Adjusted, err = c.adjust(r.Context(), data.Request)
 	status := http.StatusOK
 	if err != nil {
 		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
 		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
-		data.Retry = !data.Request.DryRun && len(data.Rows) == 0
+		data.Retry = !data.Request.DryRun && len(data.Rows) == 0 && !errors.Is(err, errNotReady)
 		if data.Retry && (status >= http.StatusInternalServerError || down(err)) {
 			data.Problem.Word = "supply_unknown"
 		}
@@ -55,11 +56,27 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+func (c *Console) adjust(ctx context.Context, request sales.Adjustment) (sales.Adjusted, error) {
+	defer c.rolled.forget()
+
+	if request.From != nil {
+		if err := c.refuseUnready(ctx, request); err != nil {
+			return sales.Adjusted{}, err
+		}
+	}
+
+	return c.manager().Adjustment(ctx, request)
+}
+
 func adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 	s := &d.Request
 	d.r, d.Action = r, r.FormValue("action")
 	if s.Key, err = versionOf(r); err != nil {
 		return d, err
+	}
+	f := &form{r: r}
+	if d.Action == "add" && f.text("from") != "" && !isAPI(r) {
+		s.From = new(f.number("from", ""))
 	}
 	if d.Asked, err = config.Int(r.FormValue("units")); err != nil || d.Asked <= 0 {
 		return d, fieldError{"units", errors.Join(errUnits, err)}
@@ -72,7 +89,6 @@ func adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 	default:
 		return d, failedWith(http.StatusBadRequest, "%q is not a change of stock: use add or withdraw", d.Action)
 	}
-	f := &form{r: r}
 	s.ID, s.Actor, s.TotalRaised, s.DryRun, s.Reason = r.PostFormValue("id"), actorOf(r), f.flag("total_raised"), f.dryRun(), f.reason()
 	f.check("id", nil, texts.CheckTyped("id", s.ID))
 	if f.text("bucket") != "" && isAPI(r) { // the page's form would not send it again
@@ -93,7 +109,7 @@ func (c *Console) apiAdjustment(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	done, err := c.manager().Adjustment(r.Context(), data.Request)
+	done, err := c.adjust(r.Context(), data.Request)
 	status, answer := http.StatusOK, adjustmentAnswer{Adjusted: apitypes.OfAdjusted(done, data.Request.DryRun)}
 	switch {
 	case errors.Is(err, sales.ErrAdjustmentUnfinished) || errors.Is(err, sales.ErrAdjustmentShort):

@@ -46,6 +46,7 @@ type Console struct {
 	saleReportTurn chan struct{} // held while a page reads a whole sale
 	rebuilds       rebuilds
 	timelines      *timeline.Reader
+	rolled         rolledUnitsCache
 }
 
 // New prepares a console; [Console.Register] puts it on a server.

@@ -101,7 +101,10 @@ func (s *countingShop) view() map[reservation.VersionID]pgstore.ShopCounter {
 func TestARollChangesNoTotalAfterSalesWithoutAnOrder(t *testing.T) {
 	t.Parallel()
 
-	const units, longest = 10, 5
+	const (
+		units   = 10
+		longest = 5
+	)
 
 	var explore func(layout string, history []string)
 	explore = func(layout string, history []string) {

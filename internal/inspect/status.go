@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/reselling"
 	salesfinder "github.com/seckill/reconciler/internal/sales"
@@ -41,14 +42,14 @@ type Status struct {
 	NeverFenced []reservation.Scope // their releases wait until those from before the daemon are fenced
 	Tasks       []pgstore.Task      // all open tasks
 	Scopes      []reservation.Scope
-	Backlogs    []redisstore.Backlog  // of Scopes
-	Stocks      []redisstore.Snapshot // of Scopes
-	Waiting     []worker.Counted      // undecided reservations by row, verb and cause
-	Checked     int                   // reservations that Waiting counts
-	Truncated   bool                  // there are more than it looked at
-	Reselling   []reselling.Wait      // cancelled orders that hold a unit; only with returns.enabled
+	Backlogs    []redisstore.Backlog       // of Scopes
+	Stocks      []redisstore.Snapshot      // of Scopes
+	Retired     map[reservation.Scope]bool // see [figures.Retired]
+	Waiting     []worker.Counted           // undecided reservations by row, verb and cause
+	Checked     int                        // reservations that Waiting counts
+	Truncated   bool                       // there are more than it looked at
+	Reselling   []reselling.Wait           // cancelled orders that hold a unit; only with returns.enabled
 	Adjustments []servicehealth.AdjustedVersion
-	Leftovers   []pgstore.Leftover // units of orders that were cancelled or deleted after a roll
 	Incomplete  []string
 }
 
@@ -86,6 +87,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	i.readRedis(ctx, &s)
 	if s.PostgresErr == nil {
 		f.Snapshots = s.Stocks
+		s.Retired = f.retiredBuckets()
 	}
 	f.redisErr = s.RedisErr
 	f.readRedis(ctx)
@@ -98,8 +100,11 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		i.readReselling(ctx, &s)
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
-		i.readLeftovers(ctx, &s)
-		i.readDoubtful(ctx, f, &s)
+
+		f.Rolled = ReadRolledUnits(ctx, i.Stores.Postgres)
+		if err := f.Rolled.Err; err != nil {
+			s.Incomplete = append(s.Incomplete, err.Error())
+		}
 	}
 	if err := cmp.Or(f.authorityErr, f.fenceErr); err != nil {
 		s.NotReady = err.Error()
@@ -125,6 +130,17 @@ func (i *Inspector) readPostgres(ctx context.Context, f *facts, s *Status) (err 
 	s.Mode, s.Lease, s.Jobs, s.Tasks = i.Stores.Mode.Now(ctx), f.lease, f.jobs, f.tasks
 	s.Halts, s.ReturnHalts = ofKinds(f.tasks, taskkind.Where(taskkind.Traits.HoldsReleases)...), ofKinds(f.tasks, reservation.TaskReturnStorm)
 	return nil
+}
+
+func (f *facts) retiredBuckets() map[reservation.Scope]bool {
+	retired := map[reservation.Scope]bool{}
+	for i, b := range f.Scopes {
+		if figures.PresenceOf(b, f.Snapshots[i]) == figures.Retired {
+			retired[b.Scope] = true
+		}
+	}
+
+	return retired
 }
 
 func ofKinds(tasks []pgstore.Task, kinds ...string) []pgstore.Task {
@@ -161,20 +177,6 @@ func (i *Inspector) readReselling(ctx context.Context, s *Status) {
 	out := i.Reseller.Look(ctx, reservation.Selection{})
 	if s.Reselling = out.Waiting; out.Err != nil {
 		s.Incomplete = append(s.Incomplete, out.Err.Error())
-	}
-}
-
-func (i *Inspector) readLeftovers(ctx context.Context, s *Status) {
-	var err error
-	if s.Leftovers, err = i.Stores.Postgres.Leftovers(ctx); err != nil {
-		s.Incomplete = append(s.Incomplete, err.Error())
-	}
-	paused := slices.ContainsFunc(s.Jobs, func(j pgstore.Job) bool { return j.Name == "returns" && j.Paused })
-	if i.Config.Returns.Enabled && s.Lease.Held && s.Mode.Mode() == config.ModeAct && !paused { // the daemon moves some itself
-		for i, l := range s.Leftovers {
-			s.Leftovers[i].Units -= l.Automatic
-		}
-		s.Leftovers = slices.DeleteFunc(s.Leftovers, func(l pgstore.Leftover) bool { return l.Units == 0 })
 	}
 }
 

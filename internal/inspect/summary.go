@@ -42,6 +42,9 @@ type StatusSummary struct {
 
 	Notices []texts.Text `json:"notices,omitempty"` // information that needs no action
 
+	Leftovers    []Leftover `json:"-"`
+	LeftoversErr error      `json:"-"` // why some may be missing
+
 	PostgresDown bool `json:"-"` // so tasks and halts are unknown
 
 	Sales map[reservation.VersionID]string    `json:"-"` // the status of each version, such as SaleSelling
@@ -85,6 +88,7 @@ func (f *facts) summary() StatusSummary {
 	h.Tasks = f.worstTasks()
 	h.PostgresDown = f.postgresDown
 	h.Notices = f.unsoldNotices()
+	f.addLeftovers(&h)
 	if f.seen.Waits != nil {
 		h.Waits = f.seen.Waits.Scopes
 	}
@@ -276,6 +280,8 @@ type Sources struct {
 
 	PostgresErr, RocketMQErr error // why they do not answer, if the caller has asked
 
+	Rolled RolledUnits // only where an operator reads the summary, because finding them counts orders
+
 	// Only chooses the sales that the status summary is about; nil means all. What concerns the whole installation stays.
 	Only func(reservation.VersionID) bool
 }
@@ -304,7 +310,6 @@ type facts struct {
 	drifts         []pgstore.Drift            // of the newest
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
-	doubtful       []pgstore.Doubt
 
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 	unsearched   bool                    // the search for those has failed

@@ -1,25 +1,15 @@
 package inspect
 
 import (
-	"context"
-
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
 
-func (i *Inspector) readDoubtful(ctx context.Context, f *facts, s *Status) {
-	doubtful, err := i.Stores.Postgres.Doubts(ctx)
-	if err != nil {
-		s.Incomplete = append(s.Incomplete, err.Error())
-	}
-	f.doubtful = doubtful
-}
-
 // doubtfulUnits warns of the units that the ledger holds back on a guess. They have no task, because an approval must not
 // put them on sale without a count.
 func (f *facts) doubtfulUnits() (all []Problem) {
-	for _, d := range f.doubtful {
+	for _, d := range f.Rolled.Doubts {
 		all = append(all, Problem{
 			Title:   in(texts.Say("problem.doubtful", "n", d.Units), d.Version),
 			Step:    texts.Say("problem.doubtful_step", "units", d.Units, "version", d.Version.Version, "flags", texts.VersionFlags(d.Version)),

@@ -281,6 +281,10 @@ todo.some:
   en: '{n} things need you.'
   one: 1 thing needs you.
   zh: '{n} 项待处理。'
+todo.leftovers:
+  en: '{n} units of rolled versions are not on sale.'
+  one: 1 unit of a rolled version is not on sale.
+  zh: 已切换的版本中有 {n} 件库存未在售。
 todo.none:
   en: Nothing needs you.
   zh: 无需处理。
