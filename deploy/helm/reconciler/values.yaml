@@ -76,8 +76,9 @@ gateway:
   # A kubernetes.io/tls Secret. Without one, set settings.gateway.allow_plain_http.
   tls:
     secretName: ""
+  # The memory is sized for the default gateway.max_connections of 10,000. Change the two in proportion.
   resources:
-    requests: {cpu: "1", memory: 512Mi}
+    requests: {cpu: "1", memory: 1024Mi}
   # If the daemon's settings name a redis.tls.ca_file or rocketmq.tls.ca_file, mount it here too.
   extraVolumes: []
   extraVolumeMounts: []
