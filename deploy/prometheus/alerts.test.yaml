@@ -734,9 +734,9 @@ tests:
   - name: one gateway has the wrong key prefix for ten minutes, and one cannot sell an imported sale
     interval: 1m
     input_series:
-      - {series: 'seckill_sale_not_found_total{instance="g1",reason="missing"}', values: '0+60x10 600x10'}
-      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="scope_unknown"}', values: '0+60x10 600x10'}
-      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+60x21'}
+      - {series: 'seckill_sale_not_found_total{instance="g1",reason="missing"}', values: '0+600x10 6000x10'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="scope_unknown"}', values: '0+600x10 6000x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+600x21'}
       - {series: 'seckill_sale_not_found_total{instance="g2",reason="unusable"}', values: '0+1x10 10x10'}
     alert_rule_test:
       - {alertname: SeckillSaleNotFound, eval_time: 4m, exp_alerts: []}
@@ -765,11 +765,11 @@ tests:
   - name: one gateway has never reached Redis, and another sheds a tenth of its buyers
     interval: 1m
     input_series:
-      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="unreachable"}', values: '0+60x10'}
-      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+60x10'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="unreachable"}', values: '0+600x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+600x10'}
       - {series: 'seckill_gateway_http_responses_total{instance="g1",route="availability",status="200"}', values: '0+9000x10'}
-      - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="overloaded"}', values: '0+6x10'}
-      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0+60x10'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="overloaded"}', values: '0+600x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0+6000x10'}
     alert_rule_test:
       - {alertname: SeckillGatewayBusy, eval_time: 4m, exp_alerts: []}
       - alertname: SeckillGatewayBusy
@@ -824,6 +824,105 @@ tests:
               summary: 'Gateway g1 leaves most order messages to the daemon'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayNotSending.md
       - {alertname: SeckillGatewayNotSending, eval_time: 9m, exp_alerts: []}
+  - name: an outage beside a stale link, and one stuck app at another gateway
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="not_read"}', values: '0+9000x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="lookup",status="200"}', values: '0+10000x10'}
+      - {series: 'seckill_sale_not_found_total{instance="g1",reason="missing"}', values: '0x4 1x5'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="not_read"}', values: '0+80x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="lookup",status="200"}', values: '0+80x10'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayBusy, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillGatewayBusy
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 answers most buyers with SYSTEM_BUSY'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
+  - name: every handshake fails at one gateway, and a few at another
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_http_unhandled_total{instance="g1",reason="tls_handshake"}', values: '0x4 300x5'}
+      - {series: 'seckill_gateway_http_connections_refused_total{instance="g1"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="lookup",status="200"}', values: '0x10'}
+      - {series: 'seckill_gateway_http_unhandled_total{instance="g2",reason="tls_handshake"}', values: '0+20x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="lookup",status="200"}', values: '0+600x10'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayRejectsCalls, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillGatewayRejectsCalls
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 rejects most calls of the backend'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayRejectsCalls.md
+  - name: one gateway's PostgreSQL login fails, and Redis fails over
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_dependency_up{instance="g1",dependency="postgres"}', values: '0x10'}
+      - {series: 'seckill_gateway_dependency_up{instance="g1",dependency="redis"}', values: '1x3 0 0 1x4'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayDependencyDown, eval_time: 2m, exp_alerts: []}
+      - alertname: SeckillGatewayDependencyDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: g1, dependency: postgres}
+            exp_annotations:
+              summary: 'Gateway g1 cannot use postgres'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayDependencyDown.md
+  - name: a certificate with six days left is renewed, and another has eight
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_certificate_expiry_timestamp_seconds{instance="g1"}', values: '518400x5 7776000x4'}
+      - {series: 'seckill_gateway_certificate_expiry_timestamp_seconds{instance="g2"}', values: '691200x10'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayCertificateExpiring, eval_time: 7m, exp_alerts: []}
+      - alertname: SeckillGatewayCertificateExpiring
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 has a certificate that has expired or expires within a week'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayCertificateExpiring.md
+  - name: a wrong key, a wrong topic, a rolling update and a slow key change
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_config_info{env="key",instance="g1",key="a",all_keys="a",messages="m"}', values: '1x20'}
+      - {series: 'seckill_gateway_config_info{env="key",instance="g2",key="b",all_keys="b",messages="m"}', values: '1x20'}
+      - {series: 'seckill_gateway_config_info{env="topic",instance="g1",key="a",all_keys="a",messages="m"}', values: '1x20'}
+      - {series: 'seckill_gateway_config_info{env="topic",instance="g2",key="a",all_keys="a",messages="n"}', values: '1x20'}
+      - {series: 'seckill_gateway_config_info{env="update",instance="g1",key="a",all_keys="a",messages="m"}', values: '1x10 stale'}
+      - {series: 'seckill_gateway_config_info{env="update",instance="g2",key="a",all_keys="a",messages="n"}', values: '1x20'}
+      - {series: 'seckill_gateway_config_info{env="change",instance="g1",key="a",all_keys="a",messages="m"}', values: '1x20'}
+      - {series: 'seckill_gateway_config_info{env="change",instance="g2",key="a",all_keys="c",messages="m"}', values: '1x20'}
+    alert_rule_test:
+      - {alertname: SeckillGatewaysDiffer, eval_time: 10m, exp_alerts: []}
+      - alertname: SeckillGatewaysDiffer
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, env: key}
+            exp_annotations:
+              summary: 'Gateways have different keys or send different order messages'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewaysDiffer.md
+          - exp_labels: {severity: warning, env: topic}
+            exp_annotations:
+              summary: 'Gateways have different keys or send different order messages'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewaysDiffer.md
+  - name: a refused reload is corrected
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_reload_refused{instance="g1"}', values: '1x5 0x4'}
+    alert_rule_test:
+      - {alertname: SeckillGatewayReloadRefused, eval_time: 7m, exp_alerts: []}
+      - alertname: SeckillGatewayReloadRefused
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 has refused its new settings'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayReloadRefused.md
   - name: ten seconds of overload in a small sale
     interval: 15s
     input_series:

@@ -422,10 +422,12 @@ groups:
           summary: 'Gateway {{ $labels.instance }} keeps turning buyers away from a sale that is {{ $labels.reason }} in Redis'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSaleNotFound.md
       - alert: SeckillGatewayBusy
+        # One stuck app asks about once a second. The previous alert stands in only if it explains most of these answers.
         expr: |-
           sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m]))
-          > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m]))
-          unless sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_sale_not_found_total{reason=~"missing|unusable"}[3m])) > 0
+          > clamp_min(0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m])), 2)
+          unless sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_sale_not_found_total{reason=~"missing|unusable"}[3m]))
+          > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m]))
         for: 5m
         labels:
           severity: critical
@@ -434,9 +436,13 @@ groups:
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
       # A sale may end between two scrapes, so the next two fire at once: when most fail, and more than 10.
       - alert: SeckillGatewayRejectsCalls
+        # The three counters have different labels, so `or` keeps them all. Release 0.8.0 lacks the last one.
         expr: |-
-          sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route=~"reserve|lookup",status!="200"}[3m]))
-          + sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_connections_refused_total[3m]))
+          sum by (instance, cluster, namespace, job, env, environment, installation) (
+            increase(seckill_gateway_http_responses_total{route=~"reserve|lookup",status!="200"}[3m])
+            or increase(seckill_gateway_http_connections_refused_total[3m])
+            or increase(seckill_gateway_http_unhandled_total[3m])
+          )
           > clamp_min(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m])), 10)
         labels:
           severity: warning
@@ -452,3 +458,36 @@ groups:
         annotations:
           summary: 'Gateway {{ $labels.instance }} leaves most order messages to the daemon'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayNotSending.md
+      - alert: SeckillGatewayDependencyDown
+        expr: 'seckill_gateway_dependency_up == 0'
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} cannot use {{ $labels.dependency }}'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayDependencyDown.md
+      - alert: SeckillGatewayCertificateExpiring
+        expr: 'seckill_gateway_certificate_expiry_timestamp_seconds - time() < 7 * 86400'
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} has a certificate that has expired or expires within a week'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayCertificateExpiring.md
+      - alert: SeckillGatewaysDiffer
+        # It outlasts a rolling update. The label all_keys is left out: new_keys may differ until the roll that uses them.
+        expr: 'count by (cluster, namespace, job, env, environment, installation) (count by (key, messages, cluster, namespace, job, env, environment, installation) (seckill_gateway_config_info)) > 1'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateways have different keys or send different order messages'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewaysDiffer.md
+      - alert: SeckillGatewayReloadRefused
+        expr: 'seckill_gateway_reload_refused == 1'
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateway {{ $labels.instance }} has refused its new settings'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayReloadRefused.md

@@ -886,8 +886,12 @@ SeckillGatewayRejectsCalls:
       zh: 401：把后端所用令牌的哈希加入 `gateway.token_sha256`，再执行 `systemctl reload reconciler-gateway` 或重启 Pod。
     - en: For other statuses, correct the backend's call. The `error` field of the reply names the cause.
       zh: 其他状态码：修正后端的调用，响应中的 `error` 字段说明了原因。
-    - en: If `seckill_gateway_http_connections_refused_total` is rising, add instances, shrink the backend's connection pool, or raise `gateway.max_connections`.
-      zh: '`seckill_gateway_http_connections_refused_total` 在增长：增加实例、缩小后端的连接池，或调大 `gateway.max_connections`。'
+    - en: If `seckill_gateway_http_unhandled_total` is rising, check its `reason` label. For `tls_handshake`, renew an expired certificate, and make the backend use https and trust it. The service's log has the error and the caller's address.
+      zh: '`seckill_gateway_http_unhandled_total` 在增长：查看它的 `reason` 标签。`tls_handshake`：更换已过期的证书，并确认后端使用 https 且信任该证书。服务日志中有错误和调用方地址。'
+    - en: For `unknown_route`, remove any path or trailing slash from the backend's base URL. For `unreadable_request`, keep the headers below 8 KiB, and use https only if the service has a certificate.
+      zh: '`unknown_route`：去掉后端基础 URL 中的路径和末尾斜杠。`unreadable_request`：把请求头控制在 8 KiB 以内，且仅在服务配置了证书时使用 https。'
+    - en: If `seckill_gateway_http_connections_refused_total` is rising, add instances, shrink the backend's connection pool, or raise `gateway.max_connections` and the limit on open files.
+      zh: '`seckill_gateway_http_connections_refused_total` 在增长：增加实例、缩小后端的连接池，或调大 `gateway.max_connections` 和文件描述符上限。'
   wait:
     en: Do not wait during a sale.
     zh: 秒杀期间不能等。
@@ -911,3 +915,71 @@ SeckillGatewayNotSending:
   wait:
     en: Safe to wait while the daemon keeps up. `SeckillBuyersWaiting` fires if it does not.
     zh: 守护进程跟得上时可以等；跟不上时会触发 `SeckillBuyersWaiting`。
+
+SeckillGatewayDependencyDown:
+  title:
+    en: The gateway service cannot use Redis, RocketMQ or PostgreSQL
+    zh: 网关服务无法使用 Redis、RocketMQ 或 PostgreSQL
+  means:
+    en: Without Redis, this instance's buyers get `SYSTEM_BUSY`. Without RocketMQ or PostgreSQL, they wait longer for their outcome. No unit is lost.
+    zh: Redis 不可用时，该实例的用户收到 `SYSTEM_BUSY`；RocketMQ 或 PostgreSQL 不可用时，用户要等更久才能得到结果。库存不会丢。
+  steps:
+    - en: If the daemon cannot reach it either, see `SeckillDependencyDown`.
+      zh: 守护进程也连不上：参见 `SeckillDependencyDown`。
+    - en: Otherwise search the service's log for `does not work`, which names the cause. Correct the address, login, permissions or topic, and restart the instance.
+      zh: 否则在服务日志中搜索 `does not work`，其中有原因。修正地址、账号、权限或 Topic，然后重启该实例。
+    - en: For PostgreSQL, `gateway.postgres_url` must reach the primary, and `reconciler migrate up` must have run.
+      zh: 对于 PostgreSQL，`gateway.postgres_url` 必须指向主库，且已执行 `reconciler migrate up`。
+  wait:
+    en: Do not wait during a sale.
+    zh: 秒杀期间不能等。
+
+SeckillGatewayCertificateExpiring:
+  title:
+    en: The gateway service's certificate expires within a week
+    zh: 网关服务的证书将在一周内过期
+  means:
+    en: Once it has expired, your backend cannot connect, and nobody can buy through this instance.
+    zh: 证书过期后，后端无法建立连接，所有用户都无法通过该实例下单。
+  steps:
+    - en: Replace the files of `gateway.tls_cert_file` and `gateway.tls_key_file`. No restart is needed.
+      zh: 替换 `gateway.tls_cert_file` 和 `gateway.tls_key_file` 指向的文件，无需重启。
+    - en: If the alert stays, check that the service can read both files and that they belong together. Until then it serves the old certificate.
+      zh: 告警仍未消除时，检查服务能否读取这两个文件，以及二者是否配对。在此之前，服务继续使用旧证书。
+  wait:
+    en: Safe to wait until shortly before the time in `seckill_gateway_certificate_expiry_timestamp_seconds`.
+    zh: 可以等，但须在 `seckill_gateway_certificate_expiry_timestamp_seconds` 所示时间之前处理。
+
+SeckillGatewaysDiffer:
+  title:
+    en: Instances of the gateway service have different keys or message settings
+    zh: 网关服务各实例的密钥或消息配置不一致
+  means:
+    en: With different keys, a winner may not find their order after a Redis failover. With different message settings, your consumer may miss some order messages.
+    zh: 密钥不一致时，Redis 故障切换后，抢购成功的用户可能查不到订单。消息配置不一致时，消费者可能收不到部分订单消息。
+  steps:
+    - en: Compare the labels of `seckill_gateway_config_info` across the instances. If a rolling update is stuck, finish it or undo it.
+      zh: 比较各实例 `seckill_gateway_config_info` 的标签。滚动更新卡住时，请完成或回滚。
+    - en: If `key` differs, give the odd instance the others' `gateway.key`, byte for byte, and restart it. A trailing line break makes another key.
+      zh: '`key` 不同：把该实例的 `gateway.key` 改成与其他实例逐字节一致，然后重启。末尾多一个换行就是另一个密钥。'
+    - en: If `messages` differs, give it the daemon's `rocketmq` topic, tag, key, body, properties and routes, and restart it.
+      zh: '`messages` 不同：把它的 `rocketmq` 配置（topic、tag、key、body、properties 和 routes）改成与守护进程一致，然后重启。'
+  wait:
+    en: Do not wait during a sale.
+    zh: 秒杀期间不能等。
+
+SeckillGatewayReloadRefused:
+  title:
+    en: The gateway service has refused a reload
+    zh: 网关服务拒绝了重新加载配置
+  means:
+    en: It keeps selling with its previous settings. A new token does not work yet, a removed one still does, and the next restart will fail.
+    zh: 服务继续按原配置售卖。新令牌尚未生效，已删除的令牌仍然可用，且下次重启会失败。
+  steps:
+    - en: Search the service's log for `reload refused`, and correct the setting that it names.
+      zh: 在服务日志中搜索 `reload refused`，修正其中指出的配置。
+    - en: Run `systemctl reload reconciler-gateway`, or send SIGHUP again.
+      zh: 执行 `systemctl reload reconciler-gateway`，或再次发送 SIGHUP。
+  wait:
+    en: Safe to wait until the next restart or change of tokens, unless a token has leaked.
+    zh: 在下次重启或更换令牌之前可以等；令牌已泄露则不能等。
