@@ -44,6 +44,9 @@ func (b StockCorrection) columns() (withheld, offset int64) {
 	}
 	total = min(total, b.Seen.Facts().Granted()+carried+max(c.Followed-before.Followed, 0))
 	withheld = max(before.Withheld-c.Withheld, 0)
+	if b.Seen.Chain.InheritsRow() { // its next reading deducts the followed sales from the total, as earlier ones
+		return withheld, 0
+	}
 	return withheld, total - (b.Seen.Units + c.Units()) - withheld
 }
 
