@@ -67,6 +67,7 @@ func TestSlowPauseAndDaemonWorkWithARedisNodeDown(t *testing.T) {
 	awaitText(t, func() string { return s.redis.HGet(ctx, healthy[0].ReservationKey(id), "status").Val() }, "RELEASED")
 
 	s.run(exitIncomplete, "scope close $ACTIVITY --version 1 --lost --yes", "cannot tell")
+	s.run(exitIncomplete, "scope close $ACTIVITY --sku mistyped --version 1", "also: ")
 	s.run(exitIncomplete, "scope reschedule $SKU --version 1 --longer-by 1h")
 	s.run(exitIncomplete, "scope close $ACTIVITY --version 1 --yes", "skipped")
 	s.wantStock(healthy[0], "CLOSED", 10, 0)

@@ -98,6 +98,9 @@ func newScopeClose(a *app) *cobra.Command {
 until the retention ends. If Redis has lost a bucket's meta or stock key, closing abandons
 that bucket: the daemon stops managing it and opens no more tasks for it.
 
+If a Redis node is down, closing an activity closes what it can reach and exits with 3.
+Run it again when the node is back, or that node's buckets will sell again.
+
 On a terminal it prompts before closing a running sale. For several SKUs it always needs
 confirmation, so scripts must pass --yes.`,
 		Example: `  reconciler scope close --activity 10001 --sku 88001 --version 7
@@ -148,7 +151,7 @@ func (c *stateCommand) pause(ctx context.Context, svc *services.Services, _ conf
 		return c.sel.explain(ctx, svc.Postgres, err)
 	}
 
-	c.a.warnIfNotCurrent(ctx, svc, c.sel.activity, change.Version)
+	c.a.warn(change.Warnings...)
 	shown := c.a.tellPausedLost(change.Chosen)
 
 	return errors.Join(showBuckets(ctx, svc, c.out, shown), incompleteChange(change))
@@ -170,7 +173,7 @@ func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ con
 	if c.consent.dryRun {
 		c.a.sayf("%s", texts.Say("ask.dry_run").In(c.a.language()))
 	} else {
-		c.a.warnIfNotCurrent(ctx, svc, c.sel.activity, change.Version)
+		c.a.warn(change.Warnings...)
 	}
 
 	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change))
@@ -197,7 +200,7 @@ func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _
 	}
 
 	c.a.tellAbandoned(change.Abandoned)
-	c.a.warnIfNotCurrent(ctx, svc, c.sel.activity, change.Version)
+	c.a.warn(change.Warnings...)
 
 	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change))
 }
@@ -262,6 +265,11 @@ func incompleteChange(change sales.StateChange) error {
 	if failed := len(change.Failures()); failed > 0 {
 		return &verdict{exitIncomplete, fmt.Errorf("%d of the sales were left out although they needed the change: see the warnings", failed)}
 	}
+
+	if slices.ContainsFunc(change.LeftOut, func(out sales.LeftOut) bool { return out.Repeat }) {
+		return &verdict{exitIncomplete, errors.New("some buckets were skipped: see the warnings, and run this command again once they are reachable or rebuilt")}
+	}
+
 	return nil
 }
 

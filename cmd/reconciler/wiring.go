@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 
@@ -95,8 +94,8 @@ func (a *app) withReachableScopes(cmd *cobra.Command, do func(context.Context, *
 	}
 
 	err := a.withScopesIf(cmd, ping, do)
-	if exitStatus(err) == exitFailed {
-		return errors.Join(err, nodeDown)
+	if nodeDown != nil && exitStatus(err) == exitFailed {
+		return fmt.Errorf("%w\nalso: %w", err, nodeDown)
 	}
 
 	return err

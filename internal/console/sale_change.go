@@ -94,6 +94,7 @@ func (c *Console) applyState(r *http.Request, d *saleChange) error {
 		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: actorOf(r), Reason: reason, DryRun: d.DryRun, Review: review},
 	})
 	d.Chosen = change.Chosen
+	d.Slips = change.Warnings
 	if err != nil || d.DryRun {
 		return err
 	}

@@ -19,7 +19,7 @@ type StateRequest struct {
 	// Exact means that the operator has named one sale by SKU and version. Only such a resume aborts a roll or opens
 	// a PREPARED bucket. An exact resume or close changes nothing if a bucket cannot be read.
 	Exact bool
-	// OnlyLost limits a close to the buckets that Redis has lost.
+	// OnlyLost limits a close to the buckets that Redis has lost. It skips unreachable ones, even if it is exact.
 	OnlyLost bool
 	// Force allows a close although another PostgreSQL server is authoritative.
 	Force bool
@@ -30,6 +30,7 @@ type StateChange struct {
 	Chosen
 
 	Abandoned []reservation.Scope // the lost buckets that were closed
+	Warnings  []string            // set only in the result, so that their lookup cannot delay a pause
 }
 
 // Failures lists the sales that needed the change and were left out. The action returns no error for them, because
@@ -52,11 +53,7 @@ func (m *Manager) Pause(ctx context.Context, r StateRequest) (change StateChange
 		return change, err
 	}
 
-	if err := r.review(change); err != nil || r.DryRun {
-		return change, err
-	}
-
-	return change, m.pauseChosen(ctx, change.Chosen, r.Actor, r.Reason)
+	return m.reviewAndApply(ctx, r, change, func() error { return m.pauseChosen(ctx, change.Chosen, r.Actor, r.Reason) })
 }
 
 // Resume puts paused buckets on sale again. Resuming a whole activity undoes only the pause of the activity, so the
@@ -74,11 +71,7 @@ func (m *Manager) Resume(ctx context.Context, r StateRequest) (change StateChang
 		return change, err
 	}
 
-	if err := r.review(change); err != nil || r.DryRun {
-		return change, err
-	}
-
-	return change, m.Change(ctx, change.Scopes(), lua.StateActive, r.Actor, r.Reason)
+	return m.reviewAndApply(ctx, r, change, func() error { return m.Change(ctx, change.Scopes(), lua.StateActive, r.Actor, r.Reason) })
 }
 
 // Close ends the chosen sales permanently, and abandons their lost buckets.
@@ -96,19 +89,38 @@ func (m *Manager) Close(ctx context.Context, r StateRequest) (change StateChange
 		return change, err
 	}
 
-	if err := r.review(change); err != nil || r.DryRun {
+	var abandoned []reservation.Scope
+	result, err := m.reviewAndApply(ctx, r, change, func() (err error) {
+		if !r.Force {
+			if err := m.refuseForeignClose(ctx, change.Scopes()); err != nil {
+				return err
+			}
+		}
+
+		abandoned, err = m.closeAndEndRolls(ctx, change.Scopes(), r.Actor, r.Reason)
+
+		return err
+	})
+	result.Abandoned = abandoned
+
+	return result, err
+}
+
+// reviewAndApply turns a preview into the result. It calls apply unless the review refuses or this is a dry run.
+func (m *Manager) reviewAndApply(ctx context.Context, r StateRequest, change StateChange, apply func() error) (StateChange, error) {
+	if err := r.review(change); err != nil {
 		return change, err
 	}
 
-	if !r.Force {
-		if err := m.refuseForeignClose(ctx, change.Scopes()); err != nil {
+	if !r.DryRun {
+		if err := apply(); err != nil {
 			return change, err
 		}
 	}
 
-	change.Abandoned, err = m.closeAndEndRolls(ctx, change.Scopes(), r.Actor, r.Reason)
+	change.Warnings = m.NotCurrentWarnings(ctx, r.ActivityID, change.Version)
 
-	return change, err
+	return change, nil
 }
 
 // forState leaves out the buckets that would keep the others from taking the state. Error: [ErrNothingLeft].
@@ -135,8 +147,10 @@ func whyLeftOutOfExact(b stores.LiveBucket, target lua.State) LeftOut {
 		return LeftOut{}
 	case abandoned, b.Redis.State == lua.StateClosed:
 		return LeftOut{Why: texts.Say("left_out.closed_buckets")}
-	case lost, target == lua.StatePaused:
+	case target == lua.StatePaused:
 		return whyLeftOut(b, target)
+	case lost: // its pause would outlast its rebuild
+		return LeftOut{Why: whyLeftOut(b, target).Why, Repeat: true}
 	default:
 		return LeftOut{}
 	}
@@ -152,7 +166,7 @@ func (c Chosen) forAbandoning() (Chosen, error) {
 			nothingToClose = fmt.Errorf("nothing was closed: cannot tell whether Redis has lost %s: %w", b.Scope, b.Redis.Err)
 		}
 
-		return LeftOut{Why: unreachable(b).Why}
+		return LeftOut{Why: unreachable(b).Why, Repeat: true}
 	})
 
 	lost := reachable.Lost()

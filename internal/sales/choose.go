@@ -49,6 +49,9 @@ type LeftOut struct {
 	Why texts.Text
 	// Failed means that the change was needed here too: buyers may still meet the old state.
 	Failed bool
+	// Repeat means that the action should be repeated once the bucket is reachable or rebuilt. For compatibility, a
+	// command then fails and the API succeeds.
+	Repeat bool
 }
 
 // Errors of choosing.

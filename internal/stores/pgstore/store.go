@@ -70,7 +70,7 @@ type lastSeen struct {
 }
 
 // Guarded returns a store that asks permit before it changes claims or the journal. That is how
-// mode observe is enforced.
+// mode observe is enforced on the daemon. A nil permit lifts the guard, for what an operator may do in either mode.
 func (s *Store) Guarded(permit func(context.Context) error) *Store {
 	return over(database{s.pool, permit}, *s)
 }

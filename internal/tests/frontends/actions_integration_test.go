@@ -2,7 +2,11 @@
 
 package frontends
 
-import "testing"
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
 
 // effect is what an action leaves behind. See [shop.effectOn] for the notation.
 type effect struct {
@@ -30,6 +34,7 @@ var table = []struct {
 	{"resume", "paused", effect{true, "ACTIVE ACTIVE", "ACTIVE ACTIVE", "0:ACTIVE 1:ACTIVE"}},
 	{"resume", "closed", effect{true, "ACTIVE CLOSED", "ACTIVE CLOSED", "0:ACTIVE"}},
 	{"resume", "lost", effect{true, "ACTIVE -", "ACTIVE ACTIVE", "0:ACTIVE"}},
+	{"resume", "paused and lost", effect{true, "ACTIVE -", "ACTIVE PAUSED", "0:ACTIVE"}},
 	{"resume", "abandoned", effect{true, "ACTIVE -", "ACTIVE CLOSED", "0:ACTIVE"}},
 	{"resume", "unreachable", effect{false, "PAUSED ACTIVE", "PAUSED ACTIVE", ""}},
 
@@ -41,6 +46,7 @@ var table = []struct {
 	{"close", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
 
 	{"abandon", "lost", effect{true, "ACTIVE -", "ACTIVE CLOSED", "1:CLOSED"}},
+	{"abandon", "unreachable beside lost", effect{true, "- ACTIVE", "CLOSED ACTIVE", "0:CLOSED"}},
 	{"abandon", "unreachable", effect{false, "ACTIVE ACTIVE", "ACTIVE ACTIVE", ""}},
 
 	{"reschedule", "active", effect{true, "ACTIVE+1h ACTIVE+1h", "ACTIVE+1h ACTIVE+1h", "version_times"}},
@@ -74,6 +80,13 @@ var wantOfActivity = map[string]effect{
 	"close/unreachable":  {false, "CLOSED ACTIVE", "CLOSED ACTIVE", "0:CLOSED"},
 }
 
+// These commands have the same effect as the API, but their exit status tells a script to run them again.
+var incompleteCommands = map[string]string{
+	"resume/lost":                     "scope resume" + saleFlags,
+	"resume/paused and lost":          "scope resume" + saleFlags,
+	"abandon/unreachable beside lost": "scope close --activity $A --lost --yes",
+}
+
 func TestEveryFrontEndHasTheSameEffect(t *testing.T) {
 	t.Parallel()
 
@@ -86,6 +99,9 @@ func TestEveryFrontEndHasTheSameEffect(t *testing.T) {
 			want := row.want
 			if other, differs := wantOfActivity[name]; differs && way.wholeActivity {
 				want = other
+			}
+			if incompleteCommands[name] == way.name {
+				want.succeeded = false
 			}
 
 			sale := s.newSale()
@@ -114,5 +130,26 @@ func TestEveryFrontEndHasTheSameEffect(t *testing.T) {
 		if err := way.run(sale); err != nil {
 			t.Errorf("a second version by %s: %.600v", way.name, err)
 		}
+	}
+}
+
+func TestChangingAVersionThatIsNotOnSaleWarns(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t)
+	sale := s.newSale()
+	s.must(s.creations(sku, "2")[0].run(sale))
+
+	check := func(answer string, err error) {
+		t.Helper()
+
+		if err != nil || !strings.Contains(answer, "the current version is 2, not 1") {
+			t.Errorf("no warning in %.600s: %v", answer, err)
+		}
+	}
+
+	for _, action := range []string{"/pause", "/resume", "/close"} {
+		check(s.send(s.browser, http.MethodGet, fill(salePath+action, sale), nil, ""))
+		check(s.post(activityPath+action, fields{"reason": reason, "version": "1"}, sale))
 	}
 }

@@ -100,15 +100,19 @@ func (s *shop) command(line string) frontEnd {
 }
 
 func (s *shop) api(path string, form fields) frontEnd {
+	return frontEnd{name: "API " + path, run: func(sale reservation.VersionID) error {
+		_, err := s.post(path, form, sale)
+		return err
+	}}
+}
+
+func (s *shop) post(path string, form fields, sale reservation.VersionID) (string, error) {
 	body, err := json.Marshal(form)
 	s.must(err)
 
 	header := http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + token}, admin.ActorHeader: {operator}}
 
-	return frontEnd{name: "API " + path, run: func(sale reservation.VersionID) error {
-		_, err := s.send(http.DefaultClient, http.MethodPost, "/api/v1"+fill(path, sale), header, fill(string(body), sale))
-		return err
-	}}
+	return s.send(http.DefaultClient, http.MethodPost, "/api/v1"+fill(path, sale), header, fill(string(body), sale))
 }
 
 func (s *shop) console(path string, form fields) frontEnd {

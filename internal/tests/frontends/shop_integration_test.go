@@ -138,6 +138,12 @@ func (s *shop) setState(bucket reservation.Scope, state string) {
 	case "abandoned":
 		s.setState(bucket, "closed")
 		s.setState(bucket, "lost")
+	case "paused and lost":
+		s.setState(bucket, "paused")
+		s.setState(bucket, "lost")
+	case "unreachable beside lost":
+		s.setState(bucket.VersionID().Scope(0), "lost")
+		s.setState(bucket, "unreachable")
 	case "damaged":
 		s.must(s.Redis.Set(ctx, meta, "not a hash", time.Hour).Err())
 	case "unreachable":
