@@ -113,7 +113,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	}
 	d.Stores.Mode.Changed = d.modeChanged
 	if d.Services, err = services.New(d.Redis, d.Postgres, d.Config); err == nil {
-		d.Monitor, err = monitor.Open(ctx, d.Stores, d.Services.Allocator, d.cfg, d.log, d.metrics, d.detect)
+		d.Monitor, err = monitor.Open(ctx, d.Stores, d.Services.Allocator, d.cfg, d.log, d.metrics)
 	}
 	if err == nil {
 		err = d.openReconciliation(ctx)

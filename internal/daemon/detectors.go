@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -13,12 +12,11 @@ import (
 // A detector opens and resolves tasks as a part of a job. Its error, panic or timeout stops neither that job nor
 // another detector.
 type detector struct {
-	name  taskkind.Closer
-	jobs  []string
-	limit time.Duration // for one review; the job's limit also applies
+	name taskkind.Closer
+	jobs []string
 
 	// review runs after the job's own work, even if that has failed. It is nil for a detector that needs what its job
-	// has read. That job calls [Daemon.detect] itself.
+	// has read. That job calls [schedule.Detect] itself.
 	review func(context.Context) error
 }
 
@@ -28,41 +26,43 @@ func (d *Daemon) detectors() []detector {
 	watchGateways := func(ctx context.Context) error { return d.Monitor.WatchGateways(ctx, d.scopes) }
 
 	return []detector{
-		{name: taskkind.StockRowWatch, jobs: []string{JobImpact}, limit: 15 * time.Second},
-		{name: taskkind.GatewayWatch, jobs: []string{JobImpact}, limit: 15 * time.Second, review: watchGateways},
-		{name: taskkind.RejectionWatch, jobs: []string{JobImpact}, limit: 30 * time.Second, review: d.consumerWatch.ReviewAllRejected},
-		{name: taskkind.SoldOutWatch, jobs: []string{JobProbe}, limit: 20 * time.Second},
-		{name: taskkind.SanityChecks, jobs: []string{JobProbe}, limit: 30 * time.Second, review: d.sanityChecks.Review},
-		{name: taskkind.ConsumerWatch, jobs: []string{JobEarlyCheck}, limit: time.Minute},
-		{name: taskkind.BuyerWaits, jobs: []string{JobEarlyCheck, JobBacklog}, limit: 30 * time.Second},
-		{name: taskkind.RedisWatch, jobs: []string{JobReconcileQuick}, limit: time.Minute},
+		{name: taskkind.StockRowWatch, jobs: []string{JobImpact}},
+		{name: taskkind.GatewayWatch, jobs: []string{JobImpact}, review: watchGateways},
+		{name: taskkind.RejectionWatch, jobs: []string{JobImpact}, review: d.consumerWatch.ReviewAllRejected},
+		{name: taskkind.SoldOutWatch, jobs: []string{JobProbe}},
+		{name: taskkind.SanityChecks, jobs: []string{JobProbe}, review: d.sanityChecks.Review},
+		{name: taskkind.ConsumerWatch, jobs: []string{JobEarlyCheck}},
+		{name: taskkind.BuyerWaits, jobs: []string{JobEarlyCheck, JobBacklog}},
+		{name: taskkind.RedisWatch, jobs: []string{JobReconcileQuick}},
 	}
 }
 
-// detect runs one review of a listed detector.
-func (d *Daemon) detect(ctx context.Context, name taskkind.Closer, review func(context.Context) error) error {
-	all := d.detectors()
-	i := slices.IndexFunc(all, func(listed detector) bool { return listed.name == name })
+// withDetectors makes a job run its detectors, and gives it the time for them.
+func withDetectors(all []detector, job schedule.Job) schedule.Job {
+	own := slices.DeleteFunc(slices.Clone(all), func(d detector) bool { return !slices.Contains(d.jobs, job.Name) })
 
-	return schedule.Detect(ctx, string(name), all[i].limit, review)
+	job.Detectors = len(own)
+	job.Run = followedBy(own, job.Run)
+	job.RunByHand = followedBy(own, job.RunByHand)
+
+	return job
 }
 
-// withDetectors returns a job's own work, followed by the reviews of its detectors.
-func withDetectors(detectors []detector, job string, work jobFunc) jobFunc {
-	if work == nil {
-		return nil
+// followedBy returns a job's own work, followed by the reviews that it does not call itself.
+func followedBy(detectors []detector, work jobFunc) jobFunc {
+	if work == nil || len(detectors) == 0 {
+		return work
 	}
+
+	following := slices.DeleteFunc(slices.Clone(detectors), func(d detector) bool { return d.review == nil })
+	embedded := len(detectors) - len(following)
 
 	return func(ctx context.Context) (schedule.Result, error) {
-		result, err := schedule.Recovering(ctx, work)
+		result, err := schedule.RunParts(ctx, 1+embedded, work)
 
-		for _, next := range detectors {
-			if next.review == nil || !slices.Contains(next.jobs, job) {
-				continue
-			}
-
+		for _, next := range following {
 			// Without a failure, err must stay unjoined: see [schedule.Skipping].
-			if failure := schedule.Detect(yieldingIn(ctx), string(next.name), next.limit, next.review); failure != nil {
+			if failure := schedule.Detect(yieldingIn(ctx), next.name, next.review); failure != nil {
 				err = errors.Join(err, failure)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -59,4 +60,35 @@ func TestAFailingDetectorIsReportedAndStopsNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAFailingStockRowDetectorRulesOutNoHarm(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.Shared(t))
+	s.exec(`UPDATE shop.stock SET sku_id = 'other'`)
+	s.exec(`ALTER TABLE seckill.manual_task ADD CHECK (kind <> '` + reconcile.CheckOffersTooFew + `')`)
+
+	wantAfterRestart := func(want string) {
+		t.Helper()
+
+		d := s.open()
+		_, err := d.Step(t.Context(), daemon.JobImpact)
+
+		conditions := d.StatusSummary(t.Context()).Conditions
+		if !slices.ContainsFunc(conditions, func(c inspect.Condition) bool { return c.Type == inspect.OrdersWithoutStock && c.Status == want }) {
+			t.Errorf("want %s, got %+v after the error %v", want, conditions, err)
+		}
+	}
+
+	wantAfterRestart("unknown")
+
+	firing := pgstore.StockImpact{Lacking: []pgstore.SaleImpact{{Sale: s.scope.VersionID(), Units: 1, Lasted: time.Hour}}}
+	if err := s.open().Postgres.NoteStockImpact(t.Context(), firing); err != nil {
+		t.Fatal(err)
+	}
+	wantAfterRestart("true")
+
+	s.exec(`UPDATE shop.stock SET sku_id = $1`, s.scope.SKUID)
+	wantAfterRestart("false")
 }

@@ -3,7 +3,10 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 func TestEveryCloserRunsInAJob(t *testing.T) {
@@ -30,60 +34,104 @@ func (skippedError) Error() string { return "a scope is damaged" }
 
 func (skippedError) SkippedScopes() int { return 1 }
 
+const jobLimit = time.Minute
+
+var behaviours = map[string]func(context.Context) error{
+	"works": func(ctx context.Context) error { // for nearly the job's whole limit
+		pause(ctx, jobLimit-time.Second)
+		return ctx.Err()
+	},
+	"skips":  func(context.Context) error { return skippedError{} },
+	"fails":  func(context.Context) error { return errors.New("refused") },
+	"panics": func(context.Context) error { panic("a bug") },
+	"hangs": func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	},
+}
+
 func TestADetectorFailsAlone(t *testing.T) {
 	t.Parallel()
-	behaviours := map[string]func(context.Context) error{
-		"works":  func(context.Context) error { return nil },
-		"skips":  func(context.Context) error { return skippedError{} },
-		"fails":  func(context.Context) error { return errors.New("refused") },
-		"panics": func(context.Context) error { panic("a bug") },
-		"hangs": func(ctx context.Context) error {
-			<-ctx.Done()
-			return ctx.Err()
-		},
-	}
 
 	for _, c := range []struct {
 		job, detector string
-		want          schedule.Outcome
+		result        string // in the metrics
+		ownWorkDone   bool
 	}{
-		{"works", "works", schedule.Succeeded},
-		{"works", "fails", schedule.Partial},
-		{"works", "panics", schedule.Partial},
-		{"works", "hangs", schedule.Partial},
-		{"skips", "works", schedule.Partial},
-		{"skips", "fails", schedule.Partial},
-		{"fails", "works", schedule.Failed},
-		{"fails", "fails", schedule.Failed},
-		{"panics", "works", schedule.Panicked},
+		{"works", "works", "success", true},
+		{"works", "fails", "error", true},
+		{"works", "panics", "panic", true},
+		{"works", "hangs", "timeout", true},
+		{"skips", "works", "partial", true},
+		{"skips", "fails", "error", true},
+		{"fails", "works", "error", false},
+		{"fails", "fails", "error", false},
+		{"panics", "works", "panic", false},
+		{"hangs", "works", "timeout", false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			var finished []string
-			finishing := func(name string) func(context.Context) error {
-				return func(ctx context.Context) error {
-					if ctx.Err() == nil {
-						finished = append(finished, name)
-					}
-					return ctx.Err()
+		for _, embedded := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				run, metrics := runJobWithDetectors(t, behaviours[c.job], behaviours[c.detector], embedded)
+
+				named := strings.Contains(fmt.Sprint(run.Err), "detector first: ")
+				ownWorkDone := run.Err == nil || run.OnlyDetectorsFailed()
+				if named != (c.detector != "works") || ownWorkDone != c.ownWorkDone {
+					t.Errorf("%+v, embedded %t: error %v", c, embedded, run.Err)
 				}
-			}
 
-			work := withDetectors([]detector{
-				{name: "first", jobs: []string{JobImpact}, limit: time.Second, review: behaviours[c.detector]},
-				{name: "second", jobs: []string{JobImpact}, limit: time.Second, review: finishing("second")},
-				{name: "elsewhere", jobs: []string{JobProbe}, limit: time.Second, review: finishing("elsewhere")},
-			}, JobImpact, func(ctx context.Context) (schedule.Result, error) { return nil, behaviours[c.job](ctx) })
-
-			scheduler := schedule.New(schedule.Options{Logger: slog.New(slog.DiscardHandler)})
-			if err := scheduler.Add(schedule.Job{Name: JobImpact, Schedule: "@every 1h", Limit: time.Minute, Run: work}); err != nil {
-				t.Fatal(err)
-			}
-
-			run, _ := scheduler.Run(t.Context(), JobImpact)
-			named := run.Err != nil && strings.Contains(run.Err.Error(), "detector first: ")
-			if run.Outcome != c.want || named != (c.detector != "works") || !slices.Equal(finished, []string{"second"}) {
-				t.Errorf("%+v: outcome %s, error %v, finished %v", c, run.Outcome, run.Err, finished)
-			}
-		})
+				// Alerts watch these two series.
+				counted := strings.Contains(metrics, `seckill_job_runs_total{result="`+c.result+`",worker="harms"} 1`)
+				succeeded := strings.Contains(metrics, "seckill_job_last_success_timestamp_seconds{")
+				if !counted || succeeded != (c.ownWorkDone && c.detector == "works") {
+					t.Errorf("%+v, embedded %t: outcome %s, last success set: %t", c, embedded, run.Outcome, succeeded)
+				}
+			})
+		}
 	}
+}
+
+// runJobWithDetectors checks that a slow second detector finishes. The job's work calls an embedded first one itself.
+func runJobWithDetectors(t *testing.T, work, first func(context.Context) error, embedded bool) (schedule.Run, string) {
+	t.Helper()
+
+	var reviews []error
+	slow := func(ctx context.Context) error {
+		reviews = append(reviews, behaviours["works"](ctx))
+		return ctx.Err()
+	}
+
+	detectors := []detector{
+		{name: "first", jobs: []string{JobImpact}, review: first},
+		{name: "second", jobs: []string{JobImpact}, review: slow},
+		{name: "elsewhere", jobs: []string{JobProbe}, review: slow},
+	}
+	if embedded {
+		detectors[0].review = nil
+	}
+
+	job := schedule.Job{Name: JobImpact, Schedule: "@every 1h", Limit: jobLimit}
+	job.Run = func(ctx context.Context) (schedule.Result, error) {
+		if embedded {
+			if err := schedule.Detect(ctx, "first", first); err != nil {
+				return nil, errors.Join(err, work(ctx))
+			}
+		}
+		return nil, work(ctx)
+	}
+
+	metrics := telemetry.NewMetrics("test")
+	scheduler := schedule.New(schedule.Options{Logger: slog.New(slog.DiscardHandler), Recorder: metrics})
+	if err := scheduler.Add(withDetectors(detectors, job)); err != nil {
+		t.Fatal(err)
+	}
+
+	run, _ := scheduler.Run(t.Context(), JobImpact)
+	if !slices.Equal(reviews, []error{nil}) {
+		t.Errorf("the later reviews ended with %v, in a run with the error %v", reviews, run.Err)
+	}
+
+	page := httptest.NewRecorder()
+	metrics.Handler().ServeHTTP(page, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
+
+	return run, page.Body.String()
 }

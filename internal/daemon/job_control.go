@@ -139,7 +139,7 @@ func (j *journal) writeOne(ctx context.Context, run schedule.Run) {
 	note := pgstore.JobRun{Name: run.Job, StartedAt: run.Started, FinishedAt: run.Finished, Result: run.Items}
 	if run.Err != nil {
 		note.Error = run.Err.Error()
-		note.Partial = run.Outcome == schedule.Partial
+		note.Partial = run.OnlyDetectorsFailed()
 	}
 	if err := j.store.Jobs.Record(ctx, note); err != nil {
 		j.log.Debug("cannot record a job's run", "job", run.Job, "error", err)

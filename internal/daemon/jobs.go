@@ -149,8 +149,7 @@ func (d *Daemon) jobs() []schedule.Job {
 
 	detectors := d.detectors()
 	for i, job := range jobs {
-		jobs[i].Run = withDetectors(detectors, job.Name, job.Run)
-		jobs[i].RunByHand = withDetectors(detectors, job.Name, job.RunByHand)
+		jobs[i] = withDetectors(detectors, job)
 	}
 
 	return slices.DeleteFunc(jobs, func(j schedule.Job) bool { return OffBy(c, j.Name) != "" })
@@ -272,7 +271,7 @@ func (d *Daemon) earlyCheckJob() schedule.Job {
 func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	began := time.Now()
 	seen, tally := d.earlyCheck.Pass(ctx)
-	tally.Failed(d.detect(ctx, taskkind.ConsumerWatch, func(ctx context.Context) error { return d.consumerWatch.Review(ctx, seen) }))
+	tally.Failed(schedule.Detect(ctx, taskkind.ConsumerWatch, func(ctx context.Context) error { return d.consumerWatch.Review(ctx, seen) }))
 	d.recordPass(tally)
 	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)

@@ -96,7 +96,7 @@ func (d *Daemon) watchRedis(ctx context.Context, c *reconciliation, report *reco
 	if c.deep {
 		return nil
 	}
-	return d.detect(ctx, taskkind.RedisWatch, func(ctx context.Context) error { return d.redisWatch.Review(ctx, report) })
+	return schedule.Detect(ctx, taskkind.RedisWatch, func(ctx context.Context) error { return d.redisWatch.Review(ctx, report) })
 }
 
 func (d *Daemon) consumerGroups(ctx context.Context) []worker.Group {

@@ -69,7 +69,8 @@ func (d *Daemon) RunIntercepted(ctx context.Context, delay func(name string) tim
 	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}})
 	for _, job := range d.jobs() {
 		if job.Name == JobProbe {
-			job.Run = withDetectors(d.detectors(), JobProbe, func(context.Context) (schedule.Result, error) { return nil, nil })
+			job.Run = func(context.Context) (schedule.Result, error) { return nil, nil }
+			job = withDetectors(d.detectors(), job)
 		}
 		job.Run, job.RunByHand = delayed(job.Run, delay(job.Name)), delayed(job.RunByHand, delay(job.Name))
 		if err := scheduler.Add(job); err != nil {

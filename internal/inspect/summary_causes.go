@@ -244,10 +244,7 @@ func (f *facts) idleDaemon(s sales) (all []Problem) {
 // failingDetectors returns a problem for each job with a failed detector, because a task may then be missing.
 func (f *facts) failingDetectors(s sales) (all []Problem) {
 	for _, job := range JobsWithFailedDetector(f.lease, f.jobs) {
-		p := Problem{
-			Title: texts.Say("problem.detector_fails", "job", job), Step: texts.Say("problem.detector_fails_step"),
-			Path: "/jobs", rank: rankRest, kind: "detector_fails", risk: taskkind.NoRisk,
-		}
+		p := detectorFailure(job)
 		if _, needed := leaderJobs(f.Config)[job]; needed && f.atStake(s) {
 			p.notifies = ifItLasts
 		}
@@ -256,6 +253,13 @@ func (f *facts) failingDetectors(s sales) (all []Problem) {
 	}
 
 	return all
+}
+
+func detectorFailure(job string) Problem {
+	return Problem{
+		Title: texts.Say("problem.detector_fails", "job", job), Step: texts.Say("problem.detector_fails_step"),
+		Path: "/jobs", rank: rankRest, kind: "detector_fails", risk: taskkind.NoRisk,
+	}
 }
 
 // JobsWithFailedDetector names the jobs in whose last run under this holder of the lease only a detector failed.

@@ -338,6 +338,7 @@ func (f *facts) doubts(s sales) (all []symptom) {
 		return all
 	}
 	f.doubtJobs(add)
+	f.doubtStockRows(add)
 	add(f.seen.Evictions.At.After(f.comparedDeeply), measured, func(Problem) bool { return false },
 		Problem{Title: texts.Say("problem.evicts"), Step: texts.Say("problem.evicts_step"), Command: "reconciler doctor", rank: rankHalt, kind: "redis_evicts"})
 	add(f.seen.Evictions.UndatedAt.After(f.comparedDeeply), measured, func(c Problem) bool { return c.kind == "redis_evicts" },
@@ -373,6 +374,14 @@ func (f *facts) doubtJobs(add addDoubt) {
 	add(begun && f.compared.ID != "" && f.reconciliationOverdue(time.Time{}), []string{OrdersWithoutStock}, explains, p)
 	add(f.reconciliationOverdue(f.lease.AcquiredAt), []string{OrdersWithoutStock}, func(c Problem) bool { return stopsWork(c) || c.kind == "job_paused" },
 		Problem{Title: texts.Say("problem.not_comparing"), Step: texts.Say("problem.jobs_fail_step"), Path: "/jobs", kind: "not_comparing"})
+}
+
+// doubtStockRows adds the sales that may lack a stock row, without which the shop refuses their orders.
+func (f *facts) doubtStockRows(add addDoubt) {
+	unchecked := f.seen.Stock != nil && slices.ContainsFunc(f.seen.Stock.Unchecked, f.covers)
+	p := detectorFailure(worker.JobImpact)
+
+	add(unchecked, []string{OrdersWithoutStock}, func(c Problem) bool { return stopsWork(c) || c.Title == p.Title }, p)
 }
 
 // doubtReconciliation adds what the last reconciliation has left open. A finding is no cause: the daemon repairs it, or opens a

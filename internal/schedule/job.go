@@ -22,8 +22,10 @@ type Job struct {
 	Name string
 	// Schedule is read by [ParseSchedule]. Times are in UTC.
 	Schedule string
-	// Limit is the longest time of one run; its context ends then.
+	// Limit is the longest time of one run without detectors; its context ends then.
 	Limit time.Duration
+	// Detectors is how often a run calls [Detect]. Each call adds Limit to the run's time.
+	Detectors int
 	// Quiet names the items that alone are not worth a log line.
 	Quiet []string
 	// Run does one pass and returns soon after its context ends. Its result counts even with an error.
@@ -31,6 +33,8 @@ type Job struct {
 	// RunByHand, if set, replaces Run when an operator asks for the job.
 	RunByHand func(ctx context.Context) (Result, error)
 }
+
+func (j Job) totalLimit() time.Duration { return time.Duration(1+j.Detectors) * j.Limit }
 
 func (j Job) validate() error {
 	switch {
@@ -95,7 +99,7 @@ type Outcome string
 // The outcomes.
 const (
 	Succeeded Outcome = "success"
-	Partial   Outcome = "partial" // some scopes were skipped, or a detector failed
+	Partial   Outcome = "partial" // some scopes were skipped
 	Failed    Outcome = "error"
 	Panicked  Outcome = "panic"
 	TimedOut  Outcome = "timeout"   // failed after its time limit
@@ -110,8 +114,8 @@ type Run struct {
 	Finished time.Time // zero while it is running
 	Outcome  Outcome
 	Items    Result
-	Err      error  // nil if Outcome is Succeeded; if it is Partial, nil unless a detector failed
-	Skipped  error  // why scopes were left out, if nothing failed
+	Err      error  // nil exactly when Outcome is Succeeded or Partial
+	Skipped  error  // why scopes were left out, if Outcome is Partial
 	Changed  bool   // it did something that is worth a line in the log
 	TraceID  string // of its trace; empty if it was not traced
 }

@@ -56,11 +56,7 @@ func (s *Scheduler) logRun(log *slog.Logger, e *entry, run Run) {
 		if p, ok := errors.AsType[*panicError](run.Err); ok {
 			attrs = append(attrs, "stack", string(p.stack))
 		}
-		message := "job failed"
-		if run.Outcome == Partial {
-			message = "a detector failed, so its tasks are not updated; the rest of the job has run"
-		}
-		log.Log(s.base, s.failed(e, run.Outcome, slog.LevelError), message, attrs...)
+		log.Log(s.base, s.failed(e, run.Outcome, slog.LevelError), "job failed", attrs...)
 	case run.Changed:
 		log.Info("job done", attrs...)
 	default:

@@ -226,8 +226,9 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	defer cancel()
 	detach := context.AfterFunc(s.base, cancel) // a run by hand ends with the scheduler, too
 	defer detach()
-	ctx, cancelLimit := context.WithTimeout(ctx, e.job.Limit)
+	ctx, cancelLimit := context.WithTimeout(ctx, e.job.totalLimit())
 	defer cancelLimit()
+	ctx = context.WithValue(ctx, limitKey{}, e.job.Limit)
 
 	if s.opts.Gate != nil {
 		if err := s.opts.Gate(ctx, e.job.Name, manual); err != nil {
@@ -247,7 +248,7 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	if manual && e.job.RunByHand != nil {
 		work = e.job.RunByHand
 	}
-	run.Items, run.Err = Recovering(ctx, work)
+	run.Items, run.Err = recovering(ctx, work)
 	run.Finished = time.Now()
 	run.Outcome, run.Changed = outcome(ctx, run.Err), run.Items.changed(e.job.Quiet)
 	run.markPartial()
@@ -283,14 +284,14 @@ func (s *Scheduler) release(e *entry) {
 // outcome classifies a run's error by the state of its context.
 func outcome(ctx context.Context, err error) Outcome {
 	_, panicked := errors.AsType[*panicError](err)
+	_, partTimedOut := errors.AsType[*timeoutError](err)
+
 	switch {
 	case err == nil:
 		return Succeeded
-	case onlyDetectorsFailed(err) && !errors.Is(ctx.Err(), context.Canceled):
-		return Partial
 	case panicked:
 		return Panicked
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+	case partTimedOut, errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return TimedOut
 	case ctx.Err() != nil:
 		return Cancelled
@@ -307,8 +308,8 @@ type panicError struct {
 
 func (p *panicError) Error() string { return fmt.Sprintf("panic: %v", p.value) }
 
-// Recovering turns a panic into an error.
-func Recovering(ctx context.Context, run func(context.Context) (Result, error)) (items Result, err error) {
+// recovering turns a panic into an error.
+func recovering(ctx context.Context, run func(context.Context) (Result, error)) (items Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			items, err = nil, &panicError{value: v, stack: debug.Stack()}
@@ -402,8 +403,8 @@ func (s *Scheduler) Stalled() error {
 	now := time.Now()
 	var errs []error
 	for _, e := range s.jobs {
-		if late := now.Sub(e.began) - e.job.Limit; e.busy && late > max(e.job.Limit, stallSlack) {
-			errs = append(errs, fmt.Errorf("job %s: still running %s after its time limit of %s", e.job.Name, late.Round(time.Second), e.job.Limit))
+		if late := now.Sub(e.began) - e.job.totalLimit(); e.busy && late > max(e.job.totalLimit(), stallSlack) {
+			errs = append(errs, fmt.Errorf("job %s: still running %s after its time limit of %s", e.job.Name, late.Round(time.Second), e.job.totalLimit()))
 		}
 		if due := e.due.Load(); due != nil && now.Sub(*due) > stallSlack {
 			errs = append(errs, fmt.Errorf("job %s: not started, although it has been due for %s", e.job.Name, now.Sub(*due).Round(time.Second)))

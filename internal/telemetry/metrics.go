@@ -128,8 +128,7 @@ func (m *Metrics) JobStarted(schedule.Run) {}
 func (m *Metrics) JobFinished(run schedule.Run) {
 	m.runs.WithLabelValues(run.Job, string(run.Outcome)).Inc()
 	m.duration.WithLabelValues(run.Job).Observe(run.Finished.Sub(run.Started).Seconds())
-	// A failed detector does not advance lastSuccess, so that SeckillJobNotSucceeding reports one that keeps failing.
-	if run.Outcome == schedule.Succeeded || (run.Outcome == schedule.Partial && run.Err == nil) {
+	if run.Outcome == schedule.Succeeded || run.Outcome == schedule.Partial {
 		m.skipped.WithLabelValues(run.Job).Set(float64(run.Items[schedule.ItemSkippedScopes]))
 		m.lastSuccess.WithLabelValues(run.Job).Set(float64(run.Finished.UnixMilli()) / 1000)
 	}

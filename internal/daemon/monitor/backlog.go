@@ -64,7 +64,7 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 	if err == nil {
 		m.metrics.SetHalted(worker.JobCompensator, halted)
 	}
-	tally.Failed(m.detect(ctx, taskkind.BuyerWaits, func(ctx context.Context) error { return m.resolveOutages(ctx, policy, read) }))
+	tally.Failed(schedule.Detect(ctx, taskkind.BuyerWaits, func(ctx context.Context) error { return m.resolveOutages(ctx, policy, read) }))
 	if !oldestStart.IsZero() {
 		m.stores.Evidence.Forget(oldestStart.UnixMilli())
 	}

@@ -30,7 +30,7 @@ type stockWatch struct {
 	stranded map[reservation.VersionID]*strandedUnits
 	lacking  condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
 
-	withoutRow []reservation.VersionID // as of the last successful [Monitor.watchStockRows]
+	withoutRow []reservation.VersionID // as of the last successful [Monitor.watchStockRows], or inherited
 
 	searchedAt      time.Time
 	unwatched       condition.Tracker[reservation.VersionID] // selling, but not registered
@@ -148,7 +148,7 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return err
 	}
 
-	rowsErr := m.detect(ctx, taskkind.StockRowWatch, func(ctx context.Context) error { return m.watchStockRows(ctx, on, sales) })
+	rowsErr := schedule.Detect(ctx, taskkind.StockRowWatch, func(ctx context.Context) error { return m.watchStockRows(ctx, on, sales) })
 	for _, id := range m.impacts.withoutRow {
 		if sale := sales[id]; sale != nil {
 			sale.visible = true // as a counter of 0 units
@@ -156,6 +156,9 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 	}
 
 	impacts := pgstore.StockImpact{Lacking: m.lackingUnits(ctx, on.Scopes, sales), Unwatched: m.unwatchedVersions(ctx, registered)}
+	if rowsErr != nil {
+		impacts.Unchecked = m.sellingWithoutCounter(ctx, sales)
+	}
 	if impacts.Unsold, err = m.unsoldUnits(ctx, sales); err != nil {
 		return errors.Join(err, rowsErr)
 	}

@@ -60,6 +60,7 @@ func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 	}
 	for _, h := range stored.Lacking {
 		w.lacking[h.Sale] = condition.Restored(now.Add(-h.Lasted))
+		w.withoutRow = append(w.withoutRow, h.Sale) // has no effect on a sale that has a row
 	}
 	for _, h := range stored.Unwatched {
 		w.unwatched[h.Sale] = condition.Restored(now)

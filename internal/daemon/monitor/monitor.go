@@ -17,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -34,7 +33,6 @@ type Monitor struct {
 	cfg     config.Config
 	log     *slog.Logger
 	metrics *telemetry.Metrics
-	detect  DetectFunc
 	known   atomic.Pointer[knownScopes]
 	cache   snapshotCache
 	waits   lastWaits
@@ -65,11 +63,8 @@ type Monitor struct {
 	nextSoldOutCheck time.Time // until then, sold-out sales are not searched for cancelled orders
 }
 
-// DetectFunc runs one review of a detector, so that its failure stops nothing else. The caller joins the error to its own.
-type DetectFunc func(ctx context.Context, name taskkind.Closer, review func(context.Context) error) error
-
 // Open opens the probe's connections.
-func Open(ctx context.Context, s *stores.Stores, keeper *allocator.Keeper, c config.Config, log *slog.Logger, metrics *telemetry.Metrics, detect DetectFunc) (*Monitor, error) {
+func Open(ctx context.Context, s *stores.Stores, keeper *allocator.Keeper, c config.Config, log *slog.Logger, metrics *telemetry.Metrics) (*Monitor, error) {
 	c.Redis.PoolSize = 2 // the probe sends one pipeline at a time
 	prober, err := stores.OpenProber(c.Redis)
 	if err != nil {
@@ -80,7 +75,7 @@ func Open(ctx context.Context, s *stores.Stores, keeper *allocator.Keeper, c con
 		return nil, errors.Join(err, prober.Close())
 	}
 	return &Monitor{
-		stores: s, keeper: keeper, cfg: c, log: log, metrics: metrics, detect: detect, prober: prober, redis: redis, began: time.Now(),
+		stores: s, keeper: keeper, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
 		sizes: map[reservation.Scope]servicehealth.KeySizes{}, rates: map[reservation.Scope]float64{},
 		slow: map[string]int64{}, down: map[string]bool{},
 	}, nil

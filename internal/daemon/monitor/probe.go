@@ -159,7 +159,7 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 
 	review := func(ctx context.Context) error { return m.watchSoldOut(ctx, registered, snapshots) }
 
-	return errors.Join(m.measure(ctx, live, idle), m.detect(ctx, taskkind.SoldOutWatch, review))
+	return errors.Join(m.measure(ctx, live, idle), schedule.Detect(ctx, taskkind.SoldOutWatch, review))
 }
 
 // pastRetention reports whether a scope's retention has passed, by its node's clock or, failing that, by ours.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
@@ -55,7 +56,7 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.
 	coveredUntil := began.Add(-fencer.CountedFrom(policy))
 	review := func(ctx context.Context) error { return m.resolveAnswered(ctx, coveredUntil, seen) }
 
-	return errors.Join(err, m.detect(ctx, taskkind.BuyerWaits, review))
+	return errors.Join(err, schedule.Detect(ctx, taskkind.BuyerWaits, review))
 }
 
 func (m *Monitor) recordWaits(ctx context.Context, waits worker.Waits) error {

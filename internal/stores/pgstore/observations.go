@@ -36,6 +36,8 @@ type StockImpact struct {
 	Lacking []SaleImpact `json:"lacking"` // Redis offers them, and the shop would refuse their orders
 	// Unwatched are versions that gateways sell and the registry lacks. Their units are the undecided reservations.
 	Unwatched []SaleImpact `json:"unwatched"`
+	// Unchecked are selling versions without a counter, for which the search for missing stock rows has failed.
+	Unchecked []reservation.VersionID `json:"unchecked,omitempty"`
 }
 
 // SaleImpact is how many units of a sale are concerned, and for how long.
