@@ -12,9 +12,11 @@ import (
 
 const (
 	busyRate     = 100                   // scripts a second that others run on a node; each purchase is one or more
-	pollInterval = 50 * time.Millisecond // while the process wants more than its share; so soon is the start or end of a rush noticed
+	pollInterval = 50 * time.Millisecond // while the process wants more than its share; the start of a rush is noticed this soon
 	// An average over a longer time could hide a rush that has just begun.
 	longestWindow = time.Second
+	// A rush counts for this long after it was last seen. One reading can miss it, when the node or the gateways stall.
+	rushMemory = 500 * time.Millisecond
 )
 
 // buyers tells whether buyers are busy on one node: it compares the node's count of scripts with this process's.
@@ -22,8 +24,9 @@ type buyers struct {
 	sent, answered atomic.Int64                 // this process's scripts
 	verdict        atomic.Pointer[buyerVerdict] // nil before the first reading
 
-	mu   sync.Mutex
-	last scriptCount
+	mu       sync.Mutex
+	last     scriptCount
+	rushSeen time.Time
 }
 
 // buyerVerdict is what the latest readings show.
@@ -84,8 +87,14 @@ func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 	}
 	window := now.at.Sub(before.at)
 	others := now.scripts - before.scripts - (b.sent.Load() - before.answered) // what was under way counts as ours
+
+	measured := before.scripts >= 0 && now.scripts >= before.scripts && window <= longestWindow
+	if measured && float64(others) >= busyRate*window.Seconds() {
+		b.rushSeen = now.at
+	}
+
 	var verdict buyerVerdict
-	if before.scripts >= 0 && now.scripts >= before.scripts && window <= longestWindow && float64(others) < busyRate*window.Seconds() {
+	if measured && now.at.Sub(b.rushSeen) > rushMemory {
 		verdict.quietUntil = now.at.Add(longestWindow)
 	}
 	b.verdict.Store(&verdict)

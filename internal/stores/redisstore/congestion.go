@@ -19,6 +19,8 @@ const (
 	toleratedWait = time.Millisecond
 	// A probe that waits no longer than this has met an empty queue.
 	emptyQueueWait = 500 * time.Microsecond
+	// Jitter and stalls let some probes through in less than this time. A backlog lets none.
+	backlogWait = 5 * time.Millisecond
 	// A pause first lets the daemon's queue drain, and then takes its samples.
 	longestDrain    = 250 * time.Millisecond
 	longestSampling = 250 * time.Millisecond
@@ -51,9 +53,10 @@ type pause struct {
 	drained time.Time     // zero until the daemon's queue has drained
 	suspect time.Duration // the delay that led to the pause
 	// emptyWait is the longest wait that shows an empty queue. With jitter, hardly any probe waits less than emptyQueueWait.
-	emptyWait time.Duration
-	waits     []time.Duration
-	ownWork   time.Duration // what the daemon has sent nevertheless
+	emptyWait  time.Duration
+	drainWaits []time.Duration // before the samples began
+	waits      []time.Duration
+	ownWork    time.Duration // what the daemon has sent nevertheless
 }
 
 func newCongestion(ceiling float64) congestion {
@@ -133,7 +136,8 @@ func (c *congestion) endPause() {
 	typicalWait := ended.waits[len(ended.waits)/2]
 	baseline := ended.waits[max(len(ended.waits)-2, 0)] // The longest wait may have been a single stall.
 
-	if ended.disturbed() { // The daemon's other work may have caused these waits, so they must not raise the baseline.
+	// Neither a backlog nor the daemon's other work may raise the baseline, or the daemon would add to them.
+	if ended.metBacklog() || ended.disturbed() {
 		typicalWait = min(typicalWait, c.typicalWait)
 		baseline = min(baseline, c.baseline)
 	}
@@ -165,6 +169,12 @@ func (c *congestion) adapt(wait time.Duration, fall float64) {
 	c.slowedAt = time.Now()
 }
 
+// metBacklog reports whether the samples began before the queue had drained, as on a nearly full core. A much longer
+// route looks the same, until [recentDelays] have forgotten the old one.
+func (p *pause) metBacklog() bool {
+	return slices.Min(p.drainWaits) > max(backlogWait, p.emptyWait)
+}
+
 // disturbed reports whether work that does not pause has taken more than the lowest share.
 func (p *pause) disturbed() bool {
 	const underWay = 2 * longestTrip
@@ -176,6 +186,8 @@ func (p *pause) disturbed() bool {
 // been empty. Otherwise the daemon's own queue would pass for the baseline, and raise it with every pause.
 func (p *pause) add(wait time.Duration) bool {
 	if p.drained.IsZero() {
+		p.drainWaits = append(p.drainWaits, wait)
+
 		if wait <= p.emptyWait || time.Since(p.began) >= longestDrain {
 			p.drained = time.Now()
 		}

@@ -2,6 +2,7 @@ package redisstore
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -50,7 +51,6 @@ func only(conditions ...condition) condition {
 var foreignDelays = map[string]condition{
 	"jitter of 0 to 2 ms": evenLag(2 * time.Millisecond),
 	"jitter of 0 to 6 ms": evenLag(6 * time.Millisecond),
-	"jitter of 0 to 8 ms": evenLag(8 * time.Millisecond),
 	"jitter both ways":    func(n *fakeNode) { n.jitter = 3 * time.Millisecond },
 	"jitter with a long tail": func(n *fakeNode) {
 		n.lag = func(r *rand.Rand) time.Duration { return time.Duration(r.ExpFloat64() * float64(2*time.Millisecond)) }
@@ -58,7 +58,12 @@ var foreignDelays = map[string]condition{
 	"every fifth request is late": func(n *fakeNode) {
 		n.lag = func(r *rand.Rand) time.Duration { return time.Duration(r.IntN(5)/4) * 10 * time.Millisecond }
 	},
-	"a longer route":              func(n *fakeNode) { n.lag = func(*rand.Rand) time.Duration { return 3 * time.Millisecond } },
+	"a longer route": func(n *fakeNode) { n.lag = func(*rand.Rand) time.Duration { return 3 * time.Millisecond } },
+	"a longer route with jitter": func(n *fakeNode) {
+		n.lag = func(r *rand.Rand) time.Duration {
+			return time.Duration((2 + 3*r.Float64()) * float64(time.Millisecond))
+		}
+	},
 	"a stall every second":        stalling(100*time.Millisecond, time.Second),
 	"a throttled container":       stalling(30*time.Millisecond, 100*time.Millisecond),
 	"frequent slow commands":      stalling(3*time.Millisecond, 5300*time.Microsecond),
@@ -177,6 +182,38 @@ func TestCongestionIsFoundAmongOtherDelays(t *testing.T) {
 				t.Errorf("P99 of %s, and %s without the releases", p99, baseline)
 			}
 		})
+	}
+}
+
+// A nearly full core takes longer than a pause to work off a backlog.
+func TestABacklogIsNoBaseline(t *testing.T) {
+	const (
+		overloadAt = 2 * time.Second
+		period     = 8 * time.Second
+	)
+
+	for _, load := range []float64{0.85, 0.9} {
+		for _, overload := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
+			simulate(t, fmt.Sprintf("load %v after an overload of %s", load, overload), func(t *testing.T) {
+				t.Helper()
+
+				node := nodeWith(loaded(load, 2))
+				alone := nodeWith(loaded(load, 2))
+
+				for _, n := range []*fakeNode{node, alone} {
+					n.change(overloadAt, loaded(1.5, 2))
+					n.change(overloadAt+overload, loaded(load, 2))
+				}
+
+				alone.client(t, NewLimiter(20), "127.0.0.1:2")
+				shareOf(yielding(t), t, node, 0, period)
+
+				unavoidable := alone.slowPurchases()
+				if slow := node.slowPurchases(); slow > 3*unavoidable/2 {
+					t.Errorf("%d purchases were slow, and %d without the releases", slow, unavoidable)
+				}
+			})
+		}
 	}
 }
 

@@ -135,6 +135,22 @@ func (n *fakeNode) p99() time.Duration {
 	return slices.Sorted(slices.Values(n.purchases))[len(n.purchases)*99/100]
 }
 
+// slowPurchases counts the purchases that have taken over 20 ms.
+func (n *fakeNode) slowPurchases() (count int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	n.sell()
+
+	for _, took := range n.purchases {
+		if took > 20*time.Millisecond {
+			count++
+		}
+	}
+
+	return count
+}
+
 func (n *fakeNode) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 func (n *fakeNode) ProcessHook(redis.ProcessHook) redis.ProcessHook {

@@ -50,6 +50,32 @@ func TestOnlyABusyNodeHoldsTheDaemonToItsShare(t *testing.T) {
 	}
 }
 
+func TestAGapBetweenPurchasesDoesNotEndARush(t *testing.T) {
+	for gap, wantBusy := range map[time.Duration]bool{100 * time.Millisecond: true, 300 * time.Millisecond: true, time.Second: false} {
+		synctest.Test(t, func(t *testing.T) {
+			node := &fakeNode{}
+			client := node.client(t, NewLimiter(20), "127.0.0.1:1")
+
+			var watch buyers
+
+			watch.busy(t.Context(), client)
+			node.own.Add(50) // This watch has not sent them, so they count as purchases.
+
+			var busy bool
+
+			for range gap/pollInterval + 1 {
+				time.Sleep(pollInterval)
+
+				busy = watch.busy(t.Context(), client)
+			}
+
+			if busy != wantBusy {
+				t.Errorf("%s after the last purchase: busy is %t", gap, busy)
+			}
+		})
+	}
+}
+
 func TestSendsGoBeforeOtherWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const work, others = 100 * time.Millisecond, 9
