@@ -63,6 +63,7 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		c := offerContradiction(CheckOffersTooMany, at, o, unasked.Lacks())
 		c.cause = CauseShopHasFewer
 		c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: its total is %d, and %d are sold", c.lo, o.Total, o.Sold) + overdraftNote(o)
+		c.message += k.wholeRowNote(v.Number)
 		if v.Booked.Withheld < 0 {
 			c.message = fmt.Sprintf("Redis offers %d units too many: an earlier release has put back %d more than it had withheld", c.lo, -v.Booked.Withheld)
 		}
@@ -115,11 +116,13 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 			c := offerContradiction(CheckOffersTooFew, at, o, taken)
 			c.cause = CauseFreeAgain
 			c.message = fmt.Sprintf("%d units were taken off sale to follow the shop, which has them free again: its total is %d, and %d are sold", taken, o.Total, o.Sold)
+			c.message += k.wholeRowNote(v.Number)
 			out = append(out, c)
 		case more > 0:
 			c := offerContradiction(CheckOffersTooFew, at, o, more)
 			c.cause = CauseShopHasMore
 			c.message = fmt.Sprintf("the shop has %d units that Redis does not offer: its total is %d, and Redis has %d", more, o.Total, o.Units) + overdraftNote(o)
+			c.message += k.wholeRowNote(v.Number)
 			if units := o.Chain.InNoRow(); units > 0 {
 				c.message += ". Another " + inNoRowAdvice(units)
 			}

@@ -39,12 +39,24 @@ func mismatchedSold(k *skuReading) []contradiction {
 		default:
 			continue
 		}
+		c.message += k.wholeRowNote(version)
+
 		if c.cause != "beyond_total" && counter.Sold <= counter.Total {
 			k.leaveToReselling(&c, at.Version)
 		}
 		out = append(out, c)
 	}
 	return out
+}
+
+// wholeRowNote gives the numbers that an operator finds in the stock table, if a message has named only a version's part of them.
+func (k *skuReading) wholeRowNote(version int64) string {
+	whole := k.Chain(version).WholeRow(version)
+	if whole.Sold <= k.Sold[version].Counter.Sold {
+		return ""
+	}
+
+	return fmt.Sprintf("; with the sales of other versions, the stock row shows %d of %d sold", whole.Sold, whole.Total)
 }
 
 // first returns the first bucket of a version that was counted in this round.

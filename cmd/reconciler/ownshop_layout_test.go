@@ -312,14 +312,9 @@ func TestResumingAPreparedVersionRecordsItsLayout(t *testing.T) {
 func TestEarlierSalesProveNoRestock(t *testing.T) {
 	t.Parallel()
 
-	s := newStockShop(t)
-	s.followRegistry()
+	s := newOneRowShop(t)
 	s.sell(2)
-
-	s.run(exitDone, "scope close $SKU --version 1")
-	s.run(exitDone, "scope create $SKU --version 2 --total 5 --starts now --ends +1h")
-	s.sql(keepOneRow, 1)
-	s.version = 2
+	s.startSecondRound(5)
 	s.sell(3)
 
 	s.deleteNewestOrders(1, 0)
@@ -336,29 +331,4 @@ func TestEarlierSalesProveNoRestock(t *testing.T) {
 			t.Errorf("SKU %s: want a warning: %t\n%s%s", sku, warns, stdout, stderr)
 		}
 	}
-}
-
-// followRegistry installs the recommended stock view.
-func (s *stockShop) followRegistry() {
-	s.t.Helper()
-	s.sql(`CREATE OR REPLACE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id,
-		(SELECT max(activity_version) FROM seckill.scope_allocation WHERE (activity_id, sku_id) = (act, sku)) AS activity_version, total, sold FROM public.stock`)
-}
-
-func TestEarlierSalesAndAWriteOffLeaveADeliveryWhole(t *testing.T) {
-	t.Parallel()
-
-	s := newStockShop(t)
-	s.followRegistry()
-	s.sell(3)
-
-	s.run(exitDone, "scope close $SKU --version 1")
-	s.run(exitDone, "scope create $SKU --version 2 --total 7 --starts now --ends +1h")
-	s.sql(`UPDATE stock SET total = 8`)
-	s.run(exitDone, "scope supply $SKU --version 2 --follow --reason damaged")
-
-	s.run(exitFailed, "scope supply $SKU --version 2 --add 2 --reason delivered", "shows 8, and must show 10")
-	s.sql(`UPDATE stock SET total = 10`)
-	s.run(exitDone, "scope supply $SKU --version 2 --add 2 --reason delivered")
-	s.wantStock(s.at(2, 0), "ACTIVE", 7, 0)
 }

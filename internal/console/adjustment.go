@@ -47,7 +47,7 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
 		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
-		data.Retry = !data.Request.DryRun && len(data.Rows) == 0 && !errors.Is(err, errNotReady)
+		data.Retry = !data.Request.DryRun && len(data.Rows) == 0 && !errors.Is(err, pgstore.ErrNotReady)
 		if data.Retry && (status >= http.StatusInternalServerError || down(err)) {
 			data.Problem.Word = "supply_unknown"
 		}
@@ -63,6 +63,7 @@ func (c *Console) adjust(ctx context.Context, request sales.Adjustment) (sales.A
 		if err := c.refuseUnready(ctx, request); err != nil {
 			return sales.Adjusted{}, err
 		}
+		request.OnlyProven = true // another operator or the daemon may take the proven units first
 	}
 
 	return c.manager().Adjustment(ctx, request)

@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -77,8 +76,6 @@ func (c *Console) rolledUnits(ctx context.Context, from inspect.Sources) inspect
 	return c.rolled.get(ctx, func(ctx context.Context) inspect.RolledUnits { return inspect.ReadRolledUnits(ctx, from.Postgres) })
 }
 
-var errNotReady = errors.New("the console moves only units that cancelled orders account for, and that the stock table has ready")
-
 // refuseUnready keeps a page from carrying units that need a count. The command accepts those, since `status` asks for it.
 func (c *Console) refuseUnready(ctx context.Context, request sales.Adjustment) error {
 	leftovers, err := c.Daemon.Postgres.Leftovers(ctx)
@@ -98,5 +95,5 @@ func (c *Console) refuseUnready(ctx context.Context, request sales.Adjustment) e
 		return err
 	}
 
-	return errNotReady
+	return pgstore.ErrNotReady
 }

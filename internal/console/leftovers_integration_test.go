@@ -46,6 +46,14 @@ func TestProvenUnitsOfARolledVersionArePutOnSale(t *testing.T) {
 	otherTab := v.page(form + "units=1&from=7")
 	preview := v.page(form + "units=3&from=7")
 	reads(t, preview, "Nothing has changed yet", "Version 7", "Available afterwards 47")
+
+	// The proof vanishes just as the request gets the version's lock. The refusal rolls that back.
+	s.exec(`CREATE FUNCTION public.archive() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS
+		$$ BEGIN DELETE FROM shop.orders WHERE status = 'CANCELLED'; RETURN NULL; END $$;
+		CREATE TRIGGER archive AFTER UPDATE OF allocated ON seckill.scope_allocation EXECUTE FUNCTION public.archive()`)
+	reads(t, v.press(preview, "add", "cancelled"), "ready to sell. Nothing was changed")
+	s.exec(`DROP FUNCTION public.archive CASCADE`)
+
 	reads(t, v.press(preview, "add", "cancelled"), "Stock adjusted")
 	reads(t, v.press(preview, "add", "cancelled"), "adjusted only once")
 	reads(t, v.page(versionPath(next)), "!cancelled or deleted", "Available 47")

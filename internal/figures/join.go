@@ -37,7 +37,11 @@ func Join(stock Stock, versions []Counted) []Share {
 	for i, v := range versions {
 		id := v.Buckets[0].Scope.VersionID()
 		successor, rolled := successorOf(v, versions)
-		earlier := histories[id.Version]
+
+		earlier, continues := histories[id.Version]
+		if !continues {
+			earlier.uncounted = stock.RowServedEarlier[id.Version]
+		}
 		row, hasRow := stock.rowOf(id, earlier)
 
 		share := Share{Units: stock.withOrigins(v), Rolled: rolled}

@@ -12,6 +12,8 @@ type rowHistory struct {
 	sold  Count                // with or without an order
 	total Count                // the part of the row's total that has stayed with them
 	row   *pgstore.ShopCounter // if the stock view shows the row under one of them
+
+	uncounted bool // the row may have more sales, such as those of an earlier round
 }
 
 // sharesRow reports whether a rolled version draws on the same stock row as its successor.
@@ -53,8 +55,13 @@ func (s Stock) historyAfter(earlier rowHistory, v Counted, u Units, successor pg
 //
 // Without reselling, nothing is withheld: Redis follows the shop's row, whether its total fell or its counter rose. Suppose
 // a sale of 100 units with 20 orders has lost 5 that way. With the row 100/25 (total/sold), staff have sold them, and the
-// sale's total is still 100. With the row 95/20, they were withdrawn.
+// sale's total is still 100. With the row 95/20, they were withdrawn. So they are if the row has uncounted sales, because
+// its counter then proves nothing.
 func (s Stock) followedSales(v Counted, u Units, earlier rowHistory) Count {
+	if earlier.uncounted {
+		return 0
+	}
+
 	id := v.Buckets[0].Scope.VersionID()
 	row, hasRow := s.rowOf(id, earlier)
 	explained := u.Sold + u.SoldWithoutOrder

@@ -139,6 +139,26 @@ func TestARollChangesNoTotalAfterSalesWithoutAnOrder(t *testing.T) {
 	}
 }
 
+func TestAnEarlierRoundTurnsNoWriteOffIntoASale(t *testing.T) {
+	t.Parallel()
+
+	for _, history := range [][]string{{"sell", "write off"}, {"write off", "roll"}, {"sell", "roll", "write off"}, {"roll", "write off", "roll"}} {
+		s := &countingShop{modelSKU: modelSKU{available: 70}, layout: "newest", rows: []ledger.Row{{Total: 100, Sold: 30}}}
+		s.stock.Rolls = map[int64]pgstore.RollRecord{}
+		s.stock.RowServedEarlier = map[int64]bool{1: true, 2: true, 3: true}
+		s.open(70)
+
+		for _, event := range history {
+			s.play(event)
+		}
+		s.stock.Rows = s.view()
+
+		if got := s.table().Chain(s.stock.Scopes[0].Scope.VersionID()).Units; got.Total() != 69 || got.SoldWithoutOrder != 0 {
+			t.Errorf("%q: %+v", history, got)
+		}
+	}
+}
+
 func TestSalesThatOnlyTheRollNoticesAreExplained(t *testing.T) {
 	t.Parallel()
 

@@ -56,3 +56,17 @@ func (c Chain) KeptByRolled() (units int64) {
 
 	return units
 }
+
+// WholeRow returns a version's row as the shop's table has it, with the parts of all versions. It is zero if there is none.
+func (c Chain) WholeRow(number int64) Row {
+	row, _, shared := c.SharedRow()
+	if !shared {
+		v := c.Find(number)
+		if v == nil || v.Row == nil {
+			return Row{}
+		}
+		row = *v.Row
+	}
+
+	return Row{Total: row.Total + c.EarlierSales(), Sold: row.Sold + c.EarlierSales()}
+}

@@ -26,11 +26,24 @@ func (l Layout) String() string {
 type RollReadings struct {
 	Closed   *Row // under the old version, when it closed
 	Old, New *Row // under both versions, just before the new one opened
+
+	FollowsRegistry bool // the view takes its version from the registry
 }
 
-// Layout decides the layout of a roll. The new version has sold nothing yet, so a row of its own counts no sales, while a
-// shared one still counts those of the old version. Readings that fit both layouts, or neither, leave it unknown.
+// Layout decides the layout of a roll. Where the numbers cannot, as before the first sale, a view that follows the registry
+// does: its row has passed from the old version to the new one.
 func (r RollReadings) Layout() Layout {
+	layout := r.layoutByNumbers()
+	if layout == UnknownLayout && r.FollowsRegistry && r.Old == nil && r.New != nil {
+		return SharedLayout
+	}
+
+	return layout
+}
+
+// layoutByNumbers compares the rows. The new version has sold nothing yet, so a row of its own counts no sales, while a
+// shared one still counts those of the old version. Readings that fit both layouts, or neither, leave it unknown.
+func (r RollReadings) layoutByNumbers() Layout {
 	switch {
 	case r.Old != nil && r.New != nil && *r.Old != *r.New:
 		return SeparateLayout

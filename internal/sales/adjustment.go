@@ -19,6 +19,7 @@ import (
 type Adjustment struct {
 	transfer.SupplyRequest
 	TotalRaised bool // an adopter's total was raised, where no view shows it
+	OnlyProven  bool // with From: refuse units that need a count of the goods
 	DryRun      bool
 }
 
@@ -102,6 +103,10 @@ func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adj
 		if _, err := m.repayer(s).Correct(ctx, planned.repayment, s.Reason); err != nil {
 			return err
 		}
+	}
+
+	if s.OnlyProven {
+		return m.postgres.BeginProvenCarry(ctx, s.SupplyRequest, planned.Rows)
 	}
 	return m.postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, s.TotalRaised)
 }

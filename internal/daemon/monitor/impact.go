@@ -79,8 +79,11 @@ func (s *saleStock) stranded(sold int64) int64 {
 		backed := min(s.shop.Total-s.shop.Sold, s.available+s.undecided)
 		free = min(free, max(s.shop.Total-counted, backed))
 	}
-	return free - s.available - max(s.undecided-s.overdue, 0)
+	return free - s.forBuyers()
 }
+
+// forBuyers counts the units that are available, or reserved and not overdue.
+func (s *saleStock) forBuyers() int64 { return s.available + max(s.undecided-s.overdue, 0) }
 
 // strandedUnits tracks a version while some of its units are stranded.
 type strandedUnits struct {
@@ -279,6 +282,9 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	if returns := m.cfg.Returns; returns.Enabled {
 		window = max(window, returns.Grace+3*returns.Every)
 	}
+	if err := m.divideRows(ctx, sales); err != nil {
+		return nil, err
+	}
 	if err := m.trackStranded(ctx, sales, now); err != nil {
 		return nil, err
 	}
@@ -307,6 +313,25 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 		}
 	}
 	return inOrder(impacts), nil
+}
+
+// divideRows takes earlier versions out of the rows that they share. After a roll at 60 of 100 sold, the new version's
+// 40 units must be compared with 0 sold, not 60. That counts orders, so it skips rows whose free units all reach buyers.
+func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionID]*saleStock) error {
+	var suspects []reservation.VersionID
+	for id, s := range sales {
+		if s.shop.Sold > 0 && s.shop.Total-s.shop.Sold > s.forBuyers() {
+			suspects = append(suspects, id)
+		}
+	}
+
+	shares, err := m.stores.Postgres.RowShares(ctx, suspects)
+	for id, share := range shares {
+		sales[id].shop.Total = share.Total
+		sales[id].shop.Sold = share.Sold
+	}
+
+	return err
 }
 
 // trackStranded keeps tracking the sales that have stranded units now, and sets each one's holders to those that are not stranded.

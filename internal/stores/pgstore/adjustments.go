@@ -20,6 +20,9 @@ var _ transfer.SupplyJournal = (*Store)(nil)
 // ErrTotalNotRaised refuses to add units that an adopter's stock table may not have yet.
 var ErrTotalNotRaised = fmt.Errorf("%w: raise the total in your stock table first, or buyers would be queued and then refused", transfer.ErrSupplyRefused)
 
+// ErrNotReady refuses to carry units that need a count of the goods, or a change in the shop's own stock table.
+var ErrNotReady = errors.New("the rolled version has too few units that cancelled orders account for, and that the stock table has ready")
+
 // ofVersion selects the rows of the version in $1 to $3.
 const ofVersion = `activity_id = $1 AND sku_id = $2 AND activity_version = $3`
 
@@ -44,6 +47,7 @@ type adjustable struct {
 	ShopStock
 	addition  ledger.Addition
 	overdraft int64 // see [ledger.Chain.SettledOverdraft]
+	carries   []ledger.Carry
 }
 
 func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
@@ -87,6 +91,9 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 	case stock.Visible && stock.Total < stock.Registered+r.Units:
 		lacking := stock.Registered + r.Units - stock.Total
 		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.RowTotal, stock.RowTotal+lacking)
+		if stock.OfOthers > 0 { // that part is inferred, so the total may be right
+			err = fmt.Errorf("%w; if it already counts all your goods, leave it and add fewer units", err)
+		}
 	case !stock.Visible && !totalRaised:
 		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
 	}
@@ -125,6 +132,28 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 // BeginAutomaticCarry is [Store.BeginAdjustment] for the daemon's carry in shop.stock. It checks again under the lock that
 // the units need no count, since a payment may have taken the proven ones.
 func (s *Store) BeginAutomaticCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
+	return s.beginCarry(ctx, r, rows, func(stock adjustable) error {
+		if !stock.addition.Automatic {
+			return ErrCorrectedMeanwhile
+		}
+		return nil
+	})
+}
+
+// BeginProvenCarry is [Store.BeginAdjustment] for an operator who was not asked to count the goods. It returns [ErrNotReady]
+// unless cancelled orders still account for the units under the lock.
+func (s *Store) BeginProvenCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
+	proven := func(c ledger.Carry) bool { return c.Version == *r.From && c.Unproven == 0 && c.Units >= r.Units }
+
+	return s.beginCarry(ctx, r, rows, func(stock adjustable) error {
+		if !slices.ContainsFunc(stock.carries, proven) {
+			return ErrNotReady
+		}
+		return nil
+	})
+}
+
+func (s *Store) beginCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, check func(adjustable) error) error {
 	return s.change(ctx, "carry the units of a rolled version", func(tx pgx.Tx) error {
 		if err := markAdjusted(ctx, tx, r.Key); err != nil {
 			return err
@@ -133,8 +162,8 @@ func (s *Store) BeginAutomaticCarry(ctx context.Context, r transfer.SupplyReques
 		if err != nil {
 			return err
 		}
-		if !stock.addition.Automatic {
-			return ErrCorrectedMeanwhile
+		if err := check(stock); err != nil {
+			return err
 		}
 
 		if err := beginAdded(ctx, tx, r.Key, rows, stock.addition); err != nil {

@@ -85,6 +85,7 @@ func (stock *adjustable) explainAddition(ctx context.Context, db batchQuerier, r
 		return nil
 	}
 
+	stock.carries = joined.Carries()
 	stock.addition = joined.AddFrom(ledger.Move{Version: *r.From, Units: r.Units})
 	if left := stock.addition.Units(); left < r.Units {
 		return fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status` for the steps and tasks that come first",

@@ -90,6 +90,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"BeginAdjustment": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
 	},
+	"BeginProvenCarry": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.BeginProvenCarry(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
+	},
 	"BeginAutomaticCarry": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BeginAutomaticCarry(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
 	},
@@ -169,7 +172,7 @@ var free = []string{
 
 	// What the daemon has seen, for the status summary.
 	"NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
-	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses", "TakenOffSale",
+	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses", "RowShares", "TakenOffSale",
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "Brokers.Forget", "Brokers.Forgotten", "RecordQueues",

@@ -260,14 +260,14 @@ func (r *stockReading) takeShare(joined ledger.Chain) {
 	r.Total = version.Row.Total
 	r.Sold = version.Row.Sold
 
-	whole, _, shared := joined.SharedRow()
-	if !shared {
-		whole = *version.Row
+	// A total_offset from before the row was inherited stands for sales that now count as earlier ones, and have left Total.
+	if joined.InheritsRow() && version.Successor == 0 {
+		r.Registered = version.Units + max(version.Withheld, 0)
 	}
 
-	r.RowTotal = whole.Total + joined.EarlierSales()
+	r.RowTotal = joined.WholeRow(r.id.Version).Total
 	r.OfOthers = r.RowTotal - r.Total
-	if shared && version.Successor == 0 { // its share includes the units of cancelled orders that are not carried yet
+	if joined.SharesRow() && version.Successor == 0 { // its share includes the units of cancelled orders that are not carried yet
 		r.OfOthers = joined.KeptByRolled() + joined.EarlierSales()
 	}
 }

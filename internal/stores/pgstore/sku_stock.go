@@ -21,6 +21,8 @@ type SKUStock struct {
 	// only if the roll split a row of shop.stock, or the shop's own tool made the successor.
 	Kept  map[int64]int64
 	Rolls map[int64]RollRecord // by rolled version
+
+	RowServedEarlier map[int64]bool // see [ledger.Version]; read only where there are stock adjustments
 }
 
 // RollRecord is what a roll has recorded of the shop's own stock table.
@@ -83,7 +85,7 @@ func SplitScopes[K comparable](all []RegisteredScope, key func(reservation.Scope
 
 // readStocks completes the stocks, with one statement of each kind for all of them.
 func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error, stocks []SKUStock, withMoving bool) error {
-	var rolled, mayMove []reservation.VersionID
+	var rolled, mayMove, rolledOrAdjusted []reservation.VersionID
 	var adjusted []RegisteredScope
 	owners := map[reservation.VersionID]*SKUStock{}
 	for i := range stocks {
@@ -96,6 +98,9 @@ func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error
 			changed := slices.ContainsFunc(buckets, func(r RegisteredScope) bool { return r.Added+r.Withdrawn > 0 })
 			if changed {
 				adjusted = append(adjusted, buckets...)
+			}
+			if changed || buckets[0].Moved {
+				rolledOrAdjusted = append(rolledOrAdjusted, id)
 			}
 			if withMoving && (changed || len(buckets) > 1) {
 				mayMove = append(mayMove, id)
@@ -112,6 +117,7 @@ func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error
 	}
 	if adjusted != nil {
 		queueAdjustments(&batch, adjusted, owners)
+		queueRowServedEarlier(&batch, rolledOrAdjusted, owners)
 	}
 	if batch.Len() == 0 {
 		return nil
@@ -141,6 +147,20 @@ func queueKept(batch *pgx.Batch, versions []reservation.VersionID, owners map[re
 			}
 			owners[v].Kept[v.Version] = kept
 		})
+}
+
+func queueRowServedEarlier(batch *pgx.Batch, versions []reservation.VersionID, owners map[reservation.VersionID]*SKUStock) {
+	queued := batch.Queue(`SELECT place FROM (SELECT activity_id, sku_id, activity_version, place FROM `+versionsInOrder+`) AS a
+		WHERE `+rowServedEarlier, versionColumns(versions)...)
+
+	var place int64
+	eachRow(queued, []any{&place}, func() {
+		v := versions[place-1]
+		if owners[v].RowServedEarlier == nil {
+			owners[v].RowServedEarlier = map[int64]bool{}
+		}
+		owners[v].RowServedEarlier[v.Version] = true
+	})
 }
 
 func queueRolls(batch *pgx.Batch, versions []reservation.VersionID, owners map[reservation.VersionID]*SKUStock) {

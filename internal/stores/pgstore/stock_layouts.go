@@ -36,6 +36,8 @@ type RollReadings map[reservation.VersionID]ledger.RollReadings
 type unrecordedRoll struct {
 	from, to reservation.VersionID
 	closed   *ledger.Row
+
+	followsRegistry bool // the stock view does
 }
 
 // RecordLayouts decides the layouts of [Store.PreparedRolls], and returns their readings. A failure must not keep the
@@ -62,12 +64,13 @@ func (s *Store) PreparedRolls(ctx context.Context, opening []reservation.Version
 	const action = "read the stock rows of the roll"
 	rolls, err := collect(ctx, s, action, func(row pgx.CollectableRow) (r unrecordedRoll, err error) {
 		var total, sold *int64
-		if err = row.Scan(&r.from.ActivityID, &r.from.SKUID, &r.from.Version, &r.to.Version, &total, &sold); total != nil && sold != nil {
+		err = row.Scan(&r.from.ActivityID, &r.from.SKUID, &r.from.Version, &r.to.Version, &total, &sold, &r.followsRegistry)
+		if total != nil && sold != nil {
 			r.closed = &ledger.Row{Total: *total, Sold: *sold}
 		}
 		r.to.ActivityID, r.to.SKUID = r.from.ActivityID, r.from.SKUID
 		return r, err
-	}, `SELECT a.activity_id, a.sku_id, a.activity_version, a.successor, a.closed_total, a.closed_sold
+	}, `SELECT a.activity_id, a.sku_id, a.activity_version, a.successor, a.closed_total, a.closed_sold, `+viewFollowsRegistry+`
 		FROM `+versionsInOrder+`, LATERAL ( -- a daily sale has thousands of versions, and the rolled one is among the newest
 			SELECT activity_id, sku_id, activity_version, successor, closed_total, closed_sold, moved_at, stock_layout FROM seckill.scope_allocation
 			WHERE (activity_id, sku_id) = (v.activity_id, v.sku_id) AND activity_version < v.activity_version ORDER BY activity_version DESC LIMIT 20) AS a
@@ -85,7 +88,7 @@ func (s *Store) PreparedRolls(ctx context.Context, opening []reservation.Version
 
 	readings := make(RollReadings, len(rolls))
 	for _, r := range rolls {
-		readings[r.from] = ledger.RollReadings{Closed: r.closed, Old: oldRows[r.from], New: newRows[r.to]}
+		readings[r.from] = ledger.RollReadings{Closed: r.closed, Old: oldRows[r.from], New: newRows[r.to], FollowsRegistry: r.followsRegistry}
 	}
 	return readings, nil
 }

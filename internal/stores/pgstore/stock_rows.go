@@ -25,9 +25,11 @@ func (s *Store) stockRows(ctx context.Context, version string, activityIDs []str
 	}
 
 	return collect(ctx, s, action, pgx.RowToStructByPos[reservation.VersionID], `
-		SELECT DISTINCT activity_id COLLATE "C", sku_id COLLATE "C", `+version+`
-		FROM `+view.where(view.activity.equalsAny("$1::text[]"))+` AS e
-		WHERE (sku_id, `+version+`, total, sold) IS NOT NULL`,
+		SELECT DISTINCT activity_id COLLATE "C", sku_id COLLATE "C", version FROM (
+			SELECT activity_id, sku_id, `+version+` AS version
+			FROM `+view.where(view.activity.equalsAny("$1::text[]"))+` AS e
+			WHERE (sku_id, total, sold) IS NOT NULL) AS shown
+		WHERE version IS NOT NULL`,
 		slices.Compact(slices.Sorted(slices.Values(activityIDs))))
 }
 
@@ -43,6 +45,21 @@ func (s *Store) SharingRow(ctx context.Context, v reservation.VersionID) ([]rese
 		versions[i].Version = version.Number
 	}
 	return versions, nil
+}
+
+// RowShares returns each version's part of a stock row that may also count earlier versions. It omits the other versions,
+// and counts no orders for them.
+func (s *Store) RowShares(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Row, error) {
+	chains, err := chainsOf(ctx, s.pool, versions, rowCountsOthers)
+
+	shares := map[reservation.VersionID]ledger.Row{}
+	for v, joined := range chains {
+		if row := joined.Shares().Find(v.Version).Row; row != nil {
+			shares[v] = *row
+		}
+	}
+
+	return shares, failed("count the orders that share a stock row", err)
 }
 
 // FreeStock returns the unsold units of a stock row, and those of the reservations that have no claim yet. Both come
@@ -62,6 +79,12 @@ func (s *Store) FreeStock(ctx context.Context, row reservation.VersionID, ids []
 	return free, unclaimed, failed(action, err)
 }
 
+// servedVersion is the version that the row e serves, or -1 for any. A view that follows the registry shows each row under
+// its SKU's newest version, so never under one that is yet to be created. A view that merely joins the registry also shows others.
+const servedVersion = `CASE WHEN bool_and(` + viewFollowsRegistry + ` AND e.activity_version::bigint IS NOT DISTINCT FROM
+	(SELECT max(a.activity_version) FROM seckill.scope_allocation AS a WHERE a.activity_id = e.activity_id COLLATE "default" AND a.sku_id = e.sku_id COLLATE "default"))
+	OVER (PARTITION BY e.activity_id) THEN -1 ELSE e.activity_version::bigint END`
+
 // LackingStockRows returns those of the versions whose row is missing from seckill.stock_evidence although other SKUs
 // of their activity have theirs. The shop then probably rejects all their buyers.
 func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
@@ -72,8 +95,7 @@ func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.Ver
 	for i, v := range versions {
 		activities[i] = v.ActivityID
 	}
-	// A view that follows the registry shows a row under a version only once that is created. -1 stands for any version.
-	rows, err := s.stockRows(ctx, `CASE WHEN `+viewFollowsRegistry+` THEN -1 ELSE activity_version::bigint END`, activities)
+	rows, err := s.stockRows(ctx, servedVersion, activities)
 	if err != nil {
 		return nil, err
 	}

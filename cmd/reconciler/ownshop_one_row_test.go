@@ -1,0 +1,98 @@
+//go:build integration
+
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+)
+
+// newOneRowShop returns a [stockShop] with the recommended view.
+func newOneRowShop(t *testing.T) *stockShop {
+	t.Helper()
+
+	s := newStockShop(t)
+	s.sql(`CREATE OR REPLACE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id,
+		(SELECT max(activity_version) FROM seckill.scope_allocation WHERE (activity_id, sku_id) = (act, sku)) AS activity_version, total, sold FROM public.stock`)
+
+	return s
+}
+
+func (s *stockShop) startSecondRound(units int) {
+	s.t.Helper()
+
+	s.run(exitDone, "scope close $SKU --version 1")
+	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 2 --total %d --starts now --ends +1h", units))
+	s.sql(keepOneRow, 1)
+	s.version = 2
+}
+
+// Of 10 units, version 1 sells 3 and version 2 sells 1. Two more leave the shelf, and then two are delivered.
+func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		rolls       bool
+		total, sold int
+	}{
+		"a write-off in a second round":          {total: 8, sold: 4},
+		"sales by staff in a second round":       {total: 10, sold: 6},
+		"a write-off before a retention ends":    {rolls: true, total: 8, sold: 4},
+		"sales by staff before a retention ends": {rolls: true, total: 10, sold: 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newOneRowShop(t)
+			s.sell(3)
+			if c.rolls {
+				s.roll(keepOneRow, "shared")
+			} else {
+				s.startSecondRound(7)
+			}
+			s.sell(1)
+
+			const supply = "scope supply $SKU --version 2 --reason counted "
+			s.sql(`UPDATE stock SET total = $1, sold = $2`, c.total, c.sold)
+			s.run(exitDrift, "reconcile --output json", fmt.Sprintf("the stock row shows %d of %d sold", c.sold, c.total))
+			s.run(exitDone, supply+"--follow")
+
+			report := s.run(exitDone, "report sale $ACTIVITY --output json")
+			if c.sold == 4 && regexp.MustCompile(`"sold_without_order": ?[1-9]`).MatchString(report) {
+				t.Errorf("a write-off is reported as sales:\n%s", report)
+			}
+
+			s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '9 days', ends_at = now() - interval '8 days',
+				retention_until = now() - interval '1 day' WHERE activity_version = 1`)
+			s.sql(`UPDATE stock SET total = total + 2`)
+
+			s.run(exitFailed, supply+"--add 3", fmt.Sprintf("shows %d, and must show %d", c.total+2, c.total+3), "add fewer")
+			s.run(exitDone, supply+"--add 2")
+			s.wantStock(s.at(2, 0), "ACTIVE", 6, 1)
+			s.run(exitDone, supply+"--withdraw 1", fmt.Sprintf("stock table to %d.", c.total+1))
+		})
+	}
+}
+
+func TestTheRecommendedViewIsSharedWhateverItsNumbers(t *testing.T) {
+	t.Parallel()
+
+	s := newOneRowShop(t)
+	s.roll(keepOneRow, "shared") // before the first sale
+	s.sell(2)
+	s.roll(`UPDATE stock SET v = v + 1, total = total + 5, sold = sold + 1 WHERE v = $1`, "shared")
+}
+
+func TestAViewThatOnlyJoinsTheRegistryNeedsARowPerVersion(t *testing.T) {
+	t.Parallel()
+
+	s := newStockShop(t)
+	s.sql(`CREATE OR REPLACE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id, v AS activity_version, s.total, sold
+		FROM public.stock AS s LEFT JOIN seckill.scope_allocation AS a ON (a.activity_id, a.sku_id, a.activity_version) = (act, sku, v)`)
+	s.sell(2)
+	s.roll(dropOldRow, "separate")
+
+	s.sql(`INSERT INTO stock SELECT act, 'stocked', 3, 10, 0 FROM stock`)
+	s.run(exitDone, "scope create $SKU --version 3 --total 10 --starts now --ends +1h --dry-run", "has rows for other SKUs")
+}
