@@ -19,9 +19,9 @@ func newWarning(logger *slog.Logger, message string) *warning {
 	return &warning{logger: logger, message: message, pace: rate.Sometimes{Interval: notFoundLogPause}}
 }
 
-// report ignores nil, and the error of a caller that has left.
+// report ignores nil, a caller that has left, and the gateway's own load shedding: none of them is a fault of the store.
 func (w *warning) report(ctx context.Context, err error) {
-	if err == nil || errors.Is(err, context.Canceled) {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, errLookupLimit) {
 		return
 	}
 

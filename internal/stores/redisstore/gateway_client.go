@@ -17,9 +17,10 @@ import (
 type GatewayClient struct {
 	Client redis.UniversalClient
 
-	keys    reservation.Keyspace
-	renewal *renewal // nil with sentinels, which announce a new master
-	checks  atomic.Int64
+	keys     reservation.Keyspace
+	renewal  *renewal // nil with sentinels, which announce a new master
+	checks   atomic.Int64
+	modeFits atomic.Bool
 }
 
 // OpenForGateway is [Open] for package client, which needs one client with pools as large as go-redis makes them.
@@ -63,18 +64,80 @@ func (g *GatewayClient) Renew(ctx context.Context) error {
 	})
 }
 
-// CheckAccess fails unless a master lets this login read and write a sale's keys. It changes nothing.
+// checkedBuckets is how many buckets the checks use, so that they reach every master of a cluster.
+const checkedBuckets = 64
+
+var writeProbeHash = redis.NewScript(writeProbe).Hash()
+
+func checkedScope(n int64) reservation.Scope {
+	return reservation.Scope{ActivityID: "gateway-check", SKUID: "0", Version: 1, Bucket: n % checkedBuckets}
+}
+
+// CheckAccess fails unless a master lets this login read and write a sale's keys, and run scripts. It changes no key.
 func (g *GatewayClient) CheckAccess(ctx context.Context) error {
 	// The bucket varies, so that one failed node of a cluster does not fail every check.
-	const buckets = 64
-	scope := reservation.Scope{ActivityID: "gateway-check", SKUID: "0", Version: 1, Bucket: g.checks.Add(1) % buckets}
+	scope := checkedScope(g.checks.Add(1))
 
 	pipe := g.Client.Pipeline()
 	pipe.HMGet(ctx, g.keys.Meta(scope), "state")
 	pipe.ZRem(ctx, g.keys.Index(scope, reservation.SendPending), "")
-	_, err := pipe.Exec(ctx)
+	if _, err := pipe.Exec(ctx); err != nil {
+		return g.explainRedirect(err)
+	}
+
+	if err := g.checkScripts(ctx, scope); err != nil {
+		return err
+	}
+
+	return g.explainRedirect(g.checkMode(ctx))
+}
+
+// checkScripts also finds a full Redis, which still allows ZREM.
+func (g *GatewayClient) checkScripts(ctx context.Context, scope reservation.Scope) error {
+	keys := []string{g.keys.Stock(scope)}
+
+	err := g.Client.EvalSha(ctx, writeProbeHash, keys).Err()
+	if !redis.HasErrorPrefix(err, "NOSCRIPT") {
+		return err
+	}
+
+	err = g.Client.Eval(ctx, writeProbe, keys).Err()
+	if writeRefusal(err) == "" {
+		return nil // Selling needs no EVAL, so the login need not have it.
+	}
 
 	return err
+}
+
+// checkMode fails if the client takes one node of a cluster for the whole Redis. That node serves only some buckets.
+func (g *GatewayClient) checkMode(ctx context.Context) error {
+	if g.clustered() || g.modeFits.Load() {
+		return nil
+	}
+
+	pipe := g.Client.Pipeline()
+	for n := range int64(checkedBuckets) {
+		pipe.HMGet(ctx, g.keys.Meta(checkedScope(n)), "state")
+	}
+
+	_, err := pipe.Exec(ctx)
+	g.modeFits.Store(err == nil)
+
+	return err
+}
+
+func (g *GatewayClient) explainRedirect(err error) error {
+	if !g.clustered() && redis.HasErrorPrefix(err, "MOVED") {
+		return fmt.Errorf("the server belongs to a cluster, so set redis.mode to cluster or auto: %w", err)
+	}
+
+	return err
+}
+
+func (g *GatewayClient) clustered() bool {
+	_, is := g.Client.(*redis.ClusterClient)
+
+	return is
 }
 
 // Ping asks every master for a sign of life, and returns how many it has asked.

@@ -13,7 +13,7 @@ import (
 )
 
 // renewal replaces go-redis's ConnMaxLifetime, which closes a working connection even while no new one can be opened.
-// Here a connection is retired only when a new one to its address has worked after the end of its lifetime.
+// Here a connection is retired only if the latest trial of its address has worked, after the end of its lifetime.
 type renewal struct {
 	options redis.UniversalOptions // with the original dialer and lifetime
 
@@ -63,12 +63,17 @@ func (r *renewal) try(ctx context.Context, addr string) error {
 	trial := redis.NewClient(options)
 	defer func() { _ = trial.Close() }() // nothing is in flight
 
-	if err := pingAsGateway(ctx, trial); err != nil {
-		return err
-	}
+	err := pingAsGateway(ctx, trial)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	if err != nil {
+		// The pool closes a retired connection only at its next use, so this saves those that have been idle.
+		delete(r.workedAt, addr)
+
+		return err
+	}
 
 	r.workedAt[addr] = time.Now()
 

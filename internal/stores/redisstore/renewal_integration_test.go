@@ -58,4 +58,14 @@ func TestAnOldConnectionIsKeptUntilANewOneWorks(t *testing.T) {
 			t.Fatalf("%s: the renewal says %v, and a call %+v, %v", step.what, renewalErr, info, err)
 		}
 	}
+
+	// Nobody uses the connection between the trial that retires it and the outage.
+	for _, addr := range []string{next, ""} {
+		named.Store(addr)
+		_ = g.Renew(t.Context())
+	}
+
+	if err := g.Client.Ping(t.Context()).Err(); err != nil {
+		t.Errorf("an idle connection was given up: %v", err)
+	}
 }

@@ -20,3 +20,12 @@ func (e *Evidence) Swept(topic string) (records int64) {
 	}
 	return records
 }
+
+// CheckWithNewRoute is [OrderSender.Check] for one topic, once the route is due to be read again.
+func (s *Sender) CheckWithNewRoute(ctx context.Context) error {
+	if err := s.brokers.refresh(ctx); err != nil {
+		return err
+	}
+
+	return s.brokers.check(ctx)
+}

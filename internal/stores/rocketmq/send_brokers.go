@@ -2,6 +2,7 @@ package rocketmq
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -58,12 +59,13 @@ type sendBrokers struct {
 	reading  *semaphore.Weighted // one reading of the route at a time; it guards nextRead
 	nextRead time.Time           // zero until the topic has had a route
 
-	mu      sync.Mutex
-	all     []*sendBroker // by name
-	whyNone string        // the cause of a send that fails because all is empty
-	closed  bool
-	changed chan struct{} // closed and replaced when a send ends
-	turn    int
+	mu       sync.Mutex
+	all      []*sendBroker // by name
+	whyNone  string        // the cause of a send that fails because all is empty
+	unrouted error         // set while the name servers say that the topic has no route
+	closed   bool
+	changed  chan struct{} // closed and replaced when a send ends
+	turn     int
 }
 
 func newSendBrokers(cfg setup) *sendBrokers {
@@ -107,6 +109,12 @@ func (s *sendBrokers) readRouteInBackground(ctx context.Context) error {
 // refresh asks the name servers. The caller holds reading.
 func (s *sendBrokers) refresh(ctx context.Context) error {
 	route, err := s.servers.route(ctx, s.cfg.Topic)
+	if err == nil || errors.Is(err, errNoRoute) {
+		s.mu.Lock()
+		s.unrouted = err
+		s.mu.Unlock()
+	}
+
 	switch {
 	case err == nil:
 		s.follow(route)

@@ -10,8 +10,8 @@ import (
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
-// busyRemembered is how long flow control counts against a broker that has had no message since.
-const busyRemembered = time.Minute
+// refusalRemembered is how long a passing refusal counts against a broker that has had no message since.
+const refusalRemembered = time.Minute
 
 // Check fails unless the topic of each route has a broker that answers, and that has not refused its latest message.
 // It sends no message, so a missing permission to send shows only after the first one.
@@ -61,14 +61,20 @@ func (s *sendBrokers) willing() (brokers []brokerAt, cause string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if s.unrouted != nil {
+		return nil, s.unrouted.Error()
+	}
+
 	cause = s.whyNone
 
 	for _, b := range s.all {
+		// Flow control passes, and the route shows a missing topic or queue. Only a message can disprove the others.
+		passing := b.restCause == CauseBrokerBusy || b.restCause == CauseTopicMissing || b.restCause == CauseQueueGone
+		outdated := passing && time.Since(b.restUntil) > refusalRemembered
 		refused := b.proven && !b.restUntil.IsZero()
-		outdated := b.restCause == CauseBrokerBusy && time.Since(b.restUntil) > busyRemembered
 
 		if refused && !outdated {
-			cause = "the latest one was refused with " + b.restCause
+			cause = "the latest one was refused with " + b.restCause + " (once that is fixed, a purchase or a restart clears this)"
 		} else {
 			brokers = append(brokers, brokerAt{b.name, b.addr})
 		}

@@ -23,7 +23,8 @@ func TestTheSendCheckRemembersARefusal(t *testing.T) {
 			reply      error
 			now, later int
 		}{
-			{refusal(remoting.TopicNotExist, ""), 0, 0},
+			{refusal(remoting.TopicNotExist, ""), 0, 1},
+			{refusal(remoting.NoPermission, ""), 0, 0},
 			{nil, 1, 1},
 			{refusal(remoting.SystemBusy, ""), 0, 1},
 		} {
