@@ -404,7 +404,9 @@ func startGateway(m *machine, s *site) {
 		m.t.Errorf("gateway.yaml is %s", got)
 	}
 	addr := stacktest.FreeAddr(m.t)
-	m.write(settings, s.config+fmt.Sprintf("gateway: {listen: %q, metrics_listen: '', token_sha256: ['%x']}\n", addr, sha256.Sum256([]byte(token))), 0o640)
+	// With the default prefix, the daemons of other tests would see its reports, and then miss it.
+	stores := strings.Replace(s.config, "redis: {", `redis: {key_prefix: "packaged-gateway:", `, 1)
+	m.write(settings, stores+fmt.Sprintf("gateway: {listen: %q, metrics_listen: '', token_sha256: ['%x']}\n", addr, sha256.Sum256([]byte(token))), 0o640)
 	m.write("/etc/reconciler-gateway/credentials/gateway_key", "a key", 0o600)
 	m.run("systemctl", "enable", "--now", "reconciler-gateway") // returns when it is ready
 	request := client.Request{ActivityID: stacktest.Scope(m.t).ActivityID, SKUID: "1", UserID: "1", RequestID: "1"}

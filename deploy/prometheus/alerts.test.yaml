@@ -824,14 +824,14 @@ tests:
               summary: 'Gateway g1 leaves most order messages to the daemon'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayNotSending.md
       - {alertname: SeckillGatewayNotSending, eval_time: 9m, exp_alerts: []}
-  - name: an outage beside a stale link, and one stuck app at another gateway
+  - name: an outage beside a stale link, and one stuck app in another installation
     interval: 1m
     input_series:
       - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="not_read"}', values: '0+9000x10'}
       - {series: 'seckill_gateway_http_responses_total{instance="g1",route="lookup",status="200"}', values: '0+10000x10'}
       - {series: 'seckill_sale_not_found_total{instance="g1",reason="missing"}', values: '0x4 1x5'}
-      - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="not_read"}', values: '0+80x10'}
-      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="lookup",status="200"}', values: '0+80x10'}
+      - {series: 'seckill_gateway_http_busy_total{env="other",instance="g2",kind="not_read"}', values: '0+80x10'}
+      - {series: 'seckill_gateway_http_responses_total{env="other",instance="g2",route="lookup",status="200"}', values: '0+80x10'}
     alert_rule_test:
       - {alertname: SeckillGatewayBusy, eval_time: 4m, exp_alerts: []}
       - alertname: SeckillGatewayBusy
@@ -840,6 +840,25 @@ tests:
           - exp_labels: {severity: critical, instance: g1}
             exp_annotations:
               summary: 'Gateway g1 answers most buyers with SYSTEM_BUSY'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
+  - name: an outage that is only a trickle at each gateway
+    interval: 1m
+    input_series:
+      - {series: 'seckill_gateway_http_busy_total{instance="g1",kind="unreachable"}', values: '0+100x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g1",route="reserve",status="200"}', values: '0+100x10'}
+      - {series: 'seckill_gateway_http_busy_total{instance="g2",kind="unreachable"}', values: '0+100x10'}
+      - {series: 'seckill_gateway_http_responses_total{instance="g2",route="reserve",status="200"}', values: '0+100x10'}
+    alert_rule_test:
+      - alertname: SeckillGatewayBusy
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: g1}
+            exp_annotations:
+              summary: 'Gateway g1 answers most buyers with SYSTEM_BUSY'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
+          - exp_labels: {severity: critical, instance: g2}
+            exp_annotations:
+              summary: 'Gateway g2 answers most buyers with SYSTEM_BUSY'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
   - name: every handshake fails at one gateway, and a few at another
     interval: 1m

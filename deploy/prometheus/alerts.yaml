@@ -422,10 +422,12 @@ groups:
           summary: 'Gateway {{ $labels.instance }} keeps turning buyers away from a sale that is {{ $labels.reason }} in Redis'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSaleNotFound.md
       - alert: SeckillGatewayBusy
-        # One stuck app asks about once a second. The previous alert stands in only if it explains most of these answers.
+        # One stuck app asks about once a second, so all instances together must exceed that, as in the daemon's rule.
+        # The previous alert stands in only if it explains most of these answers.
         expr: |-
           sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m]))
-          > clamp_min(0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m])), 2)
+          > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_responses_total{route=~"reserve|lookup",status="200"}[3m]))
+          and ignoring (instance) sum by (cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m])) > 2
           unless sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_sale_not_found_total{reason=~"missing|unusable"}[3m]))
           > 0.5 * sum by (instance, cluster, namespace, job, env, environment, installation) (rate(seckill_gateway_http_busy_total[3m]))
         for: 5m

@@ -24,6 +24,7 @@ type GatewayInstance struct {
 	KeysFingerprint     string `json:"keys_fingerprint"`
 	MessagesFingerprint string `json:"messages_fingerprint"`
 
+	Redis                gatewayreport.Store `json:"redis"`
 	Postgres             gatewayreport.Store `json:"postgres"`
 	Broker               gatewayreport.Store `json:"broker"`
 	CertificateExpiresAt *time.Time          `json:"certificate_expires_at"` // null without TLS
@@ -43,7 +44,7 @@ func ofGateways(fleet gatewayreport.Fleet) *Gateways {
 		v.Instances = append(v.Instances, GatewayInstance{
 			Name: g.Name, Version: g.Version, State: g.State, StartedAt: g.StartedAt, ReportedAt: g.At,
 			KeysFingerprint: g.Keys.Fingerprint(), MessagesFingerprint: g.Messages.Fingerprint(),
-			Postgres: g.Postgres, Broker: g.Broker, CertificateExpiresAt: OrNull(g.CertificateExpiry),
+			Redis: g.Redis, Postgres: g.Postgres, Broker: g.Broker, CertificateExpiresAt: OrNull(g.CertificateExpiry),
 			Answers: g.Answers, Problems: NonNil(g.Problems),
 		})
 	}

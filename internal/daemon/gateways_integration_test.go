@@ -78,6 +78,9 @@ func TestWhatOperatorsHearOfGateways(t *testing.T) {
 		{"a wrong topic", []gatewayPhase{{withTopic("b", "other"), 600, nothing}, {nil, 20, messages}, {starting("b"), 20, nothing}}},
 		{"a certificate", []gatewayPhase{{expiringIn(6 * day), 180, nothing}, {nil, 20, certificate}, {expiringIn(8 * day), 220, nothing}}},
 		{"a broken login", []gatewayPhase{{breakingLogin, 180, nothing}, {nil, 20, login}, {starting("a"), 20, nothing}}},
+		{"a broken login, and a short fault of Redis", []gatewayPhase{
+			{breakingLogin, 140, nothing}, {damagingReports, 20, gatewayNews{level: inspect.Warn}}, {losingReports, 60, login},
+		}},
 		{"an outage during a warning", []gatewayPhase{
 			{expiringIn(-day), 200, certificate}, {busy, 100, gatewayNews{inspect.Bad, []string{"Most calls", "certificate expires"}}},
 		}},
@@ -238,6 +241,7 @@ func (f *gatewayFleet) notification(summary inspect.StatusSummary) string {
 }
 
 // pass also takes back the real time since the last check, so a slow machine sees the same history.
+// The time before a check that the daemon has discarded is taken back too.
 func (f *gatewayFleet) pass(d time.Duration) {
 	ctx := f.t.Context()
 	key := redisstore.GatewayReportsKey("")

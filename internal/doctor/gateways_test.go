@@ -34,6 +34,7 @@ func TestGatewaysWarnAtWorst(t *testing.T) {
 		"restarted, but wrong": {gatewayFacts{reading: updating, tasks: []pgstore.Task{{Cause: gatewayreport.CauseMessages}}}, "message-settings-differ"},
 		"long wrong":           {gatewayFacts{reading: reading(gatewayreport.Report{Messages: wrongTopic})}, "message-settings-differ"},
 		"expired":              {gatewayFacts{reading: reading(gatewayreport.Report{CertificateExpiry: now.Add(-time.Hour)})}, "certificate-expires"},
+		"no Redis":             {gatewayFacts{reading: reading(gatewayreport.Report{Redis: gatewayreport.Store{State: gatewayreport.StoreFails}})}, "redis-fails"},
 		"no broker":            {gatewayFacts{reading: reading(gatewayreport.Report{Broker: gatewayreport.Store{State: gatewayreport.StoreFails}})}, "broker-fails"},
 	} {
 		var warnings []string

@@ -89,6 +89,7 @@ func (r *reporter) update(h health) {
 	totals := gatewayreport.Counts{Purchases: h.purchases, Lookups: h.lookups, Pages: h.pages, Refused: refused}
 
 	r.report.Latest, r.report.Minutes = r.history.Add(time.Now(), totals)
+	r.report.Redis = gatewayreport.Store{State: string(h.redis.state), Error: h.redis.cause}
 	r.report.Postgres = gatewayreport.Store{State: string(h.postgres.state), Error: h.postgres.cause}
 	r.report.Broker = gatewayreport.Store{State: string(h.broker.state), Error: h.broker.cause}
 	r.report.CertificateExpiry = h.certificateExpiry
@@ -103,12 +104,12 @@ func (r *reporter) logOutcome(err error) {
 	case redis.HasErrorPrefix(err, "NOPERM"):
 		if r.deniedAt.IsZero() {
 			log.Info("this instance may not report its health to the daemon, which does not affect buyers. To allow it, extend the ACL of its Redis user",
-				"grant", "~"+key, "error", err)
+				"grant", "~"+key, "error", causeOf(err))
 		}
 
 		r.deniedAt = time.Now()
 	case err != nil && !r.failing:
-		log.Warn("this instance cannot report its health to the daemon, and keeps trying: check Redis", "reports", key, "error", err)
+		log.Warn("this instance cannot report its health to the daemon, and keeps trying: check Redis", "reports", key, "error", causeOf(err))
 	case err == nil && r.failing:
 		log.Info("this instance now reports its health to the daemon")
 	}

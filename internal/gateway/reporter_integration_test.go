@@ -22,6 +22,7 @@ func TestThePermissionToReportIsOptional(t *testing.T) {
 	hints := func() int { return strings.Count(i.logged.String(), "grant="+reportsRule) }
 	stacktest.Await(t, "the log says what to grant", func() bool { return hints() > 0 })
 	i.want(pathReserve, sale.click(1), queued)
+	awaitCheck(t, i.backend.redisStatus, "")
 
 	// This reporter stands for the instance's own, once its pause is over.
 	later := newReporter(i.Service, sale.settings, "test")
@@ -35,7 +36,7 @@ func TestThePermissionToReportIsOptional(t *testing.T) {
 	retry()
 
 	stored := sale.rdb.HGet(t.Context(), strings.TrimPrefix(reportsRule, "~"), "0").Val()
-	if hints() != 1 || !strings.Contains(stored, `"QUEUED":1`) {
+	if hints() != 1 || !strings.Contains(stored, `"QUEUED":1`) || !strings.Contains(stored, `"redis":{"state":"works"}`) {
 		t.Errorf("%d hints, and after the grant Redis holds %q", hints(), stored)
 	}
 }

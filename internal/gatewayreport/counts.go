@@ -42,7 +42,7 @@ type Counts struct {
 
 // Total counts all calls.
 func (c Counts) Total() int64 {
-	return c.Purchases.total() + c.Lookups.total() + c.Pages + c.Refused.total()
+	return c.buyersAnswered() + c.Pages + c.Refused.total()
 }
 
 // Failed counts the calls that were refused or got SYSTEM_BUSY.
@@ -50,15 +50,17 @@ func (c Counts) Failed() int64 { return c.busy() + c.Refused.total() }
 
 func (c Counts) busy() int64 { return c.Purchases[codeBusy] + c.Lookups[codeBusy] }
 
-// mostlyFailed judges the calls of a [latestPeriod]. Buyers' calls are also judged alone, because product pages can
-// outnumber them, and are answered even while nobody can buy.
-func (c Counts) mostlyFailed() bool {
-	mostly := func(failed, all int64) bool {
-		return failed > trickle*int64(latestPeriod/time.Second) && 2*failed > all
-	}
+func (c Counts) buyersAnswered() int64 { return c.Purchases.total() + c.Lookups.total() }
+
+func trickleIn(period time.Duration) int64 { return trickle * int64(period/time.Second) }
+
+// mostlyFailed reports whether over half of the calls have failed, and more than are tolerated. Buyers' calls are also
+// judged alone, because product pages can outnumber them, and are answered even while nobody can buy.
+func (c Counts) mostlyFailed(tolerated int64) bool {
+	mostly := func(failed, all int64) bool { return failed > tolerated && 2*failed > all }
 	invalid := c.Refused[codeInvalid]
 
-	return mostly(c.Failed(), c.Total()) || mostly(c.busy()+invalid, c.Purchases.total()+c.Lookups.total()+invalid)
+	return mostly(c.Failed(), c.Total()) || mostly(c.busy()+invalid, c.buyersAnswered()+invalid)
 }
 
 func (c Counts) failures() ByCode { return c.Refused.combined(ByCode{codeBusy: c.busy()}, 1) }

@@ -18,6 +18,7 @@ const (
 	CauseCertificate  = "certificate_expires"
 	CausePostgres     = "postgres_login_fails"
 	CauseBroker       = "broker_fails" // it opens no task, because the daemon sends those messages
+	CauseRedis        = "redis_fails"  // it opens no task, because an outage of Redis and failing calls are reported as such
 )
 
 // The states of an [Instance].
@@ -50,7 +51,8 @@ type Fleet struct {
 	Instances []Instance // those with problems first, and those that no longer report last
 	Answers   Counts     // within the window, including those of processes that were restarted
 
-	latest Counts
+	latest     Counts // of the instances that are reporting
+	lastMinute Counts // also of those that have just ended
 }
 
 // Instance is a report with what follows from it.
@@ -84,6 +86,10 @@ func (r Reading) Assess(daemon Messages, onSale []reservation.VersionID) Fleet {
 			f.latest = f.latest.plus(stored.Latest)
 		}
 
+		if age < time.Minute && len(stored.Minutes) > 0 {
+			f.lastMinute = f.lastMinute.plus(stored.Minutes[0])
+		}
+
 		f.Answers = f.Answers.plus(instance.Answers)
 		if instance.State == Reporting || !r.restarted(stored) {
 			f.Instances = append(f.Instances, instance)
@@ -112,6 +118,7 @@ func instanceOf(stored Stored, age time.Duration) Instance {
 	}
 
 	if instance.State != Reporting { // what it last said is out of date
+		instance.Redis = Store{State: StoreUnchecked}
 		instance.Postgres = Store{State: StoreUnchecked}
 		instance.Broker = Store{State: StoreUnchecked}
 	}
@@ -126,7 +133,7 @@ func instanceOf(stored Stored, age time.Duration) Instance {
 }
 
 func (r Report) problems(daemon Messages, now time.Time) (all []Problem) {
-	if r.Latest.mostlyFailed() {
+	if r.Latest.mostlyFailed(trickleIn(latestPeriod)) {
 		all = append(all, Problem{CauseCallsFail, r.Latest.failures().String()})
 	}
 
@@ -136,6 +143,10 @@ func (r Report) problems(daemon Messages, now time.Time) (all []Problem) {
 
 	if !r.CertificateExpiry.IsZero() && r.CertificateExpiry.Sub(now) < renewWithin {
 		all = append(all, Problem{CauseCertificate, r.CertificateExpiry.Format(time.RFC3339)})
+	}
+
+	if r.Redis.State == StoreFails {
+		all = append(all, Problem{CauseRedis, r.Redis.Error})
 	}
 
 	if r.Postgres.State == StoreFails {

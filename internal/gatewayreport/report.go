@@ -30,6 +30,7 @@ type Report struct {
 	Keys     Keys     `json:"keys"`
 	Messages Messages `json:"messages"`
 
+	Redis             Store     `json:"redis"` // it may store reports and yet refuse purchases
 	Postgres          Store     `json:"postgres"`
 	Broker            Store     `json:"broker"`
 	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
@@ -90,6 +91,7 @@ func (r Report) sanitized() Report {
 	r.Keys.Base = identifier(r.Keys.Base)
 	r.StartedAt = encodable(r.StartedAt)
 	r.CertificateExpiry = encodable(r.CertificateExpiry)
+	r.Redis = r.Redis.sanitized()
 	r.Postgres = r.Postgres.sanitized()
 	r.Broker = r.Broker.sanitized()
 	r.Latest = r.Latest.sanitized()

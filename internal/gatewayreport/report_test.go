@@ -13,7 +13,7 @@ var noon = time.Date(2026, time.December, 1, 12, 0, 0, 0, time.UTC)
 
 func FuzzDecode(f *testing.F) {
 	f.Add(`{"name":"a\u001b[2J\n\u0060","version":"\u202e","keys":{"base":"\u0000"},"postgres":{"state":"fails","error":"\u0060x\u0060\u0000; y"}}`)
-	f.Add(`{"name":"a","broker":{"state":"\n"},"minutes":[{"purchases":{"\n":1,"A":-5,"B":9223372036854775807,"C":2},"product_pages":-9}]}`)
+	f.Add(`{"name":"a","broker":{"state":"\n"},"redis":{"state":"fails","error":"\u001b"},"minutes":[{"purchases":{"\n":1,"A":-5,"B":9223372036854775807,"C":2},"product_pages":-9}]}`)
 	f.Add(`{"name":"` + strings.Repeat("名", 4000) + `","started_at":"0000-01-01T00:00:00+10:00"}`)
 
 	f.Fuzz(func(t *testing.T, text string) {
@@ -83,9 +83,9 @@ func TestAnswersCoverTheLastFiveMinutes(t *testing.T) {
 
 func TestTimeWithoutADaemonDoesNotMakeAProblemLast(t *testing.T) {
 	watch := Watch{LastReport: noon}
-	watch.Check(noon, Fleet{})
+	watch.Check(noon, Fleet{}, nil)
 
-	if found := watch.Check(noon.Add(time.Hour), Fleet{}); len(found) != 1 || found[0].Lasting {
+	if found := watch.Check(noon.Add(time.Hour), Fleet{}, nil); len(found) != 1 || found[0].Lasting {
 		t.Errorf("%+v", found)
 	}
 }

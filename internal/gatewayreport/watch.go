@@ -48,7 +48,9 @@ type Finding struct {
 	Problem
 
 	Instances int
-	Lasting   bool // it has lasted long enough for a task
+	Lasting   bool // it has lasted long enough for a task, or has one
+
+	lull bool // few calls arrive just now, which neither ends the problem nor opens a task
 }
 
 // ExpectsReports is false for a shop that has never run the service, or has retired it.
@@ -63,8 +65,8 @@ func (w *Watch) Saw(now time.Time, r Reading) {
 	}
 }
 
-// Check returns the fleet's problems, and remembers when each began.
-func (w *Watch) Check(now time.Time, f Fleet) (findings []Finding) {
+// Check returns the fleet's problems, and remembers when each began. It takes the causes of the open tasks.
+func (w *Watch) Check(now time.Time, f Fleet, open map[string]bool) (findings []Finding) {
 	tracker := condition.Tracker[string]{}
 	if now.Sub(w.CheckedAt).Abs() <= maxGap {
 		for cause, since := range w.Since {
@@ -76,7 +78,7 @@ func (w *Watch) Check(now time.Time, f Fleet) (findings []Finding) {
 	w.Since = map[string]time.Time{}
 
 	for _, cause := range slices.Sorted(maps.Keys(firesAfter)) {
-		finding, found := w.find(cause, f)
+		finding, found := w.find(cause, f, open[cause])
 		if !found {
 			continue
 		}
@@ -84,19 +86,29 @@ func (w *Watch) Check(now time.Time, f Fleet) (findings []Finding) {
 		rule := condition.Rule{For: firesAfter[cause] - jitter}
 		status := tracker.Next(rule, now, map[string]condition.Value{cause: condition.True}, condition.False)[cause]
 		w.Since[cause] = status.ActiveAt
-		finding.Lasting = status.State == condition.Firing
+		finding.Lasting = open[cause] || (status.State == condition.Firing && !finding.lull)
 		findings = append(findings, finding)
 	}
 
 	return findings
 }
 
-func (w *Watch) find(cause string, f Fleet) (_ Finding, found bool) {
+// Discard takes back a check that a fault of Redis has spoiled, given the watch from before it. The problems that such
+// a fault can cause start again, so that the gateways get their full time to recover.
+func (w *Watch) Discard(before Watch) {
+	w.CheckedAt = before.CheckedAt
+	w.Since = maps.Clone(before.Since)
+
+	delete(w.Since, CauseNotReporting)
+	delete(w.Since, CauseCallsFail)
+}
+
+func (w *Watch) find(cause string, f Fleet, open bool) (_ Finding, found bool) {
 	switch cause {
 	case CauseNotReporting:
 		return Finding{Problem: Problem{Cause: cause}}, f.Reporting() == 0 && w.ExpectsReports()
 	case CauseCallsFail:
-		return Finding{Problem: Problem{cause, f.latest.failures().String()}, Instances: f.Reporting()}, f.latest.mostlyFailed()
+		return f.failingCalls(open)
 	}
 
 	var affected []string
@@ -111,4 +123,26 @@ func (w *Watch) find(cause string, f Fleet) (_ Finding, found bool) {
 	detail := strings.Join(affected[:min(len(affected), maxNamed)], ", ")
 
 	return Finding{Problem: Problem{cause, detail}, Instances: len(affected)}, len(affected) > 0
+}
+
+// failingCalls judges a lull by the last minute, because only calls that succeed show that the problem is over.
+func (f Fleet) failingCalls(open bool) (_ Finding, found bool) {
+	finding := Finding{Problem: Problem{CauseCallsFail, f.latest.failures().String()}, Instances: f.Reporting()}
+	if f.latest.mostlyFailed(trickleIn(latestPeriod)) {
+		return finding, true
+	}
+
+	if f.latest.buyersAnswered() > 0 && !f.latest.mostlyFailed(0) {
+		return Finding{}, false
+	}
+
+	tolerated := trickleIn(time.Minute)
+	if open {
+		tolerated = 0
+	}
+
+	finding.lull = true
+	finding.Detail = f.lastMinute.failures().String()
+
+	return finding, f.lastMinute.mostlyFailed(tolerated)
 }

@@ -15,8 +15,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// gatewayReadLimit leaves the detector time to record that Redis hangs.
-const gatewayReadLimit = 10 * time.Second
+const (
+	// gatewayReadLimit leaves the detector time to record that Redis hangs.
+	gatewayReadLimit = 10 * time.Second
+	// gatewaySample is how many buckets show whether Redis works. So many spread over all masters of a cluster.
+	gatewaySample = 128
+)
 
 // WatchGateways keeps a task open for each lasting problem of the gateway service, while a sale is on or near.
 func (m *Monitor) WatchGateways(ctx context.Context, scopes *stores.Scopes) error {
@@ -49,7 +53,8 @@ func (m *Monitor) WatchGateways(ctx context.Context, scopes *stores.Scopes) erro
 	return err
 }
 
-// lastGatewayWatch copies a dismissal into the watch, where it outlasts the purge of its task.
+// lastGatewayWatch copies a dismissal into the watch, where it outlasts the purge of its task. Only a rejection
+// counts: an operator who resolves the task believes that the gateways are back, and must hear if they are not.
 func (m *Monitor) lastGatewayWatch(ctx context.Context) (*gatewayreport.Watch, error) {
 	seen, err := m.stores.Postgres.LastObservations(ctx)
 	if err != nil {
@@ -74,14 +79,21 @@ func (m *Monitor) lastGatewayWatch(ctx context.Context) (*gatewayreport.Watch, e
 
 // checkGateways advances the watch. A fault of Redis is no error here, because the status summary reports it as such.
 func (m *Monitor) checkGateways(ctx context.Context, evaluation *pgstore.Evaluation, watch *gatewayreport.Watch, near []pgstore.RegisteredScope) pgstore.Findings {
-	ctx, cancel := context.WithTimeout(ctx, gatewayReadLimit)
+	// These few reads do not yield to buyers, or they would time out in the very rush that they should report.
+	ctx, cancel := context.WithTimeout(new(redisstore.Work).In(ctx), gatewayReadLimit)
 	defer cancel()
 
+	open := map[string]bool{}
+	for _, task := range evaluation.Open() {
+		open[task.Cause] = true
+	}
+
+	before := *watch
 	now := evaluation.StartedAt
 	reading, err := m.stores.Redis.GatewayReports(ctx)
 	fleet := inspect.AssessGateways(reading, m.cfg, near)
 	watch.Saw(now, reading)
-	found := watch.Check(now, fleet)
+	found := watch.Check(now, fleet, open)
 
 	saleNear := len(near) > 0
 	redisWorks := err == nil
@@ -91,7 +103,7 @@ func (m *Monitor) checkGateways(ctx context.Context, evaluation *pgstore.Evaluat
 
 	watch.Blind = !redisWorks && saleNear && watch.ExpectsReports()
 	if !redisWorks {
-		clear(watch.Since) // the gateways get their full time to recover afterwards
+		watch.Discard(before)
 	}
 
 	switch {
@@ -100,24 +112,30 @@ func (m *Monitor) checkGateways(ctx context.Context, evaluation *pgstore.Evaluat
 	case !redisWorks:
 		return pgstore.Findings{}
 	default:
-		return gatewayFindings(found, evaluation.Open())
+		return gatewayFindings(found)
 	}
 }
 
 // askRedis reports whether some bucket is not closed, and whether Redis would serve a healthy gateway.
 func (m *Monitor) askRedis(ctx context.Context, scopes []reservation.Scope) (unclosed, works bool) {
 	redis := m.stores.Redis
-	snapshots := redis.Snapshots(ctx, scopes)
 
-	unclosed = slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return string(s.State) != reservation.ScopeClosed })
-	works = !slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) &&
-		len(redis.RefusedWrites(ctx, scopes)) == 0 && redis.AcceptsGatewayReports(ctx)
+	for sample := range slices.Chunk(scopes, gatewaySample) {
+		snapshots := redis.Snapshots(ctx, sample)
+		if slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
+			return true, false
+		}
 
-	return unclosed, works
+		if slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return string(s.State) != reservation.ScopeClosed }) {
+			return true, len(redis.RefusedWrites(ctx, sample)) == 0 && redis.AcceptsGatewayReports(ctx)
+		}
+	}
+
+	return false, redis.AcceptsGatewayReports(ctx)
 }
 
 // gatewayFindings gives the tasks no sample, because a sample's subjects are taken for reservations.
-func gatewayFindings(found []gatewayreport.Finding, open []pgstore.Task) pgstore.Findings {
+func gatewayFindings(found []gatewayreport.Finding) pgstore.Findings {
 	findings := pgstore.Findings{Covers: pgstore.Everything, Reason: "over: the gateways' reports no longer show it"}
 
 	for _, f := range found {
@@ -125,7 +143,7 @@ func gatewayFindings(found []gatewayreport.Finding, open []pgstore.Task) pgstore
 			findings.Covers = nil // nothing is known of the other problems
 		}
 
-		if f.Lasting || slices.ContainsFunc(open, func(t pgstore.Task) bool { return t.Cause == f.Cause }) {
+		if f.Lasting {
 			findings.Firing = append(findings.Firing, reservation.TaskReport{
 				Kind: taskkind.TaskGatewayUnhealthy, Cause: f.Cause, Count: max(f.Instances, 1), Detail: f.Detail,
 			})

@@ -888,6 +888,8 @@ SeckillGatewayRejectsCalls:
       zh: 其他状态码：修正后端的调用，响应中的 `error` 字段说明了原因。
     - en: If `seckill_gateway_http_unhandled_total` is rising, check its `reason` label. For `tls_handshake`, renew an expired certificate, and make the backend use https and trust it. The service's log has the error and the caller's address.
       zh: '`seckill_gateway_http_unhandled_total` 在增长：查看它的 `reason` 标签。`tls_handshake`：更换已过期的证书，并确认后端使用 https 且信任该证书。服务日志中有错误和调用方地址。'
+    - en: If that caller is a health check that breaks off the handshake, such as HAProxy's `ssl-hello-chk`, make it request `/readyz` at `gateway.metrics_listen`.
+      zh: 如果调用方是中途断开握手的健康检查（如 HAProxy 的 `ssl-hello-chk`），请让它改为请求 `gateway.metrics_listen` 上的 `/readyz`。
     - en: For `unknown_route`, remove any path or trailing slash from the backend's base URL. For `unreadable_request`, keep the headers below 8 KiB, and use https only if the service has a certificate.
       zh: '`unknown_route`：去掉后端基础 URL 中的路径和末尾斜杠。`unreadable_request`：把请求头控制在 8 KiB 以内，且仅在服务配置了证书时使用 https。'
     - en: If `seckill_gateway_http_connections_refused_total` is rising, add instances, shrink the backend's connection pool, or raise `gateway.max_connections` and the limit on open files.

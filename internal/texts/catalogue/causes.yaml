@@ -814,6 +814,9 @@ certificate_expires:
 postgres_login_fails:
   en: the PostgreSQL login does not work
   zh: PostgreSQL 账号无法使用
+redis_fails:
+  en: purchases cannot use Redis
+  zh: 抢购请求无法使用 Redis
 broker_fails:
   en: order messages cannot be sent
   zh: 无法发送下单消息

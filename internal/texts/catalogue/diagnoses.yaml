@@ -12,6 +12,7 @@ gateways were reporting, and none is now: 网关此前一直在上报，现在�
 "the message settings differ from the daemon's: {detail}": 消息配置与守护进程不一致：{detail}
 "the certificate expires within a week, or has expired: {detail}": 证书将在一周内到期，或已过期：{detail}
 "the PostgreSQL login does not work: {detail}": PostgreSQL 账号无法使用：{detail}
+"purchases cannot use Redis: {detail}": 抢购请求无法使用 Redis：{detail}
 "order messages cannot be sent: {detail}": 无法发送下单消息：{detail}
 fix this unless a rolling update is under way: 如果不是正在滚动更新，请修正
 'in the last {n} minutes: purchases ({purchases}), lookups ({lookups}), product pages ({pages}), refused ({refused})': 最近 {n} 分钟：抢购（{purchases}），结果查询（{lookups}），商品页查询（{pages}），被拒绝（{refused}）

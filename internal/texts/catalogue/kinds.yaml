@@ -1682,8 +1682,8 @@ gateway_unhealthy/calls_fail:
   steps:
     - en: 'See which codes the gateways answer with: `reconciler status`. Their logs name the cause of SYSTEM_BUSY.'
       zh: 查看网关返回的结果码：`reconciler status`。SYSTEM_BUSY 的原因见网关日志。
-    - en: For UNAUTHORIZED, compare your backend's token with `gateway.token_sha256`. For TLS_HANDSHAKE, check the certificate and the backend's URL. For CONNECTION_LIMIT, add instances. For other codes, read the error that your backend receives.
-      zh: 若为 UNAUTHORIZED，请核对后端的令牌与 `gateway.token_sha256`。若为 TLS_HANDSHAKE，请检查证书和后端使用的地址。若为 CONNECTION_LIMIT，请增加实例。其他结果码请查看后端收到的报错。
+    - en: For UNAUTHORIZED, compare your backend's token with `gateway.token_sha256`. For TLS_HANDSHAKE, check the certificate and the backend's URL, and point health checks at `gateway.metrics_listen`. For CONNECTION_LIMIT, add instances. For other codes, read the error that your backend receives.
+      zh: 若为 UNAUTHORIZED，请核对后端的令牌与 `gateway.token_sha256`。若为 TLS_HANDSHAKE，请检查证书和后端使用的地址，并让健康检查改用 `gateway.metrics_listen`。若为 CONNECTION_LIMIT，请增加实例。其他结果码请查看后端收到的报错。
 
 gateway_unhealthy/keys_differ:
   title:
