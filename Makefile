@@ -205,11 +205,11 @@ bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAG
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= million cost sale faults crowd http-cost http-memory http-sale
+BENCHPARTS ?= million cost sale faults crowd http-cost http-memory http-limit http-sale
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='million cost sale faults crowd http-cost http-memory http-sale')
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='million cost sale faults crowd http-cost http-memory http-limit http-sale')
 	@$(call bench_part,million,TestBenchMillion,./internal/tests/rush)
 	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
 	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))
@@ -217,6 +217,7 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/ben
 	@$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush)
 	@$(call bench_part,http-cost,TestBenchServiceCost,./examples,$(WITH_UNTUNED_STACK))
 	@$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK))
+	@$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./examples,$(WITH_UNTUNED_STACK))
 	@$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK))
 
 .PHONY: lint

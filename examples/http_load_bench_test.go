@@ -4,6 +4,7 @@ package examples
 
 import (
 	"bufio"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ func purchaseJSON(activity, sku, user string, firstAttempt bool) string {
 // and needs no goroutines, which leaves more of a small host to the servers.
 type httpPool struct {
 	addr string
+	tls  *tls.Config // nil for plain HTTP
 	mu   sync.Mutex
 	idle []*httpConn
 }
@@ -49,6 +51,9 @@ func (p *httpPool) take() (*httpConn, error) {
 	}
 	p.mu.Unlock()
 	conn, err := net.Dial("tcp", p.addr)
+	if p.tls != nil {
+		conn = tls.Client(conn, p.tls)
+	}
 	return &httpConn{conn, bufio.NewReaderSize(conn, 512)}, err
 }
 

@@ -3,14 +3,19 @@
 package examples
 
 import (
+	"crypto/tls"
 	"flag"
 	"fmt"
 	"math"
 	"os"
+	"regexp"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -36,12 +41,13 @@ type servedShop struct {
 	pool *httpPool
 }
 
-func openServedShop(t *testing.T) servedShop {
+func openServedShop(t *testing.T, settings ...string) servedShop {
 	t.Helper()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := servedShop{sale: openSale(t, stack, []string{stack.Redis().Addr()}, 1_000_000, 1)}
 	s.useDefaults()
-	s.pid, s.pool = s.startService(s.gateway).PID(), &httpPool{addr: s.gateway}
+	s.pid = s.startService(s.gateway, settings...).PID()
+	s.pool = &httpPool{addr: s.gateway}
 	t.Cleanup(s.pool.close)
 	return s
 }
@@ -192,5 +198,56 @@ func TestBenchServiceMemory(t *testing.T) {
 		"With "+benchpage.Number(connections)+" waiting buyers, an instance used at most "+strconv.Itoa(int(math.Ceil(late)))+" MiB.\n")
 	if late >= 400 || late > 1.1*early {
 		t.Error("a target is missed")
+	}
+}
+
+// TestBenchServiceAtItsLimit holds the Helm chart's memory request against the default connection limit.
+func TestBenchServiceAtItsLimit(t *testing.T) {
+	host := benchpage.Host()
+	certFile, keyFile := stacktest.Certificate(t)
+	s := openServedShop(t, "RECONCILER_GATEWAY_TLS_CERT_FILE="+certFile, "RECONCILER_GATEWAY_TLS_KEY_FILE="+keyFile)
+	s.pool.tls = &tls.Config{InsecureSkipVerify: true}
+
+	// The connections open one by one, because so many handshakes at once would time out on a small machine.
+	held := make([]*httpConn, config.Default().Gateway.MaxConnections)
+	for i := range held {
+		held[i] = must(s.pool.take())
+		must(held[i].post("/v1/lookup", "{}"))
+	}
+
+	s.pool.idle = held
+	const callsEach = 5
+
+	var buying sync.WaitGroup
+	var queued atomic.Int64
+	for _, conn := range held {
+		buying.Go(func() {
+			for range callsEach {
+				user := strconv.FormatInt(lastUser.Add(1), 10)
+				code, err := conn.post("/v1/reserve", purchaseJSON(s.ActivityID, sku, user, true))
+				if code == "QUEUED" {
+					queued.Add(1)
+				} else if code != "SYSTEM_BUSY" && !t.Failed() {
+					t.Errorf("a buyer was told %q, %v", code, err)
+				}
+			}
+		})
+	}
+
+	buying.Wait()
+	peak := peakMiB(s.pid)
+
+	values := string(must(os.ReadFile("../deploy/helm/reconciler/values.yaml")))
+	requested := must(strconv.Atoi(regexp.MustCompile(`(?s)\ngateway:.*?memory: (\d+)Mi`).FindStringSubmatch(values)[1]))
+
+	benchpage.Publish(t, "http-limit", fmt.Sprintf(`One run of %s purchases, of which %s got QUEUED, on %s.
+
+| open connections, with TLS | peak memory | the chart's request |
+|---|---|---|
+| %s | %.0f MiB | %s MiB |
+`, benchpage.Number(callsEach*len(held)), benchpage.Number(int(queued.Load())), host, benchpage.Number(len(held)), peak, benchpage.Number(requested)))
+
+	if peak > float64(requested) {
+		t.Error("the chart requests too little memory")
 	}
 }
