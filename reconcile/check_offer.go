@@ -64,6 +64,9 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		c.cause = CauseShopHasFewer
 		c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: its total is %d, and %d are sold", c.lo, o.Total, o.Sold) + overdraftNote(o)
 		c.message += k.wholeRowNote(v.Number)
+		if unasked.Doubtful > 0 {
+			c.message += fmt.Sprintf("; late payments of an earlier version may have used another %d: see `reconciler status`", unasked.Doubtful)
+		}
 		if v.Booked.Withheld < 0 {
 			c.message = fmt.Sprintf("Redis offers %d units too many: an earlier release has put back %d more than it had withheld", c.lo, -v.Booked.Withheld)
 		}
@@ -150,7 +153,7 @@ func unitsToCount(at *scopeReading, o stockcount.Offer, doubtful int64) []contra
 	var advice []string
 	if doubtful > 0 {
 		advice = append(advice, fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them: count the goods; "+
-			"if they are in stock, run `scope supply --add %[1]d` (in shop.stock, lower the row's total by %[1]d first); otherwise only lower the total", doubtful))
+			"if they are in stock, run `scope supply --add %[1]d` with a new --reason (in shop.stock, lower the row's total by %[1]d first); otherwise only lower the total", doubtful))
 	}
 	if unproven > 0 {
 		advice = append(advice, fmt.Sprintf("%d free units in the rows of earlier versions stay off sale, because no cancelled order explains them: "+
@@ -168,7 +171,7 @@ func unitsToCount(at *scopeReading, o stockcount.Offer, doubtful int64) []contra
 
 func inNoRowAdvice(units int64) string {
 	return fmt.Sprintf("%[1]d units of cancelled orders of earlier versions are in no row of the stock view: count the goods; "+
-		"only if they are in stock besides those on sale and those that the rows show, raise this version's total by %[1]d and run `scope supply --add %[1]d`", units)
+		"only if they are in stock besides those on sale and those that the rows show, raise this version's total by %[1]d and run `scope supply --add %[1]d` with a new --reason", units)
 }
 
 // overdraftNote explains why the shop has fewer units than the version's own row shows.

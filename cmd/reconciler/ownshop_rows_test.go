@@ -3,6 +3,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -98,7 +99,7 @@ func TestRowsAPaymentBesideACancellationIsNamed(t *testing.T) {
 	s.run(exitDone, supplyNext+"--follow", "7 are available")
 
 	const advised = "--add 1 --from-version 1"
-	s.wantSaid("status", true, "First count the goods", "either way", advised)
+	s.wantSaid("status", true, "First count the goods", "either way", advised+` --reason "counted-`)
 	s.run(exitFailed, supplyNext+advised)
 	s.changeTotals(-1, 1+5) // with a delivery
 	s.run(exitDone, supplyNext+advised, "8 are available")
@@ -155,4 +156,51 @@ func TestRowsUnitsLeftOutAtARollStayNamed(t *testing.T) {
 	s.run(exitDone, supplyNext+"--add 2", "13 are available")
 	s.wantSaid(reconcile, false, "in no row")
 	s.wantJournal("followed 5, carried 2")
+}
+
+// advisedAddition returns the command that `status` shows for one doubtful unit.
+func (s *stockShop) advisedAddition() string {
+	s.t.Helper()
+	_, stdout, _ := s.program("status")
+	advice := regexp.MustCompile(`--add\s+1\s+--reason\s+"(\S+)"`).FindStringSubmatch(stdout)
+	if advice == nil {
+		s.t.Fatalf("status advises no addition:\n%s", stdout)
+	}
+
+	return "scope supply $SKU --version 2 --add 1 --reason " + advice[1]
+}
+
+func TestRowsTheAdviceEndsEachDoubt(t *testing.T) {
+	t.Parallel()
+	s := newCancellingShop(t)
+	s.roll(capOldRow, "separate")
+	s.run(exitDone, supplyNext+"--follow", "8 are available")
+
+	for _, buyer := range []string{"buyer1", "buyer2"} {
+		s.setCancelled(false, buyer)
+		s.changeTotals(1, 0)
+		s.run(exitDone, supplyNext+"--follow", "7 are available")
+		if buyer == "buyer2" { // the doubt outlasts the old version
+			s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '3 days', ends_at = now() - interval '2 days', retention_until = now() - interval '1 day'
+				WHERE activity_version = 1`)
+		}
+
+		command := s.advisedAddition()
+		s.run(exitDone, command, "8 are available")
+		s.run(exitDone, command, "applied only once", "8 are available")
+	}
+
+	s.changeTotals(0, 2)
+	s.run(exitDone, supplyNext+"--follow", "10 are available")
+}
+
+func TestRowsARollGivesNoTotalsForASharedRow(t *testing.T) {
+	t.Parallel()
+	s := newCancellingShop(t)
+	s.roll(keepOneRow, "shared")
+
+	s.run(exitDone, "scope roll $ACTIVITY", "one row per SKU, change no total")
+	if prepared := s.run(exitDone, "scope roll $ACTIVITY --prepare --output json"); strings.Contains(prepared, "new_total") {
+		t.Errorf("the roll gives totals to write:\n%s", prepared)
+	}
 }

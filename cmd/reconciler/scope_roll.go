@@ -248,6 +248,7 @@ type rolledView struct {
 	Sold        int64  `json:"sold"`
 	Left        int64  `json:"left"`
 	Buckets     int64  `json:"buckets"`
+	Doubtful    int64  `json:"doubtful,omitempty"` // free units that the roll has left off sale
 	// The totals to write in a stock table with a row per version, after step 1.
 	OldTotal *int64 `json:"old_total,omitempty"`
 	NewTotal *int64 `json:"new_total,omitempty"`
@@ -258,7 +259,7 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 	views := make([]rolledView, len(rolled))
 	rows := make([]table.Row, len(rolled))
 	for i, s := range rolled {
-		views[i] = rolledView{SKUID: s.SKUID, FromVersion: s.From, ToVersion: s.To, Sold: s.Sold, Left: s.Left, Buckets: s.Buckets}
+		views[i] = rolledView{SKUID: s.SKUID, FromVersion: s.From, ToVersion: s.To, Sold: s.Sold, Left: s.Left, Buckets: s.Buckets, Doubtful: s.Doubtful}
 		rows[i] = table.Row{s.SKUID, s.From, s.To, s.Sold, s.Left, s.Buckets}
 		if s.Totals != nil {
 			views[i].OldTotal = &s.Totals.Old
@@ -286,11 +287,12 @@ func printNextStep(out *result, rolled []sales.RolledSKU) error {
 	lines := []string{
 		"\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare",
 		"With one row per SKU and the recommended stock view, change nothing, and add --old-stock-capped.",
+		"If your own table has one row per SKU, change no total.",
 		"If your own table has a row per version, the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
 	}
 	for _, s := range rolled {
 		if s.Totals != nil {
-			lines = append(lines, fmt.Sprintf("  For SKU %s, set the total of version %d to %d, and that of version %d to %d.", s.SKUID, s.From, s.Totals.Old, s.To, s.Totals.New))
+			lines = append(lines, fmt.Sprintf("  If SKU %s has a row per version, set the total of version %d to %d, and that of version %d to %d.", s.SKUID, s.From, s.Totals.Old, s.To, s.Totals.New))
 		}
 	}
 	return out.line("%s", strings.Join(lines, "\n"))

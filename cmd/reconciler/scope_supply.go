@@ -29,7 +29,8 @@ its total before you add, and lower it after you withdraw.
 
 If the shop's stock was changed elsewhere, --follow makes Redis match the shop's available
 stock without changing the shop's total. --from-version adds units from cancelled orders
-of a rolled version; "reconciler status" shows how many there are.
+of a rolled version; "reconciler status" shows how many there are. Units that it asks you
+to count need a --reason of their own.
 
 Rerunning the same command is safe: it completes the adjustment and never applies it
 twice. For a second adjustment of the same size, use a different --reason or --id.
@@ -108,7 +109,7 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 	}
 	if done.Doubtful > 0 {
 		a.warn(fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them. "+
-			"Count the goods. If they are in stock after all, add them with --add %[1]d; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
+			"Count the goods. If they are in stock after all, add them with --add %[1]d and a new --reason; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
 	}
 	if err := printAdjusted(out, s, done, unfinished); err != nil {
 		return err

@@ -163,7 +163,13 @@ func (k *Keeper) PlanRepayment(ctx context.Context, v reservation.VersionID, add
 	if err != nil || chain.Debt() == 0 && min(adding, chain.RepaidInRow()) == 0 {
 		return Plan{}, err
 	}
-	p, err := k.Plan(ctx, v, ledger.Permission{Adding: adding})
+
+	reference, err := k.postgres.HasReferenceStock(ctx)
+	if err != nil {
+		return Plan{}, err
+	}
+
+	p, err := k.Plan(ctx, v, ledger.Permission{Adding: adding, RaisesTotal: reference})
 	if chain.Debt() == 0 && Refused(err) { // the addition does not depend on the count
 		return Plan{}, nil
 	}

@@ -57,9 +57,12 @@ func (l Leftover) Advice() (advice []texts.Text) {
 		advice = append(advice, texts.Say("status.leftover_own", "units", l.InOldRow(), "from", l.From.Version, "to", l.To.Version))
 	}
 
-	if l.NeedsFollow {
+	switch {
+	case l.NeedsFollow:
 		advice = append(advice, texts.Say("status.leftover_follow", "flags", texts.VersionFlags(l.To)))
-	} else {
+	case l.Unproven > 0:
+		advice = append(advice, texts.Say("status.leftover_counted", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version, "serial", l.Serial))
+	default:
 		advice = append(advice, texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
 	}
 

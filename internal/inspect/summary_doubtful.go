@@ -12,7 +12,7 @@ func (f *facts) doubtfulUnits() (all []Problem) {
 	for _, d := range f.Rolled.Doubts {
 		all = append(all, Problem{
 			Title:   in(texts.Say("problem.doubtful", "n", d.Units), d.Version),
-			Step:    texts.Say("problem.doubtful_step", "units", d.Units, "version", d.Version.Version, "flags", texts.VersionFlags(d.Version)),
+			Step:    texts.Say("problem.doubtful_step", "units", d.Units, "version", d.Version.Version, "flags", texts.VersionFlags(d.Version), "serial", d.Serial),
 			Path:    salePath(d.Version),
 			kind:    reconcile.CheckOffersTooFew,
 			version: d.Version,

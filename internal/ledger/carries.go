@@ -135,6 +135,9 @@ func (p *pool) take(v Version) Carry {
 // arrived is how many of the units that have left the version's row are in the surplus of the last one. If the shop left
 // 10 units out at the roll, a surplus of exactly 10 is its correction. A surplus of 50 is a delivery, and the 10 stay in no row.
 func (v Version) arrived(gone, surplus int64) int64 {
+	if v.Layout == ReferenceLayout { // its roll leaves out only doubtful units, which the version does not keep
+		return upTo(gone, surplus)
+	}
 	if gone == surplus {
 		return gone
 	}

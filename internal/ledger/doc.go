@@ -28,12 +28,26 @@
 // The doubt returns in the last line because the ledger keeps no history of the rows: the new total had not fallen when
 // the five units were repaid. `--add 5` ends it. A shop that moves the units together with the payment has no doubt.
 //
+// Only a lower total or `--add` ends a doubt. If staff sell five units without an order after the third line, the new row
+// reads 80/5: the plan lowers Redis to 70, and five units are still doubtful.
+//
 // # Moves
 //
 // A rolled version keeps the units that its successor did not get. If its orders exceed them, it has a debt, which the
 // newest version repays without an operator. If they fall short, the unused units can be carried to the newest version.
-// Any other change follows the shop. [Sale.Plan] lists these moves, and records a raise first as carried, then as
-// restored, then as delivered, so that a sale report counts each unit once.
+// Any other change follows the shop. [Sale.Plan] lists these moves. It explains the newest row's free units that Redis
+// does not offer in this order, so that a sale report counts each unit once:
+//
+//  1. Carried: unused units that have left an old row. That is why the example's sixth line has no doubt.
+//  2. Restored: units that were withdrawn to match the shop.
+//  3. Doubtful.
+//  4. Delivered: the rest.
+//
+// Unused units that no row shows are in no plan, and [Chain.InNoRow] names them for a count. If the shop left them out
+// during the roll, a later surplus of exactly their number is carried, and any other is delivered. This chooses only the
+// label of a delivery, whose units `--follow` offers either way.
+//
+// A row that has also served earlier rounds counts without their sales: see [Chain.DeductEarlierSales].
 //
 // # Oversales
 //
@@ -49,5 +63,5 @@
 // # Limits
 //
 // A false total that no repayment reveals passes for a delivery. An archived order can hide a late payment that no
-// counter shows.
+// counter shows. A write-off and a false raise of the same size cancel out, and leave no doubt.
 package ledger

@@ -88,11 +88,26 @@ func (b books) doubt() int64 {
 	return max(b.repaidInRow()+b.paidLate()-b.overdraft(), 0)
 }
 
+// doubtInTotal is the part of the doubt that the last version's total still has, besides the units of rolled versions.
+func (b books) doubtInTotal() int64 {
+	doubt := b.doubt()
+	if doubt == 0 {
+		return 0
+	}
+
+	surplus := b.surplus()
+	carries, _ := b.keptCarries()
+	for _, c := range carries {
+		surplus -= c.Arrived
+	}
+	return min(doubt, surplus)
+}
+
 // MayDoubt reports whether the rows leave doubtful units possible. It needs no orders.
 func (c Chain) MayDoubt() bool {
 	last := c.Last()
 	return last.Row != nil && last.Row.Total > last.Units+last.Withheld && c.RecordedLayout() != SharedLayout
 }
 
-// Doubtful is [Plan].Doubtful for a caller that does not read Redis. It is zero while a repayment is due.
+// Doubtful is [Plan].Doubtful for a caller that does not read Redis. It may be zero while a repayment is due.
 func (c Chain) Doubtful() int64 { return c.plan(Permission{}).Doubtful }

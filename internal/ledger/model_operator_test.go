@@ -81,7 +81,7 @@ func (s *shop) add(units int8) bool {
 	if !s.totalCovers(int64(units)) {
 		return false
 	}
-	s.apply(s.sale().Plan(true, ledger.Permission{Adding: int64(units)}).OnlyRepayments())
+	s.apply(s.sale().Plan(true, ledger.Permission{Adding: int64(units), RaisesTotal: s.table == referenceStock}).OnlyRepayments())
 
 	for _, m := range s.chain().Add(int64(units)).Carries {
 		s.carry(m.Version, int8(m.Units))

@@ -36,12 +36,12 @@ type planner struct {
 // confirmAdded ends the doubt about units that an operator adds. Otherwise they would make every later delivery doubtful.
 // With 5 repaid units and a surplus of 5, `--add 5` confirms them all. With a surplus of 10 it confirms none.
 func (p *planner) confirmAdded() {
-	if p.may.Adding == 0 || p.Row == nil || len(p.books.versions) < 2 {
+	if p.may.Adding == 0 || p.Row == nil {
 		return
 	}
 
-	surplusAfter := p.surplus()
-	if !p.Chain.recorded(ReferenceLayout) { // the shop's own total has the added units already
+	surplusAfter := p.surplusOfTotal()
+	if !p.may.RaisesTotal { // the shop's own total has the added units already
 		surplusAfter -= p.may.Adding
 	}
 	stillInRow := max(surplusAfter, 0)
@@ -56,7 +56,7 @@ func (p *planner) movedBack() int64 {
 	if p.Row == nil {
 		return 0
 	}
-	return max(p.books.repaidInRow()-p.surplus(), 0)
+	return max(p.books.repaidInRow()-p.surplusOfTotal(), 0)
 }
 
 // repayDebts takes back what the room lacks. Late payments are also repaid if the row lacks their units, or if only idle
@@ -103,14 +103,25 @@ func (p *planner) follow() {
 		p.plan.Difference = p.difference()
 	}
 	returning := p.resells && p.plan.Difference == p.difference()
+	certainGap := p.withoutDoubtful(p.gap(returning))
 
 	// Withheld is below zero where an earlier release has put back more than it had taken out.
-	excess := max(-p.gap(returning), -p.Withheld)
+	excess := max(-certainGap, -p.Withheld)
 	if lacking := upTo(excess, p.offered(returning)); lacking > 0 {
 		p.lower(lacking, returning)
+		if certainGap < p.gap(returning) {
+			p.plan.Doubtful = p.books.doubtInTotal()
+		}
 	} else if p.plan.Repaid() == 0 || p.may.Grant {
 		p.raise()
 	}
+}
+
+// withoutDoubtful shrinks a gap so that doubtful units cover no sale without an order. If Redis offers 75 units of a row of
+// 80/0 and the other 5 are doubtful, 2 such sales leave a gap of 3, which counts as -2.
+func (p *planner) withoutDoubtful(gap int64) int64 {
+	certain := max(gap-p.books.doubtInTotal(), -p.soldAndStillOffered())
+	return min(gap, certain)
 }
 
 // lower divides the units that the shop lacks. If its counter is 3 above the orders and its total has fallen by 10, then 3
@@ -138,7 +149,7 @@ func (p *planner) raise() {
 	gap := max(p.gap(p.resells), 0)
 	arrived := p.carry(gap)
 
-	free := gap - arrived
+	free := max(p.withoutDoubtful(gap-arrived), 0)
 	if len(p.books.versions) > 1 { // units that cover a late payment stay off sale
 		room := p.books.room()
 		if p.books.doubt() > 0 {
@@ -225,6 +236,17 @@ func (s Sale) offered(returning bool) int64 {
 func (s Sale) gap(returning bool) int64 { return s.free() - s.offered(returning) }
 
 // surplus is the gap without the units that cancelled or missing orders still hold in Redis.
-func (p *planner) surplus() int64 {
-	return min(p.gap(p.resells), p.Row.Total-p.books.notRestocked()-p.Units+p.Moved)
+func (p *planner) surplus() int64 { return min(p.gap(p.resells), p.totalBeyondUnits()) }
+
+// surplusOfTotal is the surplus once Redis has followed the sales without an order, which must not pass for a lowered total.
+func (p *planner) surplusOfTotal() int64 {
+	toFollow := max(p.soldAndStillOffered()-p.Idle, 0)
+	return min(p.gap(p.resells)+toFollow, p.totalBeyondUnits())
 }
+
+func (p *planner) totalBeyondUnits() int64 {
+	return p.Row.Total - p.books.notRestocked() - p.Units + p.Moved
+}
+
+// soldAndStillOffered is the sales without an order, less the units that were withdrawn to match the shop.
+func (s Sale) soldAndStillOffered() int64 { return s.soldWithoutOrder() - s.Withheld - s.Followed }

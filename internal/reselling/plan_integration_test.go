@@ -4,6 +4,7 @@ package reselling_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/salereport"
@@ -215,4 +216,56 @@ func TestCancelledOrdersAreReportedWithoutAStockView(t *testing.T) {
 	s.cancel(buyers[1])
 	s.sql(`DROP VIEW seckill.stock_evidence`)
 	s.equal("the one whose unit has not moved", s.holdingCancelled(), 1)
+}
+
+func TestARerunCarriesNoUnprovenUnits(t *testing.T) {
+	s := newSelling(t, 10)
+	buyers := s.sell(4)
+	next := s.roll()
+	s.changeTotal(s.scope, 4)
+	s.cancel(buyers[:2]...)
+
+	for _, step := range []struct {
+		reason  string
+		refused bool
+		onSale  int64
+	}{{"cancelled", false, 8}, {"cancelled", true, 8}, {"counted", false, 10}, {"counted", true, 10}} {
+		request := transfer.SupplyRequest{Key: next.VersionID(), Units: 2, From: &s.scope.Version, Actor: "alice", Reason: step.reason}
+		_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: request})
+		s.equal(step.reason+": refused", errors.Is(err, transfer.ErrSupplyRefused), step.refused)
+		s.equal(step.reason+": on sale", s.availableIn(next), []int64{step.onSale})
+	}
+}
+
+// withDoubtfulUnits offers 6 units of a row that shows 9.
+func withDoubtfulUnits(t *testing.T) (*sale, reservation.Scope) {
+	t.Helper()
+	s, late, next := rolledWithCancelled(t)
+	s.changeTotal(s.scope, 3)
+	s.pay(late...)
+	s.must(s.twice().Err)
+	return s, next
+}
+
+func TestSalesWithoutAnOrderLeaveTheDoubt(t *testing.T) {
+	s, next := withDoubtfulUnits(t)
+	s.sql(`UPDATE shop.stock SET sold = sold + 2 WHERE activity_version = $1`, next.Version)
+	s.must(s.twice().Err)
+	s.equal("on sale", s.availableIn(next), []int64{4})
+
+	done := s.followIn(next)
+	s.equal("on sale, and left in doubt", []int64{done.Available, done.Doubtful}, []int64{4, 3})
+}
+
+func TestAResumedRollNamesTheDoubtfulUnitsAgain(t *testing.T) {
+	s, _ := withDoubtfulUnits(t)
+	for _, prepare := range []bool{true, false} {
+		var notes string
+		rolled, err := s.operator().Roll(t.Context(), sales.Roll{
+			ActivityID: s.scope.ActivityID, Retention: sales.DefaultRetention, Prepare: prepare, Note: func(text string) { notes += text },
+		}, "alice", "test")
+		s.must(err)
+		s.equal("moved, and left out", []int64{rolled[0].Left, rolled[0].Doubtful}, []int64{6, 3})
+		s.equal("named", strings.Contains(notes, "3 free units of the old row are left out"), true)
+	}
 }

@@ -136,8 +136,8 @@ func (s Adjustment) requestID() string {
 		bucket = *s.Bucket
 	}
 	if s.From != nil {
-		// The same command is advised again when as many orders are cancelled again. It cannot count twice, since
-		// the rolled version has each unit only once.
+		// The same command is advised again when as many orders are cancelled again. It cannot count twice: the rolled
+		// version has each kept unit only once, and the store refuses other units to a rerun.
 		return transfer.NewID()
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", s.Units, bucket, s.Reason))

@@ -72,6 +72,8 @@ type RolledSKU struct {
 	Open    bool  // false: it is prepared, and opened by another call
 	// Totals are what the shop must write before that call, if it has a row per version. nil: unknown, or nothing to write.
 	Totals *ledger.Totals
+	// Doubtful is the free units of the old row that stay off sale, because late payments may have used them.
+	Doubtful int64
 }
 
 // ErrUndecided means that reservations of the old version were not decided in time. Rolling again goes on from there.
@@ -376,6 +378,7 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 			last = next
 		}
 		out[i] = RolledSKU{SKUID: v.last.SKUID, From: v.last.Version, To: r.To, Sold: rolled[i].Sold, Left: rolled[i].Left, Buckets: next.Buckets, Open: !r.Prepare}
+		out[i].Doubtful = rolled[i].Doubtful
 	}
 	if err := m.provision(ctx, ids...); err != nil {
 		return out, err

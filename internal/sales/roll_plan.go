@@ -231,17 +231,19 @@ func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]p
 // noteDoubts warns where the new version may not be what was meant. It judges the units that have moved, which can differ
 // from what Redis had available before the roll.
 func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled) {
+	next := r.successor(v.last, rolled.Left)
+	if rolled.Doubtful > 0 {
+		r.notef("%s: %d free units of the old row are left out of the sale, because late payments of an earlier version may have used them. "+
+			"Count the goods. If they are in stock besides those on sale, add them with `scope supply --add %d`", next, rolled.Doubtful, rolled.Doubtful)
+	}
+
 	if v.moved {
 		if r.Starts != nil || r.Ends != nil || r.LongerBy > 0 || r.Retention > 0 || r.Buckets > 0 {
 			r.notef("SKU %s: version %d was prepared earlier and keeps its times and buckets; roll again to change them", v.last.SKUID, r.To)
 		}
 		return
 	}
-	next := r.successor(v.last, rolled.Left)
-	if rolled.Doubtful > 0 {
-		r.notef("%s: %d free units of the old row are left out of the sale, because late payments of an earlier version may have used them. "+
-			"Count the goods. If they are in stock after all, add them with `scope supply --add %d`", next, rolled.Doubtful, rolled.Doubtful)
-	}
+
 	if next.Buckets < r.Buckets {
 		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, rolled.Left, MinPerBucket)
 	}

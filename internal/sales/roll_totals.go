@@ -1,16 +1,30 @@
 package sales
 
-import "context"
+import (
+	"context"
+	"errors"
+
+	"github.com/seckill/reconciler/reservation"
+)
 
 // addTotals tells a shop with its own stock table which totals to write. The roll is prepared even if they cannot be read.
 func (m *Manager) addTotals(ctx context.Context, r Roll, old []ending, prepared []RolledSKU) {
 	readings, err := m.postgres.PreparedRolls(ctx, r.after(old))
-	if err != nil {
+	chains, chainsErr := m.postgres.OwnStockChains(ctx, r.ActivityID, "")
+	if err = errors.Join(err, chainsErr); err != nil {
 		r.notef("the totals for your stock table are unknown: %v. To see them, roll again with --prepare", err)
+		return
 	}
 
-	for i, v := range old {
-		prepared[i].Totals = readings[v.last.VersionID].Totals()
+	sharesRow := map[reservation.VersionID]bool{}
+	for _, c := range chains {
+		sharesRow[c.Newest] = c.SharedBeforeLastRoll()
+	}
+
+	for i, next := range r.after(old) {
+		if !sharesRow[next] {
+			prepared[i].Totals = readings[old[i].last.VersionID].Totals()
+		}
 	}
 }
 

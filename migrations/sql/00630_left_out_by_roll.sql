@@ -3,7 +3,7 @@
 -- +goose Up
 SET LOCAL seckill.oldest_program = '0.3.0';
 SELECT seckill.lock_for_migration('ACCESS EXCLUSIVE', 'seckill.scope_allocation');
--- left_out: by how much the shop lowered the sum of its totals while this version was rolled.
+-- left_out: by how much the sum of the shop's totals fell while this version was rolled.
 ALTER TABLE seckill.scope_allocation ADD COLUMN left_out bigint NOT NULL DEFAULT 0;
 
 -- +goose Down

@@ -18,6 +18,7 @@ type Leftover struct {
 	From      reservation.VersionID
 	To        reservation.VersionID // the version at the end of the rolls; it is on sale
 	Reference bool                  // the stock table is shop.stock, so the units can be moved there too
+	Serial    int64                 // see [Doubt]
 }
 
 // Leftovers lists the carries of the ledger's plans for all versions on sale.
@@ -29,7 +30,7 @@ func (s *Store) Leftovers(ctx context.Context) (found []Leftover, _ error) {
 
 	for _, c := range chains {
 		for _, carry := range c.Carries() {
-			found = append(found, Leftover{carry, c.id(carry.Version), c.last, c.Find(carry.Version).Layout == ledger.ReferenceLayout})
+			found = append(found, Leftover{carry, c.id(carry.Version), c.last, c.Find(carry.Version).Layout == ledger.ReferenceLayout, c.added + 1})
 		}
 	}
 	return found, nil
@@ -39,6 +40,8 @@ func (s *Store) Leftovers(ctx context.Context) (found []Leftover, _ error) {
 type Doubt struct {
 	Version reservation.VersionID
 	Units   int64
+	// Serial rises with each addition to the version. In the reason of an advised command, it tells a new count from a rerun.
+	Serial int64
 }
 
 // Doubts lists the doubtful units of all versions on sale.
@@ -50,7 +53,7 @@ func (s *Store) Doubts(ctx context.Context) (found []Doubt, _ error) {
 
 	for _, c := range chains {
 		if units := c.Doubtful(); units > 0 {
-			found = append(found, Doubt{c.last, units})
+			found = append(found, Doubt{c.last, units, c.added + 1})
 		}
 	}
 	return found, nil
@@ -91,7 +94,24 @@ func (stock *adjustable) explainAddition(ctx context.Context, db batchQuerier, r
 		return fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status` for the steps and tasks that come first",
 			transfer.ErrSupplyRefused, *r.From, left, r.Key.Version, r.Units)
 	}
+	if stock.addition.Followed > 0 {
+		return refuseRerun(ctx, db, r)
+	}
 	return nil
+}
+
+// refuseRerun keeps a repeated command from going on to unproven units, which nobody may have counted.
+func refuseRerun(ctx context.Context, db batchQuerier, r transfer.SupplyRequest) error {
+	var rerun bool
+	err := db.QueryRow(ctx, `SELECT EXISTS (
+		SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND kind IN ('carried', 'followed') AND reason = $4
+		GROUP BY request_id HAVING sum(amount) = $5::bigint)`, versionArgs(r.Key, storable(r.Reason), r.Units)...).Scan(&rerun)
+	if err != nil || !rerun {
+		return err
+	}
+
+	return fmt.Errorf("%w: %d units were already added with this reason, and no cancelled order of version %d explains as many more: "+
+		"count the goods, and if the units are in stock besides those on sale, use a different --reason", transfer.ErrSupplyRefused, r.Units, *r.From)
 }
 
 // beginAdded records the rows of an adjustment under the kinds that the ledger has found, and takes the carried units from

@@ -36,7 +36,8 @@ func changeKept(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units i
 type chain struct {
 	ledger.Chain
 	last   reservation.VersionID
-	onSale bool // the last version is
+	onSale bool  // the last version is
+	added  int64 // all units that were ever added to the last version
 }
 
 func (c *chain) id(version int64) reservation.VersionID {
@@ -45,37 +46,40 @@ func (c *chain) id(version int64) reservation.VersionID {
 	return id
 }
 
-// rolledSQL reads the retained versions of the SKUs that have a rolled one, and those that inherit a stock row. OFFSET 0
-// forces one lookup for each. A plain join reads the versions of all past sales.
+// rolledSQL reads the retained versions of the SKUs that have a rolled one, and those that inherit a stock row or a doubt.
+// OFFSET 0 forces one lookup for each. A plain join reads the versions of all past sales.
 //
 //nolint:unqueryvet // the outer query names the columns
 func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
 	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
-	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier
+	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier, a.added
 	FROM (
-		SELECT a.*, v.on_sale, v.adjusted, ` + rowServedEarlier + ` AS served_earlier,
+		SELECT a.*, v.on_sale, v.adjusted, v.added, ` + rowServedEarlier + ` AS served_earlier,
 		       bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
-			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted,
+			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted, sum(added)::bigint AS added,
 			       bool_or(ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')) AS on_sale
 			FROM seckill.scope WHERE ` + chosenSKUs(activityID, skuID) + ` AND retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
 		CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
 			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
 	) AS a CROSS JOIN LATERAL (` + takenOut + `) AS t
-	WHERE a.rolled OR a.served_earlier ORDER BY 1, 2, 3`
+	WHERE a.rolled OR a.served_earlier OR t.repaid_in_row > 0 ORDER BY 1, 2, 3`
 }
 
 // readChains reads the chains of the chosen SKUs with their rows, but without their orders. An empty id matches all.
-// A version that was never rolled is a chain only if it inherits its row.
+// A single version is a chain only if it inherits its row or a doubt.
 func readChains(ctx context.Context, db querier, activityID, skuID string) (chains []*chain, _ error) {
 	var ids []reservation.VersionID
 	onSale := map[reservation.VersionID]bool{}
+	added := map[reservation.VersionID]int64{}
 	versions, err := query(ctx, db, func(row pgx.CollectableRow) (v ledger.Version, err error) {
 		var id reservation.VersionID
 		var sells bool
+		var units int64
 		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
-			&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier)
+			&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier, &units)
+		added[id] = units
 		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
 		return v, err
 	}, rolledSQL(activityID, skuID), activityID, skuID)
@@ -91,8 +95,8 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 		if counter, visible := counters[id]; visible {
 			versions[i].Row = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
 		}
-		if joined := ledger.ChainOf(versions[first:i+1], id.Version); (len(joined) > 1 || joined.InheritsRow()) && versions[i].Successor == 0 {
-			chains = append(chains, &chain{Chain: joined, last: id, onSale: onSale[id]})
+		if joined := ledger.ChainOf(versions[first:i+1], id.Version); (affectedByRoll(joined) || joined.InheritsRow()) && versions[i].Successor == 0 {
+			chains = append(chains, &chain{Chain: joined, last: id, onSale: onSale[id], added: added[id]})
 		}
 	}
 	return chains, err
@@ -193,6 +197,9 @@ func chainsOf(ctx context.Context, db batchQuerier, versions []reservation.Versi
 // anyChain accepts every chain that a roll has joined.
 func anyChain(c ledger.Chain) bool { return len(c) > 1 }
 
+// affectedByRoll also accepts a version that has repaid units to one whose retention has ended since.
+func affectedByRoll(c ledger.Chain) bool { return anyChain(c) || c.RepaidInRow() > 0 }
+
 // rowCountsOthers reports whether a version's stock row may also count the sales of other versions.
 func rowCountsOthers(c ledger.Chain) bool { return c.MayShareRow() || c.InheritsRow() }
 
@@ -205,8 +212,8 @@ func (s *Store) Indebted(ctx context.Context, versions []reservation.VersionID) 
 	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool { return chains[v].Debt() == 0 }), nil
 }
 
-// Chain returns the versions that rolls have joined to v, or nil if there are none. Its facts are not of one snapshot.
+// Chain returns the versions that rolls have joined to v, or nil if no roll affects it. Its facts are not of one snapshot.
 func (s *Store) Chain(ctx context.Context, v reservation.VersionID) (ledger.Chain, error) {
-	found, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, anyChain)
+	found, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, affectedByRoll)
 	return found[v], failed("count the orders of rolled versions", err)
 }

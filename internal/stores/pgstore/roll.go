@@ -261,7 +261,7 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 		next = append(next, r.queueMoved(&writes))
 		entries = append(entries, AuditEntry{
 			Actor: actor, Action: "version_rolled", Reason: reason, Subject: r.String(),
-			Detail: map[string]any{"to": r.To, "total_before": r.total, "sold": r.Sold, "left": r.Left},
+			Detail: map[string]any{"to": r.To, "total_before": r.total, "sold": r.Sold, "left": r.Left, "doubtful": r.Doubtful},
 		})
 	}
 	if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
@@ -282,11 +282,11 @@ func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason s
 // counter of sold units that is below the active orders: the difference to the total would be sold again.
 func (r *rolling) queueStock(batch *pgx.Batch) {
 	var active int64
-	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT repaid_in_row FROM (`+takenOut+`) AS t),
+	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT repaid_in_row FROM (`+takenOut+`) AS t), left_out,
 		coalesce((SELECT successor = $3 FROM seckill.scope_allocation
 		          WHERE activity_id = $1 AND sku_id = $2 AND activity_version < $3 ORDER BY activity_version DESC LIMIT 1), false)
 		FROM seckill.scope_allocation AS a WHERE `+ofVersion,
-		versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&r.registered, &r.repaidInRow, &r.rolledInto) })
+		versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&r.registered, &r.repaidInRow, &r.Doubtful, &r.rolledInto) })
 	r.read(batch.Queue(`SELECT total, sold FROM shop.stock WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
 		if err := row.Scan(&r.total, &r.Sold); !errors.Is(err, pgx.ErrNoRows) {
 			return err
@@ -347,5 +347,6 @@ func (r *rolling) queueMove(batch *pgx.Batch) {
 		}
 		return nil
 	})
-	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4, stock_layout = 'separate' WHERE `+ofVersion, versionArgs(r.VersionID, r.parts.Kept)...)
+	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4, left_out = $5, stock_layout = 'separate' WHERE `+ofVersion,
+		versionArgs(r.VersionID, r.parts.Kept, r.Doubtful)...)
 }

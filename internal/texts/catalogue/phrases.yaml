@@ -1258,8 +1258,11 @@ problem.doubtful:
 problem.doubtful_step:
   en: >-
     Count the goods. If the units are missing, lower the total of version {version} in your stock table by {units}. If they are in stock
-    besides those on sale, run `reconciler scope supply {flags} --add {units} --reason "counted"`; with `shop.stock`, lower that total first too.
-  zh: 请清点实物。如果没有货，请把库存表中版本 {version} 的总量调低 {units} 件。如果在售库存之外确有货源，请运行 `reconciler scope supply {flags} --add {units} --reason "已清点"`；使用 `shop.stock` 时，同样要先调低该总量。
+    besides those on sale, run `reconciler scope supply {flags} --add {units} --reason "counted-{serial}"`; with `shop.stock`, lower that total first too.
+  zh: 请清点实物。如果没有货，请把库存表中版本 {version} 的总量调低 {units} 件。如果在售库存之外确有货源，请运行 `reconciler scope supply {flags} --add {units} --reason "counted-{serial}"`；使用 `shop.stock` 时，同样要先调低该总量。
+status.leftover_counted:
+  en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "counted-{serial}"`'
+  zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "counted-{serial}"`
 status.leftover_supply:
   en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "cancelled after the roll"`'
   zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
