@@ -154,7 +154,7 @@ func (c *stateCommand) pause(ctx context.Context, svc *services.Services, _ conf
 	c.a.warn(change.Warnings...)
 	shown := c.a.tellPausedLost(change.Chosen)
 
-	return errors.Join(showBuckets(ctx, svc, c.out, shown), incompleteChange(change))
+	return errors.Join(showBuckets(ctx, svc, c.out, shown), incompleteChange(change, exitIncomplete))
 }
 
 func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ config.Config) error {
@@ -176,7 +176,7 @@ func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ con
 		c.a.warn(change.Warnings...)
 	}
 
-	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change))
+	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change, exitFailed))
 }
 
 func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _ config.Config) error {
@@ -196,13 +196,13 @@ func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _
 	case err != nil:
 		return c.sel.explain(ctx, svc.Postgres, err)
 	case c.consent.dryRun:
-		return errors.Join(printClosing(c.out, change.Chosen, true), incompleteChange(change))
+		return errors.Join(printClosing(c.out, change.Chosen, true), incompleteChange(change, exitIncomplete))
 	}
 
 	c.a.tellAbandoned(change.Abandoned)
 	c.a.warn(change.Warnings...)
 
-	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change))
+	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change, exitIncomplete))
 }
 
 // tellPausedLost names the paused sales that Redis has lost. It returns the other buckets, which have numbers to show.
@@ -261,13 +261,13 @@ func (a *app) tellLeftOut(chosen sales.Chosen) {
 }
 
 // incompleteChange returns an error if a sale that needed the change was left out.
-func incompleteChange(change sales.StateChange) error {
+func incompleteChange(change sales.StateChange, statusIfSkipped int) error {
 	if failed := len(change.Failures()); failed > 0 {
 		return &verdict{exitIncomplete, fmt.Errorf("%d of the sales were left out although they needed the change: see the warnings", failed)}
 	}
 
 	if slices.ContainsFunc(change.LeftOut, func(out sales.LeftOut) bool { return out.Repeat }) {
-		return &verdict{exitIncomplete, errors.New("some buckets were skipped: see the warnings, and run this command again once they are reachable or rebuilt")}
+		return &verdict{statusIfSkipped, errors.New("some buckets were skipped: see the warnings, and run this command again once they are reachable or rebuilt")}
 	}
 
 	return nil
