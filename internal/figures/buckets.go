@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Allocated is the units of a version's buckets, with all stock adjustments and those that a roll has moved on.
+// Allocated is the units of a version's buckets, after all stock adjustments. Units that a roll has moved on still count.
 func Allocated(buckets []pgstore.RegisteredScope) Count {
 	units := buckets[0].Total
 	for _, b := range buckets {
@@ -18,7 +18,8 @@ func Allocated(buckets []pgstore.RegisteredScope) Count {
 	return Count(units)
 }
 
-// NotInRedis is by how much a version's units exceed those of its buckets in Redis. It is 0 unless Redis has them all.
+// NotInRedis is by how much a version's units exceed those of its buckets in Redis. It is negative while Redis still has
+// units that are recorded as withdrawn, and 0 if any bucket is missing or unreadable.
 func NotInRedis(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) Count {
 	if snapshots == nil {
 		return 0

@@ -41,11 +41,11 @@ type Units struct { //nolint:recvcheck // templates call Total on values
 	Paid            Count `json:"paid"` // of those sold
 	Unpaid          Count `json:"unpaid"`
 	// SoldWithoutOrder is the part of Withdrawn that the shop counts as sold without an active order of the sale, as
-	// when staff sold a unit. People see it as a line of its own.
+	// when staff sold a unit. Pages and reports show it as a line of its own.
 	SoldWithoutOrder Count `json:"sold_without_order"`
 }
 
-// Total is the units that there were to sell. It includes those sold without an order, which were not taken off sale.
+// Total is the units that there were to sell. It includes those sold without an order, although Withdrawn has them too.
 func (u Units) Total() Count { return Sum(u.forOrders(), u.SoldWithoutOrder) }
 
 // forOrders is the units that orders could get.

@@ -22,7 +22,7 @@ type Share struct {
 	Units   Units
 	Rolled  bool  // a later version has received its unsold units
 	Carried Count // units that came from rolled versions after the roll
-	Surplus Count // units beyond the sale's that its roll found in shop.stock
+	Surplus Count // units beyond the sale's that its roll found in the stock row
 }
 
 // Join returns the share of each version of a SKU. The versions are sorted by number.
@@ -106,7 +106,8 @@ func (s Stock) withOrigins(v Counted) Units {
 	return u
 }
 
-// followRolledRow corrects a rolled version's units by what its row in shop.stock has kept, and returns [Share].Surplus.
+// followRolledRow corrects a rolled version's units by what its row has kept, and returns [Share].Surplus. That is known
+// only for shop.stock, and where the shop's own tool made the successor.
 func (s Stock) followRolledRow(u *Units, v Counted, handedOver Count) (surplus Count) {
 	kept, known := s.Kept[v.Buckets[0].Scope.Version]
 	if !known {
@@ -164,8 +165,8 @@ func (u *Units) inLedger(cancelled Count) ledger.Version {
 	return ledger.Version{Kept: int64(u.forOrders()), Active: int64(max(u.Sold, 0)), Cancelled: int64(max(cancelled, u.HeldByCancelled, 0))}
 }
 
-// repay subtracts the units that late payments of the rolled versions have used from what the last version has left. The
-// daemon withdraws them from Redis only while that version is on sale.
+// repay subtracts the units that late payments of the rolled versions have used from what the last version has left. Redis
+// may still show them, because the daemon withdraws them only while that version is on sale.
 //
 // If version 1 has kept 20 units and now has 25 active orders, 75 of the 80 available in version 2 are left.
 func (u *Units) repay(rolled ledger.Chain) {

@@ -14,7 +14,8 @@ import (
 type Orders struct {
 	Active, Cancelled int64
 	Paid              Count // of the active ones
-	// Holding is the units that Redis held for decided reservations when the orders were counted, or unknown.
+	// Holding is the units that Redis held for decided reservations when the orders were counted. With it, later sales
+	// are added from Redis's counters. If it is unknown, Active alone says what is sold.
 	Holding   Count
 	CountedAt time.Time
 	// MadeAt and SoldAt are the sorted times of all orders, and of the active ones. Only [ReadOrders] sets them, and it
@@ -22,7 +23,7 @@ type Orders struct {
 	MadeAt, SoldAt []time.Time
 }
 
-// ReadOrders counts the orders of some buckets of one activity.
+// ReadOrders counts the orders of some versions of one activity, given all their buckets.
 func ReadOrders(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]Orders, error) {
 	now := time.Now()
 
@@ -111,7 +112,7 @@ func NoteHolding(orders map[reservation.VersionID]Orders, scopes []pgstore.Regis
 	}
 }
 
-// Reconciled returns the order counts of a reconciliation, which may be nil. It reads no orders. A reconciliation skips
+// Reconciled returns the order counts of a reconciliation; run may be nil. It reads no orders. A reconciliation skips
 // ended versions that no longer change, so those get the counts of their stored sale reports.
 func Reconciled(
 	ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope, run *pgstore.StoredRun, results map[reservation.Scope]pgstore.ScopeResult,

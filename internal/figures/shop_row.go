@@ -55,8 +55,8 @@ func (s Stock) historyAfter(earlier rowHistory, v Counted, u Units, successor pg
 //
 // Without reselling, nothing is withheld: Redis follows the shop's row, whether its total fell or its counter rose. Suppose
 // a sale of 100 units with 20 orders has lost 5 that way. With the row 100/25 (total/sold), staff have sold them, and the
-// sale's total is still 100. With the row 95/20, they were withdrawn. So they are if the row has uncounted sales, because
-// its counter then proves nothing.
+// sale's total is still 100. With the row 95/20, they were withdrawn. They also count as withdrawn if the row has
+// served an earlier round, because its counter then proves nothing.
 func (s Stock) followedSales(v Counted, u Units, earlier rowHistory) Count {
 	if earlier.uncounted {
 		return 0

@@ -18,7 +18,7 @@ type Sources struct {
 }
 
 // Table holds the figures of many versions. Their sums leave out the buckets that Redis did not show, except for
-// the [Retired] buckets of a version whose orders were counted.
+// [Unopened] ones, and the [Retired] ones of a version whose order count does not depend on Redis (see [Orders].Holding).
 type Table struct {
 	versions, chains map[reservation.VersionID]Figures // a chain is under its last version
 	last             map[reservation.VersionID]reservation.VersionID
@@ -44,8 +44,9 @@ func (t Table) Last(id reservation.VersionID) reservation.VersionID {
 
 // Read works out the figures of any number of SKUs in a fixed number of queries, and reads no orders or claims.
 //
-// The store is nil while PostgreSQL is down. The table is usable then, and also if Read returns an error: only the offered,
-// added and withdrawn units of SKUs with stock adjustments are unknown.
+// The store is nil while PostgreSQL is down. The table is usable then, and also if Read returns an error, but less exact.
+// If a SKU's stock adjustments could not be read, its offered, added and withdrawn units are unknown. If only the stock
+// view could not, sales without an order may count as withdrawals.
 func Read(ctx context.Context, store *pgstore.Store, from Sources) (Table, error) {
 	stocks, err := readStocks(ctx, store, from.Scopes)
 	t := newTable()

@@ -26,7 +26,7 @@ const (
 	longestSampling = 250 * time.Millisecond
 	pauseSamples    = 30
 	// A baseline lasts this many times as long as its pause, so that pauses take about a tenth of the time. But a
-	// change of the network is followed within two seconds.
+	// change of the network is followed within two seconds, unless it passes for a backlog: see [pause.metBacklog].
 	baselineLifetimes = 9
 	longestBaseline   = 1750 * time.Millisecond
 )
