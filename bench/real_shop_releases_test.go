@@ -20,7 +20,7 @@ const (
 	lightRate       = 400
 	withFewerBuyers = ", at 400 purchases per second"
 	// On a congested core the daemon falls to its lowest share, which is a small part of its speed without buyers.
-	minRatioUnderLoad = 0.1
+	minRatioUnderLoad = 0.2
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
