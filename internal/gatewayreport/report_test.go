@@ -24,7 +24,7 @@ func FuzzDecode(f *testing.F) {
 
 		other := Report{Name: "other", Keys: Keys{Base: "other"}}
 		fleet := Reading{noon, []Stored{{report, noon}, {other, noon}}}.Assess(nil, nil)
-		if _, err := json.Marshal(fleet.Instances); err != nil || fleet.Answers.Total() < 0 {
+		if _, err := json.Marshal(fleet.Instances); err != nil || fleet.Answers.Total() < 0 { //nolint:musttag // only the values must be encodable
 			t.Errorf("%d calls, %v", fleet.Answers.Total(), err)
 		}
 

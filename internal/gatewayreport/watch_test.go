@@ -1,6 +1,7 @@
 package gatewayreport
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +43,7 @@ func taskEvents(calls string, phase int) string {
 
 	for i := range 2 * len(calls) {
 		if calls[i/2] == 'r' {
-			reports = append(reports, Stored{})
+			reports = slices.Concat(reports, []Stored{{}})
 			history = History{}
 			totals = Counts{}
 		}

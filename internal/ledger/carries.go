@@ -147,13 +147,13 @@ func (v Version) arrived(gone, surplus int64) int64 {
 // withTotalsMoved returns a copy of the chain in which the shop has moved units from an old row to the last one.
 func (c Chain) withTotalsMoved(m Move) Chain {
 	moved := slices.Clone(c)
-	moved.Find(m.Version).changeTotal(-m.Units)
-	moved[len(moved)-1].changeTotal(m.Units)
+	changeTotal(moved.Find(m.Version), -m.Units)
+	changeTotal(&moved[len(moved)-1], m.Units)
 	return moved
 }
 
 // changeTotal replaces the row, which other copies of the version may share.
-func (v *Version) changeTotal(units int64) {
+func changeTotal(v *Version, units int64) {
 	if v.Row != nil {
 		v.Row = &Row{Total: v.Row.Total + units, Sold: v.Row.Sold}
 	}

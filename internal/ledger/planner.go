@@ -9,7 +9,7 @@ func (s Sale) Plan(resells bool, may Permission) Plan {
 		p.books.idle = s.Idle
 		p.confirmAdded()
 		movedBack := p.movedBack()
-		p.changeTotal(-p.books.overdraft())
+		changeTotal(&p.Version, -p.books.overdraft())
 		p.repayDebts(movedBack)
 	}
 

@@ -65,7 +65,7 @@ func (r *Run) OnlyDetectorsFailed() bool {
 // joined is the result of [errors.Join].
 type joined interface{ Unwrap() []error }
 
-var _ joined = errors.Join(ErrStopped).(joined) //nolint:errcheck,errorlint // its type is private, so this is checked at startup
+var _ joined = errors.Join(ErrStopped).(joined) //nolint:errcheck // its type is private, so this is checked at startup
 
 // countFailures counts the parts of a joined error. Skipped scopes are no failure.
 func countFailures(err error) (detectors, others int) {
