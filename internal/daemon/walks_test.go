@@ -91,7 +91,7 @@ func (r *stackRecorder) ProcessPipelineHook(next redis.ProcessPipelineHook) redi
 var ourFrame = regexp.MustCompile(`^github[.]com/seckill/reconciler/(?:[a-z]+/)*([a-z]+)[.]`)
 
 // smallTools only run the functions that they are given.
-var smallTools = []string{"beat", "overlap", "pipeline"}
+var smallTools = []string{"beat", "overlap", "pipeline", "schedule"}
 
 func (r *stackRecorder) record() {
 	var way []string
