@@ -126,13 +126,6 @@ func (s Stock) followRolledRow(u *Units, v Counted, handedOver Count) (surplus C
 	obsolete := max(u.SoldWithoutOrder-keptWithoutOrder, 0)
 	u.addSoldWithoutOrder(-obsolete)
 
-	// The roll may be the first to notice such sales. If Redis had 80 units available, but the row keeps 25 for 20 orders and
-	// hands over 75, then 5 were sold without an order. Cancelled orders that were not restocked come first.
-	held := max(u.HeldByCancelled, 0)
-	stayedAvailable := max(u.Left, 0) + held + surplus - handedOver
-	unnoticed := min(stayedAvailable, keptWithoutOrder-u.SoldWithoutOrder) - held
-	u.addSoldWithoutOrder(max(unnoticed, 0))
-
 	return surplus
 }
 

@@ -159,11 +159,12 @@ func TestAnEarlierRoundTurnsNoWriteOffIntoASale(t *testing.T) {
 	}
 }
 
-func TestSalesThatOnlyTheRollNoticesAreExplained(t *testing.T) {
+// Units that only the roll finds gone may also be orders that Redis has lost, so they do not count as sales.
+func TestUnitsThatOnlyTheRollMissesStayInTheTotal(t *testing.T) {
 	t.Parallel()
 
-	for name, c := range map[string]struct{ left, held, withoutOrder Count }{
-		"staff sold five":           {left: 80, withoutOrder: 5},
+	for name, c := range map[string]struct{ left, held Count }{
+		"staff sold five":           {left: 80},
 		"five orders are missing":   {left: 75},
 		"five were never restocked": {left: 75, held: 5},
 	} {
@@ -172,7 +173,7 @@ func TestSalesThatOnlyTheRollNoticesAreExplained(t *testing.T) {
 		next := Counted{Buckets: []pgstore.RegisteredScope{{Scope: reservation.Scope{Version: 1}, Total: 75}}}
 
 		got := Join(stock, []Counted{old, next})[0].Units
-		if got.Total() != 25 || got.SoldWithoutOrder != c.withoutOrder || got.HeldByCancelled != c.held {
+		if got.Total() != 25 || got.SoldWithoutOrder != 0 || got.HeldByCancelled != c.held {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
