@@ -1,6 +1,9 @@
 package timeline
 
 import (
+	"slices"
+	"time"
+
 	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -44,10 +47,26 @@ func withRolls(records []record, scopes []pgstore.RegisteredScope) (told []recor
 			r.version = old
 		case r.Action == "scope_state" && r.Variant == reservation.ScopeActive && r.First.Before(version.CurrentSince):
 			r.Kind = kindRollOpened
+			r.Reason = "" // The stored one is not the operator's.
 		}
 
 		told = append(told, r)
 	}
 
-	return told
+	return withoutRepeatedCloses(told)
+}
+
+// withoutRepeatedCloses removes each close of a version that was already rolled. A roll's last step records one.
+func withoutRepeatedCloses(records []record) []record {
+	rolledAt := map[reservation.VersionID]time.Time{}
+	for _, r := range records {
+		if r.Action == "version_rolled" {
+			rolledAt[r.version] = r.First
+		}
+	}
+
+	return slices.DeleteFunc(records, func(r record) bool {
+		at, rolled := rolledAt[r.version]
+		return rolled && r.Action == "scope_state" && r.Variant == reservation.ScopeClosed && r.First.After(at)
+	})
 }

@@ -183,6 +183,7 @@ var cases = []struct {
 			f.alice("step 1", "more buckets", "20:10:00", 0, "scope_state/PAUSED", 1)
 			f.alice("step 1", "more buckets", "20:10:01", 0, "scope_state/CLOSED", 1)
 			f.alice("step 1", "", "20:10:01", 0, "version_registered", 2).Place = next.VersionID().String()
+			f.alice("step 3", "more buckets", "20:11:00", 0, "scope_state/CLOSED", 1)
 			f.alice("step 3", "", "20:11:00", 0, "scope_state/ACTIVE", 1).Place = next.Tag()
 			f.alice("pause", "", "20:20:00", 0, "scope_state/PAUSED", 1).Place = next.Tag()
 			f.alice("resume", "", "20:21:00", 0, "scope_state/ACTIVE", 1).Place = next.Tag()
