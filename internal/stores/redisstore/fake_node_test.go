@@ -178,7 +178,12 @@ func (n *fakeNode) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessP
 		if n.pipeline != nil {
 			return n.pipeline(trip)
 		}
-		n.serve(time.Duration(max(n.slowdown, 1)*len(trip)) * costOf(trip[0]))
+
+		n.mu.Lock()
+		slowdown := max(n.slowdown, 1)
+		n.mu.Unlock()
+
+		n.serve(time.Duration(slowdown*len(trip)) * costOf(trip[0]))
 		return nil
 	}
 }
