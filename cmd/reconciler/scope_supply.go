@@ -30,7 +30,7 @@ its total before you add, and lower it after you withdraw.
 If the shop's stock was changed elsewhere, --follow makes Redis match the shop's available
 stock without changing the shop's total. --from-version adds units from cancelled orders
 of a rolled version; "reconciler status" shows how many there are. Units that it asks you
-to count need a --reason of their own.
+to count need a new --reason that begins with "counted".
 
 Rerunning the same command is safe: it completes the adjustment and never applies it
 twice. For a second adjustment of the same size, use a different --reason or --id.

@@ -229,7 +229,7 @@ func TestARerunCarriesNoUnprovenUnits(t *testing.T) {
 		reason  string
 		refused bool
 		onSale  int64
-	}{{"cancelled", false, 8}, {"cancelled", true, 8}, {"counted", false, 10}, {"counted", true, 10}} {
+	}{{"cancelled", false, 8}, {"cancelled", true, 8}, {"a colleague's outdated status", true, 8}, {"counted", false, 10}, {"counted", true, 10}} {
 		request := transfer.SupplyRequest{Key: next.VersionID(), Units: 2, From: &s.scope.Version, Actor: "alice", Reason: step.reason}
 		_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: request})
 		s.equal(step.reason+": refused", errors.Is(err, transfer.ErrSupplyRefused), step.refused)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -94,10 +95,34 @@ func (stock *adjustable) explainAddition(ctx context.Context, db batchQuerier, r
 		return fmt.Errorf("%w: version %d has %d units left for version %d, not %d: see `reconciler status` for the steps and tasks that come first",
 			transfer.ErrSupplyRefused, *r.From, left, r.Key.Version, r.Units)
 	}
-	if stock.addition.Followed > 0 {
-		return refuseRerun(ctx, db, r)
+	if stock.addition.Followed == 0 {
+		return nil
 	}
-	return nil
+
+	// Any other shop has confirmed the units by moving its totals.
+	if stock.addition.InOldRow > 0 && !strings.HasPrefix(r.Reason, countedPrefix) {
+		if err := refuseOutdated(ctx, db, r); err != nil {
+			return err
+		}
+	}
+
+	return refuseRerun(ctx, db, r)
+}
+
+// countedPrefix begins the reason of each command that `status` advises after a count.
+const countedPrefix = "counted"
+
+// refuseOutdated keeps a command from taking unproven units in place of those that the daemon or a colleague has moved.
+func refuseOutdated(ctx context.Context, db batchQuerier, r transfer.SupplyRequest) error {
+	var moved bool
+	err := db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND kind IN ('carried', 'followed') AND amount > 0)`,
+		versionArgs(r.Key)...).Scan(&moved)
+	if err != nil || !moved {
+		return err
+	}
+
+	return fmt.Errorf("%w: version %d has 0 units left that a cancelled order explains: count the goods, "+
+		"and if %d units are in stock besides those on sale, use a --reason that begins with %q", transfer.ErrSupplyRefused, *r.From, r.Units, countedPrefix)
 }
 
 // refuseRerun keeps a repeated command from going on to unproven units, which nobody may have counted.
