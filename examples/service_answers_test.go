@@ -26,6 +26,7 @@ func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 		return client.Request{ActivityID: s.ActivityID, SKUID: sku, UserID: buyer(n), RequestID: requestOf(buyer(n))}
 	})
 	buyers.awaitWinners()
+	buyers.awaitOrders()
 	consumer.kill() // so that the messages of queued buyers arrive after the roll
 	buyers.awaitWinners()
 

@@ -110,10 +110,24 @@ func (tr *traffic) awaitNewcomers(what string, matches func(answercheck.Answer) 
 	})
 }
 
+// awaitOrders returns once each kind of lookup has told a buyer of an order.
+func (tr *traffic) awaitOrders() {
+	tr.t.Helper()
+
+	for _, call := range []answercheck.Call{answercheck.Poll, answercheck.Follow, answercheck.Find} {
+		toldOfOrder := func(a answercheck.Answer) bool { return a.Call == call && a.Code == answercheck.OrderCreated }
+
+		stacktest.Await(tr.t, "a "+string(call)+" tells a buyer of an order", func() bool {
+			return slices.ContainsFunc(tr.Clicks(), func(c answercheck.Click) bool { return slices.ContainsFunc(c.Answers, toldOfOrder) })
+		})
+	}
+}
+
 // finish ends the arrivals, gives the apps time to learn their outcomes, and returns all clicks.
 func (tr *traffic) finish() []answercheck.Click {
 	tr.t.Helper()
 
+	tr.awaitOrders()
 	tr.doorClosed.Store(true)
 	tr.arriving.Wait()
 
@@ -123,13 +137,5 @@ func (tr *traffic) finish() []answercheck.Click {
 
 	tr.stop()
 
-	clicks := tr.Clicks()
-	for _, call := range []answercheck.Call{answercheck.Poll, answercheck.Follow, answercheck.Find} {
-		toldOfOrder := func(a answercheck.Answer) bool { return a.Call == call && a.Code == answercheck.OrderCreated }
-		if !slices.ContainsFunc(clicks, func(c answercheck.Click) bool { return slices.ContainsFunc(c.Answers, toldOfOrder) }) {
-			tr.t.Errorf("no %s has told a buyer of an order", call)
-		}
-	}
-
-	return clicks
+	return tr.Clicks()
 }
