@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ import (
 
 func newAdopt(a *app) *cobra.Command {
 	cmd := group("adopt", "Install the reconciler in an existing shop",
-		"`plan` writes the installation plan to four files, and `apply` runs it. See docs/adopt/adopting.md.",
+		"`plan` writes the installation plan to a directory, and `apply` runs it. See docs/adopt/adopting.md.",
 		newAdoptPlan(a), newAdoptApply(a))
 	cmd.Example = "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876"
 	return cmd
@@ -39,6 +40,12 @@ func newAdoptPlan(a *app) *cobra.Command {
   setup.sql    roles, indexes, grants and the trigger on your order table
   undo.sql     reverts setup.sql
 
+On request it also prepares the stock view and the gateway service:
+
+  stock.sql      with --stock FILE: your SELECT of activity_id, sku_id, total and sold
+  gateway.yaml   with --gateway: the service's settings, key and PostgreSQL login
+  gateway.token  with --gateway: the token for your backend
+
 No service is modified. It prompts for anything that it cannot detect, or marks it with a
 comment in the file. This includes the order table, unless the data identifies it. With
 --orders FILE, the trigger is installed on a table that your SELECT reads. The output ends
@@ -46,51 +53,112 @@ with what will change for your applications.
 
 A rerun replaces the plan in DIR, unless that was edited or partly applied, or is for
 another database. To keep an edited SELECT, pass it as --orders DIR/orders.sql.
+The key, the token and the passwords stay the same. To add --stock or --gateway to an
+installed reconciler, name a new DIR, and pass the daemon's settings with --config.
 
 Exit status: 0 files written, regardless of findings; 1 nothing written; 3 something could
 not be found.`,
 		Example: "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40",
 		Args:    args("DIR"),
 	}
+
 	given := newCheckFlags(cmd)
+	stockFile := cmd.Flags().String("stock", "", "`file` with the SELECT for the stock view (default: no stock view)")
+	gateway := cmd.Flags().Bool("gateway", false, "prepare the gateway service's settings, token and PostgreSQL login")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		dir := args[0]
-		replaces := adopt.Exists(dir)
-		found, err := a.check(cmd, given, func(found *check.Result, shop *pgstore.Shop) error {
-			return adopt.Plan{Found: found, Settings: a.current}.Write(cmd.Context(), dir, shop)
-		})
+		if *stockFile == "-" && given.orders == "-" {
+			return usageError(cmd, errors.New("--orders and --stock cannot both read standard input: save one in a file"))
+		}
+
+		stock, err := a.readSelect(cmd, "--stock", *stockFile)
 		if err != nil {
 			return err
 		}
-		if err := a.printCheck(render.FormatTable, found); err != nil {
-			return err
-		}
-		marks, err := adopt.Marks(dir)
+
+		loaded, err := a.settings(cmd)
 		if err != nil {
 			return err
 		}
-		warnings, err := adopt.Warnings(dir)
-		if err != nil {
-			return err
-		}
-		a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.planned", "dir", dir))
-		if replaces {
-			a.printLines(a.stdout, texts.Say("adopt.replaced"))
-		}
-		for _, warning := range warnings {
-			a.printLines(a.stdout, texts.Say("adopt.warning", "text", warning))
-		}
-		if len(marks) > 0 {
-			a.printLines(a.stdout, texts.Say("adopt.marks", "n", len(marks)))
-		}
-		for _, mark := range marks {
-			a.printLines(a.stdout, texts.Verbatim("  "+mark))
-		}
-		a.printLines(a.stdout, texts.Say("adopt.next_apply", "dir", dir), texts.Text{})
-		a.printLines(a.stdout, adopt.Plan{Found: found}.Impact()...)
-		return nil
+
+		return a.planAdoption(cmd, args[0], given, adopt.Plan{Settings: loaded, Stock: stock, Gateway: *gateway})
 	}
+
 	return cmd
+}
+
+func (a *app) planAdoption(cmd *cobra.Command, dir string, given *checkFlags, plan adopt.Plan) error {
+	replaces := adopt.Exists(dir)
+
+	added, err := plan.WriteAddition(cmd.Context(), dir)
+	if err != nil {
+		return err
+	}
+
+	if added {
+		a.printLines(a.stdout, texts.Say("adopt.addition"))
+
+		next := []texts.Text{texts.Say("adopt.next_apply_addition", "dir", dir, "file", cmp.Or(plan.Settings.File, "FILE"))}
+		if plan.Stock != "" {
+			next = append(next, texts.Text{}, texts.Say("adopt.impact"), texts.Say("adopt.impact_stock"))
+		}
+
+		return a.printPlan(dir, replaces, next)
+	}
+
+	found, err := a.check(cmd, plan.Settings, given, func(found *check.Result, shop *pgstore.Shop) error {
+		plan.Found = found
+		return plan.Write(cmd.Context(), dir, shop)
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := a.printCheck(render.FormatTable, found); err != nil {
+		return err
+	}
+
+	return a.printPlan(dir, replaces, append([]texts.Text{texts.Say("adopt.next_apply", "dir", dir), {}}, plan.Impact()...))
+}
+
+func (a *app) printPlan(dir string, replaces bool, next []texts.Text) error {
+	marks, err := adopt.Marks(dir)
+	if err != nil {
+		return err
+	}
+
+	warnings, err := adopt.Warnings(dir)
+	if err != nil {
+		return err
+	}
+
+	a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.planned", "dir", dir))
+	if replaces {
+		a.printLines(a.stdout, texts.Say("adopt.replaced"))
+	}
+
+	contents := adopt.ContentsOf(dir)
+	if contents.Stock {
+		a.printLines(a.stdout, texts.Say("adopt.planned_stock"))
+	}
+	if contents.Gateway {
+		a.printLines(a.stdout, texts.Say("adopt.planned_gateway"))
+	}
+
+	for _, warning := range warnings {
+		a.printLines(a.stdout, texts.Say("adopt.warning", "text", warning))
+	}
+
+	if len(marks) > 0 {
+		a.printLines(a.stdout, texts.Say("adopt.marks", "n", len(marks)))
+	}
+	for _, mark := range marks {
+		a.printLines(a.stdout, texts.Verbatim("  "+mark))
+	}
+
+	a.printLines(a.stdout, next...)
+
+	return nil
 }
 
 func newAdoptApply(a *app) *cobra.Command {
@@ -103,7 +171,9 @@ during a sale. If it is interrupted, run it again.
 
 It then uses DIR/config.yaml, as the daemon will, to register the sales that have orders
 and run doctor and a deep reconciliation. It does not start the daemon or release
-anything.
+anything. If the plan has a gateway.yaml, it tries that file's PostgreSQL login, and
+compares its settings with the daemon's. A plan that only adds to an installation has no
+config.yaml: pass the daemon's with --config.
 
 Exit status: 0 installed and consistent, 1 not installed or something is broken,
 2 installed, and there is drift for the daemon to repair, 3 something could not be read.`,
@@ -113,7 +183,7 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 	settingFlag(cmd.Flags(), "postgres.migrate_url", "postgres", "`URL` of the database with the privileged login")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		dir := args[0]
-		if a.configFile == "" {
+		if a.configFile == "" && !adopt.ContentsOf(dir).Addition {
 			a.configFile = filepath.Join(dir, adopt.ConfigFile)
 		}
 		loaded, err := a.settings(cmd)
@@ -126,21 +196,25 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 		if err := adopt.Apply(a.reportingWaits(cmd.Context()), dir, loaded.Config.Postgres.MigrateString(), func(step string) { a.sayf("%s", step) }); err != nil {
 			return err
 		}
-		return a.verifyAdoption(cmd, loaded.Config)
+		return a.verifyAdoption(cmd, dir, loaded.Config)
 	}
 	return cmd
 }
 
 // verifyAdoption goes on after a sale that cannot be imported, so that one run shows all that is wrong.
-func (a *app) verifyAdoption(cmd *cobra.Command, c config.Config) error {
+func (a *app) verifyAdoption(cmd *cobra.Command, dir string, c config.Config) error {
+	contents := adopt.ContentsOf(dir)
 	out := &result{a: a, format: choice{value: render.FormatTable}}
 	var notImported error
 	err := a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
-		notImported = a.importAll(ctx, svc, out, loginName())
+		if !contents.Addition { // an installed daemon follows its own scopes.discover
+			notImported = a.importAll(ctx, svc, out, loginName())
+		}
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w", a.configFile, err)
+		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w",
+			cmp.Or(a.current.File, "the environment"), err)
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), max(time.Minute, 2*c.Postgres.StatementTimeout))
 	defer cancel()
@@ -154,12 +228,48 @@ func (a *app) verifyAdoption(cmd *cobra.Command, c config.Config) error {
 		return err
 	}
 	fmt.Fprintln(a.stdout)
-	if err := render.WriteInZone(a.stdout, render.FormatTable, c.Language, c.Zone(), report); err != nil {
+	if err := a.printFirstReport(c, report, notImported == nil); err != nil {
 		return err
 	}
 	if err := errors.Join(notImported, examinationVerdict(examined)); err != nil {
 		return fmt.Errorf("the database is prepared, but the daemon could not do all its work. Fix the following, and run this again:\n%w", err)
 	}
-	a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.applied", "file", a.configFile))
+	if err := a.finishAdoption(cmd.Context(), dir, contents, c); err != nil {
+		return err
+	}
 	return reportVerdict(report)
+}
+
+// printFirstReport replaces a report in which every check says that there is no sale.
+func (a *app) printFirstReport(c config.Config, r *reconcile.Report, allImported bool) error {
+	if allImported && r.Verdict == reconcile.VerdictConsistent && len(r.Scopes)+len(r.Findings)+len(r.Unregistered) == 0 {
+		a.printLines(a.stdout, texts.Say("adopt.no_sale"))
+		return nil
+	}
+
+	return render.WriteInZone(a.stdout, render.FormatTable, c.Language, c.Zone(), r)
+}
+
+// finishAdoption checks the gateway's settings, if the plan has any, and prints the next steps.
+func (a *app) finishAdoption(ctx context.Context, dir string, contents adopt.Contents, c config.Config) error {
+	done := texts.Say("adopt.applied", "file", a.configFile)
+	if contents.Addition {
+		done = texts.Say("adopt.applied_addition")
+	}
+
+	if !contents.Gateway {
+		a.printLines(a.stdout, texts.Text{}, done)
+		return nil
+	}
+
+	file := filepath.Join(dir, adopt.GatewayFile)
+	warnings, err := adopt.CheckGateway(ctx, file, c)
+	a.printLines(a.stdout, warnings...)
+	if err != nil {
+		return fmt.Errorf("the database is prepared, but the gateway would not work. Fix the following, and run this again:\n%w", err)
+	}
+
+	a.printLines(a.stdout, texts.Text{}, done, texts.Say("adopt.applied_gateway", "file", file, "token", filepath.Join(dir, adopt.TokenFile)))
+
+	return nil
 }

@@ -47,7 +47,12 @@ Exit status: 0 consistent, 2 drift confirmed, 3 something could not be found, re
 	given := newCheckFlags(cmd)
 	out := reportFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		found, err := a.check(cmd, given, nil)
+		loaded, err := a.settings(cmd)
+		if err != nil {
+			return err
+		}
+
+		found, err := a.check(cmd, loaded, given, nil)
 		if isUnreachable(err) {
 			source := reconcile.SourceRedis
 			if errors.Is(err, pgstore.ErrUnavailable) {
@@ -92,24 +97,17 @@ func newCheckFlags(cmd *cobra.Command) *checkFlags {
 }
 
 // check looks at the shop. with is that of [check.Run].
-func (a *app) check(cmd *cobra.Command, given *checkFlags, with func(*check.Result, *pgstore.Shop) error) (*check.Result, error) {
-	loaded, err := a.settings(cmd)
+func (a *app) check(cmd *cobra.Command, loaded config.Loaded, given *checkFlags, with func(*check.Result, *pgstore.Shop) error) (*check.Result, error) {
+	orders, err := a.readSelect(cmd, "--orders", given.orders)
 	if err != nil {
 		return nil, err
 	}
+
 	progress := a.newProgress()
 	defer progress.end()
 	o := check.Options{
-		Config: loaded.Config, Filter: given.selected.filter().Selection, Cancelled: given.cancelled, Whole: given.whole, Progress: progress.report(),
+		Config: loaded.Config, Orders: orders, Filter: given.selected.filter().Selection, Cancelled: given.cancelled, Whole: given.whole, Progress: progress.report(),
 		RocketMQ: slices.ContainsFunc(loaded.Settings(), func(s config.Setting) bool { return s.Key == "rocketmq.name_servers" && s.Origin != "" }),
-	}
-	if given.orders != "" {
-		if o.Orders, err = readArgument(a.stdin, given.orders); err != nil {
-			return nil, fmt.Errorf("--orders: %w", err)
-		}
-		if pgstore.WithoutSemicolon(o.Orders) == "" {
-			return nil, usageError(cmd, errors.New("--orders: the file is empty"))
-		}
 	}
 	if a.canAsk() {
 		o.Ask = func(lines ...texts.Text) string {
@@ -124,6 +122,24 @@ func (a *app) check(cmd *cobra.Command, given *checkFlags, with func(*check.Resu
 		return nil, &verdict{exitIncomplete, errors.New(tabular.Wrap(err.Error(), terminalWidth(a.stderr)-label))}
 	}
 	return found, err
+}
+
+// readSelect reads the file that a flag names. It returns "" if the flag names none.
+func (a *app) readSelect(cmd *cobra.Command, flag, file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+
+	query, err := readArgument(a.stdin, file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+
+	if pgstore.WithoutSemicolon(query) == "" {
+		return "", usageError(cmd, fmt.Errorf("%s: the file is empty", flag))
+	}
+
+	return query, nil
 }
 
 // beside is where texts go that are no part of a report.

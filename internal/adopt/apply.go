@@ -14,6 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/pgsession"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 )
 
@@ -30,6 +31,7 @@ const (
 var (
 	emptyLine   = regexp.MustCompile(`\n\s*\n`)
 	commentLine = regexp.MustCompile(`(?m)^[ \t]*--.*$`)
+	beginLine   = regexp.MustCompile(`(?m)^BEGIN;`)
 	stepHeading = regexp.MustCompile(`(?m)^-- (\d\. [^.:]+)`)
 )
 
@@ -102,14 +104,36 @@ func (a *applying) run(ctx context.Context, paragraph string) error {
 	if statement == "" {
 		return nil
 	}
+
+	first, _, _ := strings.Cut(statement, "\n")
+	if strings.Contains(paragraph, stockInclude) {
+		query, err := read(filepath.Join(a.dir, StockFile))
+		if err != nil {
+			return err
+		}
+
+		first = "the view of " + StockFile
+		paragraph = strings.Replace(paragraph, stockInclude, pgstore.WithoutSemicolon(query), 1)
+	}
+
+	return a.execute(ctx, first, paragraph)
+}
+
+// execute repeats a paragraph while its tables are locked. Errors begin with first.
+func (a *applying) execute(ctx context.Context, first, paragraph string) error {
 	for end := time.Now().Add(lockPatience); ; time.Sleep(lockPause) {
 		_, err := a.conn.PgConn().Exec(ctx, paragraph).ReadAll()
 		refused, _ := errors.AsType[*pgconn.PgError](err)
 		busy := refused != nil && (refused.Code == "55P03" || refused.Code == "40P01") // lock timeout, deadlock
-		switch first, _, _ := strings.Cut(statement, "\n"); {
+		switch {
 		case err == nil:
 			return nil
 		case busy && time.Now().Before(end):
+			if beginLine.MatchString(paragraph) { // its failed transaction is still open
+				if _, err := a.conn.Exec(ctx, "ROLLBACK"); err != nil {
+					return fmt.Errorf("%s: %w", first, err)
+				}
+			}
 		case busy:
 			return fmt.Errorf("%s: a long transaction holds the table, and waiting for it would hold up orders: find it in pg_stat_activity: %w", first, err)
 		case refused != nil && refused.Hint != "":

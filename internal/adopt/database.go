@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	ownerLogin  = "seckill_owner"
-	daemonLogin = "seckill_reconciler"
+	ownerLogin   = "seckill_owner"
+	daemonLogin  = "seckill_reconciler"
+	gatewayLogin = "seckill_gateway"
 )
 
 var roles = []string{"seckill_daemon", "seckill_operator", "seckill_installer", "seckill_consumer", ownerLogin, daemonLogin}
@@ -40,9 +41,22 @@ type database struct {
 	Zone        string   // in which its sessions begin
 	SearchPath  string   // the schemas in which the plan's login finds names, quoted
 
+	Fenced       bool // an order table has the trigger
+	HasStockView bool
+	Gateway      gatewayRole
+
 	ShopTriggers       string // the names of those on the order table
 	TriggersExpandRows bool   // the source of one has NEW.*, SELECT * or the like
 	Publications       string // the names of those that would publish the new tables or columns
+}
+
+// gatewayRole describes [gatewayLogin]. While that does not exist, the privileges are those of PUBLIC.
+type gatewayRole struct {
+	Exists       bool
+	Unfit        bool // it cannot log in, or has far more privileges than it needs
+	MayConnect   bool
+	MayUseSchema bool
+	Unreadable   []string // of the relations that lookups read
 }
 
 func (db database) lacks(role string) bool { return slices.Contains(db.NewRoles, role) }
@@ -53,7 +67,13 @@ func (db database) fingerprint(url string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("postgres.url: %w", err)
 	}
-	return checksum(fmt.Sprintln(address, db.Name, db.NewRoles, db.MayConnect, db.HasSchema, db.Migrated, db.View)), nil
+
+	state := fmt.Sprintln(address, db.Name, db.NewRoles, db.MayConnect, db.HasSchema, db.Migrated, db.View)
+	if db.Fenced { // an addition changes only these
+		state += fmt.Sprintln(db.HasStockView, db.Gateway)
+	}
+
+	return checksum(state), nil
 }
 
 // dependentsSQL takes the order table, and whether columns are added to it.
@@ -65,21 +85,58 @@ SELECT array_to_string(ARRAY(SELECT DISTINCT tgname FROM own ORDER BY 1), ', '),
        array_to_string(ARRAY(SELECT pubname FROM pg_publication AS p
            WHERE puballtables OR $2 AND EXISTS (SELECT FROM pg_get_publication_tables(p.pubname::text) WHERE relid IN (TABLE tree)) ORDER BY 1), ', ')`
 
-func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping) (db database, _ error) {
-	var tables []uint32
-	for _, t := range m.Reads {
-		tables = append(tables, t.OID)
+// optionalPartsSQL takes the gateway's login. It finds objects in the catalog, because the plan's login may lack USAGE on the schema.
+const optionalPartsSQL = `
+WITH ours AS (SELECT oid FROM pg_namespace WHERE nspname = 'seckill'),
+     contents AS (SELECT oid, relname FROM pg_class WHERE relnamespace IN (TABLE ours))
+SELECT EXISTS (SELECT FROM contents WHERE relname = 'stock_evidence'), grantee <> 'public',
+       EXISTS (SELECT FROM pg_roles AS r WHERE rolname = grantee
+               AND (NOT rolcanlogin OR rolsuper OR rolcreaterole OR EXISTS (SELECT FROM pg_auth_members WHERE member = r.oid))),
+       has_database_privilege(grantee, current_database(), 'CONNECT'),
+       coalesce(has_schema_privilege(grantee, (TABLE ours), 'USAGE'), false),
+       ARRAY(SELECT 'seckill.' || name FROM unnest(ARRAY['order_evidence', 'reservation_claim']) AS name LEFT JOIN contents ON relname = name
+             WHERE has_table_privilege(grantee, contents.oid, 'SELECT') IS NOT TRUE ORDER BY 1)
+FROM coalesce(to_regrole($1)::text, 'public') AS grantee`
+
+func oidsOf(sources []ordertable.Source) (oids []uint32) {
+	for _, source := range sources {
+		oids = append(oids, source.OID)
 	}
-	var fenced, inUse bool
+
+	return oids
+}
+
+// readDatabase takes no mapping for an addition, and no stock without --stock.
+func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping, stock *stockSelect) (db database, _ error) {
+	var tables []uint32
+	if m != nil {
+		tables = oidsOf(m.Reads)
+	}
+
+	if stock != nil {
+		tables = append(tables, oidsOf(stock.sources)...)
+	}
+
+	var inUse bool
 	err := shop.Read(ctx, "read roles and privileges", func(tx pgx.Tx) error {
 		err := tx.QueryRow(ctx, `SELECT reset_val, array_to_string(ARRAY(SELECT quote_ident(unnest(current_schemas(false)))), ',')
 			FROM pg_settings WHERE name = 'TimeZone'`).Scan(&db.Zone, &db.SearchPath)
 		if err != nil {
 			return err
 		}
-		if err := tx.QueryRow(ctx, dependentsSQL, m.Table.OID, len(addedColumns(m)) > 0).Scan(&db.ShopTriggers, &db.TriggersExpandRows, &db.Publications); err != nil {
+
+		if m != nil {
+			err := tx.QueryRow(ctx, dependentsSQL, m.Table.OID, len(addedColumns(m)) > 0).Scan(&db.ShopTriggers, &db.TriggersExpandRows, &db.Publications)
+			if err != nil {
+				return err
+			}
+		}
+
+		g := &db.Gateway
+		if err := tx.QueryRow(ctx, optionalPartsSQL, gatewayLogin).Scan(&db.HasStockView, &g.Exists, &g.Unfit, &g.MayConnect, &g.MayUseSchema, &g.Unreadable); err != nil {
 			return err
 		}
+
 		if _, err := tx.Exec(ctx, `SET LOCAL search_path = pg_catalog`); err != nil { // so that the view's names are qualified
 			return err
 		}
@@ -101,9 +158,9 @@ func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping
 			       ARRAY(SELECT t.name FROM tables AS t WHERE NOT has_table_privilege(rights, t.oid, 'SELECT') ORDER BY 1),
 			       EXISTS (SELECT FROM pg_trigger AS g JOIN pg_proc AS p ON p.oid = g.tgfoid JOIN ours ON ours.oid = p.pronamespace WHERE p.proname = 'order_fence')
 			FROM owner`, roles, ownerLogin, tables, daemonLogin).
-			Scan(&db.Name, &db.Owner, &db.HasSchema, &db.Migrated, &db.View, &db.ViewComment, &inUse, &db.MayConnect, &db.NewRoles, &db.Unreachable, &db.Unreadable, &fenced)
+			Scan(&db.Name, &db.Owner, &db.HasSchema, &db.Migrated, &db.View, &db.ViewComment, &inUse, &db.MayConnect, &db.NewRoles, &db.Unreachable, &db.Unreadable, &db.Fenced)
 	})
-	if err == nil && fenced {
+	if err == nil && db.Fenced && m != nil {
 		err = errors.New("this database has been adopted already: an order table has the fence. " +
 			"To finish an interrupted adoption, run `reconciler adopt apply` with its plan. To see whether all is in place, run `reconciler doctor`")
 	}
@@ -120,7 +177,7 @@ func scramVerifier(password string) (string, error) {
 	salt := []byte(rand.Text()[:16])
 	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	if err != nil {
-		return "", fmt.Errorf("hash the daemon's password: %w", err)
+		return "", fmt.Errorf("hash a login's password: %w", err)
 	}
 	key := func(name string) []byte {
 		mac := hmac.New(sha256.New, salted)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-func draftOf(text string) draft {
-	d := draft{content: map[string]string{}, database: "shop"}
+func draftOf(text string) *draft {
+	d := &draft{content: map[string]string{}, database: "shop"}
 	for _, name := range files {
 		d.content[name] = text + " " + name
 	}

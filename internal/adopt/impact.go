@@ -20,8 +20,10 @@ const (
 
 // acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
 const acknowledgeRefusals = `    try { createOrder(message); } catch (SQLException e) {
-        if (!"SK001".equals(e.getSQLState()) && !"SK002".equals(e.getSQLState()))
-            return ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
+        String state = e.getSQLState();
+        boolean acknowledge = "SK001".equals(state) || "SK002".equals(state)
+            || ("23505".equals(state) && (reservationHasOrder(message) || buyerHasActiveOrder(message)));
+        if (!acknowledge) return ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
     }`
 
 // Impact lists what will change for the shop's own programs, line by line.
@@ -33,9 +35,13 @@ func (p Plan) Impact() []texts.Text {
 		lines = append(lines, texts.Verbatim(code))
 	}
 	lines = append(lines,
+		texts.Say("adopt.impact_rule"),
 		texts.Say("adopt.impact_id", "column", id.String()),
 		texts.Say("adopt.impact_transactions"),
 		texts.Say("adopt.impact_schema"))
+	if p.Stock != "" {
+		lines = append(lines, texts.Say("adopt.impact_stock"))
+	}
 	if len(addedColumns(m)) > 0 {
 		lines = append(lines, texts.Say("adopt.impact_columns", "table", m.Table.Name))
 	}

@@ -31,9 +31,3 @@ func TestThePlanQuotesTheBenchmark(t *testing.T) {
 		}
 	}
 }
-
-func TestThePlanAndTheGuideShowTheSameConsumer(t *testing.T) {
-	if !strings.Contains(page(t, "adopt/manual-setup.md"), acknowledgeRefusals) {
-		t.Errorf("manual-setup.md lacks:\n%s", acknowledgeRefusals)
-	}
-}

@@ -1,9 +1,10 @@
 // Package adopt writes the plan that installs the reconciler beside a shop, and carries it out.
 //
-// A plan is four files that an operator can read and edit. Nothing else passes from the plan to its execution.
+// A plan is a few files that an operator can read and edit. Nothing else passes from the plan to its execution.
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -26,8 +27,13 @@ const (
 	OrdersFile = "orders.sql"
 	SetupFile  = "setup.sql"
 	UndoFile   = "undo.sql"
+
+	StockFile   = "stock.sql"
+	GatewayFile = "gateway.yaml"
+	TokenFile   = "gateway.token"
 )
 
+// files are those of a plan without options.
 var files = []string{ConfigFile, OrdersFile, SetupFile, UndoFile}
 
 // markWord begins a comment that says what an operator has yet to decide.
@@ -40,38 +46,65 @@ const warningWord = "WARNING:"
 type Plan struct {
 	Found    *check.Result
 	Settings config.Loaded
+	Stock    string // the SELECT for the stock view; "" for none
+	Gateway  bool   // whether to prepare the gateway service
+
+	addition bool // see [Plan.WriteAddition]
 }
 
 // Write makes the files, and replaces an earlier plan if that loses nothing. It only reads the database.
 func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
-	db, err := readDatabase(ctx, shop, p.Found.Mapping)
+	stock, err := p.tryStock(ctx, shop)
 	if err != nil {
 		return err
 	}
+
+	db, err := readDatabase(ctx, shop, p.Found.Mapping, stock)
+	if err != nil {
+		return err
+	}
+
 	s, err := p.newSetup(db)
 	if err != nil {
 		return err
 	}
-	var password string
-	if db.lacks(daemonLogin) {
-		password = rand.Text()
-		if s.Verifier, err = scramVerifier(password); err != nil {
-			return err
-		}
+
+	d := &draft{content: map[string]string{}}
+	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir)); err != nil {
+		return err
 	}
-	content := map[string]string{OrdersFile: p.ordersSQL()}
+
 	var errs [3]error
-	content[ConfigFile], errs[0] = p.configYAML(password, db.Zone)
-	content[SetupFile], errs[1] = s.render(SetupFile)
-	content[UndoFile], errs[2] = s.render(UndoFile)
+	d.content[SetupFile], errs[0] = s.render(SetupFile)
+	d.content[UndoFile], errs[1] = s.render(UndoFile)
+	d.database, errs[2] = db.fingerprint(p.Settings.Config.Postgres.URL)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
-	fingerprint, err := db.fingerprint(p.Settings.Config.Postgres.URL)
-	if err != nil {
-		return err
+
+	return d.save(dir)
+}
+
+func (p Plan) addDaemon(d *draft, s *setup, dir string) (err error) {
+	if p.addition {
+		return nil
 	}
-	return draft{content: content, database: fingerprint, ownSelect: p.Found.OwnSelect}.save(dir)
+
+	var password string
+	if s.DB.lacks(daemonLogin) {
+		password = cmp.Or(passwordIn(readSecrets(dir, ConfigFile).Postgres.URL, daemonLogin), rand.Text())
+
+		s.Verifier, err = scramVerifier(password)
+		if err != nil {
+			return err
+		}
+	}
+
+	d.ownSelect = p.Found.OwnSelect
+	d.content[OrdersFile] = p.ordersSQL()
+	d.content[ConfigFile], err = p.configYAML(password, s.DB.Zone)
+
+	return err
 }
 
 // mark is a comment line, in the language of the settings.
@@ -141,7 +174,7 @@ func Marks(dir string) ([]string, error) { return linesWith(dir, markWord) }
 func Warnings(dir string) ([]string, error) { return linesWith(dir, warningWord) }
 
 func linesWith(dir, word string) (marks []string, _ error) {
-	for _, name := range files {
+	for _, name := range ContentsOf(dir).reviewed() {
 		path := filepath.Join(dir, name)
 		text, err := read(path)
 		if err != nil {

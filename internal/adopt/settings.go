@@ -26,7 +26,7 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 	var y strings.Builder
 	y.WriteString(p.shopSettings(databaseZone))
 	y.WriteString("\n" + p.comment(texts.Say("adopt.config_detected")))
-	y.WriteString("scopes:\n  discover: import # your own tool makes the sales\n")
+	y.WriteString(p.discovery())
 	y.WriteString("redis:\n  addrs: " + flow(c.Redis.Addrs) + "\n")
 	if p.Found.Report == nil {
 		y.WriteString(p.mark("  #", texts.Say("adopt.mark_no_sale", "prefix", c.Redis.KeyPrefix, "db", c.Redis.DB)))
@@ -49,11 +49,9 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 	for _, question := range p.questionsOnMessages() {
 		y.WriteString(p.mark("  #", question))
 	}
-	if len(p.Found.Routes) > 0 {
-		c.RocketMQ = check.Routed(c.RocketMQ, p.Found.Routes)
-	}
-	m := c.RocketMQ
-	y.WriteString(messageSettings(m))
+	m := p.messages()
+	fmt.Fprintf(&y, "  topic: %s\n  consumer_group: %s\n  tag: %s\n", quoted(m.Topic), quoted(m.ConsumerGroup), quoted(m.Tag))
+	y.WriteString(messageTemplates(m))
 	y.WriteString(p.propertiesAndRoutes(m))
 	y.WriteString(p.given("rocketmq", "name_servers", "topic", "consumer_group", "tag", "key", "body", "properties", "routes"))
 	return y.String(), nil
@@ -69,18 +67,68 @@ func (p Plan) shopSettings(databaseZone string) string {
 		"\n" + p.comment(texts.Say("adopt.config_reselling")) + "# returns:\n#   enabled: true\n"
 }
 
-// messageSettings leaves out the templates of a gateway that sends the default message.
-func messageSettings(m config.RocketMQ) string {
-	text := fmt.Sprintf("  topic: %s\n  consumer_group: %s\n  tag: %s\n", quoted(m.Topic), quoted(m.ConsumerGroup), quoted(m.Tag))
-	if defaults := config.Default().RocketMQ; m.Key != defaults.Key || m.Body != defaults.Body {
-		text += fmt.Sprintf("  key: %s\n  body: %s\n", quoted(m.Key), quoted(m.Body))
+// discovery imports the sales that the shop creates without `scope create`. A shop that starts with the gateway service
+// has none, because the service cannot sell them. Any other may only be between two sales.
+func (p Plan) discovery() string {
+	switch {
+	case p.Found.Report != nil:
+		return "scopes:\n  discover: import # your own tool makes the sales\n"
+	case p.Gateway:
+		return ""
+	default:
+		return "scopes:\n  discover: import " + p.comment(texts.Say("adopt.config_discover"))
 	}
-	return text
+}
+
+// messages are the RocketMQ settings, with the topics and formats that were found.
+func (p Plan) messages() config.RocketMQ {
+	if len(p.Found.Routes) == 0 {
+		return p.Settings.Config.RocketMQ
+	}
+
+	return check.Routed(p.Settings.Config.RocketMQ, p.Found.Routes)
+}
+
+// messageTemplates is empty for a gateway that sends the default message.
+func messageTemplates(m config.RocketMQ) string {
+	if defaults := config.Default().RocketMQ; m.Key == defaults.Key && m.Body == defaults.Body {
+		return ""
+	}
+
+	return fmt.Sprintf("  key: %s\n  body: %s\n", quoted(m.Key), quoted(m.Body))
+}
+
+func (p Plan) wasGiven(key string) bool {
+	return slices.ContainsFunc(p.Settings.Settings(), func(s config.Setting) bool { return s.Key == key && s.Origin != "" })
+}
+
+// questionsWithoutMessages asks for nothing that the plan was given.
+func (p Plan) questionsWithoutMessages() []texts.Text {
+	missing := slices.DeleteFunc([]string{"rocketmq.name_servers", "rocketmq.topic", "rocketmq.consumer_group"}, p.wasGiven)
+
+	var question texts.Text
+
+	switch {
+	case p.Found.Report == nil && len(missing) == 0:
+		return nil
+	case p.Found.Report == nil:
+		question = texts.Say("adopt.mark_first_messages", "settings", strings.Join(missing, ", "))
+	case p.wasGiven("rocketmq.name_servers"):
+		question = texts.Say("adopt.mark_messages_searched")
+	default:
+		question = texts.Say("adopt.mark_messages")
+	}
+
+	if p.Gateway {
+		question = texts.Sentences(question, texts.Say("adopt.also_in_gateway"))
+	}
+
+	return []texts.Text{question}
 }
 
 func (p Plan) questionsOnMessages() (questions []texts.Text) {
 	if len(p.Found.Routes) == 0 {
-		return []texts.Text{texts.Say("adopt.mark_messages")}
+		return p.questionsWithoutMessages()
 	}
 	for _, r := range p.Found.Routes {
 		if len(r.Groups) != 1 {

@@ -25,7 +25,11 @@ type setup struct {
 	Roles    []string
 	Verifier string // of the daemon's password; "" if its login exists
 
-	Table   *ordertable.Table   // of the reservation ids
+	Stock           *stockSelect // nil without --stock
+	Gateway         bool
+	GatewayVerifier string // "" if the gateway's login exists
+
+	Table   *ordertable.Table   // of the reservation ids; nil in an addition
 	Lookups []ordertable.Source // the other tables that the view reads
 	Indexed []string            // the tables that get an index
 	// SearchPath is set if an operator's SELECT may rely on schemas that the privileged login does not search.
@@ -47,14 +51,23 @@ type index struct {
 }
 
 func (s *setup) render(file string) (string, error) {
+	name := file + ".tmpl"
+	if s.Table == nil {
+		name = "addition-" + name
+	}
+
 	var text strings.Builder
-	if err := templates.ExecuteTemplate(&text, file+".tmpl", s); err != nil {
+	if err := templates.ExecuteTemplate(&text, name, s); err != nil {
 		return "", fmt.Errorf("write %s: %w", file, err)
 	}
 	return text.String(), nil
 }
 
 func (p Plan) newSetup(db database) (*setup, error) {
+	if p.addition {
+		return &setup{DB: db}, nil
+	}
+
 	m := p.Found.Mapping
 	s := &setup{DB: db, Roles: roles, Table: m.Table, ID: m.Fields[ordertable.ReservationID]}
 	if s.ID.Column.Generated {

@@ -23,8 +23,8 @@ func Trace(ctx context.Context, db Database, query string, s Search) (*Mapping, 
 	if err != nil {
 		return nil, err
 	}
-	if read.invoker != "" {
-		return nil, fmt.Errorf("the SELECT reads the view %s, which has security_invoker, so what it shows depends on who asks: read its tables instead", read.invoker)
+	if err := read.refuseInvoker(); err != nil {
+		return nil, err
 	}
 	f.tables = read.tables
 	all := f.candidates(ctx)
@@ -44,6 +44,28 @@ func Trace(ctx context.Context, db Database, query string, s Search) (*Mapping, 
 	f.findOtherValues(ctx, m)
 	m.Reads, m.Doubts = read.sources, nil
 	return m, ctx.Err()
+}
+
+// Sources lists the tables and views that a SELECT reads, through views too. The transaction must have read no others.
+func Sources(ctx context.Context, tx pgx.Tx, query string) ([]Source, error) {
+	if _, err := tx.Prepare(ctx, "", query); err != nil {
+		return nil, err
+	}
+
+	var read selected
+	if _, err := read.listSources(ctx, tx, query); err != nil {
+		return nil, err
+	}
+
+	return read.sources, read.refuseInvoker()
+}
+
+func (read *selected) refuseInvoker() error {
+	if read.invoker == "" {
+		return nil
+	}
+
+	return fmt.Errorf("the SELECT reads the view %s, which has security_invoker, so what it shows depends on who asks: read its tables instead", read.invoker)
 }
 
 func (f *finder) noColumnFor(field, change string) error {

@@ -164,6 +164,7 @@ func AdoptionRoles(tb testing.TB, stack *devstack.Stack) {
 			return errors.Join(
 				devstack.EnsureLogin(ctx, conn, "seckill_reconciler", "seckill_daemon", "seckill_operator"),
 				devstack.EnsureLogin(ctx, conn, "seckill_owner"),
+				devstack.EnsureLogin(ctx, conn, "seckill_gateway"),
 				devstack.EnsureRole(ctx, conn, "seckill_installer", "NOLOGIN"),
 				devstack.EnsureRole(ctx, conn, "seckill_consumer", "NOLOGIN"))
 		})

@@ -47,7 +47,7 @@ func (s *Shop) Close() { s.store.Close() }
 func (s *Shop) Read(ctx context.Context, action string, do func(pgx.Tx) error) error {
 	err := pgx.BeginTxFunc(ctx, s.store.pool, pgx.TxOptions{AccessMode: pgx.ReadOnly}, do)
 	if sqlState(err) == stateReadOnly { // which is no fault of the server here
-		return fmt.Errorf("%s: the SELECT for the orders must not write: %s", action, err.Error())
+		return fmt.Errorf("%s: the SELECT must not write: %s", action, err.Error())
 	}
 	return failed(action, err)
 }

@@ -38,7 +38,7 @@ const noClaims = `reservation_claim AS MATERIALIZED (
 	FROM (SELECT NULL::text, NULL::bigint) AS nothing (t, n) WHERE false) `
 
 var (
-	finalSemicolon = regexp.MustCompile(`;\s*(--[^\n]*\s*)*$`)
+	finalSemicolon = regexp.MustCompile(`;(\s|;|--[^\n]*|/\*([^*]|\*+[^*/])*\*+/)*$`)
 	withoutSchema  = strings.NewReplacer("seckill.order_evidence", "order_evidence", "seckill.reservation_claim", "reservation_claim")
 )
 

@@ -2863,8 +2863,9 @@ adopt.impact:
 adopt.impact_refusals:
   en: >-
     - An order for a released reservation fails with SQLSTATE SK001. A second order for a reservation fails with SK002, even if the first was deleted.
-    Your consumer must acknowledge both, and retry a failed batch one message at a time. An orderly consumer otherwise retries forever and blocks its queue:
-  zh: '- 为已释放的预占下单会失败（SQLSTATE SK001）。同一预占的第二个订单也会失败（SK002），即使第一个已被删除。消费者遇到这两种错误必须确认消息，批量失败时逐条重试；否则顺序消费者会无限重试并阻塞队列：'
+    With a unique index, such as one order per buyer, a redelivered message fails with 23505 instead.
+    Your consumer must acknowledge these, and retry a failed batch one message at a time. An orderly consumer otherwise retries forever and blocks its queue:
+  zh: '- 为已释放的预占下单会失败（SQLSTATE SK001）。同一预占的第二个订单也会失败（SK002），即使第一个已被删除。如果有唯一索引（如每人一单），重复投递的消息则以 23505 失败。消费者遇到这些情况必须确认消息，批量失败时逐条重试；否则顺序消费者会无限重试并阻塞队列：'
 adopt.impact_id:
   en: '- Once set, {column} must not be changed or cleared (SK003), even by a cancellation. A value over 2 kB can fail too.'
   zh: '- {column} 写入后不得修改或清空（SK003），取消订单时也不例外。超过 2 kB 的值也可能失败。'
@@ -2896,6 +2897,96 @@ adopt.applied:
     In `mode: observe` the daemon only reports; set `mode: act` once you agree with `reconciler status`.
     Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
   zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
+adopt.impact_rule:
+  en: '- The two lookups are queries on your order table, after the rollback. Also acknowledge when your stock is used up. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
+  zh: '- 其中两个查询在回滚之后针对你的订单表执行。库存售罄时同样要确认消息。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
+adopt.impact_stock:
+  en: '- The columns in stock.sql cannot be dropped or given a type while the view seckill.stock_evidence exists. Drop the view before such a migration, and then run `reconciler adopt apply` again.'
+  zh: '- 视图 seckill.stock_evidence 存在期间，stock.sql 用到的列不能删除，也不能重设类型。此类变更前请先删除该视图，变更后再次执行 `reconciler adopt apply`。'
+adopt.planned_stock:
+  en: The SELECT in stock.sql was tried, and will become the stock view.
+  zh: stock.sql 中的查询已试运行，将成为库存视图。
+adopt.planned_gateway:
+  en: The gateway service's settings and key are in gateway.yaml, and your backend's token is in gateway.token. Keep both secret.
+  zh: 网关服务的配置和密钥在 gateway.yaml 中，后端的令牌在 gateway.token 中。两个文件都须保密。
+adopt.addition:
+  en: This database has been adopted already, so the plan has only what `--stock` and `--gateway` add. The order view and the trigger stay as they are.
+  zh: 此数据库已经接入，因此方案只包含 `--stock` 和 `--gateway` 新增的内容。订单视图和触发器保持不变。
+adopt.next_apply_addition:
+  en: Then run `reconciler adopt apply {dir} --config {file} --postgres URL`, with the daemon's settings and the login that installed it.
+  zh: 然后执行 `reconciler adopt apply {dir} --config {file} --postgres URL`，使用守护进程的配置和当初安装时的账号。
+adopt.applied_addition:
+  en: Installed. The daemon needs no restart.
+  zh: 安装完成。守护进程无需重启。
+adopt.applied_gateway:
+  en: Start the gateway service with `reconciler gateway --config {file}`. Give the token in {token} only to your backend.
+  zh: 请用 `reconciler gateway --config {file}` 启动网关服务。{token} 中的令牌只能交给你的后端。
+adopt.no_sale:
+  en: There is no sale yet, so nothing was reconciled. `reconciler scope create` opens one.
+  zh: 目前还没有秒杀，因此未作对账。可用 `reconciler scope create` 创建。
+adopt.config_discover:
+  en: matters only if a sale is ever created without `reconciler scope create`
+  zh: 仅在有秒杀不是由 `reconciler scope create` 创建时才起作用
+adopt.gateway_header:
+  en: The settings of `reconciler gateway` (docs/reference/gateway.md). Give every instance the same file, and keep it secret.
+  zh: '`reconciler gateway` 的配置（docs/reference/gateway.md）。所有实例使用同一份文件，并须保密。'
+adopt.gateway_key:
+  en: Reservation ids are derived from this key. Do not change it during a sale.
+  zh: 预占号由此密钥派生。秒杀期间不要修改。
+adopt.gateway_running_sales:
+  en: If gateways already sell for this shop, replace this key by theirs, or switch between sales. The service cannot sell an imported sale until it is rolled.
+  zh: 如果已有网关在为此商城售卖，请把此密钥换成它们的密钥，或在两次秒杀之间切换。导入的秒杀须先切换到新版本，网关服务才能售卖。
+adopt.gateway_token:
+  en: The hash of the token in gateway.token.
+  zh: gateway.token 中令牌的哈希。
+adopt.gateway_login_exists:
+  en: The login seckill_gateway exists already, and keeps its password. If it needs one, add it to this URL.
+  zh: 账号 seckill_gateway 已存在，其密码保持不变。如需密码，请写入此 URL。
+adopt.gateway_shared:
+  en: These are the daemon's values. If you change one, change it in both files.
+  zh: 以下取值与守护进程相同。如需修改，请同时修改两个文件。
+adopt.gateway_redis_login:
+  en: The daemon's Redis login is not copied. Before you start the gateway, fill in its own below, such as seckill-gateway of deploy/redis/users.acl.
+  zh: 守护进程的 Redis 账号不会被复制。启动网关前，请在下面填写它自己的账号，如 deploy/redis/users.acl 中的 seckill-gateway。
+adopt.gateway_rocketmq_login:
+  en: The daemon's RocketMQ login is not copied. Before you start the gateway, fill in its own below. It needs only the permission to send to the order topics.
+  zh: 守护进程的 RocketMQ 账号不会被复制。启动网关前，请在下面填写它自己的账号。该账号只需有向订单主题发送消息的权限。
+adopt.gateway_unchecked:
+  en: 'Warning: {file} could not be fully checked, because a gateway would not start with it on this machine: {why}'
+  zh: 警告：网关在本机无法用 {file} 启动，因此未能完整检查该文件：{why}
+adopt.gateway_addresses:
+  en: 'Warning: {file} has other Redis or RocketMQ addresses than the daemon. They must lead to the same servers.'
+  zh: 警告：{file} 中的 Redis 或 RocketMQ 地址与守护进程的不同。它们必须指向同一批服务器。
+adopt.also_in_gateway:
+  en: Give gateway.yaml the same name servers, topic and tag.
+  zh: 请在 gateway.yaml 中填写相同的名称服务器、主题和标签。
+adopt.mark_gateway_role:
+  en: The role seckill_gateway exists, but cannot log in, is an administrator or belongs to another role. The plan does not change that. Make sure that it is a login that only reads.
+  zh: 角色 seckill_gateway 已存在，但不能登录、具有管理权限或属于其他角色。本方案不会改变这一点。请确保它是只读的登录账号。
+adopt.mark_gateway_settings:
+  en: The daemon's settings were not given, so some of these are defaults. Correct them, or plan again with `--config`.
+  zh: 未提供守护进程的配置，因此以下部分取值为默认值。请改正，或加上 `--config` 重新生成方案。
+adopt.mark_gateway_body:
+  en: The gateway service cannot send without a template. Write one as body, here and in the daemon's settings (docs/adopt/rocketmq.md).
+  zh: 没有模板，网关服务就无法发送消息。请在此处和守护进程的配置中填写 body（docs/adopt/rocketmq.md）。
+adopt.mark_stock_secured:
+  en: 'Row-level security is enabled on {tables}. The stock view reads as the owner of schema seckill: give that role a policy, or the daemon will see no stock.'
+  zh: '{tables} 启用了行级安全。库存视图以 seckill 模式所有者的身份读取：请为该角色添加策略，否则守护进程看不到库存。'
+adopt.mark_stock_null:
+  en: In {count} of the sampled rows of stock.sql, total, sold or the version is NULL. The daemon cannot check such a SKU. Use coalesce, or leave those rows out.
+  zh: stock.sql 的抽样结果中有 {count} 行的 total、sold 或版本为 NULL。守护进程无法检查这些商品。请使用 coalesce，或排除这些行。
+adopt.mark_stock_overdrawn:
+  en: 'In {count} of the sampled rows of stock.sql, sold exceeds total. Are the columns right? The total must include the sold units: if your table counts the remaining ones, add the two.'
+  zh: stock.sql 的抽样结果中有 {count} 行的 sold 大于 total。列选对了吗？total 必须包含已售数量：如果表中记录的是剩余数量，请把两者相加。
+adopt.mark_stock_repeated:
+  en: stock.sql has several rows for one SKU, which the daemon will add up. That is right for warehouses, but not for rows that a join repeats. For a row per version, select activity_version too, and plan again.
+  zh: stock.sql 中同一商品有多行，守护进程会把它们相加。分仓库存可以这样，连接产生的重复行则不行。如果每个版本一行，请同时查询 activity_version，并重新生成方案。
+adopt.mark_first_messages:
+  en: 'Before the first sale there is no message to detect these settings from, so they have their defaults. Confirm or replace them: {settings}.'
+  zh: 首次秒杀之前没有消息可供检测，因此以下配置为默认值。请确认或修改：{settings}。
+adopt.mark_messages_searched:
+  en: The gateway's messages were not found, so nothing below was verified. Check the name servers, and write the topic, group and tag.
+  zh: 未找到网关的消息，以下设置均未经验证。请检查名称服务器，并填写主题、消费组和标签。
 adopt.mark_cancelled:
   en: >-
     Which orders are cancelled? Replace `true AS active` by a CASE that is false for those and true for the other known statuses,

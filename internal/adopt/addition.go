@@ -1,0 +1,40 @@
+package adopt
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/seckill/reconciler/internal/check"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+)
+
+// WriteAddition plans only the stock view or the gateway, for a database that is adopted already. It reports false, and
+// writes nothing, if neither is requested or the database needs a full plan.
+func (p Plan) WriteAddition(ctx context.Context, dir string) (written bool, _ error) {
+	if p.Stock == "" && !p.Gateway {
+		return false, nil
+	}
+
+	shop, err := pgstore.OpenShop(ctx, p.Settings.Config.Postgres, "reconciler check")
+	if err != nil {
+		return false, err
+	}
+	defer shop.Close()
+
+	fenced, err := shop.Fenced(ctx)
+	if err != nil || len(fenced) == 0 {
+		return false, err
+	}
+
+	if Exists(dir) && !ContentsOf(dir).Addition {
+		return false, fmt.Errorf("no plan was written: this database has been adopted already, and the files in %s may be the only record of that. "+
+			"To add the stock view or the gateway, name a new directory, and pass the daemon's settings with --config "+
+			"(docs/adopt/special-cases.md#adding-to-an-installation)", dir)
+	}
+
+	p.addition = true
+	p.Found = &check.Result{Standby: shop.Standby()}
+	err = p.Write(ctx, dir, shop)
+
+	return err == nil, err
+}

@@ -1,0 +1,161 @@
+package adopt
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// sharedSettings are copied from the daemon, besides the addresses and the message. A setting that is not listed stays
+// out of gateway.yaml, so a new kind of credential cannot leak into it.
+var sharedSettings = []string{
+	"redis.mode", "redis.db", "redis.key_prefix", "redis.sentinel.master", "redis.tls.enabled", "redis.tls.ca_file", "redis.tls.server_name",
+	"rocketmq.producer_group", "rocketmq.send_timeout", "rocketmq.tls.enabled", "rocketmq.tls.ca_file", "rocketmq.tls.server_name",
+}
+
+// loginSettings identify the daemon. For each one that it uses, the gateway needs a value of its own.
+var loginSettings = []string{
+	"redis.username", "redis.password", "redis.sentinel.username", "redis.sentinel.password", "redis.tls.cert_file", "redis.tls.key_file",
+	"rocketmq.access_key", "rocketmq.secret_key", "rocketmq.tls.cert_file", "rocketmq.tls.key_file",
+}
+
+func (p Plan) addGateway(d *draft, s *setup, dir string) (err error) {
+	if !p.Gateway {
+		return nil
+	}
+
+	earlier := readSecrets(dir, GatewayFile)
+	password := passwordIn(earlier.Gateway.PostgresURL, gatewayLogin)
+
+	s.Gateway = true
+	if !s.DB.Gateway.Exists {
+		password = cmp.Or(password, rand.Text())
+
+		s.GatewayVerifier, err = scramVerifier(password)
+		if err != nil {
+			return err
+		}
+	}
+
+	if s.DB.Gateway.Unfit {
+		s.Marks += p.mark("--", texts.Say("adopt.mark_gateway_role"))
+	}
+
+	url, err := connstring.AsLogin(p.Settings.Config.Postgres.URL, gatewayLogin, password)
+	if err != nil {
+		return fmt.Errorf("postgres.url: %w", err)
+	}
+
+	key := cmp.Or(earlier.Gateway.Key, rand.Text()+rand.Text())
+	d.content[GatewayFile] = p.gatewaySection(key, d.addToken(dir, earlier), url) + p.gatewayStores()
+	d.sameGatewayLogin = url == earlier.Gateway.PostgresURL
+
+	return nil
+}
+
+// addToken returns the hash of the backend's token. It generates a token only if the earlier plan has left neither the
+// token nor its hash: the token's file may have been moved to the backend.
+func (d *draft) addToken(dir string, earlier earlierSecrets) (hash string) {
+	text, _ := read(filepath.Join(dir, TokenFile)) // an unreadable file keeps the draft from being saved
+	if token := strings.TrimSpace(text); token != "" {
+		return checksum(token)
+	}
+
+	hashes := earlier.Gateway.TokenSHA256
+	if len(hashes.Content) > 0 {
+		return hashes.Content[0].Value
+	}
+
+	if hashes.Value != "" {
+		return hashes.Value
+	}
+
+	token, hashed := admin.NewToken()
+	d.content[TokenFile] = token + "\n"
+
+	return hashed.String()
+}
+
+func (p Plan) gatewaySection(key, tokenHash, url string) string {
+	var y strings.Builder
+
+	y.WriteString(p.comment(texts.Say("adopt.gateway_header")) + "gateway:\n")
+	y.WriteString(p.line("  #", texts.Say("adopt.gateway_key")))
+	if p.addition || p.Found.Report != nil {
+		y.WriteString(p.warning("  #", texts.Say("adopt.gateway_running_sales")))
+	}
+	y.WriteString("  key: " + quoted(key) + "\n")
+
+	y.WriteString(p.line("  #", texts.Say("adopt.gateway_token")))
+	y.WriteString("  token_sha256: " + flow([]string{tokenHash}) + "\n")
+
+	if p.Found.Standby {
+		y.WriteString(p.mark("  #", texts.Say("adopt.mark_primary")))
+	}
+	if passwordIn(url, gatewayLogin) == "" {
+		y.WriteString(p.warning("  #", texts.Say("adopt.gateway_login_exists")))
+	}
+	y.WriteString("  postgres_url: " + quoted(url) + "\n")
+
+	return y.String()
+}
+
+func (p Plan) gatewayStores() string {
+	c := p.Settings.Config
+	m := p.messages()
+
+	var y strings.Builder
+
+	y.WriteString("\n" + p.comment(texts.Say("adopt.gateway_shared")))
+	if p.addition && p.Settings.File == "" && !p.wasGiven("rocketmq.topic") {
+		y.WriteString(p.mark("#", texts.Say("adopt.mark_gateway_settings")))
+	}
+
+	y.WriteString("redis:\n  addrs: " + flow(c.Redis.Addrs) + "\n")
+	y.WriteString(p.sharedWithGateway("redis", texts.Say("adopt.gateway_redis_login")))
+
+	y.WriteString("rocketmq:\n  name_servers: " + flow(m.NameServers) + "\n")
+	if strings.TrimSpace(m.Body) == reservation.NoBody {
+		y.WriteString(p.mark("  #", texts.Say("adopt.mark_gateway_body")))
+	}
+	fmt.Fprintf(&y, "  topic: %s\n  tag: %s\n", quoted(m.Topic), quoted(m.Tag))
+	y.WriteString(messageTemplates(m) + p.propertiesAndRoutes(m))
+	y.WriteString(p.sharedWithGateway("rocketmq", texts.Say("adopt.gateway_rocketmq_login")))
+
+	if p.addition && p.wasGiven("scanner.send_grace") { // a new config.yaml has the default
+		y.WriteString("scanner:\n  send_grace: " + config.FormatDuration(c.Scanner.SendGrace) + "\n")
+	}
+
+	return y.String()
+}
+
+// sharedWithGateway writes a section's shared settings, and an empty comment for each part of the daemon's login.
+func (p Plan) sharedWithGateway(section string, loginAdvice texts.Text) string {
+	var shared, login strings.Builder
+
+	for _, s := range p.Settings.Settings() {
+		name, within := strings.CutPrefix(s.Key, section+".")
+		switch {
+		case !within || s.Origin == "" || s.Value == "":
+		case slices.Contains(sharedSettings, s.Key):
+			fmt.Fprintf(&shared, "  %s: %s\n", name, quoted(s.Value))
+		case slices.Contains(loginSettings, s.Key):
+			fmt.Fprintf(&login, "  # %s:\n", name)
+		}
+	}
+
+	if login.Len() == 0 {
+		return shared.String()
+	}
+
+	return shared.String() + p.warning("  #", loginAdvice) + login.String()
+}

@@ -1,0 +1,76 @@
+package adopt
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/check"
+	"github.com/seckill/reconciler/internal/config"
+)
+
+func loadSettings(t *testing.T, text string) config.Loaded {
+	t.Helper()
+
+	file := filepath.Join(t.TempDir(), "settings.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	loaded, err := config.Load(config.Options{File: file, Environ: []string{}})
+	if err != nil {
+		t.Fatalf("%v in:\n%s", err, text)
+	}
+
+	return loaded
+}
+
+func TestTheGatewayGetsTheDaemonsSettingsWithoutItsLogins(t *testing.T) {
+	const stores = `
+redis: {addrs: ["r:26379"], db: 3, key_prefix: "shop:", username: hunter2, password: hunter2,
+  sentinel: {master: main, username: hunter2, password: hunter2}, tls: {enabled: true}}
+rocketmq: {topic: orders, tag: NEW, key: "${reservation_id}", access_key: hunter2, secret_key: hunter2, properties: {tenant: "it's"},
+  routes: [{activities: [7], topic: spring, consumer_group: spring}, {activities: [8], consumer_group: other}]}
+scanner: {send_grace: 7s}
+`
+
+	for _, url := range []string{
+		"postgres://hunter2:hunter2@db/shop",
+		"postgres://db1:5432,db2:5433/shop?password=hunter2&sslpassword=hunter2&sslmode=require",
+		"host=/run/postgresql dbname=shop password=hunter2",
+	} {
+		daemon := loadSettings(t, stores+"postgres:\n  url: "+url)
+		d := &draft{content: map[string]string{}}
+		p := Plan{Found: &check.Result{}, Settings: daemon, Gateway: true, addition: true}
+		if err := p.addGateway(d, &setup{}, t.TempDir()); err != nil {
+			t.Fatal(err)
+		}
+
+		text := d.content[GatewayFile]
+		if strings.Contains(text, "hunter2") || strings.Count(text, "login is not copied") != 2 {
+			t.Errorf("want advice in place of the daemon's logins:\n%s", text)
+		}
+
+		c := loadSettings(t, text).Config
+		if err := compareSettings(c, daemon.Config); err != nil {
+			t.Error(err)
+		}
+
+		if c.Redis.Sentinel.Master != "main" || !c.Redis.TLS.Enabled || c.Scanner != daemon.Config.Scanner || passwordIn(c.Gateway.PostgresURL, gatewayLogin) == "" {
+			t.Errorf("a setting is missing:\n%s", text)
+		}
+	}
+}
+
+func TestBeforeTheFirstSaleThePlanAsksOnlyForWhatItLacks(t *testing.T) {
+	for given, want := range map[string]string{
+		`{topic: t}`:                ": rocketmq.name_servers, rocketmq.consumer_group.",
+		`{name_servers: "mq:9876"}`: ": rocketmq.topic, rocketmq.consumer_group.",
+	} {
+		text, err := Plan{Found: &check.Result{}, Settings: loadSettings(t, "rocketmq: "+given)}.configYAML("", "UTC")
+		if err != nil || !strings.Contains(text, want) || strings.Contains(text, "--rocketmq") || strings.Contains(text, "own tool") {
+			t.Errorf("with %s: %v\n%s", given, err, text)
+		}
+	}
+}
