@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -242,7 +244,12 @@ func (a *app) verifyAdoption(cmd *cobra.Command, dir string, c config.Config) er
 
 // printFirstReport replaces a report in which every check says that there is no sale.
 func (a *app) printFirstReport(c config.Config, r *reconcile.Report, allImported bool) error {
-	if allImported && r.Verdict == reconcile.VerdictConsistent && len(r.Scopes)+len(r.Findings)+len(r.Unregistered) == 0 {
+	noneRegistered := strings.HasPrefix(r.NotMade[reconcile.CheckCountDrift], "no scope is registered")
+	hasNews := slices.ContainsFunc(r.Findings, func(f reconcile.Finding) bool {
+		return f.Check != reconcile.CheckEnvironment // doctor has just listed these
+	})
+
+	if noneRegistered && allImported && !hasNews && len(r.Unregistered) == 0 && r.Verdict == reconcile.VerdictConsistent {
 		a.printLines(a.stdout, texts.Say("adopt.no_sale"))
 		return nil
 	}

@@ -20,6 +20,7 @@ import (
 )
 
 type importing struct {
+	quiet      bool // print no empty table
 	sel        *selector
 	buckets    int64
 	all, force bool
@@ -75,7 +76,7 @@ assigns to it. Other sales are only listed, because they may belong to another e
 
 // importAll is `scope import --all` for other commands.
 func (a *app) importAll(ctx context.Context, svc *services.Services, out *result, actor string) error {
-	everything := &importing{sel: &selector{flags: &pflag.FlagSet{}}, all: true, by: &act{actor: actor}, out: out}
+	everything := &importing{sel: &selector{flags: &pflag.FlagSet{}}, all: true, quiet: true, by: &act{actor: actor}, out: out}
 	return everything.searchAndImport(ctx, a, svc)
 }
 
@@ -111,6 +112,9 @@ func (i *importing) searchAndImport(ctx context.Context, a *app, svc *services.S
 		} else {
 			imported = append(imported, pgstore.ScopeFilter{Selection: sale.VersionID().Selection()})
 		}
+	}
+	if i.quiet && len(imported) == 0 {
+		return errors.Join(refused...)
 	}
 	return errors.Join(append(refused, showScopes(ctx, svc, i.out, imported...))...)
 }

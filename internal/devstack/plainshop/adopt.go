@@ -34,7 +34,7 @@ var (
 	observing    = regexp.MustCompile(`(?m)^mode: observe$`)
 )
 
-// adopt follows docs/adopt/plain-counter.md.
+// adopt follows docs/adopt/first-purchase.md.
 func (s *Shop) adopt(database string) {
 	s.tb.Helper()
 
@@ -42,7 +42,11 @@ func (s *Shop) adopt(database string) {
 
 	orders := filepath.Join(s.tb.TempDir(), "orders.sql")
 	s.must(os.WriteFile(orders, ordersSQL, 0o600))
-	s.Run("adopt", "plan", s.dir, "--orders", orders, "--postgres", database)
+
+	stock := filepath.Join(s.tb.TempDir(), "stock.sql")
+	s.must(os.WriteFile(stock, []byte("SELECT activity_id, sku_id, total, sold FROM stock"), 0o600))
+
+	s.Run("adopt", "plan", s.dir, "--orders", orders, "--stock", stock, "--postgres", database)
 
 	s.editConfig(openDecision, "")
 	s.Run("adopt", "apply", s.dir, "--postgres", database)

@@ -132,7 +132,6 @@ func TestOnePlanLeadsToAFirstPurchase(t *testing.T) {
 	s.planFirstSale(0, "--gateway")
 	first := secrets()
 	out := s.planFirstSale(0, "--gateway", "--stock", "stock.sql")
-	t.Log(out, first) //DEBUG
 	if secrets() != first {
 		t.Errorf("planning again changed:\n%s\nto:\n%s", first, secrets())
 	}
@@ -145,7 +144,6 @@ func TestOnePlanLeadsToAFirstPurchase(t *testing.T) {
 	s.decide()
 	s.relyOnFiles()
 	out, _ = s.run(0, "adopt", "apply", "adoption", "--postgres", admin)
-	t.Log(out) //DEBUG
 	if strings.Count(out, "no sale yet") != 1 || strings.Contains(out, "no scope") {
 		t.Errorf("apply must say once that there is no sale:\n%s", out)
 	}
@@ -185,7 +183,6 @@ func TestStockAndGatewayCanBeAddedLater(t *testing.T) {
 
 	adoptWith := func(exit int, args ...string) string {
 		out, said := s.run(exit, slices.Concat([]string{"adopt"}, args, []string{"--config", "adoption/config.yaml", "--postgres", s.url})...)
-		t.Log(out, said) //DEBUG
 		return out + said
 	}
 	s.wantSaid(adoptWith(1, "plan", "adoption", "--gateway"), "name a new directory")
