@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// Only the one-order-per-buyer index rejects a buyer. No daemon runs, so every status comes from the consumer.
+// Only another active order rejects a buyer. No daemon runs, so every status comes from the consumer.
 func TestSlowConsumersTellUniqueViolationsApart(t *testing.T) {
 	t.Parallel()
 	for name, startConsumer := range map[string]func(*sale) *process{
@@ -55,8 +55,25 @@ func TestSlowConsumersTellUniqueViolationsApart(t *testing.T) {
 			}
 			must(s.db.Exec(t.Context(), `ALTER TABLE shop.orders ALTER id SET DEFAULT 2`))
 			s.awaitStatus("collides", "ORDER_CREATED")
+
+			must(s.db.Exec(t.Context(), `ALTER TABLE shop.orders DROP id`))
+			s.partitionOrders()
+			s.giveEarlierOrder("partitioned")
+			deliver("partitioned")
+			s.awaitStatus("partitioned", "REJECTED")
 		})
 	}
+}
+
+// partitionOrders makes the order table a partition, so that a unique violation names the partition's index.
+func (s *sale) partitionOrders() {
+	must(s.db.Exec(s.t.Context(), `
+		ALTER TABLE shop.orders RENAME TO orders_default;
+		DROP INDEX shop.orders_one_active;
+		CREATE TABLE shop.orders (LIKE shop.orders_default INCLUDING DEFAULTS) PARTITION BY LIST (activity_id);
+		ALTER TABLE shop.orders ATTACH PARTITION shop.orders_default DEFAULT;
+		CREATE UNIQUE INDEX orders_one_active ON shop.orders (activity_id, sku_id, user_id) WHERE status <> 'CANCELLED';
+		GRANT SELECT, INSERT ON shop.orders TO seckill_consumer`))
 }
 
 // giveUnclaimedOrder creates the order of the user's reservation as if the trigger had not been installed yet.

@@ -26,9 +26,8 @@ import (
 )
 
 const (
-	uniqueViolation  = "23505"
-	oneOrderPerBuyer = "orders_one_active" // the unique index on activity, SKU and user
-	messageTimeout   = 30 * time.Second    // frees a handler whose connection fell silent in a failover
+	uniqueViolation = "23505"
+	messageTimeout  = 30 * time.Second // frees a handler whose connection fell silent in a failover
 )
 
 var errOutOfStock = errors.New("out of stock")
@@ -120,15 +119,24 @@ func (s shop) order(ctx context.Context, m client.Message) (claim client.Claim, 
 	return claim, err
 }
 
-// resolveConflict decides what a unique violation means. It looks for the reservation's own order first, because a
-// duplicate violates several indexes and PostgreSQL names only one.
+// resolveConflict decides from the orders what a unique violation means. The index name in the error cannot tell: a
+// duplicate violates several indexes, and a partitioned table reports the partition's.
 func (s shop) resolveConflict(ctx context.Context, m client.Message, violation *pgconn.PgError) (client.Claim, error) {
 	existing := client.Claim{Outcome: reservation.OutcomeOrder}
 	err := s.db.QueryRow(ctx, `SELECT order_id FROM shop.orders WHERE reservation_id = $1`, m.ReservationID).Scan(&existing.OrderID)
-	switch {
-	case !errors.Is(err, pgx.ErrNoRows):
+	if !errors.Is(err, pgx.ErrNoRows) {
 		return existing, err
-	case violation.ConstraintName == oneOrderPerBuyer:
+	}
+
+	var buyerHasOrder bool
+	err = s.db.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM shop.orders WHERE activity_id = $1 AND sku_id = $2 AND user_id = $3 AND status <> 'CANCELLED')`,
+		m.ActivityID, m.SKUID, m.UserID).Scan(&buyerHasOrder)
+
+	switch {
+	case err != nil:
+		return client.Claim{}, err
+	case buyerHasOrder:
 		return s.contract.Reject(ctx, s.db, m, "user_has_order")
 	default: // not the buyer's fault: a stale id sequence, for example
 		return client.Claim{}, violation

@@ -159,10 +159,17 @@ func (t tables) find(ctx context.Context, reservationID string) (orderID string,
 	return orderID, true, nil
 }
 
-const (
-	uniqueViolation  = "23505"             // SQLSTATE
-	oneOrderPerBuyer = "orders_one_active" // the unique index on activity, SKU and user
-)
+func (t tables) buyerHasOrder(ctx context.Context, m client.Message) (found bool, err error) {
+	err = t.db.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM shop.orders WHERE activity_id = $1 AND sku_id = $2 AND user_id = $3 AND status <> 'CANCELLED')`,
+		m.ActivityID, m.SKUID, m.UserID).Scan(&found)
+	if err != nil {
+		return false, fmt.Errorf("find another order of the buyer of reservation %s: %w", m.ReservationID, err)
+	}
+	return found, nil
+}
+
+const uniqueViolation = "23505" // SQLSTATE
 
 // classify tells what a failed order means: the reservation has its order, the shop refuses it for a reason, or, with
 // an error, the message must be delivered again.
@@ -171,11 +178,16 @@ func (t tables) classify(ctx context.Context, m client.Message, failure error) (
 		return "", reasonNoStock, nil
 	}
 	if violation, ok := errors.AsType[*pgconn.PgError](failure); ok && violation.Code == uniqueViolation {
-		// A duplicate violates several indexes, and PostgreSQL names only one.
+		// The index name cannot tell: a duplicate violates several indexes, and a partitioned table reports the partition's.
 		if existing, found, err := t.find(ctx, m.ReservationID); found || err != nil {
 			return existing, "", err
 		}
-		if violation.ConstraintName == oneOrderPerBuyer {
+
+		hasOrder, err := t.buyerHasOrder(ctx, m)
+		if err != nil {
+			return "", "", err
+		}
+		if hasOrder {
 			return "", reasonHasOrder, nil
 		}
 	}

@@ -92,8 +92,13 @@ func (c *Consumer) consume(ctx context.Context, messages []*primitive.MessageExt
 		return consumer.ConsumeRetryLater
 	}
 
-	for _, m := range messages {
-		if err := c.insert(ctx, m.Body); err != nil && !isFinal(err) {
+	for _, delivery := range messages {
+		var m orderMessage
+		if err := json.Unmarshal(delivery.Body, &m); err != nil {
+			return consumer.ConsumeRetryLater
+		}
+
+		if err := c.insert(ctx, m); err != nil && !c.isFinal(ctx, m, err) {
 			return consumer.ConsumeRetryLater
 		}
 	}
@@ -107,19 +112,15 @@ WITH ordered AS (
     RETURNING activity_id, sku_id)
 UPDATE stock SET sold = sold + 1 FROM ordered WHERE (stock.activity_id, stock.sku_id) = (ordered.activity_id, ordered.sku_id)`
 
-func (c *Consumer) insert(ctx context.Context, body []byte) error {
-	var m struct {
-		ActivityID    string `json:"activity_id"`
-		SKUID         string `json:"sku_id"`
-		UserID        string `json:"user_id"`
-		ReservationID string `json:"reservation_id"`
-		RequestID     string `json:"request_id"`
-	}
+type orderMessage struct {
+	ActivityID    string `json:"activity_id"`
+	SKUID         string `json:"sku_id"`
+	UserID        string `json:"user_id"`
+	ReservationID string `json:"reservation_id"`
+	RequestID     string `json:"request_id"`
+}
 
-	if err := json.Unmarshal(body, &m); err != nil {
-		return err
-	}
-
+func (c *Consumer) insert(ctx context.Context, m orderMessage) error {
 	if _, err := c.db.Exec(ctx, insertOrder, m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID); err != nil {
 		return err
 	}
@@ -134,13 +135,29 @@ func (c *Consumer) insert(ctx context.Context, body []byte) error {
 
 // isFinal reports whether no retry can make the order: the trigger has refused it, the buyer has another, or the stock
 // is gone. The shop tells nobody, so the unit of a declined buyer is released only when the reservation expires.
-func isFinal(err error) bool {
+func (c *Consumer) isFinal(ctx context.Context, m orderMessage, err error) bool {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return false
 	}
 
-	return refused.Code == "SK001" || refused.Code == "SK002" || refused.ConstraintName == "orders_one_active" || refused.ConstraintName == "in_stock"
+	if refused.Code == "23505" {
+		return c.hasOrder(ctx, m)
+	}
+
+	return refused.Code == "SK001" || refused.Code == "SK002" || refused.ConstraintName == "in_stock"
+}
+
+// hasOrder reports whether the reservation is known to have an order, or its buyer an active one. The index name in a
+// unique violation cannot tell, because a partitioned table reports the partition's.
+func (c *Consumer) hasOrder(ctx context.Context, m orderMessage) bool {
+	var found bool
+	err := c.db.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM orders WHERE reservation_id = $1)
+		    OR EXISTS (SELECT FROM orders WHERE activity_id = $2 AND sku_id = $3 AND user_id = $4 AND status <> 'cancelled')`,
+		m.ReservationID, m.ActivityID, m.SKUID, m.UserID).Scan(&found)
+
+	return err == nil && found
 }
 
 func (c *Consumer) committedAt(reservationID string) time.Time {

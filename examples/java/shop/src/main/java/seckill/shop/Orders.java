@@ -4,7 +4,6 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.UUID;
-import org.postgresql.util.PSQLException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.annotation.Profile;
@@ -21,8 +20,6 @@ import seckill.contract.OrderMessage;
 class Orders {
     private static final Logger log = LoggerFactory.getLogger(Orders.class);
     private static final String UNIQUE_VIOLATION = "23505";
-    /** The unique index on activity, SKU and user. */
-    private static final String ONE_ORDER_PER_BUYER = "orders_one_active";
 
     private static class OutOfStock extends RuntimeException {}
 
@@ -79,15 +76,22 @@ class Orders {
         return new Claim("ORDER", orderId, true);
     }
 
-    /** Looks for the reservation's own order first: a duplicate violates several indexes, and PostgreSQL names one. */
+    /**
+     * Decides from the orders what a unique violation means. The index name in the error cannot tell: a duplicate
+     * violates several indexes, and a partitioned table reports the partition's.
+     */
     private Claim resolveConflict(OrderMessage message, DataAccessException violation) {
         List<String> existing = jdbc.queryForList(
                 "SELECT order_id FROM shop.orders WHERE reservation_id = ?", String.class, message.reservationId());
         if (!existing.isEmpty()) {
             return new Claim("ORDER", existing.get(0), false);
         }
-        if (violation.getCause() instanceof PSQLException cause
-                && ONE_ORDER_PER_BUYER.equals(cause.getServerErrorMessage().getConstraint())) {
+
+        boolean buyerHasOrder = jdbc.queryForObject("""
+                SELECT EXISTS (SELECT FROM shop.orders
+                    WHERE activity_id = ? AND sku_id = ? AND user_id = ? AND status <> 'CANCELLED')""",
+                Boolean.class, message.activityId(), message.skuId(), message.userId());
+        if (buyerHasOrder) {
             return reject(message, "user_has_order");
         }
         throw violation; // Not the buyer's fault: a stale id sequence, for example.
