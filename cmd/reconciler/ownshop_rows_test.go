@@ -204,3 +204,13 @@ func TestRowsARollGivesNoTotalsForASharedRow(t *testing.T) {
 		t.Errorf("the roll gives totals to write:\n%s", prepared)
 	}
 }
+
+func TestRowsARollNamesPrepareOnlyIfItWasGiven(t *testing.T) {
+	t.Parallel()
+	s := newCancellingShop(t)
+
+	if said := s.run(exitDone, "scope roll $ACTIVITY", "run this command again."); strings.Contains(said, "--prepare") {
+		t.Errorf("the roll names a flag that was not given:\n%s", said)
+	}
+	s.run(exitDone, "scope roll $ACTIVITY --prepare", "run this command again without --prepare.")
+}

@@ -269,13 +269,13 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 	return out.print(struct {
 		Schema     int          `json:"schema"`
 		ActivityID string       `json:"activity_id"`
-		Prepared   bool         `json:"prepared"` // not open yet: run it again without --prepare
+		Prepared   bool         `json:"prepared"` // not open yet: another roll opens it
 		SKUs       []rolledView `json:"skus"`
 		Layouts    []layoutView `json:"stock_layouts,omitempty"`
 	}{1, r.ActivityID, prepared, views, layouts}, func() error {
 		err := out.table("no SKU", table.Row{"SKU", "VERSION", "NEW VERSION", "SOLD", "AVAILABLE", "BUCKETS"}, rows)
 		if err == nil && prepared {
-			err = printNextStep(out, rolled)
+			err = printNextStep(out, r, rolled)
 		}
 		return errors.Join(err, printLayouts(out.a.stderr, layouts))
 	})
@@ -283,12 +283,16 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 
 // printNextStep says what to do with a prepared roll. The totals are sentences, so that scripts which read the table's
 // rows do not mistake them for more SKUs.
-func printNextStep(out *result, rolled []sales.RolledSKU) error {
+func printNextStep(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
+	again := "run this command again"
+	if r.Prepare {
+		again += " without --prepare"
+	}
+
 	lines := []string{
-		"\nprepared and not open yet: update your stock table, if it is your own, and run it again without --prepare",
-		"With one row per SKU and the recommended stock view, change nothing, and add --old-stock-capped.",
-		"If your own table has one row per SKU, change no total.",
-		"If your own table has a row per version, the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
+		"\nThe new version is prepared and not open yet. Nobody can buy until you " + again + ".",
+		"If your own table has one row per SKU, change no total, and add --old-stock-capped. The recommended stock view needs no change; any other must show the row under the new version.",
+		"If your own table has a row per version, update it first: the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
 	}
 	for _, s := range rolled {
 		if s.Totals != nil {

@@ -38,7 +38,8 @@ followed by other problems that need attention, the daemon's state, the gateway 
 instances, and the undecided reservations with what they wait for. All data is read live,
 and nothing is changed.
 
-If Redis or PostgreSQL is down, it shows the data from the other and exits with 3.`,
+It exits with 0 whatever it finds, or with 3 if some data could not be read. If Redis or
+PostgreSQL is down, it still shows the data from the other.`,
 		Example: "  reconciler status\n  reconciler status --watch --lang zh-Hans",
 		Args:    args(),
 	}
