@@ -1,7 +1,7 @@
 // Command gateway is a complete flash sale gateway. It runs on what `make up` started: see the README.
 //
 // POST /buy reserves a unit, and POST /result says what became of it. Both take user, request_id and optionally sku.
-// The buyer's app adds retry=0 to a request's first attempt. Any other request may hold a unit already.
+// The optional retry=0 says that a request was never sent before. It is unsafe behind an HTTP client or proxy that repeats requests.
 package main
 
 import (

@@ -50,8 +50,8 @@ class Gateway {
     }
 
     /**
-     * A real shop takes the user from the session. The buyer's app adds retry=0 to a request's first attempt, which lets
-     * the sold-out hint answer it. Any other request may hold a unit already, so it goes to Redis.
+     * A real shop takes the user from the session. A request may hold a unit already, so it goes to Redis. retry=0 lets
+     * the sold-out hint answer instead, which is unsafe behind an HTTP client or proxy that repeats requests.
      */
     @PostMapping("/buy")
     Map<String, ?> buy(@RequestParam(defaultValue = "${shop.sale.sku}") String sku, @RequestParam String user,
