@@ -166,10 +166,10 @@ wait.stuck:
 wait.stuck_step:
   en: >-
     Run `reconciler doctor` first: if it names a wait in PostgreSQL, resolve that and leave the consumers running.
-    If not, check the log of the order consumer of group `{group}`. If it repeats SQLSTATE `SK001` or `SK002` ("no order can be created", "claimed by another order"),
-    deploy a consumer that acknowledges these errors: an orderly consumer retries them forever, even after a restart.
+    If not, check the log of the order consumer of group `{group}`. If it repeats SQLSTATE `23505`, `SK001` or `SK002` ("duplicate key", "no order can be created", "claimed by another order"),
+    deploy a consumer that follows `docs/adopt/first-purchase.md#the-consumers-rule`: an orderly consumer otherwise retries forever, even after a restart.
     Otherwise start it, or restart it if it hangs; its messages are safe.
-  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `SK001` 或 `SK002`（`no order can be created`、`claimed by another order`），请修改消费者，遇到这两种错误时确认消息：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
+  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `23505`、`SK001` 或 `SK002`（`duplicate key`、`no order can be created`、`claimed by another order`），请按 `docs/adopt/first-purchase.md#the-consumers-rule` 修改消费者：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
 wait.behind:
   en: Group `{group}` is {n} messages behind
   one: Group `{group}` is 1 message behind
