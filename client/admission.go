@@ -52,6 +52,7 @@ type admission struct {
 	g         *Gateway
 	worstCase time.Duration // of a request, including its wait
 	replied   atomic.Bool   // Redis has replied, so a cluster's topology is loaded
+	refused   refusedFilter
 
 	mu       sync.Mutex // never held during I/O; see unlock
 	nodes    map[nodeKey]*node
@@ -108,7 +109,7 @@ func (a *admission) enter(w *waiter, address string) *flight {
 	ordinary := q.node.limit.arrive(now)
 	list, needsScript := &q.fresh, !q.sharing(now) && (ordinary || !q.awaitsRecheck(0))
 	if w.answer.Request.Retry {
-		list, needsScript = &q.retries, !a.checking(q, now)
+		list, needsScript = a.retryList(w, now)
 	}
 	switch {
 	case w.probe, needsScript && a.sendRoom(q) > 0 && (ordinary || q.len() == 0 && q.room() > 0):

@@ -24,8 +24,8 @@ type flight struct {
 func (a *admission) launch(q *queue, room int, now time.Duration) bool {
 	checking := a.checking(q, now)
 	p := a.gather(q, room, checking, now)
-	if len(p.tries) == 0 && checking {
-		p = q.gatherRetries(room)
+	if len(p.tries) == 0 && a.checkDue(q, checking, now) {
+		p = q.gatherRetries(room, checking, now)
 	}
 	if len(p.tries) == 0 {
 		return false
@@ -37,14 +37,11 @@ func (a *admission) launch(q *queue, room int, now time.Duration) bool {
 }
 
 // gather takes the requests for one pipeline of scripts out of the queue.
-func (a *admission) gather(q *queue, room int, checking bool, now time.Duration) flight {
+func (a *admission) gather(q *queue, room int, checking checkedLists, now time.Duration) flight {
 	p := flight{queue: q}
 	sharing := q.sharing(now)
 	for len(p.tries) < room {
-		w := q.checked.front
-		if !checking {
-			w = older(w, q.retries.front)
-		}
+		w := q.retryForScript(checking, now)
 		poll := sharing && a.pollDue(q, now)
 		if poll {
 			w = q.fresh.front
@@ -141,6 +138,9 @@ func (a *admission) finishScripts(p *flight, now time.Duration) (replied bool) {
 	}
 	reply, found := bucketReply(p.tries)
 	q.soldOut = found && reply.Remaining == 0 && q.scope.hint.unexpired(now)
+	if found {
+		q.nextSample = now + samplePause
+	}
 	a.shareRefusal(p, now)
 	return replied
 }

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // saleIsOver reports whether a request that a search has not found can no longer reserve. Until then, the search may
@@ -44,15 +42,10 @@ func (g *Gateway) endedBefore(ctx context.Context, p *place, moment time.Time) b
 	ctx, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
 	defer cancel()
 
-	node := g.redis
-	if cluster, ok := node.(*redis.ClusterClient); ok {
-		master, err := cluster.MasterForKey(ctx, g.keys.Meta(p.scope))
-		if err != nil {
-			g.warnings.saleEnd.report(ctx, err)
-			return false
-		}
-
-		node = master
+	node, err := g.masterOf(ctx, p.scope)
+	if err != nil {
+		g.warnings.saleEnd.report(ctx, err)
+		return false
 	}
 
 	now, err := node.Time(ctx).Result()

@@ -125,6 +125,15 @@ func (m *masterProof) leaveReplica(ctx context.Context, scope reservation.Scope)
 	m.connections.retire()
 }
 
+// masterOf returns a client that sends even commands without a key to the bucket's node.
+func (g *Gateway) masterOf(ctx context.Context, scope reservation.Scope) (redis.UniversalClient, error) {
+	if cluster, ok := g.redis.(*redis.ClusterClient); ok {
+		return cluster.MasterForKey(ctx, g.keys.Meta(scope))
+	}
+
+	return g.redis, nil
+}
+
 // roleIn reads a reply to HELLO, which is a map in RESP3 and a flat list in RESP2. It is empty if there is no role.
 func roleIn(hello any) string {
 	var value any

@@ -18,11 +18,14 @@ type queue struct {
 	// Requests are listed by what may answer them, so that no answer needs a search.
 	fresh         waitList // the sold-out hint, a shared refusal or the script
 	retries       waitList // the retry check or the script
+	refused       waitList // the same, but they have had a local SOLD_OUT, so the script is preferred
 	checked       waitList // only the script
 	arrivals      uint64
 	refusals      refusals
 	checkInFlight bool
-	soldOut       bool // according to its last pipeline
+	lastCheck     time.Duration // when it was sent
+	nextSample    time.Duration // see samplePause
+	soldOut       bool          // according to its last pipeline
 	timer         *time.Timer
 	wakeAt        time.Duration // when the timer fires, or 0
 
@@ -33,7 +36,7 @@ type queue struct {
 	lastReply        time.Duration
 }
 
-func (q *queue) len() int { return q.fresh.len + q.retries.len + q.checked.len }
+func (q *queue) len() int { return q.fresh.len + q.retries.len + q.refused.len + q.checked.len }
 
 func (q *queue) push(list *waitList, w *waiter) {
 	list.push(w)
@@ -56,7 +59,7 @@ func (q *queue) addInFlight(pipelines, calls int) {
 
 // oldest returns the request that has waited longest, or nil.
 func (q *queue) oldest() *waiter {
-	return older(q.fresh.front, older(q.retries.front, q.checked.front))
+	return older(older(q.fresh.front, q.retries.front), older(q.refused.front, q.checked.front))
 }
 
 // sharing reports whether requests without Retry wait for a shared refusal.

@@ -336,6 +336,7 @@ func (g *Gateway) passHint(t *try, now time.Duration) bool {
 }
 
 func (g *Gateway) answerSoldOut(t *try) {
+	g.admission.refused.add(&t.answer.Request)
 	t.scope.local.Add(1)
 	g.metrics.localRejects.Inc()
 	t.answer.ReserveReply = lua.ReserveReply{Code: lua.ReserveSoldOut, Status: lua.ReserveSoldOut.String()}

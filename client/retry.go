@@ -1,42 +1,72 @@
 package client
 
-import (
-	"context"
-	"hash/crc32"
-	"sync/atomic"
-	"time"
-
-	"github.com/redis/go-redis/v9"
-
-	"github.com/seckill/reconciler/internal/stores/pipeline"
-)
+import "time"
 
 // checksPerCall is how many retry checks cost Redis about as much as one purchase.
 const checksPerCall = 16
 
-// shedWave is how long after a sellout the buyers who were shed before it keep coming back.
-const shedWave = 2 * retryDelay
+// Requests wait for others to share their check, because its round trip costs Redis as much as ten of them.
+const (
+	fullCheck    = 32 // requests
+	maxCheckWait = 20 * time.Millisecond
+	quietGaps    = 4 // see [admission.checkDue]
+)
+
+// samplePause is how often one request of a checked crowd runs the script. The daemon sees a bucket's demand only in
+// its stored refusals.
+const samplePause = defaultHintTTL
 
 // turnsPerScriptTurn keeps a quarter of the time for scripts. A crowd that fills Redis with checks would never end.
 const turnsPerScriptTurn = 4
 
-// checking reports whether the bucket's retries get the retry check: a batched read that finds those that hold nothing.
-// A script for each buyer who was shed would cause more shedding. But only the script's SOLD_OUT is final, and apps may
-// repeat until they get one. So once the shed buyers have passed, the check takes only what the scripts cannot keep up with.
-func (a *admission) checking(q *queue, now time.Duration) bool {
+// checkedLists says which of a queue's lists get the retry check instead of the script.
+type checkedLists struct{ retries, refused bool }
+
+// checking gives the retry check to a crowd at a sold-out bucket. Most apps stop at its SOLD_OUT. One that comes back
+// wants a final answer, which only the script gives, so it is checked only while the scripts cannot keep up.
+func (a *admission) checking(q *queue, now time.Duration) checkedLists {
 	if !q.scope.hint.active(now) || !q.crowded(now) {
-		return false
+		return checkedLists{}
 	}
-	soldOutAt := time.Duration(q.scope.soldOutNS.Load()) // 0 if only a notice has said so
-	first, turn := q.retries.front, max(min(crowdWait, a.g.o.QueueWait/4), time.Millisecond)
-	switch {
-	case soldOutAt == 0 || now < soldOutAt+shedWave:
-		return true
-	case now/turn%turnsPerScriptTurn == 0:
-		return false
-	default:
-		return now < q.node.overloadedUntil || first != nil && now-first.arrived >= turn
+
+	maxTurn := min(crowdWait, a.g.o.QueueWait/4)
+	turn := max(maxTurn, time.Millisecond)
+	scriptsTurn := now/turn%turnsPerScriptTurn == 0
+
+	first := q.refused.front
+	behind := now < q.node.overloadedUntil || (first != nil && now-first.arrived >= turn)
+
+	return checkedLists{retries: true, refused: behind && !scriptsTurn}
+}
+
+// retryList returns the list for a request with Retry, and whether that list gets the script.
+func (a *admission) retryList(w *waiter, now time.Duration) (list *waitList, needsScript bool) {
+	q := &w.scope.queue
+	checking := a.checking(q, now)
+
+	if a.refused.mayContain(&w.answer.Request) {
+		return &q.refused, !checking.refused
 	}
+
+	return &q.retries, !checking.retries
+}
+
+// retryForScript returns the oldest request with Retry that gets the script, or nil.
+func (q *queue) retryForScript(checking checkedLists, now time.Duration) *waiter {
+	w := q.checked.front
+	if !checking.refused {
+		w = older(w, q.refused.front)
+	}
+	if !checking.retries {
+		w = older(w, q.retries.front)
+	}
+
+	if w == nil && q.retries.len > 0 && now >= q.nextSample {
+		q.nextSample = now + samplePause
+		return q.retries.front
+	}
+
+	return w
 }
 
 func (q *queue) crowded(now time.Duration) bool {
@@ -44,13 +74,45 @@ func (q *queue) crowded(now time.Duration) bool {
 	return max(perWindow, q.node.queued) > crowdSize || now < q.node.recent.crowdUntil(crowdWindow)
 }
 
-// gatherRetries takes the requests for one retry check out of the queue. One check at a time keeps them in order.
-func (q *queue) gatherRetries(room int) flight {
-	p := flight{queue: q, check: true}
-	for !q.checkInFlight && q.retries.front != nil && len(p.tries) < room*checksPerCall {
-		p.board(q.retries.front)
+// checkDue reports whether a retry check may leave now. If it is too early, the queue is served again in time.
+// One check at a time keeps the requests in order.
+func (a *admission) checkDue(q *queue, checking checkedLists, now time.Duration) bool {
+	switch {
+	case !checking.retries || q.checkInFlight:
+		return false
+	case q.retries.len >= fullCheck || (checking.refused && q.refused.len > 0):
+		return true
+	case q.retries.len == 0:
+		return false
 	}
-	q.checkInFlight = q.checkInFlight || len(p.tries) > 0
+
+	// A backend with few workers sends nothing more until it has its answers, so a pause in the arrivals ends the wait.
+	lastArrival := q.retries.back.arrived
+	meanGap := (lastArrival - q.lastCheck) / time.Duration(q.retries.len)
+	quietAt := lastArrival + quietGaps*meanGap
+	overdueAt := q.retries.front.arrived + min(maxCheckWait, a.g.o.QueueWait/4)
+
+	return a.due(q, min(quietAt, overdueAt), now)
+}
+
+// gatherRetries takes the requests for a retry check that is due out of the queue.
+func (q *queue) gatherRetries(room int, checking checkedLists, now time.Duration) flight {
+	p := flight{queue: q, check: true}
+	for len(p.tries) < room*checksPerCall {
+		w := q.retries.front
+		if checking.refused {
+			w = older(w, q.refused.front)
+		}
+		if w == nil {
+			break
+		}
+
+		p.board(w)
+	}
+
+	q.checkInFlight = len(p.tries) > 0
+	q.lastCheck = now
+
 	return p
 }
 
@@ -69,72 +131,4 @@ func (a *admission) finishCheck(p *flight, now time.Duration) {
 			q.push(&q.checked, w)
 		}
 	}
-}
-
-// checkRetries answers SOLD_OUT to those of a bucket's retries for which the master has no stock and no record.
-// After any error it answers none.
-func (g *Gateway) checkRetries(ctx context.Context, e *exchange, tries []*try) {
-	scope := tries[0].answer.Scope
-	pipe := g.redis.Pipeline()
-	// This write changes nothing. It fails on a former master, which may not know the latest winners.
-	g.master.emptyWrite(ctx, pipe, scope)
-	// The stock is read first, or an earlier attempt could take the last unit after its keys were read.
-	available := pipe.HGet(ctx, g.keys.Stock(scope), "available")
-	results, keys := make([]*redis.SliceCmd, len(tries)), make([]*redis.IntCmd, len(tries))
-	for i, t := range tries {
-		r := &t.answer.Request
-		results[i] = pipe.HMGet(ctx, g.keys.Request(scope, r.RequestID), r.RequestID)
-		keys[i] = pipe.Exists(ctx, g.keys.User(scope, r.UserID), g.keys.Reservation(scope, t.reservationID()))
-	}
-	if !e.read(ctx, pipe) || available.Val() != "0" {
-		return
-	}
-	for i, t := range tries {
-		result := results[i].Val()
-		if len(result) == 1 && result[0] == nil && keys[i].Val() == 0 && !t.scope.unknown.mayContain(t.id) {
-			g.answerSoldOut(t)
-		}
-	}
-}
-
-// read runs a pipeline, and reports whether every command succeeded in time. If not, they may still be in use.
-func (e *exchange) read(ctx context.Context, pipe redis.Pipeliner) (ok bool) {
-	e.call(ctx, func(ctx context.Context, expired <-chan struct{}, _ func()) {
-		done := make(chan bool, 1)
-		go func() { done <- pipeline.Run(ctx, pipe) }()
-		select {
-		case ok = <-done:
-		case <-expired:
-		}
-	})
-	return ok
-}
-
-const idFilterWords = 1024
-
-// idFilter is a set of reservation ids in constant space. It has false positives, but no false negatives.
-type idFilter struct {
-	words atomic.Pointer[[idFilterWords]atomic.Uint64] // nil while it is empty
-}
-
-func bitOf(id string) (word uint32, mask uint64) {
-	hash := crc32.ChecksumIEEE([]byte(id))
-	return hash / 64 % idFilterWords, 1 << (hash % 64)
-}
-
-func (f *idFilter) add(id string) {
-	if f.words.Load() == nil {
-		f.words.CompareAndSwap(nil, new([idFilterWords]atomic.Uint64))
-	}
-	word, mask := bitOf(id)
-	f.words.Load()[word].Or(mask)
-}
-
-func (f *idFilter) mayContain(id string) bool {
-	words := f.words.Load()
-	if words == nil {
-		return false
-	}
-	word, mask := bitOf(id)
-	return words[word].Load()&mask != 0
 }

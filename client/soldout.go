@@ -21,7 +21,8 @@ const (
 	hintRecheck    = 100 * time.Millisecond
 )
 
-// hint remembers briefly that a scope is sold out, to keep the crowd off Redis. Only a fresh SOLD_OUT renews it.
+// hint remembers briefly that a scope is sold out, to keep the crowd off Redis. Only a fresh SOLD_OUT from the script
+// or the retry check renews it.
 type hint struct {
 	// until is the expiry in ns since the gateway's start, or 0. The lowest bit is set during a re-check.
 	until atomic.Int64

@@ -641,8 +641,8 @@
 
 - name: keep a crowd of retries from a final answer
   file: client/retry.go
-  find: "const shedWave = 2 * retryDelay"
-  replace: "const shedWave = time.Hour"
+  find: "a.refused.mayContain(&w.answer.Request)"
+  replace: "false"
   package: internal/tests/rush
   test: TestRepeatedSoldOutBecomesFinal
 
@@ -675,7 +675,7 @@
   test: TestNoRefusalIsOlderThanItsRequest
 
 - name: tell a winner whose result was lost SOLD_OUT
-  file: client/retry.go
+  file: client/retry_check.go
   find: "keys[i].Val() == 0"
   replace: "true"
   package: internal/tests/rush
