@@ -82,7 +82,7 @@ func TestAPurchaseFromClickToOrder(t *testing.T) {
 	}
 }
 
-func TestOnlyAMarkedFirstAttemptGetsAnUnstoredSoldOut(t *testing.T) {
+func TestAMarkedFirstAttemptGetsAnUnstoredSoldOut(t *testing.T) {
 	t.Parallel()
 	sale := onSale(t, 1)
 	s := start(t, sale.settings)

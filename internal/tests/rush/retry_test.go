@@ -2,6 +2,7 @@ package rush
 
 import (
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/client"
 )
@@ -47,6 +48,31 @@ func TestRetryCheckLeavesAnyRecordToTheScript(t *testing.T) {
 				equal(s, "told SOLD_OUT", b.state == "SOLD_OUT", kept == "nothing")
 				equal(s, "the script ran", s.server.reserves.Load() > 1, kept != "nothing")
 			})
+		})
+	}
+}
+
+func TestRetryCheckAnswersOnlyForABucketOnSale(t *testing.T) {
+	for _, c := range []struct {
+		field string
+		value any
+		want  client.State // empty for SYSTEM_BUSY
+	}{
+		{"state", "ACTIVE", "SOLD_OUT"},
+		{"state", "PAUSED", "ACTIVITY_NOT_ACTIVE"},
+		{"state", "CLOSED", "ACTIVITY_NOT_ACTIVE"},
+		{"version", 2, "VERSION_MISMATCH"},
+		{"starts_at_ms", time.Now().Add(10 * time.Minute).UnixMilli(), "ACTIVITY_NOT_STARTED"},
+		{"ends_at_ms", time.Now().Add(-2 * time.Second).UnixMilli(), "ACTIVITY_ENDED"},
+		{"schema_version", "", ""},
+	} {
+		simulate(t, 1, func(s *shop) {
+			s.sellOut()
+			s.setMeta(c.field, c.value)
+
+			b := s.retryInACrowd(s.newBuyer().request)
+			equal(s, c.field+": the answer", b.state, c.want)
+			equal(s, c.field+": unstored", b.local, c.want == "SOLD_OUT")
 		})
 	}
 }

@@ -1,0 +1,121 @@
+//go:build bench
+
+package rush
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	soldOutRounds  = 3
+	soldOutSeconds = 2
+)
+
+// soldOutCrowd arrives at one gateway, marks no first attempts, and stops at SOLD_OUT.
+type soldOutCrowd struct {
+	name               string
+	perSecond, buckets int
+	version            int64
+}
+
+func TestBenchSoldOut(t *testing.T) {
+	addr := stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()
+	rdb := redis.NewClient(client.RedisOptions(&redis.UniversalOptions{Addrs: []string{addr}}).Simple())
+	defer rdb.Close()
+
+	var page strings.Builder
+	fmt.Fprintf(&page, `Medians of %d alternating rounds of %d seconds, on %s.
+
+| sold-out SKU | requests per second and instance | Redis CPU per answer | with a script for each | ratio |
+|---|---|---|---|---|
+`, soldOutRounds, soldOutSeconds, benchpage.Host())
+
+	for _, c := range []soldOutCrowd{
+		{"one bucket", 5000, 1, 1},
+		{"one bucket", 500, 1, 1},
+		{"8 buckets", 5000, 8, 1},
+		{"one bucket, after a roll", 5000, 1, 2},
+	} {
+		var checked, scripted []float64
+		for range soldOutRounds {
+			checked = append(checked, c.redisMicros(t, rdb, 0))
+			scripted = append(scripted, c.redisMicros(t, rdb, -1))
+		}
+
+		fmt.Fprintf(&page, "| %s | %s | %.1f µs | %.1f µs | %.2f |\n",
+			c.name, benchpage.Number(c.perSecond), median(checked), median(scripted), median(checked)/median(scripted))
+	}
+
+	benchpage.PublishOn(t, benchpage.PerformancePage, "sold-out", page.String())
+}
+
+// redisMicros is Redis's CPU time per answer, once the crowd has formed.
+func (c soldOutCrowd) redisMicros(t *testing.T, rdb *redis.Client, soldOutTTL time.Duration) float64 {
+	t.Helper()
+
+	ctx := t.Context()
+	sale := benchSale("88001")
+	check(rdb.FlushAll(ctx).Err())
+	for scope := sale.ScopeOf(""); scope.Version <= c.version; scope.Version++ {
+		saletest.Provision(t, saletest.Scripts(t, rdb), scope, slices.Repeat([]int64{1}, c.buckets)...)
+	}
+	check(rdb.Set(ctx, reservation.CurrentVersionKey(sale.ActivityID), c.version, time.Hour).Err())
+
+	options := client.Options{QueueWait: exampleWait, Budget: time.Second, SoldOutTTL: soldOutTTL}
+	g := must(client.NewGateway(rdb, must(client.NewRedisCatalog(rdb, benchActivity)), options))
+	defer g.Close()
+
+	warmUp := c.perSecond / 4
+	c.arrive(t, g, sale, 0, warmUp)
+
+	buyers := c.perSecond * soldOutSeconds
+	before := redisCPU(ctx, rdb)
+	if told := c.arrive(t, g, sale, warmUp, buyers); told != buyers {
+		t.Fatalf("only %d of %d buyers heard SOLD_OUT: repeat on an idle machine", told, buyers)
+	}
+
+	return (redisCPU(ctx, rdb) - before) * 1e6 / float64(buyers)
+}
+
+// arrive brings buyers at random times, and returns how many heard SOLD_OUT.
+func (c soldOutCrowd) arrive(t *testing.T, g gateway, sale client.Sale, first, buyers int) int {
+	t.Helper()
+
+	var told atomic.Int64
+	var running sync.WaitGroup
+	random := seeded.Rand(t)
+	due := time.Now()
+
+	for n := range buyers {
+		due = due.Add(time.Duration(random.ExpFloat64() * float64(time.Second) / float64(c.perSecond)))
+		time.Sleep(time.Until(due))
+
+		running.Go(func() {
+			request := requestOf(sale, first+n)
+			request.Retry = true
+
+			if result, err := g.Reserve(t.Context(), request); err == nil && result.State() == "SOLD_OUT" {
+				told.Add(1)
+			}
+		})
+	}
+	running.Wait()
+
+	return int(told.Load())
+}

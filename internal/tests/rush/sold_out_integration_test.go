@@ -1,0 +1,97 @@
+//go:build integration
+
+package rush
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/client"
+)
+
+// unmarked makes even a buyer's first attempt a retry, as the gateway service does by default.
+func unmarked(act func(*buyer)) func(*buyer) {
+	return func(b *buyer) {
+		b.request.Retry = true
+		act(b)
+	}
+}
+
+// soldOutEarlier leaves a fleet with a bucket that sold out a minute ago.
+func (s *shop) soldOutEarlier(gateways int) {
+	s.open(1, 1)
+	for range gateways {
+		s.addGateway(client.Options{QueueWait: exampleWait})
+	}
+
+	s.arrive(s.buy, 0, 10*gateways)
+	time.Sleep(time.Minute)
+}
+
+func TestUnmarkedCrowdRunsFewScripts(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.soldOutEarlier(2)
+		s.arrive(unmarked(s.buy), time.Second/4, 500)
+
+		before := s.server.reserves.Load()
+		buyers := s.arrive(unmarked(s.buy), time.Second, 2000, 2000)
+		scripts := int(s.server.reserves.Load() - before)
+
+		equal(s, "told SOLD_OUT", buyers.told("SOLD_OUT"), len(buyers))
+		atMost(s, "longest wait", buyers.percentile(100), 25*time.Millisecond)
+		atMost(s, "scripts", scripts, len(buyers)/100)
+		equal(s, "stored refusals show rebalancing the demand", scripts >= 8, true)
+	})
+}
+
+func TestUnmarkedRefusalsAreStoredBelowACrowdsRate(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.soldOutEarlier(1)
+		equal(s, "unstored", s.arrive(unmarked(s.buy), time.Second, 80, 80).count(isLocal), 0)
+	})
+}
+
+// Each repeat goes to the next gateway, and the crowd outlasts the apps that repeat.
+func TestUnmarkedRepeatBecomesFinalWithinOneRoundOfTheFleet(t *testing.T) {
+	for _, gateways := range []int{1, 4} {
+		t.Run(fmt.Sprint(gateways, " gateways"), func(t *testing.T) {
+			simulate(t, 1, func(s *shop) {
+				s.soldOutEarlier(gateways)
+
+				lastToInsist := time.Now().Add(time.Second)
+				insists := func(b *buyer) bool { return b.arrived.Before(lastToInsist) }
+				buyers := s.arrive(unmarked(func(b *buyer) {
+					if insists(b) {
+						s.insist(b)
+					} else {
+						s.askOnce(b)
+					}
+				}), time.Second, slices.Repeat([]int{300 * gateways}, gateways+2)...)
+
+				equal(s, "told SOLD_OUT", buyers.told("SOLD_OUT"), len(buyers))
+				equal(s, "seconds to a final answer", int(buyers.percentile(100).Seconds()), gateways)
+			})
+		})
+	}
+}
+
+// Such a backend never fills a check. Waiting for it to fill would leave the backend 400 answers per second.
+func TestUnmarkedCallsOfFewWorkersAreNotHeldBack(t *testing.T) {
+	const workers, callsEach = 8, 100
+
+	simulate(t, 1, func(s *shop) {
+		s.soldOutEarlier(1)
+
+		backend := s.arrive(unmarked(func(b *buyer) {
+			for n := range callsEach {
+				b.request.RequestID = fmt.Sprint(b.request.UserID, "-", n)
+				s.askOnce(b)
+			}
+		}), 0, workers)
+
+		equal(s, "checked", backend.count(isLocal) > 0, true)
+		atMost(s, "time per call", backend.percentile(100)/callsEach, 2*time.Millisecond)
+	})
+}
