@@ -54,6 +54,8 @@ type admission struct {
 	replied   atomic.Bool   // Redis has replied, so a cluster's topology is loaded
 	refused   refusedFilter
 
+	checkingUntil atomic.Int64 // shortly after the last retry check, in ns since the gateway's start
+
 	mu       sync.Mutex // never held during I/O; see unlock
 	nodes    map[nodeKey]*node
 	answered waitList

@@ -45,7 +45,7 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 	http.HandleFunc("POST /buy", func(w http.ResponseWriter, r *http.Request) {
 		request := client.Request{
 			ActivityID: "10001", SKUID: "88001", UserID: r.Header.Get("X-User"), RequestID: r.FormValue("request_id"),
-			Retry: r.FormValue("retry") != "", // set whenever a request_id is repeated, whatever the reply was
+			Retry: true, // an HTTP client may repeat any request silently
 		}
 		result, err := gateway.Reserve(r.Context(), request)
 		if err != nil {

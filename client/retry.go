@@ -120,6 +120,8 @@ func (q *queue) gatherRetries(room int, checking checkedLists, now time.Duration
 func (a *admission) finishCheck(p *flight, now time.Duration) {
 	q := p.queue
 	q.checkInFlight = false
+	a.checkingUntil.Store(int64(now + crowdWindow))
+
 	for _, w := range p.waiters {
 		switch {
 		case w.answer.Local, a.answerLocally(w, now):

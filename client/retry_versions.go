@@ -21,13 +21,26 @@ type retryReads struct {
 }
 
 func (g *Gateway) newRetryReads() retryReads {
+	searches := newSharedReads(placesPerRead, withinBudgets(g, g.searchOtherVersions))
+	searches.linger = g.searchLinger
+
 	return retryReads{
-		redis:    newSharedReads(placesPerRead, withinBudgets(g, g.searchOtherVersions)),
+		redis:    searches,
 		versions: newSharedReads(maxQueued, withinBudgets(g, g.checkVersions)),
 		orders: newSharedReads(placesPerRead, func(ctx context.Context, searches ...*search) {
 			g.warnings.lostSales.report(ctx, g.searchPostgres(ctx, searches...)) // see findInLostVersions
 		}),
 	}
+}
+
+// searchLinger lets a crowd that gets the retry check gather for its search too. After a roll, a round trip for each
+// request would cost Redis several times as much as the check.
+func (g *Gateway) searchLinger(callers int) time.Duration {
+	if callers >= fullCheck || int64(g.now()) >= g.admission.checkingUntil.Load() {
+		return 0
+	}
+
+	return 3 * time.Millisecond
 }
 
 // withinBudgets gives a read as much time as a purchase's calls.

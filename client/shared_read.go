@@ -21,6 +21,8 @@ type sharedReads[T any] struct {
 	pace     *rate.Limiter // nil: reads follow each other at once
 	capacity int           // of the callers that wait for one key; 0: any number
 
+	linger func(callers int) time.Duration // how long the next read waits for more callers; may be nil
+
 	mu      sync.Mutex
 	waiting map[string][]*sharedRead[T] // has an entry while a read is running
 }
@@ -69,10 +71,19 @@ func (s *sharedReads[T]) do(ctx context.Context, key string, item T, size int, w
 }
 
 func (s *sharedReads[T]) serve(key string) {
-	for s.awaited(key) {
+	for {
+		callers := s.callers(key)
+		if callers == 0 {
+			return
+		}
+
+		if s.linger != nil {
+			time.Sleep(s.linger(callers))
+		}
 		if s.pace != nil {
 			time.Sleep(s.pace.Reserve().Delay())
 		}
+
 		batch := s.next(key)
 		if len(batch) == 0 {
 			continue
@@ -88,15 +99,17 @@ func (s *sharedReads[T]) serve(key string) {
 	}
 }
 
-// awaited reports whether any caller is queued. If none is, it marks the key as idle.
-func (s *sharedReads[T]) awaited(key string) bool {
+// callers returns how many are queued. If none is, it marks the key as idle.
+func (s *sharedReads[T]) callers(key string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.waiting[key]) > 0 {
-		return true
+
+	queued := len(s.waiting[key])
+	if queued == 0 {
+		delete(s.waiting, key)
 	}
-	delete(s.waiting, key)
-	return false
+
+	return queued
 }
 
 // next takes the callers of one read out of the queue.

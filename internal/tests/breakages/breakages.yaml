@@ -681,6 +681,13 @@
   package: internal/tests/rush
   test: TestRetryCheckLeavesAnyRecordToTheScript
 
+- name: answer SOLD_OUT from a version that is not on sale
+  file: client/retry_check.go
+  find: "lua.State(field(\"state\")) == lua.StateActive"
+  replace: "lua.State(field(\"state\")) != \"\""
+  package: internal/tests/rush
+  test: TestRetryCheckAnswersOnlyForABucketOnSale
+
 - name: blame Redis for a stall of the gateway
   file: client/clock.go
   find: "return min(since, 2*c.interval)"

@@ -4,6 +4,7 @@ package rush
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,7 @@ type soldOutCrowd struct {
 	name               string
 	perSecond, buckets int
 	version            int64
+	random             *rand.Rand
 }
 
 func TestBenchSoldOut(t *testing.T) {
@@ -46,11 +48,12 @@ func TestBenchSoldOut(t *testing.T) {
 |---|---|---|---|---|
 `, soldOutRounds, soldOutSeconds, benchpage.Host())
 
+	random := seeded.Rand(t)
 	for _, c := range []soldOutCrowd{
-		{"one bucket", 5000, 1, 1},
-		{"one bucket", 500, 1, 1},
-		{"8 buckets", 5000, 8, 1},
-		{"one bucket, after a roll", 5000, 1, 2},
+		{"one bucket", 5000, 1, 1, random},
+		{"one bucket", 500, 1, 1, random},
+		{"8 buckets", 5000, 8, 1, random},
+		{"one bucket, after a roll", 5000, 1, 2, random},
 	} {
 		var checked, scripted []float64
 		for range soldOutRounds {
@@ -72,14 +75,21 @@ func (c soldOutCrowd) redisMicros(t *testing.T, rdb *redis.Client, soldOutTTL ti
 	ctx := t.Context()
 	sale := benchSale("88001")
 	check(rdb.FlushAll(ctx).Err())
-	for scope := sale.ScopeOf(""); scope.Version <= c.version; scope.Version++ {
-		saletest.Provision(t, saletest.Scripts(t, rdb), scope, slices.Repeat([]int64{1}, c.buckets)...)
-	}
-	check(rdb.Set(ctx, reservation.CurrentVersionKey(sale.ActivityID), c.version, time.Hour).Err())
 
 	options := client.Options{QueueWait: exampleWait, Budget: time.Second, SoldOutTTL: soldOutTTL}
 	g := must(client.NewGateway(rdb, must(client.NewRedisCatalog(rdb, benchActivity)), options))
 	defer g.Close()
+
+	// The gateway sells each version, so that it searches them all.
+	for scope := sale.ScopeOf(""); scope.Version <= c.version; scope.Version++ {
+		saletest.Provision(t, saletest.Scripts(t, rdb), scope, slices.Repeat([]int64{1}, c.buckets)...)
+		check(rdb.Set(ctx, reservation.CurrentVersionKey(sale.ActivityID), scope.Version, time.Hour).Err())
+
+		stacktest.Await(t, "the version", func() bool {
+			result, err := g.Reserve(ctx, requestOf(sale, -1))
+			return err == nil && result.Scope.Version == scope.Version
+		})
+	}
 
 	warmUp := c.perSecond / 4
 	c.arrive(t, g, sale, 0, warmUp)
@@ -99,11 +109,10 @@ func (c soldOutCrowd) arrive(t *testing.T, g gateway, sale client.Sale, first, b
 
 	var told atomic.Int64
 	var running sync.WaitGroup
-	random := seeded.Rand(t)
 	due := time.Now()
 
 	for n := range buyers {
-		due = due.Add(time.Duration(random.ExpFloat64() * float64(time.Second) / float64(c.perSecond)))
+		due = due.Add(time.Duration(c.random.ExpFloat64() * float64(time.Second) / float64(c.perSecond)))
 		time.Sleep(time.Until(due))
 
 		running.Go(func() {

@@ -3,12 +3,17 @@
 package rush
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 // unmarked makes even a buyer's first attempt a retry, as the gateway service does by default.
@@ -43,6 +48,28 @@ func TestUnmarkedCrowdRunsFewScripts(t *testing.T) {
 		atMost(s, "longest wait", buyers.percentile(100), 25*time.Millisecond)
 		atMost(s, "scripts", scripts, len(buyers)/100)
 		equal(s, "stored refusals show rebalancing the demand", scripts >= 8, true)
+	})
+}
+
+func TestUnmarkedCrowdSharesItsRoundTripsAfterARoll(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 1)
+		s.server.roundTrip.Store(int64(100 * time.Microsecond))
+
+		var roundTrips atomic.Int64
+		rdb := s.connect()
+		rdb.AddHook(stacktest.AroundPipelines(func(_ context.Context, _ []redis.Cmder, send func() error) error {
+			roundTrips.Add(1)
+			return send()
+		}))
+
+		g := must(client.NewGateway(rdb, s.roll(1), client.Options{}))
+		s.t.Cleanup(g.Close)
+		s.gateways = []gateway{g}
+
+		buyers := s.arrive(unmarked(s.buy), time.Second/2, 2500)
+		equal(s, "told SOLD_OUT", buyers.told("SOLD_OUT"), len(buyers)-1)
+		atMost(s, "round trips", int(roundTrips.Load()), len(buyers)/5)
 	})
 }
 
