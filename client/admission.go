@@ -219,8 +219,13 @@ func (a *admission) serve(q *queue, now time.Duration) {
 func (a *admission) launchAll(q *queue, now time.Duration) (heldBack bool) {
 	for q.len() > 0 {
 		sendRoom := a.sendRoom(q)
+		if sendRoom <= 0 {
+			a.dispatch(a.gatherCheck(q, q.room(), now), now) // a check brings no message
+			return true
+		}
+
 		if room := min(q.room(), sendRoom); room <= 0 || !a.launch(q, room, now) {
-			return sendRoom <= 0
+			return false
 		}
 	}
 	return false

@@ -25,7 +25,9 @@ func TestRefusedFilterKeepsTheLatestRequests(t *testing.T) {
 		filter.add(&Request{RequestID: strconv.Itoa(n)})
 	}
 
-	if recent, oldest := known(generationRequests), known(0); recent != sample || oldest > sample/20 {
+	recent := known(generationRequests)
+	oldest := known(0)
+	if recent != sample || oldest > sample/20 {
 		t.Errorf("of %d each, it knows %d recent requests and %d of the oldest", sample, recent, oldest)
 	}
 }

@@ -22,23 +22,24 @@ type flight struct {
 
 // launch sends queued requests that are worth up to room calls, and reports whether there were any to send.
 func (a *admission) launch(q *queue, room int, now time.Duration) bool {
-	checking := a.checking(q, now)
-	p := a.gather(q, room, checking, now)
-	if len(p.tries) == 0 && a.checkDue(q, checking, now) {
-		p = q.gatherRetries(room, checking, now)
-	}
+	return a.dispatch(a.gather(q, room, now), now) || a.dispatch(a.gatherCheck(q, room, now), now)
+}
+
+// dispatch sends a flight in the background, and reports whether it has any requests.
+func (a *admission) dispatch(p flight, now time.Duration) bool {
 	if len(p.tries) == 0 {
 		return false
 	}
 	p.depart(now)
-	q.moveTo(q.node)
+	p.queue.moveTo(p.queue.node)
 	go a.send(p.waiters[0].ctx, new(p))
 	return true
 }
 
 // gather takes the requests for one pipeline of scripts out of the queue.
-func (a *admission) gather(q *queue, room int, checking checkedLists, now time.Duration) flight {
+func (a *admission) gather(q *queue, room int, now time.Duration) flight {
 	p := flight{queue: q}
+	checking := a.checking(q, now)
 	sharing := q.sharing(now)
 	for len(p.tries) < room {
 		w := q.retryForScript(checking, now)

@@ -95,9 +95,14 @@ func (a *admission) checkDue(q *queue, checking checkedLists, now time.Duration)
 	return a.due(q, min(quietAt, overdueAt), now)
 }
 
-// gatherRetries takes the requests for a retry check that is due out of the queue.
-func (q *queue) gatherRetries(room int, checking checkedLists, now time.Duration) flight {
+// gatherCheck takes the requests for a retry check out of the queue, if one is due.
+func (a *admission) gatherCheck(q *queue, room int, now time.Duration) flight {
 	p := flight{queue: q, check: true}
+	checking := a.checking(q, now)
+	if room <= 0 || !a.checkDue(q, checking, now) {
+		return p
+	}
+
 	for len(p.tries) < room*checksPerCall {
 		w := q.retries.front
 		if checking.refused {
@@ -110,7 +115,7 @@ func (q *queue) gatherRetries(room int, checking checkedLists, now time.Duration
 		p.board(w)
 	}
 
-	q.checkInFlight = len(p.tries) > 0
+	q.checkInFlight = true
 	q.lastCheck = now
 
 	return p

@@ -3,6 +3,7 @@
 package gateway
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -11,7 +12,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -159,7 +162,9 @@ func (s *soldOutSale) theSaleRolls() {
 
 	s.setMeta("state", "CLOSED")
 	s.scope.Version++
-	s.open(1)
+	saletest.Provision(s.t, saletest.Scripts(s.t, s.rdb), s.scope, 1)
+	s.setMeta("previous_versions", fmt.Sprint(s.scope.Version-1, ":1"))
+	must(s.t, s.rdb.Set(s.t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID), s.scope.Version, 0).Err())
 
 	winner := s.newClick()
 	upToDate.want(pathReserve, winner, queued)

@@ -68,28 +68,35 @@ func TestBenchSoldOut(t *testing.T) {
 	benchpage.PublishOn(t, benchpage.PerformancePage, "sold-out", page.String())
 }
 
+// open puts one unit into each bucket of each version.
+func (c soldOutCrowd) open(t *testing.T, rdb *redis.Client, sale client.Sale) client.ScopeSource {
+	t.Helper()
+
+	ctx := t.Context()
+	check(rdb.FlushAll(ctx).Err())
+
+	for scope := sale.ScopeOf(""); scope.Version <= c.version; scope.Version++ {
+		saletest.Provision(t, saletest.Scripts(t, rdb), scope, slices.Repeat([]int64{1}, c.buckets)...)
+		if scope.Version > 1 {
+			check(rdb.HSet(ctx, scope.MetaKey(), "previous_versions", fmt.Sprint(scope.Version-1, ":", c.buckets)).Err())
+		}
+	}
+	check(rdb.Set(ctx, reservation.CurrentVersionKey(sale.ActivityID), c.version, time.Hour).Err())
+
+	return must(client.NewRedisCatalog(rdb, benchActivity))
+}
+
 // redisMicros is Redis's CPU time per answer, once the crowd has formed.
 func (c soldOutCrowd) redisMicros(t *testing.T, rdb *redis.Client, soldOutTTL time.Duration) float64 {
 	t.Helper()
 
 	ctx := t.Context()
 	sale := benchSale("88001")
-	check(rdb.FlushAll(ctx).Err())
+	catalog := c.open(t, rdb, sale)
 
 	options := client.Options{QueueWait: exampleWait, Budget: time.Second, SoldOutTTL: soldOutTTL}
-	g := must(client.NewGateway(rdb, must(client.NewRedisCatalog(rdb, benchActivity)), options))
+	g := must(client.NewGateway(rdb, catalog, options))
 	defer g.Close()
-
-	// The gateway sells each version, so that it searches them all.
-	for scope := sale.ScopeOf(""); scope.Version <= c.version; scope.Version++ {
-		saletest.Provision(t, saletest.Scripts(t, rdb), scope, slices.Repeat([]int64{1}, c.buckets)...)
-		check(rdb.Set(ctx, reservation.CurrentVersionKey(sale.ActivityID), scope.Version, time.Hour).Err())
-
-		stacktest.Await(t, "the version", func() bool {
-			result, err := g.Reserve(ctx, requestOf(sale, -1))
-			return err == nil && result.Scope.Version == scope.Version
-		})
-	}
 
 	warmUp := c.perSecond / 4
 	c.arrive(t, g, sale, 0, warmUp)

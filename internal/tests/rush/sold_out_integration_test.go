@@ -73,6 +73,21 @@ func TestUnmarkedCrowdSharesItsRoundTripsAfterARoll(t *testing.T) {
 	})
 }
 
+func TestUnmarkedLosersDoNotWaitForTheBroker(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		var sendRoom atomic.Int64
+		sendRoom.Store(100)
+
+		s.open(1, 1)
+		s.addGateway(client.Options{Messages: &client.MessageOptions{SendRoom: func() int { return int(sendRoom.Load()) }}})
+		s.arrive(unmarked(s.buy), 0, 300)
+
+		sendRoom.Store(0)
+		buyers := s.arrive(unmarked(s.askOnce), time.Second, 500)
+		equal(s, "told SOLD_OUT", buyers.told("SOLD_OUT"), len(buyers))
+	})
+}
+
 func TestUnmarkedRefusalsAreStoredBelowACrowdsRate(t *testing.T) {
 	simulate(t, 1, func(s *shop) {
 		s.soldOutEarlier(1)
@@ -106,7 +121,10 @@ func TestUnmarkedRepeatBecomesFinalWithinOneRoundOfTheFleet(t *testing.T) {
 
 // Such a backend never fills a check. Waiting for it to fill would leave the backend 400 answers per second.
 func TestUnmarkedCallsOfFewWorkersAreNotHeldBack(t *testing.T) {
-	const workers, callsEach = 8, 100
+	const (
+		workers   = 8
+		callsEach = 100
+	)
 
 	simulate(t, 1, func(s *shop) {
 		s.soldOutEarlier(1)
