@@ -1,4 +1,4 @@
--- The shop's own tables. Of the reconciler they know only the two columns that docs/adopt/plain-counter.md adds.
+-- The shop's own tables. Of the reconciler they know only the two columns that docs/adopt/first-purchase.md adds.
 CREATE TABLE orders (
     id             bigserial PRIMARY KEY,
     activity_id    bigint NOT NULL,
