@@ -13,6 +13,7 @@ GOVULNCHECK_VERSION := v1.9.0
 # The vulnerability database as a module: it comes through the module proxy and is the same for everyone.
 VULNDB_VERSION := v0.0.0-20261105234957-e22db6528018
 RUFF_VERSION  := 0.17.8
+MYPY_VERSION  := 2.5.0
 NFPM_VERSION  := v2.48.0
 GORELEASER_VERSION := v2.17.0
 DEVSTACK      := .bin/devstack
@@ -235,14 +236,18 @@ lint-java: $(DEVSTACK)
 	@$(DEVSTACK) install-maven
 	mvn -q -B -f examples/java checkstyle:check
 
+GUIDE_PYTHON := examples/python/buy.py examples/python/consumer.py
+
 .PHONY: lint-python
 lint-python: $(DEVSTACK)
-	@if ! .bin/python/bin/ruff --version 2>/dev/null | grep -qx 'ruff $(RUFF_VERSION)'; then \
+	@if [ ! -x .bin/python/bin/pip ]; then \
 		/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || $(DEVSTACK) install-python; \
 		/usr/bin/python3 -m venv .bin/python; \
-		.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION); \
 	fi
-	.bin/python/bin/ruff check --quiet --no-cache examples/testdata/generated_client.py
+	@.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION) \
+		-r <(grep -v '^rocketmq' examples/python/requirements.txt) # it has no types, and is only for x86-64
+	.bin/python/bin/ruff check --quiet --no-cache examples/testdata/generated_client.py $(GUIDE_PYTHON)
+	.bin/python/bin/mypy --strict --ignore-missing-imports --cache-dir .bin/python/mypy-cache $(GUIDE_PYTHON)
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## scan for known vulnerabilities in code that the daemon calls

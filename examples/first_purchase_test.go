@@ -3,194 +3,188 @@
 package examples
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
+	"time"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-var fencedBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
-
-// snippetsOf returns a page's code blocks by language.
-func snippetsOf(page string) map[string][]string {
-	blocks := map[string][]string{}
-	for _, block := range fencedBlock.FindAllStringSubmatch(string(must(os.ReadFile("../docs/adopt/"+page))), -1) {
-		blocks[block[1]] = append(blocks[block[1]], block[2])
-	}
-	return blocks
-}
-
-// The page's sale has a fixed name, so it gets a Redis of its own. The test stands in for `make up`, and moves the
-// service to a free port.
+// The guide's sale, database and logins have fixed names, so it gets a Redis and a PostgreSQL of its own.
 func TestSlowFirstPurchase(t *testing.T) {
 	t.Parallel()
-	page := snippetsOf("first-purchase.md")
-	if diff := cmp.Diff(page, snippetsOf("first-purchase.zh-CN.md")); diff != "" {
-		t.Fatalf("-English +Chinese:\n%s", diff)
-	}
+
 	tools := devstack.Packages{
-		"curl": "curl", "jq": "jq", "openssl": "openssl", "python3": "python3",
+		"curl": "curl", "jq": "jq", "openssl": "openssl", "python3-venv": "/usr/lib/python3.11/ensurepip",
 		"default-jdk-headless": "javac", "libgoogle-gson-java": "/usr/share/java/gson.jar",
 	}
 	must(0, must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), tools))
-	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	s := openShop(t, stack, []string{stack.Redis().Addr()})
-	s.env = slices.Concat(s.env, stacktest.PatientGateway(), []string{
-		"SHOP_POSTGRES_URL=" + s.lookupLogin(), "RECONCILER_GATEWAY_LISTEN=" + s.gateway, "RECONCILER_GATEWAY_METRICS_LISTEN=127.0.0.1:0",
-	})
-	terminal := s.typeSetup(strings.Join(page["sh"][:3], ""))
 
-	for i, program := range []struct{ language, file, user string }{{"bash", "buy.sh", "alice"}, {"java", "Buy.java", "bob"}, {"python", "buy.py", "carol"}} {
-		must(0, os.WriteFile(filepath.Join(terminal.dir, program.file), []byte(page[program.language][0]), 0o600))
-		command := page["sh"][3+i]
-		proxy, calls := unreliableProxy(t, s.gateway)
-		printed := terminal.enter(command, "GATEWAY_URL="+proxy)
-		order, created := strings.CutPrefix(printed, "ORDER_CREATED ")
-		if !created || s.count("shop.orders WHERE user_id = $1 AND order_id = $2", program.user, order) != 1 || calls.Load() <= int64(len(mishaps)) {
-			t.Errorf("%s prints %q after %d calls", program.file, printed, calls.Load())
-		}
-		if again := terminal.enter(command); again != printed {
-			t.Errorf("%s prints %q for a second click", program.file, again)
-		}
-		if printed := terminal.enter(command, "GATEWAY_TOKEN=outdated"); !strings.HasPrefix(printed, "UNAUTHORIZED ") {
-			t.Errorf("%s prints %q with a wrong token", program.file, printed)
-		}
+	r := newReader(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true}))
+	steps := r.readGuide()
 
-		impatient := strings.Replace(page[program.language][0], "120", "4", 1)
-		must(0, os.WriteFile(filepath.Join(terminal.dir, program.file), []byte(impatient), 0o600))
-		outage, calls := endlessOutage(t)
+	// The first two steps make a shop that has not begun the migration. `check` sends it to the guide.
+	r.followAll(steps[:2])
+	r.followAll([]step{{
+		command: `reconciler check --redis "$REDIS" --postgres "$ADMIN_URL" --rocketmq "$NAME_SERVER" || echo status $?`,
+		output:  "…\n…docs/adopt/plain-counter.md…\n…\nstatus 3\n",
+	}})
+	r.followAll(steps[2:])
 
-		// Pauses of at least 0.25, 0.5, 1, 2 and 4 seconds leave room for five calls.
-		if printed := terminal.enter(command, "GATEWAY_URL="+outage); printed != "UNDECIDED" || calls.Load() > 5 {
-			t.Errorf("in an outage, %s prints %q after %d calls", program.file, printed, calls.Load())
-		}
+	r.db = saletest.Pool(t, r.stack.PostgresURL("shop", "postgres"))
+	orders := saletest.Column[string](t, r.db, `SELECT user_id || ' ' || status FROM orders ORDER BY id`)
+	if !slices.Equal(orders, []string{"501 cancelled", "502 cancelled", "501 new", "503 new"}) || r.count("stock WHERE sold = 2") != 1 {
+		t.Fatalf("the guide ends with the orders %q, of which stock must count two", orders)
 	}
+
+	r.tryLoops()
+	r.tryConsumersRule()
 }
 
-// terminal is the reader's shell after the setup.
-type terminal struct {
-	t   *testing.T
-	dir string
-	env []string
+// reader types the guide into one shell, whose background jobs last until the test ends.
+type reader struct {
+	*sale
+	checkout string
+	keyboard io.Writer
 }
 
-// typeSetup runs the commands, whose background jobs last until the test ends.
-func (s *sale) typeSetup(commands string) terminal {
-	s.t.Helper()
-	commands, found := strings.CutPrefix(commands, "make up && . .run/env\n")
-	if !found {
-		s.t.Fatalf("the page begins with:\n%s", commands)
-	}
-	checkout := s.t.TempDir()
-	bin, environment := filepath.Join(checkout, ".bin"), filepath.Join(checkout, "environment")
+func newReader(t *testing.T, stack *devstack.Stack) *reader {
+	t.Helper()
+
+	s := &sale{t: t, stack: stack, topic: stacktest.Scope(t).ActivityID, gateway: stacktest.FreeAddr(t)}
+	r := &reader{sale: s, checkout: t.TempDir()}
+	must(0, stack.PrepareDatabase(t.Context()))
+	must(0, stack.WriteEnvironment(stacktest.Program(t)))
+
+	bin := filepath.Join(r.checkout, ".bin")
 	must(0, os.Mkdir(bin, 0o700))
-	must(0, os.Symlink(stacktest.Program(s.t), filepath.Join(bin, "reconciler")))
-	must(0, os.Symlink(s.build("consumer"), filepath.Join(bin, "consumer")))
-	script := strings.ReplaceAll(commands, "127.0.0.1:8644", s.gateway) + fmt.Sprintf("env -0 >%q\necho typed\nwait", environment)
-	s.env = append(s.env, "TMPDIR="+checkout)
-	shell := s.start("bash", "-ec", fmt.Sprintf("cd %q\n", checkout)+script)
-	s.t.Cleanup(func() {
-		_ = syscall.Kill(-shell.cmd.Process.Pid, syscall.SIGKILL)
-		for _, log := range must(filepath.Glob(checkout + "/*/*.log")) {
-			if s.t.Failed() {
-				s.t.Logf("%s:\n%s", log, must(os.ReadFile(log)))
+	must(0, os.Symlink(stacktest.Program(t), filepath.Join(bin, "reconciler")))
+	must(0, os.Symlink(python, filepath.Join(bin, "python3")))
+	must(0, os.Symlink(stack.Dir(), filepath.Join(r.checkout, ".run")))
+
+	shell := exec.Command("bash")
+	shell.Dir = r.checkout
+	shell.Env = append(os.Environ(), "TMPDIR="+r.checkout, "PATH="+stack.PostgresPrograms()+":"+os.Getenv("PATH"))
+	shell.SysProcAttr = ownSession()
+	r.keyboard = must(shell.StdinPipe())
+	must(0, shell.Start())
+
+	t.Cleanup(func() {
+		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
+		_ = shell.Wait()
+
+		for _, log := range must(filepath.Glob(r.checkout + "/*/adoption/*.log")) {
+			if t.Failed() {
+				t.Logf("%s:\n%s", log, must(os.ReadFile(log)))
 			}
 		}
 	})
-	s.awaitLog(shell, "typed")
-	dir := filepath.Dir(must(filepath.Glob(checkout + "/*/gateway.yaml"))[0])
-	return terminal{s.t, dir, strings.Split(strings.TrimSuffix(string(must(os.ReadFile(environment))), "\x00"), "\x00")}
+
+	// The stack has RocketMQ's jars, but not its scripts.
+	jars := filepath.Join(must(devstack.DefaultCache()), "rocketmq-"+stack.NameServer().Version(), "lib", "*")
+	r.enter(fmt.Sprintf(`mqadmin() {
+		ROCKETMQ_HOME=$TMPDIR java -XX:TieredStopAtLevel=1 -Duser.home="$TMPDIR" -cp %q org.apache.rocketmq.tools.command.MQAdminStartup "$@"
+	}`, jars))
+
+	return r
 }
 
-func (term terminal) enter(command string, variables ...string) (printed string) {
-	term.t.Helper()
-	ctx, cancel := context.WithTimeout(term.t.Context(), waitLimit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-c", "exec "+command)
-	cmd.Dir, cmd.Env, cmd.Stderr = term.dir, slices.Concat(term.env, variables), term.t.Output()
-	out, err := cmd.Output()
-	if err != nil {
-		term.t.Fatalf("%s: %v\n%s", command, err, out)
+// readGuide returns the guide's steps, with a topic and ports of the test's own, and timeouts for a slow machine.
+func (r *reader) readGuide() (steps []step) {
+	console := stacktest.FreeAddr(r.t)
+	settings := append(stacktest.PatientGateway(),
+		"RECONCILER_ADMIN_LISTEN="+console, "RECONCILER_GATEWAY_LISTEN="+r.gateway, "RECONCILER_GATEWAY_METRICS_LISTEN=127.0.0.1:0")
+
+	for _, timeout := range []string{"REDIS_DIAL", "REDIS_COMMAND", "POSTGRES_CONNECT", "POSTGRES_STATEMENT"} {
+		settings = append(settings, fmt.Sprintf("RECONCILER_%s_TIMEOUT=%s", timeout, stacktest.Patience))
 	}
-	return strings.TrimSpace(string(out))
+
+	local := strings.NewReplacer(
+		"make up && ", "",
+		"cd adoption\n", "cd adoption\nexport "+strings.Join(settings, " ")+"\n",
+		"venv/bin/python ", "HOME=$TMPDIR venv/bin/python ", // RocketMQ's client logs there
+		"DefaultCluster", "devstack",
+		"seckill-order", r.topic,
+		"127.0.0.1:8642", console,
+		"127.0.0.1:8644", r.gateway,
+		"127.0.0.1:8646", stacktest.FreeAddr(r.t),
+		"127.0.0.1:8647", "127.0.0.1:0",
+		"127.0.0.1:8648", stacktest.DeadAddr(r.t),
+	)
+
+	for _, s := range snippetsOf(r.t, "first-purchase.md") {
+		switch {
+		case s.File != "":
+			steps = append(steps, step{command: fmt.Sprintf("cat >%s <<'SAVED'\n%sSAVED", s.File, s.Text)})
+		case s.Language == "sh":
+			steps = append(steps, step{command: local.Replace(s.Text), output: "…\n"})
+		case s.Language == "text":
+			steps[len(steps)-1].output = local.Replace(s.Text)
+		case s.Language != "json":
+			r.t.Fatalf("the guide does not say what to do with:\n%s", s.Text)
+		}
+	}
+
+	return steps
 }
 
-// mishaps replace the replies to an app's first calls.
-var mishaps = []struct {
-	reachesService bool
-	reply          func(http.ResponseWriter)
-}{
-	{false, func(w http.ResponseWriter) {
-		io.WriteString(w, `{"code":"SYSTEM_BUSY","next":"repeat","retry_after_ms":10,"final":false}`)
-	}},
-	{false, func(w http.ResponseWriter) { http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway) }},
-	{false, func(w http.ResponseWriter) { http.Error(w, `{"message":"slow down"}`, http.StatusTooManyRequests) }},
-	{true, func(http.ResponseWriter) { panic(http.ErrAbortHandler) }}, // with a new request id, the buyer would be refused
-	{true, func(w http.ResponseWriter) {
-		io.WriteString(w, `{"code":"QUEUED","next":"poll","retry_after_ms":10,"final":false}`)
-	}},
-}
+// repeatable matches the steps that wait for a program in the background.
+var repeatable = regexp.MustCompile(`^(curl|cat consumer\.log|(GATEWAY_URL=\S+ )?ask)\s`)
 
-// unreliableProxy plays the mishaps, and then forwards the calls, which must be polls.
-func unreliableProxy(t *testing.T, service string) (proxyURL string, calls *atomic.Int64) {
-	t.Helper()
-	calls = new(atomic.Int64)
-	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: service})
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		call := int(calls.Load())
-		if polls := call >= len(mishaps); polls != (r.URL.Path == "/v1/lookup") {
-			t.Errorf("call %d goes to %s", call, r.URL.Path)
-		}
-		if call >= len(mishaps) {
-			calls.Add(1)
-			forward.ServeHTTP(w, r)
-			return
-		}
-		if mishaps[call].reachesService {
-			reply := httptest.NewRecorder()
-			if forward.ServeHTTP(reply, r); !strings.Contains(reply.Body.String(), "reservation_id") { // the service is not selling yet
-				http.Error(w, "try again", http.StatusBadGateway)
-				return
+func (r *reader) followAll(steps []step) {
+	r.t.Helper()
+
+	for _, step := range steps {
+		begun := time.Now()
+
+		output, succeeded := r.try(step.command)
+		for !succeeded || !step.shows(output) {
+			if !repeatable.MatchString(step.command) || time.Since(begun) > waitLimit {
+				r.t.Fatalf("$ %s\n%s(succeeded: %t)\nThe guide shows:\n%s", step.command, output, succeeded, step.output)
 			}
+
+			time.Sleep(500 * time.Millisecond)
+			output, succeeded = r.try(step.command)
 		}
-		calls.Add(1)
-		mishaps[call].reply(w)
-	}))
-	t.Cleanup(proxy.Close)
-	return proxy.URL, calls
+
+		r.t.Logf("after %.0f s: $ %.80q\n%s", time.Since(begun).Seconds(), step.command, output)
+	}
 }
 
-// endlessOutage answers with SYSTEM_BUSY and with a proxy's error page in turn.
-func endlessOutage(t *testing.T) (serverURL string, calls *atomic.Int64) {
-	t.Helper()
+// enter returns the output of commands that must succeed.
+func (r *reader) enter(commands string) string {
+	r.t.Helper()
 
-	calls = new(atomic.Int64)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/reserve" {
-			t.Errorf("a purchase without an answer is followed by a call of %s", r.URL.Path)
-		}
+	output, succeeded := r.try(commands)
+	if !succeeded {
+		r.t.Fatalf("$ %s\n%s", commands, output)
+	}
 
-		call := calls.Add(1)
-		mishaps[call%2].reply(w)
-	}))
-	t.Cleanup(server.Close)
+	return output
+}
 
-	return server.URL, calls
+// try runs the commands, and reports whether all of them succeeded.
+func (r *reader) try(commands string) (output string, succeeded bool) {
+	r.t.Helper()
+
+	dir := must(os.MkdirTemp(r.checkout, "step"))
+	must(fmt.Fprintf(r.keyboard, "trap ': >%[1]q/failed' ERR\n{\n%[2]s\n} </dev/null >%[1]q/output 2>&1\n: >%[1]q/done\n", dir, commands))
+
+	exists := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	r.await(commands, func() bool { return exists("done") })
+
+	return string(must(os.ReadFile(filepath.Join(dir, "output")))), !exists("failed")
 }
