@@ -93,7 +93,9 @@ func newReader(t *testing.T, stack *devstack.Stack) *reader {
 	// The stack has RocketMQ's jars, but not its scripts.
 	jars := filepath.Join(must(devstack.DefaultCache()), "rocketmq-"+stack.NameServer().Version(), "lib", "*")
 	r.enter(fmt.Sprintf(`mqadmin() {
-		ROCKETMQ_HOME=$TMPDIR java -XX:TieredStopAtLevel=1 -Duser.home="$TMPDIR" -cp %q org.apache.rocketmq.tools.command.MQAdminStartup "$@"
+		echo '<configuration><root level="OFF"/></configuration>' >"$TMPDIR/quiet.xml"
+		ROCKETMQ_HOME=$TMPDIR java -XX:TieredStopAtLevel=1 -Duser.home="$TMPDIR" -Drmq.logback.configurationFile="$TMPDIR/quiet.xml" \
+			-cp %q org.apache.rocketmq.tools.command.MQAdminStartup "$@"
 	}`, jars))
 
 	return r
@@ -110,7 +112,7 @@ func (r *reader) readGuide() (steps []step) {
 	}
 
 	local := strings.NewReplacer(
-		"make up && ", "",
+		"make up && . .run/env", ". .run/env; RECONCILER_REDIS_ADDRS="+r.stack.Redis().Addr(), // the file names the shared cluster
 		"cd adoption\n", "cd adoption\nexport "+strings.Join(settings, " ")+"\n",
 		"venv/bin/python ", "HOME=$TMPDIR venv/bin/python ", // RocketMQ's client logs there
 		"DefaultCluster", "devstack",
@@ -148,16 +150,19 @@ func (r *reader) followAll(steps []step) {
 		begun := time.Now()
 
 		output, succeeded := r.try(step.command)
-		for !succeeded || !step.shows(output) {
-			if !repeatable.MatchString(step.command) || time.Since(begun) > waitLimit {
-				r.t.Fatalf("$ %s\n%s(succeeded: %t)\nThe guide shows:\n%s", step.command, output, succeeded, step.output)
-			}
-
+		for repeatable.MatchString(step.command) && !step.shows(output) && time.Since(begun) < waitLimit {
 			time.Sleep(500 * time.Millisecond)
 			output, succeeded = r.try(step.command)
 		}
 
 		r.t.Logf("after %.0f s: $ %.80q\n%s", time.Since(begun).Seconds(), step.command, output)
+
+		if !succeeded {
+			r.t.Fatal("a command of that step has failed")
+		}
+		if !step.shows(output) {
+			r.t.Errorf("instead, the guide shows:\n%s", step.output)
+		}
 	}
 }
 
