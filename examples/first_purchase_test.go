@@ -49,6 +49,8 @@ func TestSlowFirstPurchase(t *testing.T) {
 
 	r.tryLoops()
 	r.tryConsumersRule()
+
+	r.enter(`for job in $(jobs -pr); do kill $job; wait $job; done`) // the gateway and the consumer stop cleanly
 }
 
 // reader types the guide into one shell, whose background jobs last until the test ends.
