@@ -292,13 +292,10 @@ func random(t *testing.T, seeds uint64, steps int) {
 			units[i] = rng.Int64N(5)
 		}
 		h := &history{world: newWorld(t, store, client, units...), rng: rng}
-		ok := t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h.TB = t
 			play(t, store, h, steps)
 		})
-		if !ok {
-			return // one history is enough to look at
-		}
 	}
 }
 

@@ -18,7 +18,7 @@ var (
 	atLeast   = flag.Uint64("histories", 40, "how many histories to play at least")
 	duration  = flag.Duration("duration", 0, "go on with more histories until this time has passed")
 	length    = flag.Int("steps", 150, "the length of a history")
-	shrinkFor = flag.Duration("shrink", 0, "how long to shrink the first history or day that breaks a promise; 0 prints it whole and goes on")
+	shrinkFor = flag.Duration("shrink", 0, "how long to shrink the first history or day that breaks a promise; later ones are printed whole")
 )
 
 func TestSlowRandomHistories(t *testing.T) {
@@ -27,7 +27,9 @@ func TestSlowRandomHistories(t *testing.T) {
 	began := time.Now()
 	for n := uint64(0); n < *atLeast || time.Since(began) < *duration; n++ {
 		seed := *firstSeed + n
-		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		shrinks := *shrinkFor > 0 && !t.Failed()
+
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			w := newWorld(t, redisAddr)
 			w.playRandom(seed, *length)
 			h := slices.Clone(w.played)
@@ -36,16 +38,13 @@ func TestSlowRandomHistories(t *testing.T) {
 			}
 			seeded.Property(t)
 			t.Errorf("\n%s\n%s", w.transcript(), w.report())
-			if *shrinkFor > 0 {
+			if shrinks {
 				t.Logf("save this as testdata/NAME.history:\n\n%s", shortest(t, h, func(t *testing.T, h history) bool {
 					t.Helper()
 					return breaksRule(replay(t, redisAddr, h).breaks, ruleOf(w.breaks[0]))
 				}))
 			}
 		})
-		if !kept && *shrinkFor > 0 {
-			return
-		}
 		if (n+1)%25 == 0 {
 			fmt.Printf("%d histories in %s, the last with seed %d\n", n+1, time.Since(began).Round(time.Second), seed)
 		}

@@ -55,7 +55,9 @@ func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
 	t.Helper()
 	redisAddr := ownRedis(t)
 	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
-		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		shrinks := *shrinkFor > 0 && !t.Failed()
+
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := draw(seed).withCatalogs(seed)
 			h[0] = h[0].with("order", strconv.FormatUint(seed, 10))
 			d := liveThrough(t, redisAddr, h, "")
@@ -64,7 +66,7 @@ func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
 			}
 			seeded.Property(t)
 			t.Errorf("\n%s\n%s", h, d.report())
-			if rule := ruleOf(d.breaks[0]); *shrinkFor > 0 {
+			if rule := ruleOf(d.breaks[0]); shrinks {
 				breaks := func(t *testing.T, h history) bool {
 					t.Helper()
 					return breaksRule(liveThrough(t, redisAddr, h, rule).breaks, rule)
@@ -72,9 +74,6 @@ func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
 				t.Logf("save this as testdata/NAME.day:\n\n%s", shortest(t, h, breaks))
 			}
 		})
-		if !kept && *shrinkFor > 0 {
-			return
-		}
 	}
 }
 
