@@ -201,27 +201,31 @@ BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 3h -count 1 -v
 
 .PHONY: bench
 bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a broken bound; writes docs/contribute/benchmarks.md
-	@$(BENCH) -publish
+	@$(BENCH) $(TESTFLAGS) -publish
 
 .PHONY: bench-quick
 bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAGS='-run Release')
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= million cost sale faults crowd http-cost http-memory http-limit http-sale
+BENCHPARTS ?= million cost sale faults crowd http-cost http-memory http-limit http-sale http-savings http-slow-broker
 BENCHFLAGS ?=
-bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
+bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS) || failed=1;)
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='million cost sale faults crowd http-cost http-memory http-limit http-sale')
-	@$(call bench_part,million,TestBenchMillion,./internal/tests/rush)
-	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
-	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))
-	@$(call bench_part,faults,TestBenchGateway,./client)
-	@$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush)
-	@$(call bench_part,http-cost,TestBenchServiceCost,./examples,$(WITH_UNTUNED_STACK))
-	@$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK))
-	@$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./examples,$(WITH_UNTUNED_STACK))
-	@$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK))
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='http-sale http-cost')
+	@failed=0; \
+	$(call bench_part,million,TestBenchMillion,./internal/tests/rush) \
+	$(call bench_part,cost,TestBenchCost,./internal/tests/rush) \
+	$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,faults,TestBenchGateway,./client) \
+	$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush) \
+	$(call bench_part,http-cost,TestBenchServiceCost,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-savings,TestBenchServiceSavings,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-slow-broker,TestBenchServiceWithASlowBroker,./examples,$(WITH_UNTUNED_STACK)) \
+	exit $$failed
 
 .PHONY: lint
 lint: $(GOLANGCI_LINT) lint-readability lint-java lint-python ## run the linters (make lint FIX=1 corrects what it can)

@@ -59,43 +59,48 @@ func (p *httpPool) take() (*httpConn, error) {
 
 // post sends JSON or a form, and returns the reply's code.
 func (p *httpPool) post(path, body string) (code string, err error) {
+	reply, err := p.call(path, body, stacktest.Patience)
+
+	return reply.Code, err
+}
+
+func (p *httpPool) call(path, body string, timeout time.Duration) (reply client.Reply, err error) {
 	conn, err := p.take()
 	if err != nil {
-		return "", err
+		return reply, err
 	}
-	if code, err = conn.post(path, body); err != nil {
+
+	reply, err = conn.call(path, body, timeout)
+	if err != nil {
 		conn.Close()
 		p.close() // they lead to the same dead process
-		return "", err
+		return reply, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = append(p.idle, conn)
-	return code, nil
+	return reply, nil
 }
 
-func (c *httpConn) post(path, body string) (code string, err error) {
+func (c *httpConn) call(path, body string, timeout time.Duration) (reply client.Reply, err error) {
 	contentType := "application/x-www-form-urlencoded"
 	if body[0] == '{' {
 		contentType = "application/json"
 	}
-	c.SetDeadline(time.Now().Add(stacktest.Patience))
+	c.SetDeadline(time.Now().Add(timeout))
 	_, err = fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
 		path, stacktest.GatewayToken, contentType, len(body), body)
 	if err != nil {
-		return "", err
+		return reply, err
 	}
 	response, err := http.ReadResponse(c.replies, nil)
 	if err != nil {
-		return "", err
+		return reply, err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	var reply struct {
-		Code string `json:"code"`
-	}
 	err = errors.Join(err, json.Unmarshal(text, &reply))
-	return reply.Code, err
+	return reply, err
 }
 
 func (p *httpPool) close() {

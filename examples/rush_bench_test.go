@@ -16,14 +16,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/salereport"
 )
 
 var (
-	thousands = flag.Int("thousands", 30, "of buyers")
+	thousands = flag.Int("thousands", 30, "of buyers in the part sale")
 	maxLag    = flag.Duration("max-lag", 250*time.Millisecond, "of the load generator, up to which a whole sale's timings are valid")
 )
 
@@ -40,18 +39,12 @@ type saleResult struct {
 	lag, p99, lastOrder time.Duration
 }
 
-// onTime reports whether the crowd kept its schedule. If not, the timings describe the load generator.
-func (r saleResult) onTime() bool { return r.lag <= *maxLag }
-
-// front starts a sale's gateways, one of which is killed during the sale, and connects the crowd to them.
-type front func(*sale, *openCrowd)
-
 func TestBenchSale(t *testing.T) {
-	r := measureSale(t, (*sale).startLineGateways, unsentAtKill)
-	if !r.onTime() {
+	r := measureSale(t)
+	if r.lag > *maxLag {
 		t.Fatal("the crowd was not generated on time: repeat on an idle machine, or with fewer -thousands")
 	}
-	r.publish(t, "sale")
+	r.publish(t)
 	benchpage.Headline(t, "rush buyers", benchpage.Number(r.buyers))
 	benchpage.Headline(t, "rush unanswered", benchpage.Number(r.busy))
 	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
@@ -60,52 +53,32 @@ func TestBenchSale(t *testing.T) {
 	}
 }
 
-// TestBenchServiceSale has no target for time, so a late crowd costs it only its timings.
-func TestBenchServiceSale(t *testing.T) {
-	r := measureSale(t, (*sale).startServices, 0)
-	r.publish(t, "http-sale")
-	timing := fmt.Sprintf("The last order came after %.0f s.", r.lastOrder.Seconds())
-	if !r.onTime() {
-		timing = fmt.Sprintf("The load generator was %.1f s late (P99), so the crowd was less sudden than planned, and there are no timings.", r.lag.Seconds())
-	}
-	benchpage.PublishOn(t, benchpage.PerformancePage, "http-sale", fmt.Sprintf(
-		"In a whole sale over HTTP, with one of three instances killed, %s of %s buyers got no answer and none got a false one. Up to %s waited at the same time.\n%s\n",
-		benchpage.Number(r.busy), benchpage.Number(r.buyers), benchpage.Number(r.mostWaiting), timing))
-	if r.busy > 0 {
-		t.Errorf("%d buyers without an answer", r.busy)
-	}
-}
-
-// measureSale returns the medians of several sales. In each, the killed gateway must leave that many messages unsent.
-func measureSale(t *testing.T, startGateways front, unsent int) saleResult {
+// measureSale returns the medians of several sales. In each, the killed gateway must leave messages unsent.
+func measureSale(t *testing.T) saleResult {
 	t.Helper()
 	host := benchpage.Host()
 	runs := make([]saleResult, *benchpage.Runs)
 	for i := range runs {
-		if !t.Run(strconv.Itoa(i), func(t *testing.T) { runs[i] = wholeSale(t, 1000**thousands, startGateways) }) {
+		if !t.Run(strconv.Itoa(i), func(t *testing.T) { runs[i] = wholeSale(t, 1000**thousands) }) {
 			t.FailNow()
 		}
-		if t.Logf("%+v", runs[i]); runs[i].resent < unsent {
-			t.Fatalf("%d orders after a resend, but the killed gateway should have held %d", runs[i].resent, unsent)
+		if t.Logf("%+v", runs[i]); runs[i].resent < unsentAtKill {
+			t.Fatalf("%d orders after a resend, but the killed gateway should have held %d", runs[i].resent, unsentAtKill)
 		}
 	}
 	return medianSale(host, runs)
 }
 
-func (r saleResult) publish(t *testing.T, section string) {
+func (r saleResult) publish(t *testing.T) {
 	t.Helper()
 	number := benchpage.Number
-	p99, lastOrder := "not valid", "not valid"
-	if r.onTime() {
-		p99, lastOrder = fmt.Sprintf("%.2f s", r.p99.Seconds()), fmt.Sprintf("%.1f s", r.lastOrder.Seconds())
-	}
-	benchpage.Publish(t, section, fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
+	benchpage.Publish(t, "sale", fmt.Sprintf(`Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
 
 | buyers | generator lag, P99 | most waiting at once | told they won | told SOLD_OUT | only SYSTEM_BUSY, worst run | P99 until the last reply | orders | of these, after a resend | last order after |
 |---|---|---|---|---|---|---|---|---|---|
-| %s | %.2f s | %s | %s | %s | %s | %s | %s | %s | %s |
-`, *benchpage.Runs, r.host, number(r.buyers), r.lag.Seconds(), number(r.mostWaiting), number(r.won), number(r.soldOut), number(r.busy), p99,
-		number(r.orders), number(r.resent), lastOrder))
+| %s | %.2f s | %s | %s | %s | %s | %.2f s | %s | %s | %.1f s |
+`, *benchpage.Runs, r.host, number(r.buyers), r.lag.Seconds(), number(r.mostWaiting), number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(),
+		number(r.orders), number(r.resent), r.lastOrder.Seconds()))
 }
 
 func medianSale(host string, runs []saleResult) saleResult {
@@ -124,16 +97,16 @@ func medianSale(host string, runs []saleResult) saleResult {
 	}
 }
 
-func wholeSale(t *testing.T, buyers int, startGateways front) saleResult {
+func wholeSale(t *testing.T, buyers int) saleResult {
 	t.Helper()
-	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"fsync=on", "full_page_writes=on"}})
+	stack := durableStack(t)
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, rushUnits, 1)
 	s.useDefaults()
 	s.awaitLog(s.start(s.build("consumer")), "waiting for order messages")
 	s.start(stacktest.Program(t), "run")
 	s.await("the daemon", func() bool { return s.count(`seckill.job WHERE name = 'scanner' AND last_success_at IS NOT NULL`) > 0 })
 	crowd := &openCrowd{visitors: make([]visitor, buyers)}
-	startGateways(s, crowd)
+	s.startLineGateways(crowd)
 
 	crowd.run()
 	if len(crowd.gateways) != rushGateways-1 {
@@ -194,22 +167,4 @@ func (s *sale) startLineGateways(crowd *openCrowd) {
 		gateway.killed = doomed
 		crowd.connect(s.t.Context(), addr)
 	}
-}
-
-// startServices kills the first instance once a tenth of the expected winners hold a unit.
-func (s *sale) startServices(crowd *openCrowd) {
-	var instances []*stacktest.Server
-	for range rushGateways {
-		addr := must(s.stack.FreeAddr())
-		instances = append(instances, s.startService(addr))
-		crowd.connectHTTP(s.t.Context(), addr, s.ActivityID)
-	}
-	go func() {
-		for ctx := s.t.Context(); ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
-			if reserved, _ := s.redis.HGet(ctx, s.ScopeOf("").StockKey(), "reserved").Int(); reserved >= min(len(crowd.visitors), rushUnits)/10 {
-				instances[0].Kill()
-				return
-			}
-		}
-	}()
 }

@@ -4,15 +4,12 @@ package examples
 
 import (
 	"bufio"
-	"cmp"
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/seckill/reconciler/client"
@@ -61,45 +58,9 @@ func (c *openCrowd) connect(ctx context.Context, addr string) {
 	}()
 }
 
-// connectHTTP adds an instance of the gateway service. A call without a reply counts as busy.
-func (c *openCrowd) connectHTTP(ctx context.Context, addr, activity string) {
-	requests, service := make(chan string, len(c.visitors)), &httpPool{addr: addr}
-	c.gateways = append(c.gateways, requests)
-	const poolSize = 9000 // the two surviving instances' pools must fit the generator's 20,000 files
-	connections := make(chan struct{}, poolSize)
-	call := func(line string) {
-		user, retry, _ := strings.Cut(line, " ")
-		connections <- struct{}{}
-		code, err := service.post("/v1/reserve", purchaseJSON(activity, sku, user, retry != "true"))
-		<-connections
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			c.lose(requests)
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if i := must(strconv.Atoi(user)); c.visitors[i].waitsAt == requests {
-			c.tell(i, cmp.Or(code, client.CodeSystemBusy))
-		}
-	}
-	go func() {
-		defer service.close()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case line := <-requests:
-				go call(line)
-			}
-		}
-	}()
-}
-
 func (c *openCrowd) lose(gateway chan string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !slices.Contains(c.gateways, gateway) {
-		return
-	}
 	c.gateways = slices.DeleteFunc(c.gateways, func(g chan string) bool { return g == gateway })
 	for i := range c.visitors {
 		if c.visitors[i].waitsAt == gateway {
@@ -108,22 +69,33 @@ func (c *openCrowd) lose(gateway chan string) {
 	}
 }
 
-func (c *openCrowd) run() {
-	c.began = time.Now()
-	next := 0
-	for second, count := range benchpage.Arrivals(len(c.visitors)) {
+// onSchedule calls arrive for each buyer once that buyer is due. arrive must not block.
+func onSchedule(began time.Time, buyers int, arrive func(user int, due time.Duration)) {
+	user := 0
+
+	for second, count := range benchpage.Arrivals(buyers) {
 		for i := range count {
-			v := &c.visitors[next]
-			v.due = time.Duration(second)*time.Second + time.Duration(i)*time.Second/time.Duration(count)
-			if time.Since(c.began) < v.due {
-				time.Sleep(max(v.due-time.Since(c.began), time.Millisecond))
+			due := time.Duration(second)*time.Second + time.Duration(i)*time.Second/time.Duration(count)
+			if early := due - time.Since(began); early > 0 {
+				time.Sleep(max(early, time.Millisecond))
 			}
-			v.sent = time.Since(c.began)
-			c.waiting.Add(1)
-			c.ask(next)
-			next++
+
+			arrive(user, due)
+			user++
 		}
 	}
+}
+
+func (c *openCrowd) run() {
+	c.began = time.Now()
+
+	onSchedule(c.began, len(c.visitors), func(user int, due time.Duration) {
+		c.visitors[user].due = due
+		c.visitors[user].sent = time.Since(c.began)
+		c.waiting.Add(1)
+		c.ask(user)
+	})
+
 	c.waiting.Wait()
 }
 
@@ -159,6 +131,13 @@ func (c *openCrowd) p99(of func(visitor) time.Duration) time.Duration {
 	for i, v := range c.visitors {
 		times[i] = of(v)
 	}
-	slices.Sort(times)
-	return times[len(times)*99/100]
+	return percentile(times, 99)
+}
+
+func percentile(times []time.Duration, percent int) time.Duration {
+	if len(times) == 0 {
+		return 0
+	}
+
+	return slices.Sorted(slices.Values(times))[len(times)*percent/100]
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-var shrink = flag.Int("shrink", 1, "divides the requests and connections of the parts http-cost and http-memory, for a trial")
+var shrink = flag.Int("shrink", 1, "divides the requests and connections of the parts http-cost, http-memory and http-savings, for a trial")
 
 const (
 	httpRounds   = 5
@@ -41,12 +41,12 @@ type servedShop struct {
 	pool *httpPool
 }
 
-func openServedShop(t *testing.T, settings ...string) servedShop {
+func openServedShop(t *testing.T, program string, settings ...string) servedShop {
 	t.Helper()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := servedShop{sale: openSale(t, stack, []string{stack.Redis().Addr()}, 1_000_000, 1)}
 	s.useDefaults()
-	s.pid = s.startService(s.gateway, settings...).PID()
+	s.pid = s.startServiceOf(program, s.gateway, settings...).PID()
 	s.pool = &httpPool{addr: s.gateway}
 	t.Cleanup(s.pool.close)
 	return s
@@ -66,7 +66,7 @@ type costRound struct {
 
 func TestBenchServiceCost(t *testing.T) {
 	host := benchpage.Host()
-	s := openServedShop(t)
+	s := openServedShop(t, stacktest.Program(t))
 	bare, example := &httpPool{addr: must(s.stack.FreeAddr())}, &httpPool{addr: must(s.stack.FreeAddr())}
 	defer bare.close()
 	defer example.close()
@@ -115,8 +115,14 @@ func (s servedShop) refusalCost(server *httpPool, pid int, marks bool) cpuCost {
 	return cpuCost{(cpuSeconds(pid) - before.server) / float64(n), (cpuSeconds(redis) - before.redis) / float64(n)}
 }
 
-// purchaseRate counts only the purchases whose message was sent and marked, and lasts until the last mark.
 func (s servedShop) purchaseRate(buy func(user string, first bool) (string, error)) float64 {
+	completed, took := s.purchaseRound(buy)
+
+	return completed / took.Seconds()
+}
+
+// purchaseRound counts only the purchases whose message was sent and marked, and lasts until the last mark.
+func (s servedShop) purchaseRound(buy func(user string, first bool) (string, error)) (completed float64, took time.Duration) {
 	unsent := func() int64 {
 		return must(s.redis.ZCard(s.t.Context(), s.ScopeOf("").IndexKey(reservation.SendPending)).Result())
 	}
@@ -129,7 +135,7 @@ func (s servedShop) purchaseRate(buy func(user string, first bool) (string, erro
 			left, lastMark = now, time.Now()
 		}
 	}
-	return float64(int64(n)-max(left-before, 0)) / lastMark.Sub(began).Seconds()
+	return float64(int64(n) - max(left-before, 0)), lastMark.Sub(began)
 }
 
 func medianRound(rounds []costRound) costRound {
@@ -178,7 +184,7 @@ With Redis and the broker on the same cores, one instance completed %s purchases
 
 func TestBenchServiceMemory(t *testing.T) {
 	host := benchpage.Host()
-	s := openServedShop(t)
+	s := openServedShop(t, stacktest.Program(t))
 	connections := 5000 / *shrink
 	first := 3 * connections
 	s.closedLoop(connections, first, s.reserve, "QUEUED")
@@ -205,14 +211,14 @@ func TestBenchServiceMemory(t *testing.T) {
 func TestBenchServiceAtItsLimit(t *testing.T) {
 	host := benchpage.Host()
 	certFile, keyFile := stacktest.Certificate(t)
-	s := openServedShop(t, "RECONCILER_GATEWAY_TLS_CERT_FILE="+certFile, "RECONCILER_GATEWAY_TLS_KEY_FILE="+keyFile)
+	s := openServedShop(t, stacktest.Program(t), "RECONCILER_GATEWAY_TLS_CERT_FILE="+certFile, "RECONCILER_GATEWAY_TLS_KEY_FILE="+keyFile)
 	s.pool.tls = &tls.Config{InsecureSkipVerify: true}
 
 	// The connections open one by one, because so many handshakes at once would time out on a small machine.
 	held := make([]*httpConn, config.Default().Gateway.MaxConnections)
 	for i := range held {
 		held[i] = must(s.pool.take())
-		must(held[i].post("/v1/lookup", "{}"))
+		must(held[i].call("/v1/lookup", "{}", stacktest.Patience))
 	}
 
 	s.pool.idle = held
@@ -224,8 +230,8 @@ func TestBenchServiceAtItsLimit(t *testing.T) {
 		buying.Go(func() {
 			for range callsEach {
 				user := strconv.FormatInt(lastUser.Add(1), 10)
-				code, err := conn.post("/v1/reserve", purchaseJSON(s.ActivityID, sku, user, true))
-				if code == "QUEUED" {
+				reply, err := conn.call("/v1/reserve", purchaseJSON(s.ActivityID, sku, user, true), stacktest.Patience)
+				if code := reply.Code; code == "QUEUED" {
 					queued.Add(1)
 				} else if code != "SYSTEM_BUSY" && !t.Failed() {
 					t.Errorf("a buyer was told %q, %v", code, err)

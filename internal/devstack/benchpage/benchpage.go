@@ -54,35 +54,53 @@ func PublishOn(tb testing.TB, page, section, text string) {
 	Replace(tb, page, "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
 }
 
-// Headline updates the figure before a marker in both READMEs and on the performance page.
+// Headline updates the figure before a marker, wherever the READMEs and the performance page quote it.
 func Headline(tb testing.TB, name, figure string) {
 	tb.Helper()
+
 	marker := "<!-- " + name + " -->"
+	quoted := regexp.MustCompile(`[\d,.]+` + marker)
+
 	for _, file := range []string{"README.md", "README.zh-CN.md", PerformancePage} {
-		Replace(tb, file, `[\d,.]+`+marker, figure+marker)
+		edit(tb, file, func(old string) string { return quoted.ReplaceAllLiteralString(old, figure+marker) })
 	}
 }
 
-// Replace replaces a pattern in a file of the module. It does nothing without -publish, or after a failure.
+// Replace replaces a pattern, which the file must contain.
 func Replace(tb testing.TB, file, pattern, text string) {
 	tb.Helper()
+
+	place := regexp.MustCompile(pattern)
+
+	edit(tb, file, func(old string) string {
+		if !place.MatchString(old) {
+			tb.Fatalf("%s has no place for the result: %s", file, pattern)
+		}
+
+		return place.ReplaceAllLiteralString(old, text)
+	})
+}
+
+// edit rewrites a file of the module. It does nothing without -publish, or after a failure.
+func edit(tb testing.TB, file string, change func(old string) string) {
+	tb.Helper()
+
 	if !*publish || tb.Failed() {
 		return
 	}
+
 	root, err := devstack.ModuleRoot()
 	if err != nil {
 		tb.Fatal(err)
 	}
+
 	path := filepath.Join(root, file)
 	old, err := os.ReadFile(path)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	place := regexp.MustCompile(pattern)
-	if !place.Match(old) {
-		tb.Fatalf("%s has no place for the result: %s", file, pattern)
-	}
-	if err := os.WriteFile(path, place.ReplaceAllLiteral(old, []byte(text)), 0o644); err != nil {
+
+	if err := os.WriteFile(path, []byte(change(string(old))), 0o644); err != nil {
 		tb.Fatal(err)
 	}
 }

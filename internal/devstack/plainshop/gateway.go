@@ -1,6 +1,7 @@
 package plainshop
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -69,8 +70,11 @@ func (g *Gateway) Start() {
 	tb := g.shop.tb
 	tb.Helper()
 
+	cmd := g.shop.command(tb.Context(), g.settings, "gateway")
+	cmd.Path = cmp.Or(g.shop.gatewayProgram, cmd.Path)
+
 	began := time.Now()
-	g.Server = stacktest.StartGateway(tb, g.shop.command(tb.Context(), g.settings, "gateway"))
+	g.Server = stacktest.StartGateway(tb, cmd)
 	g.shop.health.add(answercheck.Period{From: began, Until: time.Now().Add(gatewayWarmUp)})
 }
 

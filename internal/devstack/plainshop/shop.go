@@ -44,6 +44,8 @@ type Options struct {
 	RedisAddr string
 	// TextUserIDs makes the order table's user_id a text column.
 	TextUserIDs bool
+	// GatewayProgram replaces the binary of its gateways, for example with an earlier release.
+	GatewayProgram string
 }
 
 // Patient lists the settings that keep a slow machine from looking like an outage.
@@ -74,7 +76,8 @@ type Shop struct {
 	dir   string // the plan of the adoption, with the daemon's config.yaml
 	env   []string
 
-	health postgresHealth
+	gatewayProgram string
+	health         postgresHealth
 
 	mu       sync.Mutex
 	gateways []*Gateway // behind the load balancer
@@ -89,7 +92,7 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 	s := &Shop{
 		Redis: stacktest.RedisTarget{Addrs: []string{redisAddr}}.Client(tb),
 		Keys:  reservation.Keyspace(stacktest.Scope(tb).ActivityID + ":"),
-		tb:    tb, stack: stack, dir: tb.TempDir(),
+		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram,
 	}
 	s.Topic, s.Group = stacktest.Topic(tb, stack, queues)
 

@@ -42,3 +42,32 @@ var buildProgram = sync.OnceValues(func() (string, error) {
 	}
 	return path, nil
 })
+
+// checkingOut lets a second test of the same commit find its packages in the build cache.
+var checkingOut sync.Mutex
+
+// CheckOut unpacks a commit and builds its program. It returns the directory, and the program in it.
+func CheckOut(tb testing.TB, commit string) (dir, program string) {
+	tb.Helper()
+
+	root, err := devstack.ModuleRoot()
+	if err != nil {
+		tb.Fatal(err)
+	}
+
+	if out, err := exec.CommandContext(tb.Context(), "git", "cat-file", "-e", commit+"^{commit}").CombinedOutput(); err != nil {
+		tb.Fatalf("this test builds commit %s, so it needs a git clone with its history; in a shallow one, run `git fetch --unshallow`: %v\n%s", commit, err, out)
+	}
+
+	checkingOut.Lock()
+	defer checkingOut.Unlock()
+
+	const script = `git -C "$2" archive "$0" | tar -x -C "$1" && go build -C "$1" -trimpath -ldflags -w -o reconciler ./cmd/reconciler`
+
+	dir = tb.TempDir()
+	if out, err := exec.CommandContext(tb.Context(), "sh", "-c", script, commit, dir, root).CombinedOutput(); err != nil {
+		tb.Fatalf("build commit %s: %v\n%s", commit, err, out)
+	}
+
+	return dir, filepath.Join(dir, "reconciler")
+}

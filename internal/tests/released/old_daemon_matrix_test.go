@@ -42,7 +42,7 @@ func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 
 func runBesideTheNewDaemon(t *testing.T, from release) {
 	t.Helper()
-	_, old := checkOut(t, from.commit)
+	_, old := stacktest.CheckOut(t, from.commit)
 	s := newMixedShop(t)
 	current := stacktest.Program(t)
 	version := fmt.Sprintf(" --activity %s --sku %s --version 1", s.activity.ActivityID, s.activity.SKUID)

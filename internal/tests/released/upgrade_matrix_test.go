@@ -26,10 +26,10 @@ func TestMatrixUpgrade(t *testing.T) {
 	for _, from := range tested {
 		t.Run(from.version, func(t *testing.T) {
 			t.Parallel()
-			dir, released := checkOut(t, from.commit)
+			dir, released := stacktest.CheckOut(t, from.commit)
 			upgraded := stacktest.Program(t)
 			if *upgradeTo != "" {
-				_, upgraded = checkOut(t, *upgradeTo)
+				_, upgraded = stacktest.CheckOut(t, *upgradeTo)
 			}
 			shop := install(t, from, dir)
 

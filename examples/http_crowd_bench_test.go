@@ -1,0 +1,170 @@
+//go:build bench && linux
+
+package examples
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/demo/answercheck"
+	"github.com/seckill/reconciler/internal/devstack/plainshop"
+)
+
+// The timings of the loop in docs/adopt/first-purchase.md.
+const (
+	appTimeout    = 15 * time.Second
+	appDeadline   = 2 * time.Minute
+	appMinBackoff = 250 * time.Millisecond
+	appMaxBackoff = 4 * time.Second
+)
+
+// httpCrowd is buyers whose apps follow the guide, and the load balancer in front of the gateways.
+type httpCrowd struct {
+	skipsPolls bool // winners stop at QUEUED
+
+	mu        sync.Mutex
+	instances []*httpPool
+	calls     int
+}
+
+// visit is what one buyer has experienced.
+type visit struct {
+	answercheck.Click
+	due          time.Time
+	lags         []time.Duration // by which the load generator was late for each call
+	noReplies    int
+	pollInterval time.Duration // from the last QUEUED
+}
+
+// run returns once every app has stopped.
+func (c *httpCrowd) run(buyers int) (visits []*visit) {
+	var running sync.WaitGroup
+
+	began := time.Now()
+	onSchedule(began, buyers, func(user int, due time.Duration) {
+		v := newVisit(plainshop.SKU, user, began.Add(due))
+		visits = append(visits, v)
+
+		running.Go(func() { c.buy(v) })
+	})
+	running.Wait()
+
+	return visits
+}
+
+func newVisit(sku string, user int, due time.Time) *visit {
+	id := strconv.Itoa(user)
+
+	return &visit{Click: answercheck.Click{ActivityID: plainshop.Activity, SKUID: sku, UserID: id, RequestID: sku + "-" + id}, due: due}
+}
+
+// buy is the guide's loop, for a buyer who clicks only once.
+func (c *httpCrowd) buy(v *visit) {
+	call := answercheck.Buy
+	backoff := appMinBackoff
+
+	for next := v.due; next.Sub(v.due) < appDeadline; {
+		time.Sleep(time.Until(next))
+		v.lags = append(v.lags, time.Since(next))
+
+		reply := c.ask(v, call)
+		switch {
+		case reply.Next == client.NextStop, reply.Next == client.NextPoll && c.skipsPolls:
+			return
+		case reply.Next == client.NextPoll:
+			call = answercheck.Poll
+		case reply.Next == client.NextRepeat, call == answercheck.Buy:
+			call = answercheck.Repeat
+		}
+
+		pause := time.Duration(reply.RetryAfterMS) * time.Millisecond
+		if reply.Code == answercheck.Busy {
+			pause += backoff + rand.N(backoff)
+			backoff = min(2*backoff, appMaxBackoff)
+		} else {
+			v.pollInterval = pause
+			backoff = appMinBackoff
+		}
+
+		next = time.Now().Add(pause)
+	}
+}
+
+// ask makes one call and records its answer. A call without a reply counts as busy.
+func (c *httpCrowd) ask(v *visit, call answercheck.Call) client.Reply {
+	path := "/v1/reserve"
+	if call.IsLookup() {
+		path = "/v1/lookup"
+	}
+
+	body := `{"activity_id":"` + v.ActivityID + `","sku_id":"` + v.SKUID + `","user_id":"` + v.UserID + `","request_id":"` + v.RequestID + `"}`
+	instance := c.nextInstance()
+	asked := time.Now()
+
+	reply, err := instance.call(path, body, appTimeout)
+	if err != nil {
+		v.noReplies++
+		reply = client.Reply{Code: answercheck.Busy}
+	}
+
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		c.eject(instance)
+	}
+
+	v.Answers = append(v.Answers, answercheck.Answer{
+		Call: call, Gateway: instance.addr, Asked: asked, Heard: time.Now(),
+		Code: reply.Code, Next: string(reply.Next), ReservationID: reply.ReservationID, OrderID: reply.OrderID,
+		Final: reply.Next == client.NextStop, // the buyer believes a refusal even if Redis has not stored it
+	})
+
+	return reply
+}
+
+func (c *httpCrowd) nextInstance() *httpPool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.calls++
+
+	return c.instances[c.calls%len(c.instances)]
+}
+
+func (c *httpCrowd) eject(dead *httpPool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if len(c.instances) > 1 {
+		c.instances = slices.DeleteFunc(c.instances, func(p *httpPool) bool { return p == dead })
+	}
+}
+
+// untilFirstAnswer is the time until a reply other than SYSTEM_BUSY, or until the app gave up.
+func (v *visit) untilFirstAnswer() time.Duration {
+	for _, a := range v.Answers {
+		if a.Code != answercheck.Busy {
+			return a.Heard.Sub(v.due)
+		}
+	}
+
+	return v.untilLastAnswer()
+}
+
+func (v *visit) untilLastAnswer() time.Duration { return v.Last().Heard.Sub(v.due) }
+
+func (v *visit) busyReplies() int {
+	busy := 0
+
+	for _, a := range v.Answers {
+		if a.Code == answercheck.Busy {
+			busy++
+		}
+	}
+
+	return busy - v.noReplies
+}
