@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -26,9 +27,16 @@ type crowd struct {
 
 // buyDuring lets the crowd buy from a second before work until its end, and returns the purchases during work.
 func (c *crowd) buyDuring(work func()) trial {
+	var clock replyClock
+
+	timed := clock.client(c.config.Redis.Addrs)
+	defer timed.Close()
+
+	reserving := saletest.Scripts(c.t, timed)
+
 	done, watch := make(chan struct{}), c.stopwatch()
 	var running sync.WaitGroup
-	running.Go(func() { c.buy(watch, done) })
+	running.Go(func() { c.buy(reserving, watch, done) })
 	running.Go(func() {
 		for ticks := time.Tick(200 * time.Millisecond); !closed(done); <-ticks {
 			c.consume()
@@ -38,11 +46,13 @@ func (c *crowd) buyDuring(work func()) trial {
 	c.mu.Lock()
 	c.purchases = nil
 	c.mu.Unlock()
+	clock.take()
+
 	whole := watch.time(work)
 	close(done)
 	running.Wait()
 	c.consume()
-	return trial{purchases: c.purchases, whole: whole}
+	return trial{purchases: c.purchases, replies: clock.take(), whole: whole}
 }
 
 func closed(done <-chan struct{}) bool {
@@ -55,12 +65,13 @@ func closed(done <-chan struct{}) bool {
 }
 
 // buy does what gateways do. A slow call does not delay the next one.
-func (c *crowd) buy(watch stopwatch, done <-chan struct{}) {
+func (c *crowd) buy(reserving *lua.Runner, watch stopwatch, done <-chan struct{}) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for n, began := 0, time.Now(); !closed(done); n++ {
 		time.Sleep(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(c.rate))))
-		batch, request := c.scripts.Batch(), c.request(c.scope, c.ttl)
+		batch := reserving.Batch()
+		request := c.request(c.scope, c.ttl)
 		reply := batch.Reserve(c.scope, request)
 		calls.Go(func() {
 			took := watch.time(func() { check(batch.Run(c.ctx)) })

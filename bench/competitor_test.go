@@ -32,12 +32,14 @@ type competitor struct {
 	began time.Time
 }
 
-// compete starts a competitor on the cores of this process.
-func (s *shop) compete(percent float64) competitor {
+// compete starts a competitor on the cores.
+func (s *shop) compete(percent float64, on unix.CPUSet) competitor {
 	cmd := exec.CommandContext(s.ctx, must(os.Executable()))
 	cmd.Env = []string{fmt.Sprintf("%s=%f", competeVariable, percent)}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check(cmd.Start())
+	confine(cmd.Process.Pid, on)
+
 	return competitor{cmd, time.Now()}
 }
 

@@ -6,39 +6,77 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sys/unix"
 )
 
-// divideCores gives half of the cores to Redis and this process, as if they had a machine of their own, until the
-// test ends. The other services get the other half, and so does each process given to the returned function.
-func (s *shop) divideCores() (toOtherHalf func(pid int)) {
+// cores says where each process runs. The generator is this process, with its buyers, proxies and job queues.
+type cores struct{ redis, generator, others unix.CPUSet }
+
+// sharedCores lets every process run anywhere.
+var sharedCores = func() cores {
 	var all unix.CPUSet
 	check(unix.SchedGetaffinity(0, &all))
-	if all.Count() < 2 {
-		s.t.Fatal("this row needs two cores")
+
+	return cores{all, all, all}
+}()
+
+// dividedCores gives Redis a core of its own. The generator gets half of the rest, or shares it if that is one core.
+func dividedCores(t *testing.T) cores {
+	t.Helper()
+
+	c := cores{others: sharedCores.others}
+	if c.others.Count() < 2 {
+		t.Fatal("this row needs two cores")
 	}
-	first, other := unix.CPUSet{}, all
-	for core := 0; first.Count() < all.Count()/2; core++ {
-		if all.IsSet(core) {
-			first.Set(core)
-			other.Clear(core)
+
+	c.redis = takeCores(&c.others, 1)
+
+	c.generator = c.others
+	if half := c.others.Count() / 2; half > 0 {
+		c.generator = takeCores(&c.others, half)
+	}
+
+	return c
+}
+
+func takeCores(from *unix.CPUSet, n int) (taken unix.CPUSet) {
+	for core := 0; taken.Count() < n; core++ {
+		if from.IsSet(core) {
+			from.Clear(core)
+			taken.Set(core)
 		}
 	}
-	move := func(to unix.CPUSet, pids ...int) {
-		for _, pid := range pids {
-			confine(pid, to)
-			s.t.Cleanup(func() { confine(pid, all) })
-		}
+
+	return taken
+}
+
+// pin moves this process and the shop's servers.
+func (s *shop) pin(c cores) {
+	confine(s.stack.Redis().PID(), c.redis)
+	confine(os.Getpid(), c.generator)
+
+	for _, server := range append(s.stack.Brokers(), s.stack.NameServer(), s.stack.Postgres()) {
+		confine(server.PID(), c.others)
 	}
-	move(first, os.Getpid(), s.stack.Redis().PID())
-	move(other, s.stack.Postgres().PID(), s.stack.NameServer().PID())
-	move(other, must(pgx.CollectRows(must(s.db.Query(s.ctx, `SELECT pid FROM pg_stat_activity`)), pgx.RowTo[int]))...)
-	for _, broker := range s.stack.Brokers() {
-		move(other, broker.PID())
+
+	for _, session := range must(pgx.CollectRows(must(s.db.Query(s.ctx, `SELECT pid FROM pg_stat_activity`)), pgx.RowTo[int])) {
+		confine(session, c.others)
 	}
-	return func(pid int) { confine(pid, other) }
+}
+
+// useCores moves all processes of the shop and its rival.
+func (s *realShop) useCores(c cores) {
+	s.cores = c
+	s.pin(c)
+	s.rival.pin(c)
+	confine(s.pid, c.others)
+
+	if s.consumer != nil {
+		confine(s.consumer.Pid, c.others)
+	}
 }
 
 // confine keeps all threads of a process on the cores. The process or a thread may have ended.

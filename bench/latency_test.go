@@ -9,8 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A span is a period, and the CPU time that Redis and this process used in it. They share a core, so the rest is
-// idle time or time that the host took away.
+// A span is a period, and the CPU time that Redis and this process used in it.
 type span struct{ wall, redis, generator time.Duration }
 
 // A stopwatch measures spans.
@@ -35,6 +34,7 @@ func cpuTime(pid int) time.Duration {
 // A trial is the purchases of a crowd during some work.
 type trial struct {
 	purchases []span
+	replies   []float64 // Redis's reply times in ms, from a replyClock
 	whole     span
 	// competing is the share of the core that a competing process used, in percent.
 	competing float64
@@ -52,6 +52,10 @@ func (t trial) p99() float64 {
 	return t.milliseconds(0.99, func(s span) time.Duration { return s.wall })
 }
 
+func (t trial) replyP99() float64 { return quantile(t.replies, 0.99) }
+
+func (t trial) purchaseRate() float64 { return float64(len(t.purchases)) / t.whole.wall.Seconds() }
+
 func (t trial) slowest() float64 {
 	return t.milliseconds(1, func(s span) time.Duration { return s.wall })
 }
@@ -61,10 +65,14 @@ func (t trial) mostRedisTime() float64 {
 	return t.milliseconds(1, func(s span) time.Duration { return s.redis })
 }
 
-// coreLoad is the CPU time of Redis, this process and any competing one, in percent of one core.
-func (t trial) coreLoad() float64 {
-	return 100*(t.whole.redis+t.whole.generator).Seconds()/t.whole.wall.Seconds() + t.competing
+// redisShare, generatorShare and coreLoad are in percent of one core.
+func (t trial) redisShare() float64 { return 100 * t.whole.redis.Seconds() / t.whole.wall.Seconds() }
+
+func (t trial) generatorShare() float64 {
+	return 100 * t.whole.generator.Seconds() / t.whole.wall.Seconds()
 }
+
+func (t trial) coreLoad() float64 { return t.redisShare() + t.competing }
 
 // inEach returns a figure of each trial.
 func inEach[T any](trials []T, figure func(T) float64) []float64 {
@@ -77,6 +85,9 @@ func inEach[T any](trials []T, figure func(T) float64) []float64 {
 
 const (
 	workP99         = "Purchase P99 latency during releases"
+	workReplyP99    = "P99 of Redis's replies to purchases"
+	pausedJobs      = "The daemon's jobs are paused."
+	maxP99Ratio     = 3 // to the baseline
 	gatewayBudgetMS = 40
 )
 
@@ -88,12 +99,16 @@ type purchaseRow struct {
 }
 
 var purchaseRows = []purchaseRow{
+	{figure: trial.replyP99, result: result{
+		work: workReplyP99, unit: "ms",
+		does:  "During releases, from sending a purchase until the kernel receives the reply.",
+		limit: "A purchase may wait behind the daemon's round trips, each of which occupies Redis for about a millisecond.",
+	}},
 	{figure: trial.p99, result: result{
 		work: workP99, unit: "ms",
-		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
-		limit: "The core that Redis shares with the load generator and the proxy. A purchase may also wait behind the daemon's round trips, " +
-			"each of which occupies Redis for about a millisecond. If the buyers leave almost nothing of the core, even the daemon's least share " +
-			"makes them queue up: compare the rows at 400 purchases per second. The busy loop shows how much the machine adds without any command of the daemon.",
+		does: "The same, plus the load generator's wait for its core.",
+		limit: "On two cores, the load generator shares one with the daemon and PostgreSQL. " +
+			"The busy loop shows how much the machine adds without any command of the daemon.",
 	}},
 	{figure: trial.slowest, worst: true, result: result{
 		work: "Slowest purchase during releases", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
@@ -105,9 +120,11 @@ var purchaseRows = []purchaseRow{
 		does:  "The worst of the three trials. It is an upper bound on the wait for the daemon's commands.",
 		limit: "It also counts the other buyers' commands, and Redis's work while the reply waits for the load generator.",
 	}},
-	{figure: trial.coreLoad, result: result{
-		work: "Load on the core of Redis and the buyers", unit: "%", does: "CPU time of Redis, the load generator, the proxy and any competing process during releases.",
+	{figure: trial.redisShare, result: result{work: "Redis's own share of its core", unit: "%"}},
+	{figure: trial.generatorShare, result: result{
+		work: "CPU time of the load generator and the proxy", unit: "% of a core", does: "Never on Redis's core. In River's turns it includes River.",
 	}},
+	{figure: trial.purchaseRate, result: result{work: "Purchases generated", unit: "/s"}},
 }
 
 func (p purchaseRow) of(trials []trial) result {
@@ -127,32 +144,58 @@ type scenario struct {
 	// anything else runs, even if Redis gets no more commands.
 	controls []trial
 	releases []trial
+	drains   []drain // one for each of releases
+	river    []rivalTurn
 }
 
 // Above this load of Redis's core, even the daemon's least share makes purchases queue up.
 const saturatedPercent = 85
 
-// rows compares the purchases during releases with the baseline and the control.
+// rows compares the purchases during releases with the baseline, the control and River.
 func (sc scenario) rows(suffix string) (rows []result) {
+	var river []trial
+	for _, turn := range sc.river {
+		river = append(river, turn.trial)
+	}
+
 	for _, p := range purchaseRows {
-		row, baseline, control := p.of(sc.releases), p.of(sc.baselines), p.of(sc.controls)
-		row.beside = []reference{
-			{name: "baseline without releases", value: baseline.value, turns: baseline.turns},
-			{name: "control: a busy loop in place of the daemon", value: control.value, turns: control.turns},
-		}
-		if row.work == workP99 {
-			const toleratedMS = 5
-			target := max(3, (baseline.value+toleratedMS)/baseline.value)
-			row.beside[0].aim = bound{atMost: target}
-			if quantile(inEach(sc.baselines, trial.coreLoad), 0.5) <= saturatedPercent {
-				row.beside[0].want = bound{atMost: 3 * target}
-			}
-			row.beside[0].does = "The daemon's jobs are paused. The target is three times the baseline, or 5 ms above it. " +
+		baseline := p.reference("baseline without releases", sc.baselines)
+
+		switch p.work {
+		case workP99:
+			baseline.aim = p99Target(baseline)
+		case workReplyP99:
+			baseline.aim = p99Target(baseline)
+			baseline.does = pausedJobs + " The target is three times the baseline, or 5 ms above it. " +
 				fmt.Sprintf("Nothing is required if the baseline uses over %d%% of the core.", saturatedPercent)
-			row.beside[1].does = "It lacks the proxy's work for the daemon, which runs on Redis's core."
+
+			if quantile(inEach(sc.baselines, trial.coreLoad), 0.5) <= saturatedPercent {
+				baseline.want = bound{atMost: 3 * baseline.aim.atMost}
+			}
 		}
+
+		row := p.of(sc.releases)
 		row.work += suffix
+		row.beside = []reference{baseline, p.reference("control: a busy loop in place of the daemon", sc.controls)}
+
+		if len(river) > 0 {
+			row.beside = append(row.beside, p.reference("with "+riverName, river))
+		}
+
 		rows = append(rows, row)
 	}
+
 	return rows
+}
+
+func (p purchaseRow) reference(name string, trials []trial) reference {
+	r := p.of(trials)
+
+	return reference{name: name, value: r.value, turns: r.turns}
+}
+
+func p99Target(baseline reference) bound {
+	const toleratedMS = 5
+
+	return bound{atMost: max(maxP99Ratio, (baseline.value+toleratedMS)/baseline.value)}
 }

@@ -29,13 +29,13 @@ func TestMain(m *testing.M) {
 	}
 	began := time.Now()
 	m.Run()
-	terminal := resultTable(slices.Concat(inRealShop, results))
+	terminal := resultTable(slices.Concat(againstRiver, inRealShop, results))
 	terminal.SetColumnConfigs([]table.ColumnConfig{
 		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 7, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
 	})
 	fmt.Println(terminal.Render())
 	if *publish {
-		check(os.WriteFile("../docs/contribute/benchmarks.md", []byte(page(began)), 0o644))
+		writePage(began)
 		updateFigures("../README.md")
 		updateFigures("../README.zh-CN.md")
 		updateFigures("../docs/reference/performance.md")
@@ -106,8 +106,8 @@ The shop has 10,000 live [buckets](../learn/concepts.md), 100,000 expired ones, 
 settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is disabled, because it would
 halt this many releases. A proxy adds 1 ms to every Redis and PostgreSQL response and
 counts round trips. RocketMQ is not delayed, because clients connect to the broker's advertised address.
-The baseline loop and job queues use the same proxy and load, but an empty shop. Unlike the daemon, they run in
-the load generator's process and share its core.
+The baseline loop and job queues use the same proxy and load, but an empty shop. They run in the load generator's process.
+During releases, the cores are divided as in the comparison with River, and River takes turns with the daemon.
 
 %s
 
@@ -120,6 +120,40 @@ These measure the code alone, with an empty shop, no load and local connections.
 ## Bottlenecks
 
 %s`
+
+const riverText = `## Releases against River
+
+%s rewrites only this section. It was measured on %s, on %d cores of %s (load average before the run: %s).
+
+The medium shop is [the large one](#a-large-shop-under-load) at a tenth of its size. Each of three turns measures a baseline, a control, River and the daemon.
+River has the same backlog, proxy and load, but an empty shop, and runs in the load generator's process.
+Redis has a core of its own. The load generator and the proxy get half of the others; on two cores, they share one with the daemon and PostgreSQL.
+The two required bounds are the targets themselves, without a margin.
+
+%s
+
+`
+
+// writePage leaves the other sections as they are if only the comparison with River has run.
+func writePage(began time.Time) {
+	const (
+		path        = "../docs/contribute/benchmarks.md"
+		nextHeading = "## A large shop under load"
+	)
+
+	content := string(must(os.ReadFile(path)))
+	if len(inRealShop)+len(results) > 0 {
+		content = page(began)
+	}
+
+	if len(againstRiver) > 0 {
+		section := fmt.Sprintf(riverText, "`make bench TESTFLAGS='-run AgainstRiver'`", began.UTC().Format(time.DateOnly),
+			runtime.NumCPU(), processor(), loadBefore, resultTable(againstRiver).RenderMarkdown())
+		content = regexp.MustCompile(`(?s)(## Releases against River.*)?`+nextHeading).ReplaceAllLiteralString(content, section+nextHeading)
+	}
+
+	check(os.WriteFile(path, []byte(content), 0o644))
+}
 
 func page(began time.Time) string {
 	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a result violates its required bound.\n"+
@@ -153,7 +187,7 @@ func updateFigures(path string) {
 		mark := "<!-- " + name + " -->"
 		page = regexp.MustCompile(`[\d,.]+`+regexp.QuoteMeta(mark)).ReplaceAllLiteralString(page, figure(value, "")+mark)
 	}
-	for _, r := range slices.Concat(inRealShop, results) {
+	for _, r := range slices.Concat(againstRiver, inRealShop, results) {
 		update(r.work, r.value)
 		for _, baseline := range r.beside {
 			update(r.work+": "+baseline.name, baseline.value)

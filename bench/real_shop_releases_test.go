@@ -13,10 +13,10 @@ const (
 	// A second value of redis.busy_percent, for shops that would rather have their units back sooner.
 	largerShare     = "60"
 	withLargerShare = ", with `redis.busy_percent: " + largerShare + "`"
-	// In the second scenario, the buyers and a competing process use this much of Redis's core.
+	// In the second scenario, Redis and a competing process use this much of Redis's core.
 	busyCorePercent = 80
 	onABusyCore     = ", on a busy core"
-	// A control with fewer buyers, who leave about half of the core idle even on a slow machine.
+	// A control with fewer buyers, whose load generator leaves more CPU time to the daemon.
 	lightRate       = 400
 	withFewerBuyers = ", at 400 purchases per second"
 	// On a congested core the daemon falls to its lowest share, which is a small part of its speed without buyers.
@@ -78,7 +78,7 @@ func (s *realShop) withJobsPaused(work func()) {
 	work()
 }
 
-// A load is buyers, and a competing process on their core unless its share is zero.
+// A load is buyers, and a competing process on Redis's core unless its share is zero.
 type load struct {
 	*realShop
 	sales     workSales
@@ -92,20 +92,20 @@ func (l load) during(work func()) trial {
 	if l.competing <= 0 {
 		return buyers.buyDuring(work)
 	}
-	c := l.compete(l.competing)
+	c := l.compete(l.competing, l.cores.redis)
 	t := buyers.buyDuring(work)
 	t.competing = c.stop()
 	return t
 }
 
-// onABusyCore returns the load of the second scenario. On a machine so slow that the buyers alone use the core too
-// much, there are fewer of them.
+// onABusyCore returns the load of the second scenario. On a machine so slow that Redis alone uses the core too
+// much, there are fewer buyers.
 func (l load) onABusyCore() load {
 	coreLoad := func() float64 { return l.during(func() { time.Sleep(2 * time.Second) }).coreLoad() }
 	for coreLoad() > 60 {
 		l.rate = l.rate * 2 / 3
 	}
-	// On a fuller core, Redis and the buyers need less time per purchase. So the competitor's share is corrected twice.
+	// On a fuller core, Redis needs less time per purchase. So the competitor's share is corrected twice.
 	for range 3 {
 		l.competing += busyCorePercent - coreLoad()
 	}
@@ -113,66 +113,71 @@ func (l load) onABusyCore() load {
 }
 
 // withoutReleases adds a baseline and a control to the scenario.
-func (l load) withoutReleases(sc *scenario, toOtherHalf func(pid int)) {
+func (l load) withoutReleases(sc *scenario) {
 	wait := func() { time.Sleep(4 * time.Second) }
 	sc.baselines = append(sc.baselines, l.during(wait))
-	loop := l.compete(100)
+	loop := l.compete(100, l.cores.others)
 	defer loop.stop()
-	toOtherHalf(loop.cmd.Process.Pid)
 	sc.controls = append(sc.controls, l.during(wait))
 }
 
 // withReleases adds a trial with releases to the scenario.
 func (l load) withReleases(sc *scenario) drain {
-	return l.settleStuck(l.releasing(), l.sales.stuck, func(settle func()) { sc.releases = append(sc.releases, l.during(settle)) })
+	d := l.settleStuck(l.releasing(), l.sales.stuck, func(settle func()) { sc.releases = append(sc.releases, l.during(settle)) })
+	sc.drains = append(sc.drains, d)
+
+	return d
 }
 
 func (s *realShop) measureStuck(sales workSales) {
-	toOtherHalf := s.divideCores()
-	toOtherHalf(s.pid)
+	s.rival = newRival(s.t)
+
+	s.useCores(dividedCores(s.t))
+	defer s.useCores(sharedCores)
+
 	var quiet span
 	alone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { quiet = s.stopwatch().time(settle) })
-	var usual, busy scenario
-	var drains, busyDrains []drain
+
 	buyers := load{realShop: s, sales: sales, rate: rushRate}
-	var crowded load
-	for range turns {
-		s.withJobsPaused(func() {
-			buyers.withoutReleases(&usual, toOtherHalf)
-			crowded = buyers.onABusyCore()
-			crowded.withoutReleases(&busy, toOtherHalf)
-		})
-		drains = append(drains, buyers.withReleases(&usual))
-		busyDrains = append(busyDrains, crowded.withReleases(&busy))
-	}
-	s.addReleases(drains, alone, quiet)
-	for _, row := range usual.rows("") {
-		s.add(row)
-	}
-	s.addBusyCore(busy, busyDrains, alone, crowded.rate)
-	s.measureUnevenNetworks(load{realShop: s, sales: sales, rate: lightRate})
-	settled := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { buyers.during(settle) })
-	s.add(result{work: workSettle, unit: "/s", value: settled.rate, does: "10,000 expired reservations with orders, under the same load."})
+	fewerBuyers := load{realShop: s, sales: sales, rate: lightRate}
+
+	usual := buyers.inTurnsWithRiver()
+	s.addRequired(usual, "", alone.asReference())
+	s.addReleaseCosts(usual.drains, alone, quiet)
+
+	s.measureBusyCore(buyers, alone)
+	s.measureUnevenNetworks(fewerBuyers)
+	s.measureConfirmations(buyers)
+
 	if s.live == wholeShop {
-		s.measureFewerBuyers(load{realShop: s, sales: sales, rate: lightRate}, toOtherHalf)
-		s.measureLargerShare(buyers, toOtherHalf)
+		s.measureVariant(fewerBuyers, withFewerBuyers)
+
+		s.stop(s.pid)
+		s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
+		confine(s.pid, s.cores.others)
+		s.measureVariant(buyers, withLargerShare)
 	}
 }
 
-func (s *realShop) addReleases(drains []drain, alone drain, quiet span) {
-	rates := inEach(drains, drain.perSecond)
+func (s *realShop) measureConfirmations(buyers load) {
+	var river rivalTurn
+	s.withJobsPaused(func() { river = s.rival.besideBuyers(buyers.rate, s.rival.settling(), stuck, s.rival.far.withRiver) })
+
+	settled := s.settleStuck(s.settling(), buyers.sales.stuck, func(settle func()) { buyers.during(settle) })
 	s.add(result{
-		work: workRelease, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
-		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
-		limit: "The time that the buyers leave on Redis's core: the daemon slows down when it makes commands wait there, and River does not. " +
-			"With time to spare, the limit is `redis.busy_percent`, and then the core of the daemon and PostgreSQL. " +
-			"The time also includes the wait for the first release.",
+		work: workSettle, unit: "/s", value: settled.rate, does: "10,000 expired reservations with orders, under the same load.",
+		beside: []reference{{name: riverName, value: river.rate}},
 	})
-	waits := inEach(drains, func(d drain) float64 { return d.untilFirst.Seconds() })
-	s.add(result{
-		work: "Time until the first of those releases", unit: "s", value: quantile(waits, 0.5), turns: waits,
-		limit: "`fencer.every`, and the first page, which is read and fenced before any unit is released.",
-	})
+}
+
+// measureVariant repeats the comparison with River under other conditions.
+func (s *realShop) measureVariant(buyers load, suffix string) {
+	sc := buyers.inTurnsWithRiver()
+	s.add(sc.againstRiver(suffix))
+	s.addLatencies(sc, suffix)
+}
+
+func (s *realShop) addReleaseCosts(drains []drain, alone drain, quiet span) {
 	s.add(result{
 		work: "Redis CPU time per release", unit: "µs", value: quiet.redis.Seconds() * 1e6 / stuck,
 		does: "Without buyers, so it is the time that the daemon's commands occupy Redis. Includes its other jobs.",
@@ -186,12 +191,26 @@ func (s *realShop) addReleases(drains []drain, alone drain, quiet span) {
 	})
 }
 
-func (s *realShop) addBusyCore(busy scenario, drains []drain, alone drain, purchases int) {
-	rates := inEach(drains, drain.perSecond)
+func (s *realShop) measureBusyCore(buyers load, alone drain) {
+	var (
+		busy    scenario
+		crowded load
+	)
+
+	for range turns {
+		s.withJobsPaused(func() {
+			crowded = buyers.onABusyCore()
+			crowded.withoutReleases(&busy)
+		})
+
+		crowded.withReleases(&busy)
+	}
+
+	rates := inEach(busy.drains, drain.perSecond)
 	s.add(result{
 		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
 		does: fmt.Sprintf("A competing process runs on Redis's core, so that it is a fifth idle without releases. "+
-			"The buyers use at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(purchases), "")),
+			"Redis uses at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(crowded.rate), "")),
 		limit: "The daemon slows down when it makes commands wait in Redis.",
 	})
 	s.addLatencies(busy, onABusyCore)
@@ -242,38 +261,4 @@ func (s *realShop) compareNetworks(fault string, steadyDelay time.Duration, buye
 		does:  "On the daemon's way to Redis, at 400 purchases per second.",
 		limit: "The round trips, and the pauses in which the daemon finds that it does not cause the delay.",
 	})
-}
-
-func (s *realShop) measureFewerBuyers(buyers load, toOtherHalf func(pid int)) {
-	var light scenario
-	rates := make([]float64, turns)
-	for i := range turns {
-		s.withJobsPaused(func() { buyers.withoutReleases(&light, toOtherHalf) })
-		rates[i] = buyers.withReleases(&light).rate
-	}
-	s.add(result{
-		work: workRelease + withFewerBuyers, unit: "/s", value: quantile(rates, 0.5), turns: rates,
-		does:  "A control for machines on which 1,000 purchases per second leave almost nothing of Redis's core.",
-		limit: "The core of the daemon and PostgreSQL, and the wait for the first release, which River's time does not include.",
-	})
-	s.addLatencies(light, withFewerBuyers)
-}
-
-func (s *realShop) measureLargerShare(buyers load, toOtherHalf func(pid int)) {
-	s.stop(s.pid)
-	s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
-	toOtherHalf(s.pid)
-	var larger scenario
-	rates := make([]float64, turns)
-	for i := range turns {
-		rates[i] = buyers.withReleases(&larger).rate
-	}
-	p99s := inEach(larger.releases, trial.p99)
-	s.add(result{
-		work: workRelease + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
-		does: "The target is higher throughput than River without higher purchase latency.",
-		limit: "As with the default share, since the setting is only an upper limit. " +
-			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
-	})
-	s.add(result{work: workP99 + withLargerShare, unit: "ms", value: quantile(p99s, 0.5), turns: p99s})
 }

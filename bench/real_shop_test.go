@@ -17,6 +17,8 @@ type realShop struct {
 	live     int         // scopes within their retention
 	pid      int         // of the daemon
 	consumer *os.Process // nil until it is started
+	rival    rival
+	cores    cores
 	rows     []result
 }
 
@@ -29,7 +31,7 @@ const (
 func TestRealShop(t *testing.T) {
 	var others map[string][]reference
 	var tenth, whole []result
-	t.Run("loop and job queues", func(t *testing.T) { others = othersBesideBuyers(t) })
+	t.Run("loop and asynq", func(t *testing.T) { others = othersBesideBuyers(t) })
 	t.Run("a tenth", func(t *testing.T) { tenth = measureRealShop(t, wholeShop/10) })
 	t.Run("whole", func(t *testing.T) { long(t); whole = measureRealShop(t, wholeShop) })
 	if whole == nil {
@@ -45,12 +47,20 @@ func TestRealShop(t *testing.T) {
 	}
 }
 
-func measureRealShop(t *testing.T, live int) []result {
+func newRealShop(t *testing.T, live int) *realShop {
 	t.Helper()
 	s := &realShop{shop: newShop(t), live: live}
 	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
 	s.seed(live)
 	s.far = s.aMillisecondAway()
+
+	return s
+}
+
+func measureRealShop(t *testing.T, live int) []result {
+	t.Helper()
+
+	s := newRealShop(t, live)
 	s.measureCommands()
 	s.measureTrigger()
 	commands := s.rows

@@ -3,10 +3,8 @@ package bench
 import (
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
@@ -45,57 +43,6 @@ func (s *realShop) openSales() workSales {
 
 func (s *shop) rush(scope reservation.Scope) *crowd {
 	return &crowd{shop: s, scope: scope, rate: rushRate, ttl: time.Hour / 4}
-}
-
-// othersBesideBuyers gives the loop and the job queues the daemon's work. They have a shop of their own, since
-// releases behind its back would halt the daemon.
-func othersBesideBuyers(t *testing.T) map[string][]reference {
-	t.Helper()
-	s := newShop(t)
-	far, selling := s.aMillisecondAway(), s.sale(1, largeSale)
-	s.divideCores()
-	beside := func(purchases int, st stage, n int, work contender) (rate, p99 float64) {
-		st.with(n, func(scope reservation.Scope, ids []string) float64 {
-			buyers := s.rush(selling)
-			buyers.rate = purchases
-			p99 = buyers.buyDuring(func() { rate = work(scope, ids) }).p99()
-			return rate
-		})()
-		return rate, p99
-	}
-	releasing := func(purchases int, name string, n int, work contender) (rate, p99 reference) {
-		rates, p99s := make([]float64, turns), make([]float64, turns)
-		for i := range turns {
-			rates[i], p99s[i] = beside(purchases, s.releasing(), n, work)
-		}
-		return medianOf(name, rates), medianOf("with "+name, p99s)
-	}
-	const river = "River, 100 workers"
-	rows := map[string][]reference{}
-	for _, other := range []struct {
-		name string
-		n    int
-		work contender
-	}{{"sequential loop", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {river, few, far.withRiver}} {
-		rate, p99 := releasing(rushRate, other.name, other.n, other.work)
-		settled, _ := beside(rushRate, s.settling(), other.n, other.work)
-		rows[workRelease], rows[workP99] = append(rows[workRelease], rate), append(rows[workP99], p99)
-		rows[workSettle] = append(rows[workSettle], reference{name: other.name, value: settled})
-	}
-	for _, r := range slices.Concat(rows[workRelease], rows[workP99]) {
-		t.Logf("%s: %s", r.name, withRange(r.value, r.turns, ""))
-	}
-	// With the larger share, the aim is to be faster than River, at a P99 that is no higher.
-	rate, p99 := rows[workRelease][len(rows[workRelease])-1], rows[workP99][len(rows[workP99])-1]
-	rate.aim, p99.aim = bound{atLeast: 1}, bound{atMost: 1}
-	rows[workRelease+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
-	// With the default share, the aim is 1.2 times River's rate at a lower P99.
-	rows[workRelease][len(rows[workRelease])-1].aim = bound{atLeast: 1.2}
-	rows[workP99][len(rows[workP99])-1].aim = bound{atMost: 1}
-	rate, p99 = releasing(lightRate, river, few, far.withRiver)
-	rate.aim, p99.aim = bound{atLeast: 1.2}, bound{atMost: 1}
-	rows[workRelease+withFewerBuyers], rows[workP99+withFewerBuyers] = []reference{rate}, []reference{p99}
-	return rows
 }
 
 // measureNeverQuiet has a consumer that leaves every reservation to the fencer.

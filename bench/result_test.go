@@ -65,10 +65,10 @@ func (b bound) verdict(v float64, remark string) string {
 	return text
 }
 
-// The rows of the two tables.
+// The rows of the tables.
 var (
-	inRealShop, results []result
-	recording           sync.Mutex
+	againstRiver, inRealShop, results []result
+	recording                         sync.Mutex
 )
 
 // record adds a result to the table, and fails the test if it breaks a bound.
