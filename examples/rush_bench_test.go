@@ -62,7 +62,9 @@ func measureSale(t *testing.T) saleResult {
 		if !t.Run(strconv.Itoa(i), func(t *testing.T) { runs[i] = wholeSale(t, 1000**thousands) }) {
 			t.FailNow()
 		}
-		if t.Logf("%+v", runs[i]); runs[i].resent < unsentAtKill {
+
+		t.Logf("%+v", runs[i])
+		if runs[i].resent < unsentAtKill {
 			t.Fatalf("%d orders after a resend, but the killed gateway should have held %d", runs[i].resent, unsentAtKill)
 		}
 	}
