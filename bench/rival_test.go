@@ -103,6 +103,16 @@ func (sc scenario) againstRiver(suffix string) result {
 	return result{work: workRelease + suffix, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{river}}
 }
 
+const maxGeneratorMS = 250
+
+// overloaded reports whether purchases piled up. That slows River, which shares their process, more than the daemon.
+func (sc scenario) overloaded() bool {
+	withDaemon := quantile(inEach(sc.releases, trial.p99), 0.5)
+	withRiver := quantile(inEach(sc.river, rivalTurn.p99), 0.5)
+
+	return max(withDaemon, withRiver) > maxGeneratorMS
+}
+
 // addRequired adds a scenario in which the daemon must match River, while Redis replies to purchases within three
 // times the baseline.
 func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) {
@@ -114,6 +124,13 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 	rate.limit = "The daemon slows down when it makes its commands wait, and River does not. " +
 		"Otherwise the limit is `redis.busy_percent`, and then the core of the daemon and PostgreSQL. " +
 		"The time also includes the wait for the first release."
+
+	if sc.overloaded() {
+		s.t.Errorf("the load generator's P99 is over %d ms, so the comparison with River is not valid: repeat on an idle or larger machine", maxGeneratorMS)
+
+		rate.does += " **Not valid: the load generator fell behind.**"
+	}
+
 	s.add(rate)
 
 	waits := inEach(sc.drains, func(d drain) float64 { return d.untilFirst.Seconds() })
