@@ -208,7 +208,7 @@ bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAG
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= million cost sale faults crowd http-cost http-memory http-limit http-sale http-savings http-slow-broker
+BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-sale http-savings http-slow-broker
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS) || failed=1;)
 .PHONY: bench-gateway
@@ -219,6 +219,7 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/ben
 	$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,faults,TestBenchGateway,./client) \
 	$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush) \
+	$(call bench_part,sold-out,TestBenchSoldOut,./internal/tests/rush) \
 	$(call bench_part,http-cost,TestBenchServiceCost,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./examples,$(WITH_UNTUNED_STACK)) \
