@@ -139,9 +139,11 @@ func TestUndoDropsNothingThatWasThereBefore(t *testing.T) {
 	s.set("POSTGRES_MIGRATE_URL="+connstring.WithRole(s.url, "seckill_owner"), "ROCKETMQ_NAME_SERVERS="+stacktest.DeadAddr(t))
 	s.run(0, "migrate", "up")
 	s.exec(`INSERT INTO seckill.audit_log (actor, action) VALUES ('olga', 'earlier')`)
-	const ofTheShop, theView = "--exclude-schema=seckill", "--table=seckill.order_evidence"
+	s.exec(`CREATE TABLE stock (activity_id text, sku_id text, total int, sold int)`)
+	s.write("stock.sql", "TABLE stock")
+	const ofTheShop, theView = "--exclude-schema=seckill", "--table=seckill.*_evidence"
 	before, view := s.structure(ofTheShop), s.structure(theView)
-	s.run(0, plan...)
+	s.run(0, append(plan, "--stock", "stock.sql", "--gateway")...)
 	s.decide()
 	s.must(adopt.Apply(t.Context(), filepath.Join(s.dir, "adoption"), s.url, func(string) {}))
 	s.undo(s.url, true)

@@ -2901,8 +2901,8 @@ adopt.impact_rule:
   en: '- The two lookups are queries on your order table, after the rollback. Also acknowledge when your stock is used up. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
   zh: '- 其中两个查询在回滚之后针对你的订单表执行。库存售罄时同样要确认消息。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
 adopt.impact_stock:
-  en: '- The columns in stock.sql cannot be dropped or given a type while the view seckill.stock_evidence exists. Drop the view before such a migration, and then run `reconciler adopt apply` again.'
-  zh: '- 视图 seckill.stock_evidence 存在期间，stock.sql 用到的列不能删除，也不能重设类型。此类变更前请先删除该视图，变更后再次执行 `reconciler adopt apply`。'
+  en: '- The columns in stock.sql cannot be dropped or given a type while the view seckill.stock_evidence exists. Drop the view before such a migration, and then add it again (docs/adopt/special-cases.md#adding-to-an-installation).'
+  zh: '- 视图 seckill.stock_evidence 存在期间，stock.sql 用到的列不能删除，也不能重设类型。此类变更前请先删除该视图，变更后再重新添加（docs/adopt/special-cases.md#adding-to-an-installation）。'
 adopt.planned_stock:
   en: The SELECT in stock.sql was tried, and will become the stock view.
   zh: stock.sql 中的查询已试运行，将成为库存视图。
