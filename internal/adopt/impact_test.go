@@ -31,3 +31,16 @@ func TestThePlanQuotesTheBenchmark(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlansConsumerKnowsEveryErrorThatTheGuideAcknowledges(t *testing.T) {
+	rows := regexp.MustCompile("(?m)^\\|[^|`]*`(\\w{5})`.*acknowledge \\|$").FindAllStringSubmatch(page(t, "adopt/first-purchase.md"), -1)
+	if len(rows) == 0 {
+		t.Fatal("first-purchase.md has no table of the consumer's rule")
+	}
+
+	for _, row := range rows {
+		if !strings.Contains(acknowledgeRefusals, strconv.Quote(row[1])) {
+			t.Errorf("the plan's consumer retries this forever: %s", row[0])
+		}
+	}
+}

@@ -2898,8 +2898,8 @@ adopt.applied:
     Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
   zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
 adopt.impact_rule:
-  en: '- The two lookups are queries on your order table, after the rollback. Also acknowledge when your stock is used up. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
-  zh: '- 其中两个查询在回滚之后针对你的订单表执行。库存售罄时同样要确认消息。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
+  en: '- The two lookups are queries on your order table, after the rollback. If the buyer has another order or your stock is at zero, refuse the reservation and then acknowledge, or the buyer waits until it expires. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
+  zh: '- 其中两个查询在回滚之后针对你的订单表执行。如果用户已有其他订单或库存为零，请先拒绝该预占再确认消息，否则用户要等到预占过期。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
 adopt.impact_stock:
   en: '- The columns in stock.sql cannot be dropped or given a type while the view seckill.stock_evidence exists. Drop the view before such a migration, and then add it again (docs/adopt/special-cases.md#adding-to-an-installation).'
   zh: '- 视图 seckill.stock_evidence 存在期间，stock.sql 用到的列不能删除，也不能重设类型。此类变更前请先删除该视图，变更后再重新添加（docs/adopt/special-cases.md#adding-to-an-installation）。'
