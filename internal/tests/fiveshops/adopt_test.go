@@ -141,7 +141,8 @@ func TestUndoDropsNothingThatWasThereBefore(t *testing.T) {
 	s.exec(`INSERT INTO seckill.audit_log (actor, action) VALUES ('olga', 'earlier')`)
 	s.exec(`CREATE TABLE stock (activity_id text, sku_id text, total int, sold int)`)
 	s.write("stock.sql", "TABLE stock")
-	const ofTheShop, theView = "--exclude-schema=seckill", "--table=seckill.*_evidence"
+	const ofTheShop = "--exclude-schema=seckill"
+	const theView = "--table=seckill.*_evidence"
 	before, view := s.structure(ofTheShop), s.structure(theView)
 	s.run(0, append(plan, "--stock", "stock.sql", "--gateway")...)
 	s.decide()
