@@ -75,16 +75,16 @@ func (c *httpCrowd) buy(v *visit) {
 
 		reply := c.ask(v, call)
 		switch {
-		case reply.Next == client.NextStop, reply.Next == client.NextPoll && c.skipsPolls:
+		case v.Last().Final, reply.Next == client.NextPoll && c.skipsPolls:
 			return
 		case reply.Next == client.NextPoll:
 			call = answercheck.Poll
-		case reply.Next == client.NextRepeat, call == answercheck.Buy:
+		case reply.Next != "", call == answercheck.Buy:
 			call = answercheck.Repeat
 		}
 
 		pause := time.Duration(reply.RetryAfterMS) * time.Millisecond
-		if reply.Code == answercheck.Busy {
+		if reply.Code != answercheck.Queued {
 			pause += backoff + rand.N(backoff)
 			backoff = min(2*backoff, appMaxBackoff)
 		} else {
@@ -120,7 +120,8 @@ func (c *httpCrowd) ask(v *visit, call answercheck.Call) client.Reply {
 	v.Answers = append(v.Answers, answercheck.Answer{
 		Call: call, Gateway: instance.addr, Asked: asked, Heard: time.Now(),
 		Code: reply.Code, Next: string(reply.Next), ReservationID: reply.ReservationID, OrderID: reply.OrderID,
-		Final: reply.Next == client.NextStop, // the buyer believes a refusal even if Redis has not stored it
+		// The app believes a refusal that Redis has not stored only if no earlier attempt can still be on its way.
+		Final: reply.Next == client.NextStop && (reply.Final || call == answercheck.Buy),
 	})
 
 	return reply
