@@ -239,6 +239,12 @@ func (a *admission) sendRoom(q *queue) int {
 	if a.g.o.Messages.SendRoom == nil {
 		return maxPipeline
 	}
+
+	maxWait := a.g.o.Messages.MaxSendWait
+	if w := q.oldest(); w != nil && maxWait > 0 && a.g.now()-w.arrived >= maxWait {
+		return maxPipeline
+	}
+
 	return a.g.o.Messages.SendRoom() - q.node.calls
 }
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/seckill/reconciler/reservation"
@@ -22,6 +23,9 @@ type MessageOptions struct {
 	// SendRoom returns how many more messages the gateway can send in time. Requests of [Gateway.Reserve] beyond that
 	// wait in their bucket's queue before they reserve. It is called under a lock, and must not block.
 	SendRoom func() int
+	// MaxSendWait, if positive, is how long SendRoom may delay a request. It then reserves anyway, and its message may
+	// be left to the daemon. With a value below [Options].QueueWait, no request is shed for the send backlog.
+	MaxSendWait time.Duration
 }
 
 // clone never returns nil.
@@ -29,7 +33,7 @@ func (m *MessageOptions) clone() *MessageOptions {
 	if m == nil {
 		return &MessageOptions{}
 	}
-	return &MessageOptions{ExtraFields: slices.Clone(m.ExtraFields), Check: m.Check, SendRoom: m.SendRoom}
+	return &MessageOptions{ExtraFields: slices.Clone(m.ExtraFields), Check: m.Check, SendRoom: m.SendRoom, MaxSendWait: m.MaxSendWait}
 }
 
 // The limits that reserve.lua sets for extra fields.

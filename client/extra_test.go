@@ -115,3 +115,18 @@ func TestPurchasesWaitForSendRoomBeforeTheyReserve(t *testing.T) {
 		t.Error("it has reserved before there was room")
 	}
 }
+
+func TestAPurchaseReservesWithoutSendRoomAfterMaxSendWait(t *testing.T) {
+	t.Parallel()
+
+	s := on(t, "standalone", 1, 5)
+	messages := &client.MessageOptions{SendRoom: func() int { return 0 }, MaxSendWait: 20 * time.Millisecond}
+	gateway := s.gateway(s.connect(), client.Options{QueueWait: time.Minute, Messages: messages})
+
+	began := time.Now()
+	s.accept(gateway, "alice")
+
+	if waited := time.Since(began); waited < messages.MaxSendWait {
+		t.Errorf("the purchase waited only %s for room", waited)
+	}
+}

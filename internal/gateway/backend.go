@@ -56,6 +56,7 @@ func openBackend(ctx context.Context, c config.Config, limit *connectionLimit, m
 	}
 	b.sends = newSendQueue(c, b.sender.SendAsGateway, b.mark, m, log)
 	b.options.Messages.SendRoom, b.options.Logger = b.sends.room, log.Logger
+	b.options.Messages.MaxSendWait = b.sends.maxDelay
 	b.lifetime, b.end = context.WithCancel(context.WithoutCancel(ctx))
 
 	err = b.openPostgres(b.lifetime)

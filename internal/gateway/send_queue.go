@@ -44,6 +44,7 @@ type sendQueue struct {
 	log     *throttledLog
 
 	window            time.Duration // in which a send may start
+	maxDelay          time.Duration // for which a backlog may delay purchases
 	size, concurrency int
 	waiting           chan *message
 	sent              chan client.Sent
@@ -56,12 +57,16 @@ type sendQueue struct {
 	latency time.Duration // moving average of the acknowledged sends
 	// unackedSince is when the first send after the last acknowledgement began; zero if none has.
 	unackedSince time.Time
+	// The latest backlog was first and last seen at these times.
+	backlogSince, backlogSeen time.Time
 }
 
 func newSendQueue(c config.Config, send sendFunc, mark markFunc, m *metrics, log *throttledLog) *sendQueue {
 	q := &sendQueue{
 		send: send, mark: mark, metrics: m, log: log,
 		window: c.Scanner.SendGrace / 2, size: c.Gateway.SendQueue, concurrency: c.Gateway.SendConcurrency,
+		// Half of a purchase's wait is left for Redis. After the grace, the daemon would have sent its message.
+		maxDelay: min(c.Gateway.QueueWait/2, c.Scanner.SendGrace),
 		// Each open request may have reserved before the queue was full.
 		waiting: make(chan *message, c.Gateway.SendQueue+c.Gateway.MaxConnections),
 		sent:    make(chan client.Sent, markers*marksPerCall),
@@ -90,20 +95,42 @@ func (q *sendQueue) run() {
 	close(q.done)
 }
 
-// room is [client.Options].SendRoom. It sets no limit while the broker is silent: the sale then goes on, and the
-// daemon sends later.
+// room is [client.MessageOptions].SendRoom. It spreads out a short burst. It sets no limit while the broker is silent or
+// a backlog persists, since losers and repeated purchases would wait for the broker too. The daemon then sends the rest.
 func (q *sendQueue) room() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.unackedSince.IsZero() && time.Since(q.unackedSince) > q.window {
 		return math.MaxInt
 	}
+
 	capacity := q.size
 	if q.pending > 0 && q.latency > 0 { // a slow broker gets only what it can take in half of the window
 		inTime := float64(q.concurrency) * float64(q.window/2) / float64(q.latency)
 		capacity = int(min(float64(capacity), math.Ceil(inTime)))
 	}
+
+	if q.backlogAge(capacity) >= q.maxDelay {
+		return math.MaxInt
+	}
+
 	return capacity - len(q.waiting)
+}
+
+// backlogAge returns how long the current backlog has lasted, or 0. A backlog begins when the queue is over half full,
+// because purchases in flight may hold the rest. It ends after scanner.send_grace without that: the queue also empties
+// when its messages go to the daemon, which is no sign of a faster broker.
+func (q *sendQueue) backlogAge(capacity int) time.Duration {
+	now := time.Now()
+	if now.Sub(q.backlogSeen) > 2*q.window {
+		q.backlogSince = now
+	}
+
+	if len(q.waiting) > capacity/2 {
+		q.backlogSeen = now
+	}
+
+	return now.Sub(q.backlogSince)
 }
 
 // add never waits.

@@ -71,7 +71,7 @@ func (b *fakeBroker) rush(span time.Duration) (reserved int) {
 	return reserved
 }
 
-func TestAHealthyBrokerGetsEveryMessageHoweverSlowItIs(t *testing.T) {
+func TestAHealthyBrokerGetsEveryMessageOfABurstHoweverSlowItIs(t *testing.T) {
 	t.Parallel()
 	for _, takes := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 150 * time.Millisecond, 600 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
@@ -84,6 +84,36 @@ func TestAHealthyBrokerGetsEveryMessageHoweverSlowItIs(t *testing.T) {
 			capacity := min(16_000, int(64*2*time.Second/takes))
 			if stored := count(t, b.metrics, "messages_total", outcomeStored) - before; stored != reserved || reserved < capacity {
 				t.Errorf("with sends of %s: %d reserved and %d stored, of a possible %d", takes, reserved, stored, capacity)
+			}
+		})
+	}
+}
+
+func TestASlowBrokerDelaysPurchasesOnlyAtFirst(t *testing.T) {
+	t.Parallel()
+
+	for _, takes := range []time.Duration{700 * time.Millisecond, 1400 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newFakeBroker(t, takes, reservation.SendStored)
+			reserved := 0
+
+			for sale := range 2 {
+				early := b.rush(2600 * time.Millisecond)
+				later := b.rush(4 * time.Second)
+				if early > 5000 || later != 32_000 {
+					t.Errorf("sends of %s, sale %d: %d of 20800 reserved at first, then %d of 32000", takes, sale, early, later)
+				}
+
+				reserved += early + later
+				time.Sleep(time.Minute)
+			}
+
+			must(t, b.close(t.Context()))
+
+			stored := count(t, b.metrics, "messages_total", outcomeStored)
+			left := count(t, b.metrics, "messages_total", outcomeLate) + count(t, b.metrics, "messages_total", outcomeDropped)
+			if stored != len(b.sends) || stored+left != reserved {
+				t.Errorf("sends of %s: %d reserved and %d sent, but %d count as stored and %d as left", takes, reserved, len(b.sends), stored, left)
 			}
 		})
 	}
