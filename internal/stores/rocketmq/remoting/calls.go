@@ -389,12 +389,12 @@ const (
 	SystemError          = 1
 	SystemBusy           = 2
 	NotSupported         = 3
-	VersionNotSupported  = 4
 	FlushDiskTimeout     = 10 // this and the next two: stored, but with less durability than the broker is set up for
 	ReplicaNotAvailable  = 11
 	FlushReplicaTimeout  = 12
 	MessageIllegal       = 13
 	ServiceNotAvailable  = 14
+	VersionNotSupported  = 15
 	NoPermission         = 16
 	TopicNotExist        = 17
 	PullNotFound         = 19 // nothing at or beyond the offset yet
