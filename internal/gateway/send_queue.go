@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -25,15 +26,10 @@ var (
 )
 
 type (
-	sendFunc func(ctx context.Context, r reservation.Reservation, startBy time.Time) reservation.SendResult
+	message  = rocketmq.GatewayMessage
+	sendFunc func(ctx context.Context, batch []*message, report func(*message, rocketmq.GatewayResult))
 	markFunc func(ctx context.Context, sent []client.Sent) error
 )
-
-// message is a reservation whose message waits for its send.
-type message struct {
-	reservation reservation.Reservation
-	startBy     time.Time
-}
 
 // sendQueue sends each message at most once, and records the outcome in Redis. The daemon sends a message that is still
 // unmarked after scanner.send_grace, so a send starts only in the first half of that time.
@@ -45,6 +41,7 @@ type sendQueue struct {
 
 	window            time.Duration // in which a send may start
 	maxDelay          time.Duration // for which a backlog may delay purchases
+	targetLatency     time.Duration // of a batch
 	size, concurrency int
 	waiting           chan *message
 	sent              chan client.Sent
@@ -55,6 +52,9 @@ type sendQueue struct {
 	recent  recentIDs
 	pending int           // messages that wait or are being sent
 	latency time.Duration // moving average of the acknowledged sends
+	// A batch starts while fewer than maxInFlight messages are being sent.
+	inFlight, maxInFlight int
+	sendEnded             *sync.Cond
 	// unackedSince is when the first send after the last acknowledgement began; zero if none has.
 	unackedSince time.Time
 	// The latest backlog was first and last seen at these times.
@@ -66,30 +66,33 @@ func newSendQueue(c config.Config, send sendFunc, mark markFunc, m *metrics, log
 		send: send, mark: mark, metrics: m, log: log,
 		window: c.Scanner.SendGrace / 2, size: c.Gateway.SendQueue, concurrency: c.Gateway.SendConcurrency,
 		// Half of a purchase's wait is left for Redis. After the grace, the daemon would have sent its message.
-		maxDelay: min(c.Gateway.QueueWait/2, c.Scanner.SendGrace),
+		maxDelay:      min(c.Gateway.QueueWait/2, c.Scanner.SendGrace),
+		targetLatency: min(c.Scanner.SendGrace, c.RocketMQ.SendTimeout) / 4,
+		maxInFlight:   c.Gateway.SendConcurrency,
 		// Each open request may have reserved before the queue was full.
 		waiting: make(chan *message, c.Gateway.SendQueue+c.Gateway.MaxConnections),
 		sent:    make(chan client.Sent, markers*marksPerCall),
 		done:    make(chan struct{}),
 	}
-	m.gauge("send_queue_length", "Order messages that wait for their send.", func() int { return len(q.waiting) })
+	q.sendEnded = sync.NewCond(&q.mu)
+
+	m.gauge("send_queue_length", "Order messages that wait for their send.", func() int {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+
+		return q.length()
+	})
+
 	go q.run()
 	return q
 }
 
 func (q *sendQueue) run() {
-	var sending, marking sync.WaitGroup
-	for range q.concurrency {
-		sending.Go(func() {
-			for m := range q.waiting {
-				q.sendOne(m)
-			}
-		})
-	}
+	var marking sync.WaitGroup
 	for range markers {
 		marking.Go(q.markAll)
 	}
-	sending.Wait()
+	q.sendAll()
 	close(q.sent)
 	marking.Wait()
 	close(q.done)
@@ -106,7 +109,7 @@ func (q *sendQueue) room() int {
 
 	capacity := q.size
 	if q.pending > 0 && q.latency > 0 { // a slow broker gets only what it can take in half of the window
-		inTime := float64(q.concurrency) * float64(q.window/2) / float64(q.latency)
+		inTime := float64(q.maxInFlight) * float64(q.window/2) / float64(q.latency)
 		capacity = int(min(float64(capacity), math.Ceil(inTime)))
 	}
 
@@ -114,7 +117,12 @@ func (q *sendQueue) room() int {
 		return math.MaxInt
 	}
 
-	return capacity - len(q.waiting)
+	return capacity - q.length()
+}
+
+// length needs the mutex. It includes the messages in flight beyond the limit, which wait if they are sent singly.
+func (q *sendQueue) length() int {
+	return q.pending - min(q.inFlight, q.maxInFlight)
 }
 
 // backlogAge returns how long the current backlog has lasted, or 0. A backlog begins when the queue is over half full,
@@ -126,7 +134,7 @@ func (q *sendQueue) backlogAge(capacity int) time.Duration {
 		q.backlogSince = now
 	}
 
-	if len(q.waiting) > capacity/2 {
+	if q.length() > capacity/2 {
 		q.backlogSeen = now
 	}
 
@@ -135,7 +143,7 @@ func (q *sendQueue) backlogAge(capacity int) time.Duration {
 
 // add never waits.
 func (q *sendQueue) add(r reservation.Reservation, reservedAt time.Time) {
-	if !q.enqueue(&message{r, reservedAt.Add(q.window)}) {
+	if !q.enqueue(&message{Reservation: r, StartBy: reservedAt.Add(q.window)}) {
 		q.leaveToDaemon(outcomeDropped, errDropped)
 	}
 }
@@ -145,7 +153,7 @@ func (q *sendQueue) enqueue(m *message) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	// Two attempts of a request both count as its maker if one has lost Redis's reply.
-	if !q.recent.add(m.reservation.ID, q.window) {
+	if !q.recent.add(m.Reservation.ID, q.window) {
 		return true
 	}
 	if q.closed || len(q.waiting) == cap(q.waiting) {
@@ -154,48 +162,6 @@ func (q *sendQueue) enqueue(m *message) bool {
 	q.pending++
 	q.waiting <- m
 	return true
-}
-
-func (q *sendQueue) sendOne(m *message) {
-	began := time.Now()
-	if began.After(m.startBy) {
-		q.ended(false, 0)
-		q.leaveToDaemon(outcomeLate, errLate)
-		return
-	}
-	q.beginning(began)
-	result := q.send(context.Background(), m.reservation, m.startBy)
-	took := time.Since(began)
-	q.ended(result.Outcome == reservation.SendStored, took)
-	switch result.Outcome {
-	case reservation.SendStored:
-		q.metrics.messages.WithLabelValues(outcomeStored).Inc()
-		q.metrics.sendDuration.Observe(took.Seconds())
-	case reservation.SendUnknown:
-		q.leaveToDaemon(outcomeUnknown, result.Err)
-	default:
-		q.leaveToDaemon(outcomeFailed, result.Err)
-		return // it stays RESERVED
-	}
-	q.sent <- client.Sent{Reservation: m.reservation, Outcome: result.Outcome, Position: result.Position, Cause: result.Cause}
-}
-
-func (q *sendQueue) beginning(now time.Time) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.unackedSince.IsZero() {
-		q.unackedSince = now
-	}
-}
-
-func (q *sendQueue) ended(acknowledged bool, took time.Duration) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.pending--
-	if acknowledged {
-		q.unackedSince = time.Time{}
-		q.latency += (took - q.latency) / 4
-	}
 }
 
 func (q *sendQueue) leaveToDaemon(outcome string, err error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -31,7 +32,7 @@ type fakeBroker struct {
 func newFakeBroker(t *testing.T, takes time.Duration, outcome reservation.SendOutcome) *fakeBroker {
 	t.Helper()
 	b := &fakeBroker{takes: takes, outcome: outcome, sends: map[string]int{}, marks: map[string]reservation.SendOutcome{}}
-	send := func(_ context.Context, r reservation.Reservation, startBy time.Time) reservation.SendResult {
+	send := func(r reservation.Reservation, startBy time.Time) rocketmq.GatewayResult {
 		if want := time.UnixMilli(r.ReservedAtMS).Add(1500 * time.Millisecond); time.Now().After(want) || !startBy.Equal(want) {
 			t.Errorf("a send starts at %s, and may until %s; half of scanner.send_grace ends at %s", time.Now(), startBy, want)
 		}
@@ -40,7 +41,7 @@ func newFakeBroker(t *testing.T, takes time.Duration, outcome reservation.SendOu
 		takes, outcome := b.takes, b.outcome
 		b.mu.Unlock()
 		time.Sleep(takes)
-		return reservation.SendResult{Outcome: outcome}
+		return rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: outcome}, Took: takes}
 	}
 	mark := func(_ context.Context, batch []client.Sent) error {
 		b.mu.Lock()
@@ -50,8 +51,30 @@ func newFakeBroker(t *testing.T, takes time.Duration, outcome reservation.SendOu
 		}
 		return b.markErr
 	}
-	b.sendQueue = newSendQueue(config.Default(), send, mark, newMetrics("test"), newThrottledLog(slog.New(slog.DiscardHandler)))
+	b.sendQueue = newSendQueue(config.Default(), singly(send), mark, newMetrics("test"), newThrottledLog(slog.New(slog.DiscardHandler)))
 	return b
+}
+
+// singly is a sender whose broker takes no batches.
+func singly(send func(reservation.Reservation, time.Time) rocketmq.GatewayResult) sendFunc {
+	slots := make(chan struct{}, config.Default().Gateway.SendConcurrency)
+
+	return func(_ context.Context, batch []*message, report func(*message, rocketmq.GatewayResult)) {
+		var sending sync.WaitGroup
+		defer sending.Wait()
+
+		for _, m := range batch {
+			sending.Go(func() {
+				select {
+				case slots <- struct{}{}:
+					report(m, send(m.Reservation, m.StartBy))
+					<-slots
+				case <-time.After(time.Until(m.StartBy)):
+					report(m, rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: reservation.SendUnavailable, Cause: rocketmq.CauseNotSent}})
+				}
+			})
+		}
+	}
 }
 
 func (b *fakeBroker) reserved(id string, ago time.Duration) {
@@ -130,7 +153,9 @@ func TestASilentBrokerHoldsPurchasesBackOnlyOnce(t *testing.T) {
 		if reserved := b.rush(3500 * time.Millisecond); reserved != 28_000 {
 			t.Errorf("%d of 28000 reserved while it was silent", reserved)
 		}
-		if all, waiting := count(t, b.metrics, "messages_total", ""), len(b.waiting); all+waiting+64 != held+28_000 || waiting > 10_512 {
+		synctest.Wait()
+		all := count(t, b.metrics, "messages_total", "")
+		if waiting := count(t, b.metrics, "send_queue_length", ""); all+waiting+64 != held+28_000 || waiting > 10_512+2*maxBatch {
 			t.Errorf("%d messages have an outcome, and %d wait", all, waiting)
 		}
 		b.mu.Lock()

@@ -168,7 +168,10 @@ func TestItSendsWhatTheDaemonWouldResend(t *testing.T) {
 	}
 	daemon, err := rocketmq.NewOrderSender(sale.settings.RocketMQ, nil)
 	must(t, err)
-	late := daemon.SendAsGateway(t.Context(), r, time.Now())
+
+	var late rocketmq.GatewayResult
+	daemon.SendAsGateway(t.Context(), []*message{{Reservation: r, StartBy: time.Now()}}, func(_ *message, result rocketmq.GatewayResult) { late = result })
+
 	must(t, errors.Join(daemon.Send(t.Context(), []reservation.Reservation{r})[0].Err, daemon.Close(t.Context())))
 	both := sale.awaitMessages(topic, 2)
 	delete(both[1].Properties, config.FormProperty)

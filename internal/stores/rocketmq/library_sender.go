@@ -22,6 +22,8 @@ type librarySender struct {
 	maxAge time.Duration
 	start  func(setup, brokerAt, string) (*libraryProducer, error)
 
+	batches *remoting.Peer // connects at its first use
+
 	lifetime context.Context //nolint:containedctx // ends with Close
 	end      context.CancelFunc
 	sessions sync.WaitGroup
@@ -49,7 +51,7 @@ func (c setup) connect(to brokerAt) messageTaker {
 	if c.TLS.Enabled {
 		return c.sendPeer(to)
 	}
-	s := &librarySender{cfg: c, to: to, maxAge: remoting.DefaultMaxAge, start: startProducer}
+	s := &librarySender{cfg: c, to: to, maxAge: remoting.DefaultMaxAge, start: startProducer, batches: c.sendPeer(to)}
 	s.lifetime, s.end = context.WithCancel(context.Background())
 	return s
 }
@@ -87,6 +89,11 @@ func (s *librarySender) Send(ctx context.Context, m remoting.Message) (map[strin
 		s.retire(session)
 	}
 	return nil, fmt.Errorf("%s: %w", s.to.addr, err)
+}
+
+// SendBatch uses the built-in client. The library would send a batch through a proxy too.
+func (s *librarySender) SendBatch(ctx context.Context, messages []remoting.Message) ([]map[string]string, error) {
+	return s.batches.SendBatch(ctx, messages)
 }
 
 func (p *producerSession) send(ctx context.Context, m remoting.Message) (map[string]string, error) {
@@ -184,5 +191,6 @@ func (s *librarySender) Close() {
 	s.mu.Lock()
 	s.end()
 	s.mu.Unlock()
+	s.batches.Close()
 	s.sessions.Wait()
 }

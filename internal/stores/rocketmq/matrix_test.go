@@ -62,6 +62,8 @@ func TestMatrixBrokers(t *testing.T) {
 				testFullSetup(t, stack)
 			}
 			t.Run("evidence", func(t *testing.T) {
+				t.Run("batches", TestEachPositionOfABatchHoldsItsMessage)
+
 				for name, test := range brokerTests {
 					t.Run(name, test)
 				}

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -86,18 +85,6 @@ func (s *OrderSender) sendOn(ctx context.Context, route int, reservations []rese
 	for k, sent := range sender.Send(ctx, outgoing) {
 		results[built[k]] = sent.ofReservation()
 	}
-}
-
-// SendAsGateway sends the message that [OrderSender.Send] would, without the daemon's mark. It hands it to no broker
-// after startBy. The daemon's limits on rate and concurrency do not apply.
-func (s *OrderSender) SendAsGateway(ctx context.Context, r reservation.Reservation, startBy time.Time) reservation.SendResult {
-	route := s.settings.RouteOf(r.ActivityID)
-	m, err := s.build(route, r)
-	if err != nil {
-		return unbuildable(err)
-	}
-	m.StartBy = startBy
-	return s.routes[route].sendInTime(ctx, m).ofReservation()
 }
 
 func (s *OrderSender) build(route int, r reservation.Reservation) (Outgoing, error) {

@@ -57,6 +57,21 @@ func TestMatrixProxy(t *testing.T) {
 			b.wantDoctor("consumers", doctor.Warning, "no consumer")
 		})
 	}
+
+	for _, messageType := range []string{"NORMAL", "FIFO"} {
+		t.Run("gateway "+messageType, func(t *testing.T) {
+			b := open(t, messageType, documented)
+			b.send(1)
+			sender := b.newOrderSender()
+
+			for range 2 {
+				if batched := b.sendAsGateway(sender); batched > 0 {
+					t.Errorf("%d messages passed the proxy in batches", batched)
+				}
+			}
+		})
+	}
+
 	t.Run("no right to send", func(t *testing.T) {
 		b := open(t, "NORMAL", func(r *devstack.Permissions) { r.Topic, r.ReadTopics = "another", append(r.ReadTopics, r.Topic) })
 		b.wantNoPermission("has no permission")

@@ -26,6 +26,7 @@ const (
 // messageTaker is the connection to a broker.
 type messageTaker interface {
 	Send(ctx context.Context, m remoting.Message) (map[string]string, error)
+	SendBatch(ctx context.Context, messages []remoting.Message) ([]map[string]string, error)
 	Close()
 }
 
@@ -45,6 +46,9 @@ type sendBroker struct {
 	// goneQueue is one that it has refused. Until shrunkUntil, a route that still has it is stale.
 	goneQueue   int32
 	shrunkUntil time.Time
+
+	storedLast  bool      // it stored the send that ended last
+	singlyUntil time.Time // it gets no batch before then
 }
 
 // sendBrokers keeps the route of a topic and chooses the broker of each message, so that one that is down or hangs
@@ -291,7 +295,15 @@ func (s *sendBrokers) done(b *sendBroker, result SendResult) {
 	default:
 		b.proven, b.failures, b.restUntil = true, 0, time.Time{}
 	}
-	if b.inFlight--; b.left && b.inFlight == 0 {
+
+	b.storedLast = result.Outcome == Stored
+	s.endSend(b)
+}
+
+// endSend needs the mutex.
+func (s *sendBrokers) endSend(b *sendBroker) {
+	b.inFlight--
+	if b.left && b.inFlight == 0 {
 		b.peer.Close()
 	}
 	close(s.changed)

@@ -21,9 +21,9 @@ import (
 
 var errSenderClosed = errors.New("the sender is closed")
 
-// Sender sends order messages, one by one and many at once. It never batches:
-// a batch has one acknowledgement, so a failure would leave the outcome of all
-// its messages unknown. It never retries: one slow send would become several
+// Sender sends order messages, one by one and many at once. Only a gateway's
+// messages share requests: the daemon's limits and permit apply to each message.
+// It never retries: one slow send would become several
 // stored copies, of which only the last error is seen.
 //
 // It is safe for concurrent use, and RocketMQ need not be up when it is made.

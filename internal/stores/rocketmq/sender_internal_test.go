@@ -20,6 +20,10 @@ func (b playedBroker) Send(ctx context.Context, m remoting.Message) (map[string]
 	return nil, b(ctx, m)
 }
 
+func (playedBroker) SendBatch(context.Context, []remoting.Message) ([]map[string]string, error) {
+	return nil, refusal(remoting.NotSupported, "no batches")
+}
+
 func (playedBroker) Close() {}
 
 // playedSender has one broker with four queues, and never reads the route again.

@@ -31,19 +31,24 @@ func (m Message) Validate() error {
 	return nil
 }
 
+func (m Message) appendProperties(to []byte) []byte {
+	for name, value := range m.Properties {
+		if value != "" {
+			to = append(append(to, name...), '\x01')
+			to = append(append(to, value...), '\x02')
+		}
+	}
+
+	return to
+}
+
 // Send hands one message to a broker. It returns the fields of the acknowledgement: queueId, queueOffset and msgId.
 func (p *Peer) Send(ctx context.Context, m Message) (map[string]string, error) {
 	if err := m.Validate(); err != nil {
 		return nil, err
 	}
-	var properties strings.Builder
-	for name, value := range m.Properties {
-		if value != "" {
-			properties.WriteString(name + "\x01" + value + "\x02")
-		}
-	}
 	reply, err := p.Do(ctx, RequestSendMessage, map[string]string{
-		"producerGroup": m.Group, "topic": m.Topic, "queueId": itoa(m.Queue), "properties": properties.String(),
+		"producerGroup": m.Group, "topic": m.Topic, "queueId": itoa(m.Queue), "properties": string(m.appendProperties(nil)),
 		"bornTimestamp": itoa(time.Now().UnixMilli()), "sysFlag": "0", "flag": "0", "reconsumeTimes": "0",
 		"defaultTopic": "TBW102", "defaultTopicQueueNums": "4", // required; the values of every official client
 	}, m.Body)
@@ -380,6 +385,7 @@ const (
 	RequestAllTopics           = 206
 	RequestGroupsOfTopic       = 300
 	RequestStatistic           = 315
+	RequestSendBatch           = 320
 	RequestConsumeModes        = 402
 )
 

@@ -80,7 +80,7 @@ type Options struct {
 	// With an AccessKey, requests are signed for the broker's ACL. SecretKey is asked for each.
 	AccessKey string
 	SecretKey func() string
-	// Broker is named in every request. A proxy needs that to pass a request on, and a broker ignores it.
+	// Broker is named in every request but a batch. A proxy needs that to pass a request on, and a broker ignores it.
 	Broker string
 	// ReaderGroup is the group that pulls; default TOOLS_CONSUMER.
 	ReaderGroup string
@@ -207,13 +207,13 @@ func (p *Peer) call(ctx context.Context, code int, ext map[string]string, body [
 	}
 	request := &Command{
 		Code: code, Language: "GO", Version: clientVersion, Opaque: p.opaque.Add(1),
-		ExtFields: p.sign(p.addressed(ext), body), Body: body,
+		ExtFields: p.sign(p.addressed(code, ext), body), Body: body,
 	}
 	return conn.roundTrip(ctx, request, p.opts.CallTimeout/2)
 }
 
-func (p *Peer) addressed(ext map[string]string) map[string]string {
-	if p.opts.Broker == "" {
+func (p *Peer) addressed(code int, ext map[string]string) map[string]string {
+	if p.opts.Broker == "" || code == RequestSendBatch {
 		return ext
 	}
 	named := map[string]string{"bname": p.opts.Broker}
