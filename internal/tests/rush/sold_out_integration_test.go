@@ -140,3 +140,32 @@ func TestUnmarkedCallsOfFewWorkersAreNotHeldBack(t *testing.T) {
 		atMost(s, "time per call", backend.percentile(100)/callsEach, 2*time.Millisecond)
 	})
 }
+
+// The guide's loop accepts an unstored refusal only from a click's first call. Redis stalls, so some first calls fail.
+func TestUnmarkedCrowdInTheGuidesLoopEndsCheaply(t *testing.T) {
+	const units = 100
+
+	simulate(t, 30, func(s *shop) {
+		s.open(1, units)
+		for range 3 {
+			s.addGateway(client.Options{})
+		}
+		time.AfterFunc(time.Second, func() { s.server.stall(150 * time.Millisecond) })
+
+		var repeaters atomic.Int64
+		buyers := s.arrive(unmarked(func(b *buyer) {
+			s.askOnce(b)
+			if b.err != nil {
+				repeaters.Add(1)
+				time.Sleep(time.Second)
+				s.insist(b)
+			}
+		}), time.Second, 2000, 2000, 1000)
+
+		equal(s, "some buyers repeated", repeaters.Load() > 0, true)
+		equal(s, "winners", buyers.told(client.StateQueued), units)
+		equal(s, "told SOLD_OUT", buyers.told("SOLD_OUT"), len(buyers)-units)
+		atMost(s, "longest wait", buyers.percentile(100), 10*time.Second) // five calls that may each queue for a second, and their pauses
+		atMost(s, "scripts", int(s.server.reserves.Load()), len(buyers)/5)
+	})
+}
