@@ -72,7 +72,7 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 	f.Var(&starts, "starts", "start of the sale: now, +10m or RFC 3339")
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339")
 	f.DurationVar(&spec.Retention, "retention", sales.DefaultRetention, "how long keys are kept after the end; never extended later")
-	f.BoolVar(&spec.AllowSmall, "allow-small", false, fmt.Sprintf("permit fewer than %d units in a bucket", sales.MinPerBucket))
+	f.BoolVar(&spec.AllowSmall, "allow-small", false, fmt.Sprintf("permit several buckets with fewer than %d units each", sales.MinPerBucket))
 	cmd.MarkFlagsOneRequired("file", "activity")
 	cmd.MarkFlagsMutuallyExclusive("file", "sku")
 	by := actFlags(cmd)
