@@ -49,6 +49,11 @@ func (r *reader) tryLoops() {
 	again := runAll(func(int) string { return "" })
 	refused := runAll(func(int) string { return "GATEWAY_TOKEN=outdated" })
 
+	crowded := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuseUnstored(w) }))
+	defer crowded.Close()
+
+	inCrowd := runAll(func(int) string { return "GATEWAY_URL=" + crowded.URL })
+
 	for i, p := range programs {
 		order, created := strings.CutPrefix(bought[i], "ORDER_CREATED ")
 		if !created || r.count("orders WHERE user_id = $1 AND id = $2", p.user, order) != 1 || calls[i].Load() <= int64(len(mishaps)) {
@@ -59,6 +64,9 @@ func (r *reader) tryLoops() {
 		}
 		if !strings.HasPrefix(refused[i], "UNAUTHORIZED ") {
 			r.t.Errorf("%s prints %q with a wrong token", p.file, refused[i])
+		}
+		if inCrowd[i] != "SOLD_OUT" {
+			r.t.Errorf("%s prints %q in a crowd", p.file, inCrowd[i])
 		}
 	}
 
@@ -76,6 +84,10 @@ func (r *reader) tryLoops() {
 	}
 }
 
+func refuseUnstored(w http.ResponseWriter) {
+	io.WriteString(w, `{"code":"SOLD_OUT","next":"stop","retry_after_ms":0,"final":false}`)
+}
+
 // mishaps replace the replies to an app's first calls.
 var mishaps = []struct {
 	reachesService bool
@@ -86,9 +98,7 @@ var mishaps = []struct {
 	}},
 	{false, func(w http.ResponseWriter) { http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway) }},
 	{false, func(w http.ResponseWriter) { http.Error(w, `{"message":"slow down"}`, http.StatusTooManyRequests) }},
-	{false, func(w http.ResponseWriter) {
-		io.WriteString(w, `{"code":"SOLD_OUT","next":"stop","retry_after_ms":0,"final":false}`)
-	}},
+	{false, refuseUnstored},
 	{true, func(http.ResponseWriter) { panic(http.ErrAbortHandler) }}, // with a new request id, the buyer would be refused
 	{true, func(w http.ResponseWriter) {
 		io.WriteString(w, `{"code":"QUEUED","next":"poll","retry_after_ms":10,"final":false}`)

@@ -39,16 +39,18 @@ def buy(user: str) -> str:
     click = buyer | {"request_id": uuid.uuid4().hex}
     query = click
     route = "reserve"
+    calls = 0
     backoff_ms = 250
     deadline = time.monotonic() + 120
     while time.monotonic() < deadline:
         reply = call(route, query)
+        calls += 1
         back_off = reply is NO_REPLY or reply["code"] == "SYSTEM_BUSY"
 
         if reply["code"] == "USER_ALREADY_RESERVED":
             query = buyer | {"reservation_id": reply["reservation_id"]}
             route = "lookup"
-        elif reply["next"] == "stop" and (reply.get("final") or "error" in reply):
+        elif reply["next"] == "stop" and (reply.get("final") or "error" in reply or calls == 1):
             return f"{reply['code']} {reply.get('order_id') or reply.get('error', '')}"
         elif reply["next"] == "poll":
             route = "lookup"
