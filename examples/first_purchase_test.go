@@ -92,6 +92,8 @@ func newReader(t *testing.T, stack *devstack.Stack) *reader {
 		}
 	})
 
+	r.enter(`(. .run/env && $RECONCILER migrate up --with-reference)`) // as `make up` does
+
 	// The stack has RocketMQ's jars, but not its scripts.
 	jars := filepath.Join(must(devstack.DefaultCache()), "rocketmq-"+stack.NameServer().Version(), "lib", "*")
 	r.enter(fmt.Sprintf(`mqadmin() {
