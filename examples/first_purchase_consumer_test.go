@@ -68,6 +68,13 @@ func (r *reader) tryConsumersRule() {
 	saletest.Exec(r.t, r.db, `DROP INDEX unrelated; INSERT INTO stock VALUES (7, 4, 9)`)
 	r.await("RocketMQ's retries", func() bool { return r.count("orders WHERE reservation_id IN ('index', 'row')") == 2 })
 
+	// These came before the retried messages, so they would have come again too.
+	for id, sent := range map[string]int{"twice": 3, "released": 1, "cancelled": 1, "second": 1, "zero": 1} {
+		if deliveries := logged("reservation " + id + ":"); deliveries != sent {
+			r.t.Errorf("%s is not acknowledged: %d messages, %d deliveries", id, sent, deliveries)
+		}
+	}
+
 	got := saletest.Column[string](r.t, r.db, `
 		SELECT 'ordered ' || reservation_id FROM orders WHERE status = 'new'
 		UNION ALL SELECT format('refused %s: %s', reservation_id, reason) FROM seckill.reservation_claim WHERE outcome = 'REJECTED'

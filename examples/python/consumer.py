@@ -21,6 +21,8 @@ SAME_ORDER = "SELECT 1 FROM orders WHERE reservation_id = %(reservation_id)s"
 BUYERS_ORDER = """SELECT 1 FROM orders WHERE activity_id = %(activity_id)s AND sku_id = %(sku_id)s
     AND user_id = %(user_id)s AND status <> 'cancelled'"""
 
+# The timeouts end a connection that falls silent, as in a failover.
+CONNECTION = {"autocommit": True, "connect_timeout": 10, "keepalives_idle": 10, "keepalives_interval": 5, "tcp_user_timeout": 30_000}
 THREADS = 4
 ACKNOWLEDGE = 0
 RETRY = 1
@@ -84,7 +86,7 @@ def main(name_server: str, topic: str, group: str) -> None:
     stop_signals = {signal.SIGINT, signal.SIGTERM}
     signal.pthread_sigmask(signal.SIG_BLOCK, stop_signals)
 
-    with ConnectionPool(os.environ["SHOP_URL"], min_size=THREADS, kwargs={"autocommit": True}) as pool:
+    with ConnectionPool(os.environ["SHOP_URL"], min_size=THREADS, kwargs=CONNECTION) as pool:
         pool.wait()
 
         consumer = PushConsumer(group)
