@@ -121,8 +121,16 @@ func createOrder(ctx context.Context, tx pgx.Tx, m client.Message, orderID strin
 	}
 	tag, err := tx.Exec(ctx, `UPDATE shop.stock SET sold = sold + 1 WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND sold < total`,
 		m.ActivityID, m.SKUID, m.ActivityVersion)
-	if err == nil && tag.RowsAffected() == 0 {
-		err = errNoStock
+	if err != nil || tag.RowsAffected() > 0 {
+		return err
 	}
+
+	// A missing row is another error, so that the message is retried until the shop adds the row.
+	err = tx.QueryRow(ctx, `SELECT FROM shop.stock WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND sold >= total`,
+		m.ActivityID, m.SKUID, m.ActivityVersion).Scan()
+	if err == nil {
+		return errNoStock
+	}
+
 	return err
 }

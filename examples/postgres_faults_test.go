@@ -14,7 +14,7 @@ import (
 )
 
 // Only another active order rejects a buyer. No daemon runs, so every status comes from the consumer.
-func TestSlowConsumersTellUniqueViolationsApart(t *testing.T) {
+func TestSlowConsumersRefuseOnlyWhatNoRetryCanOrder(t *testing.T) {
 	t.Parallel()
 	for name, startConsumer := range map[string]func(*sale) *process{
 		"Go":                     func(s *sale) *process { return s.start(s.build("consumer")) },
@@ -61,6 +61,19 @@ func TestSlowConsumersTellUniqueViolationsApart(t *testing.T) {
 			s.giveEarlierOrder("partitioned")
 			deliver("partitioned")
 			s.awaitStatus("partitioned", "REJECTED")
+
+			must(s.db.Exec(t.Context(), `UPDATE shop.stock SET total = sold`))
+			deliver("zero-stock")
+			s.awaitStatus("zero-stock", "REJECTED")
+
+			must(s.db.Exec(t.Context(), `DELETE FROM shop.stock`))
+			deliver("no-row")
+			s.await("the missing row", func() bool {
+				return strings.Contains(consumer.log(), "no stock row") || s.field("no-row", "status") == "REJECTED"
+			})
+			if s.count(`seckill.reservation_claim WHERE reservation_id = $1`, s.idOf("no-row")) > 0 {
+				t.Error("a missing stock row has rejected a buyer")
+			}
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"log"
 	"os"
 	"strings"
@@ -112,11 +113,28 @@ func (s shop) order(ctx context.Context, m client.Message) (claim client.Claim, 
 			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND sold < total`,
 			m.ActivityID, m.SKUID, m.ActivityVersion)
 		if err == nil && deducted.RowsAffected() == 0 {
-			return errOutOfStock
+			return whyNotDeducted(ctx, tx, m)
 		}
 		return err
 	})
 	return claim, err
+}
+
+// whyNotDeducted tells zero stock from a missing row, which the shop can still add. A refusal would be permanent.
+func whyNotDeducted(ctx context.Context, tx pgx.Tx, m client.Message) error {
+	var soldOut bool
+	err := tx.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM shop.stock WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND sold >= total)`,
+		m.ActivityID, m.SKUID, m.ActivityVersion).Scan(&soldOut)
+
+	switch {
+	case err != nil:
+		return err
+	case soldOut:
+		return errOutOfStock
+	default:
+		return fmt.Errorf("SKU %s has no stock row, or was just restocked", m.SKUID)
+	}
 }
 
 // resolveConflict decides from the orders what a unique violation means. The index name in the error cannot tell: a

@@ -71,9 +71,21 @@ class Orders {
                 WHERE activity_id = ? AND sku_id = ? AND activity_version = ? AND sold < total""",
                 message.activityId(), message.skuId(), message.activityVersion());
         if (deducted == 0) {
-            throw new OutOfStock();
+            throw whyNotDeducted(message);
         }
         return new Claim("ORDER", orderId, true);
+    }
+
+    /** Tells zero stock from a missing row, which the shop can still add. A refusal would be permanent. */
+    private RuntimeException whyNotDeducted(OrderMessage message) {
+        boolean soldOut = jdbc.queryForObject("""
+                SELECT EXISTS (SELECT FROM shop.stock
+                    WHERE activity_id = ? AND sku_id = ? AND activity_version = ? AND sold >= total)""",
+                Boolean.class, message.activityId(), message.skuId(), message.activityVersion());
+        if (soldOut) {
+            return new OutOfStock();
+        }
+        return new IllegalStateException("SKU " + message.skuId() + " has no stock row, or was just restocked");
     }
 
     /**
