@@ -76,7 +76,7 @@ func newScopeRoll(a *app) *cobra.Command {
 	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` to reopen even if their sale is paused, closed or ended")
 	f.BoolVar(&r.LeaveLost, "leave-lost", false, "abandon buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
-	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "confirm that your stock table caps the old version's total at the units sold")
+	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "confirm that a late message for the old version cannot oversell")
 	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise 3m for the pause or a stalled consumer)")
 	abort := f.Bool("abort", false, "abort an interrupted roll and resume the sales that it paused")
 	agreed := consentFlags(cmd, forceUsage)
