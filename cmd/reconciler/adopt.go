@@ -198,13 +198,14 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 		if err := adopt.Apply(a.reportingWaits(cmd.Context()), dir, loaded.Config.Postgres.MigrateString(), func(step string) { a.sayf("%s", step) }); err != nil {
 			return err
 		}
-		return a.verifyAdoption(cmd, dir, loaded.Config)
+		return a.verifyAdoption(cmd, dir, loaded)
 	}
 	return cmd
 }
 
 // verifyAdoption goes on after a sale that cannot be imported, so that one run shows all that is wrong.
-func (a *app) verifyAdoption(cmd *cobra.Command, dir string, c config.Config) error {
+func (a *app) verifyAdoption(cmd *cobra.Command, dir string, daemon config.Loaded) error {
+	c := daemon.Config
 	contents := adopt.ContentsOf(dir)
 	out := &result{a: a, format: choice{value: render.FormatTable}}
 	var notImported error
@@ -236,7 +237,7 @@ func (a *app) verifyAdoption(cmd *cobra.Command, dir string, c config.Config) er
 	if err := errors.Join(notImported, examinationVerdict(examined)); err != nil {
 		return fmt.Errorf("the database is prepared, but the daemon could not do all its work. Fix the following, and run this again:\n%w", err)
 	}
-	if err := a.finishAdoption(cmd.Context(), dir, contents, c); err != nil {
+	if err := a.finishAdoption(cmd.Context(), dir, contents, daemon); err != nil {
 		return err
 	}
 	return reportVerdict(report)
@@ -258,7 +259,7 @@ func (a *app) printFirstReport(c config.Config, r *reconcile.Report, allImported
 }
 
 // finishAdoption checks the gateway's settings, if the plan has any, and prints the next steps.
-func (a *app) finishAdoption(ctx context.Context, dir string, contents adopt.Contents, c config.Config) error {
+func (a *app) finishAdoption(ctx context.Context, dir string, contents adopt.Contents, daemon config.Loaded) error {
 	done := texts.Say("adopt.applied", "file", a.configFile)
 	if contents.Addition {
 		done = texts.Say("adopt.applied_addition")
@@ -270,7 +271,7 @@ func (a *app) finishAdoption(ctx context.Context, dir string, contents adopt.Con
 	}
 
 	file := filepath.Join(dir, adopt.GatewayFile)
-	warnings, err := adopt.CheckGateway(ctx, file, c)
+	warnings, err := adopt.CheckGateway(ctx, file, daemon)
 	a.printLines(a.stdout, warnings...)
 	if err != nil {
 		return fmt.Errorf("the database is prepared, but the gateway would not work. Fix the following, and run this again:\n%w", err)

@@ -30,6 +30,13 @@ func checksum(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
+func readChecksums(dir string) (sums checksums, readable bool) {
+	encoded, err := os.ReadFile(filepath.Join(dir, checksumFile))
+	readable = err == nil && json.Unmarshal(encoded, &sums) == nil
+
+	return sums, readable
+}
+
 // draft is a plan that has not been saved yet.
 type draft struct {
 	content   map[string]string // by file name
@@ -96,8 +103,7 @@ func (d *draft) names() []string { return slices.Sorted(maps.Keys(d.content)) }
 func (d *draft) earlierChecksums(dir string) (earlier checksums, _ error) {
 	const advice = "Name a new directory, or delete the earlier plan if it was never applied"
 
-	encoded, err := os.ReadFile(filepath.Join(dir, checksumFile))
-	readable := err == nil && json.Unmarshal(encoded, &earlier) == nil
+	earlier, readable := readChecksums(dir)
 
 	switch {
 	case !Exists(dir):

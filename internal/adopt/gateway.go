@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -58,8 +59,61 @@ func (p Plan) addGateway(d *draft, s *setup, dir string) (err error) {
 	key := cmp.Or(earlier.Gateway.Key, rand.Text()+rand.Text())
 	d.content[GatewayFile] = p.gatewaySection(key, d.addToken(dir, earlier), url) + p.gatewayStores()
 	d.sameGatewayLogin = url == earlier.Gateway.PostgresURL
+	s.Marks += p.earlierGatewayWarnings(dir)
 
 	return nil
+}
+
+// earlierGatewayWarnings report a gateway.yaml that the new plan cannot update, because it was moved or edited.
+func (p Plan) earlierGatewayWarnings(dir string) string {
+	sums, _ := readChecksums(dir) // without them, no earlier plan is replaced
+	sum, planned := sums.Files[GatewayFile]
+	if planned && !hasFile(dir, GatewayFile) {
+		return p.warning("--", texts.Say("adopt.gateway_moved"))
+	}
+
+	file := filepath.Join(dir, GatewayFile)
+	if text, err := read(file); err != nil || checksum(text) == sum {
+		return ""
+	}
+
+	differing, err := p.differencesFromPlan(file)
+	if err != nil {
+		return p.warning("--", texts.Say("adopt.gateway_kept_unchecked"))
+	}
+
+	stale := listAmong(differing, slices.Concat(identicalSettings, connectionSettings, sharedSettings))
+	if stale == "" {
+		return ""
+	}
+
+	return p.warning("--", texts.Say("adopt.gateway_kept", "settings", stale))
+}
+
+// differencesFromPlan loads the planned text too, because it has detected properties and routes that p.Settings lacks.
+func (p Plan) differencesFromPlan(file string) ([]string, error) {
+	dir, err := os.MkdirTemp("", "reconciler-adopt-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // it holds no secret
+
+	plannedFile := filepath.Join(dir, GatewayFile)
+	if err := writePrivate(plannedFile, []byte(p.gatewayStores())); err != nil {
+		return nil, err
+	}
+
+	planned, err := loadFile(plannedFile)
+	if err != nil {
+		return nil, err
+	}
+
+	kept, err := loadFile(file)
+	if err != nil {
+		return nil, err
+	}
+
+	return differences(kept.Config, planned.Config), nil
 }
 
 // addToken returns the hash of the backend's token. It generates a token only if the earlier plan has left neither the

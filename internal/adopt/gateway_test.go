@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 func loadSettings(t *testing.T, text string) config.Loaded {
@@ -53,13 +54,98 @@ scanner: {send_grace: 7s}
 		}
 
 		c := loadSettings(t, text).Config
-		if err := compareSettings(c, daemon.Config); err != nil {
+		if err := refuseDifferences(differences(c, daemon.Config)); err != nil {
 			t.Error(err)
 		}
 
 		if c.Redis.Sentinel.Master != "main" || !c.Redis.TLS.Enabled || c.Scanner != daemon.Config.Scanner || passwordIn(c.Gateway.PostgresURL, gatewayLogin) == "" {
 			t.Errorf("a setting is missing:\n%s", text)
 		}
+	}
+}
+
+func TestTheShellsVariablesHideNoDifferenceBetweenTheFiles(t *testing.T) {
+	t.Setenv("RECONCILER_ROCKETMQ_TOPIC", "exported")
+
+	for _, c := range []struct {
+		daemon, gateway string
+		refused         bool
+	}{
+		{"topic: exported", "topic: exported", false},
+		{"topic: exported", "topic: edited", true},
+		{"topic: edited", "topic: exported", true},
+		{"topic: edited", "topic: edited", false},
+		{"", "topic: exported", false},
+		{"", "topic: edited", true},
+	} {
+		daemon, err := config.Load(config.Options{
+			File: loadSettings(t, "rocketmq: {"+c.daemon+"}").File, Environ: []string{"RECONCILER_ROCKETMQ_TOPIC=exported"},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, err = CheckGateway(t.Context(), loadSettings(t, "rocketmq: {"+c.gateway+"}").File, daemon)
+		if (err != nil) != c.refused {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestAGatewayThatConnectsDifferentlyGetsAWarning(t *testing.T) {
+	daemon := loadSettings(t, "mode: act")
+
+	for key, value := range map[string]string{"redis.addrs": "other:6379", "redis.mode": "cluster", "redis.tls.enabled": "true", "rocketmq.tls.enabled": "true"} {
+		warnings, err := CheckGateway(t.Context(), loadSettings(t, key+": "+value).File, daemon)
+		if err != nil || len(warnings) == 0 || !strings.Contains(warnings[len(warnings)-1].In(texts.Language("en")), key) {
+			t.Errorf("%s: %v, %v", key, warnings, err)
+		}
+	}
+}
+
+func TestPlanningAgainWarnsOfAGatewayFileThatItCannotUpdate(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, GatewayFile)
+	must := func(err error) {
+		t.Helper()
+
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	plan := func(redis, warning string) string {
+		t.Helper()
+
+		d := draftOf("plan")
+		s := &setup{}
+		p := Plan{Found: &check.Result{}, Settings: loadSettings(t, "postgres.url: postgres://db/shop\nredis: "+redis), Gateway: true}
+		must(p.addGateway(d, s, dir))
+		must(d.save(dir))
+
+		if !strings.Contains(s.Marks, warning) || (warning == "" && s.Marks != "") {
+			t.Errorf("got %q, want %q", s.Marks, warning)
+		}
+
+		return d.content[GatewayFile]
+	}
+
+	plan("{db: 1}", "")
+	original := plan("{db: 2}", "")
+
+	must(os.WriteFile(file, []byte(original+"# mine\n"), 0o600))
+	plan("{db: 2}", "")
+	plan("{db: 3}", ": redis.db.")
+	plan("{db: 2, tls: {enabled: true}}", ": redis.tls.enabled.")
+
+	must(os.WriteFile(file, []byte(original+"mistyped: 1\n"), 0o600))
+	plan("{db: 2}", "cannot be loaded")
+
+	must(os.Remove(file))
+	plan("{db: 2}", "were not kept")
+
+	must(os.WriteFile(file, []byte(original), 0o600))
+	if plan("{db: 2}", "") != original {
+		t.Error("putting the file back did not restore its secrets")
 	}
 }
 

@@ -21,9 +21,14 @@ const (
 // acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
 const acknowledgeRefusals = `    try { createOrder(message); } catch (SQLException e) {
         String state = e.getSQLState();
-        boolean acknowledge = "SK001".equals(state) || "SK002".equals(state)
-            || ("23505".equals(state) && (reservationHasOrder(message) || buyerHasActiveOrder(message)));
-        if (!acknowledge) return ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
+        boolean unique = "23505".equals(state);
+        if ("SK001".equals(state) || "SK002".equals(state) || (unique && reservationHasOrder(message))) {
+            // acknowledge
+        } else if ((unique && buyerHasActiveOrder(message)) || outOfStock(e)) {
+            refuse(message); // then acknowledge
+        } else {
+            return ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
+        }
     }`
 
 // Impact lists what will change for the shop's own programs, line by line.

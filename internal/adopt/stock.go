@@ -15,7 +15,8 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-const stockHeader = "-- How the daemon reads your stock: this SELECT becomes the view seckill.stock_evidence (docs/adopt/manual-setup.md#the-stock-view).\n"
+const stockHeader = "-- How the daemon reads your stock: this SELECT becomes the view seckill.stock_evidence (docs/adopt/manual-setup.md#the-stock-view).\n" +
+	"-- If you add or remove the column activity_version, plan again with this file as --stock: setup.sql depends on it.\n"
 
 // stockSelect is the shop's SELECT for the stock view, and what a trial of it has shown.
 type stockSelect struct {

@@ -276,6 +276,9 @@ func TestPlanningAgainKeepsTheOptionalFiles(t *testing.T) {
 		s.wantSaid(s.planned("gateway.yaml")+s.planned("stock.sql"), want+"# mine", "-- mine")
 	}
 
+	s.set("ROCKETMQ_TAG=OTHER")
+	s.wantSaid(s.planFirstSale(0, "--stock", "adoption/stock.sql", "--gateway"), "differ from the new plan: rocketmq.tag.")
+
 	s.write("adoption/gateway.yaml", "gateway: {key: mine}\n")
 	s.wantSaid(s.planFirstSale(1, "--stock", "adoption/stock.sql", "--gateway"), "your edits in adoption/gateway.yaml")
 

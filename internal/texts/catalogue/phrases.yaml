@@ -2898,8 +2898,8 @@ adopt.applied:
     Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
   zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
 adopt.impact_rule:
-  en: '- The two lookups are queries on your order table, after the rollback. If the buyer has another order or your stock is at zero, refuse the reservation and then acknowledge, or the buyer waits until it expires. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
-  zh: '- 其中两个查询在回滚之后针对你的订单表执行。如果用户已有其他订单或库存为零，请先拒绝该预占再确认消息，否则用户要等到预占过期。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
+  en: '- The two lookups are queries on your order table, after the rollback. To refuse, commit `SELECT seckill.reject_reservation(reservation_id, reason)`. First run `GRANT seckill_consumer TO` your consumer''s login, or the refusal fails and blocks the queue. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
+  zh: '- 其中两个查询在回滚之后针对你的订单表执行。拒绝预占时，请执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。须先用 `GRANT seckill_consumer TO` 为消费者的账号授权，否则拒绝会失败并阻塞队列。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
 adopt.impact_stock:
   en: '- The columns in stock.sql cannot be dropped or given a type while the view seckill.stock_evidence exists. Drop the view before such a migration, and then add it again (docs/adopt/special-cases.md#adding-to-an-installation).'
   zh: '- 视图 seckill.stock_evidence 存在期间，stock.sql 用到的列不能删除，也不能重设类型。此类变更前请先删除该视图，变更后再重新添加（docs/adopt/special-cases.md#adding-to-an-installation）。'
@@ -2955,8 +2955,20 @@ adopt.gateway_unchecked:
   en: 'Warning: {file} could not be fully checked, because a gateway would not start with it on this machine: {why}'
   zh: 警告：网关在本机无法用 {file} 启动，因此未能完整检查该文件：{why}
 adopt.gateway_addresses:
-  en: 'Warning: {file} has other Redis or RocketMQ addresses than the daemon. They must lead to the same servers.'
-  zh: 警告：{file} 中的 Redis 或 RocketMQ 地址与守护进程的不同。它们必须指向同一批服务器。
+  en: 'Warning: {file} differs from the daemon''s settings in {settings}. Both must lead to the same servers.'
+  zh: 警告：{file} 中的 {settings} 与守护进程的不同。两者必须指向同一批服务器。
+adopt.gateway_uncompared:
+  en: 'Warning: environment variables may hide differences between gateway.yaml and {file}, so compare them yourself. The latter is invalid without the variables: {why}'
+  zh: 警告：环境变量可能掩盖 gateway.yaml 与 {file} 的差异，请自行比较。后者缺少环境变量时无效：{why}
+adopt.gateway_kept:
+  en: 'gateway.yaml has your edits, so it was not updated. Review these settings in it, which differ from the new plan: {settings}.'
+  zh: gateway.yaml 含有你的改动，因此未被更新。其中以下配置与新方案不同，请检查：{settings}。
+adopt.gateway_kept_unchecked:
+  en: gateway.yaml has your edits, so it was not updated. It cannot be loaded on this machine, so compare it with the daemon's settings yourself.
+  zh: gateway.yaml 含有你的改动，因此未被更新。本机无法加载该文件，请自行与守护进程的配置比较。
+adopt.gateway_moved:
+  en: The earlier gateway.yaml is missing, so its key and PostgreSQL password were not kept. Replace every deployed copy with the new file, or put the earlier file back and plan again.
+  zh: 原有的 gateway.yaml 已不在目录中，因此其密钥和 PostgreSQL 密码未被保留。请用新文件替换所有已部署的副本，或放回原文件并重新生成方案。
 adopt.also_in_gateway:
   en: Give gateway.yaml the same name servers, topic and tag.
   zh: 请在 gateway.yaml 中填写相同的名称服务器、主题和标签。
