@@ -45,10 +45,10 @@ gateway:
   redis_timeout: 0s
   # Maximum open connections to the API. A further one replaces an idle one, or is closed.
   max_connections: 10000
-  # Maximum concurrent sends to RocketMQ.
+  # Maximum concurrent requests to RocketMQ. One can carry up to 32 messages.
   send_concurrency: 64
   # Messages that may wait for a send. While the queue is full and the broker is healthy,
-  # purchases wait before they reserve.
+  # purchases wait before they reserve, for at most half of queue_wait.
   send_queue: 512
   # How long the service keeps accepting requests after SIGTERM, while it reports not ready.
   # Set it to the time that your load balancer needs to notice.

@@ -52,10 +52,10 @@ type Gateway struct {
 	RedisTimeout time.Duration `yaml:"redis_timeout"`
 	// Maximum open connections to the API. A further one replaces an idle one, or is closed.
 	MaxConnections int `yaml:"max_connections"`
-	// Maximum concurrent sends to RocketMQ.
+	// Maximum concurrent requests to RocketMQ. One can carry up to 32 messages.
 	SendConcurrency int `yaml:"send_concurrency"`
 	// Messages that may wait for a send. While the queue is full and the broker is healthy,
-	// purchases wait before they reserve.
+	// purchases wait before they reserve, for at most half of queue_wait.
 	SendQueue int `yaml:"send_queue"`
 	// How long the service keeps accepting requests after SIGTERM, while it reports not ready.
 	// Set it to the time that your load balancer needs to notice.
