@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
@@ -285,8 +286,10 @@ func play(t *testing.T, store *redisstore.Store, h *history, steps int) {
 func random(t *testing.T, seeds uint64, steps int) {
 	t.Helper()
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
+	stream := seeded.Rand(t).Uint64()
+
 	for seed := range seeds {
-		rng := rand.New(rand.NewPCG(seed, 5))
+		rng := rand.New(rand.NewPCG(seed, stream))
 		units := make([]int64, 1+rng.IntN(3))
 		for i := range units {
 			units[i] = rng.Int64N(5)
