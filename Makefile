@@ -114,7 +114,7 @@ test-integration: $(DEVSTACK) ## run the integration tests: commands, console, d
 RACE := -race -gcflags 'all=-N -l -dwarf=false' -timeout 60m
 # The packages that have concurrent tests without a service.
 RACE_PKG := ./compensator ./fencer ./scanner ./internal/admin ./internal/daemon/monitor ./internal/daemon/notify ./internal/daemon/systemd \
-	./internal/worker ./internal/schedule ./internal/stores/mode ./internal/stores/redisstore ./internal/stores/rocketmq/... ./internal/telemetry
+	./internal/gateway ./internal/worker ./internal/schedule ./internal/stores/mode ./internal/stores/redisstore ./internal/stores/rocketmq/... ./internal/telemetry
 RACE_DAEMON := EveryRowIsDriven|TwoDaemons|OrdersRaceTheFence|ModeIsSwitched|DaemonRestores|ApprovedBeside|LastUnits|Lease|RotatedSecrets
 
 .PHONY: test-race

@@ -62,7 +62,7 @@ func newMetrics() *metrics {
 		failures:     vec("reserve_lua_error_total", "Attempts to run reserve.lua without a reply, by kind of failure.", "kind"),
 		timeouts:     counter("redis_timeout_total", "Attempts to run reserve.lua that timed out."),
 		unknown:      counter("redis_outcome_unknown_total", "Attempts to run reserve.lua whose outcome is unknown."),
-		localRejects: counter("local_soldout_reject_total", "Requests that the gateway answered with SOLD_OUT from its own note, without asking Redis."),
+		localRejects: counter("local_soldout_reject_total", "Requests that the gateway answered with a SOLD_OUT that Redis has not stored."),
 		soldOut:      counter("redis_soldout_total", "Requests that Redis answered with SOLD_OUT."),
 		falseSoldOut: counter("soldout_false_positive_total", "Times that the gateway still took a bucket for sold out when units were available again."),
 		invalidation: prometheus.NewHistogramVec(prometheus.HistogramOpts{

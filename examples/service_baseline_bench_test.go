@@ -84,6 +84,9 @@ func cpuMeter(pids ...int) func() float64 {
 	return func() float64 { return total() - before }
 }
 
+// warmUpRounds keep most of the broker's just-in-time compilation out of its CPU time.
+const warmUpRounds = 4
+
 func TestBenchServiceSavings(t *testing.T) {
 	host := benchpage.Host()
 	_, released := stacktest.CheckOut(t, baselineCommit)
@@ -91,7 +94,10 @@ func TestBenchServiceSavings(t *testing.T) {
 	open := func(program string) servedShop {
 		s := openServedShop(t, program)
 		s.sellOut()
-		s.measureSavings() // warms up the broker
+
+		for range warmUpRounds {
+			s.measureSavings()
+		}
 
 		return s
 	}
@@ -163,7 +169,7 @@ func TestBenchServiceWithASlowBroker(t *testing.T) {
 		rows.WriteString(c.row("this version", c.current) + c.row(baselineVersion, c.baseline))
 	}
 
-	benchpage.Publish(t, "http-slow-broker", fmt.Sprintf(`%s buyers and %s units, on %s. Runs per row: %d. Times are medians, and counts are totals.
+	benchpage.Publish(t, "http-slow-broker", fmt.Sprintf(`%s buyers and %s units, with one instance and no proxy, on %s. Runs per row: %d. Times are medians, and counts are totals.
 
 | broker | service | shed for the send backlog | all SYSTEM_BUSY replies | first answer, P99 | last order after | ratio |
 |---|---|---|---|---|---|---|
