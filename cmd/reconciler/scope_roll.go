@@ -290,7 +290,7 @@ func printNextStep(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
 	}
 
 	lines := []string{
-		"\nThe new version is prepared and not open yet. Nobody can buy until you " + again + ".",
+		"\nprepared and not open yet: nobody can buy until you " + again + ".",
 		"If your own table has one row per SKU, change no total, and add --old-stock-capped. The recommended stock view needs no change; any other must show the row under the new version.",
 		"If your own table has a row per version, update it first: the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
 	}
