@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -21,38 +20,37 @@ type crowd struct {
 	unchangedConsumer bool
 
 	mu         sync.Mutex
-	purchases  []span
+	purchases  []purchase
 	ids, users []string // those that wait for their order
 }
 
 // buyDuring lets the crowd buy from a second before work until its end, and returns the purchases during work.
 func (c *crowd) buyDuring(work func()) trial {
-	var clock replyClock
+	redisPID := c.stack.Redis().PID()
+	buyers := c.startGenerator(buyersPlan{
+		RedisAddrs: c.config.Redis.Addrs, RedisPID: redisPID, Scope: c.scope, Rate: c.rate, TTL: c.ttl, UserPrefix: c.newBuyer() + "-",
+	}, c.note)
 
-	timed := clock.client(c.config.Redis.Addrs)
-	defer timed.Close()
+	var consuming sync.WaitGroup
 
-	reserving := saletest.Scripts(c.t, timed)
-
-	done, watch := make(chan struct{}), c.stopwatch()
-	var running sync.WaitGroup
-	running.Go(func() { c.buy(reserving, watch, done) })
-	running.Go(func() {
+	done := make(chan struct{})
+	consuming.Go(func() {
 		for ticks := time.Tick(200 * time.Millisecond); !closed(done); <-ticks {
 			c.consume()
 		}
 	})
-	time.Sleep(time.Second)
-	c.mu.Lock()
-	c.purchases = nil
-	c.mu.Unlock()
-	clock.take()
 
-	whole := watch.time(work)
+	time.Sleep(time.Second)
+
+	began := time.Now()
+	whole := stopwatch{redisPID, buyers.cmd.Process.Pid}.time(work)
+
+	buyers.stop()
 	close(done)
-	running.Wait()
+	consuming.Wait()
 	c.consume()
-	return trial{purchases: c.purchases, replies: clock.take(), whole: whole}
+
+	return trial{purchases: slices.DeleteFunc(c.purchases, func(p purchase) bool { return p.Answered.Before(began) }), whole: whole}
 }
 
 func closed(done <-chan struct{}) bool {
@@ -64,29 +62,13 @@ func closed(done <-chan struct{}) bool {
 	}
 }
 
-// buy does what gateways do. A slow call does not delay the next one.
-func (c *crowd) buy(reserving *lua.Runner, watch stopwatch, done <-chan struct{}) {
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	for n, began := 0, time.Now(); !closed(done); n++ {
-		time.Sleep(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(c.rate))))
-		batch := reserving.Batch()
-		request := c.request(c.scope, c.ttl)
-		reply := batch.Reserve(c.scope, request)
-		calls.Go(func() {
-			took := watch.time(func() { check(batch.Run(c.ctx)) })
-			if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
-				c.t.Errorf("reserve replied %s", code)
-			}
-			sent := c.scripts.Batch()
-			sent.Transition(c.scope, lua.TransitionArgs{ReservationID: request.ReservationID, Target: reservation.StatusEnqueued})
-			check(sent.Run(c.ctx))
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.purchases = append(c.purchases, took)
-			c.ids, c.users = append(c.ids, request.ReservationID), append(c.users, request.UserID)
-		})
-	}
+func (c *crowd) note(p purchase) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.purchases = append(c.purchases, p)
+	c.ids = append(c.ids, p.ReservationID)
+	c.users = append(c.users, p.UserID)
 }
 
 // consume makes the orders of those who wait.

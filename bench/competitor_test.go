@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,13 +31,10 @@ type competitor struct {
 	began time.Time
 }
 
-// compete starts a competitor on the cores.
-func (s *shop) compete(percent float64, on unix.CPUSet) competitor {
-	cmd := exec.CommandContext(s.ctx, must(os.Executable()))
-	cmd.Env = []string{fmt.Sprintf("%s=%f", competeVariable, percent)}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+// compete starts a competitor in that place.
+func (s *shop) compete(percent float64, on placement) competitor {
+	cmd := on.helper(s.ctx, fmt.Sprintf("%s=%f", competeVariable, percent))
 	check(cmd.Start())
-	confine(cmd.Process.Pid, on)
 
 	return competitor{cmd, time.Now()}
 }

@@ -1,89 +1,113 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"golang.org/x/sys/unix"
 )
 
-// cores says where each process runs. The generator is this process, with its buyers, proxies and job queues.
-type cores struct{ redis, generator, others unix.CPUSet }
+// A placement is where a process runs. One with real-time priority never waits for one without.
+type placement struct {
+	cpus     unix.CPUSet
+	realTime bool
+}
+
+// cores places Redis, the load generator, and all others: the daemon, PostgreSQL, RocketMQ, the proxies and the job queues.
+type cores struct{ redis, generator, others placement }
 
 // sharedCores lets every process run anywhere.
 var sharedCores = func() cores {
-	var all unix.CPUSet
-	check(unix.SchedGetaffinity(0, &all))
+	var anywhere placement
+	check(unix.SchedGetaffinity(0, &anywhere.cpus))
 
-	return cores{all, all, all}
+	return cores{anywhere, anywhere, anywhere}
 }()
 
-// dividedCores gives Redis a core of its own. The generator gets half of the rest, or shares it if that is one core.
+// dividedCores stands for a shop whose Redis and gateways have their own hosts. Each gets a core, and the others use
+// only the time that these two leave.
 func dividedCores(t *testing.T) cores {
 	t.Helper()
 
-	c := cores{others: sharedCores.others}
-	if c.others.Count() < 2 {
+	free := sharedCores.others.cpus
+	if free.Count() < 2 {
 		t.Fatal("this row needs two cores")
 	}
 
-	c.redis = takeCores(&c.others, 1)
-
-	c.generator = c.others
-	if half := c.others.Count() / 2; half > 0 {
-		c.generator = takeCores(&c.others, half)
+	if out, err := exec.CommandContext(t.Context(), "chrt", "--rr", "1", "true").CombinedOutput(); err != nil {
+		t.Fatalf("this row needs real-time priority: run it as root, or with `ulimit -r 1`: %v\n%s", err, out)
 	}
+
+	c := sharedCores
+	c.redis = placement{cpus: takeCore(&free), realTime: true}
+	c.generator = placement{cpus: takeCore(&free), realTime: true}
 
 	return c
 }
 
-func takeCores(from *unix.CPUSet, n int) (taken unix.CPUSet) {
-	for core := 0; taken.Count() < n; core++ {
-		if from.IsSet(core) {
-			from.Clear(core)
-			taken.Set(core)
-		}
+func takeCore(from *unix.CPUSet) (taken unix.CPUSet) {
+	core := 0
+	for !from.IsSet(core) {
+		core++
 	}
+
+	from.Clear(core)
+	taken.Set(core)
 
 	return taken
 }
 
-// pin moves this process and the shop's servers.
-func (s *shop) pin(c cores) {
-	confine(s.stack.Redis().PID(), c.redis)
-	confine(os.Getpid(), c.generator)
-
-	for _, server := range append(s.stack.Brokers(), s.stack.NameServer(), s.stack.Postgres()) {
-		confine(server.PID(), c.others)
-	}
-
-	for _, session := range must(pgx.CollectRows(must(s.db.Query(s.ctx, `SELECT pid FROM pg_stat_activity`)), pgx.RowTo[int])) {
-		confine(session, c.others)
-	}
-}
-
-// useCores moves all processes of the shop and its rival.
-func (s *realShop) useCores(c cores) {
+// useCores places the shop's Redis, and the load generators that it starts from now on.
+func (s *shop) useCores(c cores) {
 	s.cores = c
-	s.pin(c)
-	s.rival.pin(c)
-	confine(s.pid, c.others)
-
-	if s.consumer != nil {
-		confine(s.consumer.Pid, c.others)
-	}
+	c.redis.apply(s.stack.Redis().PID())
 }
 
-// confine keeps all threads of a process on the cores. The process or a thread may have ended.
-func confine(pid int, cores unix.CPUSet) {
-	for _, thread := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))) {
-		if err := unix.SchedSetaffinity(must(strconv.Atoi(filepath.Base(thread))), &cores); !errors.Is(err, unix.ESRCH) {
+// apply places all threads of a process, of which some may have ended. Later threads inherit it.
+func (p placement) apply(pid int) {
+	scheduling := unix.SchedAttr{Policy: unix.SCHED_NORMAL}
+	if p.realTime {
+		scheduling = unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1}
+	}
+
+	for _, path := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))) {
+		thread := must(strconv.Atoi(filepath.Base(path)))
+
+		err := errors.Join(unix.SchedSetaffinity(thread, &p.cpus), unix.SchedSetAttr(thread, &scheduling, 0))
+		if !errors.Is(err, unix.ESRCH) {
 			check(err)
 		}
 	}
+}
+
+// helper returns a command that runs this program in this place, with a variable that gives it another job.
+// Placing it after its start would miss the threads that it is just creating.
+func (p placement) helper(ctx context.Context, variable string) *exec.Cmd {
+	var cpus []string
+
+	for core := 0; len(cpus) < p.cpus.Count(); core++ {
+		if p.cpus.IsSet(core) {
+			cpus = append(cpus, strconv.Itoa(core))
+		}
+	}
+
+	args := []string{"--cpu-list", strings.Join(cpus, ",")}
+	if p.realTime {
+		args = append(args, "chrt", "--rr", "1")
+	}
+
+	cmd := exec.CommandContext(ctx, "taskset", append(args, must(os.Executable()))...)
+	cmd.Env = []string{variable, "PATH=" + os.Getenv("PATH")}
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+
+	return cmd
 }

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A span is a period, and the CPU time that Redis and this process used in it.
+// A span is a period, and the CPU time that Redis and the load generator used in it.
 type span struct{ wall, redis, generator time.Duration }
 
 // A stopwatch measures spans.
@@ -33,36 +33,33 @@ func cpuTime(pid int) time.Duration {
 
 // A trial is the purchases of a crowd during some work.
 type trial struct {
-	purchases []span
-	replies   []float64 // Redis's reply times in ms, from a replyClock
+	purchases []purchase
 	whole     span
 	// competing is the share of the core that a competing process used, in percent.
 	competing float64
 }
 
-func (t trial) milliseconds(q float64, part func(span) time.Duration) float64 {
+func (t trial) milliseconds(q float64, part func(purchase) time.Duration) float64 {
 	values := make([]float64, len(t.purchases))
-	for i, purchase := range t.purchases {
-		values[i] = part(purchase).Seconds() * 1000
+	for i, p := range t.purchases {
+		values[i] = part(p).Seconds() * 1000
 	}
 	return quantile(values, q)
 }
 
 func (t trial) p99() float64 {
-	return t.milliseconds(0.99, func(s span) time.Duration { return s.wall })
+	return t.milliseconds(0.99, func(p purchase) time.Duration { return p.Took })
 }
-
-func (t trial) replyP99() float64 { return quantile(t.replies, 0.99) }
 
 func (t trial) purchaseRate() float64 { return float64(len(t.purchases)) / t.whole.wall.Seconds() }
 
 func (t trial) slowest() float64 {
-	return t.milliseconds(1, func(s span) time.Duration { return s.wall })
+	return t.milliseconds(1, func(p purchase) time.Duration { return p.Took })
 }
 
 // mostRedisTime bounds how long any purchase waited for Redis to run commands, whoever sent them.
 func (t trial) mostRedisTime() float64 {
-	return t.milliseconds(1, func(s span) time.Duration { return s.redis })
+	return t.milliseconds(1, func(p purchase) time.Duration { return p.RedisCPU })
 }
 
 // redisShare, generatorShare and coreLoad are in percent of one core.
@@ -85,7 +82,6 @@ func inEach[T any](trials []T, figure func(T) float64) []float64 {
 
 const (
 	workP99         = "Purchase P99 latency during releases"
-	workReplyP99    = "P99 of Redis's replies to purchases"
 	pausedJobs      = "The daemon's jobs are paused."
 	maxP99Ratio     = 3 // to the baseline
 	gatewayBudgetMS = 40
@@ -99,15 +95,10 @@ type purchaseRow struct {
 }
 
 var purchaseRows = []purchaseRow{
-	{figure: trial.replyP99, result: result{
-		work: workReplyP99, unit: "ms",
-		does:  "During releases, from sending a purchase until the kernel receives the reply.",
-		limit: "A purchase may wait behind the daemon's round trips, each of which occupies Redis for about a millisecond.",
-	}},
 	{figure: trial.p99, result: result{
 		work: workP99, unit: "ms",
-		does: "The same, plus the load generator's wait for its core.",
-		limit: "On two cores, the load generator shares one with the daemon and PostgreSQL. " +
+		does: "From the call until its reply, as the load generator sees it.",
+		limit: "A purchase may wait behind the daemon's round trips, each of which occupies Redis for about a millisecond. " +
 			"The busy loop shows how much the machine adds without any command of the daemon.",
 	}},
 	{figure: trial.slowest, worst: true, result: result{
@@ -122,7 +113,7 @@ var purchaseRows = []purchaseRow{
 	}},
 	{figure: trial.redisShare, result: result{work: "Redis's own share of its core", unit: "%"}},
 	{figure: trial.generatorShare, result: result{
-		work: "CPU time of the load generator and the proxy", unit: "% of a core", does: "Never on Redis's core. In River's turns it includes River.",
+		work: "CPU time of the load generator", unit: "% of a core", does: "It has its own core.",
 	}},
 	{figure: trial.purchaseRate, result: result{work: "Purchases generated", unit: "/s"}},
 }
@@ -161,10 +152,7 @@ func (sc scenario) rows(suffix string) (rows []result) {
 	for _, p := range purchaseRows {
 		baseline := p.reference("baseline without releases", sc.baselines)
 
-		switch p.work {
-		case workP99:
-			baseline.aim = p99Target(baseline)
-		case workReplyP99:
+		if p.work == workP99 {
 			baseline.aim = p99Target(baseline)
 			baseline.does = pausedJobs + " The target is three times the baseline, or 5 ms above it. " +
 				fmt.Sprintf("Nothing is required if the baseline uses over %d%% of the core.", saturatedPercent)

@@ -27,13 +27,22 @@ func TestMain(m *testing.M) {
 	if percent := os.Getenv(competeVariable); percent != "" {
 		burnCPU(must(strconv.ParseFloat(percent, 64)))
 	}
+
+	if plan := os.Getenv(buyersVariable); plan != "" {
+		generateLoad(plan)
+
+		return
+	}
+
 	began := time.Now()
 	m.Run()
+
 	terminal := resultTable(slices.Concat(againstRiver, inRealShop, results))
 	terminal.SetColumnConfigs([]table.ColumnConfig{
 		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 7, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
 	})
 	fmt.Println(terminal.Render())
+
 	if *publish {
 		writePage(began)
 		updateFigures("../README.md")
@@ -106,7 +115,7 @@ The shop has 10,000 live [buckets](../learn/concepts.md), 100,000 expired ones, 
 settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is disabled, because it would
 halt this many releases. A proxy adds 1 ms to every Redis and PostgreSQL response and
 counts round trips. RocketMQ is not delayed, because clients connect to the broker's advertised address.
-The baseline loop and job queues use the same proxy and load, but an empty shop. They run in the load generator's process.
+The baseline loop and job queues use the same proxy and load, but an empty shop. They run in the proxy's process.
 During releases, the cores are divided as in the comparison with River, and River takes turns with the daemon.
 
 %s
@@ -126,8 +135,9 @@ const riverText = `## Releases against River
 %s rewrites only this section. It was measured on %s, on %d cores of %s (load average before the run: %s).
 
 The medium shop is [the large one](#a-large-shop-under-load) at a tenth of its size. Each of three turns measures a baseline, a control, River and the daemon.
-River has the same backlog, proxy and load, but an empty shop, and runs in the load generator's process.
-Redis has a core of its own. The load generator and the proxy get half of the others; on two cores, they share one with the daemon and PostgreSQL.
+River has the same backlog, proxy and load, but an empty shop, and runs in the proxy's process.
+Redis and the load generator stand for hosts of their own, so each runs on its own core at real-time priority.
+The daemon, River, the proxy, PostgreSQL and RocketMQ get the time that these two leave, on any core.
 The two required bounds are the targets themselves, without a margin.
 
 %s

@@ -154,7 +154,6 @@ func (s *realShop) measureStuck(sales workSales) {
 
 		s.stop(s.pid)
 		s.pid = s.far.start(resellingOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
-		confine(s.pid, s.cores.others)
 		s.measureVariant(buyers, withLargerShare)
 	}
 }
@@ -209,7 +208,7 @@ func (s *realShop) measureBusyCore(buyers load, alone drain) {
 	rates := inEach(busy.drains, drain.perSecond)
 	s.add(result{
 		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
-		does: fmt.Sprintf("A competing process runs on Redis's core, so that it is a fifth idle without releases. "+
+		does: fmt.Sprintf("A competing process runs on Redis's core, at the same priority, so that it is a fifth idle without releases. "+
 			"Redis uses at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(crowded.rate), "")),
 		limit: "The daemon slows down when it makes commands wait in Redis.",
 	})

@@ -18,7 +18,6 @@ type realShop struct {
 	pid      int         // of the daemon
 	consumer *os.Process // nil until it is started
 	rival    rival
-	cores    cores
 	rows     []result
 }
 

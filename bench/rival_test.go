@@ -20,6 +20,7 @@ func newRival(t *testing.T) rival {
 	t.Helper()
 
 	s := newShop(t)
+	s.useCores(dividedCores(t))
 
 	return rival{shop: s, far: s.aMillisecondAway(), selling: s.sale(1, largeSale)}
 }
@@ -54,9 +55,6 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 
 	r := newRival(t)
 	rows := map[string][]reference{}
-
-	r.pin(dividedCores(t))
-	defer r.pin(sharedCores)
 
 	for _, other := range []struct {
 		name string
@@ -105,7 +103,7 @@ func (sc scenario) againstRiver(suffix string) result {
 
 const maxGeneratorMS = 250
 
-// overloaded reports whether purchases piled up. That slows River, which shares their process, more than the daemon.
+// overloaded reports whether purchases piled up, so that the contenders did not have the same load.
 func (sc scenario) overloaded() bool {
 	withDaemon := quantile(inEach(sc.releases, trial.p99), 0.5)
 	withRiver := quantile(inEach(sc.river, rivalTurn.p99), 0.5)
@@ -113,8 +111,7 @@ func (sc scenario) overloaded() bool {
 	return max(withDaemon, withRiver) > maxGeneratorMS
 }
 
-// addRequired adds a scenario in which the daemon must match River, while Redis replies to purchases within three
-// times the baseline.
+// addRequired adds a scenario in which the daemon must match River, with a purchase P99 within three times the baseline.
 func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) {
 	rate := sc.againstRiver(suffix)
 	rate.beside[0].want = rate.beside[0].aim
@@ -122,7 +119,7 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 	rate.does = fmt.Sprintf("10,000 stuck units among %s live buckets, under a load of 1,000 purchases per second on the same Redis. "+
 		"Includes the wait for the next pass.", figure(float64(s.live), ""))
 	rate.limit = "The daemon slows down when it makes its commands wait, and River does not. " +
-		"Otherwise the limit is `redis.busy_percent`, and then the core of the daemon and PostgreSQL. " +
+		"Otherwise the limit is `redis.busy_percent`, and then the CPU time that is left for the daemon and PostgreSQL. " +
 		"The time also includes the wait for the first release."
 
 	if sc.overloaded() {
@@ -140,7 +137,7 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 	})
 
 	for _, row := range sc.rows(suffix) {
-		if row.work == workReplyP99+suffix {
+		if row.work == workP99+suffix {
 			baseline := &row.beside[0]
 			baseline.aim = bound{atMost: maxP99Ratio}
 			baseline.want = baseline.aim
@@ -159,9 +156,7 @@ func TestAgainstRiver(t *testing.T) {
 	buyers := load{realShop: s, sales: s.openSales(), rate: rushRate}
 	s.pid = s.far.start(resellingOn, noReleaseLimit)
 	s.rival = newRival(t)
-
 	s.useCores(dividedCores(t))
-	defer s.useCores(sharedCores)
 
 	s.addRequired(buyers.inTurnsWithRiver(), ", medium shop")
 	againstRiver = s.rows

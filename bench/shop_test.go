@@ -35,6 +35,7 @@ type shop struct {
 	scripts *lua.Runner
 	db      *pgxpool.Pool // as the superuser
 	buyers  *atomic.Int64
+	cores   cores
 }
 
 func newShop(t *testing.T) *shop {
@@ -49,6 +50,7 @@ func newShop(t *testing.T) *shop {
 	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 4)
 	s := &shop{t: t, ctx: t.Context(), stack: stack, config: c, buyers: new(atomic.Int64), db: must(pgxpool.New(t.Context(), url+"&enable_seqscan=off&jit=off"))} // as in the daemon's sessions
 	t.Cleanup(s.db.Close)
+	s.cores = sharedCores
 	s.useRedis(stack.Redis().Addr())
 	check(compensateScript.Load(s.ctx, s.redis).Err())
 	check(transitionScript.Load(s.ctx, s.redis).Err())
@@ -74,9 +76,15 @@ func (s *shop) thousandScopes() {
 	}
 }
 
-// request is the purchase of a new buyer, whose user id is also the request id.
+func (s *shop) newBuyer() string { return fmt.Sprint("buyer", s.buyers.Add(1)) }
+
+// request is the purchase of a new buyer.
 func (s *shop) request(scope reservation.Scope, ttl time.Duration) lua.ReserveArgs {
-	user := fmt.Sprint("buyer", s.buyers.Add(1))
+	return requestOf(s.newBuyer(), scope, ttl)
+}
+
+// requestOf uses the user id as the request id too.
+func requestOf(user string, scope reservation.Scope, ttl time.Duration) lua.ReserveArgs {
 	id := reservation.NewID([]byte("secret"), scope.ActivityID, scope.SKUID, user, user)
 	return lua.ReserveArgs{RequestID: user, ReservationID: id, UserID: user, TTLMS: ttl.Milliseconds(), SchemaVersion: 1, MessageID: reservation.MessageID(id)}
 }

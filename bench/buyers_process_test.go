@@ -1,0 +1,128 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// buyersVariable makes this program the load generator. Its value is a buyersPlan in JSON.
+const buyersVariable = "BENCH_BUYERS"
+
+type buyersPlan struct {
+	RedisAddrs []string
+	RedisPID   int
+	Scope      reservation.Scope
+	Rate       int // purchases per second
+	TTL        time.Duration
+	UserPrefix string
+}
+
+// A purchase is a line of the load generator's output.
+type purchase struct {
+	ReservationID, UserID string
+	Answered              time.Time
+	Took, RedisCPU        time.Duration
+}
+
+// A generator is the buyers' process. In this one, they would wait behind the proxies and River.
+type generator struct {
+	cmd     *exec.Cmd
+	input   io.Closer // the process buys until it is closed
+	reading sync.WaitGroup
+}
+
+// startGenerator passes each purchase to note.
+func (s *shop) startGenerator(plan buyersPlan, note func(purchase)) *generator {
+	cmd := s.cores.generator.helper(s.ctx, buyersVariable+"="+string(must(json.Marshal(plan))))
+	output := json.NewDecoder(must(cmd.StdoutPipe()))
+	g := &generator{cmd: cmd, input: must(cmd.StdinPipe())}
+	check(cmd.Start())
+
+	g.reading.Go(func() {
+		for {
+			var p purchase
+
+			err := output.Decode(&p)
+			if errors.Is(err, io.EOF) {
+				return
+			}
+
+			check(err)
+			note(p)
+		}
+	})
+
+	return g
+}
+
+// stop returns once every purchase has been noted.
+func (g *generator) stop() {
+	check(g.input.Close())
+	g.reading.Wait()
+	check(g.cmd.Wait())
+}
+
+// generateLoad is the main function of a generator. A slow call does not delay the next one.
+func generateLoad(encodedPlan string) {
+	var plan buyersPlan
+	check(json.Unmarshal([]byte(encodedPlan), &plan))
+
+	options := &redis.UniversalOptions{Addrs: plan.RedisAddrs, ReadTimeout: stacktest.Patience}
+	scripts := must(lua.NewRunner(redis.NewUniversalClient(lua.ClientOptions(options))))
+
+	done := make(chan struct{})
+	go func() {
+		must(io.Copy(io.Discard, os.Stdin))
+		close(done)
+	}()
+
+	var calls sync.WaitGroup
+
+	for n, began := 0, time.Now(); !closed(done); n++ {
+		time.Sleep(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(plan.Rate))))
+
+		calls.Go(func() {
+			line := must(json.Marshal(plan.buy(scripts, fmt.Sprint(plan.UserPrefix, n))))
+			must(os.Stdout.Write(append(line, '\n')))
+		})
+	}
+
+	calls.Wait()
+}
+
+// buy does what a gateway does, and times the reservation.
+func (plan buyersPlan) buy(scripts *lua.Runner, user string) purchase {
+	ctx := context.Background()
+	request := requestOf(user, plan.Scope, plan.TTL)
+	reserving := scripts.Batch()
+	reply := reserving.Reserve(plan.Scope, request)
+
+	redisBefore := cpuTime(plan.RedisPID)
+	asked := time.Now()
+	check(reserving.Run(ctx))
+	answered := time.Now()
+	redisCPU := cpuTime(plan.RedisPID) - redisBefore
+
+	if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
+		panic("reserve replied " + code.String())
+	}
+
+	marking := scripts.Batch()
+	marking.Transition(plan.Scope, lua.TransitionArgs{ReservationID: request.ReservationID, Target: reservation.StatusEnqueued})
+	check(marking.Run(ctx))
+
+	return purchase{ReservationID: request.ReservationID, UserID: user, Answered: answered, Took: answered.Sub(asked), RedisCPU: redisCPU}
+}
