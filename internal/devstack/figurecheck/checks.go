@@ -109,7 +109,14 @@ func (c *checker) checkActivityPage() {
 
 // checkOverview expects a row for the activity. Its versions' rows must offer each unit once.
 func (c *checker) checkOverview() {
-	p := c.open("/?show=all&all=1")
+	const path = "/?show=all&all=1"
+
+	p := c.open(path)
+	if p.row(c.ActivityID)["Sold"] != c.all.sold && c.AwaitOverview != nil {
+		c.AwaitOverview()
+		p = c.open(path)
+	}
+
 	shown := p.row(c.ActivityID)
 	if _, exact := shown["Sold"]; exact || !c.LostUnstored {
 		c.want("the overview", shown, map[string]int64{"Sold": c.all.sold, "Available": c.all.available})

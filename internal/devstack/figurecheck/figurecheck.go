@@ -38,6 +38,8 @@ type Product struct {
 	Command func(args ...string) (printed string, err error)
 	// Reconciles says that `reconcile` can run. It cannot on a simulation's clock.
 	Reconciles bool
+	// AwaitOverview lets the time pass that the manual gives the overview to notice a changed order. It may be nil.
+	AwaitOverview func()
 }
 
 // count is the truth about a SKU, or about all of them.
@@ -66,8 +68,8 @@ func Check(ctx context.Context, shop Shop, product Product) []string {
 	}
 	c.checkSaleReport()
 	c.checkActivityPage()
-	c.checkOverview()
 	c.checkScopeTables()
+	c.checkOverview()
 	if c.Reconciles {
 		c.checkReconcile()
 	}

@@ -116,7 +116,7 @@ func (c *campaign) refusalsDue(r client.Request) (codes []string) {
 	if a.paused || commanded {
 		codes = append(codes, answercheck.NotActive)
 	}
-	if c.ended[a.activity] {
+	if c.ended(a.activity) {
 		codes = append(codes, answercheck.Ended)
 	}
 	return codes

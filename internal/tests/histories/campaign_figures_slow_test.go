@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/figurecheck"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -21,7 +22,7 @@ func (c *campaign) judgeFigures() {
 	}
 	for _, activityID := range []string{"a0", "a1"} {
 		shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
-		shop.Ended, shop.LostUnstored = c.ended[activityID], c.lostUnstored[activityID]
+		shop.Ended, shop.LostUnstored = c.ended(activityID), c.lostUnstored[activityID]
 		for _, a := range c.chosen(stepf("count activity=%s", activityID)) {
 			shop.Opened[a.sku] = a.opened
 			shop.OnSale[a.sku], _ = c.available(c.current(a))
@@ -37,8 +38,18 @@ func (c *campaign) judgeFigures() {
 				shop.Forgotten++
 			}
 		}
+
+		product.AwaitOverview = func() { c.awaitOverview(activityID) }
 		differences := figurecheck.Check(c.ctx, shop, product)
 		c.expectf(len(differences) == 0, "figures: a figure differs from the count: %s: %s", activityID, strings.Join(differences, "\n"))
+	}
+}
+
+// awaitOverview waits as long as docs/operate/console.md allows for an activity that ended over an hour ago.
+func (c *campaign) awaitOverview(activityID string) {
+	if sinceEnd := time.Since(c.endedAt[activityID]); c.ended(activityID) && sinceEnd > time.Hour {
+		c.pass(min(sinceEnd/4, 6*time.Hour))
+		c.setClocks()
 	}
 }
 

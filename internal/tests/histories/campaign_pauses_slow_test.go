@@ -18,11 +18,11 @@ type pauses struct {
 	everAsActivity bool
 }
 
-func (c *campaign) onOffer(a *article) bool  { return !c.ended[a.activity] && !a.paused }
-func (c *campaign) heldBack(a *article) bool { return !c.ended[a.activity] && a.paused }
+func (c *campaign) onOffer(a *article) bool  { return !c.ended(a.activity) && !a.paused }
+func (c *campaign) heldBack(a *article) bool { return !c.ended(a.activity) && a.paused }
 
 func (c *campaign) pause(s step) {
-	if c.ended[s.option("activity")] {
+	if c.ended(s.option("activity")) {
 		return
 	}
 	named := s.option("sku") != ""
@@ -37,7 +37,7 @@ func (c *campaign) pause(s step) {
 }
 
 func (c *campaign) resume(s step) {
-	if c.ended[s.option("activity")] {
+	if c.ended(s.option("activity")) {
 		return
 	}
 	for _, a := range c.chosen(s) {

@@ -34,7 +34,7 @@ func (d *dice) drawRoll(activity, decline string) string {
 }
 
 func (c *campaign) rollActivity(s step) {
-	if c.ended[s.option("activity")] {
+	if c.ended(s.option("activity")) {
 		return
 	}
 	roll := func(ctx context.Context, m *sales.Manager) error {

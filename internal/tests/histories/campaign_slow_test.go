@@ -27,7 +27,7 @@ type campaign struct {
 	*simulation
 	bystanders
 	articles       []*article
-	ended          map[string]bool      // by activity
+	endedAt        map[string]time.Time // by activity
 	rolledAt       map[string]time.Time // by activity
 	lostUnstored   map[string]bool      // activities that Redis lost right after a roll
 	declined       map[*purchase]bool   // by the consumer, permanently
@@ -121,7 +121,7 @@ func (d *dice) campaignSteps(sku int) history {
 
 func playCampaign(d *simulation, h history) {
 	c := &campaign{
-		simulation: d, ended: map[string]bool{}, rolledAt: map[string]time.Time{}, lostUnstored: map[string]bool{},
+		simulation: d, endedAt: map[string]time.Time{}, rolledAt: map[string]time.Time{}, lostUnstored: map[string]bool{},
 		declined: map[*purchase]bool{}, rejected: map[*purchase]bool{}, forgotten: map[*purchase]bool{},
 	}
 	c.open(h[0])
@@ -308,7 +308,7 @@ func (c *campaign) payLate(a *article, _ step) {
 }
 
 func (c *campaign) addStock(a *article, s step) {
-	if c.ended[a.activity] {
+	if c.ended(a.activity) {
 		return
 	}
 	request := transfer.SupplyRequest{Key: c.current(a), Units: s.number("units"), Actor: operatorName, Reason: fmt.Sprint("delivery ", c.second())}
@@ -335,11 +335,13 @@ func (c *campaign) crowd(s step, units int) []*purchase {
 	return slices.Clone(c.purchases[before:])
 }
 
+func (c *campaign) ended(activityID string) bool { return !c.endedAt[activityID].IsZero() }
+
 func (c *campaign) endActivity(s step) {
-	if c.ended[s.option("activity")] {
+	if c.ended(s.option("activity")) {
 		return
 	}
-	c.ended[s.option("activity")] = true
+	c.endedAt[s.option("activity")] = time.Now()
 	var versions []reservation.VersionID
 	eachArticle(func(c *campaign, a *article, _ step) { versions = append(versions, c.current(a)) })(c, s)
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {
@@ -381,6 +383,6 @@ func (c *campaign) judgeAtRest() {
 	for _, a := range c.articles {
 		units, _ := c.available(c.current(a))
 		left := a.granted - sold[a.sku]
-		c.expectf(units == left || c.ended[a.activity] && units < left, "stock: Redis differs from the ledger: %s has %d available, and %d are left", a.sku, units, left)
+		c.expectf(units == left || c.ended(a.activity) && units < left, "stock: Redis differs from the ledger: %s has %d available, and %d are left", a.sku, units, left)
 	}
 }
