@@ -41,7 +41,7 @@ gateway:
   # time that the stock takes to sell out.
   queue_wait: 5s
   # Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
-  # trip to Redis takes more than half of that.
+  # trip to Redis takes more than half of that, or if Redis's host is short of CPU.
   redis_timeout: 0s
   # Maximum open connections to the API. A further one replaces an idle one, or is closed.
   max_connections: 10000

@@ -48,7 +48,7 @@ type Gateway struct {
 	// time that the stock takes to sell out.
 	QueueWait time.Duration `yaml:"queue_wait"`
 	// Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
-	// trip to Redis takes more than half of that.
+	// trip to Redis takes more than half of that, or if Redis's host is short of CPU.
 	RedisTimeout time.Duration `yaml:"redis_timeout"`
 	// Maximum open connections to the API. A further one replaces an idle one, or is closed.
 	MaxConnections int `yaml:"max_connections"`
