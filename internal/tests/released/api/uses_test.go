@@ -574,6 +574,7 @@ func _() {
 	var _ func(id string) error = reservation.ValidateID
 	var _ func(id string) error = reservation.ValidateMessageID
 	var _ func(id string) error = reservation.ValidateSaleID
+	var _ func(id string) error = reservation.ValidateUserID
 	var _ map[reservation.Vanished]bool
 	var _ string = new(reservation.Vanished).ID
 	var _ bool = new(reservation.Vanished).Marked
@@ -1161,6 +1162,9 @@ func _() {
 	var _ func() time.Time = new(client.Answer).ReservedAt
 	var _ func() client.State = new(client.Answer).State
 	var _ func() bool = new(client.Answer).Unsent
+	var _ client.Availability
+	var _ int64 = new(client.Availability).NowMS
+	var _ []client.SKUAvailability = new(client.Availability).SKUs
 	var _ map[client.BusyError]bool
 	var _ string = new(client.BusyError).RequestID
 	var _ reservation.Scope = new(client.BusyError).Scope
@@ -1215,9 +1219,12 @@ func _() {
 	var _ string = new(client.Found).ReservationID
 	var _ string = new(client.Found).OrderID
 	var _ reservation.Reservation = new(client.Found).Reservation
+	var _ string = new(client.Found).RequestID
+	var _ bool = new(client.Found).SaleOver
 	var _ client.Source = client.FromPostgres
 	var _ client.Source = client.FromRedis
 	var _ client.Gateway
+	var _ func(ctx context.Context, activityID string, skuIDs ...string) client.Availability = new(client.Gateway).Availability
 	var _ func() = new(client.Gateway).Close
 	var _ func(out chan<- prometheus.Metric) = new(client.Gateway).Collect
 	var _ func(out chan<- *prometheus.Desc) = new(client.Gateway).Describe
@@ -1253,6 +1260,7 @@ func _() {
 	var _ []string = new(client.MessageOptions).ExtraFields
 	var _ func(reservation.Reservation) error = new(client.MessageOptions).Check
 	var _ func() int = new(client.MessageOptions).SendRoom
+	var _ time.Duration = new(client.MessageOptions).MaxSendWait
 	var _ func(sales ...client.Sale) (*client.Catalog, error) = client.NewCatalog
 	var _ func(rdb redis.UniversalClient, o client.ConsumerOptions) (*client.Consumer, error) = client.NewConsumer
 	var _ func(rdb redis.UniversalClient, source client.ScopeSource, o client.Options) (*client.Gateway, error) = client.NewGateway
@@ -1276,6 +1284,7 @@ func _() {
 	var _ time.Duration = new(client.Options).QueueWait
 	var _ int = new(client.Options).MaxLookups
 	var _ *client.MessageOptions = new(client.Options).Messages
+	var _ bool = new(client.Options).CheckQueued
 	var _ func(body []byte) (client.Message, error) = client.ParseMessage
 	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
 	var _ interface {
@@ -1342,6 +1351,12 @@ func _() {
 	var _ func() time.Time = new(client.Result).ReservedAt
 	var _ func() client.State = new(client.Result).State
 	var _ func() bool = new(client.Result).Unsent
+	var _ map[client.SKUAvailability]bool
+	var _ string = new(client.SKUAvailability).SKUID
+	var _ client.SaleState = new(client.SKUAvailability).State
+	var _ int64 = new(client.SKUAvailability).StartsAtMS
+	var _ int64 = new(client.SKUAvailability).EndsAtMS
+	var _ *int64 = new(client.SKUAvailability).Available
 	var _ client.Sale
 	var _ string = new(client.Sale).ActivityID
 	var _ string = new(client.Sale).SKUID
@@ -1350,6 +1365,13 @@ func _() {
 	var _ []byte = new(client.Sale).Secret
 	var _ func(userID string, requestID string) string = new(client.Sale).ReservationID
 	var _ func(userID string) reservation.Scope = new(client.Sale).ScopeOf
+	var _ client.SaleState = client.SaleEnded
+	var _ client.SaleState = client.SaleNotStarted
+	var _ client.SaleState = client.SalePaused
+	var _ client.SaleState = client.SaleSelling
+	var _ client.SaleState = client.SaleSoldOut
+	var _ map[client.SaleState]bool
+	var _ client.SaleState = client.SaleUnknown
 	var _ interface {
 		Sale(activityID string, skuID string) (client.Sale, error)
 	} = *new(client.ScopeSource)
