@@ -2,7 +2,7 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// buyersVariable makes this program the load generator. Its value is a buyersPlan in JSON.
+// buyersVariable makes this program the load generator. It reads a buyersPlan, and writes purchases.
 const buyersVariable = "BENCH_BUYERS"
 
 type buyersPlan struct {
@@ -30,7 +30,6 @@ type buyersPlan struct {
 	UserPrefix string
 }
 
-// A purchase is a line of the load generator's output.
 type purchase struct {
 	ReservationID, UserID string
 	Answered              time.Time
@@ -40,16 +39,18 @@ type purchase struct {
 // A generator is the buyers' process. In this one, they would wait behind the proxies and River.
 type generator struct {
 	cmd     *exec.Cmd
-	input   io.Closer // the process buys until it is closed
+	input   io.WriteCloser // the process buys until it is closed
 	reading sync.WaitGroup
 }
 
 // startGenerator passes each purchase to note.
 func (s *shop) startGenerator(plan buyersPlan, note func(purchase)) *generator {
-	cmd := s.cores.generator.helper(s.ctx, buyersVariable+"="+string(must(json.Marshal(plan))))
-	output := json.NewDecoder(must(cmd.StdoutPipe()))
+	cmd := s.cores.generator.helper(s.ctx, buyersVariable+"=1")
+	output := gob.NewDecoder(must(cmd.StdoutPipe()))
 	g := &generator{cmd: cmd, input: must(cmd.StdinPipe())}
+
 	check(cmd.Start())
+	check(gob.NewEncoder(g.input).Encode(plan))
 
 	g.reading.Go(func() {
 		for {
@@ -76,11 +77,12 @@ func (g *generator) stop() {
 }
 
 // generateLoad is the main function of a generator. A slow call does not delay the next one.
-func generateLoad(encodedPlan string) {
+func generateLoad() {
 	var plan buyersPlan
-	check(json.Unmarshal([]byte(encodedPlan), &plan))
+	check(gob.NewDecoder(os.Stdin).Decode(&plan))
 
-	options := &redis.UniversalOptions{Addrs: plan.RedisAddrs, ReadTimeout: stacktest.Patience}
+	// With this many connections, purchases queue in Redis, where the daemon can notice them.
+	options := &redis.UniversalOptions{Addrs: plan.RedisAddrs, ReadTimeout: stacktest.Patience, PoolSize: 1000}
 	scripts := must(lua.NewRunner(redis.NewUniversalClient(lua.ClientOptions(options))))
 
 	done := make(chan struct{})
@@ -91,13 +93,13 @@ func generateLoad(encodedPlan string) {
 
 	var calls sync.WaitGroup
 
-	for n, began := 0, time.Now(); !closed(done); n++ {
+	output := gob.NewEncoder(os.Stdout)
+	began := time.Now()
+
+	for n := 0; !closed(done); n++ {
 		time.Sleep(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(plan.Rate))))
 
-		calls.Go(func() {
-			line := must(json.Marshal(plan.buy(scripts, fmt.Sprint(plan.UserPrefix, n))))
-			must(os.Stdout.Write(append(line, '\n')))
-		})
+		calls.Go(func() { check(output.Encode(plan.buy(scripts, fmt.Sprint(plan.UserPrefix, n)))) })
 	}
 
 	calls.Wait()

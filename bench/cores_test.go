@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A placement is where a process runs. One with real-time priority never waits for one without.
+// A placement is where a process runs.
 type placement struct {
 	cpus     unix.CPUSet
-	realTime bool
+	priority uint32 // real-time unless it is 0; a process never waits for one with a lower priority
 }
 
 // cores places Redis, the load generator, and all others: the daemon, PostgreSQL, RocketMQ, the proxies and the job queues.
@@ -42,13 +42,13 @@ func dividedCores(t *testing.T) cores {
 		t.Fatal("this row needs two cores")
 	}
 
-	if out, err := exec.CommandContext(t.Context(), "chrt", "--rr", "1", "true").CombinedOutput(); err != nil {
-		t.Fatalf("this row needs real-time priority: run it as root, or with `ulimit -r 1`: %v\n%s", err, out)
+	if out, err := exec.CommandContext(t.Context(), "chrt", "--rr", "2", "true").CombinedOutput(); err != nil {
+		t.Fatalf("this row needs real-time priority: run it as root, or with `ulimit -r 2`: %v\n%s", err, out)
 	}
 
 	c := sharedCores
-	c.redis = placement{cpus: takeCore(&free), realTime: true}
-	c.generator = placement{cpus: takeCore(&free), realTime: true}
+	c.redis = placement{cpus: takeCore(&free), priority: 1}
+	c.generator = placement{cpus: takeCore(&free), priority: 1}
 
 	return c
 }
@@ -74,8 +74,8 @@ func (s *shop) useCores(c cores) {
 // apply places all threads of a process, of which some may have ended. Later threads inherit it.
 func (p placement) apply(pid int) {
 	scheduling := unix.SchedAttr{Policy: unix.SCHED_NORMAL}
-	if p.realTime {
-		scheduling = unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1}
+	if p.priority > 0 {
+		scheduling = unix.SchedAttr{Policy: unix.SCHED_RR, Priority: p.priority}
 	}
 
 	for _, path := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))) {
@@ -100,8 +100,8 @@ func (p placement) helper(ctx context.Context, variable string) *exec.Cmd {
 	}
 
 	args := []string{"--cpu-list", strings.Join(cpus, ",")}
-	if p.realTime {
-		args = append(args, "chrt", "--rr", "1")
+	if p.priority > 0 {
+		args = append(args, "chrt", "--rr", fmt.Sprint(p.priority))
 	}
 
 	cmd := exec.CommandContext(ctx, "taskset", append(args, must(os.Executable()))...)

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -14,8 +13,6 @@ type span struct{ wall, redis, generator time.Duration }
 
 // A stopwatch measures spans.
 type stopwatch struct{ redisPID, generatorPID int }
-
-func (s *shop) stopwatch() stopwatch { return stopwatch{s.stack.Redis().PID(), os.Getpid()} }
 
 func (w stopwatch) time(work func()) span {
 	redis, generator, began := cpuTime(w.redisPID), cpuTime(w.generatorPID), time.Now()
@@ -144,10 +141,7 @@ const saturatedPercent = 85
 
 // rows compares the purchases during releases with the baseline, the control and River.
 func (sc scenario) rows(suffix string) (rows []result) {
-	var river []trial
-	for _, turn := range sc.river {
-		river = append(river, turn.trial)
-	}
+	river := sc.riverTrials()
 
 	for _, p := range purchaseRows {
 		baseline := p.reference("baseline without releases", sc.baselines)

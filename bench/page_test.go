@@ -28,8 +28,8 @@ func TestMain(m *testing.M) {
 		burnCPU(must(strconv.ParseFloat(percent, 64)))
 	}
 
-	if plan := os.Getenv(buyersVariable); plan != "" {
-		generateLoad(plan)
+	if os.Getenv(buyersVariable) != "" {
+		generateLoad()
 
 		return
 	}

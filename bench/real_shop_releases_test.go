@@ -28,6 +28,7 @@ type drain struct {
 	rate, roundTrips float64
 	untilFirst       time.Duration // from the end of the hold to the first settled reservation
 	daemonCPU        time.Duration
+	redisCPU         time.Duration
 }
 
 // settleStuck fills a scope while a hold keeps the daemon out. Then around lets it in and waits until it is done, by
@@ -42,6 +43,7 @@ func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(se
 	var seconds float64
 	around(func() {
 		began, cpu := time.Now(), cpuTime(s.pid)
+		redisCPU := cpuTime(s.stack.Redis().PID())
 		d.roundTrips, seconds = s.far.cost(func() {
 			hold(nil)
 			s.await("the first settled reservation", func() bool { return s.members(scope, reservation.ReservationExpiry) < stuck })
@@ -49,6 +51,7 @@ func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(se
 			s.await("the stuck reservations", func() bool { return s.members(scope, reservation.ReservationExpiry) == 0 })
 		})
 		d.daemonCPU = cpuTime(s.pid) - cpu
+		d.redisCPU = cpuTime(s.stack.Redis().PID()) - redisCPU
 	})
 	s.wantStatus(scope, ids, st.ends)
 	d.rate = stuck / seconds
@@ -92,7 +95,12 @@ func (l load) during(work func()) trial {
 	if l.competing <= 0 {
 		return buyers.buyDuring(work)
 	}
-	c := l.compete(l.competing, l.cores.redis)
+
+	// At Redis's own priority the two would take turns of up to 100 ms, which no ordinary host does.
+	aheadOfRedis := l.cores.redis
+	aheadOfRedis.priority++
+
+	c := l.compete(l.competing, aheadOfRedis)
 	t := buyers.buyDuring(work)
 	t.competing = c.stop()
 	return t
@@ -135,15 +143,14 @@ func (s *realShop) measureStuck(sales workSales) {
 	s.useCores(dividedCores(s.t))
 	defer s.useCores(sharedCores)
 
-	var quiet span
-	alone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { quiet = s.stopwatch().time(settle) })
+	alone := s.settleStuck(s.releasing(), sales.stuck, func(settle func()) { settle() })
 
 	buyers := load{realShop: s, sales: sales, rate: rushRate}
 	fewerBuyers := load{realShop: s, sales: sales, rate: lightRate}
 
 	usual := buyers.inTurnsWithRiver()
 	s.addRequired(usual, "", alone.asReference())
-	s.addReleaseCosts(usual.drains, alone, quiet)
+	s.addReleaseCosts(usual.drains, alone)
 
 	s.measureBusyCore(buyers, alone)
 	s.measureUnevenNetworks(fewerBuyers)
@@ -176,9 +183,9 @@ func (s *realShop) measureVariant(buyers load, suffix string) {
 	s.addLatencies(sc, suffix)
 }
 
-func (s *realShop) addReleaseCosts(drains []drain, alone drain, quiet span) {
+func (s *realShop) addReleaseCosts(drains []drain, alone drain) {
 	s.add(result{
-		work: "Redis CPU time per release", unit: "µs", value: quiet.redis.Seconds() * 1e6 / stuck,
+		work: "Redis CPU time per release", unit: "µs", value: alone.redisCPU.Seconds() * 1e6 / stuck,
 		does: "Without buyers, so it is the time that the daemon's commands occupy Redis. Includes its other jobs.",
 	})
 	s.add(result{work: "Release throughput without buyers", unit: "/s", value: alone.rate, does: "In the same trial. The daemon does not yield then."})
@@ -208,7 +215,7 @@ func (s *realShop) measureBusyCore(buyers load, alone drain) {
 	rates := inEach(busy.drains, drain.perSecond)
 	s.add(result{
 		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
-		does: fmt.Sprintf("A competing process runs on Redis's core, at the same priority, so that it is a fifth idle without releases. "+
+		does: fmt.Sprintf("A competing process interrupts Redis about once a millisecond, so that its core is a fifth idle without releases. "+
 			"Redis uses at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(crowded.rate), "")),
 		limit: "The daemon slows down when it makes commands wait in Redis.",
 	})

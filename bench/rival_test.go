@@ -103,12 +103,21 @@ func (sc scenario) againstRiver(suffix string) result {
 
 const maxGeneratorMS = 250
 
-// overloaded reports whether purchases piled up, so that the contenders did not have the same load.
+// overloaded reports whether purchases piled up or were not made, so that the contenders did not have the same load.
 func (sc scenario) overloaded() bool {
-	withDaemon := quantile(inEach(sc.releases, trial.p99), 0.5)
-	withRiver := quantile(inEach(sc.river, rivalTurn.p99), 0.5)
+	fellBehind := func(trials []trial) bool {
+		return quantile(inEach(trials, trial.p99), 0.5) > maxGeneratorMS || quantile(inEach(trials, trial.purchaseRate), 0.5) < 0.98*rushRate
+	}
 
-	return max(withDaemon, withRiver) > maxGeneratorMS
+	return fellBehind(sc.releases) || fellBehind(sc.riverTrials())
+}
+
+func (sc scenario) riverTrials() (trials []trial) {
+	for _, turn := range sc.river {
+		trials = append(trials, turn.trial)
+	}
+
+	return trials
 }
 
 // addRequired adds a scenario in which the daemon must match River, with a purchase P99 within three times the baseline.
@@ -123,7 +132,7 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 		"The time also includes the wait for the first release."
 
 	if sc.overloaded() {
-		s.t.Errorf("the load generator's P99 is over %d ms, so the comparison with River is not valid: repeat on an idle or larger machine", maxGeneratorMS)
+		s.t.Error("the load generator fell behind, so the comparison with River is not valid: repeat on an idle or larger machine")
 
 		rate.does += " **Not valid: the load generator fell behind.**"
 	}
