@@ -88,7 +88,19 @@ func (d *Daemon) compare(ctx context.Context, c *reconciliation) (schedule.Resul
 	d.logReapplied(out.Report)
 	d.placeOrders(limited, out.Report)
 	d.deleteRoutineReports(ctx)
+	d.refreshSaleReports(ctx, out.Report)
 	return counted(out), errors.Join(context.Cause(ctx), c.failure(d.log, out.Report), out.NotStored, d.keepCurrent(ctx), d.watchRedis(ctx, c, out.Report))
+}
+
+// refreshSaleReports does not fail the pass, because the sale reports are also checked on their own schedule.
+func (d *Daemon) refreshSaleReports(ctx context.Context, report *reconcile.Report) {
+	if d.dryRun {
+		return
+	}
+
+	if err := d.saleReports.NoteReconciled(ctx, report); err != nil && ctx.Err() == nil {
+		d.log.Warn("the overview may show older counts for ended sales", "error", err)
+	}
 }
 
 // watchRedis follows only the quick job, whose passes do not overlap.

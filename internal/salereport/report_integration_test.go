@@ -495,3 +495,35 @@ func TestAcceptedDifferencesAreListed(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestAReconciliationThatCountsOtherOrdersMakesTheReportDue(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t, 5)
+	s.buy("ann", "CREATED", time.Second)
+	s.buy("bob", "CREATED", time.Second)
+	s.recheck()
+	s.end()
+	s.wantStored(1)
+
+	wantDue := func(when string, want int) {
+		t.Helper()
+
+		report, err := s.reader.NewReconciler().Run(t.Context(), reconcile.Options{})
+		s.must(err)
+		s.must(s.reader.NoteReconciled(t.Context(), report))
+
+		due, err := s.reader.Postgres.SaleReports.Due(t.Context(), time.Hour)
+		s.must(err)
+		same(t, "the reports that are due "+when, want, len(due))
+	}
+
+	s.sql(`SELECT shop.cancel_order('o-bob'); UPDATE seckill.version_account SET stored_at = now() + interval '1 hour'`)
+	wantDue("in the first hour after the end", 0)
+
+	s.sql(`UPDATE seckill.scope SET starts_at = starts_at - interval '1 day', ends_at = ends_at - interval '1 day'`)
+	wantDue("a day after the end", 1)
+
+	s.wantStored(1)
+	wantDue("once the report has the same counts", 0)
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -53,6 +54,30 @@ func (r *Reader) StoreDue(ctx context.Context, patience time.Duration) (stored i
 		}
 	}
 	return stored, errors.Join(failures...)
+}
+
+// NoteReconciled makes a long-ended sale's report due if the reconciliation has counted other orders. The following
+// reconciliations may skip that sale, and the console would then go back to the report's older count.
+func (r *Reader) NoteReconciled(ctx context.Context, report *reconcile.Report) error {
+	counts := map[reservation.VersionID]pgstore.OrderCounts{}
+
+	for _, s := range report.Scopes {
+		if s.Postgres == nil {
+			continue
+		}
+
+		version := s.Reservation().VersionID()
+		sum := counts[version]
+		sum.Active += s.Postgres.Active
+		sum.Cancelled += s.Postgres.Cancelled
+		counts[version] = sum
+	}
+
+	if len(counts) == 0 {
+		return nil
+	}
+
+	return r.Postgres.SaleReports.NoteOutdated(ctx, counts, reconcile.RestFor)
 }
 
 // checkedAtOnce keeps a call from reading thousands of due versions, as after an upgrade, when it will store only a few.

@@ -111,12 +111,11 @@ func (c *checker) checkActivityPage() {
 func (c *checker) checkOverview() {
 	const path = "/?show=all&all=1"
 
-	p := c.open(path)
-	if p.row(c.ActivityID)["Sold"] != c.all.sold && c.AwaitOverview != nil {
-		c.AwaitOverview()
-		p = c.open(path)
+	if c.AwaitOverview != nil {
+		c.AwaitOverview(func() bool { return c.open(path).row(c.ActivityID)["Sold"] == c.all.sold })
 	}
 
+	p := c.open(path)
 	shown := p.row(c.ActivityID)
 	if _, exact := shown["Sold"]; exact || !c.LostUnstored {
 		c.want("the overview", shown, map[string]int64{"Sold": c.all.sold, "Available": c.all.available})

@@ -38,8 +38,8 @@ type Product struct {
 	Command func(args ...string) (printed string, err error)
 	// Reconciles says that `reconcile` can run. It cannot on a simulation's clock.
 	Reconciles bool
-	// AwaitOverview lets the time pass that the manual gives the overview to notice a changed order. It may be nil.
-	AwaitOverview func()
+	// AwaitOverview waits until the overview is up to date, for as long as the manual allows. It may be nil.
+	AwaitOverview func(upToDate func() bool)
 }
 
 // count is the truth about a SKU, or about all of them.

@@ -167,7 +167,7 @@ var free = []string{
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
 	// The sale reports.
-	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.OrderMarks", "SaleReports.StockOfSKUs", "StockOfScopes", "SaleReports.StoredOrders", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersions",
+	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.NoteOutdated", "SaleReports.OrderMarks", "SaleReports.StockOfSKUs", "StockOfScopes", "SaleReports.StoredOrders", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersions",
 	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.

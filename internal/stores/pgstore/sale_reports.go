@@ -48,7 +48,7 @@ func (s SaleReports) Save(ctx context.Context, v reservation.VersionID, report a
 		if _, err := tx.Exec(ctx, `
 			INSERT INTO seckill.version_account (activity_id, sku_id, activity_version, decided, account) VALUES ($1, $2, $3, $4, $5::jsonb)
 			ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE
-			SET decided = excluded.decided, account = excluded.account, stored_at = excluded.stored_at`, versionArgs(v, decided, encoded)...); err != nil {
+			SET decided = excluded.decided, account = excluded.account, stored_at = excluded.stored_at, looked_at = NULL`, versionArgs(v, decided, encoded)...); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(ctx, `DELETE FROM seckill.released_reservation WHERE `+ofVersion, versionArgs(v)...); err != nil {
@@ -141,9 +141,39 @@ func (s SaleReports) Due(ctx context.Context, lead time.Duration) ([]DueSaleRepo
 		                           greatest(stored_at, looked_at) AS looked) AS t
 		CROSS JOIN LATERAL (SELECT last_from <= statement_timestamp() AND coalesce(stored_at < last_from, true) AS last,
 		                           sells_until <= statement_timestamp() AND coalesce(stored_at < sells_until, true) AS ended,
-		                           looked + greatest(least((looked - sells_until) / 4, $1, (retention_until - looked) / 2), '15 seconds') AS next_look) AS due
+		                           CASE looked_at WHEN `+outdated+` THEN looked_at
+		                           ELSE looked + greatest(least((looked - sells_until) / 4, $1, (retention_until - looked) / 2), '15 seconds') END AS next_look) AS due
 		WHERE last OR ended OR greatest(sells_until, next_look) <= statement_timestamp()
 		ORDER BY last OR ended DESC, CASE WHEN last OR ended THEN retention_until ELSE next_look END, 1, 2, 3`, lead)
+}
+
+// outdated is the looked_at of a sale report that is due at once. Earlier releases take it for no check at all.
+const outdated = `'-infinity'`
+
+// NoteOutdated makes those stored sale reports due whose orders differ from the counts, if their version ended at
+// least endedFor ago.
+func (s SaleReports) NoteOutdated(ctx context.Context, counts map[reservation.VersionID]OrderCounts, endedFor time.Duration) error {
+	var (
+		versions          []reservation.VersionID
+		active, cancelled []int64
+	)
+
+	for version, orders := range counts {
+		versions = append(versions, version)
+		active = append(active, orders.Active)
+		cancelled = append(cancelled, orders.Cancelled)
+	}
+
+	_, err := s.pool.Exec(ctx, `
+		UPDATE seckill.version_account AS a SET looked_at = `+outdated+`
+		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[]) AS v (activity_id, sku_id, activity_version, active, cancelled)
+		WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version)
+		  AND ((account #>> '{buyers,ordered}')::bigint, (account #>> '{buyers,cancelled}')::bigint) <> (v.active, v.cancelled)
+		  AND (SELECT max(ends_at) FROM seckill.scope AS s
+		       WHERE (s.activity_id, s.sku_id, s.activity_version) = (v.activity_id, v.sku_id, v.activity_version)) <= statement_timestamp() - $6::interval`,
+		append(versionColumns(versions), active, cancelled, endedFor)...)
+
+	return failed("compare the stored sale reports with the reconciliation", err)
 }
 
 // NoteCheckedAt puts off the next look at the stored sale reports of the versions.

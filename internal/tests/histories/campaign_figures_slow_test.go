@@ -22,7 +22,8 @@ func (c *campaign) judgeFigures() {
 	}
 	for _, activityID := range []string{"a0", "a1"} {
 		shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
-		shop.Ended, shop.LostUnstored = c.ended(activityID), c.lostUnstored[activityID]
+		shop.Ended = c.ended(activityID)
+		shop.LostUnstored = c.lostUnstored[activityID]
 		for _, a := range c.chosen(stepf("count activity=%s", activityID)) {
 			shop.Opened[a.sku] = a.opened
 			shop.OnSale[a.sku], _ = c.available(c.current(a))
@@ -39,18 +40,25 @@ func (c *campaign) judgeFigures() {
 			}
 		}
 
-		product.AwaitOverview = func() { c.awaitOverview(activityID) }
+		product.AwaitOverview = func(upToDate func() bool) { c.awaitOverview(activityID, upToDate) }
 		differences := figurecheck.Check(c.ctx, shop, product)
 		c.expectf(len(differences) == 0, "figures: a figure differs from the count: %s: %s", activityID, strings.Join(differences, "\n"))
 	}
 }
 
-// awaitOverview waits as long as docs/operate/console.md allows for an activity that ended over an hour ago.
-func (c *campaign) awaitOverview(activityID string) {
-	if sinceEnd := time.Since(c.endedAt[activityID]); c.ended(activityID) && sinceEnd > time.Hour {
-		c.pass(min(sinceEnd/4, 6*time.Hour))
-		c.setClocks()
+// awaitOverview waits for the hourly reconciliation of an activity that ended over an hour ago. The overview must then
+// keep the new count.
+func (c *campaign) awaitOverview(activityID string, upToDate func() bool) {
+	if !c.ended(activityID) || time.Since(c.endedAt[activityID]) <= time.Hour {
+		return
 	}
+
+	for deadline := time.Now().Add(time.Hour); !upToDate() && time.Now().Before(deadline); {
+		c.pass(time.Minute)
+	}
+
+	c.pass(twoReconciliations)
+	c.setClocks()
 }
 
 // runProgram runs a command that does not depend on the time, since the program does not share the simulation's clock.

@@ -383,6 +383,6 @@ func (c *campaign) judgeAtRest() {
 	for _, a := range c.articles {
 		units, _ := c.available(c.current(a))
 		left := a.granted - sold[a.sku]
-		c.expectf(units == left || c.ended(a.activity) && units < left, "stock: Redis differs from the ledger: %s has %d available, and %d are left", a.sku, units, left)
+		c.expectf(units == left || (c.ended(a.activity) && units < left), "stock: Redis differs from the ledger: %s has %d available, and %d are left", a.sku, units, left)
 	}
 }
