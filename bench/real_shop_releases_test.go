@@ -19,8 +19,10 @@ const (
 	// A control with fewer buyers, whose load generator leaves more CPU time to the daemon.
 	lightRate       = 400
 	withFewerBuyers = ", at 400 purchases per second"
-	// On a congested core the daemon falls to its lowest share, which is a small part of its speed without buyers.
+	// The daemon yields to buyers, so it keeps only a part of its speed without them.
 	minRatioUnderLoad = 0.2
+	// On a congested core it falls to its lowest share. 1.5% at 40 µs per release is 375 per second, a tenth of that speed.
+	minRatioOnABusyCore = 0.1
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
@@ -212,12 +214,16 @@ func (s *realShop) measureBusyCore(buyers load, alone drain) {
 		crowded.withReleases(&busy)
 	}
 
+	withoutBuyers := alone.asReference()
+	withoutBuyers.aim = withoutBuyers.want
+	withoutBuyers.want = bound{atLeast: minRatioOnABusyCore}
+
 	rates := inEach(busy.drains, drain.perSecond)
 	s.add(result{
-		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{alone.asReference()},
+		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{withoutBuyers},
 		does: fmt.Sprintf("A competing process interrupts Redis about once a millisecond, so that its core is a fifth idle without releases. "+
 			"Redis uses at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(crowded.rate), "")),
-		limit: "The daemon slows down when it makes commands wait in Redis.",
+		limit: "The daemon falls to its lowest share of Redis's time. With so little of the core idle, even that lengthens the purchases' waits.",
 	})
 	s.addLatencies(busy, onABusyCore)
 }
