@@ -15,7 +15,7 @@ import (
 // What the trigger adds, in microseconds. A plan only reads, so these are the benchmark's figures.
 const (
 	orderCost   = 250 // to the whole transaction
-	paymentCost = 10
+	paymentCost = 20
 )
 
 // acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
