@@ -101,7 +101,7 @@ func (p placement) helper(ctx context.Context, variable string) *exec.Cmd {
 
 	args := []string{"--cpu-list", strings.Join(cpus, ",")}
 	if p.priority > 0 {
-		args = append(args, "chrt", "--rr", fmt.Sprint(p.priority))
+		args = append(args, "chrt", "--rr", strconv.Itoa(int(p.priority)))
 	}
 
 	cmd := exec.CommandContext(ctx, "taskset", append(args, must(os.Executable()))...)
