@@ -35,12 +35,12 @@ func (q *sendQueue) sendAll() {
 		}
 
 		last = time.Now()
-		inFlight := q.beginning(len(batch))
+		start := q.beginning(len(batch))
 
 		sending.Go(func() {
 			q.send(context.Background(), batch, func(m *message, result rocketmq.GatewayResult) {
 				q.record(m, result)
-				q.ended(result, inFlight)
+				q.ended(result, start)
 			})
 		})
 	}
@@ -94,8 +94,13 @@ func (q *sendQueue) dropLate(batch []*message) []*message {
 	return timely
 }
 
-// beginning returns the number of messages in flight, including the new ones.
-func (q *sendQueue) beginning(messages int) int {
+// batchStart describes the moment at which a batch was sent.
+type batchStart struct {
+	number   uint64
+	inFlight int // messages, including its own
+}
+
+func (q *sendQueue) beginning(messages int) batchStart {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
@@ -104,8 +109,9 @@ func (q *sendQueue) beginning(messages int) int {
 	}
 
 	q.inFlight += messages
+	q.batches++
 
-	return q.inFlight
+	return batchStart{number: q.batches, inFlight: q.inFlight}
 }
 
 // record counts an outcome, and queues its mark unless the reservation stays RESERVED.
@@ -129,25 +135,33 @@ func (q *sendQueue) record(m *message, result rocketmq.GatewayResult) {
 
 // ended adapts the limit of messages in flight to what the broker stores within targetLatency. A full batch in every
 // request would time out on a broker that is slow per message. The limit at most doubles in one round trip.
-func (q *sendQueue) ended(result rocketmq.GatewayResult, inFlightAtStart int) {
+func (q *sendQueue) ended(result rocketmq.GatewayResult, start batchStart) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	defer q.sendEnded.Signal()
 
 	q.pending--
 	q.inFlight--
-	q.maxInFlight = q.concurrency
 
 	if result.Outcome != reservation.SendStored {
+		q.maxInFlight = q.concurrency
 		return
 	}
 
 	q.unackedSince = time.Time{}
 	q.latency += (result.Took - q.latency) / 4
 
+	// Replies can overtake each other. An earlier batch began with less in flight, and would undo the limit's growth.
+	if start.number < q.newestStored && result.Took <= q.targetLatency {
+		return
+	}
+
+	q.newestStored = max(q.newestStored, start.number)
+	q.maxInFlight = q.concurrency
+
 	if result.Batched && result.Took > 0 {
 		growth := min(float64(q.targetLatency)/float64(result.Took), 2)
-		inTime := min(int(growth*float64(inFlightAtStart)), q.concurrency*maxBatch)
+		inTime := min(int(growth*float64(start.inFlight)), q.concurrency*maxBatch)
 		q.maxInFlight = max(inTime, q.concurrency)
 	}
 }

@@ -58,3 +58,28 @@ func TestBatchesUseASlowBrokerFullyAndAreStoredBeforeTheDaemonSends(t *testing.T
 		})
 	}
 }
+
+func TestAnOvertakenBatchLowersTheLimitOnlyIfItWasSlow(t *testing.T) {
+	t.Parallel()
+
+	for took, want := range map[time.Duration]int{100 * time.Millisecond: 2 * 320, 2 * time.Second: 64} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newFakeBroker(t, 0, reservation.SendStored)
+			stored := rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: reservation.SendStored}, Batched: true}
+			earlier := b.beginning(32)
+			later := b.beginning(288)
+
+			stored.Took = 100 * time.Millisecond
+			b.ended(stored, later)
+
+			stored.Took = took
+			b.ended(stored, earlier)
+
+			if b.maxInFlight != want {
+				t.Errorf("after an overtaken batch that took %s, %d messages may be in flight, want %d", took, b.maxInFlight, want)
+			}
+
+			must(t, b.close(t.Context()))
+		})
+	}
+}

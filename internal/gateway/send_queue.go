@@ -55,6 +55,8 @@ type sendQueue struct {
 	// A batch starts while fewer than maxInFlight messages are being sent.
 	inFlight, maxInFlight int
 	sendEnded             *sync.Cond
+	// Batches are numbered in the order in which they start.
+	batches, newestStored uint64
 	// unackedSince is when the first send after the last acknowledgement began; zero if none has.
 	unackedSince time.Time
 	// The latest backlog was first and last seen at these times.
