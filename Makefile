@@ -184,10 +184,11 @@ soak: $(DEVSTACK) ## soak test: restarts and a hot bucket under load, ten minute
 .PHONY: test-all
 test-all: lint test test-integration test-race test-slow ## run lint, test, test-integration, test-race and test-slow
 
+# The script draws a new seed, so it must not inherit this file's default.
 STEPS ?=
 .PHONY: release-check
 release-check: ## run everything that CI skips; takes hours, needs micromamba and root (STEPS='browser package')
-	@.ci/release-check $(STEPS)
+	@$(if $(filter file,$(origin TEST_SEED)),env -u TEST_SEED) .ci/release-check $(STEPS)
 
 .PHONY: test-up
 test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for manual `go test` runs

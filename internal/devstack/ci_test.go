@@ -43,3 +43,38 @@ func TestVerdictsOfCIAndTheReleaseCheck(t *testing.T) {
 		}
 	}
 }
+
+// The Makefile gives all other targets a fixed seed. Here the release check's only step prints the one that it gets.
+func TestTheReleaseCheckDrawsANewSeedUnlessGivenOne(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, ".ci"), os.DirFS("../../.ci")); err != nil {
+		t.Fatal(err)
+	}
+
+	original, err := filepath.Abs("../../Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := os.WriteFile(filepath.Join(dir, "Makefile"), []byte("model: ; @echo seed $$TEST_SEED\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct {
+		args, env []string
+		want      string
+	}{
+		{want: `\d{10}`},
+		{args: []string{"TEST_SEED=1"}, want: "1"},
+		{env: []string{"TEST_SEED=7"}, want: "7"},
+	} {
+		check := exec.CommandContext(t.Context(), "make", append(c.args, "-f", original, "release-check", "STEPS=model")...)
+		check.Dir = dir
+		check.Env = append([]string{"PATH=" + os.Getenv("PATH")}, c.env...)
+
+		out, err := check.CombinedOutput()
+		if err != nil || !regexp.MustCompile(`(?m)^seed `+c.want+`$`).Match(out) {
+			t.Errorf("with the arguments %q and the variables %q, want the seed %s: %v\n%s", c.args, c.env, c.want, err, out)
+		}
+	}
+}
