@@ -522,6 +522,14 @@ func TestAReconciliationThatCountsOtherOrdersMakesTheReportDue(t *testing.T) {
 	wantDue("in the first hour after the end", 0)
 
 	s.sql(`UPDATE seckill.scope SET starts_at = starts_at - interval '1 day', ends_at = ends_at - interval '1 day'`)
+
+	// Waiting for a locked report could deadlock with the check of the stored reports, which locks several.
+	s.must(pgx.BeginFunc(t.Context(), s.db, func(tx pgx.Tx) error {
+		_, err := tx.Exec(t.Context(), `UPDATE seckill.version_account SET looked_at = now()`)
+		wantDue("while the report is being checked", 0)
+
+		return err
+	}))
 	wantDue("a day after the end", 1)
 
 	s.wantStored(1)

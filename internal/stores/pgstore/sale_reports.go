@@ -151,7 +151,8 @@ func (s SaleReports) Due(ctx context.Context, lead time.Duration) ([]DueSaleRepo
 const outdated = `'-infinity'`
 
 // NoteOutdated makes those stored sale reports due whose orders differ from the counts, if their version ended at
-// least endedFor ago.
+// least endedFor ago. It skips a report that is just being stored or checked, because waiting could deadlock with
+// [SaleReports.NoteCheckedAt].
 func (s SaleReports) NoteOutdated(ctx context.Context, counts map[reservation.VersionID]OrderCounts, endedFor time.Duration) error {
 	var (
 		versions          []reservation.VersionID
@@ -165,12 +166,14 @@ func (s SaleReports) NoteOutdated(ctx context.Context, counts map[reservation.Ve
 	}
 
 	_, err := s.pool.Exec(ctx, `
-		UPDATE seckill.version_account AS a SET looked_at = `+outdated+`
-		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[]) AS v (activity_id, sku_id, activity_version, active, cancelled)
-		WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version)
-		  AND ((account #>> '{buyers,ordered}')::bigint, (account #>> '{buyers,cancelled}')::bigint) <> (v.active, v.cancelled)
-		  AND (SELECT max(ends_at) FROM seckill.scope AS s
-		       WHERE (s.activity_id, s.sku_id, s.activity_version) = (v.activity_id, v.sku_id, v.activity_version)) <= statement_timestamp() - $6::interval`,
+		UPDATE seckill.version_account SET looked_at = `+outdated+` WHERE (activity_id, sku_id, activity_version) IN (
+			SELECT activity_id, sku_id, activity_version
+			FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[]) AS v (activity_id, sku_id, activity_version, active, cancelled)
+			JOIN seckill.version_account AS a USING (activity_id, sku_id, activity_version)
+			WHERE ((account #>> '{buyers,ordered}')::bigint, (account #>> '{buyers,cancelled}')::bigint) <> (v.active, v.cancelled)
+			  AND (SELECT max(ends_at) FROM seckill.scope AS s
+			       WHERE (s.activity_id, s.sku_id, s.activity_version) = (v.activity_id, v.sku_id, v.activity_version)) <= statement_timestamp() - $6::interval
+			FOR NO KEY UPDATE OF a SKIP LOCKED)`,
 		append(versionColumns(versions), active, cancelled, endedFor)...)
 
 	return failed("compare the stored sale reports with the reconciliation", err)
