@@ -109,13 +109,7 @@ func (c *checker) checkActivityPage() {
 
 // checkOverview expects a row for the activity. Its versions' rows must offer each unit once.
 func (c *checker) checkOverview() {
-	const path = "/?show=all&all=1"
-
-	if c.AwaitOverview != nil {
-		c.AwaitOverview(func() bool { return c.open(path).row(c.ActivityID)["Sold"] == c.all.sold })
-	}
-
-	p := c.open(path)
+	p := c.open("/?show=all&all=1")
 	shown := p.row(c.ActivityID)
 	if _, exact := shown["Sold"]; exact || !c.LostUnstored {
 		c.want("the overview", shown, map[string]int64{"Sold": c.all.sold, "Available": c.all.available})

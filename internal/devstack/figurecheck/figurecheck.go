@@ -30,6 +30,8 @@ type Shop struct {
 	// know that version's buyers without an order, nor who holds its unsold units, and must say so. The overview
 	// has only lower bounds.
 	LostUnstored bool
+	// OverviewMayLag makes [Check] leave out the overview, for which the caller then waits with [CheckOverview].
+	OverviewMayLag bool
 }
 
 // Product gives access to what people see.
@@ -38,8 +40,6 @@ type Product struct {
 	Command func(args ...string) (printed string, err error)
 	// Reconciles says that `reconcile` can run. It cannot on a simulation's clock.
 	Reconciles bool
-	// AwaitOverview waits until the overview is up to date, for as long as the manual allows. It may be nil.
-	AwaitOverview func(upToDate func() bool)
 }
 
 // count is the truth about a SKU, or about all of them.
@@ -62,18 +62,37 @@ type checker struct {
 
 // Check lists every figure that differs from the count, or is missing.
 func Check(ctx context.Context, shop Shop, product Product) []string {
+	return compare(ctx, shop, product, (*checker).checkAll)
+}
+
+// CheckOverview is like [Check], for the console's overview alone.
+func CheckOverview(ctx context.Context, shop Shop, product Product) []string {
+	return compare(ctx, shop, product, (*checker).checkOverview)
+}
+
+func compare(ctx context.Context, shop Shop, product Product, check func(*checker)) []string {
 	c := &checker{Shop: shop, Product: product, skus: map[string]count{}}
 	if err := c.countShop(ctx); err != nil {
 		return []string{"count the shop's tables: " + err.Error()}
 	}
+
+	check(c)
+
+	return c.differences
+}
+
+func (c *checker) checkAll() {
 	c.checkSaleReport()
 	c.checkActivityPage()
 	c.checkScopeTables()
-	c.checkOverview()
+
+	if !c.OverviewMayLag {
+		c.checkOverview()
+	}
+
 	if c.Reconciles {
 		c.checkReconcile()
 	}
-	return c.differences
 }
 
 func (c *checker) countShop(ctx context.Context) error {

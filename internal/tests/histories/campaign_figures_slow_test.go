@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,45 +21,70 @@ func (c *campaign) judgeFigures() {
 		Page:    func(path string) (string, error) { return c.request(c.console, path, nil) },
 		Command: c.runProgram,
 	}
-	for _, activityID := range []string{"a0", "a1"} {
-		shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
-		shop.Ended = c.ended(activityID)
-		shop.LostUnstored = c.lostUnstored[activityID]
-		for _, a := range c.chosen(stepf("count activity=%s", activityID)) {
-			shop.Opened[a.sku] = a.opened
-			shop.OnSale[a.sku], _ = c.available(c.current(a))
-		}
-		for _, r := range c.purchases {
-			if r.scope.ActivityID != activityID {
-				continue
-			}
-			if c.rejected[r] {
-				shop.Refused++
-			}
-			if c.forgotten[r] {
-				shop.Forgotten++
-			}
-		}
 
-		product.AwaitOverview = func(upToDate func() bool) { c.awaitOverview(activityID, upToDate) }
-		differences := figurecheck.Check(c.ctx, shop, product)
-		c.expectf(len(differences) == 0, "figures: a figure differs from the count: %s: %s", activityID, strings.Join(differences, "\n"))
+	var lagging []figurecheck.Shop
+
+	for _, activityID := range []string{"a0", "a1"} {
+		shop := c.shopOf(activityID)
+		c.expectSameFigures(shop, figurecheck.Check(c.ctx, shop, product))
+
+		if shop.OverviewMayLag {
+			lagging = append(lagging, shop)
+		}
+	}
+
+	// This comes last, so that no other figure gets the extra time.
+	if len(lagging) > 0 {
+		c.judgeLaggingOverviews(lagging, product)
 	}
 }
 
-// awaitOverview waits for the hourly reconciliation of an activity that ended over an hour ago. The overview must then
-// keep the new count.
-func (c *campaign) awaitOverview(activityID string, upToDate func() bool) {
-	if !c.ended(activityID) || time.Since(c.endedAt[activityID]) <= time.Hour {
-		return
+func (c *campaign) shopOf(activityID string) figurecheck.Shop {
+	shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
+	shop.Ended = c.ended(activityID)
+	shop.LostUnstored = c.lostUnstored[activityID]
+	shop.OverviewMayLag = shop.Ended && time.Since(c.endedAt[activityID]) > time.Hour
+
+	for _, a := range c.chosen(stepf("count activity=%s", activityID)) {
+		shop.Opened[a.sku] = a.opened
+		shop.OnSale[a.sku], _ = c.available(c.current(a))
 	}
 
-	for deadline := time.Now().Add(time.Hour); !upToDate() && time.Now().Before(deadline); {
+	for _, r := range c.purchases {
+		if r.scope.ActivityID != activityID {
+			continue
+		}
+		if c.rejected[r] {
+			shop.Refused++
+		}
+		if c.forgotten[r] {
+			shop.Forgotten++
+		}
+	}
+
+	return shop
+}
+
+// judgeLaggingOverviews waits for the hourly reconciliation of activities that ended over an hour ago. The overview must
+// then keep the new counts.
+func (c *campaign) judgeLaggingOverviews(shops []figurecheck.Shop, product figurecheck.Product) {
+	differs := func(shop figurecheck.Shop) bool { return len(figurecheck.CheckOverview(c.ctx, shop, product)) > 0 }
+
+	deadline := time.Now().Add(time.Hour)
+	for slices.ContainsFunc(shops, differs) && time.Now().Before(deadline) {
 		c.pass(time.Minute)
 	}
 
 	c.pass(twoReconciliations)
 	c.setClocks()
+
+	for _, shop := range shops {
+		c.expectSameFigures(shop, figurecheck.CheckOverview(c.ctx, shop, product))
+	}
+}
+
+func (c *campaign) expectSameFigures(shop figurecheck.Shop, differences []string) {
+	c.expectf(len(differences) == 0, "figures: a figure differs from the count: %s: %s", shop.ActivityID, strings.Join(differences, "\n"))
 }
 
 // runProgram runs a command that does not depend on the time, since the program does not share the simulation's clock.
