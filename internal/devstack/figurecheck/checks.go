@@ -107,20 +107,43 @@ func (c *checker) checkActivityPage() {
 	}
 }
 
+const overviewPath = "/?show=all&all=1"
+
 // checkOverview expects a row for the activity. Its versions' rows must offer each unit once.
 func (c *checker) checkOverview() {
-	p := c.open("/?show=all&all=1")
+	p := c.open(overviewPath)
 	shown := p.row(c.ActivityID)
-	if _, exact := shown["Sold"]; exact || !c.LostUnstored {
-		c.want("the overview", shown, map[string]int64{"Sold": c.all.sold, "Available": c.all.available})
-	} else { // the overview reads no orders
-		c.wantBetween("the overview", shown, atLeast+"Sold", 0, c.all.sold)
-		c.want("the overview", shown, map[string]int64{atLeast + "Available": c.all.available})
+
+	if !c.OverviewMayLag {
+		c.checkOverviewSold(shown)
 	}
+
+	available := "Available"
+	if c.showsLowerBounds(shown) {
+		available = atLeast + available
+	}
+
+	c.want("the overview", shown, map[string]int64{available: c.all.available})
+
 	for sku, n := range c.skus {
 		versions := p.sum(func(name string) bool { return strings.HasPrefix(name, c.ActivityID+" / "+sku+" ") })
 		c.want("the overview of "+sku, versions, map[string]int64{"Available": n.available, "Undecided": 0})
 	}
+}
+
+func (c *checker) checkOverviewSold(shown figures) {
+	if c.showsLowerBounds(shown) {
+		c.wantBetween("the overview", shown, atLeast+"Sold", 0, c.all.sold)
+	} else {
+		c.want("the overview", shown, map[string]int64{"Sold": c.all.sold})
+	}
+}
+
+// showsLowerBounds accepts them only after the loss of an unstored version, because the overview reads no orders.
+func (c *checker) showsLowerBounds(shown figures) bool {
+	_, exact := shown["Sold"]
+
+	return !exact && c.LostUnstored
 }
 
 var acrossVersions = regexp.MustCompile(`(?m)^SKU (\S+) over all its versions: (\d+) in total, (\d+) sold, (\d+) available`)

@@ -30,7 +30,7 @@ type Shop struct {
 	// know that version's buyers without an order, nor who holds its unsold units, and must say so. The overview
 	// has only lower bounds.
 	LostUnstored bool
-	// OverviewMayLag makes [Check] leave out the overview, for which the caller then waits with [CheckOverview].
+	// OverviewMayLag makes [Check] leave out the overview's sold units, for which the caller waits with [CheckOverviewSold].
 	OverviewMayLag bool
 }
 
@@ -65,9 +65,9 @@ func Check(ctx context.Context, shop Shop, product Product) []string {
 	return compare(ctx, shop, product, (*checker).checkAll)
 }
 
-// CheckOverview is like [Check], for the console's overview alone.
-func CheckOverview(ctx context.Context, shop Shop, product Product) []string {
-	return compare(ctx, shop, product, (*checker).checkOverview)
+// CheckOverviewSold is like [Check], for the sold units on the console's overview alone.
+func CheckOverviewSold(ctx context.Context, shop Shop, product Product) []string {
+	return compare(ctx, shop, product, func(c *checker) { c.checkOverviewSold(c.open(overviewPath).row(c.ActivityID)) })
 }
 
 func compare(ctx context.Context, shop Shop, product Product, check func(*checker)) []string {
@@ -85,10 +85,7 @@ func (c *checker) checkAll() {
 	c.checkSaleReport()
 	c.checkActivityPage()
 	c.checkScopeTables()
-
-	if !c.OverviewMayLag {
-		c.checkOverview()
-	}
+	c.checkOverview()
 
 	if c.Reconciles {
 		c.checkReconcile()

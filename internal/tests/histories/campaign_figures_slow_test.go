@@ -68,7 +68,7 @@ func (c *campaign) shopOf(activityID string) figurecheck.Shop {
 // judgeLaggingOverviews waits for the hourly reconciliation of activities that ended over an hour ago. The overview must
 // then keep the new counts.
 func (c *campaign) judgeLaggingOverviews(shops []figurecheck.Shop, product figurecheck.Product) {
-	differs := func(shop figurecheck.Shop) bool { return len(figurecheck.CheckOverview(c.ctx, shop, product)) > 0 }
+	differs := func(shop figurecheck.Shop) bool { return len(figurecheck.CheckOverviewSold(c.ctx, shop, product)) > 0 }
 
 	deadline := time.Now().Add(time.Hour)
 	for slices.ContainsFunc(shops, differs) && time.Now().Before(deadline) {
@@ -79,7 +79,7 @@ func (c *campaign) judgeLaggingOverviews(shops []figurecheck.Shop, product figur
 	c.setClocks()
 
 	for _, shop := range shops {
-		c.expectSameFigures(shop, figurecheck.CheckOverview(c.ctx, shop, product))
+		c.expectSameFigures(shop, figurecheck.CheckOverviewSold(c.ctx, shop, product))
 	}
 }
 
