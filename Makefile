@@ -38,7 +38,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # Without inlining and debug information these compile much faster. The targets below share one set of
 # flags, and so one build cache. `make build`, releases and benchmarks stay optimized.
 FAST_GOFLAGS := $(GOFLAGS) '-gcflags=github.com/seckill/reconciler/...=-l -dwarf=false'
-$(DEVSTACK) demo lint histories test test-integration test-race test-slow test-matrix test-browser: GOFLAGS := $(FAST_GOFLAGS)
+$(DEVSTACK) demo lint histories test test-integration test-race test-slow test-matrix test-browser breakages: GOFLAGS := $(FAST_GOFLAGS)
 # Compiler, linter and tests are faster when they collect garbage less often.
 ROOMY := GOGC=400
 
