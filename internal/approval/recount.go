@@ -166,7 +166,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 		return r, err
 	}
 
-	if err := a.coverShortfall(&r, books, scope); err != nil {
+	if err := a.coverShortfall(ctx, &r, books, scope); err != nil {
 		return r, err
 	}
 

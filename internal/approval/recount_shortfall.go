@@ -3,6 +3,7 @@ package approval
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -31,7 +32,7 @@ import (
 //	10                     53/0/53, not sound   any                    50/0/50; a second recount gets the 3 units
 //	10                     50/0/50, sound       auto                   53/0/53, after a transfer of 3 units
 //	10                     50/0/50, sound       not auto               refused: the operator must transfer them
-func (a *Approver) coverShortfall(r *Recounting, books transfer.Books, scope reservation.Scope) error {
+func (a *Approver) coverShortfall(ctx context.Context, r *Recounting, books transfer.Books, scope reservation.Scope) error {
 	held := r.Becomes.Reserved
 	initial := r.Becomes.Initial
 
@@ -40,7 +41,12 @@ func (a *Approver) coverShortfall(r *Recounting, books transfer.Books, scope res
 		return nil
 	}
 
-	advice, coverable := shortfallAdvice(books, scope, held)
+	unusable, err := a.unusableDonors(ctx, books)
+	if err != nil {
+		return err
+	}
+
+	advice, coverable := shortfallAdvice(books, unusable, scope, held)
 	if !coverable {
 		return notRecountable(advice)
 	}
@@ -61,18 +67,46 @@ func (a *Approver) coverShortfall(r *Recounting, books transfer.Books, scope res
 	return nil
 }
 
-// shortfallAdvice reports whether the other buckets together have enough available units to cover a shortfall.
-// If so, the advice names one transfer, from the bucket that has the most. Otherwise it says that the version is oversold.
+// unusableDonors lists the closed buckets that show available units, but whose own counters are wrong. No transfer takes
+// units from such a bucket, and unlike an open one it cannot be recounted first.
+func (a *Approver) unusableDonors(ctx context.Context, books transfer.Books) ([]int64, error) {
+	var closed []reservation.Scope
+
+	for id, bucket := range books.Buckets {
+		if bucket.State == reservation.ScopeClosed && bucket.Available > 0 {
+			closed = append(closed, books.Version.Key.Scope(id))
+		}
+	}
+
+	var unusable []int64
+
+	for i, deviation := range a.keeper().Filler().Planner.Drift.Deviations(ctx, closed) {
+		id := closed[i].Bucket
+		stock := books.Buckets[id]
+
+		switch {
+		case stock.Available+stock.Reserved != stock.Initial, deviation.Units < 0:
+			unusable = append(unusable, id)
+		case deviation.Err != nil:
+			return nil, fmt.Errorf("count the closed bucket %d: %w", id, deviation.Err)
+		}
+	}
+
+	return unusable, nil
+}
+
+// shortfallAdvice reports whether the usable other buckets together have enough available units to cover a shortfall.
+// If so, the advice names one transfer, from the bucket that has the most. Otherwise it says why they are too few.
 //
 // That transfer may be only the first. For a shortfall of 3, and other buckets with 2 and 1 available, it moves 2 units.
-func shortfallAdvice(books transfer.Books, scope reservation.Scope, held int64) (advice texts.Text, coverable bool) {
+func shortfallAdvice(books transfer.Books, unusable []int64, scope reservation.Scope, held int64) (advice texts.Text, coverable bool) {
 	initial := books.Expected(scope.Bucket)
 	shortfall := held - initial
 
 	var availableElsewhere, donor, donorAvailable int64
 	for _, id := range slices.Sorted(maps.Keys(books.Buckets)) {
 		available := books.Buckets[id].Available
-		if id == scope.Bucket || available <= 0 {
+		if id == scope.Bucket || available <= 0 || slices.Contains(unusable, id) {
 			continue
 		}
 
@@ -81,6 +115,11 @@ func shortfallAdvice(books transfer.Books, scope reservation.Scope, held int64) 
 			donor = id
 			donorAvailable = available
 		}
+	}
+
+	if shortfall > availableElsewhere && len(unusable) > 0 {
+		return texts.Say("recount.closed_donor", "n", held, "initial", initial, "spare", availableElsewhere,
+			"from", slices.Min(unusable), "flags", texts.VersionFlags(scope.VersionID())), false
 	}
 
 	if shortfall > availableElsewhere {
@@ -135,13 +174,20 @@ func (a *Approver) fetchIncoming(ctx context.Context, r *Result) (arrived bool) 
 		return false
 	}
 
-	if books.Expected(r.Scope.Bucket) < recount.Becomes.Initial {
-		advice, _ := shortfallAdvice(books, r.Scope, recount.Becomes.Reserved)
-		r.set(Moved, advice)
+	if books.Expected(r.Scope.Bucket) >= recount.Becomes.Initial {
+		return true
+	}
+
+	unusable, err := a.unusableDonors(ctx, books)
+	if err != nil {
+		r.failed(err)
 		return false
 	}
 
-	return true
+	advice, _ := shortfallAdvice(books, unusable, r.Scope, recount.Becomes.Reserved)
+	r.set(Moved, advice)
+
+	return false
 }
 
 // seenAfterTransfer returns the stock that Redis should show once the incoming units have arrived. recount.lua writes only if

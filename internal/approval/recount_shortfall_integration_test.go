@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -74,6 +75,49 @@ func TestARecountCoversAShortfallFromOtherBuckets(t *testing.T) {
 				t.Errorf("the stock is %s, want %s...", got, want)
 			}
 			other.wantStock(left, units-c.other, 0)
+		})
+	}
+}
+
+// Whatever a closed bucket's counters say, a recount gets its units, or advises no transfer that would be refused.
+func TestARecountAdvisesNoTransferThatAClosedBucketCannotMake(t *testing.T) {
+	t.Parallel()
+
+	const (
+		held = units + 2
+		free = 5
+	)
+
+	for name, c := range map[string]struct {
+		available, reserved int64
+		gives               bool
+	}{
+		"sound":             {free, units - free, true},
+		"leaked a unit":     {free - 1, units - free + 1, true},
+		"offers a held one": {free + 1, units - free - 1, false},
+		"does not add up":   {free + 1, units - free, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newShop(t)
+			s.setStock("initial", held, "available", held)
+			for range held {
+				s.reserve()
+			}
+			s.setStock("initial", units, "available", 0, "reserved", units)
+			s.pause()
+
+			other := s.siblingWith(free)
+			other.setState(lua.StateActive, lua.StateClosed)
+			other.setStock("available", c.available, "reserved", c.reserved)
+			s.exec(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 1`)
+
+			report := s.mustApprove(s.task(reconcile.CheckCountDrift), all)
+			refused := strings.Contains(report.Results[0].Detail.EN, "Bucket 1 can give none")
+			if report.Resolved != c.gives || refused == c.gives {
+				t.Errorf("resolved = %t, want %t: %+v", report.Resolved, c.gives, report.Results)
+			}
 		})
 	}
 }

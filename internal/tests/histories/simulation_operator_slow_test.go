@@ -253,7 +253,11 @@ func (d *simulation) approveAndFollow(id, action string, all bool) string {
 	for i := 0; i < reloads && strings.Contains(outcome, "reload the task"); i++ {
 		outcome = d.approveTask(id, action, all)
 	}
-	if strings.Contains(outcome, "cancel orders first") { // this shop keeps its orders, and takes the other way out: close and accept
+	if strings.Contains(outcome, "If this refusal remains") {
+		d.follow(outcome, func() bool { return true })
+		outcome = d.approveTask(id, action, all)
+	}
+	if strings.Contains(outcome, "close the sale and accept the difference") { // this shop cancels no orders to avoid that
 		d.closeAll()
 	}
 	if m := advisedTransfer.FindStringSubmatch(outcome); m != nil {
