@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -44,11 +45,11 @@ func (g *gatewayFacts) readPostgres(ctx context.Context, store *pgstore.Store) {
 	g.tasks, _ = store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{taskkind.TaskGatewayUnhealthy}})
 }
 
-// rows are never broken or unread, because reports must not change the exit status.
-func (g *gatewayFacts) rows(c config.Config) []Row {
+// rows are never broken or unread, because reports must not change the exit status. others are the report's other rows.
+func (g *gatewayFacts) rows(c config.Config, others []Row) []Row {
 	r := &rows{area: AreaGateways}
 	if g.err != nil {
-		r.note("reports", "not checked: "+g.err.Error())
+		r.unreadGatewayReports(g.err, others)
 
 		return r.list
 	}
@@ -77,6 +78,18 @@ func (g *gatewayFacts) rows(c config.Config) []Row {
 	}
 
 	return r.list
+}
+
+// unreadGatewayReports adds no row if Redis's own rows name the failure.
+func (r *rows) unreadGatewayReports(err error, others []Row) {
+	redisIsDown := slices.ContainsFunc(others, func(row Row) bool { return row.Area == AreaRedis && row.Unread })
+
+	switch {
+	case redisstore.Withheld(err):
+		r.note("reports", "not checked: "+err.Error())
+	case !redisIsDown:
+		r.skipped("reports", err, "run doctor again")
+	}
 }
 
 func (g *gatewayFacts) hasTask(cause string) bool {

@@ -27,7 +27,8 @@ func TestGatewaysWarnAtWorst(t *testing.T) {
 		want  string
 	}{
 		"no service":           {gatewayFacts{}, ""},
-		"unreadable":           {gatewayFacts{err: errors.New("NOPERM")}, ""},
+		"unreadable":           {gatewayFacts{err: errors.New("EOF")}, "reports"},
+		"not permitted":        {gatewayFacts{err: replyError("NOPERM")}, ""},
 		"stopped":              {gatewayFacts{reading: reading(gatewayreport.Report{Stopped: true, Messages: wrongTopic})}, ""},
 		"missing":              {gatewayFacts{tasks: []pgstore.Task{{Cause: gatewayreport.CauseNotReporting}}}, "reports"},
 		"rolling update":       {gatewayFacts{reading: updating}, ""},
@@ -38,7 +39,7 @@ func TestGatewaysWarnAtWorst(t *testing.T) {
 		"no broker":            {gatewayFacts{reading: reading(gatewayreport.Report{Broker: gatewayreport.Store{State: gatewayreport.StoreFails}})}, "broker-fails"},
 	} {
 		var warnings []string
-		for _, row := range c.facts.rows(config.Default()) {
+		for _, row := range c.facts.rows(config.Default(), nil) {
 			chinese := texts.Translate(row.Why).ZH + texts.Translate(row.Remedy).ZH
 			if row.State == Broken || row.Unread || english.MatchString(strings.ReplaceAll(chinese, "reconciler ", "")) {
 				t.Errorf("%s: %+v, %s", name, row, chinese)
@@ -54,3 +55,16 @@ func TestGatewaysWarnAtWorst(t *testing.T) {
 		}
 	}
 }
+
+func TestGatewaysAreNotCalledOKWhileRedisIsDown(t *testing.T) {
+	facts := gatewayFacts{err: errors.New("connection refused")}
+
+	if rows := facts.rows(config.Default(), []Row{{Area: AreaRedis, State: Broken, Unread: true}}); len(rows) > 0 {
+		t.Errorf("Redis's row says it all, but there is also %+v", rows)
+	}
+}
+
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+func (replyError) RedisError()     {}

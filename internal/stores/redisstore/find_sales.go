@@ -43,7 +43,7 @@ func (s *Store) scanKeys(ctx context.Context, pattern string, take func(keys []s
 	return eachMaster(ctx, s.reading, func(ctx context.Context, node *redis.Client) error {
 		for cursor := uint64(0); ; {
 			keys, next, err := node.Scan(ctx, cursor, pattern, keysPerScan).Result()
-			if withheld(err) {
+			if Withheld(err) {
 				return fmt.Errorf("%w: %w", ErrNoScan, err)
 			}
 			if err != nil {

@@ -81,7 +81,7 @@ func (s *Store) refuseReplica(ctx context.Context) error {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
 	reply, err := client.Do(bound, "role").Slice()
-	if withheld(err) {
+	if Withheld(err) {
 		info := client.InfoMap(bound, "replication")
 		reply, err = []any{info.Item("Replication", "role")}, info.Err()
 	}

@@ -230,7 +230,7 @@ func (s *Store) measureMemory(ctx context.Context, sizes []servicehealth.KeySize
 	for i := range sizes {
 		for j, into := range []*int64{&sizes[i].ShardBytes, &sizes[i].PendingBytes, &sizes[i].ExpiryBytes} {
 			err := cmds[i][j].Err()
-			if withheld(err) {
+			if Withheld(err) {
 				sizes[i].BytesUnknown = true
 				continue
 			}

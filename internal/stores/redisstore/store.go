@@ -134,8 +134,8 @@ func notOffered(err error) bool {
 	return answered && lacksCommand.MatchString(reply.Error())
 }
 
-// withheld reports whether the server lacks the command or forbids it to this user.
-func withheld(err error) bool { return notOffered(err) || redis.HasErrorPrefix(err, "NOPERM") }
+// Withheld reports whether the server lacks the command or forbids it to this user.
+func Withheld(err error) bool { return notOffered(err) || redis.HasErrorPrefix(err, "NOPERM") }
 
 // refusals are the codes with which a server that runs turns a command down. The first four refuse only writes.
 var refusals = []struct{ code, cause string }{
