@@ -79,7 +79,8 @@ func (c *campaign) judgeLaggingOverviews(shops []figurecheck.Shop, product figur
 	c.setClocks()
 
 	for _, shop := range shops {
-		c.expectSameFigures(shop, figurecheck.CheckOverviewSold(c.ctx, shop, product))
+		shop.OverviewMayLag = false
+		c.expectSameFigures(shop, figurecheck.Check(c.ctx, shop, product))
 	}
 }
 
