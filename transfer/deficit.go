@@ -96,7 +96,8 @@ func (f *Filler) fill(ctx context.Context, scope reservation.Scope, units int64,
 func donors(b Books, receiver int64, alsoClosed bool) []int64 {
 	var ids []int64
 	for id, r := range b.Buckets {
-		if id != receiver && r.Err == nil && r.Available > 0 && takesPart(r.State, alsoClosed) {
+		frozen := r.State == reservation.ScopeClosed && r.Initial != r.Available+r.Reserved // see [Pair.Frozen]
+		if id != receiver && r.Err == nil && r.Available > 0 && takesPart(r.State, alsoClosed) && !frozen {
 			ids = append(ids, id)
 		}
 	}

@@ -3,12 +3,8 @@ package approval
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -41,23 +37,18 @@ func (a *Approver) coverShortfall(ctx context.Context, r *Recounting, books tran
 		return nil
 	}
 
-	unusable, err := a.unusableDonors(ctx, books)
-	if err != nil {
-		return err
-	}
-
-	advice, coverable := shortfallAdvice(books, unusable, scope, held)
-	if !coverable {
-		return notRecountable(advice)
-	}
-
 	// No transfer reaches a bucket with damaged counters, so this recount only repairs them, with nothing left on sale.
-	if !isSoundStock(r.Seen, initial) {
+	if !isSoundStock(r.Seen, initial) && shortfall <= donorsOf(books, scope).total() {
 		r.Becomes = Stock{Initial: initial, Available: 0, Reserved: initial}
 		return nil
 	}
 
-	if a.config.Transfer.FillDeficit != config.FillAuto {
+	advice, coverable, err := a.shortfallAdvice(ctx, books, scope, held)
+	if err != nil {
+		return err
+	}
+
+	if !coverable || a.config.Transfer.FillDeficit != config.FillAuto {
 		return notRecountable(advice)
 	}
 
@@ -65,72 +56,6 @@ func (a *Approver) coverShortfall(ctx context.Context, r *Recounting, books tran
 	r.Becomes = Stock{Initial: initial + shortfall, Available: 0, Reserved: held}
 
 	return nil
-}
-
-// unusableDonors lists the closed buckets that show available units, but whose own counters are wrong. No transfer takes
-// units from such a bucket, and unlike an open one it cannot be recounted first.
-func (a *Approver) unusableDonors(ctx context.Context, books transfer.Books) ([]int64, error) {
-	var closed []reservation.Scope
-
-	for id, bucket := range books.Buckets {
-		if bucket.State == reservation.ScopeClosed && bucket.Available > 0 {
-			closed = append(closed, books.Version.Key.Scope(id))
-		}
-	}
-
-	var unusable []int64
-
-	for i, deviation := range a.keeper().Filler().Planner.Drift.Deviations(ctx, closed) {
-		id := closed[i].Bucket
-		stock := books.Buckets[id]
-
-		switch {
-		case stock.Available+stock.Reserved != stock.Initial, deviation.Units < 0:
-			unusable = append(unusable, id)
-		case deviation.Err != nil:
-			return nil, fmt.Errorf("count the closed bucket %d: %w", id, deviation.Err)
-		}
-	}
-
-	return unusable, nil
-}
-
-// shortfallAdvice reports whether the usable other buckets together have enough available units to cover a shortfall.
-// If so, the advice names one transfer, from the bucket that has the most. Otherwise it says why they are too few.
-//
-// That transfer may be only the first. For a shortfall of 3, and other buckets with 2 and 1 available, it moves 2 units.
-func shortfallAdvice(books transfer.Books, unusable []int64, scope reservation.Scope, held int64) (advice texts.Text, coverable bool) {
-	initial := books.Expected(scope.Bucket)
-	shortfall := held - initial
-
-	var availableElsewhere, donor, donorAvailable int64
-	for _, id := range slices.Sorted(maps.Keys(books.Buckets)) {
-		available := books.Buckets[id].Available
-		if id == scope.Bucket || available <= 0 || slices.Contains(unusable, id) {
-			continue
-		}
-
-		availableElsewhere += available
-		if available > donorAvailable {
-			donor = id
-			donorAvailable = available
-		}
-	}
-
-	if shortfall > availableElsewhere && len(unusable) > 0 {
-		return texts.Say("recount.closed_donor", "n", held, "initial", initial, "spare", availableElsewhere,
-			"from", slices.Min(unusable), "flags", texts.VersionFlags(scope.VersionID())), false
-	}
-
-	if shortfall > availableElsewhere {
-		return texts.Say("recount.oversold", "n", held, "initial", initial, "spare", availableElsewhere), false
-	}
-
-	units := min(shortfall, donorAvailable)
-	advice = texts.Say("recount.transfer", "n", held, "initial", initial, "flags", texts.VersionFlags(scope.VersionID()),
-		"from", donor, "to", scope.Bucket, "units", units)
-
-	return advice, true
 }
 
 // isSoundStock reports whether a bucket's counters are numbers, show the expected initial stock, and add up to it.
@@ -178,13 +103,12 @@ func (a *Approver) fetchIncoming(ctx context.Context, r *Result) (arrived bool) 
 		return true
 	}
 
-	unusable, err := a.unusableDonors(ctx, books)
+	advice, _, err := a.shortfallAdvice(ctx, books, r.Scope, recount.Becomes.Reserved)
 	if err != nil {
 		r.failed(err)
 		return false
 	}
 
-	advice, _ := shortfallAdvice(books, unusable, r.Scope, recount.Becomes.Reserved)
 	r.set(Moved, advice)
 
 	return false

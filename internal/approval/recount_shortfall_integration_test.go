@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -79,45 +80,65 @@ func TestARecountCoversAShortfallFromOtherBuckets(t *testing.T) {
 	}
 }
 
-// Whatever a closed bucket's counters say, a recount gets its units, or advises no transfer that would be refused.
+// Whatever a closed bucket's counters say, a recount gets its two missing units, or names that bucket as the obstacle.
 func TestARecountAdvisesNoTransferThatAClosedBucketCannotMake(t *testing.T) {
 	t.Parallel()
 
 	const (
-		held = units + 2
-		free = 5
+		free  = 5
+		taken = units - free
 	)
 
 	for name, c := range map[string]struct {
-		available, reserved int64
-		gives               bool
+		initial, available, reserved int64
+		inThirdBucket                int64 // available units
+		covered                      bool
 	}{
-		"sound":             {free, units - free, true},
-		"leaked a unit":     {free - 1, units - free + 1, true},
-		"offers a held one": {free + 1, units - free - 1, false},
-		"does not add up":   {free + 1, units - free, false},
+		"sound":                             {units, free, taken, 0, true},
+		"leaked a unit":                     {units, free - 1, taken + 1, 0, true},
+		"offers a held unit":                {units, free + 1, taken - 1, 1, false},
+		"offers a held unit, another gives": {units, free + 1, taken - 1, 2, true},
+		"does not add up":                   {units, free + 1, taken, 1, false},
+		"does not add up, another gives":    {units, free + 1, taken, 2, true},
+		"breaks the version's sum":          {units - 1, free - 1, taken, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			s := newShop(t)
-			s.setStock("initial", held, "available", held)
-			for range held {
+			s.setStock("initial", units+2, "available", units+2)
+			for range units + 2 {
 				s.reserve()
 			}
 			s.setStock("initial", units, "available", 0, "reserved", units)
 			s.pause()
 
-			other := s.siblingWith(free)
-			other.setState(lua.StateActive, lua.StateClosed)
-			other.setStock("available", c.available, "reserved", c.reserved)
+			closed := s.siblingWith(free)
+			closed.setState(lua.StateActive, lua.StateClosed)
+			closed.setStock("initial", c.initial, "available", c.available, "reserved", c.reserved)
 			s.exec(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 1`)
+			closed.addThirdBucket(c.inThirdBucket)
 
 			report := s.mustApprove(s.task(reconcile.CheckCountDrift), all)
-			refused := strings.Contains(report.Results[0].Detail.EN, "Bucket 1 can give none")
-			if report.Resolved != c.gives || refused == c.gives {
-				t.Errorf("resolved = %t, want %t: %+v", report.Resolved, c.gives, report.Results)
+			refused := strings.Contains(report.Results[0].Detail.EN, "the closed bucket 1 has wrong counters")
+			if report.Resolved != c.covered || refused == c.covered {
+				t.Errorf("resolved = %t, want %t: %+v", report.Resolved, c.covered, report.Results)
 			}
 		})
+	}
+}
+
+func (s *shop) addThirdBucket(available int64) {
+	s.t.Helper()
+
+	s.exec(`UPDATE seckill.scope_allocation SET total = total / 2 * 3, buckets = 3`)
+	s.exec(`INSERT INTO seckill.scope SELECT (jsonb_populate_record(s, '{"bucket_id": 2}')).* FROM seckill.scope AS s WHERE bucket_id = 0`)
+
+	third := *s
+	third.scope.Bucket = 2
+	saletest.Provision(s.t, s.runner, third.scope, units)
+
+	for range units - available {
+		third.reserve()
 	}
 }

@@ -955,10 +955,10 @@ recount.oversold:
   zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件：请先取消超出的订单，或关闭秒杀后接受该差异。如果是数据库恢复撤销了追加的库存，请改为重做该次追加
 recount.closed_donor:
   en: >-
-    {n} units are held, but the bucket has only {initial}, and other buckets can give {spare}. Bucket {from} can give none,
-    because it is closed and its own count is wrong. Run `reconciler reconcile {flags} --deep --repair`, and approve again.
+    {n} units are held, but the bucket has only {initial}, and other buckets can give {spare}. No more can be transferred,
+    because the closed bucket {from} has wrong counters. Run `reconciler reconcile {flags} --deep --repair`, and approve again.
     If this refusal remains, close the sale and accept the difference
-  zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件。桶 {from} 已关闭且自身计数有误，无法调出库存。请执行 `reconciler reconcile {flags} --deep --repair`，然后再次批准。如果仍被拒绝，请关闭秒杀后接受该差异
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件。已关闭的桶 {from} 计数有误，因此无法调入更多库存。请执行 `reconciler reconcile {flags} --deep --repair`，然后再次批准。如果仍被拒绝，请关闭秒杀后接受该差异
 recount.transfer:
   en: >-
     {n} units are held, but the bucket has only {initial}. Keep it paused, run `reconciler transfer create {flags} --from
