@@ -210,7 +210,7 @@ func scopes() (rows []any) {
 func requestResults() (rows []any) {
 	for _, packed := range []string{
 		"0|ID|99|QUEUED|alice", "0|ID|-1|ENQUEUED|alice", "10|ID|99|USER_ALREADY_RESERVED|alice", "10|ID|-1|ORDER_CANCELLED|alice",
-		"11||100|ACTIVITY_NOT_STARTED|alice", "15||0|SOLD_OUT|alice",
+		"11||100|ACTIVITY_NOT_STARTED|alice", "15||0|SOLD_OUT|alice", "0|ID|99|QUEUED|ann+1@example.com", "15||0|SOLD_OUT|a:b/c=",
 		"0|ID|99|QUEUED", "0|ID|99|QUEUED|alice|", "0||99|QUEUED|alice", "15|ID|0|SOLD_OUT|alice", "0|ID|-2|QUEUED|alice", "17||-1|CONFIG_MISSING|alice",
 	} {
 		packed = strings.Replace(packed, "ID", idOf("alice", "q-1"), 1)

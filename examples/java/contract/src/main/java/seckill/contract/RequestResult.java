@@ -9,11 +9,11 @@ record RequestResult(long code, String reservationId, long remaining, String sta
     static final long USER_ALREADY_RESERVED = 10;
 
     private static final Pattern PACKED =
-            Pattern.compile("(0|1[0-5])\\|([\\w-]*)\\|(-1|\\d{1,16})\\|([A-Z_]+)\\|([\\w-]+)");
+            Pattern.compile("(0|1[0-5])\\|([\\w-]*)\\|(-1|\\d{1,16})\\|([A-Z_]+)\\|(.+)");
 
     static RequestResult unpack(String packed) throws Redis.Failure {
         Matcher parts = PACKED.matcher(packed);
-        if (parts.matches()) {
+        if (parts.matches() && Ids.isValidUser(parts.group(5))) {
             var result = new RequestResult(Long.parseLong(parts.group(1)), parts.group(2),
                     Long.parseLong(parts.group(3)), parts.group(4), parts.group(5));
             boolean namesReservation = result.code == ACCEPTED || result.code == USER_ALREADY_RESERVED;
