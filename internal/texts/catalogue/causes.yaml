@@ -801,7 +801,7 @@ not_reporting:
   zh: 网关此前一直在上报，现在全部失联
 calls_fail:
   en: most calls are refused or get SYSTEM_BUSY
-  zh: 大多数调用被拒绝或返回 SYSTEM_BUSY
+  zh: 大多数调用被拒绝或返回“系统繁忙”
 keys_differ:
   en: the instances' keys differ
   zh: 各实例的密钥不一致

@@ -666,7 +666,7 @@ gateways_lookups:
   zh: 结果查询
 gateways_note:
   en: Calls of the last {n} minutes, including repeats. Failed calls were refused or got SYSTEM_BUSY.
-  zh: 统计最近 {n} 分钟的调用，含重试。失败指被拒绝或返回 SYSTEM_BUSY。
+  zh: 统计最近 {n} 分钟的调用，含重试。失败指被拒绝或返回“系统繁忙”。
 gateways_pages:
   en: Product pages
   zh: 商品页查询

@@ -7,7 +7,7 @@ its list of buyers who got no order was deleted, as by purge.buyers_after; the a
 
 # The gateway service
 gateways were reporting, and none is now: 网关此前一直在上报，现在全部失联
-"most calls are refused or get SYSTEM_BUSY: {detail}": 大多数调用被拒绝或返回 SYSTEM_BUSY：{detail}
+"most calls are refused or get SYSTEM_BUSY: {detail}": 大多数调用被拒绝或返回“系统繁忙”：{detail}
 "the instances' keys differ: {detail}": 各实例的密钥不一致：{detail}
 "the message settings differ from the daemon's: {detail}": 消息配置与守护进程不一致：{detail}
 "the certificate expires within a week, or has expired: {detail}": 证书将在一周内到期，或已过期：{detail}

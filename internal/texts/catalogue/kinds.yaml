@@ -1677,13 +1677,13 @@ gateway_unhealthy/calls_fail:
     en: Most calls to the gateways fail
     zh: 网关的大多数调用失败
   means:
-    en: For over a minute, most calls were refused or got SYSTEM_BUSY, so those buyers cannot buy or learn their outcome.
-    zh: 一分多钟以来，大多数调用被拒绝或返回 SYSTEM_BUSY，这些用户无法购买，也查不到结果。
+    en: For over a minute, most calls were refused or got `SYSTEM_BUSY`, so those buyers cannot buy or learn their outcome.
+    zh: 一分多钟以来，大多数调用被拒绝或返回 `SYSTEM_BUSY`，这些用户无法购买，也查不到结果。
   steps:
-    - en: 'See which codes the gateways answer with: `reconciler status`. Their logs name the cause of SYSTEM_BUSY.'
-      zh: 查看网关返回的结果码：`reconciler status`。SYSTEM_BUSY 的原因见网关日志。
-    - en: For UNAUTHORIZED, compare your backend's token with `gateway.token_sha256`. For TLS_HANDSHAKE, check the certificate and the backend's URL, and point health checks at `gateway.metrics_listen`. For CONNECTION_LIMIT, add instances. For other codes, read the error that your backend receives.
-      zh: 若为 UNAUTHORIZED，请核对后端的令牌与 `gateway.token_sha256`。若为 TLS_HANDSHAKE，请检查证书和后端使用的地址，并让健康检查改用 `gateway.metrics_listen`。若为 CONNECTION_LIMIT，请增加实例。其他结果码请查看后端收到的报错。
+    - en: 'See which codes the gateways answer with: `reconciler status`. Their logs name the cause of `SYSTEM_BUSY`.'
+      zh: 查看网关返回的结果码：`reconciler status`。`SYSTEM_BUSY` 的原因见网关日志。
+    - en: For `UNAUTHORIZED`, compare your backend's token with `gateway.token_sha256`. For `TLS_HANDSHAKE`, check the certificate and the backend's URL, and point health checks at `gateway.metrics_listen`. For `CONNECTION_LIMIT`, add instances. For other codes, read the error that your backend receives.
+      zh: 若为 `UNAUTHORIZED`，请核对后端的令牌与 `gateway.token_sha256`。若为 `TLS_HANDSHAKE`，请检查证书和后端使用的地址，并让健康检查改用 `gateway.metrics_listen`。若为 `CONNECTION_LIMIT`，请增加实例。其他结果码请查看后端收到的报错。
 
 gateway_unhealthy/keys_differ:
   title:
@@ -1732,8 +1732,8 @@ gateway_unhealthy/postgres_login_fails:
     en: A gateway cannot use its PostgreSQL login
     zh: 有网关无法使用其 PostgreSQL 账号
   means:
-    en: That instance still sells. But its winners hear QUEUED until their order is marked in Redis, and a lookup that needs PostgreSQL gets SYSTEM_BUSY.
-    zh: 该实例仍可售卖。但在订单写回 Redis 之前，抢到的用户只会得到 QUEUED；需要读取 PostgreSQL 的查询会返回 SYSTEM_BUSY。
+    en: That instance still sells. But its winners hear `QUEUED` until their order is marked in Redis, and a lookup that needs PostgreSQL gets `SYSTEM_BUSY`.
+    zh: 该实例仍可售卖。但在订单写回 Redis 之前，抢到的用户只会得到 `QUEUED`；需要读取 PostgreSQL 的查询会返回 `SYSTEM_BUSY`。
   steps:
     - en: 'Correct `gateway.postgres_url` and restart the instance, or grant the login its privileges. See the error: `reconciler status`.'
       zh: 修正 `gateway.postgres_url` 并重启实例，或为该账号授予所需权限。查看报错：`reconciler status`。
