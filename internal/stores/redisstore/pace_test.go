@@ -113,7 +113,7 @@ func TestAClockThatJumpsIsNoCongestion(t *testing.T) {
 
 func TestYieldingMissesNoDeadline(t *testing.T) {
 	const deadline, lanes, pipelines = 8 * time.Second, 6, 5
-	for _, page := range []time.Duration{5 * time.Millisecond, 15 * time.Millisecond, 25 * time.Millisecond} {
+	for _, page := range []time.Duration{5 * time.Millisecond, 15 * time.Millisecond, 25 * time.Millisecond, 70 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			client := congested().client(t, NewLimiter(20), "127.0.0.1:1")
 			var running sync.WaitGroup
