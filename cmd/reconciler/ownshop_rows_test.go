@@ -194,6 +194,50 @@ func TestRowsTheAdviceEndsEachDoubt(t *testing.T) {
 	s.run(exitDone, supplyNext+"--follow", "10 are available")
 }
 
+func TestRowsStatusAsksForAnUnknownLayoutFirst(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.allowCancellations()
+	s.sell(2)
+	s.setCancelled(true, "buyer1", "buyer2")
+	s.roll(keepOneRow, "unknown")
+	s.changeTotals(0, -1)
+
+	s.wantSaid("status", true, "this number is a guess", "--version 2 --stock-layout shared")
+	s.run(exitDone, "scope roll $SKU --version 2 --stock-layout shared")
+
+	const advised = "--add 1 --from-version 1"
+	s.wantSaid("status", true, advised)
+	s.run(exitDone, supplyNext+advised, "9 are available")
+	s.wantSaid("status", false, "was rolled, and has")
+}
+
+func TestRowsARollRefusesAnUnrecordedOfflineSale(t *testing.T) {
+	t.Parallel()
+	s := newStockShop(t)
+	s.sell(2)
+	s.sql(`UPDATE stock SET sold = sold + 1`)
+
+	s.run(exitFailed, "scope roll $ACTIVITY", "cannot determine the remaining stock")
+}
+
+func TestRowsAWriteOffIsStillReportedAfterARoll(t *testing.T) {
+	t.Parallel()
+	for layout, step2 := range map[string]string{"separate": capOldRow, "shared": keepOneRow} {
+		t.Run(layout, func(t *testing.T) {
+			t.Parallel()
+			s := newStockShop(t)
+			s.sell(2)
+			s.changeTotals(-1, 0)
+			s.roll(step2, layout)
+
+			s.run(exitDrift, "reconcile --output json", "Redis offers 1 units that the shop lacks")
+			s.run(exitDone, supplyNext+"--follow", "7 are available")
+			s.run(exitDone, "reconcile")
+		})
+	}
+}
+
 func TestRowsARollGivesNoTotalsForASharedRow(t *testing.T) {
 	t.Parallel()
 	s := newCancellingShop(t)

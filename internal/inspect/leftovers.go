@@ -47,13 +47,16 @@ func (l Leftover) Ready() int64 {
 // Advice names the units, and then the steps that put them on sale.
 func (l Leftover) Advice() (advice []texts.Text) {
 	advice = append(advice, texts.Say("status.leftover", "name", l.From.String(), "units", l.Units))
+	if l.MayShareRow {
+		advice = append(advice, texts.Say("status.leftover_layout", "flags", texts.VersionFlags(l.To)))
+	}
 	if l.Unproven > 0 {
 		advice = append(advice, texts.Say("status.leftover_unproven", "units", l.Unproven))
 	}
 	if units := min(l.Unproven, l.InOldRow()); units > 0 {
 		advice = append(advice, texts.Say("status.leftover_refuted", "units", units, "from", l.From.Version))
 	}
-	if !l.Reference && l.InOldRow() > 0 {
+	if (!l.Reference || l.NeedsFollow) && l.InOldRow() > 0 {
 		advice = append(advice, texts.Say("status.leftover_own", "units", l.InOldRow(), "from", l.From.Version, "to", l.To.Version))
 	}
 

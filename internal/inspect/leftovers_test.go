@@ -1,6 +1,8 @@
 package inspect
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/ledger"
@@ -27,6 +29,19 @@ func TestLeftoversReplaceTheAllClear(t *testing.T) {
 
 		if h.Next.Short.EN != "5 units of rolled versions are not on sale." || h.Next.Level != Good || h.Leftovers[0].Ready() != c.ready {
 			t.Errorf("%s: %+v, with %d units ready", name, h.Next, h.Leftovers[0].Ready())
+		}
+	}
+}
+
+func TestShopStockIsMovedByHandOnlyBeforeAFollow(t *testing.T) {
+	t.Parallel()
+
+	for _, needsFollow := range []bool{false, true} {
+		carry := ledger.Carry{Move: ledger.Move{Units: 5}, Unproven: 5, NeedsFollow: needsFollow}
+		advice := fmt.Sprint(Leftover{Reference: true, Carry: carry}.Advice())
+
+		if strings.Contains(advice, "first move 5 units") != needsFollow || strings.Contains(advice, "--follow") != needsFollow {
+			t.Errorf("with NeedsFollow %t, the advice is: %s", needsFollow, advice)
 		}
 	}
 }

@@ -11,9 +11,11 @@ type Carry struct {
 	Unproven int64
 	// Automatic is the part that the daemon may carry. It can change only shop.stock.
 	Automatic int64
-	// NeedsFollow means that `--from-version` would refuse the units once the shop has moved them, since nothing then tells
-	// them from a delivery.
+	// NeedsFollow means that `--from-version` would refuse the units. The shop must move them itself, in shop.stock too, and
+	// then run `--follow`.
 	NeedsFollow bool
+	// MayShareRow means that the old row is only a guess. If one row serves all versions, the units may be on sale already.
+	MayShareRow bool
 }
 
 // InOldRow is the part that the shop's table must first move to the last version's row. If the view lacks the old row, only an
@@ -53,11 +55,25 @@ func (c Chain) Carries() []Carry {
 		}
 
 		move := Move{v.Number, units}
-		needsFollow := v.Layout != ReferenceLayout && c.withTotalsMoved(move).restorable() < units
-		carries = append(carries, Carry{Move: move, Unproven: units, NeedsFollow: needsFollow})
+		carries = append(carries, Carry{Move: move, Unproven: units, NeedsFollow: c.needsFollow(move)})
 		left.inOldRows -= units
 	}
+
+	mayShareRow := c.Layout() == UnknownLayout && c.WithLayout(SharedLayout).ContradictedLayout() == UnknownLayout && c.MayShareRow()
+	for i, carry := range carries {
+		carries[i].MayShareRow = mayShareRow && carry.InOldRow() > 0
+	}
+
 	return carries
+}
+
+// needsFollow reports whether `--from-version` would refuse free units of an old row that its version did not keep.
+func (c Chain) needsFollow(m Move) bool {
+	if c.Find(m.Version).Layout == ReferenceLayout { // the command moves the totals
+		return c.AddFrom(m).Units() < m.Units
+	}
+
+	return c.withTotalsMoved(m).restorable() < m.Units
 }
 
 // InNoRow counts the kept units of cancelled orders that no carry names, because no row shows them. Either a total is too
@@ -89,6 +105,16 @@ func (b books) keptCarries() (carries []Carry, left pool) {
 		}
 	}
 	return carries, left
+}
+
+// arrived adds up the kept units that the last version's row already has.
+func (b books) arrived() (units int64) {
+	carries, _ := b.keptCarries()
+	for _, c := range carries {
+		units += c.Arrived
+	}
+
+	return units
 }
 
 // pool holds the limits that the carries of all rolled versions share.

@@ -95,12 +95,7 @@ func (b books) doubtInTotal() int64 {
 		return 0
 	}
 
-	surplus := b.surplus()
-	carries, _ := b.keptCarries()
-	for _, c := range carries {
-		surplus -= c.Arrived
-	}
-	return min(doubt, surplus)
+	return min(doubt, b.surplus()-b.arrived())
 }
 
 // MayDoubt reports whether the rows leave doubtful units possible. It needs no orders.

@@ -1,9 +1,13 @@
 package ledger_test
 
-import "github.com/seckill/reconciler/internal/ledger"
+import (
+	"slices"
+
+	"github.com/seckill/reconciler/internal/ledger"
+)
 
 // The operator's commands. Each reports whether it was advised and has changed something. The operator obeys, and
-// knows only whether the shop restocks. The shelf is counted only where the advice asks for that.
+// knows only the shop's layout and whether it restocks. The shelf is counted only where the advice asks for that.
 
 // refute counts unproven units, and takes those that are missing out of their row.
 func (s *shop) refute(c ledger.Carry) bool {
@@ -34,15 +38,29 @@ func (s *shop) moveAsAdvised() bool {
 // carryAsAdvised takes all steps that `status` names, up to its command.
 func (s *shop) carryAsAdvised() bool {
 	for _, c := range s.chain().Carries() {
-		if s.refute(c) || s.takeSteps(c) {
+		if s.stateLayout(c) || s.refute(c) || s.takeSteps(c) {
 			return true
 		}
 	}
 	return false
 }
 
+// stateLayout is `scope roll --stock-layout shared`.
+func (s *shop) stateLayout(c ledger.Carry) bool {
+	refused := s.chain().WithLayout(ledger.SharedLayout).Layout() != ledger.SharedLayout
+	if !c.MayShareRow || !s.table.oneRow() || refused {
+		return false
+	}
+
+	for i := range s.last {
+		s.versions[i].layout = int8(slices.Index(layouts, ledger.SharedLayout))
+	}
+
+	return true
+}
+
 func (s *shop) takeSteps(c ledger.Carry) bool {
-	if s.table == rowPerVersion && c.InOldRow() > 0 {
+	if (s.table == rowPerVersion || c.NeedsFollow) && c.InOldRow() > 0 {
 		s.moveTotal(c.Version, int8(c.InOldRow()))
 	}
 	if c.NeedsFollow {

@@ -117,7 +117,7 @@ func (w *world) carry(s step) string {
 		}
 		var carried int64
 		for _, l := range leftovers {
-			if !l.Reference {
+			if !l.Reference || l.NeedsFollow {
 				w.moveTotals(l.From.Version, l.To.Version, l.InOldRow())
 			}
 			command := manager(d).Adjustment

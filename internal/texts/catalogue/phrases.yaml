@@ -1241,6 +1241,11 @@ unsold.more:
 status.leftover:
   en: '{name} was rolled, and has {units} units of cancelled or deleted orders that nobody can buy there.'
   zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消或已删除订单的库存，无人能够购买。'
+status.leftover_layout:
+  en: >-
+    The stock layout is unknown, so this number is a guess. If one stock row serves all versions, skip the steps below: run
+    `reconciler scope roll {flags} --stock-layout shared --reason "one row per SKU"`, and check the status again.
+  zh: 库存布局未知，因此该数量只是推测。如果所有版本共用一行库存，请跳过后面的步骤，改为运行 `reconciler scope roll {flags} --stock-layout shared --reason "每个 SKU 一行库存"`，然后重新查看状态。
 status.leftover_unproven:
   en: >-
     For {units} of them, the stock view shows a free unit but no cancelled order is left. First count the goods. Sell these only if they are really
