@@ -204,6 +204,7 @@ func TestRowsStatusAsksForAnUnknownLayoutFirst(t *testing.T) {
 	s.changeTotals(0, -1)
 
 	s.wantSaid("status", true, "this number is a guess", "--version 2 --stock-layout shared")
+	s.run(exitFailed, supplyNext+"--add 2 --from-version 1", "count the goods before you raise the total")
 	s.run(exitDone, "scope roll $SKU --version 2 --stock-layout shared")
 
 	const advised = "--add 1 --from-version 1"

@@ -130,6 +130,27 @@ func TestARollKeepsAnOverdraftOffSale(t *testing.T) {
 	}
 }
 
+func TestTheUnitsOfAnEndedOverdraftCountOnceAcrossRolls(t *testing.T) {
+	s, late, last := rolledWithCancelled(t)
+	s.pay(late...)
+	s.must(s.twice().Err)
+	s.cancel(late...)
+
+	for range 2 {
+		preview, err := s.operator().PreviewRoll(t.Context(), sales.Roll{ActivityID: s.scope.ActivityID})
+		s.must(err)
+		s.equal("the roll's warnings", preview.Slips, []string(nil))
+
+		last = s.roll()
+		s.equal("on sale, and advised", append(s.availableIn(last), s.leftover()), []int64{6, 3})
+	}
+
+	s.must(s.carryTo(last, 3))
+	s.equal("after the advised command", append(s.availableIn(last), s.leftover()), []int64{9, 0})
+	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 1, 9, 0})
+	s.wantQuiet(s.repair())
+}
+
 func TestOnlyAnOperatorCarriesUnitsThatAVersionNeverKept(t *testing.T) {
 	s, _, next := rolledWithCancelled(t)
 	s.changeTotal(s.scope, 2)

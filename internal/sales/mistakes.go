@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -142,7 +143,7 @@ func (m *Manager) previewPurchaseLimit(ctx context.Context, p *Preview) {
 	}
 }
 
-// previewUnits notes a slip where shop.stock has more units than the version was given, since the roll hands on all.
+// previewUnits notes a slip where the roll would offer units of shop.stock that the version was never given.
 func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) error {
 	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || !ours {
 		return err
@@ -158,9 +159,19 @@ func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) erro
 		return err
 	}
 	for i, stock := range stocks {
-		if stock.Total > max(stock.Registered, stock.Sold) {
-			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. If that is not intended, lower the total first",
-				current[i].SKUID, stock.Registered, stock.Total, stock.Total-stock.Sold))
+		if stock.Total <= max(stock.Registered, stock.Sold) {
+			continue
+		}
+
+		chain, err := m.postgres.Chain(ctx, current[i])
+		if err != nil {
+			return err
+		}
+
+		split := chain.Split(ledger.Row{Total: stock.Total, Sold: stock.Sold}, stock.Registered)
+		if extra := split.OnSale - max(stock.Registered-stock.Sold, 0); extra > 0 {
+			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. "+
+				"If that is not intended, lower the total by %d first", current[i].SKUID, stock.Registered, stock.Total, split.OnSale, extra))
 		}
 	}
 	return nil

@@ -97,6 +97,11 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 	case !stock.Visible && !totalRaised:
 		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
 	}
+
+	if err != nil && r.From != nil { // a cancelled order does not prove that its unit is still in stock
+		return fmt.Errorf("%w; unless you move the units from the row of version %d, count the goods before you raise the total", err, *r.From)
+	}
+
 	return err
 }
 
