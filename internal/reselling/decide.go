@@ -38,7 +38,7 @@ func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Me
 	for _, m := range cancelled {
 		s.stillCancelled[hashVersionOf(m)] = since(m)
 	}
-	return s.passGate(cancelled, reading, ripe), nil
+	return s.passGate(v, cancelled, reading, ripe), nil
 }
 
 // mayHaveTask reports whether a task returns_waiting may be open for the version. It must not end without a count.

@@ -37,10 +37,10 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 }
 
 // passGate returns, by scope, the cancelled orders that are ripe and meet no obstacle. The others wait.
-func (s *sweep) passGate(cancelled []reservation.Member, r *allocator.Reading, ripe func(reservation.Member) bool) map[reservation.Scope][]reservation.Member {
+func (s *sweep) passGate(v *version, cancelled []reservation.Member, r *allocator.Reading, ripe func(reservation.Member) bool) map[reservation.Scope][]reservation.Member {
 	due := map[reservation.Scope][]reservation.Member{}
 	for _, m := range cancelled {
-		switch o := s.obstacleIn(m.Scope, r); {
+		switch o := s.obstacleIn(v, m.Scope, r); {
 		case o.reason != "":
 			s.wait(o.reason, o.detail, m)
 		case !ripe(m):
@@ -62,7 +62,7 @@ type obstacle struct {
 // offers no unit that the shop lacks, and the bucket is not short. Returning only as many as the shop has back would
 // not do, since two passes at once could each spend the same unit. Without the view of the shop's stock,
 // returns.enabled is the shop's word for the first two.
-func (s *sweep) obstacleIn(scope reservation.Scope, r *allocator.Reading) obstacle {
+func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Reading) obstacle {
 	if r == nil {
 		return s.obstacleUnread(scope.VersionID())
 	}
@@ -75,8 +75,8 @@ func (s *sweep) obstacleIn(scope reservation.Scope, r *allocator.Reading) obstac
 		return obstacle{reason: ReasonUnknownStatus}
 	case unread:
 		return obstacle{reason: ReasonUnreadable}
-	case s.closed[scope]:
-		return obstacleInClosed(scope, r)
+	case s.onlyForOrders(v, scope):
+		return obstacleAfterSelling(scope, r)
 	case unbooked && r.Unplaced > 0:
 		return obstacle{reason: ReasonNoVersion}
 	case unbooked:
@@ -86,9 +86,9 @@ func (s *sweep) obstacleIn(scope reservation.Scope, r *allocator.Reading) obstac
 	}
 }
 
-// obstacleInClosed does not compare the counter with the orders, which may be archived. The unit never goes on sale, and
-// [sweep.dropUnneeded] compares both with the version's stock.
-func obstacleInClosed(scope reservation.Scope, r *allocator.Reading) obstacle {
+// obstacleAfterSelling does not compare the counter with the orders: those may be archived, and no pass records a
+// difference any more. The unit never goes on sale, and [sweep.dropUnneeded] compares both with the version's stock.
+func obstacleAfterSelling(scope reservation.Scope, r *allocator.Reading) obstacle {
 	if r.Unplaced > 0 {
 		return obstacle{reason: ReasonNoVersion}
 	}

@@ -35,6 +35,33 @@ func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
 	}
 }
 
+// Three of four orders are cancelled, and ann pays late. She gets a unit exactly if the shop's row covers all its sales.
+func TestAfterTheEndOnlyAShortageKeepsAnOrderWaiting(t *testing.T) {
+	for stop, change := range map[string]string{"ended": "ends_at = now() - interval '1 second'", "closed": "state = 'CLOSED'"} {
+		for name, c := range map[string]struct{ total, sold, served int }{
+			"two are not restocked": {4, 4, 1},
+			"none is restocked":     {4, 5, 0},
+			"the counter is low":    {4, 1, 1},
+			"two are written off":   {2, 2, 1},
+			"all are written off":   {1, 2, 0},
+		} {
+			t.Run(stop+", "+name, func(t *testing.T) {
+				s := resold(t)
+				s.sql(`ALTER TABLE shop.stock DROP CONSTRAINT stock_check`)
+				s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ` + change)
+				s.cancel("bob", "eve", "tim")
+				s.pay("ann")
+				s.sql(`UPDATE shop.stock SET total = $1, sold = $2`, c.total, c.sold)
+				s.sweep()
+
+				s.equal("served", len(s.twice().Returned), c.served)
+				s.equal("ann has a unit", s.status(s.scope, "ann") == "ORDER_CREATED", c.served == 1)
+				s.want(s.twice(), "", 0)
+			})
+		}
+	}
+}
+
 func TestASkippedReturnIsAudited(t *testing.T) {
 	s := resold(t)
 	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
