@@ -62,6 +62,25 @@ func TestAfterTheEndOnlyAShortageKeepsAnOrderWaiting(t *testing.T) {
 	}
 }
 
+// The counter is 6 above the orders. The limit allows half of 40 + 24 units, of which 24 are used.
+func TestAfterTheEndAWrongCounterKeepsTheDefaultLimit(t *testing.T) {
+	s := newSelling(t, 40)
+	late := s.sell(40)
+	s.cancel(late[:24]...)
+	s.want(s.twice(), "returned=24", 24)
+	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
+
+	for _, name := range late[:24] {
+		s.buy(s.scope, "after-"+name)
+	}
+
+	s.setStatus("PAID", 0, late[:10])
+	s.refund(late[24:]...)
+	s.sweep()
+
+	s.want(s.twice(), "returned=8 max_return=2", 0)
+}
+
 func TestASkippedReturnIsAudited(t *testing.T) {
 	s := resold(t)
 	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)

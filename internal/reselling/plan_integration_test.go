@@ -130,6 +130,23 @@ func TestARollKeepsAnOverdraftOffSale(t *testing.T) {
 	}
 }
 
+func TestARollWarnsOfARaisedTotalBesideAnOverdraft(t *testing.T) {
+	s, late, next := rolledWithCancelled(t)
+	s.pay(late...)
+	s.changeTotal(next, 2)
+
+	for _, when := range []string{"before the repayment", "after it"} {
+		preview, err := s.operator().PreviewRoll(t.Context(), sales.Roll{ActivityID: s.scope.ActivityID})
+		s.must(err)
+
+		if warning := strings.Join(preview.Slips, " "); !strings.Contains(warning, "sell all 8") || !strings.Contains(warning, "lower the total by 2") {
+			t.Errorf("%s, the warning is %q", when, warning)
+		}
+
+		s.must(s.twice().Err)
+	}
+}
+
 func TestTheUnitsOfAnEndedOverdraftCountOnceAcrossRolls(t *testing.T) {
 	s, late, last := rolledWithCancelled(t)
 	s.pay(late...)

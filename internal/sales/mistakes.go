@@ -169,7 +169,10 @@ func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) erro
 		}
 
 		split := chain.Split(ledger.Row{Total: stock.Total, Sold: stock.Sold}, stock.Registered)
-		if extra := split.OnSale - max(stock.Registered-stock.Sold, 0); extra > 0 {
+		toRepay := chain.Overdraft() - chain.SettledOverdraft()
+		expected := max(stock.Registered-stock.Sold-toRepay, 0)
+
+		if extra := split.OnSale - expected; extra > 0 {
 			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. "+
 				"If that is not intended, lower the total by %d first", current[i].SKUID, stock.Registered, stock.Total, split.OnSale, extra))
 		}
