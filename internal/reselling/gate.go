@@ -75,10 +75,10 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 		return obstacle{reason: ReasonUnknownStatus}
 	case unread:
 		return obstacle{reason: ReasonUnreadable}
-	case r.Unplaced > 0 && (unbooked || s.closed[scope]):
+	case unbooked && r.Unplaced > 0:
 		return obstacle{reason: ReasonNoVersion}
 	case s.onlyForOrders(v, scope):
-		return obstacleAfterSelling(scope, r)
+		return s.obstacleAfterSelling(scope, r)
 	case unbooked:
 		return obstacleOfCounter(r.Sold, r.Difference(), r.Corrections.Difference)
 	default:
@@ -88,7 +88,10 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 
 // obstacleAfterSelling does not compare the counter with the orders: those may be archived, and no pass records a
 // difference any more. The unit never goes on sale, and [sweep.dropUnneeded] compares both with the version's stock.
-func obstacleAfterSelling(scope reservation.Scope, r *allocator.Reading) obstacle {
+func (s *sweep) obstacleAfterSelling(scope reservation.Scope, r *allocator.Reading) obstacle {
+	if s.closed[scope] && r.Unplaced > 0 {
+		return obstacle{reason: ReasonNoVersion}
+	}
 	if slices.Contains(r.Short, scope.Bucket) {
 		return obstacle{reason: ReasonShort}
 	}
