@@ -61,6 +61,27 @@ func TestALatePaymentInAClosedVersionRaisesNoAlarm(t *testing.T) {
 	}
 }
 
+// The default limit would allow 8 more returns: half of 40 + 24 units, of which 24 are used.
+func TestArchivingAClosedSaleHaltsNoLatePayment(t *testing.T) {
+	s := newSelling(t, 40)
+	late := s.sell(40)
+	s.cancel(late[:24]...)
+	s.want(s.twice(), "returned=24", 24)
+
+	for _, name := range late[:24] {
+		s.buy(s.scope, "after-"+name)
+	}
+
+	s.close(s.scope)
+	s.sql(`DELETE FROM shop.orders WHERE order_id LIKE 'after-%'`)
+
+	s.cancel(late[24:]...)
+	s.pay(late[:10]...)
+	s.sweep()
+
+	s.want(s.twice(), "returned=10", 0)
+}
+
 func TestAClosedBucketServesOnlyTheOrdersOfAnOpenOne(t *testing.T) {
 	s := newSelling(t, 1, 2)
 	s.buy(s.scope, "ann")

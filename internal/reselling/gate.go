@@ -33,7 +33,14 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 		return nil, err
 	}
 	v.proven = ledger.MayCorrectAutomatically(r.Difference(), 0, r.Total)
+	v.wasProven = ledger.MayCorrectAutomatically(r.Corrections.Difference, 0, r.Total)
 	return &r, nil
+}
+
+// restocks reports whether the shop's counter shows that cancelled orders give their units back. A closed bucket's orders
+// may be archived, so the difference that was last recorded is proof enough there.
+func (s *sweep) restocks(v *version, scope reservation.Scope) bool {
+	return v.proven || (s.closed[scope] && v.wasProven)
 }
 
 // passGate returns, by scope, the cancelled orders that are ripe and meet no obstacle. The others wait.

@@ -172,7 +172,7 @@ func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.
 	case !stock.Configured() || stock.Initial != stock.Available+stock.Reserved: // spares the audit trail an entry in every pass
 		s.wait(ReasonRefused, lua.ReturnInvariant.String(), members...)
 		return nil, nil
-	case v.proven && s.policy.MaxReturn == config.Default().Returns.MaxReturn:
+	case s.restocks(v, scope) && s.policy.MaxReturn == config.Default().Returns.MaxReturn:
 		// The limit guards against a view that calls paid orders cancelled. The shop's counter has ruled that out.
 		return members, nil
 	}
