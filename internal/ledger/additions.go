@@ -20,6 +20,7 @@ func (c Chain) Add(units int64) (a Addition) {
 
 	carries, left := c.books().keptCarries()
 	delivered := max(left.surplus-left.doubt-c.restorable(), 0)
+	delivered += max(c.Surplus(), 0) // the books leave it out
 	units -= delivered
 
 	for _, carry := range carries {

@@ -10,7 +10,7 @@ type books struct {
 }
 
 func (c Chain) books() books {
-	return books{versions: slices.Clone(c.Shares()), shared: c.SharesRow()}
+	return books{versions: slices.Clone(c.Shares()), shared: c.ShowsFree() || c.SharesRow()}
 }
 
 // sumRolled adds up a figure of the rolled versions.

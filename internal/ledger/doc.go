@@ -48,6 +48,7 @@
 // label of a delivery, whose units `--follow` offers either way.
 //
 // A row that has also served earlier rounds counts without their sales: see [Chain.DeductEarlierSales].
+// One that shows only its free units counts as if it held exactly the sale's quota: see [Chain.Surplus].
 //
 // # Oversales
 //

@@ -24,7 +24,7 @@ func (c Chain) InheritsRow() bool {
 //	100/39, after an old cancellation    29              71/10
 //	 70/10, reset for the second round    0              70/10
 func (c Chain) DeductEarlierSales() {
-	if !c.InheritsRow() {
+	if !c.InheritsRow() || c.ShowsFree() {
 		return
 	}
 
@@ -68,5 +68,8 @@ func (c Chain) WholeRow(number int64) Row {
 		row = *v.Row
 	}
 
-	return Row{Total: row.Total + c.EarlierSales(), Sold: row.Sold + c.EarlierSales()}
+	row.Total += c.EarlierSales()
+	row.Sold += c.EarlierSales()
+
+	return row
 }

@@ -19,3 +19,11 @@ func TestARollChangesNothingAfterOfflineSalesAndWriteOffs(t *testing.T) {
 	}
 	checkHistories(t, shops, 5)
 }
+
+func TestAFreeViewOffersTheQuotaInLongerHistories(t *testing.T) {
+	t.Parallel()
+
+	for _, h := range warehouses(true) {
+		visitStates(t, h, warehouseEvents, maxLength, complaintAboutQuota)
+	}
+}

@@ -33,6 +33,10 @@ type RollReadings struct {
 // Layout decides the layout of a roll. Where the numbers cannot, as before the first sale, a view that follows the registry
 // does: its row has passed from the old version to the new one.
 func (r RollReadings) Layout() Layout {
+	if r.New != nil && r.New.FreeOnly {
+		return SharedLayout
+	}
+
 	layout := r.layoutByNumbers()
 	if layout == UnknownLayout && r.FollowsRegistry && r.Old == nil && r.New != nil {
 		return SharedLayout
@@ -84,6 +88,8 @@ func (c Chain) Layout() Layout {
 // RecordedLayout returns what the rolls have recorded, unless they disagree. Rows that differ need no record. It needs no orders.
 func (c Chain) RecordedLayout() Layout {
 	switch {
+	case c.ShowsFree():
+		return SharedLayout
 	case len(c) < 2 || c.recorded(ReferenceLayout):
 		return SeparateLayout
 	case c.recorded(SharedLayout):
@@ -103,6 +109,8 @@ func (c Chain) RecordedLayout() Layout {
 func (c Chain) ContradictedLayout() Layout {
 	shared, separate := c.recorded(SharedLayout), c.recorded(SeparateLayout)
 	switch {
+	case c.ShowsFree():
+		return UnknownLayout
 	case shared && !separate && c.contradictsShared():
 		return SharedLayout
 	case separate && !shared && c.contradictsSeparate():

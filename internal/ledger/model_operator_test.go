@@ -77,7 +77,7 @@ func (s *shop) takeSteps(c ledger.Carry) bool {
 // addFrom is `scope supply --add --from-version`.
 func (s *shop) addFrom(request ledger.Move) bool {
 	a := s.chain().AddFrom(request)
-	if request.Units == 0 || a.Units() < request.Units || !s.totalCovers(request.Units) {
+	if request.Units == 0 || a.Units() < request.Units || !s.totalCovers(request.Units, a) {
 		return false
 	}
 
@@ -89,14 +89,18 @@ func (s *shop) addFrom(request ledger.Move) bool {
 }
 
 // totalCovers is the check that `--add` makes of a shop's own table.
-func (s *shop) totalCovers(units int64) bool {
+func (s *shop) totalCovers(units int64, a ledger.Addition) bool {
 	sale := s.sale()
+	if s.showsFree {
+		return units-a.Units() <= max(sale.Chain.Surplus(), 0)
+	}
+
 	return s.table == referenceStock || sale.Row == nil || sale.Row.Total-sale.Chain.SettledOverdraft() >= sale.Units+sale.Withheld+units
 }
 
 // add is `scope supply --add`, which raises only the total of shop.stock itself.
 func (s *shop) add(units int8) bool {
-	if !s.totalCovers(int64(units)) {
+	if !s.totalCovers(int64(units), s.chain().Add(int64(units))) {
 		return false
 	}
 	s.apply(s.sale().Plan(true, ledger.Permission{Adding: int64(units), RaisesTotal: s.table == referenceStock}).OnlyRepayments())

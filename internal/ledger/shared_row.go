@@ -15,6 +15,10 @@ func (c Chain) onlyRow() (row *Row) {
 	if len(c) < 2 {
 		return nil
 	}
+	if c.ShowsFree() {
+		return c.freeRow()
+	}
+
 	for _, v := range c {
 		if row = cmp.Or(row, v.Row); v.Row != nil && *v.Row != *row {
 			return nil
@@ -76,6 +80,10 @@ func distance(a, b int64) int64 { return max(a-b, b-a) }
 // Shares returns the chain with a shared row divided among its versions, so that each can be compared with a row of its
 // own. A rolled version gets what it has sold, and the last one the rest. Any other chain is returned as it is.
 func (c Chain) Shares() Chain {
+	if c.ShowsFree() {
+		return c.sharesOfQuota()
+	}
+
 	rest, allOrders, shared := c.SharedRow()
 	if !shared {
 		return c
