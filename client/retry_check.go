@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ func (g *Gateway) checkRetries(ctx context.Context, e *exchange, tries []*try) {
 		keys[i] = pipe.Exists(ctx, g.keys.User(scope, r.UserID), g.keys.Reservation(scope, t.reservationID()))
 	}
 
-	read := e.await(ctx, func(ctx context.Context) bool { return g.runOnNode(ctx, scope, pipe.Cmds()) })
+	read := e.await(ctx, func(ctx context.Context) bool { return g.runCheck(ctx, state, pipe.Cmds()) })
 	if !read || !isOnSale(scope, meta.Val(), clock.Val()) || !isSoldOut(stock.Val()) {
 		return
 	}
@@ -78,10 +79,10 @@ func isSoldOut(stock []any) bool {
 	return len(stock) == 3 && stock[0] == "0" && stock[1] != nil && stock[1] == stock[2]
 }
 
-// runOnNode runs commands in order on the bucket's node, and reports whether all succeeded. A cluster's own pipeline
+// runCheck runs commands in order on the bucket's node, and reports whether all succeeded. A cluster's own pipeline
 // would send TIME to any node, and reorder the commands that are redirected.
-func (g *Gateway) runOnNode(ctx context.Context, scope reservation.Scope, commands []redis.Cmder) bool {
-	node, err := g.masterOf(ctx, scope)
+func (g *Gateway) runCheck(ctx context.Context, state *scopeState, commands []redis.Cmder) bool {
+	node, err := g.masterOf(ctx, state.scope)
 	if err != nil {
 		return false
 	}
@@ -89,7 +90,18 @@ func (g *Gateway) runOnNode(ctx context.Context, scope reservation.Scope, comman
 	pipe := node.Pipeline()
 	_ = pipe.BatchProcess(ctx, commands...) // it only queues them
 
-	return pipeline.Run(ctx, pipe)
+	if state.signalRefused.Load() {
+		return pipeline.Run(ctx, pipe)
+	}
+
+	signal := pipeline.SignalCrowd(ctx, pipe)
+	pipeline.Run(ctx, pipe)
+
+	read := !slices.ContainsFunc(commands, func(cmd redis.Cmder) bool { return cmd.Err() != nil })
+	_, refused := errors.AsType[redis.Error](signal.Err())
+	state.signalRefused.Store(read && refused)
+
+	return read
 }
 
 // await reports whether a read succeeded in time. If not, its commands may still be in use.

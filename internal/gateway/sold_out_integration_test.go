@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -183,4 +184,29 @@ func TestADemotedMasterRefusesNobodyInACrowd(t *testing.T) {
 	s.awaitCrowd()
 	must(t, s.rdb.Do(t.Context(), "replicaof", host, port).Err())
 	s.wantAll("on a replica", s.wave(s.crowded), busyPurchase)
+}
+
+func TestACrowdIsSignalledIfRedisAllowsIt(t *testing.T) {
+	addr := stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()
+	s := newSoldOutSale(t, stacktest.RedisTarget{Addrs: []string{addr}})
+	signals := func() string {
+		return s.rdb.InfoMap(t.Context(), "commandstats").Item("Commandstats", pipeline.CrowdSignalStat)
+	}
+
+	s.crowded.want(pathReserve, s.newClick(), storedSoldOut)
+	if got := signals(); got != "" {
+		t.Errorf("a single buyer was signalled: %s", got)
+	}
+
+	s.awaitCrowd()
+	if signals() == "" {
+		t.Error("the crowd was not signalled")
+	}
+
+	must(t, s.rdb.Do(t.Context(), "acl", "setuser", s.settings.Redis.Username, "-command").Err())
+	s.awaitCrowd()
+	s.awaitCrowd()
+	if got := signals(); !strings.Contains(got, "rejected_calls=1,") {
+		t.Errorf("a forbidden signal must be tried once: %s", got)
+	}
 }

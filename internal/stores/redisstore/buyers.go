@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/stores/pipeline"
 )
 
 const (
@@ -20,12 +22,13 @@ const (
 )
 
 // buyers tells whether buyers are busy on one node: it compares the node's count of scripts with this process's.
+// A crowd at a sold-out bucket gets reads instead of scripts, and shows in the count of [pipeline.SignalCrowd].
 type buyers struct {
 	sent, answered atomic.Int64                 // this process's scripts
 	verdict        atomic.Pointer[buyerVerdict] // nil before the first reading
 
 	mu       sync.Mutex
-	last     scriptCount
+	last     callCounts
 	rushSeen time.Time
 }
 
@@ -37,10 +40,11 @@ type buyerVerdict struct {
 
 func (v buyerVerdict) quiet() bool { return time.Now().Before(v.quietUntil) }
 
-// scriptCount is one reading of the node's count.
-type scriptCount struct {
+// callCounts is one reading of the node's counts.
+type callCounts struct {
 	at       time.Time
 	scripts  int64 // of everybody; below 0 if the node did not tell
+	signals  int64 // of gateways that serve a crowd
 	answered int64 // this process's, before the reading
 }
 
@@ -77,8 +81,8 @@ func (b *buyers) known() buyerVerdict {
 }
 
 func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
-	before, now := b.last, scriptCount{answered: b.answered.Load()}
-	now.scripts = scriptsRun(ctx, node)
+	before, now := b.last, callCounts{answered: b.answered.Load()}
+	now.scripts, now.signals = countCalls(ctx, node)
 	now.at = time.Now()
 	b.last = now
 	if now.scripts < 0 {
@@ -89,7 +93,8 @@ func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 	others := now.scripts - before.scripts - (b.sent.Load() - before.answered) // what was under way counts as ours
 
 	measured := before.scripts >= 0 && now.scripts >= before.scripts && window <= longestWindow
-	if measured && float64(others) >= busyRate*window.Seconds() {
+	crowded := now.signals > before.signals // A gateway signals only above busyRate.
+	if measured && (crowded || float64(others) >= busyRate*window.Seconds()) {
 		b.rushSeen = now.at
 	}
 
@@ -100,16 +105,17 @@ func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 	b.verdict.Store(&verdict)
 }
 
-// scriptsRun is how many scripts that may write the node has run, or -1.
-func scriptsRun(ctx context.Context, node *redis.Client) (total int64) {
+// countCalls returns how many scripts that may write the node has run, or -1, and how many crowd signals it has had.
+func countCalls(ctx context.Context, node *redis.Client) (scripts, signals int64) {
 	stats := node.InfoMap(ctx, "commandstats")
 	if len(stats.Val()["Commandstats"]) == 0 {
-		return -1
+		return -1, 0
 	}
-	for _, name := range []string{"cmdstat_evalsha", "cmdstat_eval", "cmdstat_fcall"} {
-		var calls int64
-		_, _ = fmt.Sscanf(stats.Item("Commandstats", name), "calls=%d", &calls) // a command that never ran has no line
-		total += calls
+
+	calls := func(name string) (count int64) {
+		_, _ = fmt.Sscanf(stats.Item("Commandstats", name), "calls=%d", &count) // a command that never ran has no line
+		return count
 	}
-	return total
+
+	return calls("cmdstat_evalsha") + calls("cmdstat_eval") + calls("cmdstat_fcall"), calls(pipeline.CrowdSignalStat)
 }

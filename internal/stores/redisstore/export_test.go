@@ -16,5 +16,5 @@ func ApplyUngrouped(ctx context.Context, s *Store, chains [][]reservation.Effect
 	return applied
 }
 
-// ScriptsRun lets the tests with a real server see what the limiter reads.
-var ScriptsRun = scriptsRun
+// CountCalls lets the tests with a real server see what the limiter reads.
+var CountCalls = countCalls

@@ -20,6 +20,7 @@ import (
 type fakeNode struct {
 	buyers   int64         // purchases a second
 	load     float64       // the share of its time that they take
+	checks   int64         // retry checks a second, for a crowd at a sold-out bucket
 	silent   bool          // it refuses INFO
 	slowdown int           // how many times longer than estimated a command takes
 	latency  time.Duration // of the network, there and back
@@ -162,7 +163,11 @@ func (n *fakeNode) ProcessHook(redis.ProcessHook) redis.ProcessHook {
 		case *redis.InfoCmd:
 			if !n.silent {
 				calls := n.own.Load() + n.buyers*ran.Sub(n.began).Milliseconds()/1000
-				cmd.SetVal(map[string]map[string]string{"Commandstats": {"cmdstat_evalsha": fmt.Sprintf("calls=%d,usec=1", calls)}})
+				signals := n.checks * ran.Sub(n.began).Milliseconds() / 1000
+				cmd.SetVal(map[string]map[string]string{"Commandstats": {
+					"cmdstat_evalsha":       fmt.Sprintf("calls=%d,usec=1", calls),
+					"cmdstat_command|count": fmt.Sprintf("calls=%d,usec=1", signals),
+				}})
 			}
 		}
 		return nil

@@ -56,14 +56,20 @@ func TestTheLimiterSeesEachPurchaseOnARealServer(t *testing.T) {
 	store, clients := saletest.Store(t, saletest.Redis(stacktest.PartlyOwn(t, devstack.Options{Redis: true}).Redis().Addr()), stacktest.Patience)
 	node, scope := clients.Reading.(*redis.Client), stacktest.Scope(t)
 	saletest.Provision(t, store.Writer(), scope, 10)
-	before := redisstore.ScriptsRun(t.Context(), node)
+	before, _ := redisstore.CountCalls(t.Context(), node)
 	sale{t: t, store: store}.reserve(scope, 7)
 	store.Snapshots(t.Context(), []reservation.Scope{scope}) // only reads
-	if n := redisstore.ScriptsRun(t.Context(), node) - before; n != 7 {
-		t.Errorf("%d scripts were counted, want 7", n)
+
+	for _, cacheCall := range [][]any{{"get", "k"}, {"exists", "k"}, {"hmget", "k", "f"}, {"zrem", "k", "m"}, {"time"}, {"hello"}, {"command"}} {
+		node.Do(t.Context(), cacheCall...)
 	}
+
+	if scripts, signals := redisstore.CountCalls(t.Context(), node); scripts-before != 7 || signals != 0 {
+		t.Errorf("%d scripts and %d crowd signals were counted, want 7 and none", scripts-before, signals)
+	}
+
 	node.Do(t.Context(), "acl", "setuser", "default", "-info")
-	if n := redisstore.ScriptsRun(t.Context(), node); n != -1 {
+	if n, _ := redisstore.CountCalls(t.Context(), node); n != -1 {
 		t.Errorf("without INFO %d were counted", n)
 	}
 }

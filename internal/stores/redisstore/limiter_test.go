@@ -29,6 +29,7 @@ func TestOnlyABusyNodeHoldsTheDaemonToItsShare(t *testing.T) {
 		"busy":                           {&fakeNode{buyers: 300}, 20, 5 * work},
 		"busy, with a larger share":      {&fakeNode{buyers: 300}, 50, 2 * work},
 		"busy, without a limit":          {&fakeNode{buyers: 300}, 100, work},
+		"a sold-out crowd":               {&fakeNode{checks: 20}, 20, 5 * work},
 		"it does not tell":               {&fakeNode{silent: true}, 20, 5 * work},
 	} {
 		synctest.Test(t, func(t *testing.T) {
