@@ -12,8 +12,8 @@ import psycopg
 from psycopg_pool import ConnectionPool
 from rocketmq.client import PushConsumer, RecvMessage, dll, ffi_check
 
-INSERT = """INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, request_id)
-    VALUES (%(activity_id)s, %(sku_id)s, %(user_id)s, %(reservation_id)s, %(request_id)s)"""
+INSERT = """INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, request_id, activity_version)
+    VALUES (%(activity_id)s, %(sku_id)s, %(user_id)s, %(reservation_id)s, %(request_id)s, %(activity_version)s)"""
 DEDUCT = """UPDATE stock SET sold = sold + 1
     WHERE activity_id = %(activity_id)s AND sku_id = %(sku_id)s AND sold < total"""
 STOCK_ROW = "SELECT 1 FROM stock WHERE activity_id = %(activity_id)s AND sku_id = %(sku_id)s"

@@ -1,4 +1,5 @@
--- The shop's own tables. Of the reconciler they know only the two columns that docs/adopt/first-purchase.md adds.
+-- The shop's own tables. Of the reconciler they know only the two ids that docs/adopt/first-purchase.md adds.
+-- They lack its optional version column, as many shops do, so the daemon must work out each order's version.
 CREATE TABLE orders (
     id             bigserial PRIMARY KEY,
     activity_id    bigint NOT NULL,
