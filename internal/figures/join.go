@@ -65,6 +65,8 @@ func Join(stock Stock, versions []Counted) []Share {
 		shares[i] = share
 	}
 
+	stock.countMovedTotalsOnce(versions, shares)
+
 	return shares
 }
 

@@ -30,7 +30,7 @@ func ReadShopRows(ctx context.Context, store *pgstore.Store, stocks []*Stock) er
 		for _, buckets := range versions {
 			id := buckets[0].Scope.VersionID()
 			// The view may show a shared row only under a rolled version.
-			if stock.needsRow(buckets) || (stock.sharesRow(id.Version) && slices.ContainsFunc(versions, stock.needsRow)) {
+			if stock.needsRow(buckets) || stock.wasRolledTwice(buckets[0]) || (stock.sharesRow(id.Version) && slices.ContainsFunc(versions, stock.needsRow)) {
 				needed = append(needed, id)
 			}
 		}
