@@ -61,14 +61,17 @@ func (s *skuReading) retracted(v *version) bool {
 	return next >= 0 && stopped.Before(b.EndsAt) && s.versions[next].buckets[0].CreatedAt.Before(b.EndsAt)
 }
 
-// dropIfRetracted takes the units and stock adjustments of a retracted version out of the report, unless one of its units
-// is sold, held or unexplained.
-func (s *skuReading) dropIfRetracted(sku *SKU, v *version, c *counted) {
-	u := &c.Units
+// isDropped reports whether v is retracted, and none of its units is sold, held or unexplained.
+func (s *skuReading) isDropped(v *version, c *counted) bool {
+	u := c.Units
 	untouched := c.orders() == 0 && u.SoldWithoutOrder == 0 && (u.Left == v.units() || u.Left == Unknown)
-	if !untouched || !s.retracted(v) {
-		return
-	}
+
+	return untouched && s.retracted(v)
+}
+
+// drop takes a version's units and stock adjustments out of the report.
+func drop(sku *SKU, v *version, c *counted) {
+	u := &c.Units
 	u.Left = u.Left.Minus(v.units())
 	u.Offered, u.Added, u.Withdrawn = 0, 0, 0
 	sku.Adjustments = slices.DeleteFunc(sku.Adjustments, func(adjustment Adjustment) bool { return adjustment.Version == v.Version })

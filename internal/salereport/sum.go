@@ -76,6 +76,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 	sku := SKU{SKUID: s.versions[0].SKUID, Adjustments: s.listAdjustments(), Decisions: []Decision{}}
 	total := tally{Daemon: Daemon{Repairs: Count(restores.HandedOver), Restored: Count(restores.All)}}
 	neverTaken := map[int64]Count{} // by version: of the units that a roll gave it, those that nobody had reserved yet
+	var rounds []*round
 	for i, share := range figures.Join(s.stock, s.counts()) {
 		v := s.versions[i]
 		c, b := v.counted, v.buckets[0]
@@ -89,7 +90,11 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled))
 			neverTaken[b.Successor] = max(fresh+share.Surplus-max(c.reservations(), 0), 0)
 		}
-		s.dropIfRetracted(&sku, v, &c)
+		if s.isDropped(v, &c) {
+			drop(&sku, v, &c)
+		} else {
+			rounds = addToRound(rounds, v, c.tally)
+		}
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Reconciliation.Verdict)
 		sku.Versions = append(sku.Versions, Version{
@@ -97,6 +102,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			Source: v.source, CountedAt: c.At, StoredAt: v.storedAt, InMotion: c.InMotion, Reconciliation: c.Reconciliation,
 		})
 	}
+	total.Units.Add(s.endReplacedRounds(&sku, rounds))
 	if putBack := figures.Sum(total.Daemon.Released, total.Daemon.Returned); putBack == 0 || putBack > 0 && total.Daemon.SoldAgain > putBack {
 		total.Daemon.SoldAgain = putBack
 	}

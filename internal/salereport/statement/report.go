@@ -199,6 +199,7 @@ func csvFigures(f salereport.Figures) []figure {
 
 var adjustmentKinds = map[string]string{
 	"supply": "account.supply_plain", "withheld": "account.supply_withheld", "followed": "account.supply_followed", "carried": "account.supply_carried",
+	"replaced": "account.supply_replaced",
 }
 
 func (s *Statement) addAdjustments(a *salereport.Report) {

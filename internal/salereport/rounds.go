@@ -1,0 +1,130 @@
+package salereport
+
+import (
+	"slices"
+
+	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// kindReplaced is the kind of the [Adjustment] that lists a replaced round's unsold units.
+const kindReplaced = "replaced"
+
+// round is the versions of a SKU that rolls have joined. Each `scope create` begins another.
+type round struct {
+	last     *version
+	units    Units
+	returned Count // units of cancelled orders that went back on sale
+	opened   bool  // gateways were sent to it
+
+	replaced bool
+	lacked   Count // units that left Redis because the shop did not have them
+	unsold   Count // see [correctRounds]
+}
+
+// addToRound adds a version to the round of its predecessor, or begins one. The versions come in order.
+func addToRound(rounds []*round, v *version, share tally) []*round {
+	at := slices.IndexFunc(rounds, func(r *round) bool { return r.last.buckets[0].Successor == v.Version })
+	if at < 0 {
+		at = len(rounds)
+		rounds = append(rounds, &round{})
+	}
+
+	r := rounds[at]
+	r.last = v
+	r.units.Add(share.Units)
+	r.returned += max(share.Daemon.Returned, 0)
+	r.opened = r.opened || !v.buckets[0].CurrentSince.IsZero()
+
+	for _, a := range v.sku.stock.Adjustments {
+		if a.Version == v.Version && (a.Kind == transfer.Withheld || a.Kind == transfer.Followed) {
+			r.lacked -= Count(a.Units)
+		}
+	}
+
+	return rounds
+}
+
+// endReplacedRounds lists the unsold units of replaced rounds among the SKU's adjustments, and returns what to add to its units.
+func (s *skuReading) endReplacedRounds(sku *SKU, rounds []*round) Units {
+	for i, r := range rounds {
+		later := rounds[i+1:]
+		superseded := slices.ContainsFunc(later, func(next *round) bool { return next.opened })
+		r.replaced = superseded || (len(later) > 0 && figures.Ended(r.last.buckets))
+	}
+
+	correction := correctRounds(rounds)
+
+	for _, r := range rounds {
+		if r.unsold > 0 {
+			sku.Adjustments = append(sku.Adjustments, Adjustment{Version: r.last.Version, Kind: kindReplaced, Units: -r.unsold, Last: s.sellsUntil(r.last).UTC()})
+		}
+	}
+
+	return correction
+}
+
+// correctRounds returns what to add to the sum of the rounds, so that each unit counts once. It sets each round's unsold units.
+//
+// Redis still shows a replaced round's units, but nobody can buy them, so they count as withdrawn. Suppose round 1 has 12
+// units: 3 sold, 5 held by cancelled orders and 4 available. If round 2 has 4 units, those 4 are withdrawn. If it has 9, the
+// other 5 are on sale again too, and all 9 are withdrawn. The total is 12 either way.
+func correctRounds(rounds []*round) (correction Units) {
+	var left Count // by replaced rounds, and not offered again yet
+
+	for i, r := range rounds {
+		units := max(r.units.Total(), 0)
+		beyondLeft := max(units-left, 0)
+		left = max(left-units, 0)
+
+		for _, earlier := range rounds[:i] {
+			if earlier.replaced {
+				beyondLeft -= earlier.withdrawHeld(beyondLeft, &correction)
+				r.coverLatePayments(earlier, &correction)
+			}
+		}
+
+		if r.replaced && r.units.Left > 0 {
+			r.unsold += r.units.Left
+			left += r.units.Left
+			correction.Add(Units{Withdrawn: r.units.Left, Left: -r.units.Left})
+		}
+	}
+
+	return correction
+}
+
+// withdrawHeld withdraws up to limit units that the round's cancelled orders hold, and returns their number.
+func (r *round) withdrawHeld(limit Count, correction *Units) Count {
+	units := min(r.units.HeldByCancelled, limit)
+	if units <= 0 {
+		return 0
+	}
+
+	r.units.HeldByCancelled -= units
+	r.unsold += units
+	correction.Add(Units{Withdrawn: units, HeldByCancelled: -units})
+
+	return units
+}
+
+// coverLatePayments cancels out the two traces of an earlier round's late payment. If that round has 6 orders for 5 units,
+// this one has withheld a unit as sold without an order. That unit is neither withdrawn nor unexplained, but simply sold.
+func (r *round) coverLatePayments(earlier *round, correction *Units) {
+	if earlier.units.Unexplained == Unknown {
+		return
+	}
+
+	units := min(-earlier.units.Unexplained, earlier.returned, r.lacked)
+	if units <= 0 {
+		return
+	}
+
+	withoutOrder := min(units, r.units.SoldWithoutOrder)
+	correction.Add(Units{Withdrawn: -units, SoldWithoutOrder: -withoutOrder})
+
+	earlier.units.Unexplained += units
+	earlier.returned -= units
+	r.lacked -= units
+	r.units.SoldWithoutOrder -= withoutOrder
+}
