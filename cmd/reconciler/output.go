@@ -177,7 +177,7 @@ func consentFlags(cmd *cobra.Command, forceUsage string) *consent {
 // question is why an operator is asked before a change.
 type question struct {
 	slips []string
-	// cutsShort means that a sale which still sells is ended or shortened.
+	// cutsShort means that a sale which still sells is ended or shortened, or that the change is as final as that.
 	cutsShort bool
 	// wholeActivity needs a yes from a script too: a forgotten --sku must not reach every SKU.
 	wholeActivity bool

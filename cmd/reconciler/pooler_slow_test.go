@@ -88,6 +88,7 @@ var pooledCommands = []struct {
 	{line: "scope show $ACTIVITY"},
 	{line: "scope hold $SKU --version 1 --reason test"},
 	{line: "scope unhold $SKU --version 1"},
+	{line: "scope place-orders $SKU --version 1"},
 	{line: "scope pause $ACTIVITY --reason test"},
 	{line: "scope resume $ACTIVITY"},
 	{line: "scope create --activity next --sku phone --version 1 --total 20 --buckets 1 --starts now --ends +1h"},

@@ -24,7 +24,7 @@ func newScope(a *app) *cobra.Command {
 and a scope is a bucket's id. "reconciler sale" is an alias of this command.`,
 		newScopeCreate(a), newScopeImport(a), newScopeList(a), newScopeShow(a),
 		newScopePause(a), newScopeResume(a), newScopeClose(a), newScopeReschedule(a), newScopeRoll(a),
-		newScopeSupply(a), newScopeHold(a), newScopeUnhold(a))
+		newScopeSupply(a), newScopeHold(a), newScopeUnhold(a), newScopePlaceOrders(a))
 	cmd.Aliases, cmd.Example = []string{"sale"}, "  reconciler scope list --activity 10001"
 	return cmd
 }

@@ -95,11 +95,13 @@ func (v Version) over() bool {
 // versionSearch is an order without a version, and its candidates.
 type versionSearch struct {
 	*Order
-	among []Version
+	among     []Version
+	ambiguous bool // Redis shows its reservation in several of them
 }
 
 // FindVersions fills in missing versions: by the claim's time, then by the hash, then by other traces in
-// Redis. Without proof an order keeps none. A failed read proves nothing and gives a [*redisError].
+// Redis. Without proof an order keeps none, unless [Counter.chargeToNewestRound] applies.
+// A failed read proves nothing and gives a [*redisError].
 func (c *Counter) FindVersions(ctx context.Context, k *SKUReading, orders []Order) error {
 	if slices.ContainsFunc(orders, func(o Order) bool { return o.Version < 0 }) {
 		if err := c.findOtherVersions(ctx, k); err != nil {
@@ -130,20 +132,25 @@ func (k *SKUReading) versionsByTime(orders []Order) []versionSearch {
 		case len(begun) == 1, len(live) == 0: // if all have expired, the choice does not matter
 			o.Version = begun[len(begun)-1].Number
 		case reservation.ValidateID(o.ReservationID) == nil:
-			open = append(open, versionSearch{o, live})
+			open = append(open, versionSearch{Order: o, among: live})
 		}
 	}
 	return open
 }
 
-// versionsByRedis sets the versions of the orders whose reservations Redis shows.
+// versionsByRedis sets the versions of the orders whose reservations Redis shows. The others may go to the newest round.
 func (c *Counter) versionsByRedis(ctx context.Context, k *SKUReading, orders []versionSearch) error {
 	open, err := k.prove(ctx, orders, c.hashes)
 	if err != nil || len(open) == 0 || c.Members == nil {
 		return err
 	}
-	_, err = k.prove(ctx, open, c.traces)
-	return err
+
+	untraced, err := k.prove(ctx, open, c.traces)
+	if err != nil {
+		return err
+	}
+
+	return c.chargeToNewestRound(ctx, k, untraced)
 }
 
 func (c *Counter) hashes(ctx context.Context, queries []MemberQuery) []HeldReply {
@@ -198,6 +205,7 @@ func (k *SKUReading) prove(
 		if o.Version = -1; failure != nil {
 			return nil, &redisError{failure}
 		}
+		o.ambiguous = o.ambiguous || shown > 1
 		open = append(open, o)
 	}
 	return open, nil

@@ -18,7 +18,7 @@ type Placer interface {
 
 // PlaceOrders writes the version into the claims of orders that name none, so that it survives the loss of
 // their reservations. If only one version was ever open, it is that one. Otherwise Redis must show the
-// reservation: a claim is final, so nothing is guessed.
+// reservation. A claim is final, so the only guess is [Counter.chargeToNewestRound], which puts no unit on sale.
 func (c *Counter) PlaceOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
 	if err := c.placeOrders(ctx, placer, activityID, skuID); err != nil {
 		return fmt.Errorf("record the versions of the orders of a:%s:s:%s: %w", activityID, skuID, err)
@@ -43,8 +43,7 @@ func (c *Counter) placeOrders(ctx context.Context, placer Placer, activityID, sk
 	if err != nil || len(k.SKU.Versions) == 0 {
 		return err
 	}
-	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: c.batch()}
-	return orders.Walk(ctx, walk, func(page []Order) error {
+	return orders.Walk(ctx, c.versionlessWalk(k.SKU), func(page []Order) error {
 		proved, err := c.provedVersions(ctx, k, page)
 		if err != nil {
 			return err
@@ -87,7 +86,7 @@ func (c *Counter) openedVersions(ctx context.Context, activityID, skuID string) 
 	return k, nil
 }
 
-// provedVersions groups orders without a version by the version that they provably belong to. It leaves out
+// provedVersions groups orders without a version by the version that they belong or are charged to. It leaves out
 // those placed by their claim's time, which cannot get lost.
 func (c *Counter) provedVersions(ctx context.Context, k *SKUReading, orders []Order) (map[int64][]string, error) {
 	proved := map[int64][]string{}

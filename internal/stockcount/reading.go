@@ -33,6 +33,8 @@ type SKUReading struct {
 	others      []Version // in Redis and not registered; looked for only if orders name no version
 	ordersSince time.Time // see [SKUReading.SkipPastOrders]
 
+	fittingRounds map[int64]bool // see [SKUReading.ordersFit]
+
 	// Orders has the orders of each scope of the counted versions, also where Redis has nothing to set against them.
 	// They are of the same snapshot as Sold.
 	Orders map[reservation.Scope]OrderCount

@@ -59,6 +59,7 @@ var phrases = map[string]string{
 	"version_times":       "timeline.rescheduled",
 	"roll_restored":       "timeline.roll_restored",
 	"stock_layout_stated": "timeline.stock_layout_stated",
+	"orders_placed":       "timeline.orders_placed",
 	"scope_state":         "timeline.state_changed",
 	"scope_state/ACTIVE":  "timeline.resumed",
 	"scope_state/PAUSED":  "timeline.paused",

@@ -155,6 +155,9 @@ var free = []string{
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
 
+	// Reads about several rounds on one stock row.
+	"ClaimedInRound", "OrdersInRound",
+
 	// Repairs after a data loss.
 	"Intents", "RecreatedOrders", "ResumeScopes", "ScopesWithRecreatedOrders",
 

@@ -168,6 +168,9 @@ audited_order_got_unit:
 audited_order_lacks_unit:
   en: Order waiting for a unit
   zh: 订单等待库存
+audited_orders_placed:
+  en: Version of orders recorded
+  zh: 记录订单所属版本
 audited_postgres_changed_lifted:
   en: Halt lifted after a database change
   zh: 解除数据库切换熔断

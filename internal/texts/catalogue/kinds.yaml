@@ -1156,13 +1156,17 @@ order_without_version:
     en: The order has no version, and Redis has lost its reservation. Its unit may be oversold.
     zh: 订单没有记录版本，Redis 又丢失了它的预占，这件库存可能被重复卖出。
   steps:
-    - en: Find the version in the order message or in the gateway's log.
-      zh: 从下单消息或网关日志中查出版本号。
+    - en: Find out which version was on sale when Redis lost its data. The order messages and the gateway's log name it.
+      zh: 查明 Redis 丢失数据时在售的是哪个版本。下单消息和网关日志中都有版本号。
     - en: >-
-        Record the version (this cannot be undone): `SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}',
+        If some of the orders belong to another version, record those first: `SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}',
         '{sku}', VERSION)`.
-      zh: 写入版本号（不可撤销）：`SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}', VERSION)`。
-    - en: 'Restore the reservation: `reconciler reconcile --deep --repair`.'
+      zh: 若部分订单属于其他版本，先记录这些订单：`SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}', VERSION)`。
+    - en: >-
+        Record the version of all the others (this cannot be undone):
+        `reconciler scope place-orders --activity {activity} --version VERSION --reason "why"`.
+      zh: 为其余订单统一记录版本（不可撤销）：`reconciler scope place-orders --activity {activity} --version VERSION --reason "理由"`。
+    - en: 'Restore the reservations: `reconciler reconcile --deep --repair`.'
       zh: 恢复预占：`reconciler reconcile --deep --repair`。
   wait:
     en: Waiting is safe only while the SKU is not on sale.

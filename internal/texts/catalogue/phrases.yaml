@@ -1102,10 +1102,10 @@ rebuild.no_column:
   zh: 预占 `{example}` 的订单没有有效的 `{column}`，无法恢复。请让视图 `seckill.order_evidence` 为每个订单返回该字段，然后再次批准。
 rebuild.no_version:
   en: >-
-    Orders with an unknown version: {n}, such as that of reservation `{example}`. Record their version with
-    `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)`, or add `activity_version` to the view
-    `seckill.order_evidence`. Then approve again.
-  zh: 有 {n} 个订单的版本未知，例如预占 `{example}` 的订单。请用 `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)` 记录其版本，或在视图 `seckill.order_evidence` 中提供 `activity_version`，然后再次批准。
+    Orders with an unknown version: {n}, such as that of reservation `{example}`. Record one version for all of them with
+    `reconciler scope place-orders --activity {activity} --version VERSION --reason "why"`, then approve again. If some belong to another
+    version, first record those with `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)`.
+  zh: 有 {n} 个订单的版本未知，例如预占 `{example}` 的订单。请用 `reconciler scope place-orders --activity {activity} --version VERSION --reason "理由"` 为它们统一记录版本，然后再次批准。若部分订单属于其他版本，请先用 `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)` 记录这些订单。
 rebuild.queue_unreadable:
   en: >-
     Nothing was rebuilt, because RocketMQ cannot show whether buyers are still queued: {cause}. Find the cause with
@@ -1764,6 +1764,9 @@ account.supply_followed:
 account.supply_carried:
   en: moved from or to an earlier version
   zh: 与旧版本之间调拨
+account.supply_replaced:
+  en: unsold when a later round replaced it
+  zh: 被后一轮取代时未售出
 account.from_stored_and_orders:
   en: the report stored at {at} and current orders
   zh: '{at} 保存的账单，以及当前的订单'
@@ -2061,6 +2064,9 @@ timeline.rescheduled:
 timeline.stock_layout_stated:
   en: stated the stock layout of {skus}
   zh: 声明了 {skus} 的库存布局
+timeline.orders_placed:
+  en: recorded the version of orders in {skus}
+  zh: 记录了 {skus} 的订单所属版本
 timeline.roll_opened:
   en: opened the new version of {skus}
   zh: 开放了 {skus} 的新版本
