@@ -30,14 +30,16 @@ func TestSlowSimulations(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no days match %s: %v", *simulationFiles, err)
 	}
-	redisAddr := ownRedis(t)
+
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".day"), func(t *testing.T) {
+			t.Parallel()
+
 			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			d := liveThrough(t, redisAddr, parse(string(text)), "")
+			d := liveThrough(t, ownRedis(t), parse(string(text)), "")
 			if t.Log("\n" + d.report()); len(d.breaks)+len(d.skipped) > 0 {
 				seeded.Property(t)
 				t.Errorf("%d rules are broken; skipped: %v", len(d.breaks), d.skipped)
