@@ -27,6 +27,9 @@ BROKERS ?= 1
 PKG       ?= ./...
 TESTFLAGS ?=
 TIMINGS   ?=
+# With ONE_BUILD=1, a tier reuses the test packages that the linter has compiled with every build tag.
+ONE_BUILD ?=
+LINT_TAGS  = $(shell sed -n 's/ //g; s/^build-tags:\[\(.*\)\].*/\1/p' .golangci.yml)
 export TEST_SEED  ?= 1
 export RAPID_SEED  = $(TEST_SEED)
 # make demo DEMOFLAGS='--users 3000 --units 1000'
@@ -43,7 +46,7 @@ $(DEVSTACK) demo lint histories test test-integration test-race test-slow test-m
 ROOMY := GOGC=400
 
 BUILD           := $(ROOMY) $(GO) build -o $(RECONCILER) ./cmd/reconciler
-SUITE           := $(ROOMY) $(DEVSTACK) test --dir .run/test --for-tests $(if $(TIMINGS),--timings)
+SUITE           := $(ROOMY) $(DEVSTACK) test --dir .run/test --for-tests $(if $(TIMINGS),--timings) $(if $(ONE_BUILD),--compiled $(LINT_TAGS))
 WITH_TEST_STACK := $(DEVSTACK) with --dir .run/test --for-tests --
 # Benchmarks and long runs need servers that behave as in production.
 WITH_UNTUNED_STACK := DEVSTACK_TEST_DIR='$(CURDIR)/.run/untuned' $(DEVSTACK) with --dir .run/untuned --for-tests --untuned --

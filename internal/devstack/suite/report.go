@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
 
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 )
@@ -17,19 +16,19 @@ type Report struct {
 	notRun  []string // entries of the sample that matched no test
 }
 
-// PrintTimings lists each package's duration, slowest first.
-func (r *Report) PrintTimings(out io.Writer) error {
+// PrintTimings lists each package's duration and its long tests, slowest first.
+func (r *Report) PrintTimings(out io.Writer) {
 	slices.SortStableFunc(r.results, func(a, b *result) int { return cmp.Compare(b.seconds, a.seconds) })
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\nSECONDS\tPACKAGE\tSLOWEST TEST")
+
+	fmt.Fprintf(out, "\nSECONDS  PACKAGE, AND ITS TESTS OVER %v\n", longTest)
 	for _, pkg := range r.results {
-		if pkg.slowest.Test == "" {
-			fmt.Fprintf(table, "%7.1f\t%s\t\n", pkg.seconds, pkg.name)
-			continue
+		fmt.Fprintf(out, "%7.1f  %s\n", pkg.seconds, pkg.name)
+
+		slices.SortStableFunc(pkg.long, func(a, b event) int { return cmp.Compare(b.Seconds, a.Seconds) })
+		for _, test := range pkg.long {
+			fmt.Fprintf(out, "%7.1f    %s\n", test.Seconds, test.Test)
 		}
-		fmt.Fprintf(table, "%7.1f\t%s\t%s (%.1f s)\n", pkg.seconds, pkg.name, pkg.slowest.Test, pkg.slowest.Seconds)
 	}
-	return table.Flush()
 }
 
 // PrintVerdict names the tests that need attention, ends with the verdict, and reports whether the run has passed.

@@ -6,15 +6,19 @@ import (
 )
 
 func TestTimingsBeginWithTheSlowest(t *testing.T) {
+	slow := newResult("slow")
+	for _, e := range []event{{Test: "TestLong", Seconds: 11}, {Test: "TestShort", Seconds: 9}, {Test: "TestLongest", Seconds: 12}, {Seconds: 32}} {
+		e.Action = "pass"
+		slow.add(e)
+	}
+
 	var out strings.Builder
-	report := Report{results: []*result{
-		{name: "quick", seconds: 2},
-		{name: "slow", seconds: 11, slowest: event{Test: "TestLong", Seconds: 9}},
-	}}
-	err := report.PrintTimings(&out)
-	const want = "SECONDS PACKAGE SLOWEST TEST 11.0 slow TestLong (9.0 s) 2.0 quick"
-	if got := strings.Join(strings.Fields(out.String()), " "); got != want || err != nil {
-		t.Errorf("got %q, %v; want %q", got, err, want)
+	report := Report{results: []*result{{name: "quick", seconds: 2}, slow}}
+	report.PrintTimings(&out)
+
+	const want = "SECONDS PACKAGE, AND ITS TESTS OVER 10s 32.0 slow 12.0 TestLongest 11.0 TestLong 2.0 quick"
+	if got := strings.Join(strings.Fields(out.String()), " "); got != want {
+		t.Errorf("got %q; want %q", got, want)
 	}
 }
 

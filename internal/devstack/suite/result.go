@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 )
@@ -17,6 +18,9 @@ const (
 	failedBuild        = "build failed"
 	failedOutsideTests = "failed outside its tests"
 )
+
+// longTest is the duration above which the timings name a test.
+const longTest = 10 * time.Second
 
 var (
 	raceReport   = regexp.MustCompile(`^(WARNING: DATA RACE|fatal error: concurrent map)`)
@@ -32,7 +36,7 @@ type result struct {
 	retry         *result // nil if there was none
 
 	started []string // tests and subtests
-	slowest event
+	long    []event  // tests and subtests that took longer than longTest
 
 	// These have no subtests.
 	passed, failedTests []string
@@ -85,8 +89,8 @@ func (r *result) endTest(e event) string {
 	output := r.output[e.Test]
 	delete(r.output, e.Test)
 	delete(r.running, e.Test)
-	if e.Seconds > r.slowest.Seconds {
-		r.slowest = e
+	if e.Seconds > longTest.Seconds() {
+		r.long = append(r.long, e)
 	}
 	if !strings.Contains(e.Test, "/") {
 		switch e.Action {

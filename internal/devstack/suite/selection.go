@@ -37,6 +37,10 @@ func selectTests(ctx context.Context, o Options) (selection, error) {
 	s.packages = slices.SortedFunc(maps.Keys(inTier), func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(inTier[b]), len(inTier[a])), cmp.Compare(a, b))
 	})
+	if o.Only != "" {
+		return s, nil // the sample names every test that runs
+	}
+
 	skipped := map[string]bool{}
 	for _, pkg := range s.packages {
 		for _, test := range outside[pkg] {
@@ -59,23 +63,32 @@ func testsByTier(ctx context.Context, o Options) (inTier, outside map[string][]s
 	if err != nil {
 		return nil, nil, err
 	}
+
+	compiled := all
+	if o.Compiled != "" {
+		if compiled, err = listPackages(ctx, o.buildTags(), o.Packages); err != nil {
+			return nil, nil, err
+		}
+	}
+
 	var withoutTier map[string]listedPackage
 	if o.Tier != "" {
 		if withoutTier, err = listPackages(ctx, o.With, o.Packages); err != nil {
 			return nil, nil, err
 		}
 	}
+
 	inTier, outside = map[string][]string{}, map[string][]string{}
 	for name, pkg := range all {
 		if pkg.Error != nil && len(pkg.IgnoredGoFiles) == 0 {
 			inTier[name] = nil
 		}
-		for _, file := range pkg.testFiles() {
+		for _, file := range compiled[name].testFiles() {
 			tests, err := testsIn(filepath.Join(pkg.Dir, file))
 			if err != nil {
 				return nil, nil, err
 			}
-			if slices.Contains(withoutTier[name].testFiles(), file) {
+			if slices.Contains(withoutTier[name].testFiles(), file) || !slices.Contains(pkg.testFiles(), file) {
 				outside[name] = append(outside[name], tests...)
 			} else {
 				inTier[name] = append(inTier[name], tests...)

@@ -21,6 +21,8 @@ type Options struct {
 	Tier string
 	// With has further build tags, separated by commas.
 	With string
+	// Compiled has build tags whose tests are compiled too, but not run. Runs with the same files share one build.
+	Compiled string
 	// Only is the path of a file that narrows the run to the tests that it lists. See [readSample].
 	Only string
 	// Packages are package patterns.
@@ -28,6 +30,8 @@ type Options struct {
 	// Flags are passed to `go test`.
 	Flags []string
 }
+
+func (o Options) buildTags() string { return o.Tier + "," + o.With + "," + o.Compiled }
 
 // Run runs the tests and prints their output. Failed tests are no error: the report has them.
 func Run(ctx context.Context, o Options, out io.Writer) (*Report, error) {
@@ -39,7 +43,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (*Report, error) {
 	if len(selected.packages) == 0 {
 		return report, nil
 	}
-	tests := goTest{tags: o.Tier + "," + o.With, only: selected.sample.pattern(), seed: report.seed, flags: o.Flags, out: out}
+	tests := goTest{tags: o.buildTags(), only: selected.sample.pattern(), seed: report.seed, flags: o.Flags, out: out}
 	if report.results, err = tests.run(ctx, selected.otherTiers, selected.packages...); err != nil {
 		return nil, err
 	}

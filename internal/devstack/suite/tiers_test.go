@@ -53,3 +53,24 @@ func TestTheSlowTestsOfCIExist(t *testing.T) {
 		t.Errorf("%d packages: %v", len(selected.packages), err)
 	}
 }
+
+func TestCompilingOtherTiersRunsNoneOfTheirTests(t *testing.T) {
+	t.Chdir(checkout)
+	options := Options{Tier: "integration", Packages: []string{"./internal/tests/released", "./internal/ledger"}, Compiled: "slow,matrix"}
+
+	selected, err := selectTests(t.Context(), options)
+	if err != nil || !slices.Equal(selected.packages, []string{module + "/internal/tests/released"}) {
+		t.Fatalf("want only the package with integration tests, got %v: %v", selected.packages, err)
+	}
+
+	for test, want := range map[string]bool{
+		"TestAdvisoryLocksKeepTheirKeys":     false,
+		"TestReleasedMigrationsAreUnchanged": true,
+		"TestSlowNothingIsLost":              true,
+		"TestMatrixUpgrade":                  true,
+	} {
+		if skipped := slices.Contains(selected.otherTiers, test); skipped != want {
+			t.Errorf("%s is skipped: %t, want %t", test, skipped, want)
+		}
+	}
+}

@@ -32,7 +32,7 @@ func testCommand(dir *string) *cobra.Command {
 				err = stack.during(cmd.Context(), *dir, cmd.ErrOrStderr(), run)
 			}
 			if err == nil && timings {
-				err = outcome.PrintTimings(cmd.OutOrStdout())
+				outcome.PrintTimings(cmd.OutOrStdout())
 			}
 			if err == nil && !outcome.PrintVerdict(cmd.OutOrStdout()) {
 				return statusError(1)
@@ -43,8 +43,9 @@ func testCommand(dir *string) *cobra.Command {
 	stack.register(cmd)
 	cmd.Flags().StringVar(&tests.Tier, "tier", "", "run only the tests that this build tag adds, such as integration or slow")
 	cmd.Flags().StringVar(&tests.With, "with", "", "further build tags, separated by commas")
+	cmd.Flags().StringVar(&tests.Compiled, "compiled", "", "build tags whose tests are compiled but not run, to reuse an earlier build")
 	cmd.Flags().StringVar(&tests.Only, "only", "", "run only the tests that this file lists, such as .ci/slow-tests")
-	cmd.Flags().BoolVar(&timings, "timings", false, "list the duration of each package, slowest first")
+	cmd.Flags().BoolVar(&timings, "timings", false, "list the duration of each package and long test, slowest first")
 	cmd.Flags().BoolVar(&noStack, "no-stack", false, "start no service, for tests with -short")
 	return cmd
 }
