@@ -387,6 +387,7 @@ CREATE TABLE seckill.reservation_claim (
     CONSTRAINT reservation_claim_outcome_check CHECK (outcome = ANY (ARRAY['ORDER'::text, 'REJECTED'::text, 'FENCED'::text])),
     CONSTRAINT reservation_claim_reservation_id_check CHECK (reservation_id <> ''::text)
 );
+CREATE INDEX reservation_claim_by_user ON seckill.reservation_claim USING btree (user_id COLLATE "C") WHERE (outcome <> ALL (ARRAY['FENCED'::text, 'REJECTED'::text])) AND (user_id COLLATE "C") <> ''::text;
 CREATE INDEX reservation_claim_fenced ON seckill.reservation_claim USING btree (activity_id, sku_id, activity_version, bucket_id, claimed_at) WHERE outcome = 'FENCED'::text;
 CREATE INDEX reservation_claim_newest_rejected ON seckill.reservation_claim USING btree (claimed_at) WHERE outcome = 'REJECTED'::text;
 CREATE INDEX reservation_claim_ordered ON seckill.reservation_claim USING btree (claimed_at) WHERE outcome = 'ORDER'::text;
