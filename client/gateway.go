@@ -48,7 +48,8 @@ type Options struct {
 	Messages *MessageOptions
 	// CheckQueued makes [Gateway.Lookup] ask Orders about a queued reservation. Set it if your consumer does not mark
 	// its orders in Redis. It adds at most 20 queries per second, one at a time and beyond MaxLookups, so give the pool
-	// one more connection. A lookup waits at most 200 ms for them, and then answers [StateQueued].
+	// one more connection. A lookup waits at most 200 ms for them, and not at all while they fail or are too slow.
+	// It then answers [StateQueued].
 	CheckQueued bool
 }
 
@@ -116,7 +117,7 @@ type Gateway struct {
 	page       *pageReads
 	warnings   warnings
 
-	queuedReads *sharedReads[*queuedRead]
+	polls *pollReads
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -170,7 +171,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	}
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
 	g.retryReads, g.deadEnds = g.newRetryReads(), g.newDeadEndReads()
-	g.queuedReads = g.newQueuedReads()
+	g.polls = newPollReads(g.queryPolls)
 	g.master = &masterProof{redis: rdb, keys: keys, connections: watchConnections(rdb)}
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)

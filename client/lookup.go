@@ -12,8 +12,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Query names a request or a reservation. With neither, it asks for the user's reservation in the newest version that
-// has one. A released reservation is no longer the user's, so poll with the id that was found.
+// Query names a request or a reservation. With neither, it asks what the user holds: an active order in any retained
+// version, or else an undecided reservation, or else the newest outcome. It skips a cancelled order of a version that
+// has been replaced. A released reservation is no longer the user's, so poll with the id that was found.
 type Query struct {
 	ActivityID string
 	SKUID      string
@@ -69,6 +70,7 @@ type Found struct {
 // It searches every version that the source knows, and an order outranks a refusal or release in another one.
 // It asks Redis, and then PostgreSQL if [Options].Orders is set. Each store gets [Options].Timeout, and Redis at most
 // half of the time left in ctx. For a queued reservation it asks PostgreSQL only with [Options].CheckQueued.
+// A lookup by user shares that option's queries, even if it is off, to ask about replaced or missing versions.
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if the Redis
 // node is a replica, if keys are missing while the request could still become an order, if the version on sale is
@@ -113,6 +115,8 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 		return found, nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; %w", err, errNeedsOrders)
+	case errors.Is(err, errBucketMissing) && q.byUser():
+		return g.lookupLostSale(ctx, s)
 	}
 	return Found{}, s.places[0].busy(q, err)
 }
@@ -123,7 +127,7 @@ func (g *Gateway) afterNothing(ctx context.Context, s *search) (Found, error) {
 	case s.unknownSKU:
 		return Found{}, notOnSale(q)
 	case q.byUser():
-		return g.lookupNewest(ctx, s)
+		return g.lookupHoldings(ctx, s)
 	default:
 		return Found{SaleOver: q.RequestID != "" && g.saleIsOver(ctx, s)}, ErrNotFound
 	}

@@ -130,42 +130,6 @@ func TestNotFoundIsFinalOnlyOnceTheSaleIsOver(t *testing.T) {
 	})
 }
 
-func TestALookupByUserFindsTheNewestReservation(t *testing.T) {
-	t.Parallel()
-
-	s := rolledShopOn(t, "standalone")
-	gateways := []*client.Gateway{s.selling(1, client.Options{}), s.selling(1, client.Options{Orders: s.owner})}
-	live := map[client.State]string{client.StateReleasing: "RELEASING stop final", client.StateQueued: repliedQueued, client.StateOrderCreated: repliedOrder}
-
-	for _, first := range outcomes {
-		for _, second := range outcomes {
-			if first == client.StateOrderCreated && (second == first || second == client.StateOrderCancelled) {
-				continue // the shop allows one active order
-			}
-
-			buyer := s.newBuyer()
-			want := repliedNotFound
-
-			var newest client.Result
-
-			for version, state := range []client.State{first, second} {
-				made := s.reach(version, buyer, state)
-				if live[state] != "" {
-					want = live[state]
-					newest = made
-				}
-			}
-
-			for _, g := range gateways {
-				reply := s.wantReply(g, s.byUser(buyer), want, first, second)
-				if reply.ReservationID != newest.ReservationID || reply.RequestID != newest.Request.RequestID {
-					t.Errorf("%s, %s: %+v, want the ids of %s", first, second, reply, newest.ReservationID)
-				}
-			}
-		}
-	}
-}
-
 func TestALookupByUserIsBusyWhileANewerReservationMayBeHidden(t *testing.T) {
 	t.Parallel()
 
@@ -192,9 +156,11 @@ func TestALookupByUserIsBusyWhileANewerReservationMayBeHidden(t *testing.T) {
 		t.Errorf("%+v lacks the request id", reply)
 	}
 
-	for _, buyer := range []string{"ann", "cat"} {
-		s.lose(s.versions[1], buyer, "meta")
-		s.wantReply(g, s.byUser(buyer), repliedBusy, "the bucket on sale is missing")
+	s.reach(0, "cat", client.StateQueued)
+
+	for buyer, want := range map[string]string{"ann": repliedOrder, "bob": repliedOrder, "cat": repliedBusy, "dan": repliedBusy} {
+		s.lose(s.versions[1], buyer)
+		s.awaitReply(g, s.byUser(buyer), repliedBusy, want, "the bucket on sale is missing")
 	}
 }
 

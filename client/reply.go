@@ -25,7 +25,9 @@ type Reply struct {
 	// Final means that Code is the request's outcome. After a refusal that is not final, the app may stop. If it
 	// repeats the purchase instead, it ends up with an answer that Redis has stored. After a NOT_FOUND that is not
 	// final, a purchase that has had no answer may still arrive.
-	Final         bool   `json:"final"`
+	Final bool `json:"final"`
+	// Version is that of the reservation which a lookup by user has found. In other replies it is 0.
+	Version       int64  `json:"version,omitempty"`
 	RequestID     string `json:"request_id,omitempty"`
 	ReservationID string `json:"reservation_id,omitempty"`
 	OrderID       string `json:"order_id,omitempty"`
@@ -48,7 +50,12 @@ func ReplyToReserve(r Result, err error) Reply {
 // status check into a purchase.
 func ReplyToLookup(q Query, found Found, err error) Reply {
 	if err == nil {
-		return replyToState(cmp.Or(q.RequestID, found.RequestID), found)
+		reply := replyToState(cmp.Or(q.RequestID, found.RequestID), found)
+		if q.byUser() {
+			reply.Version = found.Scope.Version
+		}
+
+		return reply
 	}
 
 	reply := replyToError(err, q.RequestID, NextPoll)

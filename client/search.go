@@ -174,7 +174,7 @@ func (s *search) forgetMissing() {
 
 // needsOrders reports whether PostgreSQL may know better than Redis.
 func (s *search) needsOrders() bool {
-	if s.query.byUser() { // the orders are indexed by reservation
+	if s.query.byUser() { // it has no reservation id yet
 		return false
 	}
 

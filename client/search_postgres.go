@@ -124,10 +124,8 @@ func stateOfRecord(record reservation.Record, bought reservation.Order) (State, 
 	ordered := len(record.Orders) > 0
 
 	switch claim := record.Claim; {
-	case bought.Active:
+	case bought.Active, ordered && !bought.StatusKnown: // the order exists, and nothing says that it is cancelled
 		return StateOrderCreated, nil
-	case ordered && !bought.StatusKnown:
-		return "", errors.New(reservation.CauseUnknownOrderStatus)
 	case ordered:
 		return StateOrderCancelled, nil
 	case claim.Outcome != reservation.OutcomeFenced && claim.Outcome != reservation.OutcomeRejected:

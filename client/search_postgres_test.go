@@ -24,8 +24,8 @@ func TestOrdersDecideTheAnswerWhateverTheClaimSays(t *testing.T) {
 		{[]reservation.Order{cancelled, active}, rankOrdered, "active"},
 		{[]reservation.Order{unmapped, active}, rankOrdered, "active"},
 		{[]reservation.Order{cancelled}, rankCancelled, "cancelled"},
-		{[]reservation.Order{unmapped}, rankUnknown, ""},
-		{[]reservation.Order{cancelled, unmapped}, rankUnknown, ""},
+		{[]reservation.Order{unmapped}, rankOrdered, "unmapped"},
+		{[]reservation.Order{cancelled, unmapped}, rankOrdered, "unmapped"},
 	} {
 		for _, claim := range claims {
 			s := newSearch(Query{UserID: "ann", RequestID: "q"}, skuVersions{all: []Sale{{Buckets: 1}}})

@@ -54,13 +54,19 @@ func (g *Gateway) queryRegistry(ctx context.Context, reads ...*registryRead) {
 	}
 }
 
-// learnFrom keeps the retentions, which Redis forgets along with the keys, and adds the versions that a [RedisCatalog] lacks.
-func (g *Gateway) learnFrom(registered registration, sku skuKey, v skuVersions) skuVersions {
+// rememberRetentions keeps the registry's retentions, which Redis forgets along with the keys.
+func (g *Gateway) rememberRetentions(registered registration, sku skuKey) {
 	for _, r := range registered.versions {
 		if key := (saleKey{sku.activityID, sku.skuID, r.Number}); g.retentions.until(key).IsZero() {
 			g.retentions.remember(key, r.RetentionUntil)
 		}
 	}
+}
+
+// learnFrom keeps the retentions, and adds the versions that a [RedisCatalog] lacks.
+func (g *Gateway) learnFrom(registered registration, sku skuKey, v skuVersions) skuVersions {
+	g.rememberRetentions(registered, sku)
+
 	catalog, readsRedis := g.source.(*RedisCatalog)
 	if !readsRedis || len(registered.versions) == 0 {
 		return v

@@ -37,8 +37,8 @@ func newWarnings(logger *slog.Logger) warnings {
 	return warnings{
 		lostSales: newWarning(logger, "buyers of a sale that Redis lacks may not learn their outcome, because PostgreSQL cannot tell it: "+
 			"check the gateway's login and privileges, that it leads to the primary, and that `reconciler migrate up` has run"),
-		queued: newWarning(logger, "winners hear QUEUED until their order is marked in Redis, because the gateway "+
-			"cannot read the orders: check PostgreSQL, and the gateway's login and privileges"),
+		queued: newWarning(logger, "winners hear QUEUED until their order is marked in Redis, and lookups by user may be outdated, "+
+			"because the gateway cannot read the orders: check PostgreSQL, and the gateway's login and privileges"),
 		saleEnd: newWarning(logger, "NOT_FOUND is not final after a sale, because the gateway cannot read Redis's time: check Redis, and the gateway's permissions"),
 		pages:   newWarning(logger, "product pages may show SKUs as UNKNOWN, because a read has failed: check Redis, and the gateway's permissions"),
 	}

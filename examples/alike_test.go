@@ -100,9 +100,7 @@ func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer 
 	must(s.db.Exec(t.Context(), `UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id = 'friend'`))
 	expect("/result", form("bob"), "ORDER_CANCELLED")
 	must(migrations.InstallEvidence(t.Context(), s.db.Config().ConnString(), withUnmappedLine))
-	if code := s.post("/result", form("bob")); code != client.CodeSystemBusy {
-		t.Errorf("an order with a cancelled line and an unmapped one is answered %s", code)
-	}
+	expect("/result", form("bob"), "ORDER_CREATED")
 
 	var id, tag string
 	must(0, s.db.QueryRow(t.Context(), `DELETE FROM shop.orders WHERE user_id = 'alice'

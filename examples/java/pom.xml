@@ -10,7 +10,7 @@
 
   <groupId>seckill</groupId>
   <artifactId>seckill-example</artifactId>
-  <version>1.2.0</version>
+  <version>1.3.0</version>
   <packaging>pom</packaging>
 
   <modules>

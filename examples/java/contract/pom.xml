@@ -4,7 +4,7 @@
   <parent>
     <groupId>seckill</groupId>
     <artifactId>seckill-example</artifactId>
-    <version>1.2.0</version>
+    <version>1.3.0</version>
   </parent>
   <artifactId>seckill-contract</artifactId>
 

@@ -14,6 +14,8 @@ const (
 	maxProbeTime = 100 * time.Millisecond
 	// gatewayWarmUp is how long a new gateway may take to connect to PostgreSQL and plan its queries.
 	gatewayWarmUp = 3 * time.Second
+	// maxRecovery is how long a gateway may go without PostgreSQL after a stall. After a short one, it is twice the stall.
+	maxRecovery = time.Second
 )
 
 // postgresHealth records when a gateway could not count on a prompt answer from PostgreSQL.
@@ -41,7 +43,8 @@ func (h *postgresHealth) probe(read func() error) {
 	time.Sleep(probePause)
 
 	if err := read(); err != nil || isOverdue(began) {
-		h.add(answercheck.Period{From: began, Until: time.Now()})
+		recovery := min(2*time.Since(began), maxRecovery)
+		h.add(answercheck.Period{From: began, Until: time.Now().Add(recovery)})
 	}
 }
 

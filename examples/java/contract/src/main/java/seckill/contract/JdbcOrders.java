@@ -73,11 +73,9 @@ final class JdbcOrders {
     private static Finding finding(ResultSet row) throws SQLException {
         String id = row.getString(1);
         Boolean active = row.getObject(3, Boolean.class);
-        if (Boolean.TRUE.equals(active)) {
+        boolean statusUnknown = row.getBoolean(5);
+        if (Boolean.TRUE.equals(active) || statusUnknown) {
             return decided("ORDER_CREATED", id);
-        }
-        if (row.getBoolean(5)) {
-            return Finding.doubtful(Rank.UNKNOWN, "the order of reservation " + id + " has no known status");
         }
         if (active != null) {
             return decided("ORDER_CANCELLED", id);

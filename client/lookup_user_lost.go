@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/purchase"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// lostOrders returns the buyer's active orders in retained versions, from a read that has been answered.
+func (g *Gateway) lostOrders(ctx context.Context, s *search, read *pollRead) (orders []*holding) {
+	g.learnRetentions(ctx, s)
+
+	for _, id := range read.ordered {
+		p, searched := s.placeOfOrder(id, purchase.Of(read.records[id]))
+		if !searched || !g.retentions.retained(p.sale) {
+			continue
+		}
+
+		one := searchAt(p, s.query, id)
+		one.apply(read.records)
+
+		if found := one.best(); found.rank() == rankOrdered {
+			orders = append(orders, &holding{place: *found})
+		}
+	}
+
+	return orders
+}
+
+// learnRetentions asks the registry about missing versions that this gateway has never seen, because an expired version
+// looks like a lost one.
+func (g *Gateway) learnRetentions(ctx context.Context, s *search) {
+	neverSeen := func(p place) bool { return p.absent && p.age == earlier && g.retentions.until(p.sale.key()).IsZero() }
+
+	if q := s.query; slices.ContainsFunc(s.places, neverSeen) {
+		g.rememberRetentions(g.readRegistry(ctx, q, pollWait), skuKey{q.ActivityID, q.SKUID})
+	}
+}
+
+// placeOfOrder finds the version in which the buyer's order was reserved. If the shop's tables have no version, the
+// request id shows it. If they have neither, the newest missing version is assumed.
+func (s *search) placeOfOrder(id string, o reservation.Order) (_ place, searched bool) {
+	reservedIn := func(p place) bool {
+		switch {
+		case o.Version >= 0:
+			return p.sale.Version == o.Version
+		case o.RequestID != "":
+			return p.sale.ReservationID(s.query.UserID, o.RequestID) == id
+		default:
+			return p.incomplete && p.age != later
+		}
+	}
+
+	places := s.newestFirst()
+
+	i := slices.IndexFunc(places, func(p place) bool { return p.userKey == id })
+	if i < 0 {
+		i = slices.IndexFunc(places, reservedIn)
+	}
+
+	if i < 0 {
+		return place{}, false
+	}
+
+	return places[i], true
+}
+
+// lookupLostSale answers a lookup by user while the bucket on sale is missing. That bucket may hide a reservation, which
+// only an active order outranks.
+func (g *Gateway) lookupLostSale(ctx context.Context, s *search) (Found, error) {
+	if order := bestHolding(g.checkHoldings(ctx, s, nil)); order != nil {
+		return order.found, nil
+	}
+
+	return Found{}, s.places[0].busy(s.query, errBucketMissing)
+}

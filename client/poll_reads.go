@@ -1,0 +1,132 @@
+package client
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	pollIDsPerQuery = 8192
+	maxWaitingPolls = 2 * pollIDsPerQuery
+)
+
+// pollReads asks PostgreSQL for lookups that already have an answer from Redis, which stands if anything goes wrong.
+// All of them share one batch at a time. Nothing is cached, so a read that begins after a commit sees it.
+type pollReads struct {
+	batches *sharedReads[*pollRead]
+	budget  pollBudget
+}
+
+// pollRead is one lookup's part in a batch.
+type pollRead struct {
+	ids   []string
+	buyer *claims.Buyer // whose orders are wanted too; may be nil
+
+	ordered []string                      // the reservations of the buyer's orders
+	records map[string]reservation.Record // of the whole batch; nil after a failure
+}
+
+// newPollReads takes a function that answers a batch, and returns the number of its queries.
+func newPollReads(query func(context.Context, []*pollRead) (int, error)) *pollReads {
+	p := &pollReads{}
+
+	p.batches = newSharedReads(pollIDsPerQuery, func(ctx context.Context, reads ...*pollRead) {
+		p.budget.begin()
+		p.budget.end(query(ctx, reads))
+	})
+	p.batches.capacity = maxWaitingPolls
+	p.batches.linger = func(int) time.Duration { return p.budget.pause() }
+
+	return p
+}
+
+// do reports whether the read was answered. Otherwise it may still be in use, and must not be touched.
+// It does not wait in vain, because a waiting lookup holds one of the shop's workers, which purchases need too.
+func (p *pollReads) do(ctx context.Context, read *pollRead) bool {
+	switch p.budget.outlook() {
+	case pollTimely:
+		err := p.batches.do(ctx, "", read, max(len(read.ids), 1), pollWait)
+		return err == nil && read.records != nil
+	case pollUnhealthy:
+		p.batches.inBackground(ctx, "", read)
+		return false
+	default:
+		return false
+	}
+}
+
+func (g *Gateway) queryPolls(ctx context.Context, reads []*pollRead) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
+	defer cancel()
+
+	queries, err := answerPolls(ctx, g.o.Orders, reads)
+	g.warnings.queued.report(ctx, err)
+
+	return queries, err
+}
+
+func answerPolls(ctx context.Context, db Querier, reads []*pollRead) (queries int, _ error) {
+	if slices.ContainsFunc(reads, func(r *pollRead) bool { return r.buyer != nil }) {
+		queries++
+
+		if err := findOrdered(ctx, db, reads); err != nil {
+			return queries, err
+		}
+	}
+
+	var ids []string
+	for _, r := range reads {
+		ids = append(ids, r.ids...)
+		ids = append(ids, r.ordered...)
+	}
+
+	if len(ids) > 0 {
+		queries++
+	}
+
+	slices.Sort(ids)
+
+	records, err := claims.Read(ctx, db, slices.Compact(ids))
+	if err != nil {
+		return queries, err
+	}
+
+	// The daemon acts on a fence only after it has verified the server. Redis shows when it has.
+	maps.DeleteFunc(records, func(_ string, r reservation.Record) bool {
+		return len(r.Orders) == 0 && r.Claim != nil && r.Claim.Outcome == reservation.OutcomeFenced
+	})
+
+	for _, r := range reads {
+		r.records = records
+	}
+
+	return queries, nil
+}
+
+func findOrdered(ctx context.Context, db Querier, reads []*pollRead) error {
+	var buyers []claims.Buyer
+
+	for _, r := range reads {
+		if r.buyer != nil {
+			buyers = append(buyers, *r.buyer)
+		}
+	}
+
+	ordered, err := claims.OrderedBy(ctx, db, buyers)
+	if err != nil {
+		return err
+	}
+
+	for _, r := range reads {
+		if r.buyer != nil {
+			r.ordered = ordered[*r.buyer]
+		}
+	}
+
+	return nil
+}
