@@ -18,6 +18,8 @@ const (
 	FinalAnswer       Rule = "no final answer"  // every click ends with an outcome
 	NoLateAnswer      Rule = "late answer"      // no lookup says QUEUED long after the order, while PostgreSQL is healthy
 	NoWrongAdvice     Rule = "wrong advice"     // an app that does as told neither gives up early nor buys by mistake
+	NoHiddenOrder     Rule = "hidden order"     // a buyer who returns to the page is shown an active order, whichever click made it
+	NoObsoleteOrder   Rule = "obsolete order"   // a cancelled order does not hide the next round's buy button
 )
 
 // MaxQueuedAfterOrder is how long after its commit an order may stay hidden from its buyer.
@@ -35,6 +37,8 @@ var rules = []struct {
 	{FinalAnswer, (*checker).openEnd},
 	{NoLateAnswer, (*checker).lateAnswers},
 	{NoWrongAdvice, (*checker).wrongAdvice},
+	{NoHiddenOrder, (*checker).hiddenOrders},
+	{NoObsoleteOrder, (*checker).obsoleteOrders},
 }
 
 // Check applies the rules to every click. Call it once the services are up and the apps have had time to finish.
@@ -42,7 +46,8 @@ func Check(h History) Result {
 	c := newChecker(h)
 	result := Result{Clicks: len(h.Clicks), Excused: map[Cause]int{}}
 	for _, click := range h.Clicks {
-		result.Answers += len(click.Answers)
+		result.Answers += len(click.Answers) + len(click.Visits)
+		result.JudgedVisits += len(c.judgedVisits(click))
 		result.JudgedLookups += len(click.answersWhere(func(a Answer) bool { return a.Accepted() && c.orderIsDue(click, a) }))
 
 		violations, excusedBy := c.check(click)
@@ -208,6 +213,10 @@ func (c *checker) orderIsDue(click Click, a Answer) bool {
 		return false
 	}
 
+	return c.postgresWasHealthy(a)
+}
+
+func (c *checker) postgresWasHealthy(a Answer) bool {
 	return !slices.ContainsFunc(c.slowPostgres, func(p Period) bool { return p.overlaps(a.Asked, a.Heard) })
 }
 

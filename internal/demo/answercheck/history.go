@@ -25,6 +25,8 @@ type History struct {
 type Click struct {
 	ActivityID, SKUID, UserID, RequestID string
 	Answers                              []Answer
+	// Visits are the buyer's later lookups by user, which may be about any of the buyer's clicks.
+	Visits []Answer
 }
 
 // Call is what an app asks of a gateway.
@@ -99,6 +101,8 @@ type Order struct {
 	Active                       bool // not cancelled
 	// Committed is when the consumer saw the commit, by the clock of the apps. If it is zero, no answer counts as late.
 	Committed time.Time
+	// Obsolete is since when it has been both cancelled and of an earlier round; zero if it is not.
+	Obsolete time.Time
 }
 
 // Period is a span of time that includes its ends. A zero time leaves that end open.

@@ -10,6 +10,7 @@ import (
 type Result struct {
 	Clicks, Answers int
 	JudgedLookups   int           // answers to which [NoLateAnswer] applied
+	JudgedVisits    int           // visits that were answered while PostgreSQL was healthy
 	Excused         map[Cause]int // clicks with a false or missing answer, by the cause that excuses it
 	Violations      []Violation   // at most one for each click and rule
 }

@@ -81,6 +81,17 @@ func (c *Crowd) ClickAgain(ctx context.Context, shop Shop) {
 	c.apps = append(c.apps, second)
 }
 
+// Visit has every buyer open the product page, which looks the user up once.
+func (c *Crowd) Visit(ctx context.Context, shop Shop) {
+	for _, a := range c.where(func(a *app) bool { return a.firstClick == nil }) {
+		answer := a.ask(ctx, shop, answercheck.Find)
+
+		c.mu.Lock()
+		a.click.Visits = append(a.click.Visits, answer)
+		c.mu.Unlock()
+	}
+}
+
 // nextToReload picks the newest holder of a unit every third time. Otherwise the holders take turns.
 func (c *Crowd) nextToReload() *app {
 	holders := c.where(func(a *app) bool { return a.click.Last().Accepted() && a.firstClick == nil && a.secondClick == nil })
