@@ -1423,6 +1423,24 @@
   tier: slow
   reports: "× late answer:"
 
+- name: show a winner their refused second click
+  file: client/lookup_user.go
+  find: return priorityOrder
+  replace: return priorityOutcome
+  package: examples
+  test: TestSlowBuyersReturnToThePlainShop
+  tier: slow
+  reports: "× hidden order:"
+
+- name: show a cancelled order in the next round
+  file: client/lookup_user.go
+  find: "replaced: s.hasReplaced(p.sale)"
+  replace: "replaced: false"
+  package: examples
+  test: TestSlowBuyersReturnToThePlainShop
+  tier: slow
+  reports: "× obsolete order:"
+
 - name: tell a busy lookup to repeat the purchase
   file: client/reply.go
   find: replyToError(err, q.RequestID, NextPoll)
