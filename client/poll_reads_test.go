@@ -86,7 +86,7 @@ func (s *polledStore) run(ctx context.Context, b storeBehavior, span time.Durati
 
 	for range span / (20 * time.Millisecond) {
 		crowd.Go(func() { s.poll(ctx) })
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(20*time.Millisecond + 7) // a poll that arrives just as a batch starts may miss it
 	}
 
 	crowd.Wait()
