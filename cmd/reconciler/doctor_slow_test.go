@@ -210,6 +210,10 @@ func TestSlowDoctor(t *testing.T) {
 			want: map[string]string{master + "slowlog-log-slower-than": "ok>warning"},
 		},
 		{
+			name: "writable replica", do: func() { p.set("replica-read-only", "no") }, undo: func() { p.set("replica-read-only", "yes") },
+			want: map[string]string{master + "replica-read-only": "ok>warning"},
+		},
+		{
 			name: "latency monitor", do: func() { p.set("latency-monitor-threshold", "5") }, undo: func() { p.set("latency-monitor-threshold", "0") },
 			want: map[string]string{master + "latency-monitor-threshold": "warning>ok"},
 		},

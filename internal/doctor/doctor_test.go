@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -68,6 +69,34 @@ func master() servicehealth.RedisNode {
 		Settings: &reconcile.RedisNode{
 			Addr: "r1", Role: "master", Replicas: 1, MinReplicas: true, EvictionPolicy: "noeviction", MaxMemory: 100, AppendOnly: true, LastAOFWriteOK: true, User: "seckill-daemon",
 		},
+	}
+}
+
+func TestAWritableReplicaIsAWarning(t *testing.T) {
+	const always = "used_memory:1\r\nmaster_repl_offset:0\r\naof_enabled:1\r\n"
+
+	for name, c := range map[string]struct{ info, config, want string }{
+		"the default":                  {"role:master", "yes", "ok"},
+		"a master before its failover": {"role:master", "no", "warning"},
+		"a replica without CONFIG GET": {"role:slave\r\nslave_read_only:0", "", "warning"},
+		"a read-only replica":          {"role:slave\r\nslave_read_only:1", "", "ok"},
+		"a master without CONFIG GET":  {"role:master\r\nconnected_slaves:1", "", "note"},
+		"such a master alone":          {"role:master", "", ""},
+		"a cluster":                    {"role:master\r\ncluster_enabled:1", "no", ""},
+	} {
+		n := master()
+		n.Config["replica-read-only"] = c.config
+		n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(always + c.info)
+
+		rows := Redis([]servicehealth.RedisNode{n}, at)
+		got := states(rows)["r1|replica-read-only"]
+		if slices.ContainsFunc(rows, func(r Row) bool { return r.Note }) {
+			got = "note"
+		}
+
+		if got != c.want || n.Err != nil {
+			t.Errorf("%s: %q, %v; want %q", name, got, n.Err, c.want)
+		}
 	}
 }
 

@@ -77,6 +77,8 @@ func redisNode(n servicehealth.RedisNode, now time.Time) []Row {
 	}
 	if n.ClusterEnabled {
 		r.cluster(n)
+	} else {
+		r.replicaReadOnly(n)
 	}
 	if slices.Contains(n.NotOffered, "CONFIG GET") {
 		r.note("config", "the server does not support CONFIG GET: check slowlog-log-slower-than and latency-monitor-threshold with your provider")
@@ -228,6 +230,20 @@ func (r *rows) replication(n servicehealth.RedisNode) {
 		default:
 			r.ok(check, why)
 		}
+	}
+}
+
+// replicaReadOnly judges a master too, since a failover makes it a replica. A cluster's replicas redirect writes anyway.
+func (r *rows) replicaReadOnly(n servicehealth.RedisNode) {
+	const check = "replica-read-only"
+
+	switch setting := cmp.Or(n.Config[check], n.ReplicaReadOnly); {
+	case setting != "":
+		r.judge(check, setting == "yes" || setting == "1", "as a replica, it refuses writes", Warning,
+			"as a replica, it accepts writes: after a failover, gateways that still reach it tell buyers QUEUED for units that the new master also sells",
+			"run `CONFIG SET replica-read-only yes` on every server, and set it in their configuration files")
+	case n.ConnectedReplicas > 0:
+		r.note(check, "the setting is not readable with this login: check that every server has replica-read-only yes")
 	}
 }
 

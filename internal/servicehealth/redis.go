@@ -73,7 +73,8 @@ type RedisInfo struct {
 	ConnectedReplicas int64
 	GoodReplicas      int64 // near enough for min-replicas-to-write; -1 while that is not set
 	ReplOffset        int64
-	LinkUp            bool // of a replica to its master
+	LinkUp            bool   // of a replica to its master
+	ReplicaReadOnly   string // "1" or "0"; only a replica tells
 	AOFEnabled        bool
 	AOFRewriting      bool
 	AOFWriteOK        bool
@@ -133,7 +134,7 @@ func ParseRedisInfo(text string) (info RedisInfo, role string, replicas []RedisR
 		UsedMemory: f.number("used_memory"), MaxMemory: f.number("maxmemory"), EvictedKeys: f.number("evicted_keys"),
 		ConnectedClients: f.number("connected_clients"), Ops: f.number("instantaneous_ops_per_sec"),
 		ConnectedReplicas: f.number("connected_slaves"), GoodReplicas: -1, ReplOffset: f.number("master_repl_offset"),
-		LinkUp:     f.values["master_link_status"] == "up",
+		LinkUp: f.values["master_link_status"] == "up", ReplicaReadOnly: f.values["slave_read_only"],
 		AOFEnabled: f.values["aof_enabled"] == "1", AOFRewriting: f.values["aof_rewrite_in_progress"] == "1",
 		AOFWriteOK: f.values["aof_last_write_status"] == "ok", AOFRewriteOK: f.values["aof_last_bgrewrite_status"] == "ok",
 		SnapshotOK:  f.values["rdb_last_bgsave_status"] == "ok",

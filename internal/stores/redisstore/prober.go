@@ -339,7 +339,7 @@ func readLatency(cmd *redis.LatencyCmd, n *servicehealth.RedisNode) {
 	}
 }
 
-var observedSettings = []string{"slowlog-log-slower-than", "latency-monitor-threshold", "min-replicas-to-write", "min-replicas-max-lag"}
+var observedSettings = []string{"slowlog-log-slower-than", "latency-monitor-threshold", "min-replicas-to-write", "min-replicas-max-lag", "replica-read-only"}
 
 func readSettings(ctx context.Context, client *redis.Client, n *servicehealth.RedisNode) {
 	settings := readNode(ctx, client)

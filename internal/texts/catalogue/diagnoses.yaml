@@ -171,6 +171,11 @@ no master answered: 没有主节点响应
 '{n} of {all} servers accept writes': '{all} 台服务器中有 {n} 台接受写入'
 version {version} is older than 7.0: 版本 {version} 低于 7.0
 upgrade it: 请升级
+as a replica, it refuses writes: 作为从节点时拒绝写入
+? 'as a replica, it accepts writes: after a failover, gateways that still reach it tell buyers QUEUED for units that the new master also sells'
+: 作为从节点时仍接受写入：主从切换后，仍连着它的网关会向用户返回 QUEUED，而同一批库存也在新主节点上售卖
+run `CONFIG SET replica-read-only yes` on every server, and set it in their configuration files: 请在每个节点上执行 `CONFIG SET replica-read-only yes`，并写入配置文件
+'the setting is not readable with this login: check that every server has replica-read-only yes': 当前账号读不到该配置：请确认每个节点都设置了 replica-read-only yes
 connected to its master: 已连接主节点
 it is disconnected from its master and falling behind: 已与主节点断开，数据正在落后
 check its log and its network connection to the master: 请查看它的日志和主从之间的网络
