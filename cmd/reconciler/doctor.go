@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -101,7 +102,7 @@ func printDetails(out *result, report doctor.Report, all bool) error {
 	for _, r := range report.Rows {
 		if key := r.Check + string(r.State); r.Details != "" && (r.State != doctor.OK || all) && !shown[key] {
 			shown[key] = true
-			for line := range strings.Lines("\n" + r.Check + " of " + r.Subject + "\n" + r.Details) {
+			for line := range strings.Lines("\n" + r.Check + " of " + cmp.Or(r.Subject, r.Area) + "\n" + r.Details) {
 				if err := out.line("%s", texts.Translate(strings.TrimSuffix(line, "\n")).In(out.a.language())); err != nil {
 					return err
 				}

@@ -31,7 +31,7 @@ type setup struct {
 
 	Table   *ordertable.Table   // of the reservation ids; nil in an addition
 	Lookups []ordertable.Source // the other tables that the view reads
-	Indexed []string            // the tables that get an index
+	Indexed []string            // the tables and partitions that get an index
 	// SearchPath is set if an operator's SELECT may rely on schemas that the privileged login does not search.
 	SearchPath string
 	Indexes    []index
@@ -145,10 +145,18 @@ func (s *setup) addIndex(purpose string, t *ordertable.Table, values ...ordertab
 			keys = append(keys, "("+v.In("")+"::text)")
 		}
 	}
+
 	definition := "(" + strings.Join(keys, ", ") + ")"
 	if t == s.Table { // ordinary orders stay out of it
 		definition += " WHERE " + s.ID.In("") + " IS NOT NULL"
+
+		// Before the first sale this index looks empty, so a read by id would scan all of it. Only a query that
+		// names the first key implies this condition, and may use the index.
+		if values[0] != s.ID {
+			definition += " AND " + keys[0] + " IS NOT NULL"
+		}
 	}
+
 	s.addIndexOn(purpose, t, definition)
 }
 
@@ -158,11 +166,12 @@ func (s *setup) addIndexOn(purpose string, t *ordertable.Table, definition strin
 	}
 	for _, part := range t.Parts {
 		add(part.Relation, false)
+
+		if !slices.Contains(s.Indexed, part.Name) {
+			s.Indexed = append(s.Indexed, part.Name)
+		}
 	}
 	if t.Partitioned {
 		add(t.Relation, true)
-	}
-	if !slices.Contains(s.Indexed, t.Name) {
-		s.Indexed = append(s.Indexed, t.Name)
 	}
 }

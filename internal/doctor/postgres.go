@@ -128,6 +128,12 @@ func (r *rows) plans(p servicehealth.Postgres) {
 		r.unread("evidence-indexes", p.ScansErr, schemaRemedy(p, p.ScansErr))
 		return
 	}
+
+	if len(p.Misleading) > 0 {
+		r.misleadingIndexes(p.Misleading)
+		return
+	}
+
 	var parts []string
 	for _, s := range p.Scans {
 		parts = append(parts, fmt.Sprintf("the query for %s scans all of %s", s.Query, s.Table))
@@ -135,6 +141,28 @@ func (r *rows) plans(p servicehealth.Postgres) {
 	r.judge("evidence-indexes", len(parts) == 0, "every evidence query has its index", Warning, strings.Join(parts, "; "),
 		"create an index on the reservation id, and one that begins with activity and SKU. "+
 			"The order view casts ids to text, so index a number or uuid as `(column::text)`")
+}
+
+func (r *rows) misleadingIndexes(indexes []servicehealth.MisleadingIndex) {
+	var names, steps, statements []string
+	for _, index := range indexes {
+		names = append(names, index.Name)
+		statements = append(statements, index.Statements...)
+
+		if index.ViewFilter != "" {
+			steps = append(steps, "in the order view, write each condition on "+index.ViewFilter+
+				" as `coalesce(CONDITION, false)`, and install it with `reconciler migrate evidence FILE`")
+		}
+	}
+
+	if len(statements) > 0 {
+		steps = append(steps, "run the statements below as the table's owner, with `psql -v ON_ERROR_STOP=1 -f FILE`. "+
+			"Orders can continue meanwhile. After a lock timeout, run them again")
+	}
+
+	why := "a read by reservation id scans the index " + strings.Join(names, ", ") + ", so buyers' polls and recovery get slower with every order of a sale"
+	r.add("evidence-indexes", Warning, why, strings.Join(steps, "; "))
+	r.list[len(r.list)-1].Details = strings.Join(statements, "\n")
 }
 
 func (r *rows) backups(p servicehealth.Postgres) {

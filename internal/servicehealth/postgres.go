@@ -37,6 +37,7 @@ type Postgres struct {
 	FenceWarningsErr error
 	// Scans are the tables that the evidence queries scan because an index is missing.
 	Scans          []TableScan
+	Misleading     []MisleadingIndex // looked for only if no index is missing
 	ScansErr       error
 	Unreserved     []UnreservedOrders
 	UnreservedErr  error
@@ -118,6 +119,13 @@ type View struct {
 type TableScan struct {
 	Query string // what it is for
 	Table string
+}
+
+// MisleadingIndex is an index that a read by reservation id scans whole, although another one serves that read.
+type MisleadingIndex struct {
+	Name       string
+	ViewFilter string   // the index's first key, if a condition of the order view on it leads to the scan
+	Statements []string // that correct the index
 }
 
 // Authority reports whether this PostgreSQL is writable and is the one that decides.

@@ -45,6 +45,9 @@ func (s *Store) Examine(ctx context.Context) servicehealth.Postgres {
 	p.FenceErr = err
 	p.FenceWarnings, p.FenceWarningsErr = collect(ctx, s, "examine the order tables", pgx.RowTo[string], `SELECT seckill.fence_warnings()`)
 	p.Scans, p.ScansErr = s.tableScans(ctx)
+	if p.ScansErr == nil && len(p.Scans) == 0 {
+		p.Misleading, p.ScansErr = s.misleadingIndexes(ctx)
+	}
 	p.Adjustments, p.AdjustmentsErr = s.shopTotals(ctx)
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
 	p.HiddenOrders, p.HiddenOrdersErr = s.releasedHiddenOrders(ctx)

@@ -66,33 +66,47 @@ type plannedRead struct {
 }
 
 func plannedReads(ctx context.Context, tx pgx.Tx, sql string, args ...any) (reads []plannedRead, _ error) {
-	var plans []struct {
-		Plan planNode `json:"Plan"`
-	}
-	if err := tx.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args...).Scan(&plans); err != nil {
+	nodes, err := explainReads(ctx, tx, sql, args...)
+	if err != nil {
 		return nil, err
 	}
-	for _, plan := range plans {
-		for _, node := range plan.Plan.reads() {
-			table, whole, err := readsWhole(ctx, tx, node)
-			if err != nil {
-				return nil, err
-			}
-			reads = append(reads, plannedRead{table: table, whole: whole, condition: node.Cond})
+
+	for _, node := range nodes {
+		table, whole, err := readsWhole(ctx, tx, node)
+		if err != nil {
+			return nil, err
 		}
+
+		reads = append(reads, plannedRead{table: table, whole: whole, condition: node.Cond})
 	}
+
 	return reads, nil
 }
 
+// explainReads returns the nodes of a statement's plan that read a table or an index.
+func explainReads(ctx context.Context, tx pgx.Tx, sql string, args ...any) (nodes []planNode, _ error) {
+	var plans []struct {
+		Plan planNode `json:"Plan"`
+	}
+
+	err := tx.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args...).Scan(&plans)
+	for _, plan := range plans {
+		nodes = append(nodes, plan.Plan.reads()...)
+	}
+
+	return nodes, err
+}
+
 // indexChoiceSQL describes the index that a plan uses: its table, its first column, whether it is an empty partition's,
-// and the first keys of the table's indexes that cover the same rows. A varchar column is compared as text.
+// and the first keys of the table's indexes that cover its rows. A varchar column is compared as text.
 // A plan names no schema, so its locks tell its index from others of that name.
 const indexChoiceSQL = `
 	SELECT t.relname, coalesce(nullif(a.attname, 'expr'), ''), t.relispartition AND pg_relation_size(i.indexrelid) <= current_setting('block_size')::int,
 	       ARRAY(SELECT pg_get_indexdef(other.indexrelid, 1, true) || CASE WHEN k.atttypid = 'varchar'::regtype THEN '::text' ELSE '' END
 	             FROM pg_index AS other LEFT JOIN pg_attribute AS k ON k.attrelid = t.oid AND k.attnum = other.indkey[0]
 	             WHERE other.indrelid = t.oid AND other.indisvalid AND other.indcollation[0] = coalesce(k.attcollation, other.indcollation[0])
-	               AND (other.indpred IS NULL OR pg_get_expr(other.indpred, t.oid) = pg_get_expr(i.indpred, t.oid)))
+	               AND (other.indpred IS NULL OR pg_get_expr(other.indpred, t.oid) = pg_get_expr(i.indpred, t.oid)
+	                    OR starts_with(pg_get_expr(i.indpred, t.oid), '(' || pg_get_expr(other.indpred, t.oid) || ' AND ')))
 	FROM (SELECT indexrelid, indrelid, indpred FROM pg_index WHERE indexrelid IN (SELECT oid FROM pg_class WHERE relname = $1)
 	      ORDER BY indrelid = ANY (ARRAY(SELECT relation FROM pg_locks WHERE pid = pg_backend_pid())) DESC LIMIT 1) AS i
 	     JOIN pg_class AS t ON t.oid = i.indrelid JOIN pg_attribute AS a ON a.attrelid = i.indexrelid AND a.attnum = 1`
@@ -109,10 +123,7 @@ func readsWhole(ctx context.Context, tx pgx.Tx, n planNode) (table string, whole
 	var emptyPartition bool
 	var keys []string
 	err = tx.QueryRow(ctx, indexChoiceSQL, n.Index).Scan(&table, &first, &emptyPartition, &keys)
-	conditions := withoutParentheses.Replace(" " + n.Cond + " " + n.Filter)
-	served := slices.ContainsFunc(keys, func(key string) bool {
-		return strings.Contains(conditions, " "+withoutParentheses.Replace(key)+" = ")
-	})
+	served := slices.ContainsFunc(keys, func(key string) bool { return n.mentions(key + " = ") })
 	return table, !emptyPartition && !strings.Contains(n.Cond, first) && !served, err
 }
 
@@ -124,6 +135,11 @@ type planNode struct {
 	Cond     string     `json:"Index Cond"`
 	Filter   string     `json:"Filter"`
 	Plans    []planNode `json:"Plans"`
+}
+
+// mentions reports whether a term of the node's conditions begins with the text, parentheses aside.
+func (n planNode) mentions(text string) bool {
+	return strings.Contains(withoutParentheses.Replace(" "+n.Cond+" "+n.Filter), " "+withoutParentheses.Replace(text))
 }
 
 // reads are the node and those below that read a table or an index.

@@ -311,6 +311,13 @@ to enable this check, connect as {role} and run `{sql}`: 要启用此检查，�
 ? do not restore them. Delete these rows, or make seckill.order_evidence show them with active = false and accept the resulting order_after_fence tasks
 : 请勿恢复这些订单。请删除这些行；或让 seckill.order_evidence 以 active = false 返回它们，再接受随之产生的 order_after_fence 任务
 the query for {query} scans all of {table}: 查询 {query} 会全表扫描 {table}
+? a read by reservation id scans the index {names}, so buyers' polls and recovery get slower with every order of a sale
+: 按预占 ID 查询时会扫描索引 {names}，秒杀订单越多，用户轮询和故障恢复就越慢
+? in the order view, write each condition on {column} as `coalesce(CONDITION, false)`, and install it with `reconciler migrate evidence FILE`
+: 请把订单视图中针对 {column} 的每个条件改写为 `coalesce(CONDITION, false)`，再用 `reconciler migrate evidence FILE` 安装视图
+? run the statements below as the table's owner, with `psql -v ON_ERROR_STOP=1 -f FILE`. Orders can continue meanwhile. After a lock timeout, run them again
+: 请以表的所有者身份，用 `psql -v ON_ERROR_STOP=1 -f FILE` 执行下方语句，期间可以照常下单。如果等锁超时，请重新执行
+'-- A unique index must stay as it is. Run this once a sale has a few hundred orders:': '-- 唯一索引不能改动。请在秒杀产生几百笔订单后执行：'
 every evidence query has its index: 所有订单查询都有索引
 ? create an index on the reservation id, and one that begins with activity and SKU. The order view casts ids to text, so index a number or uuid as `(column::text)`
 : 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引。订单视图会把 ID 转为文本，因此数字或 uuid 列要按 `(column::text)` 建立索引
