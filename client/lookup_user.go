@@ -40,7 +40,7 @@ type holding struct {
 
 	replaced bool // a newer version has opened, so Redis no longer learns of a cancellation
 	inactive bool // PostgreSQL shows that its order is cancelled
-	doubtful bool // PostgreSQL has not answered, and the buyer has reserved again, as after a cancellation
+	doubtful bool // PostgreSQL has not confirmed its order, so a newer reservation may follow a cancellation
 }
 
 // priority orders a buyer's holdings. The highest is the answer, and among equals the newest.
@@ -134,11 +134,11 @@ func (g *Gateway) readHoldings(ctx context.Context, s *search) (holdings []*hold
 // checkHoldings corrects the holdings from PostgreSQL, and adds the orders of versions that Redis lacks.
 func (g *Gateway) checkHoldings(ctx context.Context, s *search, holdings []*holding) []*holding {
 	checked := g.holdingsToCheck(s, holdings)
-	if g.o.Orders == nil || (len(checked) == 0 && !s.lacksVersion()) {
+	if len(checked) == 0 && !s.lacksVersion() {
 		return holdings
 	}
 
-	read := &pollRead{}
+	read := &pollRead{askedOnce: len(holdings) != 1 || holdings[0].rank() != rankQueued}
 	for _, h := range checked {
 		read.ids = append(read.ids, h.id)
 	}
@@ -147,7 +147,7 @@ func (g *Gateway) checkHoldings(ctx context.Context, s *search, holdings []*hold
 		read.buyer = &claims.Buyer{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID}
 	}
 
-	if !g.polls.do(ctx, read) {
+	if g.o.Orders == nil || !g.polls.do(ctx, read) {
 		for i, h := range holdings {
 			h.doubtful = i > 0
 		}
@@ -173,13 +173,14 @@ func (g *Gateway) holdingsToCheck(s *search, holdings []*holding) []*holding {
 	})
 }
 
-// correct applies PostgreSQL's record, unless that leaves the outcome unknown, as for an archived order.
+// correct applies PostgreSQL's record, unless that leaves the outcome unknown, as for a deleted or archived order.
 func (h *holding) correct(q Query, records map[string]reservation.Record) {
 	s := searchAt(h.place, q, h.id)
 	s.apply(records)
 
 	recorded := s.best()
 	if recorded.err != nil {
+		h.doubtful = h.replaced
 		return
 	}
 

@@ -10,7 +10,7 @@ import (
 
 // lostOrders returns the buyer's active orders in retained versions, from a read that has been answered.
 func (g *Gateway) lostOrders(ctx context.Context, s *search, read *pollRead) (orders []*holding) {
-	g.learnRetentions(ctx, s)
+	g.learnRetentions(ctx, s, len(read.ordered) > 0)
 
 	for _, id := range read.ordered {
 		p, searched := s.placeOfOrder(id, purchase.Of(read.records[id]))
@@ -30,11 +30,15 @@ func (g *Gateway) lostOrders(ctx context.Context, s *search, read *pollRead) (or
 }
 
 // learnRetentions asks the registry about missing versions that this gateway has never seen, because an expired version
-// looks like a lost one.
-func (g *Gateway) learnRetentions(ctx context.Context, s *search) {
+// looks like a lost one. The registry may lack it too, so visitors without an order ask only now and then.
+func (g *Gateway) learnRetentions(ctx context.Context, s *search, hasOrder bool) {
 	neverSeen := func(p place) bool { return p.absent && p.age == earlier && g.retentions.until(p.sale.key()).IsZero() }
 
-	if q := s.query; slices.ContainsFunc(s.places, neverSeen) {
+	if !slices.ContainsFunc(s.places, neverSeen) {
+		return
+	}
+
+	if q := s.query; hasOrder || g.polls.retentionReads.Allow() {
 		g.rememberRetentions(g.readRegistry(ctx, q, pollWait), skuKey{q.ActivityID, q.SKUID})
 	}
 }

@@ -91,11 +91,11 @@ func TestALookupByUserTellsWhatTheBuyerHolds(t *testing.T) {
 		{"RELEASED", "ORDER_CANCELLED", none, none, none},
 		{"ORDER_CANCELLED", string(refused), none, none, none},
 		{"order", none, oldOrder, oldOrder, oldOrder},
-		{"order", "QUEUED", oldOrder, "QUEUED 2", oldOrder},
+		{"order", "QUEUED", oldOrder, "QUEUED 2", "QUEUED 2"},
 		{"order", "RELEASING", oldOrder, "SYSTEM_BUSY", oldOrder},
 		{"order", "RELEASED", oldOrder, oldOrder, oldOrder},
 		{"order", "order", newOrder, newOrder, newOrder},
-		{"order", "order?", newOrder, "QUEUED 2", oldOrder},
+		{"order", "order?", newOrder, "QUEUED 2", "QUEUED 2"},
 		{"order", "unpaid", oldOrder, newOrder, newOrder},
 		{"order?", "QUEUED", oldOrder, "QUEUED 2", "QUEUED 2"},
 		{"QUEUED", "QUEUED", "QUEUED 2", "QUEUED 2", "QUEUED 2"},
@@ -106,7 +106,7 @@ func TestALookupByUserTellsWhatTheBuyerHolds(t *testing.T) {
 		{"RELEASING", "unpaid", newOrder, newOrder, newOrder},
 		{"unpaid", none, none, oldOrder, oldOrder},
 		{"unpaid?", none, none, "QUEUED 1", "QUEUED 1"},
-		{"unpaid", "QUEUED", "QUEUED 2", "QUEUED 2", oldOrder},
+		{"unpaid", "QUEUED", "QUEUED 2", "QUEUED 2", "QUEUED 2"},
 		{"unpaid", "RELEASING", "RELEASING 2", "SYSTEM_BUSY", oldOrder},
 		{none, "unpaid", newOrder, newOrder, newOrder},
 		{none, "unpaid?", newOrder, "QUEUED 2", "QUEUED 2"},
@@ -120,6 +120,12 @@ func TestALookupByUserTellsWhatTheBuyerHolds(t *testing.T) {
 		s.awaitHolding(down, buyer, tc.down, made...)
 		s.awaitHolding(redisOnly, buyer, tc.redisOnly, made...)
 	}
+
+	deleted := s.hold(0, "bob", "order")
+	_, err := s.owner.Exec(t.Context(), `DELETE FROM shop.orders WHERE user_id = 'bob'`)
+	s.must(err)
+	s.wantReply(healthy, s.byUser("bob"), repliedOrder, "the order may be archived")
+	s.awaitHolding(healthy, "bob", "QUEUED 2", deleted, s.hold(1, "bob", "QUEUED"))
 
 	nextOnlyListed := s.selling(0, client.Options{Orders: s.owner})
 	s.awaitHolding(nextOnlyListed, "ann", oldOrder, s.hold(0, "ann", "unpaid"))
@@ -187,7 +193,7 @@ func TestPageViewsCostPostgresLittle(t *testing.T) {
 	crowd.Wait()
 
 	queries := orders.started.Load()
-	if allowed := 1 + int64(20*time.Since(began).Seconds()); queries > allowed {
+	if allowed := 2 + int64(20*time.Since(began).Seconds()); queries > allowed {
 		t.Errorf("%d queries about a lost version, want at most %d", queries, allowed)
 	}
 }

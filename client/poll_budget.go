@@ -102,7 +102,8 @@ func (b *pollBudget) startAfter(queries int, took time.Duration) time.Time {
 
 func (b *pollBudget) outdated() bool { return time.Since(b.nextStart) > pollMemory }
 
-func (b *pollBudget) outlook() pollOutlook {
+// outlook is for a lookup that can wait so long.
+func (b *pollBudget) outlook(wait time.Duration) pollOutlook {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -113,7 +114,7 @@ func (b *pollBudget) outlook() pollOutlook {
 		return pollTimely
 	case b.failed, b.usualDuration >= pollWait:
 		return pollUnhealthy
-	case time.Until(b.nextStart)+b.usualDuration >= pollWait:
+	case time.Until(b.nextStart)+b.usualDuration >= wait:
 		return pollLate
 	default:
 		return pollTimely

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -20,12 +22,16 @@ const (
 type pollReads struct {
 	batches *sharedReads[*pollRead]
 	budget  pollBudget
+
+	retentionReads *rate.Limiter // see [Gateway.learnRetentions]
 }
 
 // pollRead is one lookup's part in a batch.
 type pollRead struct {
 	ids   []string
 	buyer *claims.Buyer // whose orders are wanted too; may be nil
+	// askedOnce means that no further poll will correct the answer, so the read also waits out a short pause of the budget.
+	askedOnce bool
 
 	ordered []string                      // the reservations of the buyer's orders
 	records map[string]reservation.Record // of the whole batch; nil after a failure
@@ -33,7 +39,7 @@ type pollRead struct {
 
 // newPollReads takes a function that answers a batch, and returns the number of its queries.
 func newPollReads(query func(context.Context, []*pollRead) (int, error)) *pollReads {
-	p := &pollReads{}
+	p := &pollReads{retentionReads: rate.NewLimiter(1, 1)}
 
 	p.batches = newSharedReads(pollIDsPerQuery, func(ctx context.Context, reads ...*pollRead) {
 		p.budget.begin()
@@ -48,9 +54,14 @@ func newPollReads(query func(context.Context, []*pollRead) (int, error)) *pollRe
 // do reports whether the read was answered. Otherwise it may still be in use, and must not be touched.
 // It does not wait in vain, because a waiting lookup holds one of the shop's workers, which purchases need too.
 func (p *pollReads) do(ctx context.Context, read *pollRead) bool {
-	switch p.budget.outlook() {
+	wait := pollWait
+	if pause := p.budget.pause(); read.askedOnce && pause > 0 {
+		wait += min(pause, pollWait)
+	}
+
+	switch p.budget.outlook(wait) {
 	case pollTimely:
-		err := p.batches.do(ctx, "", read, max(len(read.ids), 1), pollWait)
+		err := p.batches.do(ctx, "", read, max(len(read.ids), 1), wait)
 		return err == nil && read.records != nil
 	case pollUnhealthy:
 		p.batches.inBackground(ctx, "", read)

@@ -13,7 +13,8 @@ import (
 
 // polledStore stands in for PostgreSQL, and counts what a steady flow of polls costs both sides.
 type polledStore struct {
-	polls *pollReads
+	polls     *pollReads
+	askedOnce bool
 
 	mu       sync.Mutex
 	behavior storeBehavior
@@ -61,7 +62,7 @@ func (s *polledStore) query(_ context.Context, reads []*pollRead) (int, error) {
 
 func (s *polledStore) poll(ctx context.Context) {
 	began := time.Now()
-	answered := s.polls.do(ctx, &pollRead{})
+	answered := s.polls.do(ctx, &pollRead{askedOnce: s.askedOnce})
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,6 +131,26 @@ func TestPollsDoNotWaitForAnUnhealthyPostgres(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPollsThatAreAskedOnceWaitOutTheBudget(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		s := newPolledStore(t)
+		s.askedOnce = true
+
+		if got := s.run(t.Context(), storeBehavior{78 * time.Millisecond, 1, nil}, 10*time.Second); got.answered != got.polls {
+			t.Errorf("%+v, want all answered", got)
+		}
+
+		silent := storeBehavior{2 * time.Second, 1, context.DeadlineExceeded}
+		s.run(t.Context(), silent, time.Second)
+
+		if got := s.run(t.Context(), silent, 10*time.Second); got.waitedInVain > 0 {
+			t.Errorf("%+v, want no wait for a silent PostgreSQL", got)
+		}
+	})
 }
 
 func TestPollsUseAThirdOfAConnectionAtMost(t *testing.T) {
