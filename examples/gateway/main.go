@@ -10,7 +10,9 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"log"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"strings"
@@ -27,6 +29,8 @@ import (
 )
 
 const defaultSKU = "88001"
+
+var instanceID = fmt.Sprintf("%08X", rand.Uint32()) //nolint:gosec // It is no secret.
 
 var (
 	activity = flag.String("activity", "10001", "activity")
@@ -115,6 +119,11 @@ func (s shop) send(ctx context.Context, result client.Result) {
 		return
 	}
 	message := primitive.NewMessage(os.Getenv("RECONCILER_ROCKETMQ_TOPIC"), body).WithKeys([]string{key}).WithTag(os.Getenv("RECONCILER_ROCKETMQ_TAG"))
+
+	// The client's own ids repeat across containers with the same address and process id. It leaves these digits at zero.
+	id := primitive.CreateUniqID()
+	message.WithProperty(primitive.PropertyUniqueClientMessageIdKeyIndex, id[:12]+instanceID+id[20:])
+
 	sent, err := s.mq.SendSync(ctx, message)
 	if err != nil || sent.Status != primitive.SendOK {
 		_ = s.gateway.MarkSendUnknown(ctx, result.Reservation, "send_failed")

@@ -129,6 +129,10 @@ func (b *bench) wantAtPosition(r reservation.Reservation, result rocketmq.Gatewa
 			b.t.Errorf("%s holds %v, want %v", position, got, want)
 		}
 
+		if tracing := record.Properties["MSG_REGION"] + " " + record.Properties["TRACE_ON"]; result.Batched && tracing != "DefaultRegion true" {
+			b.t.Errorf("%s has %q instead of the broker's region and trace switch", position, tracing)
+		}
+
 		return nil
 	})
 

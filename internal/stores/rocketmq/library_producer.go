@@ -89,6 +89,7 @@ func (p *libraryProducer) send(ctx context.Context, m remoting.Message) (map[str
 	}
 	return map[string]string{
 		"queueId": strconv.Itoa(sent.MessageQueue.QueueId), "queueOffset": strconv.FormatInt(sent.QueueOffset, 10), "msgId": sent.OffsetMsgID,
+		remoting.PropertyRegion: sent.RegionID, remoting.PropertyTraceOn: strconv.FormatBool(sent.TraceOn),
 	}, nil
 }
 

@@ -35,8 +35,13 @@ func (s *Sender) tryBatch(ctx context.Context, batch []gatewaySend, requests []r
 	}
 
 	requests[0].Queue = s.brokers.nextQueue(to)
+	to.tracing.addTo(requests)
+
 	acks, err := to.peer.SendBatch(ctx, requests)
 	took := time.Since(began)
+	if err == nil {
+		to.tracing.learn(acks[0])
+	}
 
 	outcome := classifyBatch(to.name, err)
 	s.brokers.batchDone(to, outcome)

@@ -34,6 +34,7 @@ type messageTaker interface {
 type sendBroker struct {
 	name, addr string
 	peer       messageTaker
+	tracing    brokerTracing
 
 	queues    int32
 	turn      int32 // picks its queues in turn

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
@@ -37,6 +36,7 @@ type Sender struct {
 	slots   chan struct{}
 	brokers *sendBrokers
 	typed   typedTopic
+	ids     uniqueIDs
 
 	mu       sync.Mutex
 	closed   bool
@@ -54,6 +54,7 @@ func NewSender(c config.RocketMQ) (*Sender, error) {
 		limiter: rate.NewLimiter(rate.Limit(cfg.SendRate), cfg.SendConcurrency),
 		slots:   make(chan struct{}, cfg.SendConcurrency),
 		brokers: newSendBrokers(cfg),
+		ids:     newUniqueIDs(),
 	}, nil
 }
 
@@ -160,6 +161,7 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) (result SendResult) {
 		msg.Queue = s.brokers.nextQueue(to)
 		s.typed.dress(msg.Properties)
 		reply, err := to.peer.Send(ctx, msg)
+		to.tracing.learn(reply)
 		result = classify(m.MessageID, to.name, reply, err)
 		if !s.learn(to, msg, err) || s.permitted(ctx) != nil {
 			break
@@ -190,7 +192,7 @@ func (s *Sender) begin() bool {
 
 // message builds the request. m.Properties may override the trace id.
 func (s *Sender) message(ctx context.Context, m Outgoing) remoting.Message {
-	properties := map[string]string{remoting.PropertyUnique: primitive.CreateUniqID()}
+	properties := map[string]string{remoting.PropertyUnique: s.ids.next()}
 	if span := trace.SpanContextFromContext(ctx); span.IsSampled() {
 		properties[TraceProperty] = span.TraceID().String()
 	}

@@ -3,6 +3,7 @@ package remoting
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -43,7 +44,9 @@ func (p *Peer) SendBatch(ctx context.Context, messages []Message) ([]map[string]
 
 	if offset, err := strconv.ParseInt(reply.ExtFields["queueOffset"], 10, 64); err == nil && offset >= 0 && len(ids) == len(acks) {
 		for i, id := range ids {
-			acks[i] = map[string]string{"queueId": reply.ExtFields["queueId"], "queueOffset": itoa(offset + int64(i)), "msgId": id}
+			acks[i] = maps.Clone(reply.ExtFields)
+			acks[i]["queueOffset"] = itoa(offset + int64(i))
+			acks[i]["msgId"] = id
 		}
 	}
 

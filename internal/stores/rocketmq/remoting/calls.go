@@ -18,6 +18,12 @@ type Message struct {
 	Body         []byte
 }
 
+// The properties that a consumer's message trace needs. An acknowledgement has the broker's values under the same names.
+const (
+	PropertyRegion  = "MSG_REGION"
+	PropertyTraceOn = "TRACE_ON"
+)
+
 // ErrProperty means that a property holds one of the two characters that separate properties. Nothing was sent.
 var ErrProperty = errors.New("a property of the message holds a control character")
 
