@@ -62,7 +62,7 @@ type bucketTerms struct {
 	state        lua.State
 	startsAtMS   int64
 	endsAtMS     int64
-	hasSuccessor bool
+	hasSuccessor bool // or a roll is about to make one
 }
 
 // versionStock sums the available units of a version's buckets by their terms. These differ only while a command is

@@ -124,7 +124,7 @@ func (g *Gateway) runStockReads(ctx context.Context, reads []*stockRead) {
 			node := buckets.node(ctx, scope)
 			replies[i] = append(replies[i], bucketReplies{
 				node:  node,
-				meta:  node.pipe.HMGet(ctx, g.keys.Meta(scope), "starts_at_ms", "ends_at_ms", "state", "next_version"),
+				meta:  node.pipe.HMGet(ctx, g.keys.Meta(scope), "starts_at_ms", "ends_at_ms", "state", "next_version", "rolling"),
 				stock: node.pipe.HMGet(ctx, g.keys.Stock(scope), "initial", "available", "reserved"),
 			})
 		}
@@ -183,7 +183,8 @@ func parseTerms(meta []any) (_ bucketTerms, ok bool) {
 		return bucketTerms{}, false
 	}
 
-	_, hasSuccessor := parseNumbers(meta[3:])
+	_, hasNext := parseNumbers(meta[3:4])
+	hasSuccessor := hasNext || meta[4] == "1"
 
 	return bucketTerms{state: lua.State(state), startsAtMS: times[0], endsAtMS: times[1], hasSuccessor: hasSuccessor}, true
 }

@@ -8,6 +8,7 @@ import (
 )
 
 // bucketOf makes the replies of a bucket from "starts ends state next_version initial available reserved". A dash is a missing field.
+// The next_version "rolling=1" stands for that field instead.
 func bucketOf(fields string) bucketReplies {
 	var values []any
 	for field := range strings.FieldsSeq(fields) {
@@ -18,7 +19,13 @@ func bucketOf(fields string) bucketReplies {
 		}
 	}
 
-	return bucketReplies{node: &nodeRead{}, meta: redis.NewSliceResult(values[:4], nil), stock: redis.NewSliceResult(values[4:], nil)}
+	meta := []any{values[0], values[1], values[2], values[3], nil}
+	if rolling, ok := strings.CutPrefix(strings.Fields(fields)[3], "rolling="); ok {
+		meta[3] = nil
+		meta[4] = rolling
+	}
+
+	return bucketReplies{node: &nodeRead{}, meta: redis.NewSliceResult(meta, nil), stock: redis.NewSliceResult(values[4:], nil)}
 }
 
 func show(nowMS int64, leftBehind bool, buckets ...bucketReplies) SKUAvailability {
@@ -59,6 +66,10 @@ func TestAPageShowsTheBestProspectOfAnyBucket(t *testing.T) {
 		{"closed", 150, false, []string{closed}, SaleEnded, 1},
 		{"closed before the start", 50, false, []string{closed}, SaleEnded, 1},
 		{"between two versions", 150, false, []string{rolled, closed}, SalePaused, 2},
+		{"a roll is about to close it", 150, false, []string{"100 200 ACTIVE rolling=1 5 1 4"}, SaleSelling, 1},
+		{"closed by a roll", 199, false, []string{"100 200 CLOSED rolling=1 5 1 4"}, SalePaused, 1},
+		{"a roll that was never finished", 200, false, []string{"100 200 CLOSED rolling=1 5 1 4", rolled}, SaleEnded, 2},
+		{"a roll that was given up", 150, false, []string{"100 200 CLOSED rolling=0 5 1 4"}, SaleEnded, 1},
 		{"left behind", 150, true, []string{open}, SalePaused, 3},
 	} {
 		var buckets []bucketReplies

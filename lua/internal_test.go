@@ -162,9 +162,9 @@ func TestScriptFlags(t *testing.T) {
 		"return": " flags=allow-oom", "scan_page": " flags=no-writes", "snapshot": " flags=no-writes", "transfer_read": " flags=no-writes",
 		"denied_calls": " flags=no-writes", "save_identity": " flags=allow-oom", "set_note": " flags=allow-oom",
 		"unconfirm": " flags=allow-oom", "hand_over": " flags=allow-oom", "set_state": " flags=allow-oom", "set_times": " flags=allow-oom",
-		"transfer_out": " flags=allow-oom", "transfer_in": " flags=allow-oom", "recount": " flags=allow-oom", "set_next_version": " flags=allow-oom",
+		"transfer_out": " flags=allow-oom", "transfer_in": " flags=allow-oom", "recount": " flags=allow-oom", "set_rolling": " flags=allow-oom", "set_next_version": " flags=allow-oom",
 	}
-	withoutBatch := []string{RaiseVersionSource, SaveIdentitySource, SetNextVersionSource, SetNoteSource}
+	withoutBatch := []string{RaiseVersionSource, SaveIdentitySource, SetNextVersionSource, SetNoteSource, SetRollingSource}
 	for _, entry := range entries {
 		name := strings.TrimSuffix(entry.Name(), ".lua")
 		first, _, _ := strings.Cut(load(name).source, "\n")

@@ -17,6 +17,7 @@ var (
 	SaveIdentitySource   = load("save_identity").source
 	SetNextVersionSource = load("set_next_version").source
 	SetNoteSource        = load("set_note").source
+	SetRollingSource     = load("set_rolling").source
 )
 
 // script is one .lua file.

@@ -78,6 +78,12 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 	if err := c.refuseNewPause(ctx, versions); err != nil {
 		return err
 	}
+
+	// It is too early for next_version: the roll may still be called off, and gateways would then look for a lost version.
+	if err := c.redis.SetRolling(ctx, scopesOf(versions), true); err != nil {
+		return err
+	}
+
 	if _, err := c.closeScopes(ctx, scopesOf(versions), c.actor, c.reason); err != nil {
 		return fmt.Errorf("close the old version: %w", err)
 	}

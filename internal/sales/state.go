@@ -284,7 +284,11 @@ func (m *Manager) closeAndEndRolls(ctx context.Context, scopes []reservation.Sco
 	if err != nil {
 		return nil, err
 	}
-	return lost, m.callOffRolls(ctx, slices.DeleteFunc(versions, notAllClosed))
+	if err := m.callOffRolls(ctx, slices.DeleteFunc(versions, notAllClosed)); err != nil {
+		return lost, err
+	}
+
+	return lost, m.redis.SetRolling(ctx, scopes, false)
 }
 
 func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {

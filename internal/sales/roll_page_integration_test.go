@@ -1,0 +1,82 @@
+//go:build integration
+
+package sales_test
+
+import (
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/lua"
+)
+
+// wantPage asks a new gateway, which has nothing cached.
+func (b bench) wantPage(want client.SaleState) {
+	b.t.Helper()
+
+	rdb, err := client.Connect(b.t.Context(), &redis.UniversalOptions{Addrs: stacktest.Shared(b.t).Cluster().Addrs()})
+	b.succeeds(err)
+
+	defer rdb.Close()
+
+	g, err := client.NewGateway(rdb, b.newCatalog(), client.Options{SoldOutTTL: -1})
+	b.succeeds(err)
+
+	defer g.Close()
+
+	var got client.SaleState
+	stacktest.Await(b.t, "a product page", func() bool {
+		got = g.Availability(b.t.Context(), b.spec.ActivityID, b.spec.SKUID).SKUs[0].State
+		return got != client.SaleUnknown
+	})
+
+	if got != want {
+		b.t.Errorf("the page shows %s, want %s", got, want)
+	}
+}
+
+// interruptRoll leaves the old version closed, and no new one.
+func (b bench) interruptRoll() {
+	b.t.Helper()
+
+	b.exec(`ALTER TABLE seckill.scope ADD CONSTRAINT no_new_version CHECK (activity_version <= 7)`)
+	defer b.exec(`ALTER TABLE seckill.scope DROP CONSTRAINT no_new_version`)
+
+	if _, err := b.roll(); err == nil {
+		b.t.Fatal("the roll was not interrupted")
+	}
+
+	b.wantStates(lua.StateClosed, lua.StateClosed, lua.StateClosed, lua.StateClosed)
+}
+
+func TestAPageShowsARollAsAPause(t *testing.T) {
+	t.Parallel()
+
+	b := newBench(t)
+	b.create()
+	b.interruptRoll()
+	b.wantPage(client.SalePaused)
+
+	_, err := b.roll()
+	b.succeeds(err)
+	b.wantPage(client.SaleSelling)
+}
+
+func TestAPageShowsTheEndOfARollThatWasGivenUp(t *testing.T) {
+	t.Parallel()
+
+	b := newAdoptersBench(t)
+	b.interruptRoll()
+	b.wantPage(client.SalePaused)
+
+	var request sales.StateRequest
+	request.ActivityID = b.spec.ActivityID
+	request.Actor = "test"
+
+	_, err := b.Close(t.Context(), request)
+	b.succeeds(err)
+	b.wantPage(client.SaleEnded)
+}
