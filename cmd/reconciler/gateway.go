@@ -64,7 +64,8 @@ func (a *app) serveGateway(cmd *cobra.Command) error {
 	if err != nil {
 		return &verdict{exitFailed, fmt.Errorf("the gateway cannot start:\n%w", err)}
 	}
-	slog.Info("gateway is listening", "address", service.Addr(), "metrics_address", service.MetricsAddr())
+	slog.Info("gateway is listening", "address", service.Addr(), "metrics_address", service.MetricsAddr(),
+		"redis_timeout", c.Gateway.EffectiveRedisTimeout().String())
 	manager := systemd.New(slog.Default())
 	manager.Ready("listening on " + service.Addr())
 	go manager.Watch(ctx, interval, func() error { return nil })

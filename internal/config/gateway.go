@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,8 +48,8 @@ type Gateway struct {
 	// How long a purchase may wait for its turn before it gets SYSTEM_BUSY. It should exceed the
 	// time that the stock takes to sell out.
 	QueueWait time.Duration `yaml:"queue_wait"`
-	// Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
-	// trip to Redis takes more than half of that, or if Redis's host is short of CPU.
+	// Timeout for one attempt to reserve; 0s for 250ms. Raise it if a round trip to Redis takes
+	// more than half of that, or if Redis's host is short of CPU.
 	RedisTimeout time.Duration `yaml:"redis_timeout"`
 	// Maximum open connections to the API. A further one replaces an idle one, or is closed.
 	MaxConnections int `yaml:"max_connections"`
@@ -60,6 +61,15 @@ type Gateway struct {
 	// How long the service keeps accepting requests after SIGTERM, while it reports not ready.
 	// Set it to the time that your load balancer needs to notice.
 	ShutdownDelay time.Duration `yaml:"shutdown_delay"`
+}
+
+// defaultRedisTimeout allows for a Redis in another region. A purchase that times out has usually reserved its unit,
+// so with too short a timeout buyers get orders and hear only SYSTEM_BUSY.
+const defaultRedisTimeout = 250 * time.Millisecond
+
+// EffectiveRedisTimeout is redis_timeout, or the default that 0s stands for.
+func (g Gateway) EffectiveRedisTimeout() time.Duration {
+	return cmp.Or(g.RedisTimeout, defaultRedisTimeout)
 }
 
 func (f field) ofGateway() bool { return strings.HasPrefix(f.path, "gateway.") }

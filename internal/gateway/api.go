@@ -155,9 +155,7 @@ func call[T any](s *Service, w http.ResponseWriter, r *http.Request, parse func(
 func (s *Service) explain(reply client.Reply, err error) response {
 	if busy, ok := errors.AsType[*client.BusyError](err); ok {
 		s.metrics.busy.WithLabelValues(busy.Kind).Inc()
-		if busy.Kind != client.KindCanceled && s.log.due(busy.Kind) {
-			s.log.Warn("buyers get SYSTEM_BUSY, and their apps will try again", "", busy)
-		}
+		s.logBusy(busy)
 	}
 	refused, ok := errors.AsType[*client.RefusedError](err)
 	switch {
@@ -170,6 +168,23 @@ func (s *Service) explain(reply client.Reply, err error) response {
 		}
 	}
 	return response{Reply: reply, status: http.StatusOK}
+}
+
+func (s *Service) logBusy(busy *client.BusyError) {
+	const message = "buyers get SYSTEM_BUSY, and their apps will try again"
+
+	if busy.Kind == client.KindCanceled || errors.Is(busy, context.Canceled) || !s.log.due(busy.Kind) {
+		return
+	}
+
+	timedOut := errors.Is(busy, context.DeadlineExceeded) || errors.Is(busy, os.ErrDeadlineExceeded)
+	if !timedOut || busy.Attempts == 0 {
+		s.log.Warn(message, "", busy)
+		return
+	}
+
+	s.log.Warn(message, "", busy, "redis_timeout", s.settings.EffectiveRedisTimeout().String(),
+		"advice", "Redis did not answer in time: check Redis and the network, and raise gateway.redis_timeout if a round trip takes over half of it")
 }
 
 var errTooLarge = fmt.Errorf("the body is larger than %d KiB", maxBodyBytes>>10)

@@ -13,7 +13,7 @@ import (
 // clientOptions translates the settings for package client.
 func clientOptions(c config.Config) (client.Options, error) {
 	o := client.Options{
-		KeyPrefix: c.Redis.KeyPrefix, ReservationTTL: c.Gateway.ReservationTTL, QueueWait: c.Gateway.QueueWait, Budget: c.Gateway.RedisTimeout,
+		KeyPrefix: c.Redis.KeyPrefix, ReservationTTL: c.Gateway.ReservationTTL, QueueWait: c.Gateway.QueueWait, Budget: c.Gateway.EffectiveRedisTimeout(),
 		Messages: &client.MessageOptions{},
 	}
 	key, body, err := c.RocketMQ.Templates()

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -21,10 +22,14 @@ var (
 	gateways = flag.Int("gateways", 30, "gateways at full size")
 )
 
+var service = config.Default().Gateway
+
 type scenario struct {
 	name     string
 	skus     int
 	wait     time.Duration
+	services int    // percent of the gateways that have the service's Redis timeout
+	fleets   int    // multiplies the number of gateways; 0: 1
 	closedBy string // the field of meta that keeps the sale from selling
 	offset   time.Duration
 }
@@ -39,11 +44,15 @@ func TestBenchCrowd(t *testing.T) {
 		{name: "before the start", skus: 1, closedBy: "starts_at_ms", offset: time.Minute},
 		{name: "after the end", skus: 1, closedBy: "ends_at_ms"},
 		{name: "200 SKUs on one node, 5 s wait", skus: 200, wait: exampleWait},
+		{name: "service", skus: 1, wait: service.QueueWait, services: 100},
+		{name: "service, large fleet", skus: 1, wait: service.QueueWait, services: 100, fleets: 4},
+		{name: "service and library, half each", skus: 1, wait: service.QueueWait, services: 50},
+		{name: "service, 200 SKUs on one node", skus: 200, wait: service.QueueWait, services: 100},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var row string
 			simulateOn(t, addr, *scale, func(s *shop) {
-				row = c.play(s, units, fleet)
+				row = c.play(s, units, fleet*max(c.fleets, 1))
 				s.t.Log(row) // a missed target ends the test with the simulation
 			})
 			benchpage.Replace(t, benchpage.Page, `(?m)^\| `+c.name+` \|.*`, row)
@@ -56,8 +65,13 @@ func (c scenario) play(s *shop, units, fleet int) (row string) {
 	if c.closedBy != "" {
 		s.setMeta(c.closedBy, time.Now().Add(c.offset).UnixMilli())
 	}
-	for range fleet {
-		s.addGateway(client.Options{QueueWait: c.wait})
+	for i := range fleet {
+		options := client.Options{QueueWait: c.wait}
+		if 100*i < c.services*fleet {
+			options.Budget = service.EffectiveRedisTimeout()
+		}
+
+		s.addGateway(options)
 	}
 	buyers := s.arrive(s.buy, time.Second, benchpage.Arrivals(1_000_000 / *scale)...)
 	reserved := s.reserved()
