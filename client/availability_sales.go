@@ -25,7 +25,7 @@ func (g *Gateway) salesToShow(ctx context.Context, activityID string, skuIDs []s
 
 // withOwnLimits returns an empty catalog of the same sales, which has its own limits for made-up SKUs.
 func (c *RedisCatalog) withOwnLimits() (*RedisCatalog, error) {
-	other, err := newRedisCatalog(c.rdb, c.keyOfAll, slices.Collect(maps.Values(c.activities)))
+	other, err := newRedisCatalog(c.lanes, c.keyOfAll, slices.Collect(maps.Values(c.activities)))
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/advice"
-	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -41,18 +40,23 @@ func (m catalogMeta) over() bool {
 }
 
 // readCatalogMetas reads the scopes in one round trip.
-func readCatalogMetas(ctx context.Context, rdb redis.UniversalClient, keys reservation.Keyspace, scopes []reservation.Scope) []catalogMeta {
-	pipe := rdb.Pipeline()
+func readCatalogMetas(ctx context.Context, lanes *readLanes, keys reservation.Keyspace, scopes []reservation.Scope) []catalogMeta {
+	if len(scopes) == 0 {
+		return nil
+	}
+
+	pipe := lanes.redis.Pipeline()
 	reads := make([]*redis.SliceCmd, len(scopes))
 	for i, scope := range scopes {
 		reads[i] = pipe.HMGet(ctx, keys.Meta(scope), "retention_until_ms", "buckets", "previous_versions", "next_version", "state", "ends_at_ms")
 	}
-	pipeline.Run(ctx, pipe)
+	_ = lanes.run(ctx, pipe.Cmds(), scopes[0]) // each read has its own error
+
 	metas := make([]catalogMeta, len(scopes))
 	for i, read := range reads {
 		values, err := read.Result()
 		if err != nil {
-			metas[i].err = readsFailed(ctx, rdb, fmt.Errorf("read the meta of %s: %w", scopes[i], err))
+			metas[i].err = readsFailed(ctx, lanes.redis, fmt.Errorf("read the meta of %s: %w", scopes[i], err))
 			continue
 		}
 		text := func(field int) string {

@@ -84,6 +84,10 @@ const (
 	rereadPause = 100 * time.Millisecond
 	// catalogTimeout bounds one round trip, and a request's wait for a read.
 	catalogTimeout = 2 * time.Second
+	// catalogLanes is how many connections to one node a catalog uses.
+	catalogLanes = 2
+	// catalogLinger lets the SKUs of one product page share a pipeline.
+	catalogLinger = time.Millisecond
 )
 
 // Limits for unproven SKUs: those that neither Redis nor the program has named. Anybody can make them up.
@@ -115,7 +119,7 @@ var (
 //
 // Imported sales, and those created before release 0.7.0, have no bucket count in Redis. List them in a [Catalog].
 type RedisCatalog struct {
-	rdb        redis.UniversalClient
+	lanes      *readLanes
 	activities map[string]Activity
 	keyOfAll   []byte // of the activities that are not named; nil: those are not on sale
 	probeSlots chan struct{}
@@ -145,7 +149,7 @@ func NewRedisCatalog(rdb redis.UniversalClient, activities ...Activity) (*RedisC
 	if len(activities) == 0 {
 		return nil, errors.New("catalog: name at least one activity")
 	}
-	return newRedisCatalog(rdb, nil, activities)
+	return newRedisCatalog(newCatalogLanes(rdb), nil, activities)
 }
 
 // NewRedisCatalogOfAll makes a catalog of every activity in Redis, including those that are created later. One key
@@ -154,12 +158,20 @@ func NewRedisCatalogOfAll(rdb redis.UniversalClient, key []byte, activities ...A
 	if len(key) == 0 {
 		return nil, fmt.Errorf("catalog: %w", errNoKey)
 	}
-	return newRedisCatalog(rdb, slices.Clone(key), activities)
+	return newRedisCatalog(newCatalogLanes(rdb), slices.Clone(key), activities)
 }
 
-func newRedisCatalog(rdb redis.UniversalClient, keyOfAll []byte, activities []Activity) (*RedisCatalog, error) {
+// newCatalogLanes are apart from those of lookups, because the first buyer of an idle SKU waits for its read.
+func newCatalogLanes(rdb redis.UniversalClient) *readLanes {
+	return newReadLanes(rdb, catalogLanes, catalogLinger, func(ctx context.Context, reads []redis.Cmder, _ reservation.Scope) error {
+		runPipeline(ctx, rdb, reads)
+		return nil
+	})
+}
+
+func newRedisCatalog(lanes *readLanes, keyOfAll []byte, activities []Activity) (*RedisCatalog, error) {
 	c := &RedisCatalog{
-		rdb: rdb, activities: map[string]Activity{}, keyOfAll: keyOfAll, skus: map[skuKey]*skuEntry{}, probeSlots: make(chan struct{}, maxProbes),
+		lanes: lanes, activities: map[string]Activity{}, keyOfAll: keyOfAll, skus: map[skuKey]*skuEntry{}, probeSlots: make(chan struct{}, maxProbes),
 		probes: newReadBudget(probeBurst, probesPerSecond), searches: newReadBudget(searchBurst, searchesPerSecond),
 	}
 	for _, a := range activities {
@@ -359,7 +371,7 @@ func (c *RedisCatalog) startRead(key skuKey) skuEntry {
 // read returns the SKU's new state. It keeps unproven SKUs within their limits.
 func (c *RedisCatalog) read(key skuKey, known skuState) skuState {
 	activity, _ := c.activity(key.activityID)
-	r := skuReader{rdb: c.rdb, keys: c.keyspace(), activity: activity, skuID: key.skuID, searches: c.searches, retentions: &c.retentions}
+	r := skuReader{lanes: c.lanes, keys: c.keyspace(), activity: activity, skuID: key.skuID, searches: c.searches, retentions: &c.retentions}
 	if known.proven {
 		return r.read(known)
 	}

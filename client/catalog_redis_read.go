@@ -78,7 +78,7 @@ func (s skuState) failing(err error) skuState {
 
 // skuReader reads one SKU's sale from Redis.
 type skuReader struct {
-	rdb        redis.UniversalClient
+	lanes      *readLanes
 	keys       reservation.Keyspace
 	activity   Activity
 	skuID      string
@@ -215,7 +215,7 @@ func (r skuReader) first(scopes []reservation.Scope) catalogMeta {
 	ctx, cancel := context.WithTimeout(context.Background(), catalogTimeout)
 	defer cancel()
 	var err error
-	for _, meta := range readCatalogMetas(ctx, r.rdb, r.keys, scopes) {
+	for _, meta := range readCatalogMetas(ctx, r.lanes, r.keys, scopes) {
 		if meta.exists() {
 			return meta
 		}
@@ -229,7 +229,11 @@ func (r skuReader) currentVersion() (version int64, _ error) {
 	ctx, cancel := context.WithTimeout(context.Background(), catalogTimeout)
 	defer cancel()
 	key := r.keys.CurrentVersion(r.activity.ID)
-	text, err := r.rdb.Get(ctx, key).Result()
+	pipe := r.lanes.redis.Pipeline()
+	read := pipe.Get(ctx, key)
+	_ = r.lanes.run(ctx, pipe.Cmds(), r.scope(0, 0)) // the read has the error too
+
+	text, err := read.Result()
 	if errors.Is(err, redis.Nil) {
 		return 0, err
 	}
@@ -237,7 +241,7 @@ func (r skuReader) currentVersion() (version int64, _ error) {
 		version, err = reservation.ParseNumber(text)
 	}
 	if err != nil {
-		return 0, readsFailed(ctx, r.rdb, fmt.Errorf("read %s: %w", key, err))
+		return 0, readsFailed(ctx, r.lanes.redis, fmt.Errorf("read %s: %w", key, err))
 	}
 	return version, nil
 }

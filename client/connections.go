@@ -23,6 +23,7 @@ const retirePause = 100 * time.Millisecond
 type connections struct {
 	generation atomic.Int64 // the connections of earlier ones are retired
 	pace       rate.Sometimes
+	atReplica  atomic.Bool // a node has said that it is a replica, and no master has answered since
 }
 
 var _ redis.Hook = (*connections)(nil)
@@ -50,6 +51,36 @@ func (c *connections) retire() {
 	c.pace.Do(func() { c.generation.Add(1) })
 }
 
+func (c *connections) foundReplica() {
+	c.atReplica.Store(true)
+	c.retire()
+}
+
+// foundMaster retires the connections that were opened in the meantime, before a purchase can take one of them.
+func (c *connections) foundMaster() {
+	if c.atReplica.Load() {
+		c.generation.Add(1)
+		c.atReplica.Store(false)
+	}
+}
+
+// noteRole learns from a reply to HELLO, which is the only sign of a writable replica.
+func (c *connections) noteRole(hello redis.Cmder) {
+	switch reply := hello.(type) {
+	case *redis.MapStringInterfaceCmd: // A handshake. If it ended the doubt too, a name with two addresses would keep no connection open.
+		if reply.Val()["role"] == deployment.Replica {
+			c.foundReplica()
+		}
+	case *redis.Cmd: // A health check, such as the gateway service's.
+		switch deployment.RoleIn(reply.Val()) {
+		case deployment.Master:
+			c.foundMaster()
+		case deployment.Replica:
+			c.foundReplica()
+		}
+	}
+}
+
 // DialHook is part of [redis.Hook].
 func (c *connections) DialHook(next redis.DialHook) redis.DialHook {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -70,6 +101,9 @@ func (c *connections) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		err := next(ctx, cmd)
 		if redis.IsReadOnlyError(err) {
 			c.retire()
+		}
+		if err == nil && cmd.Name() == "hello" {
+			c.noteRole(cmd)
 		}
 
 		return err

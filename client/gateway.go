@@ -112,6 +112,7 @@ type Gateway struct {
 	admission  *admission
 	lookups    chan struct{} // one element for each query to Orders; nil without a limit
 	retryReads retryReads
+	clockReads *sharedReads[*clockRead]
 	deadEnds   deadEndReads
 	retentions *retentions
 	page       *pageReads
@@ -172,7 +173,8 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
 	g.retryReads, g.deadEnds = g.newRetryReads(), g.newDeadEndReads()
 	g.polls = newPollReads(g.queryPolls)
-	g.master = &masterProof{redis: rdb, keys: keys, connections: watchConnections(rdb)}
+	g.master = newMasterProof(rdb, keys)
+	g.clockReads = newSharedReads(maxQueued, g.readNodeClock)
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)
 	}

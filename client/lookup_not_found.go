@@ -42,13 +42,7 @@ func (g *Gateway) endedBefore(ctx context.Context, p *place, moment time.Time) b
 	ctx, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
 	defer cancel()
 
-	node, err := g.masterOf(ctx, p.scope)
-	if err != nil {
-		g.warnings.saleEnd.report(ctx, err)
-		return false
-	}
-
-	now, err := node.Time(ctx).Result()
+	now, err := g.timeAt(ctx, p.scope)
 	g.warnings.saleEnd.report(ctx, err)
 
 	return err == nil && now.Sub(end) >= time.Since(moment)

@@ -10,6 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/stores/pipeline"
+	"github.com/seckill/reconciler/internal/stores/redisstore/deployment"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -25,9 +27,24 @@ type masterProof struct {
 	redis       redis.UniversalClient
 	keys        reservation.Keyspace
 	connections *connections // nil for a cluster
+	lanes       *readLanes
 
 	// hidesRole is set while HELLO names no role, as behind some proxies. A write that changes nothing then stands in.
 	hidesRole atomic.Bool
+}
+
+func newMasterProof(rdb redis.UniversalClient, keys reservation.Keyspace) *masterProof {
+	m := &masterProof{redis: rdb, keys: keys, connections: watchConnections(rdb)}
+	m.lanes = newReadLanes(rdb, lanesFor(rdb), 0, m.send)
+
+	return m
+}
+
+type purchaseKey struct{}
+
+// forPurchase exempts reads from the lanes, where they would wait behind lookups. The caller limits their number.
+func forPurchase(ctx context.Context) context.Context {
+	return context.WithValue(ctx, purchaseKey{}, true)
 }
 
 // run executes a pipeline of reads, and returns an error unless a master has answered them. Each read has its own
@@ -37,22 +54,60 @@ func (m *masterProof) run(ctx context.Context, reads redis.Pipeliner, scope rese
 		return nil
 	}
 
+	if ctx.Value(purchaseKey{}) != nil {
+		return m.send(ctx, reads.Cmds(), scope)
+	}
+
+	return m.lanes.run(ctx, reads.Cmds(), scope)
+}
+
+func (m *masterProof) send(ctx context.Context, reads []redis.Cmder, scope reservation.Scope) error {
 	if m.connections == nil { // the replicas of a cluster redirect reads
-		pipeline.Run(ctx, reads)
+		runPipeline(ctx, m.redis, reads)
 		return nil
 	}
 
 	withWrite := m.hidesRole.Load()
-	err := m.prove(ctx, reads.Cmds(), scope, withWrite)
+	err := m.prove(ctx, reads, scope, withWrite)
 	if errors.Is(err, errNoRole) {
-		err = m.prove(ctx, reads.Cmds(), scope, true)
+		err = m.prove(ctx, reads, scope, true)
 	}
 
-	if errors.Is(err, errReplica) {
+	switch {
+	case err == nil:
+		m.connections.foundMaster()
+	case errors.Is(err, errReplica):
 		m.leaveReplica(ctx, scope)
 	}
 
 	return err
+}
+
+// inDoubt reports whether the node that last named its role was a replica.
+func (m *masterProof) inDoubt() bool {
+	return m.connections != nil && m.connections.atReplica.Load()
+}
+
+// checkBeforeSelling fails like a script that has not run, unless the node is a master. It asks only while that is in
+// doubt. A replica with `replica-read-only no` would sell the master's units a second time.
+func (m *masterProof) checkBeforeSelling(ctx context.Context, e *exchange, scope reservation.Scope) error {
+	if !m.inDoubt() {
+		return nil
+	}
+
+	ctx, cancel := e.socketContext(ctx)
+	defer cancel()
+
+	anyRead := m.redis.Pipeline().HMGet(ctx, m.keys.Meta(scope), "state")
+
+	switch err := m.send(ctx, []redis.Cmder{anyRead}, scope); {
+	case err == nil:
+		return nil
+	case errors.Is(err, errReplica):
+		return fmt.Errorf("%w: %w", lua.ErrReadOnly, err)
+	default:
+		return fmt.Errorf("%w: %w", lua.ErrUnreachable, err)
+	}
 }
 
 var errNoRole = errors.New("HELLO names no role")
@@ -74,7 +129,7 @@ func (m *masterProof) prove(ctx context.Context, reads []redis.Cmder, scope rese
 
 	pipeline.Run(ctx, pipe)
 
-	role := roleIn(hello.Val())
+	role := deployment.RoleIn(hello.Val())
 	if role == "" && !slices.ContainsFunc(reads, answered) {
 		return reads[0].Err()
 	}
@@ -82,7 +137,7 @@ func (m *masterProof) prove(ctx context.Context, reads []redis.Cmder, scope rese
 	m.hidesRole.Store(role == "")
 
 	switch {
-	case role == "master":
+	case role == deployment.Master:
 		return nil
 	case role != "":
 		return errReplica
@@ -122,7 +177,7 @@ func (m *masterProof) leaveReplica(ctx context.Context, scope reservation.Scope)
 	m.emptyWrite(ctx, pipe, scope)
 	pipeline.Run(ctx, pipe)
 
-	m.connections.retire()
+	m.connections.foundReplica()
 }
 
 // masterOf returns a client that sends even commands without a key to the bucket's node.
@@ -132,26 +187,6 @@ func (g *Gateway) masterOf(ctx context.Context, scope reservation.Scope) (redis.
 	}
 
 	return g.redis, nil
-}
-
-// roleIn reads a reply to HELLO, which is a map in RESP3 and a flat list in RESP2. It is empty if there is no role.
-func roleIn(hello any) string {
-	var value any
-
-	switch fields := hello.(type) {
-	case map[any]any:
-		value = fields["role"]
-	case []any:
-		for pair := range slices.Chunk(fields, 2) {
-			if len(pair) == 2 && pair[0] == "role" {
-				value = pair[1]
-			}
-		}
-	}
-
-	role, _ := value.(string)
-
-	return role
 }
 
 // answered reports whether a read has a reply, which may be that its key is missing.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -205,4 +206,42 @@ func TestOneReplyOfAReplicaRetiresAllConnections(t *testing.T) {
 
 	polls.Wait()
 	f.awaitReply(gateways["connected earlier"], f.byRequest("ann"), repliedBusy, repliedQueued)
+}
+
+func TestAKnownReplicaSellsNothingAlthoughItIsWritable(t *testing.T) {
+	t.Parallel()
+
+	f := newFailover(t)
+	ctx := t.Context()
+	f.must(f.rdb.ConfigSet(ctx, "replica-read-only", "no").Err())
+
+	options := client.Options{Cooldown: time.Nanosecond}
+	early := f.byName()
+	late := f.byName()
+	gateways := map[string]*client.Gateway{"lookup": f.gateway(early, options), "handshake": f.gateway(late, options)}
+
+	f.openConnections(early)
+	f.demote()
+	f.wantReply(gateways["lookup"], f.byRequest("ann"), repliedBusy, "the old connection")
+	f.openConnections(late)
+
+	for foundBy, g := range gateways {
+		for range 3 {
+			if _, err := g.Reserve(ctx, f.click(foundBy)); !errors.Is(err, lua.ErrReadOnly) {
+				t.Errorf("after a %s: %v", foundBy, err)
+			}
+		}
+	}
+
+	f.moved.Store(true)
+
+	for foundBy, g := range gateways {
+		stacktest.Eventually(t, func() error {
+			_, err := g.Reserve(ctx, f.click(foundBy))
+			return err
+		})
+	}
+
+	f.wantUnits(100, 0)
+	f.promoted.wantUnits(98, 2)
 }

@@ -188,14 +188,18 @@ func (n *node) spareCalls() int {
 	}
 }
 
-// poolSize is how many connections to a node purchases may use. The client's second pool is left to marks.
+// poolSize is how many connections to a node purchases may use. The client's second pool is left to marks and reads.
 func poolSize(rdb redis.UniversalClient) int {
-	size := redis.DefaultPipelinePoolSize
+	return max(redis.DefaultPipelinePoolSize, configuredPoolSize(rdb))
+}
+
+func configuredPoolSize(rdb redis.UniversalClient) int {
 	switch c := rdb.(type) {
 	case *redis.Client:
-		size = max(size, c.Options().PoolSize)
+		return c.Options().PoolSize
 	case *redis.ClusterClient:
-		size = max(size, c.Options().PoolSize)
+		return c.Options().PoolSize
+	default:
+		return 0
 	}
-	return size
 }

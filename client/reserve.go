@@ -357,6 +357,19 @@ func (t *try) passBreaker() bool {
 
 // attempt runs reserve.lua for the tries and returns those to ask again.
 func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try {
+	if len(tries) == 0 {
+		return nil
+	}
+
+	if err := g.master.checkBeforeSelling(ctx, e, tries[0].answer.Scope); err != nil {
+		for _, t := range tries {
+			t.err = err
+			g.unanswered(t)
+		}
+
+		return tries
+	}
+
 	batch := g.scripts.Batch()
 	results := make([]*lua.Result[lua.TimedReserveReply], len(tries))
 	for i, t := range tries {

@@ -43,14 +43,14 @@ func (g *Gateway) searchLinger(callers int) time.Duration {
 	return 3 * time.Millisecond
 }
 
-// withinBudgets gives a read as much time as a purchase's calls.
+// withinBudgets gives a read as much time as a purchase's calls, and the same access to connections.
 func withinBudgets[T any](g *Gateway, read func(context.Context, ...T)) func(context.Context, ...T) {
 	return func(ctx context.Context, items ...T) {
 		e := g.newExchange(worstCaseBudgets * g.o.Budget)
 		defer e.close()
 		ctx, cancel := e.socketContext(ctx)
 		defer cancel()
-		read(ctx, items...)
+		read(forPurchase(ctx), items...)
 	}
 }
 

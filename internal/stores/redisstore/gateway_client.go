@@ -2,6 +2,7 @@ package redisstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"sync/atomic"
@@ -85,11 +86,28 @@ func (g *GatewayClient) CheckAccess(ctx context.Context) error {
 		return g.explainRedirect(err)
 	}
 
+	if err := g.checkRole(ctx); err != nil {
+		return err
+	}
+
 	if err := g.checkScripts(ctx, scope); err != nil {
 		return err
 	}
 
 	return g.explainRedirect(g.checkMode(ctx))
+}
+
+var errWritableReplica = errors.New("the server is a replica that accepts writes, and would sell the master's units again: " +
+	"point redis.addrs at the master, and set `replica-read-only yes` on all servers")
+
+// checkRole finds a replica that has accepted a write. Package client's hook sees the reply too, and stops selling there.
+// A proxy may refuse HELLO, and the replicas of a cluster redirect.
+func (g *GatewayClient) checkRole(ctx context.Context) error {
+	if !g.clustered() && deployment.RoleIn(g.Client.Do(ctx, "hello").Val()) == deployment.Replica {
+		return errWritableReplica
+	}
+
+	return nil
 }
 
 // checkScripts also finds a full Redis, which still allows ZREM.
