@@ -40,8 +40,8 @@ gateway:
   # How long a purchase may wait for its turn before it gets SYSTEM_BUSY. It should exceed the
   # time that the stock takes to sell out.
   queue_wait: 5s
-  # Timeout for one attempt to reserve; 0s for the client library's 40ms. Raise it if a round
-  # trip to Redis takes more than half of that, or if Redis's host is short of CPU.
+  # Timeout for one attempt to reserve; 0s for 250ms. Raise it if a round trip to Redis takes
+  # more than half of that, or if Redis's host is short of CPU.
   redis_timeout: 0s
   # Maximum open connections to the API. A further one replaces an idle one, or is closed.
   max_connections: 10000

@@ -129,36 +129,6 @@ func TestCatalogOfAllSellsActivitiesThatNobodyNamed(t *testing.T) {
 	}
 }
 
-func TestBatchReadsItsSKUsAtOnce(t *testing.T) {
-	t.Parallel()
-	const skus = 5
-	s := on(t, "standalone", 1, 1)
-	s.makeCurrent(s.Version)
-	var requests []client.Request
-	for i := range skus {
-		s.SKUID = fmt.Sprint("sku-", i)
-		s.provision(s.Sale, 1)
-		requests = append(requests, s.click("alice"))
-	}
-	var reading sync.WaitGroup
-	var reads atomic.Int64
-	reading.Add(skus)
-	rdb := s.connect()
-	rdb.AddHook(onMetaReads(func(int) {
-		if reads.Add(1) <= skus {
-			reading.Done()
-			reading.Wait()
-		}
-	}))
-	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: s.ActivityID, Key: []byte("key")})
-	s.must(err)
-	for _, a := range s.gatewayOf(s.connect(), catalog, client.Options{}).ReserveAll(t.Context(), requests) {
-		if !a.Accepted() {
-			t.Errorf("%s: %v", a.Request.SKUID, a.Err)
-		}
-	}
-}
-
 func TestRedisCatalogNeverInfersTheBucketCount(t *testing.T) {
 	t.Parallel()
 	s := on(t, "cluster", 4, 40)

@@ -223,10 +223,9 @@ func (l *readLanes) sendTogether(reads []*laneRead) {
 	}
 }
 
-// runPipeline gives each command a reply or an error, and reports whether all succeeded.
-func runPipeline(ctx context.Context, rdb redis.UniversalClient, commands []redis.Cmder) bool {
+// runPipeline gives each command a reply or an error.
+func runPipeline(ctx context.Context, rdb redis.UniversalClient, commands []redis.Cmder) {
 	pipe := rdb.Pipeline()
 	_ = pipe.BatchProcess(ctx, commands...) // it only queues them
-
-	return pipeline.Run(ctx, pipe)
+	pipeline.Run(ctx, pipe)
 }

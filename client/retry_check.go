@@ -16,6 +16,10 @@ import (
 // checkRetries is the retry check: one batched read in place of a script for each of a bucket's retries. It answers
 // those to which reserve.lua would give a new SOLD_OUT, and stores nothing. After any error it answers none.
 func (g *Gateway) checkRetries(ctx context.Context, e *exchange, tries []*try) {
+	if g.master.inDoubt() {
+		return
+	}
+
 	state := tries[0].scope
 	scope := state.scope
 	epoch := state.hint.epoch.Load()

@@ -3,6 +3,7 @@
 package sales_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -45,8 +46,8 @@ func (b bench) interruptRoll() {
 	b.exec(`ALTER TABLE seckill.scope ADD CONSTRAINT no_new_version CHECK (activity_version <= 7)`)
 	defer b.exec(`ALTER TABLE seckill.scope DROP CONSTRAINT no_new_version`)
 
-	if _, err := b.roll(); err == nil {
-		b.t.Fatal("the roll was not interrupted")
+	if _, err := b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); err == nil || !strings.Contains(err.Error(), "no_new_version") {
+		b.t.Fatalf("the roll was not interrupted: %v", err)
 	}
 
 	b.wantStates(lua.StateClosed, lua.StateClosed, lua.StateClosed, lua.StateClosed)
@@ -60,7 +61,7 @@ func TestAPageShowsARollAsAPause(t *testing.T) {
 	b.interruptRoll()
 	b.wantPage(client.SalePaused)
 
-	_, err := b.roll()
+	_, err := b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", "")
 	b.succeeds(err)
 	b.wantPage(client.SaleSelling)
 }

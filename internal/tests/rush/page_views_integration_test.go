@@ -55,6 +55,28 @@ func TestReadersTurnNoBuyerAway(t *testing.T) {
 	}
 }
 
+func TestBatchReadsItsSKUsAtOnce(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		const roundTrip = budget / 4
+
+		s.open(20, 1)
+		g := s.addGatewayWithRedisCatalog()
+		s.server.roundTrip.Store(int64(roundTrip))
+
+		var requests []client.Request
+		for i, sale := range s.sales {
+			requests = append(requests, requestOf(sale, i))
+		}
+
+		began := time.Now()
+		for _, answer := range g.ReserveAll(s.t.Context(), requests) {
+			equal(s, "accepted", answer.Accepted(), true)
+		}
+
+		atMost(s, "round trips to connect, read the catalog and reserve", int(time.Since(began)/roundTrip), 5)
+	})
+}
+
 func (s *shop) addGatewayWithRedisCatalog() *client.Gateway {
 	s.setMeta("buckets", 1)
 	check(s.admin.Set(s.t.Context(), reservation.Keyspace("").CurrentVersion(s.activity), 1, time.Hour).Err())
