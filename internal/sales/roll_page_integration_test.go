@@ -39,18 +39,20 @@ func (b bench) wantPage(want client.SaleState) {
 	}
 }
 
-// interruptRoll leaves the old version closed, and no new one.
-func (b bench) interruptRoll() {
+// interruptRoll lets a check of the registry fail the roll after it has closed the old version in Redis.
+func (b bench) interruptRoll(check string) {
 	b.t.Helper()
 
-	b.exec(`ALTER TABLE seckill.scope ADD CONSTRAINT no_new_version CHECK (activity_version <= 7)`)
-	defer b.exec(`ALTER TABLE seckill.scope DROP CONSTRAINT no_new_version`)
+	b.exec(`ALTER TABLE seckill.scope ADD CONSTRAINT interruption CHECK (` + check + `)`)
+	defer b.exec(`ALTER TABLE seckill.scope DROP CONSTRAINT interruption`)
 
-	if _, err := b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); err == nil || !strings.Contains(err.Error(), "no_new_version") {
+	if _, err := b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); err == nil || !strings.Contains(err.Error(), "interruption") {
 		b.t.Fatalf("the roll was not interrupted: %v", err)
 	}
 
-	b.wantStates(lua.StateClosed, lua.StateClosed, lua.StateClosed, lua.StateClosed)
+	if inRedis, _ := b.states(); inRedis[0] != lua.StateClosed {
+		b.t.Fatalf("the buckets are %v", inRedis)
+	}
 }
 
 func TestAPageShowsARollAsAPause(t *testing.T) {
@@ -58,7 +60,7 @@ func TestAPageShowsARollAsAPause(t *testing.T) {
 
 	b := newBench(t)
 	b.create()
-	b.interruptRoll()
+	b.interruptRoll("state <> 'CLOSED'")
 	b.wantPage(client.SalePaused)
 
 	_, err := b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", "")
@@ -70,7 +72,7 @@ func TestAPageShowsTheEndOfARollThatWasGivenUp(t *testing.T) {
 	t.Parallel()
 
 	b := newAdoptersBench(t)
-	b.interruptRoll()
+	b.interruptRoll("activity_version <= 7")
 	b.wantPage(client.SalePaused)
 
 	var request sales.StateRequest

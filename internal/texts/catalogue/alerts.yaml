@@ -676,11 +676,11 @@ SeckillGatewayTimeouts:
     en: Gateway calls to Redis are timing out
     zh: 网关调用 Redis 超时
   means:
-    en: Calls exceeded the gateway's `Budget`. Each is retried once; if that fails too, the buyer gets `SYSTEM_BUSY`.
-    zh: 调用超过了网关的 `Budget`。每次调用会重试一次，仍失败则用户收到 `SYSTEM_BUSY`。
+    en: Calls exceeded `gateway.redis_timeout`, or the library's `Budget`. Each is retried once; if that fails too, the buyer gets `SYSTEM_BUSY`.
+    zh: 调用超过了 `gateway.redis_timeout`（客户端库中为 `Budget`）。每次调用会重试一次，仍失败则用户收到 `SYSTEM_BUSY`。
   steps:
-    - en: If `seckill_redis_timeout_total` rose on only some gateways, check their CPU limits and network.
-      zh: 如果只有部分网关的 `seckill_redis_timeout_total` 上升，检查这些网关的 CPU 限额和网络。
+    - en: If `seckill_redis_timeout_total` rose on only some gateways, check their CPU limits and network, and that their timeout is not shorter than that of the others.
+      zh: 如果只有部分网关的 `seckill_redis_timeout_total` 上升，检查这些网关的 CPU 限额和网络，并确认其超时时间不短于其他网关。
     - en: Otherwise run `reconciler doctor`, and look for a Redis failover or for `SeckillRedisSlowCommands`.
       zh: 否则执行 `reconciler doctor`，并确认是否发生了 Redis 主从切换或触发了 `SeckillRedisSlowCommands`。
     - en: If Redis was at full CPU, check that no gateway has a negative `QueueWait`, and spread the next sale's buckets over more nodes.
