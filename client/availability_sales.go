@@ -23,9 +23,9 @@ func (g *Gateway) salesToShow(ctx context.Context, activityID string, skuIDs []s
 	return sales
 }
 
-// withOwnLimits returns an empty catalog of the same sales, which has its own limits for made-up SKUs.
+// withOwnLimits returns an empty catalog of the same sales, which has its own lane, and its own limits for made-up SKUs.
 func (c *RedisCatalog) withOwnLimits() (*RedisCatalog, error) {
-	other, err := newRedisCatalog(c.lanes, c.keyOfAll, slices.Collect(maps.Values(c.activities)))
+	other, err := newRedisCatalog(newCatalogLanes(c.lanes.redis, 1), c.keyOfAll, slices.Collect(maps.Values(c.activities)))
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func (c *Catalog) compare(ctx context.Context, rdb redis.UniversalClient, curren
 	for _, key := range due {
 		scopes = append(scopes, all[key].id.Scope(0), all[key].id.Scope(all[key].buckets))
 	}
-	metas := readCatalogMetas(ctx, newCatalogLanes(rdb), c.keyspace(), scopes)
+	metas := readCatalogMetas(ctx, newCatalogLanes(rdb, 1), c.keyspace(), scopes)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, key := range due {

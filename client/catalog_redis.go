@@ -149,7 +149,7 @@ func NewRedisCatalog(rdb redis.UniversalClient, activities ...Activity) (*RedisC
 	if len(activities) == 0 {
 		return nil, errors.New("catalog: name at least one activity")
 	}
-	return newRedisCatalog(newCatalogLanes(rdb), nil, activities)
+	return newRedisCatalog(newCatalogLanes(rdb, catalogLanes), nil, activities)
 }
 
 // NewRedisCatalogOfAll makes a catalog of every activity in Redis, including those that are created later. One key
@@ -158,12 +158,12 @@ func NewRedisCatalogOfAll(rdb redis.UniversalClient, key []byte, activities ...A
 	if len(key) == 0 {
 		return nil, fmt.Errorf("catalog: %w", errNoKey)
 	}
-	return newRedisCatalog(newCatalogLanes(rdb), slices.Clone(key), activities)
+	return newRedisCatalog(newCatalogLanes(rdb, catalogLanes), slices.Clone(key), activities)
 }
 
 // newCatalogLanes are apart from those of lookups, because the first buyer of an idle SKU waits for its read.
-func newCatalogLanes(rdb redis.UniversalClient) *readLanes {
-	return newReadLanes(rdb, catalogLanes, catalogLinger, func(ctx context.Context, reads []redis.Cmder, _ reservation.Scope) error {
+func newCatalogLanes(rdb redis.UniversalClient, lanes int) *readLanes {
+	return newReadLanes(rdb, lanes, catalogLinger, func(ctx context.Context, reads []redis.Cmder, _ reservation.Scope) error {
 		runPipeline(ctx, rdb, reads)
 		return nil
 	})

@@ -64,12 +64,25 @@ func (c *connections) foundMaster() {
 	}
 }
 
+type sellingKey struct{}
+
+// forSelling makes a call fail, before it is written, if it opens a connection to a replica.
+func forSelling(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sellingKey{}, true)
+}
+
 // noteRole learns from a reply to HELLO, which is the only sign of a writable replica.
-func (c *connections) noteRole(hello redis.Cmder) {
+func (c *connections) noteRole(ctx context.Context, hello redis.Cmder) error {
 	switch reply := hello.(type) {
 	case *redis.MapStringInterfaceCmd: // A handshake. If it ended the doubt too, a name with two addresses would keep no connection open.
-		if reply.Val()["role"] == deployment.Replica {
-			c.foundReplica()
+		if reply.Val()["role"] != deployment.Replica {
+			return nil
+		}
+
+		c.foundReplica()
+
+		if ctx.Value(sellingKey{}) != nil {
+			return errReplica
 		}
 	case *redis.Cmd: // A health check, such as the gateway service's.
 		switch deployment.RoleIn(reply.Val()) {
@@ -79,6 +92,8 @@ func (c *connections) noteRole(hello redis.Cmder) {
 			c.foundReplica()
 		}
 	}
+
+	return nil
 }
 
 // DialHook is part of [redis.Hook].
@@ -103,7 +118,7 @@ func (c *connections) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			c.retire()
 		}
 		if err == nil && cmd.Name() == "hello" {
-			c.noteRole(cmd)
+			return c.noteRole(ctx, cmd)
 		}
 
 		return err

@@ -95,19 +95,15 @@ func (m *masterProof) checkBeforeSelling(ctx context.Context, e *exchange, scope
 		return nil
 	}
 
-	ctx, cancel := e.socketContext(ctx)
+	ctx, cancel := context.WithTimeout(ctx, e.writeBy()-e.clock.now())
 	defer cancel()
 
 	anyRead := m.redis.Pipeline().HMGet(ctx, m.keys.Meta(scope), "state")
-
-	switch err := m.send(ctx, []redis.Cmder{anyRead}, scope); {
-	case err == nil:
-		return nil
-	case errors.Is(err, errReplica):
-		return fmt.Errorf("%w: %w", lua.ErrReadOnly, err)
-	default:
+	if err := m.send(ctx, []redis.Cmder{anyRead}, scope); err != nil {
 		return fmt.Errorf("%w: %w", lua.ErrUnreachable, err)
 	}
+
+	return nil
 }
 
 var errNoRole = errors.New("HELLO names no role")

@@ -219,6 +219,7 @@ func TestAKnownReplicaSellsNothingAlthoughItIsWritable(t *testing.T) {
 	early := f.byName()
 	late := f.byName()
 	gateways := map[string]*client.Gateway{"lookup": f.gateway(early, options), "handshake": f.gateway(late, options)}
+	gateways["start"] = f.gateway(f.byName(), options)
 
 	f.openConnections(early)
 	f.demote()
@@ -243,5 +244,5 @@ func TestAKnownReplicaSellsNothingAlthoughItIsWritable(t *testing.T) {
 	}
 
 	f.wantUnits(100, 0)
-	f.promoted.wantUnits(98, 2)
+	f.promoted.wantUnits(97, 3)
 }

@@ -383,7 +383,7 @@ func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try
 	}
 	began := time.Now()
 	e.call(ctx, func(ctx context.Context, expired <-chan struct{}, writing func()) {
-		_ = batch.RunUntil(ctx, expired, writing) // each call has its own error
+		_ = batch.RunUntil(forSelling(ctx), expired, writing) // each call has its own error
 	})
 	took := time.Since(began)
 	var again []*try
@@ -404,6 +404,10 @@ func (g *Gateway) attempt(ctx context.Context, e *exchange, tries []*try) []*try
 
 // unanswered notes an attempt without a reply and reports whether to ask again.
 func (g *Gateway) unanswered(t *try) (again bool) {
+	if errors.Is(t.err, errReplica) { // It counts the same, whether the replica or the gateway has refused the script.
+		t.err = fmt.Errorf("%w: %w", lua.ErrReadOnly, errReplica)
+	}
+
 	t.answer.Code = noCode
 	g.metrics.failures.WithLabelValues(lua.KindName(t.err)).Inc()
 	if isTimeout(t.err) {

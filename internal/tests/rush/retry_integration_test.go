@@ -68,7 +68,7 @@ func TestRetryCheckTrustsNoFailedReadOrReplica(t *testing.T) {
 			s.sellOut()
 			check(s.admin.Do(s.t.Context(), fault...).Err())
 			equal(s, "the answer", s.retryInACrowd(s.newBuyer().request).state, "")
-			equal(s, "the script ran", s.server.reserves.Load() > 1, true)
+			equal(s, "stopped SKUs", len(s.gateways[0].(*client.Gateway).Stopped()), 1)
 		})
 	}
 }

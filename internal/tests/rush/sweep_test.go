@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
@@ -149,5 +150,21 @@ func TestDistantRedisServesEverybody(t *testing.T) {
 				t.Errorf("%d buyers are told SYSTEM_BUSY", busy)
 			}
 		})
+	}
+}
+
+func TestTheServicesDefaultsServeEverybody(t *testing.T) {
+	service := config.Default().Gateway
+
+	for _, roundTrip := range []time.Duration{500 * time.Microsecond, 50 * time.Millisecond, 110 * time.Millisecond} {
+		for _, gateways := range []int{1, 30} {
+			l := load{RoundTrip: roundTrip, Jitter: roundTrip / 10, Gateways: gateways, SKUs: 20, PerSecond: 250, Burst: 100}
+			l.Budget = service.EffectiveRedisTimeout()
+			l.QueueWait = service.QueueWait
+
+			if busy := l.busy(t); busy > 0 {
+				t.Errorf("%d buyers are told SYSTEM_BUSY: %+v", busy, l)
+			}
+		}
 	}
 }
