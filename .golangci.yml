@@ -15,7 +15,7 @@ linters:
     # Against what this code means
     - exhaustruct_v5   # zero values are meant; a missing field of an options struct is its default
     - gochecknoglobals # compiled patterns, sentinel errors, embedded files and cobra flags are globals by nature
-    - gochecknoinits   # none so far; a needed one would say why
+    - gochecknoinits   # each remedy registers itself, and the RocketMQ library has one global logger
     - gosmopolitan     # the product reads and speaks Chinese
     # Taste that differs from Go's own style guide
     - wsl_v5           # blank lines by rule do not make code clearer
