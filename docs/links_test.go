@@ -69,7 +69,7 @@ func TestTheIndexLeadsToEveryPage(t *testing.T) {
 
 func TestNothingPointsToAStubPage(t *testing.T) {
 	t.Parallel()
-	released := []string{"CHANGELOG.md", "migrations/sql/00055_supplies.sql", "migrations/sql/00120_offers.sql"} // never edited
+	released := []string{"migrations/sql/00055_supplies.sql", "migrations/sql/00120_offers.sql"} // never edited
 	for name, text := range filesEndingIn(t, repository, ".md", ".go", ".lua", ".sql", ".java", ".py", ".js", ".yaml", ".yml", ".json",
 		".html", ".tmpl", ".tpl", ".sh", ".conf", ".acl", ".service", "Makefile") {
 		if page := stub.FindString(text); page != "" && !slices.Contains(released, name) {
