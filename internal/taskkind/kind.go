@@ -4,7 +4,7 @@
 // that an operator may have to decide. Both have a kind, such as "offers_too_few", and may have a cause, such as
 // "no_stock_row". Other packages look up the [Traits] of a kind instead of testing for its name.
 //
-// table.go has the rows, and internal/texts/catalogue/kinds.yaml has their texts. CONTRIBUTING.md says how to add one.
+// table.go has the rows, and internal/texts/catalogue/kinds.yaml has their texts. README.md says how to add one.
 package taskkind
 
 // Traits is the row of a kind or cause.
