@@ -41,7 +41,7 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 			s.lose(sold[0])
 			report, said = s.check(2, "--cancelled", b.cancelled)
 			s.wantFindings(report, "leaked_reservation "+leaked.ID, "lost_reservation "+sold[0].ID, "cancelled_order_holds_stock "+sold[1].ID)
-			s.wantSaid(said, append(shownInReadme(t), "1 unit is leaked", "1 order has no unit", "7 buyers are waiting", "Next: send the message", "1 cancelled order still holds")...)
+			s.wantSaid(said, append(shownInAdoptionGuide(t), "1 unit is leaked", "1 order has no unit", "7 buyers are waiting", "Next: send the message", "1 cancelled order still holds")...)
 			if report.Overdue() != 7 || len(report.Summary)+len(report.NotMade) != len(reconcile.Checks()) || report.NotMade[reconcile.CheckOrderWithoutClaim] == "" {
 				t.Errorf("%d overdue, made %v, not made %v", report.Overdue(), report.Summary, report.NotMade)
 			}
@@ -49,13 +49,13 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 	}
 }
 
-// shownInReadme are the parts of the output of `check` that the README shows.
-func shownInReadme(t *testing.T) []string {
+// shownInAdoptionGuide are the parts of the output of `check` that the adoption guide shows.
+func shownInAdoptionGuide(t *testing.T) []string {
 	t.Helper()
-	readme, err := os.ReadFile("../../../README.md")
-	_, shown, found := strings.Cut(string(readme), "```text\n")
+	page, err := os.ReadFile("../../../docs/adopt/adopting.md")
+	_, shown, found := strings.Cut(string(page), "```text\n")
 	if err != nil || !found {
-		t.Fatalf("the README shows no output: %v", err)
+		t.Fatalf("the adoption guide shows no output: %v", err)
 	}
 	shown, _, _ = strings.Cut(shown, "```")
 	return strings.FieldsFunc(shown, func(r rune) bool { return r == '\n' || r == '…' })
