@@ -112,6 +112,7 @@ type Gateway struct {
 	admission  *admission
 	lookups    chan struct{} // one element for each query to Orders; nil without a limit
 	retryReads retryReads
+	signal     crowdSignal
 	clockReads *sharedReads[*clockRead]
 	deadEnds   deadEndReads
 	retentions *retentions

@@ -190,8 +190,6 @@ type scopeState struct {
 	marks markBatcher
 	// unknown has the requests with an attempt of unknown outcome. It may still run, so only the script answers them.
 	unknown idFilter
-	// signalRefused is set once an ACL or a proxy has refused the crowd signal. Retry checks then go without it.
-	signalRefused atomic.Bool
 
 	requests, accepted, soldOut, local, failures atomic.Int64
 	available                                    atomic.Int64

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -41,7 +40,7 @@ func (g *Gateway) checkRetries(ctx context.Context, e *exchange, tries []*try) {
 		keys[i] = pipe.Exists(ctx, g.keys.User(scope, r.UserID), g.keys.Reservation(scope, t.reservationID()))
 	}
 
-	read := e.await(ctx, func(ctx context.Context) bool { return g.runCheck(ctx, state, pipe.Cmds()) })
+	read := e.await(ctx, func(ctx context.Context) bool { return g.runCheck(ctx, scope, pipe.Cmds()) })
 	if !read || !isOnSale(scope, meta.Val(), clock.Val()) || !isSoldOut(stock.Val()) {
 		return
 	}
@@ -85,8 +84,8 @@ func isSoldOut(stock []any) bool {
 
 // runCheck runs commands in order on the bucket's node, and reports whether all succeeded. A cluster's own pipeline
 // would send TIME to any node, and reorder the commands that are redirected.
-func (g *Gateway) runCheck(ctx context.Context, state *scopeState, commands []redis.Cmder) bool {
-	node, err := g.masterOf(ctx, state.scope)
+func (g *Gateway) runCheck(ctx context.Context, scope reservation.Scope, commands []redis.Cmder) bool {
+	node, err := g.masterOf(ctx, scope)
 	if err != nil {
 		return false
 	}
@@ -94,18 +93,15 @@ func (g *Gateway) runCheck(ctx context.Context, state *scopeState, commands []re
 	pipe := node.Pipeline()
 	_ = pipe.BatchProcess(ctx, commands...) // it only queues them
 
-	if state.signalRefused.Load() {
+	if !g.signal.due(g.now()) {
 		return pipeline.Run(ctx, pipe)
 	}
 
 	signal := pipeline.SignalCrowd(ctx, pipe)
 	pipeline.Run(ctx, pipe)
+	g.signal.observe(signal.Err(), g.now())
 
-	read := !slices.ContainsFunc(commands, func(cmd redis.Cmder) bool { return cmd.Err() != nil })
-	_, refused := errors.AsType[redis.Error](signal.Err())
-	state.signalRefused.Store(read && refused)
-
-	return read
+	return !slices.ContainsFunc(commands, func(cmd redis.Cmder) bool { return cmd.Err() != nil })
 }
 
 // await reports whether a read succeeded in time. If not, its commands may still be in use.
