@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -62,6 +63,9 @@ func headerAndItem(header, item string) layout {
 var partitioned = oneTable("bigint", `PARTITION BY RANGE (id);
 	CREATE TABLE "This month" PARTITION OF orders FOR VALUES FROM (0) TO (6500); CREATE TABLE later PARTITION OF orders DEFAULT`)
 
+// asIn090 matches what the plans of that release lacked.
+var asIn090 = []string{` AND \(?activity(::text\))? IS NOT NULL`}
+
 // firstSale is a shop that has never had a sale. The test stack has no autovacuum.
 type firstSale struct {
 	layout
@@ -99,11 +103,9 @@ func (s *firstSale) exec(sql string) {
 	}
 }
 
-// insert bypasses the order trigger, which would only take time.
 func (s *firstSale) insert(first, count int, activity, hold string) {
 	for _, insert := range s.inserts {
-		s.exec(fmt.Sprintf(`SET LOCAL session_replication_role = replica;
-			WITH new AS (SELECT id, %s::bigint AS activity, id %% 10 AS sku, %s AS hold FROM generate_series(%d, %d) AS id) %s`,
+		s.exec(fmt.Sprintf(`WITH new AS (SELECT id, %s::bigint AS activity, id %% 10 AS sku, %s AS hold FROM generate_series(%d, %d) AS id) %s`,
 			activity, hold, first, first+count-1, insert))
 	}
 }
@@ -133,6 +135,7 @@ func (s *firstSale) adopt(without ...string) {
 	}
 
 	must(t, adopt.Apply(t.Context(), dir, s.settings.Config.Postgres.URL, func(string) {}))
+	s.exec(`ALTER TABLE orders DISABLE TRIGGER USER`) // Claims would only take time.
 }
 
 // sell makes a generic plan before the sale, as an idle gateway's or daemon's session does.
@@ -142,9 +145,12 @@ func (s *firstSale) sell() {
 	s.insert(regularOrders+1, saleOrders, "1", "md5(id::text)")
 }
 
-// blocks is what a read of two orders takes, with the worse of a generic and a custom plan.
+// blocks is what a read of two orders takes, with the worst of its generic and custom plans.
 func (s *firstSale) blocks() (worst int) {
-	for _, mode := range []string{"force_generic_plan", "force_custom_plan"} {
+	for _, mode := range []string{
+		"force_generic_plan; SET enable_seqscan = off", "force_custom_plan",
+		"force_custom_plan; SET enable_seqscan = on", // as in the pool of a shop's own gateway
+	} {
 		var plans []struct {
 			Plan struct {
 				Rows float64 `json:"Actual Rows"`
@@ -233,7 +239,6 @@ func TestAReadByIDIsCheapInTheReferenceShopsFirstSale(t *testing.T) {
 func TestDoctorsRemedyMakesAReadByIDCheap(t *testing.T) {
 	t.Parallel()
 
-	asIn090 := []string{` AND \(?activity(::text\))? IS NOT NULL`}
 	filtered := oneTable("text", "")
 	filtered.from += ` AND activity IS NOT NULL`
 
@@ -283,4 +288,44 @@ func TestDoctorsRemedyMakesAReadByIDCheap(t *testing.T) {
 func (s *firstSale) indexNames() (names string) {
 	must(s.t, s.conn.QueryRow(s.t.Context(), `SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes WHERE schemaname = 'public'`).Scan(&names))
 	return names
+}
+
+func TestDoctorForeseesTheNextPartitionsFirstSale(t *testing.T) {
+	t.Parallel()
+
+	s := newFirstSale(t, partitioned)
+	s.adopt(asIn090...)
+	s.sell()
+	s.exec(`ANALYZE orders`)
+
+	if row := s.diagnosis(); s.blocks() > maxBlocks || row.Details == "" {
+		t.Errorf("a read takes %d blocks, and doctor said %+v", s.blocks(), row)
+	}
+}
+
+func TestTheDaemonFindsTheSaleOfAnOrderWithoutAScan(t *testing.T) {
+	t.Parallel()
+
+	s := newFirstSale(t, oneTable("bigint", ""))
+	s.insert(1, regularOrders, "NULL", "NULL")
+	s.adopt()
+	s.sell()
+	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES (md5('6000'), 'ORDER')`)
+
+	store, err := pgstore.Open(t.Context(), s.settings.Config.Postgres)
+	must(t, err)
+	sales, err := store.RecentlyOrdered(t.Context(), time.Hour, 100)
+	store.Close() // Its sessions report their statistics as they end.
+	must(t, err)
+
+	var entries int
+	stacktest.Await(t, "the statistics", func() bool {
+		must(t, s.conn.QueryRow(t.Context(), `SELECT sum(idx_tup_read)::int FROM pg_stat_user_indexes
+			WHERE schemaname = 'public' AND indexrelname LIKE 'seckill%'`).Scan(&entries))
+		return entries > 0
+	})
+
+	if len(sales) != 1 || entries != 1 {
+		t.Errorf("%d index entries were read to find %+v", entries, sales)
+	}
 }

@@ -50,8 +50,9 @@ type indexScan struct {
 // right until autovacuum sees it grow, so only an index that may be of sale orders counts there.
 const plannedIndexesSQL = `
 	SELECT c.relname, pg_get_indexdef(c.oid, 1, true), coalesce(pg_get_expr(i.indpred, i.indrelid), ''),
-	       coalesce(pg_partition_root(c.oid)::oid, c.oid)
+	       root.oid, root.relname
 	FROM pg_index AS i JOIN pg_class AS c ON c.oid = i.indexrelid JOIN pg_class AS t ON t.oid = i.indrelid
+	     JOIN pg_class AS root ON root.oid = coalesce(pg_partition_root(c.oid)::oid, c.oid)
 	WHERE i.indexrelid = ANY (ARRAY(SELECT relation FROM pg_locks WHERE pid = pg_backend_pid()))
 	  AND (t.relpages > 100 OR pg_get_expr(i.indpred, i.indrelid) LIKE '%IS NOT NULL%')`
 
@@ -75,6 +76,7 @@ func indexScansByID(ctx context.Context, tx pgx.Tx) (map[uint32]indexScan, error
 	indexes, err := query(ctx, tx, pgx.RowToStructByPos[struct {
 		Name, FirstKey, Predicate string
 		Root                      uint32
+		RootName                  string
 	}], plannedIndexesSQL)
 
 	scans := map[uint32]indexScan{}
@@ -87,9 +89,20 @@ func indexScansByID(ctx context.Context, tx pgx.Tx) (map[uint32]indexScan, error
 		if used && !lookedUp && (filtered || index.Predicate != "") {
 			scans[index.Root] = indexScan{firstKey: index.FirstKey, filtered: filtered}
 		}
+
+		// Each new partition has a first sale, whatever today's plan is.
+		ofPartition := index.Name != index.RootName
+		if _, found := scans[index.Root]; !found && ofPartition && isOfOldPlan(index.RootName, index.Predicate) {
+			scans[index.Root] = indexScan{firstKey: index.FirstKey}
+		}
 	}
 
 	return scans, err
+}
+
+// isOfOldPlan recognizes the index by sale that `adopt` wrote until 0.9.0, whose predicate names only the reservation id.
+func isOfOldPlan(name, predicate string) bool {
+	return strings.HasPrefix(name, "seckill_by_sale_") && strings.Count(predicate, " IS NOT NULL") == 1
 }
 
 // indexPart is an index of a table, or of one of its partitions. Its names are quoted.
@@ -120,10 +133,8 @@ func (scan indexScan) diagnose(tree []indexPart) servicehealth.MisleadingIndex {
 		index.ViewFilter = scan.firstKey
 	}
 
-	ofOldPlan := strings.HasPrefix(root.Name, "seckill_by_sale_") && strings.Count(root.Predicate, " IS NOT NULL") == 1
-
 	switch {
-	case ofOldPlan:
+	case isOfOldPlan(root.Name, root.Predicate):
 		index.Statements = rebuildIndex(tree, root.Definition+" AND "+scan.firstKey+" IS NOT NULL")
 	case scan.filtered: // Only the view has to change.
 	case root.Constrains:

@@ -191,7 +191,7 @@ func (s *Store) RecentlyOrdered(ctx context.Context, within time.Duration, most 
 			UNION ALL
 			SELECT reservation_id, activity_id, sku_id, activity_version, created_at FROM seckill.order_evidence
 			WHERE reservation_id = ANY (ARRAY(SELECT reservation_id FROM recent WHERE activity_id IS NULL OR sku_id IS NULL))
-			  AND activity_id IS NOT NULL AND sku_id IS NOT NULL)
+			  AND num_nulls(activity_id, sku_id) = 0) -- IS NOT NULL would allow a scan of the index by sale
 		SELECT activity_id, sku_id, coalesce(activity_version, -1), (array_agg(reservation_id ORDER BY claimed_at DESC))[1:10]
 		FROM named GROUP BY activity_id, sku_id, activity_version`, within, most)
 }

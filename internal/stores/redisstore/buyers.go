@@ -81,7 +81,8 @@ func (b *buyers) known() buyerVerdict {
 }
 
 func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
-	before, now := b.last, callCounts{answered: b.answered.Load()}
+	before := b.last
+	now := callCounts{answered: b.answered.Load()}
 	now.scripts, now.signals = countCalls(ctx, node)
 	now.at = time.Now()
 	b.last = now
