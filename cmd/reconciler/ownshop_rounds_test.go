@@ -48,7 +48,8 @@ func TestOneCommandPlacesTheOrdersThatASecondRoundCannotClaim(t *testing.T) {
 			s.run(exitIncomplete, "reconcile --repair --yes", "place-orders")
 
 			s.run(exitFailed, "scope place-orders $ACTIVITY --version 9")
-			s.run(exitDone, "scope place-orders $ACTIVITY --version 1 --dry-run")
+			s.run(exitFailed, "scope place-orders $ACTIVITY --version 1 --yes", "add --sku")
+			s.run(exitDone, "scope place-orders $SKU --version 1 --dry-run", "ORDERS")
 			s.run(exitDone, "scope place-orders $ACTIVITY --version 2")
 			s.wantClaims("buyer1:1 buyer2:1 buyer3: buyer4:2 buyer5:2") // Redis still has buyer3
 

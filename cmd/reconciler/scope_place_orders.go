@@ -2,6 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -26,7 +29,7 @@ This cannot be undone, and a wrong version can put sold units on sale again.`,
 	}
 
 	chosen := saleFlags(cmd)
-	cmd.Flags().Lookup("sku").Usage += " (default: every SKU)"
+	cmd.Flags().Lookup("sku").Usage += " (default: every SKU that had no later version)"
 	require(cmd, "activity", "version")
 
 	var agreed consent
@@ -42,14 +45,14 @@ This cannot be undone, and a wrong version can put sold units on sale again.`,
 				return err
 			}
 
-			placements, err := svc.Sales.PlanPlacements(ctx, reservation.VersionID{ActivityID: chosen.activity, SKUID: chosen.sku, Version: chosen.version})
+			placements, skipped, err := svc.Sales.PlanPlacements(ctx, reservation.VersionID{ActivityID: chosen.activity, SKUID: chosen.sku, Version: chosen.version})
 			if err != nil {
 				return err
 			}
 
 			show := func(to *result) error { return printPlacements(to, placements, agreed.dryRun) }
 			if agreed.dryRun || len(placements) == 0 {
-				return show(out)
+				return errors.Join(show(out), skippedError(skipped))
 			}
 
 			if err := a.confirm(ctx, &agreed, question{cutsShort: true, wholeActivity: len(placements) > 1, show: show}); err != nil {
@@ -59,11 +62,20 @@ This cannot be undone, and a wrong version can put sold units on sale again.`,
 				return err
 			}
 
-			return show(out)
+			return errors.Join(show(out), skippedError(skipped))
 		})
 	}
 
 	return cmd
+}
+
+func skippedError(skus []string) error {
+	if len(skus) == 0 {
+		return nil
+	}
+
+	return fmt.Errorf("skipped SKU %s, whose orders may belong to a later version: run the command with that version, or add --sku if this one is right",
+		strings.Join(capped(skus), ", "))
 }
 
 // placementView is a [sales.Placement] in JSON.
@@ -88,6 +100,6 @@ func printPlacements(out *result, placements []sales.Placement, dryRun bool) err
 		DryRun bool            `json:"dry_run"`
 		SKUs   []placementView `json:"skus"`
 	}{1, dryRun, views}, func() error {
-		return out.table("no order of an unknown version can belong to this one", table.Row{"SKU", "VERSION", "ORDERS", "FIRST", "LAST"}, rows)
+		return out.table("no orders to place", table.Row{"SKU", "VERSION", "ORDERS", "FIRST", "LAST"}, rows)
 	})
 }

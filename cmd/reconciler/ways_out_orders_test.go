@@ -93,7 +93,7 @@ var waysOutOfOrders = []wayOut{
 		s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, order_id) VALUES ('zoe', 'ORDER', 'o-zoe')`)
 		s.failOver(s.sale, "zoe")
 		s.fill["VERSION"] = "1"
-	}, steps: []step{skipped, skipped, typed, typed}},
+	}, steps: []step{skipped, typed, typed, typed}},
 	{kind: "restore_impossible", stage: func(s *troubledShop) {
 		s.installView("request_id,", "NULL::text AS request_id,")
 		s.failOver(s.sale, "zoe")

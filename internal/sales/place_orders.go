@@ -18,26 +18,32 @@ type Placement struct {
 	First, Last  time.Time // of their claims
 }
 
-// PlanPlacements finds the orders of an unknown version that may belong to the given one. An empty SKU id means every SKU.
-func (m *Manager) PlanPlacements(ctx context.Context, v reservation.VersionID) (placements []Placement, _ error) {
+// PlanPlacements finds the orders of an unknown version that may belong to the given one.
+//
+// An empty SKU id means every SKU, except for the skipped ones, whose orders may belong to a later version. That version
+// would sell their units again, so the operator must name such a SKU.
+func (m *Manager) PlanPlacements(ctx context.Context, v reservation.VersionID) (placements []Placement, skipped []string, _ error) {
 	skus, err := m.postgres.Registry.SKUs(ctx, v.ActivityID, v.SKUID)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	for _, sku := range skus {
-		orders, err := m.allocator.Counter().UnplacedOrders(ctx, sku, v.Version)
+		orders, mayBeLater, err := m.allocator.Counter().UnplacedOrders(ctx, sku, v.Version)
 		if err != nil {
-			return nil, fmt.Errorf("look for orders of SKU %s without a version: %w", sku.SKUID, err)
+			return nil, nil, fmt.Errorf("look for orders of SKU %s without a version: %w", sku.SKUID, err)
 		}
 
-		if len(orders) > 0 {
-			v.SKUID = sku.SKUID
-			placements = append(placements, newPlacement(v, orders))
+		switch {
+		case mayBeLater && v.SKUID == "":
+			skipped = append(skipped, sku.SKUID)
+		case len(orders) > 0:
+			ofSKU := reservation.VersionID{ActivityID: v.ActivityID, SKUID: sku.SKUID, Version: v.Version}
+			placements = append(placements, newPlacement(ofSKU, orders))
 		}
 	}
 
-	return placements, nil
+	return placements, skipped, nil
 }
 
 func newPlacement(v reservation.VersionID, orders []stockcount.Order) Placement {

@@ -121,19 +121,21 @@ func (k *SKUReading) idOf(v Version) reservation.VersionID {
 }
 
 // UnplacedOrders lists the untraced orders that may belong to the version, and whose claims only an operator can complete.
-func (c *Counter) UnplacedOrders(ctx context.Context, sku SKU, version int64) (unplaced []Order, _ error) {
+// mayBeLater reports whether any of them may also belong to a later version.
+func (c *Counter) UnplacedOrders(ctx context.Context, sku SKU, version int64) (unplaced []Order, mayBeLater bool, _ error) {
 	orders, err := c.Orders.Freeze(ctx)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer orders.Close()
 
 	if err := orders.Fix(ctx); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 
 	k := NewReading(sku)
 	isVersion := func(v Version) bool { return v.Number == version }
+	isLater := func(v Version) bool { return v.Number > version }
 
 	err = orders.Walk(ctx, c.versionlessWalk(sku), func(page []Order) error {
 		if err := c.FindVersions(ctx, k, page); err != nil {
@@ -144,13 +146,14 @@ func (c *Counter) UnplacedOrders(ctx context.Context, sku SKU, version int64) (u
 			hasClaim := !o.ClaimedAt.IsZero()
 			if hasClaim && k.unversioned(o) && slices.ContainsFunc(k.begun(o), isVersion) {
 				unplaced = append(unplaced, o)
+				mayBeLater = mayBeLater || slices.ContainsFunc(k.begun(o), isLater)
 			}
 		}
 
 		return nil
 	})
 
-	return unplaced, err
+	return unplaced, mayBeLater, err
 }
 
 func (c *Counter) versionlessWalk(sku SKU) OrderWalk {
