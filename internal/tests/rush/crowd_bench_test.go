@@ -25,13 +25,15 @@ var (
 var service = config.Default().Gateway
 
 type scenario struct {
-	name     string
-	skus     int
-	wait     time.Duration
-	services int    // percent of the gateways that have the service's Redis timeout
-	fleets   int    // multiplies the number of gateways; 0: 1
-	closedBy string // the field of meta that keeps the sale from selling
-	offset   time.Duration
+	name       string
+	skus       int
+	wait       time.Duration
+	services   int    // percent of the gateways that have the service's Redis timeout
+	fleets     int    // multiplies the number of gateways; 0: 1
+	backlog    int    // Redis's tcp-backlog; 0: its default
+	mayTimeOut bool   // by a limit that the benchmark's page explains
+	closedBy   string // the field of meta that keeps the sale from selling
+	offset     time.Duration
 }
 
 func TestBenchCrowd(t *testing.T) {
@@ -45,8 +47,9 @@ func TestBenchCrowd(t *testing.T) {
 		{name: "after the end", skus: 1, closedBy: "ends_at_ms"},
 		{name: "200 SKUs on one node, 5 s wait", skus: 200, wait: exampleWait},
 		{name: "service", skus: 1, wait: service.QueueWait, services: 100},
-		{name: "service, large fleet", skus: 1, wait: service.QueueWait, services: 100, fleets: 4},
-		{name: "service and library, half each", skus: 1, wait: service.QueueWait, services: 50},
+		{name: "service, large fleet", skus: 1, wait: service.QueueWait, services: 100, fleets: 4, mayTimeOut: true},
+		{name: "service, large fleet, tcp-backlog 2048", skus: 1, wait: service.QueueWait, services: 100, fleets: 4, backlog: 2048},
+		{name: "service and library, half each", skus: 1, wait: service.QueueWait, services: 50, mayTimeOut: true},
 		{name: "service, 200 SKUs on one node", skus: 200, wait: service.QueueWait, services: 100},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -61,6 +64,7 @@ func TestBenchCrowd(t *testing.T) {
 }
 
 func (c scenario) play(s *shop, units, fleet int) (row string) {
+	s.server.maxBacklog = c.backlog
 	s.open(c.skus, units/c.skus)
 	if c.closedBy != "" {
 		s.setMeta(c.closedBy, time.Now().Add(c.offset).UnixMilli())
@@ -80,12 +84,10 @@ func (c scenario) play(s *shop, units, fleet int) (row string) {
 	equal(s, "buyers without an answer", buyers.unanswered(), 0)
 	equal(s, "winners never told", untold, 0)
 
-	// The longer timeout allows a backlog in Redis that exceeds the shorter one. The manual states this limit.
-	sameTimeout := c.services == 0 || c.services == 100
 	timeouts := s.counter("seckill_redis_timeout_total")
 	s.t.Logf("%d attempts timed out, and %d buyers had to retry", timeouts, buyers.count(func(b *buyer) bool { return b.request.Retry }))
 
-	if c.skus == 1 && sameTimeout {
+	if c.skus == 1 && !c.mayTimeOut {
 		equal(s, "timeouts", timeouts, 0)
 	}
 	if c.skus == 1 {

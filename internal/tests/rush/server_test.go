@@ -3,6 +3,7 @@ package rush
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,13 +33,14 @@ const nowArgument = 21
 // server has a real Redis execute each command, and delays the reply as a single-threaded server would. It delivers
 // no Pub/Sub messages, so each gateway must discover the sellout itself.
 type server struct {
-	hangs     func(key string) bool // whether a script on this key gets no reply; may be nil
-	jitter    func() time.Duration  // added to a round trip; may be nil
-	slowdown  int
-	roundTrip atomic.Int64 // in nanoseconds
-	reserves  atomic.Int64 // calls of reserve.lua
-	pipelines atomic.Int64 // that contained any
-	dials     atomic.Int64
+	hangs      func(key string) bool // whether a script on this key gets no reply; may be nil
+	jitter     func() time.Duration  // added to a round trip; may be nil
+	slowdown   int
+	maxBacklog int          // 0: tcpBacklog
+	roundTrip  atomic.Int64 // in nanoseconds
+	reserves   atomic.Int64 // calls of reserve.lua
+	pipelines  atomic.Int64 // that contained any
+	dials      atomic.Int64
 
 	mu        sync.Mutex
 	redis     *bufio.ReadWriter
@@ -99,7 +101,7 @@ func (s *server) accept() bool {
 	for len(s.backlog) > 0 && !s.backlog[0].After(time.Now()) {
 		s.backlog = s.backlog[1:]
 	}
-	if len(s.backlog) >= tcpBacklog/s.slowdown {
+	if len(s.backlog) >= cmp.Or(s.maxBacklog, tcpBacklog)/s.slowdown {
 		return false
 	}
 	s.backlog = append(s.backlog, s.busyUntil)
