@@ -1,0 +1,75 @@
+package reselling
+
+import (
+	"slices"
+
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Reason says why a cancelled order still holds its unit.
+type Reason string
+
+// The reasons. Those about the shop's counter are also the causes of the task returns_waiting.
+const (
+	ReasonDue           Reason = "due" // nothing forbids the return, but this pass only looks
+	ReasonGrace         Reason = "grace"
+	ReasonStatusLags    Reason = "status_lags"
+	ReasonUnclear       Reason = "unclear_order"
+	ReasonNoVersion     Reason = "no_version"
+	ReasonSoldBelow     Reason = "sold_below_orders"
+	ReasonSoldAbove     Reason = "sold_above_orders"
+	ReasonNoStockRow    Reason = "no_stock_row"
+	ReasonUnknownStatus Reason = reservation.CauseUnknownOrderStatus
+	ReasonUnreadable    Reason = "bucket_unreadable"
+	ReasonOffersTooMany Reason = "offers_too_many"
+	ReasonShort         Reason = "bucket_short"
+	ReasonWithdrawal    Reason = "withdrawal_waits"
+	ReasonHeld          Reason = "scope_held"
+	ReasonCounted       Reason = "being_counted"
+	ReasonHalted        Reason = "halted"
+	ReasonMaxReturn     Reason = "max_return"
+	ReasonRefused       Reason = "redis_refused"
+)
+
+// Wait is the cancelled orders of one scope that wait for one reason.
+type Wait struct {
+	Scope  reservation.Scope
+	Reason Reason
+	Detail string
+	IDs    []string
+}
+
+// Why puts the reason into words.
+func (w Wait) Why() texts.Text {
+	return texts.Clauses(texts.Named(texts.Cause(string(w.Reason)), string(w.Reason)), texts.Sample(w.Detail))
+}
+
+// Outcome is the result of a pass. After an error it covers only what could be read.
+type Outcome struct {
+	Returned []reservation.Ref
+	Waiting  []Wait
+	Err      error
+}
+
+// Count returns how many orders wait for one of the reasons, or for any if none is given.
+func (o Outcome) Count(reasons ...Reason) (n int) {
+	for _, w := range o.Waiting {
+		if len(reasons) == 0 || slices.Contains(reasons, w.Reason) {
+			n += len(w.IDs)
+		}
+	}
+	return n
+}
+
+// add records that an order waits, together with the others of its scope that wait for the same.
+func (o *Outcome) add(m reservation.Member, reason Reason, detail string) {
+	for i, w := range o.Waiting {
+		if w.Scope == m.Scope && w.Reason == reason && w.Detail == detail {
+			o.Waiting[i].IDs = append(w.IDs, m.ID)
+			return
+		}
+	}
+
+	o.Waiting = append(o.Waiting, Wait{Scope: m.Scope, Reason: reason, Detail: detail, IDs: []string{m.ID}})
+}
