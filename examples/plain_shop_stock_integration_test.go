@@ -115,7 +115,7 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 	cancel(11) // of version 3
 	s.wantHealthy("after a retention")
 
-	s.wantText(s.Run(s.command("supply", 3, "--withdraw", "4", "--reason", "damaged")...), "stock table to 96.")
+	s.wantText(s.Run(s.command("supply", 3, "--withdraw", "4", "--reason", "damaged")...), "Lower your stock by 4 now")
 	s.Exec(`UPDATE stock SET total = 96`)
 
 	s.Run(s.command("create", 4, "--total", "85", "--starts", "now", "--ends", "+2h", "--yes")...)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -21,6 +22,9 @@ const (
 
 // causePaidAfterRoll is the cause of [CheckOffersTooMany] for units that orders of a rolled version have taken.
 const causePaidAfterRoll = "paid_after_roll"
+
+// causeNegativeFree is its cause for a stock view that shows fewer than 0 free units.
+const causeNegativeFree = "negative_free"
 
 // onSale returns the first bucket of a version that was counted in this round, if somebody can still buy the version.
 func (k *skuReading) onSale(v Version) *scopeReading {
@@ -57,13 +61,15 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 			continue
 		}
 		if unasked.Lacks() == 0 {
-			out = append(out, hiddenPayments(at, o)...)
+			out = slices.Concat(out, hiddenPayments(at, o), negativeFree(at, o))
 			continue
 		}
 		c := offerContradiction(CheckOffersTooMany, at, o, unasked.Lacks())
 		c.cause = CauseShopHasFewer
-		c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: its total is %d, and %d are sold", c.lo, o.Total, o.Sold) + overdraftNote(o)
-		c.message += k.wholeRowNote(v.Number)
+		c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: ", c.lo) + k.rowNote(v, o, totalAndSold(o)+overdraftNote(o))
+		if o.HasRow && o.Difference() < 0 {
+			c.message += fmt.Sprintf("; its %d active orders count instead, which is wrong if shipping lowers both numbers", o.Active)
+		}
 		if unasked.Doubtful > 0 {
 			c.message += fmt.Sprintf("; late payments of an earlier version may have used another %d: see `reconciler status`", unasked.Doubtful)
 		}
@@ -85,6 +91,21 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		out = append(out, c)
 	}
 	return out
+}
+
+// negativeFree warns of an overdrawn row. Another channel may have done that, so it is no oversale of this sale.
+func negativeFree(at *scopeReading, o stockcount.Offer) []contradiction {
+	row := o.WholeRow()
+	if !row.FreeOnly || row.Free() >= 0 {
+		return nil
+	}
+
+	c := offerContradiction(CheckOffersTooMany, at, o, 0)
+	c.cause = causeNegativeFree
+	c.severity = SeverityWarning
+	c.message = fmt.Sprintf("your table has %d free, which counts as 0: the shop may have more orders than goods", row.Free())
+
+	return []contradiction{c}
 }
 
 // hiddenPayments asks for a count where neither a row nor the orders can show a late payment.
@@ -118,14 +139,13 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 		case taken > 0:
 			c := offerContradiction(CheckOffersTooFew, at, o, taken)
 			c.cause = CauseFreeAgain
-			c.message = fmt.Sprintf("%d units were taken off sale to follow the shop, which has them free again: its total is %d, and %d are sold", taken, o.Total, o.Sold)
-			c.message += k.wholeRowNote(v.Number)
+			c.message = fmt.Sprintf("%d units were taken off sale to follow the shop, which has them free again: ", taken) + k.rowNote(v, o, totalAndSold(o))
 			out = append(out, c)
 		case more > 0:
 			c := offerContradiction(CheckOffersTooFew, at, o, more)
 			c.cause = CauseShopHasMore
-			c.message = fmt.Sprintf("the shop has %d units that Redis does not offer: its total is %d, and Redis has %d", more, o.Total, o.Units) + overdraftNote(o)
-			c.message += k.wholeRowNote(v.Number)
+			totals := fmt.Sprintf("its total is %d, and Redis has %d", o.Total, o.Units) + overdraftNote(o)
+			c.message = fmt.Sprintf("the shop has %d units that Redis does not offer: ", more) + k.rowNote(v, o, totals)
 			if units := o.Chain.InNoRow(); units > 0 {
 				c.message += ". Another " + inNoRowAdvice(units)
 			}
@@ -174,6 +194,24 @@ func inNoRowAdvice(units int64) string {
 		"only if they are in stock besides those on sale and those that the rows show, raise this version's total by %[1]d and run `scope supply --add %[1]d` with a new --reason", units)
 }
 
+// rowNote describes the shop's row by its counter, or by its free units if the counter is derived.
+func (k *skuReading) rowNote(v Version, o stockcount.Offer, byCounter string) string {
+	if !o.Chain.Derived() {
+		return byCounter + k.wholeRowNote(v.Number)
+	}
+
+	note := texts.FreeStock(o.WholeRow().Free(), o.Offered())
+	if k.returns && o.Holding > 0 {
+		note += fmt.Sprintf(", with another %d waiting to be resold", o.Holding)
+	}
+
+	return note
+}
+
+func totalAndSold(o stockcount.Offer) string {
+	return fmt.Sprintf("its total is %d, and %d are sold", o.Total, o.Sold)
+}
+
 // overdraftNote explains why the shop has fewer units than the version's own row shows.
 func overdraftNote(o stockcount.Offer) string {
 	if units := o.Chain.Overdraft(); units > 0 {
@@ -186,7 +224,7 @@ func offerContradiction(check string, at *scopeReading, o stockcount.Offer, unit
 	return contradiction{
 		check: check, scope: at.Scope, lo: units, hi: units,
 		redis: map[string]any{"initial_of_all_buckets": o.Units, check: units},
-		pg:    map[string]any{"total": o.Total, "sold": o.Sold, "active": o.Active},
+		pg:    o.Evidence(),
 	}
 }
 

@@ -8,13 +8,15 @@ import (
 
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
 
+const notMadeFreeOnly = "not applicable: the view seckill.stock_evidence shows only the free units"
+
 // mismatchedSold finds counters that disagree with the orders. A shop may or may not give a cancelled order's
 // stock back, so any value between the active orders and all orders is right. So is a difference that is booked.
 func mismatchedSold(k *skuReading) []contradiction {
 	var out []contradiction
 	for version, sold := range k.Sold {
 		at := k.first(version)
-		if at == nil {
+		if at == nil || sold.Counter.FreeOnly {
 			continue
 		}
 		counter, n := sold.Counter, sold.Orders
@@ -40,6 +42,9 @@ func mismatchedSold(k *skuReading) []contradiction {
 			continue
 		}
 		c.message += k.wholeRowNote(version)
+		if chain := k.Chain(version); chain.InheritsRow() && c.cause != "below" {
+			describeInheritedRow(&c, chain.WholeRow(version))
+		}
 
 		if c.cause != "beyond_total" && counter.Sold <= counter.Total {
 			k.leaveToReselling(&c, at.Version)
@@ -47,6 +52,21 @@ func mismatchedSold(k *skuReading) []contradiction {
 		out = append(out, c)
 	}
 	return out
+}
+
+// describeInheritedRow rewords a finding about a counter that may include earlier rounds. A lowered total then looks like
+// sales without an order, so the counter must not be blamed.
+func describeInheritedRow(c *contradiction, row ledger.Row) {
+	c.pg["total"] = row.Total
+	c.pg["sold"] = row.Sold
+	c.pg["free"] = row.Free()
+
+	c.message = fmt.Sprintf("the stock row, which has also served earlier versions, shows %d of %d sold: ", row.Sold, row.Total)
+	if c.cause == "above" {
+		c.message += fmt.Sprintf("%d units were written off, or sold without a visible order", c.lo)
+	} else {
+		c.message += "more than there are"
+	}
 }
 
 // wholeRowNote gives the numbers that an operator finds in the stock table, if a message has named only a version's part of them.
@@ -69,11 +89,12 @@ func (k *skuReading) first(version int64) *scopeReading {
 	return nil
 }
 
-func (k *skuReading) soldCompared() bool {
-	for version := range k.Sold {
+// rowCompared reports whether a counted version has a stock row, and whether that shows only the free units.
+func (k *skuReading) rowCompared() (compared, freeOnly bool) {
+	for version, sold := range k.Sold {
 		if k.first(version) != nil {
-			return true
+			return true, sold.Counter.FreeOnly
 		}
 	}
-	return false
+	return false, false
 }

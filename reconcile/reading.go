@@ -114,9 +114,10 @@ func (r *reader) readUnregistered(ctx context.Context, g group) {
 }
 
 func (k *skuReading) noteSoldCompared() {
-	compared := k.soldCompared()
+	compared, freeOnly := k.rowCompared()
 	for _, s := range k.Scopes {
 		s.SoldCompared = s.Full && compared
+		s.FreeOnly = freeOnly
 	}
 }
 

@@ -102,6 +102,9 @@ func (r *run) noteChecksNotMade() {
 	}
 	for _, s := range r.latest {
 		if s.SoldCompared {
+			if _, chosen := r.report.Summary[CheckSoldMismatch]; chosen && s.FreeOnly && !r.finds(CheckSoldMismatch) {
+				r.report.notMade(CheckSoldMismatch, notMadeFreeOnly)
+			}
 			return
 		}
 	}

@@ -120,7 +120,8 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	at := jsonScope(s)
 	check := foundBy(kind)
 	_, made := r.Summary[check]
-	if !made || !r.Complete() {
+	obsolete := r.NotMade[check] == notMadeFreeOnly // the shop has replaced the view, as the task advises
+	if (!made && !obsolete) || !r.Complete() {
 		return false
 	}
 	switch {

@@ -44,7 +44,7 @@ func newAdoptPlan(a *app) *cobra.Command {
 
 On request it also prepares the stock view and the gateway service:
 
-  stock.sql      with --stock FILE: your SELECT of activity_id, sku_id, total and sold
+  stock.sql      with --stock FILE: your SELECT of activity_id, sku_id, and free or total and sold
   gateway.yaml   with --gateway: the service's settings, key and PostgreSQL login
   gateway.token  with --gateway: the token for your backend
 

@@ -55,7 +55,7 @@ func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
 
 			const supply = "scope supply $SKU --version 2 --reason counted "
 			s.sql(`UPDATE stock SET total = $1, sold = $2`, c.total, c.sold)
-			s.run(exitDrift, "reconcile --output json", fmt.Sprintf("the stock row shows %d of %d sold", c.sold, c.total))
+			s.run(exitDrift, "reconcile --output json", fmt.Sprintf("shows %d of %d sold", c.sold, c.total))
 			s.run(exitDone, supply+"--follow")
 
 			report := s.run(exitDone, "report sale $ACTIVITY --output json")
@@ -67,10 +67,10 @@ func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
 				retention_until = now() - interval '1 day' WHERE activity_version = 1`)
 			s.sql(`UPDATE stock SET total = total + 2`)
 
-			s.run(exitFailed, supply+"--add 3", fmt.Sprintf("shows %d, and must show %d", c.total+2, c.total+3), "add fewer")
+			s.run(exitFailed, supply+"--add 3", "has 6 free, which is 1 too few", "add fewer")
 			s.run(exitDone, supply+"--add 2")
 			s.wantStock(s.at(2, 0), "ACTIVE", 6, 1)
-			s.run(exitDone, supply+"--withdraw 1", fmt.Sprintf("stock table to %d.", c.total+1))
+			s.run(exitDone, supply+"--withdraw 1", "Lower your stock by 1 now")
 		})
 	}
 }

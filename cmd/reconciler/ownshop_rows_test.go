@@ -67,7 +67,7 @@ func TestRowsAnOverdraftStaysOffSale(t *testing.T) {
 
 	s.run(exitFailed, supplyNext+"--add 2", "sold 1 units beyond their totals")
 	s.run(exitDone, supplyNext+"--follow", "7 are available")
-	s.run(exitDone, supplyNext+"--withdraw 1", "lower its total in your stock table to 7")
+	s.run(exitDone, supplyNext+"--withdraw 1", "Lower your stock by 1 now")
 }
 
 func TestRowsStatusWarnsOfDoubtfulUnits(t *testing.T) {

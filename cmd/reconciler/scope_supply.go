@@ -25,10 +25,11 @@ that are ACTIVE or PAUSED and not held. Withdrawn units come from the fullest bu
 only available units can be withdrawn. Requires act mode.
 
 With the reference schema, shop.stock is also updated. With your own stock table, raise
-its total before you add, and lower it after you withdraw.
+your stock before you add new goods, and lower it after you withdraw goods that are gone.
 
 If the shop's stock was changed elsewhere, --follow makes Redis match the shop's available
-stock without changing the shop's total. --from-version adds units from cancelled orders
+stock without changing the shop's total. If the stock view shows only "free", it stops at
+the units that you have put on sale. --from-version adds units from cancelled orders
 of a rolled version; "reconciler status" shows how many there are. Units that it asks you
 to count need a new --reason that begins with "counted".
 
@@ -134,7 +135,7 @@ func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinis
 			return out.line("Nothing was changed.")
 		}
 		if len(rows) == 0 {
-			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and has all that the shop could give it.")
+			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and --follow has none to add.")
 		}
 		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
 			return err
@@ -152,7 +153,7 @@ func adjustmentSummary(s sales.Adjustment, done sales.Adjusted, planned bool) st
 	case planned:
 		return "Dry run: nothing was changed. The version would have " + numbers
 	case done.OwnStock && done.Units < 0:
-		return fmt.Sprintf("The version now has %s\nNext, lower its total in your stock table to %d.", numbers, done.ShopTotal)
+		return fmt.Sprintf("The version now has %s\nLower your stock by %d now, if those units are gone and you have not lowered it yet.", numbers, -done.Units)
 	case done.OwnStock && s.From != nil:
 		return fmt.Sprintf("The version now has %s\nIf version %d has a row of its own in your stock table, and that still has these %d units, take them out of its total.", numbers, *s.From, done.Units)
 	default:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -116,6 +117,17 @@ var waysOutOfHalts = []wayOut{
 		s.set("RETURNS_ENABLED=true")
 		s.sql(`UPDATE shop.stock SET sold = sold + 6`)
 	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
+	{kind: "returns_waiting", cause: "shop_has_fewer", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("RETURNS_ENABLED=true")
+		s.showFree(3)
+	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
+}
+
+// showFree replaces the stock view with one that has so many free units.
+func (s *troubledShop) showFree(units int) {
+	s.sql(fmt.Sprintf(`DROP VIEW seckill.stock_evidence;
+		CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, %d AS free FROM shop.stock;
+		GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`, units))
 }
 
 // dropMessages leaves more expired reservations than the limit allows, whose messages the consumer has acknowledged unread.

@@ -21,6 +21,7 @@ const stockHeader = "-- How the daemon reads your stock: this SELECT becomes the
 // stockSelect is the shop's SELECT for the stock view, and what a trial of it has shown.
 type stockSelect struct {
 	Versioned bool // it has a row per version; otherwise the view takes the version from the registry
+	FreeOnly  bool // it shows free instead of total and sold
 
 	query   string
 	sources []ordertable.Source
@@ -48,7 +49,7 @@ func (p Plan) tryStock(ctx context.Context, shop *pgstore.Shop) (*stockSelect, e
 	})
 	if err != nil {
 		return nil, fmt.Errorf("no plan was written: %w\n--stock takes one SELECT over your own tables, which the login of --postgres may read, "+
-			"such as: SELECT activity_id, sku_id, total, sold FROM stock", err)
+			"such as: SELECT activity_id, sku_id, total, sold FROM stock, or SELECT activity_id, sku_id, total - sold AS free FROM stock", err)
 	}
 
 	return s, nil
@@ -69,7 +70,14 @@ func (s *stockSelect) checkColumns(ctx context.Context, tx pgx.Tx) error {
 	has := func(name string) bool {
 		return slices.ContainsFunc(described.Fields, func(f pgconn.FieldDescription) bool { return f.Name == name })
 	}
-	if missing := slices.DeleteFunc([]string{"activity_id", "sku_id", "total", "sold"}, has); len(missing) > 0 {
+
+	s.FreeOnly = pgstore.ShowsOnlyFree(has)
+	needed := []string{"activity_id", "sku_id"}
+	if !s.FreeOnly {
+		needed = append(needed, "total", "sold")
+	}
+
+	if missing := slices.DeleteFunc(needed, has); len(missing) > 0 {
 		return fmt.Errorf("it lacks the columns %s: name yours with AS", strings.Join(missing, ", "))
 	}
 
@@ -99,6 +107,9 @@ func (s *stockSelect) ignoreNullVersion(ctx context.Context, tx pgx.Tx) error {
 
 	err := tx.QueryRow(ctx, "EXPLAIN (FORMAT JSON) SELECT"+s.from()+"WHERE activity_version IS NOT NULL").Scan(&plan)
 	s.Versioned = strings.Contains(plan, `"Relation Name"`) || !strings.Contains(plan, `"One-Time Filter": "false"`)
+	if err == nil && s.Versioned && s.FreeOnly {
+		return errors.New("free must cover all versions of a SKU: leave out activity_version, or select total and sold for a row per version")
+	}
 
 	return err
 }
@@ -110,10 +121,15 @@ func (s *stockSelect) sample(ctx context.Context, tx pgx.Tx) error {
 		version = "activity_version::bigint"
 	}
 
+	numbers := "total::numeric, sold::numeric"
+	if s.FreeOnly {
+		numbers = "free::numeric AS total, 0 AS sold"
+	}
+
 	return tx.QueryRow(ctx, `
 		SELECT count(*) FILTER (WHERE num_nulls(version, total, sold) > 0), count(*) FILTER (WHERE sold > total),
 		       count(*) - count(DISTINCT (activity_id, sku_id, version))
-		FROM (SELECT activity_id::text, sku_id::text, `+version+` AS version, total::numeric, sold::numeric`+s.from()+`LIMIT 1000) AS sample
+		FROM (SELECT activity_id::text, sku_id::text, `+version+` AS version, `+numbers+s.from()+`LIMIT 1000) AS sample
 		WHERE activity_id IS NOT NULL AND sku_id IS NOT NULL`).Scan(&s.incomplete, &s.overdrawn, &s.repeated)
 }
 
@@ -127,7 +143,10 @@ func (p Plan) stockMarks(s *stockSelect) (marks string) {
 		marks += p.mark("--", texts.Say("adopt.mark_stock_null", "count", s.incomplete))
 	}
 
-	if s.overdrawn > 0 {
+	switch {
+	case s.overdrawn > 0 && s.FreeOnly:
+		marks += p.mark("--", texts.Say("adopt.mark_stock_negative", "count", s.overdrawn))
+	case s.overdrawn > 0:
 		marks += p.mark("--", texts.Say("adopt.mark_stock_overdrawn", "count", s.overdrawn))
 	}
 

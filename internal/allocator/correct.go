@@ -123,7 +123,9 @@ var ErrNeedsOperator = fmt.Errorf("%w: a bucket has %d transfers and stock adjus
 func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
 	reason := "the shop no longer counts these units as sold"
 	switch {
-	case p.Followed < 0:
+	case p.Seen.Chain.Derived() && p.Units() >= 0:
+		reason = "the shop's free stock has changed"
+	case p.Seen.Chain.Derived(), p.Followed < 0:
 		reason = "the shop has fewer units free than Redis offers"
 	case p.Withheld <= 0:
 		reason = "the shop's counter differs from its active orders"

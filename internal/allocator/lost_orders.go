@@ -64,8 +64,17 @@ func (k *Keeper) noteLostOrders(ctx context.Context, versions []reservation.Vers
 		if c.Sold < c.Total || c.Sold > mostSearched || !k.lost.maySearch(v) {
 			continue
 		}
-		_ = k.noteLacking(ctx, v)
+		if !c.FreeOnly || k.hasFewUnits(ctx, v) {
+			_ = k.noteLacking(ctx, v)
+		}
 	}
+}
+
+// hasFewUnits applies [mostSearched] to a version whose row has no counter.
+func (k *Keeper) hasFewUnits(ctx context.Context, v reservation.VersionID) bool {
+	stock, err := k.postgres.ShopStock(ctx, v)
+
+	return err == nil && stock.Registered <= mostSearched
 }
 
 // noteLacking notes the active orders without a reservation, in the buckets that lack a unit for each of them. Where

@@ -43,6 +43,11 @@ func init() {
 // cancel out, so the operator must still vouch for the restock.
 func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, ledger.Permission{})
+	noCounter := texts.Say("approval.no_own_counter", "task", task, "flags", texts.VersionFlags(v))
+	if count.Seen.Chain.Derived() { // such a counter is inferred from the orders, so it always seems to have fallen with them
+		return noCounter, nil
+	}
+
 	if why := whyLayoutInDoubt(count.Seen.Chain, task, v); err == nil && !why.IsZero() {
 		return why, nil
 	}
@@ -60,9 +65,12 @@ func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservatio
 		active = orders
 	}
 
-	sold += count.Seen.Chain.EarlierSales() // they are inferred from the counter, so this order may be among them
 	if err != nil || sold == active {
 		return texts.Text{}, err
+	}
+
+	if sold > active && count.Seen.Chain.InheritsRow() {
+		return noCounter, nil
 	}
 
 	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil

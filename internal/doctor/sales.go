@@ -76,18 +76,26 @@ func (r *rows) adjustments(p servicehealth.Postgres) {
 		case v.Unfinished > 0:
 			r.add(name, Warning, has+", but a stock adjustment is unfinished, so Redis offers a different quantity",
 				"see `reconciler transfer list --open`; the daemon finishes it in act mode")
+		case v.ByOperators > 0 && (v.Free != nil || v.InShop-expected > v.Withdrawn): // a quota's row cannot show whether it was lowered
+			r.note(name, has+"; "+lowerStockBy(v.ByOperators))
+		case v.Free != nil:
+			r.ok(name, fmt.Sprintf("%s; your table has %d free", has, *v.Free))
 		case !v.Visible:
 			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")
 		case v.InShop < expected:
 			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: the last buyers will be queued and then refused", has, v.InShop),
 				"if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`")
-		case v.InShop > expected && v.Withdrawn > 0:
+		case v.InShop > expected && v.ByOperators > 0:
 			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: after a failover, withdrawn units could be sold", has, v.InShop),
-				fmt.Sprintf("lower the total in your stock table to %d", expected))
+				lowerStockBy(min(v.InShop-expected, v.ByOperators)))
 		default:
 			r.ok(name, has)
 		}
 	}
+}
+
+func lowerStockBy(units int64) string {
+	return fmt.Sprintf("lower your stock by %d now, if the withdrawn units are gone and you have not lowered it yet", units)
 }
 
 func findSales(ctx context.Context, c config.Config, redis *redisstore.Store, postgres *pgstore.Store) (sales.Findings, error) {

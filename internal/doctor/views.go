@@ -32,6 +32,8 @@ func StockView(view servicehealth.View, reselling bool) []Row {
 	case !reselling:
 	case view.Err != nil:
 		r.unread("returns", view.Err, stockViewRemedy(view.Err))
+	case view.FreeOnly:
+		r.ok("returns", "cancelled orders are resold as far as your table has free units")
 	default:
 		r.judge("returns", !view.Missing, "seckill.stock_evidence shows whether the shop has restocked", Warning,
 			"cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused",
@@ -51,9 +53,14 @@ func (r *rows) stockView(view servicehealth.View) {
 		r.failedQuery(name, view.Err,
 			"the daemon's queries fail on seckill.stock_evidence, so your stock table is not checked and cancelled orders are not resold: ",
 			stockViewRemedy(view.Err))
+	case view.OwnVersions:
+		r.add(name, Warning, "seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU",
+			"drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view)")
 	case len(view.Scanned) > 0:
 		r.add(name, Warning, "the query for one SKU's stock scans all of "+strings.Join(view.Scanned, ", "),
 			"create an index that begins with activity and SKU, and show both columns in seckill.stock_evidence without casts")
+	case view.FreeOnly:
+		r.ok(name, "seckill.stock_evidence works, and shows only the free units, so sold_mismatch is not checked")
 	default:
 		r.ok(name, "the daemon's queries work on seckill.stock_evidence")
 	}

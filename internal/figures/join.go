@@ -62,6 +62,10 @@ func Join(stock Stock, versions []Counted) []Share {
 		}
 
 		share.Units.repay(predecessors[id.Version])
+		if stock.ShowsFree { // nothing says where the missing units went, so they count only as withdrawn
+			share.Units.SoldWithoutOrder = 0
+		}
+
 		shares[i] = share
 	}
 

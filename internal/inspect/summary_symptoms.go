@@ -258,7 +258,7 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 	}
 	for _, h := range stock.Lacking {
 		if s.status[h.Sale] == SaleSelling {
-			step := cmp.Or(restore[h.Sale], texts.Say("harm.doctor_step"))
+			step := cmp.Or(restore[h.Sale], texts.Say("harm.lacking_step", "flags", texts.VersionFlags(h.Sale)))
 			add(OrdersWithoutStock, h, "units_lacking", taskkind.BuyersWait, texts.Say("harm.lacking", "n", h.Units, "time", span(h.Lasted)), step)
 		}
 	}

@@ -79,3 +79,7 @@ func (c Chain) sharesOfQuota() Chain {
 // Derived reports whether the ledger has inferred the total and the counter in [Chain.Shares] from the orders. They then
 // prove nothing about those orders, and an operator would not find them in any table. Show [Chain.WholeRow] instead.
 func (c Chain) Derived() bool { return c.ShowsFree() || c.EarlierSales() > 0 }
+
+// LacksOwnCounter reports whether the shop's table has no number that counts only the chain's sales. Unlike [Chain.Derived],
+// it also holds after a write-off so large that no earlier sales are deducted any more.
+func (c Chain) LacksOwnCounter() bool { return c.ShowsFree() || c.InheritsRow() }

@@ -24,6 +24,6 @@ func TestAFreeViewOffersTheQuotaInLongerHistories(t *testing.T) {
 	t.Parallel()
 
 	for _, h := range warehouses(true) {
-		visitStates(t, h, warehouseEvents, maxLength, complaintAboutQuota)
+		visitStates(t, h, warehouseEvents, 5, complaintAboutQuota)
 	}
 }

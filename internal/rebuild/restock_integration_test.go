@@ -21,6 +21,10 @@ func TestRestockedUnitsOfAnImportedSaleGoBackOnSale(t *testing.T) {
 		"the total is lowered":  {`UPDATE shop.stock SET sold = 5, total = 13`, "PAUSED 4/10, PAUSED 4/10", "7 off sale", 2},
 		"one bucket survives":   {`UPDATE shop.stock SET sold = 10`, "PAUSED 6/10, ACTIVE 4/10", "3 restocked and back on sale, 1 off sale", 1},
 		"no stock view":         {`DROP VIEW seckill.stock_evidence`, "PAUSED 4/10, PAUSED 4/10", "7 off sale, because no view", 2},
+		"only the free units": {
+			`DROP VIEW seckill.stock_evidence; CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, 500 AS free FROM shop.stock;
+			GRANT SELECT ON seckill.stock_evidence TO PUBLIC`, "PAUSED 4/10, PAUSED 4/10", "7 off sale", 2,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

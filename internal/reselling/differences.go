@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/allocator"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -58,6 +60,7 @@ func (s *sweep) stood(v reservation.VersionID, units int64) bool {
 type unbooked struct {
 	version reservation.VersionID
 	obstacle
+	large         bool // it is beyond the tolerance of [ledger.MayCorrectAutomatically]
 	needsOperator bool
 	waiting       int // cancelled orders
 }
@@ -94,25 +97,28 @@ func (s *sweep) reviewCounters(ctx context.Context, versions []*version) error {
 	return nil
 }
 
-func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, differences map[reservation.VersionID]int64, last agreement) error {
+func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, differences map[reservation.VersionID]pgstore.Difference, last agreement) error {
 	var err error
 	now := agreement{ShopCounter: c, cancelledLines: len(v.lines), since: time.Now()}
 	difference, counted := differences[v.VersionID]
 	if !counted && !last.unclear {
 		var plan allocator.Plan
 		plan, err = s.keeper.Plan(ctx, v.VersionID, ledger.Permission{})
-		difference, counted = plan.Seen.Difference(), err == nil
+		difference = pgstore.Difference{Units: plan.Seen.Difference(), LacksOwnCounter: plan.Seen.Chain.LacksOwnCounter()}
+		counted = err == nil
 	}
+
+	sameTotal := c.Total == last.Total || (c.FreeOnly && last.FreeOnly)
 	switch {
 	case !counted:
 		now.unclear, now.since = true, cmp.Or(last.since, now.since)
-	case difference != c.Difference:
+	case difference.Units != c.Difference:
 		return s.reviewDifference(ctx, v, c, difference)
 	case c.Revision == 0: // nothing was ever booked or taken out
-	case c.Revision == last.Revision && c.Total == last.Total && !last.unclear:
+	case c.Revision == last.Revision && sameTotal && !last.unclear:
 		now.since = last.since // buyers change nothing about what is to be withheld or put back
 	default:
-		_, err = s.correct(ctx, v, difference)
+		_, err = s.correct(ctx, v, difference.Units)
 	}
 	if unlessRefused(err) == nil {
 		s.agreed[v.VersionID] = now
@@ -121,21 +127,53 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 }
 
 // reviewDifference books a new difference once it has stood for the grace, or leaves it to an operator.
-func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.ShopCounter, difference int64) (err error) {
-	u := unbooked{version: v.VersionID, obstacle: obstacleOfCounter(c.Sold, difference, c.Difference)}
-	if s.stood(v.VersionID, difference) {
-		var corrections bool
-		if u.needsOperator = !ledger.MayCorrectAutomatically(difference, c.Difference, c.Total); !u.needsOperator {
-			corrections, err = s.correct(ctx, v, difference)
-			u.needsOperator = errors.Is(err, allocator.ErrNeedsOperator)
-		}
-		if corrections {
+func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) error {
+	graceOver := s.stood(v.VersionID, d.Units)
+	u, err := s.describeDifference(ctx, v, c, d)
+	if err != nil {
+		return err
+	}
+
+	followsAnyShortage := c.FreeOnly && s.settings().Stock.Follow == config.FollowDown
+	switch {
+	case !graceOver:
+	case u.large && !followsAnyShortage:
+		u.needsOperator = true
+	default:
+		var booked bool
+		booked, err = s.correct(ctx, v, d.Units)
+		if booked {
 			delete(s.stillStanding, v.VersionID)
 			return err
 		}
+		u.needsOperator = errors.Is(err, allocator.ErrNeedsOperator)
 	}
+
 	s.unbooked = append(s.unbooked, u)
+
 	return err
+}
+
+// describeDifference reads Redis only for a row without a counter of its own, whose free units it sets against the offer.
+func (s *sweep) describeDifference(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) (unbooked, error) {
+	u := unbooked{version: v.VersionID, obstacle: obstacleOfCounter(c.Sold, d.Units, c.Difference)}
+	total := c.Total
+
+	if d.LacksOwnCounter {
+		r, err := s.allocator.Read(ctx, s.allocator.Counter(), v.VersionID, nil)
+		if err != nil || !r.HasRow {
+			return u, cmp.Or(err, r.Unread, stockcount.ErrNoRow)
+		}
+
+		u.obstacle = obstacleOfRow(r.Offer)
+		if c.FreeOnly {
+			total = r.Chain.Quota()
+		}
+	}
+
+	u.large = !ledger.MayCorrectAutomatically(d.Units, c.Difference, total)
+
+	return u, nil
 }
 
 // correct books the difference, if a count still finds it, and withholds units or puts them back. Putting back takes a

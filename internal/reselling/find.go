@@ -34,8 +34,7 @@ type version struct {
 	mayOwe    bool                // orders of a rolled version may need its units
 	cancelled map[reservation.Scope][]reservation.Ref
 	lines     []pgstore.OrderRef // the inactive lines of its orders
-	proven    bool               // the shop's counter equals the active orders, but for a difference that needs no approval
-	wasProven bool               // the same, by the difference that was last recorded
+	waiver    waiver
 }
 
 // locate groups the reservations of orders by their scopes, each once.

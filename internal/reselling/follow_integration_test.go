@@ -43,15 +43,15 @@ func TestCancelledOrdersAreNoDifferenceInTheOffer(t *testing.T) {
 	s.equal("the shop's total after a withdrawal", s.shopTotals(), "6")
 }
 
-// The shop is told to lower its total to this number.
-func TestARepeatedWithdrawalNamesTheShopsTotalAlsoInADryRun(t *testing.T) {
+// The shop is told to lower its stock by this number.
+func TestARepeatedWithdrawalNamesItsUnitsAlsoInADryRun(t *testing.T) {
 	s := newSelling(t, 10)
 	for _, dryRun := range []bool{false, true} {
 		done, err := s.operator().Adjustment(t.Context(), sales.Adjustment{
 			SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -3, Actor: "alice"}, DryRun: dryRun,
 		})
 		s.must(err)
-		s.equal("repeated, and the shop's total", []any{done.Repeated, done.ShopTotal}, []any{dryRun, int64(7)})
+		s.equal("repeated, and the units", []any{done.Repeated, done.Units}, []any{dryRun, int64(-3)})
 	}
 }
 

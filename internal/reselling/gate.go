@@ -32,15 +32,8 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 	if err != nil || now[v.VersionID].Revision != r.Corrections.Revision {
 		return nil, err
 	}
-	v.proven = ledger.MayCorrectAutomatically(r.Difference(), 0, r.Total)
-	v.wasProven = ledger.MayCorrectAutomatically(r.Corrections.Difference, 0, r.Total)
+	v.waiver = waiverOf(r.Offer)
 	return &r, nil
-}
-
-// restocks reports whether the shop's counter shows that cancelled orders give their units back. A closed bucket's orders
-// may be archived, so the difference that was last recorded is proof enough there.
-func (s *sweep) restocks(v *version, scope reservation.Scope) bool {
-	return v.proven || (s.closed[scope] && v.wasProven)
 }
 
 // passGate returns, by scope, the cancelled orders that are ripe and meet no obstacle. The others wait.
@@ -87,7 +80,7 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 	case s.onlyForOrders(v, scope):
 		return s.obstacleAfterSelling(scope, r)
 	case unbooked:
-		return obstacleOfCounter(r.Sold, r.Difference(), r.Corrections.Difference)
+		return obstacleOfRow(r.Offer)
 	default:
 		return obstacleInRedis(scope, r)
 	}
@@ -124,6 +117,19 @@ func (s *sweep) obstacleUnread(v reservation.VersionID) obstacle {
 		return s.unbooked[at].obstacle
 	}
 	return obstacle{reason: ReasonGrace}
+}
+
+// obstacleOfRow describes a difference that is not booked. It sets a counter beside the orders only if that counts nothing else.
+func obstacleOfRow(offer stockcount.Offer) obstacle {
+	o := obstacleOfCounter(offer.Sold, offer.Difference(), offer.Corrections.Difference)
+	if offer.Chain.LacksOwnCounter() && offer.Difference() >= 0 {
+		o.detail = texts.FreeStock(offer.WholeRow().Free(), offer.Offered())
+	}
+	if offer.Chain.Derived() {
+		o.reason = ReasonShopHasFewer
+	}
+
+	return o
 }
 
 func obstacleOfCounter(sold, difference, corrections int64) obstacle {

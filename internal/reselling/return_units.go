@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -172,10 +171,8 @@ func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.
 	case !stock.Configured() || stock.Initial != stock.Available+stock.Reserved: // spares the audit trail an entry in every pass
 		s.wait(ReasonRefused, lua.ReturnInvariant.String(), members...)
 		return nil, nil
-	case s.restocks(v, scope) && s.policy.MaxReturn == config.Default().Returns.MaxReturn:
-		// The limit guards against a view that calls paid orders cancelled. The shop's counter has ruled that out.
-		return members, nil
 	}
+
 	// A unit that was noted and is due again is still reserved.
 	left := limit.Allows(stock.Reserved, use.Noted-int64(len(use.Again))) - use.Noted
 	var allowed, beyond []reservation.Member
@@ -189,8 +186,19 @@ func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.
 			beyond = append(beyond, m)
 		}
 	}
+	if len(beyond) == 0 {
+		return allowed, nil
+	}
+
+	// Without an answer the limit holds, so that an operator learns of a count that keeps failing.
+	waived, err := s.waivesLimit(ctx, v, scope)
+	s.fail(err)
+	if waived {
+		return members, nil
+	}
+
 	s.wait(ReasonMaxReturn, "", beyond...)
-	if len(beyond) == 0 || !s.act {
+	if !s.act {
 		return allowed, nil
 	}
 	return allowed, s.postgres.ReportTasks(ctx, []reservation.TaskReport{{

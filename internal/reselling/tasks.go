@@ -20,8 +20,7 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 	for _, u := range mismatches {
 		tag := u.version.Scope(0).Tag()
 		causes[tag] = u.reason
-		since := s.mismatched[u.version].ActiveAt
-		if u.needsOperator && !s.mayCatchUp(u, since) || time.Since(since) >= s.settings().Fencer.EscalateAfter {
+		if s.needsTask(u) {
 			firing = append(firing, reservation.TaskReport{
 				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
 			})
@@ -41,6 +40,21 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 		s.noteCatchUp(t)
 	}
 	return err
+}
+
+// changingPatience is how long beyond the grace a large difference may keep changing. Late restocks soon end, while regular
+// orders on the same row never let it stand still.
+const changingPatience = time.Minute
+
+func (s *sweep) needsTask(u unbooked) bool {
+	since := s.mismatched[u.version].ActiveAt
+	if time.Since(since) >= s.settings().Fencer.EscalateAfter {
+		return true
+	}
+
+	keepsChanging := u.large && time.Since(since) >= s.policy.Grace+changingPatience
+
+	return (u.needsOperator || keepsChanging) && !s.mayCatchUp(u, since)
 }
 
 // trackMismatches records when each mismatch began. The rule has no delay, because that depends on the mismatch's reason.
@@ -64,12 +78,14 @@ const (
 // restocks late would otherwise get a short-lived task for each batch of cancellations.
 func (s *sweep) mayCatchUp(u unbooked, since time.Time) bool {
 	_, caughtUp := s.caughtUpAt[u.version]
-	return caughtUp && u.reason == ReasonSoldAbove && u.waiting > 0 && time.Since(since) < catchUpPatience
+	return caughtUp && u.reason.mayBeLateRestock() && u.waiting > 0 && time.Since(since) < catchUpPatience
 }
+
+func (r Reason) mayBeLateRestock() bool { return r == ReasonSoldAbove || r == ReasonShopHasFewer }
 
 func (s *sweep) noteCatchUp(over pgstore.Task) {
 	scope, err := reservation.ParseTag(over.Scope)
-	if err != nil || over.Cause != string(ReasonSoldAbove) {
+	if err != nil || !Reason(over.Cause).mayBeLateRestock() {
 		return
 	}
 	if s.caughtUpAt == nil {
@@ -82,7 +98,7 @@ func (s *sweep) noteCatchUp(over pgstore.Task) {
 func (s *sweep) mismatches() []unbooked {
 	all := slices.Clone(s.unbooked)
 	for _, w := range s.out.Waiting {
-		if !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonNoStockRow}, w.Reason) {
+		if !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonShopHasFewer, ReasonNoStockRow}, w.Reason) {
 			continue
 		}
 		at := slices.IndexFunc(all, func(u unbooked) bool { return u.version == w.Scope.VersionID() })

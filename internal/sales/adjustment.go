@@ -32,7 +32,6 @@ type Adjusted struct {
 	Available int64 // of the version, afterwards
 	Repeated  bool  // an earlier call began it
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
-	ShopTotal int64 // what the shop's total should be afterwards: Total, the withheld units, and other versions' part of the row or overdraft
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
 
@@ -74,27 +73,8 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil {
 		return Adjusted{}, err
 	}
-	result, err = m.carryOut(ctx, s, result)
-	if err != nil && !errors.Is(err, ErrAdjustmentShort) {
-		return result, err
-	}
-	shopTotal, readErr := m.shopTotal(ctx, s.Key)
-	if readErr != nil {
-		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, readErr)
-	}
-	result.ShopTotal = shopTotal
-	return result, err
-}
 
-// shopTotal reads [Adjusted].ShopTotal.
-func (m *Manager) shopTotal(ctx context.Context, v reservation.VersionID) (int64, error) {
-	stock, err := m.postgres.ShopStock(ctx, v)
-	if err != nil {
-		return 0, err
-	}
-
-	chain, err := m.postgres.Chain(ctx, v)
-	return stock.Registered + stock.OfOthers + chain.SettledOverdraft(), err
+	return m.carryOut(ctx, s, result)
 }
 
 // beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.
@@ -156,8 +136,7 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 	}
 	result := Adjusted{ID: s.ID, OwnStock: !reference}.from(books)
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
-		result.ShopTotal, err = m.shopTotal(ctx, s.Key) // a dry run ends here, and repeats the advice about the shop's total
-		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
+		return result, errors.Join(s.matches(result.Rows), books.Check())
 	}
 	if s.Units > 0 {
 		lost, err := m.allocator.LostAdjustments(ctx, books)

@@ -100,7 +100,7 @@ func TestAdjustmentWithAnOwnStockTable(t *testing.T) {
 		t.Errorf("%+v", done)
 	}
 	b.wantUnits(15, 12)
-	b.wantDoctor(doctor.Warning, "lower the total in your stock table to 12")
+	b.wantDoctor(doctor.Warning, "lower your stock by 3 now")
 	b.exec(`UPDATE shop.stock SET total = 11`)
 	b.wantDoctor(doctor.Warning, "queued and then refused")
 	b.exec(`UPDATE shop.stock SET total = 12`)

@@ -113,6 +113,9 @@ type View struct {
 	Err     error
 	// Scanned are the tables that a query for one SKU reads whole. Only the stock view has them: see [Postgres].Scans.
 	Scanned []string
+
+	FreeOnly    bool // the stock view shows free instead of total and sold
+	OwnVersions bool // and yet it names versions that are not from the registry
 }
 
 // TableScan is a sequential scan in a query's plan.
@@ -147,12 +150,14 @@ type AdjustedVersion struct {
 	Added, Withdrawn int64
 	Total            int64 // including both
 	Unfinished       int64 // rows of the journal
+	ByOperators      int64 // the part of Withdrawn that operators have asked for
 }
 
 // ShopTotal sets a supplied version beside the shop's stock table.
 type ShopTotal struct {
 	AdjustedVersion
-	Visible  bool  // seckill.stock_evidence shows the version
-	InShop   int64 // its total there
-	OfOthers int64 // the part of InShop that belongs to other versions
+	Visible  bool   // seckill.stock_evidence shows the version
+	InShop   int64  // its total there
+	OfOthers int64  // the part of InShop that belongs to other versions
+	Free     *int64 // instead of those three, if the view shows only the free units
 }

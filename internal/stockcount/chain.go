@@ -58,7 +58,7 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 		if k.wasReset(counter) {
 			delete(k.SKU.Sold, counter.Version) // an earlier count may have found the sale undecided
 		} else if k.covers(counter.Version) {
-			rows[counter.Version] = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
+			rows[counter.Version] = &ledger.Row{Total: counter.Total, Sold: counter.Sold, FreeOnly: counter.FreeOnly}
 			k.SKU.Sold[counter.Version] = SoldReading{counter, k.byVersion[counter.Version]}
 		}
 	}
@@ -76,7 +76,7 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 		for _, v := range chain.Shares() {
 			k.SKU.chains[v.Number] = chain
 			if v.Row != nil {
-				k.SKU.Sold[v.Number] = SoldReading{SoldCounter{v.Number, v.Row.Total, v.Row.Sold}, k.byVersion[v.Number]}
+				k.SKU.Sold[v.Number] = SoldReading{SoldCounter{v.Number, v.Row.Total, v.Row.Sold, v.Row.FreeOnly}, k.byVersion[v.Number]}
 			}
 		}
 	}
@@ -92,7 +92,7 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 // wasReset reports whether the shop has cleared a row to 0 of 0 after its sale. Such a row counts as deleted, so the
 // orders are compared only with the units that were put on sale. Without orders, the row is simply right.
 func (k *skuCount) wasReset(row SoldCounter) bool {
-	return row.Total == 0 && row.Sold == 0 && k.byVersion[row.Version].Active > 0 && k.SKU.isFinal(row.Version)
+	return !row.FreeOnly && row.Total == 0 && row.Sold == 0 && k.byVersion[row.Version].Active > 0 && k.SKU.isFinal(row.Version)
 }
 
 // isFinal reports whether a version is known to have ended or closed, with nothing undecided.

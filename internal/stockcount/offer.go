@@ -24,7 +24,7 @@ type Offer struct {
 	number      int64
 
 	HasRow, LacksRow bool  // in seckill.stock_evidence; both are false without that view
-	Total, Sold      int64 // of the row
+	Total, Sold      int64 // of its share of the row; for an operator, see [Offer.WholeRow]
 	Active           int64 // orders, with those of unknown status
 	Unknown          int64 // orders whose status the view does not map
 	Unplaced         int64 // orders that may be of this version
@@ -58,16 +58,38 @@ func (o Offer) Facts() ledger.Version {
 		facts.Successor = own.Successor
 	}
 	if o.HasRow {
-		facts.Row = &ledger.Row{Total: o.Total, Sold: o.Sold}
+		facts.Row = &ledger.Row{Total: o.Total, Sold: o.Sold, FreeOnly: o.Chain.ShowsFree()}
 	}
 	return facts
 }
 
 // Plan asks the ledger what follows from the reading. resells says that the units of cancelled orders are sold again.
 func (o Offer) Plan(resells bool, may ledger.Permission) ledger.Plan {
+	return o.sale().Plan(resells, may)
+}
+
+// Offered is [ledger.Sale.Offered].
+func (o Offer) Offered() int64 { return o.sale().Offered() }
+
+// WholeRow is the row as the shop's table has it.
+func (o Offer) WholeRow() ledger.Row { return o.Chain.WholeRow(o.number) }
+
+// Evidence names the shop's numbers for a finding or an audit entry. It has no derived ones.
+func (o Offer) Evidence() map[string]any {
+	switch row := o.WholeRow(); {
+	case row.FreeOnly:
+		return map[string]any{"free": row.Free(), "active": o.Active}
+	case o.Chain.Derived():
+		return map[string]any{"total": row.Total, "sold": row.Sold, "free": row.Free(), "active": o.Active}
+	default:
+		return map[string]any{"total": o.Total, "sold": o.Sold, "active": o.Active}
+	}
+}
+
+func (o Offer) sale() ledger.Sale {
 	return ledger.Sale{
 		Version: o.Facts(), Chain: o.Chain, Booked: o.Corrections.Difference, Idle: o.Idle, Holding: o.Holding, Moved: o.Moved, Unsteady: o.Unsteady,
-	}.Plan(resells, may)
+	}
 }
 
 // ErrNoOffer means that a version cannot be set against the shop's row.
@@ -102,6 +124,12 @@ func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 	if own := o.Chain.Find(v.Number); own != nil {
 		own.Units = units
 	}
+	if o.Chain.ShowsFree() { // its share depends on the units
+		share := o.Chain.Shares().Find(v.Number).Row
+		o.Total = share.Total
+		o.Sold = share.Sold
+	}
+
 	if int64(len(v.Buckets)) != v.Count {
 		o.Unread = fmt.Errorf("%d of its %d buckets are registered", len(v.Buckets), v.Count)
 	}

@@ -260,6 +260,8 @@ type SoldCounter struct {
 	Version int64
 	Total   int64
 	Sold    int64
+	// FreeOnly means that the view shows only the free units. They are then in Total, and Sold is 0.
+	FreeOnly bool
 }
 
 // Members reads what a reservation has in Redis besides its hash.

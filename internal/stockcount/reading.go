@@ -107,6 +107,7 @@ type ScopeReading struct {
 	UnplacedInWalk Unplaced
 
 	SoldCompared bool // the counter of the version's sold units was there
+	FreeOnly     bool // the stock view showed the free units instead
 	Covered      bool // its version was rolled, and the SKU has a unit for each of its orders
 
 	Stranded *int64 // of a rolled version: see [ledger.Version.Stranded]

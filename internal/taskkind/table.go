@@ -78,6 +78,7 @@ var table = []struct {
 		Compares: "returns: the shop's counter of sold units with the version's active orders",
 	}},
 	{"returns_waiting/sold_above_orders", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
+	{"returns_waiting/shop_has_fewer", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
 	{"returns_waiting/sold_below_orders", Traits{Remedy: ShopStock}},
 
 	// The safeguards of a release.

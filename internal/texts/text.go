@@ -111,8 +111,19 @@ func SoldCounter(sold, active int64) string {
 	return fmt.Sprintf(soldCounter, sold, active, fmt.Sprintf("%+d", sold-active))
 }
 
+// freeStock is stored likewise.
+const freeStock = "your table has %d free, and Redis offers %d"
+
+// FreeStock compares the shop's free units with those on sale. [Sample] translates the result.
+func FreeStock(free, offered int64) string { return fmt.Sprintf(freeStock, free, offered) }
+
 // Sample translates a task's sample if it holds numbers. Any other, such as an id, stays as it is.
 func Sample(stored string) Text {
+	var free, offered int64
+	if _, err := fmt.Sscanf(stored, freeStock, &free, &offered); err == nil {
+		return Say("returns.free", "free", free, "offered", offered)
+	}
+
 	var sold, active int64
 	var difference string
 	if _, err := fmt.Sscanf(stored, soldCounter, &sold, &active, &difference); err != nil {

@@ -209,8 +209,8 @@ var cases = []struct {
 		},
 		want: []string{
 			opened, "20:10:00 Put 3 units of cancelled orders back on sale", "20:20:00 Took 2 units of SKU 0 for orders that were paid late",
-			"20:30:00 Took 1 unit of SKU 0 off sale, which the shop counts as sold without an order",
-			"20:40:00 Put 1 unit of SKU 0 back on sale, which the shop had counted as sold", "20:50:00 Added 4 units to SKU 0",
+			"20:30:00 Took 1 unit of SKU 0 off sale, which the shop no longer has free",
+			"20:40:00 Put 1 unit of SKU 0 back on sale, which the shop has free again", "20:50:00 Added 4 units to SKU 0",
 		},
 	},
 	{

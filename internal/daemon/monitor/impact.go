@@ -320,7 +320,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionID]*saleStock) error {
 	var suspects []reservation.VersionID
 	for id, s := range sales {
-		if s.shop.Sold > 0 && s.shop.Total-s.shop.Sold > s.forBuyers() {
+		if s.needsShare(m.cfg.Returns.Enabled) {
 			suspects = append(suspects, id)
 		}
 	}
@@ -332,6 +332,20 @@ func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionI
 	}
 
 	return err
+}
+
+// needsShare reports whether only the version's part of its row can tell if units are stranded.
+func (s *saleStock) needsShare(resells bool) bool {
+	switch {
+	case s.shop.Total-s.shop.Sold <= s.forBuyers():
+		return false
+	case !s.shop.FreeOnly:
+		return s.shop.Sold > 0
+	case resells: // any holder may be a cancelled order
+		return s.granted > s.forBuyers()
+	default:
+		return s.granted-s.holders > s.forBuyers()
+	}
 }
 
 // trackStranded keeps tracking the sales that have stranded units now, and sets each one's holders to those that are not stranded.

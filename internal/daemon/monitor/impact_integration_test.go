@@ -43,10 +43,14 @@ func TestEarlierVersionsHideNoStrandedUnits(t *testing.T) {
 		CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, total, sold,
 			(SELECT max(activity_version) FROM seckill.scope_allocation) AS activity_version FROM shop.inventory`)
 
+	var freeOnly bool
 	check := func(when string) {
 		for _, c := range []struct{ total, available, want int64 }{{10, 4, 0}, {10, 1, 3}, {50, 4, 0}, {50, 1, 3}, {7, 1, 0}} {
 			saletest.Exec(t, db, `UPDATE shop.inventory SET total = $1`, c.total)
 			sale := &saleStock{granted: 4, available: c.available, visible: true, shop: pgstore.ShopCounter{Total: c.total, Sold: 6}}
+			if freeOnly {
+				sale.shop = pgstore.ShopCounter{Total: c.total - 6, FreeOnly: true}
+			}
 			m := &Monitor{stores: &stores.Stores{Postgres: store}}
 
 			if _, err := m.unsoldUnits(t.Context(), map[reservation.VersionID]*saleStock{next.VersionID(): sale}); err != nil {
@@ -67,4 +71,9 @@ func TestEarlierVersionsHideNoStrandedUnits(t *testing.T) {
 
 	saletest.Exec(t, db, `UPDATE seckill.scope_allocation SET successor = $1, moved_at = now(), stock_layout = 'shared' WHERE activity_version < $1`, next.Version)
 	check("after a roll")
+
+	saletest.Exec(t, db, `DROP VIEW seckill.stock_evidence;
+		CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, total - sold AS free FROM shop.inventory`)
+	freeOnly = true
+	check("with only the free units")
 }

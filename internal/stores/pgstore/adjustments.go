@@ -85,9 +85,13 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 	}
 
 	switch {
+	case stock.Free != nil:
+		return checkSurplus(ctx, db, r.Key, r.Units-stock.addition.Units())
 	case stock.Visible && stock.overdraft > 0 && stock.Total-stock.overdraft < stock.Registered+r.Units:
 		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals",
 			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft)
+	case stock.derived && stock.Total < stock.Registered+r.Units:
+		return tooFewFreeError{free: stock.Total - stock.Sold, lacking: stock.Registered + r.Units - stock.Total}
 	case stock.Visible && stock.Total < stock.Registered+r.Units:
 		lacking := stock.Registered + r.Units - stock.Total
 		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.RowTotal, stock.RowTotal+lacking)
@@ -302,6 +306,9 @@ func (s *Store) AdjustedVersions(ctx context.Context) ([]servicehealth.AdjustedV
 	return collect(ctx, s, "list the versions with stock adjustments", pgx.RowToStructByPos[servicehealth.AdjustedVersion], `
 		SELECT s.activity_id, s.sku_id, s.activity_version, sum(added)::bigint, sum(withdrawn)::bigint, allocated + sum(added - withdrawn)::bigint,
 		       (SELECT count(*) FROM seckill.stock_supply AS t WHERE t.state IN ('PLANNED', 'OUT')
+		        AND (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version)),
+		       (SELECT coalesce(sum(CASE WHEN t.amount < 0 THEN t.booked ELSE -t.booked END), 0)::bigint FROM seckill.stock_supply AS t
+		        WHERE t.kind = 'supply' AND (t.amount < 0 OR t.refund_of IS NOT NULL)
 		        AND (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version))
 		FROM `+scopesWithVersions+`
 		WHERE allocated IS NOT NULL AND retention_until > least(statement_timestamp(), $1)

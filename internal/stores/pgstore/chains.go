@@ -47,7 +47,7 @@ func (c *chain) id(version int64) reservation.VersionID {
 }
 
 // rolledSQL reads the retained versions of the SKUs that have a rolled one, and those that inherit a stock row or a doubt.
-// OFFSET 0 forces one lookup for each. A plain join reads the versions of all past sales.
+// With a view of the free units, it reads all. OFFSET 0 forces one lookup for each. A plain join reads the versions of all past sales.
 //
 //nolint:unqueryvet // the outer query names the columns
 func rolledSQL(activityID, skuID string) string {
@@ -64,11 +64,11 @@ func rolledSQL(activityID, skuID string) string {
 		CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
 			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
 	) AS a CROSS JOIN LATERAL (` + takenOut + `) AS t
-	WHERE a.rolled OR a.served_earlier OR t.repaid_in_row > 0 ORDER BY 1, 2, 3`
+	WHERE a.rolled OR a.served_earlier OR t.repaid_in_row > 0 OR ` + viewShowsFree + ` ORDER BY 1, 2, 3`
 }
 
 // readChains reads the chains of the chosen SKUs with their rows, but without their orders. An empty id matches all.
-// A single version is a chain only if it inherits its row or a doubt.
+// A single version is a chain only if it inherits its row or a doubt, or if its row shows only the free units.
 func readChains(ctx context.Context, db querier, activityID, skuID string) (chains []*chain, _ error) {
 	var ids []reservation.VersionID
 	onSale := map[reservation.VersionID]bool{}
@@ -93,9 +93,9 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 			first = i
 		}
 		if counter, visible := counters[id]; visible {
-			versions[i].Row = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
+			versions[i].Row = counter.row()
 		}
-		if joined := ledger.ChainOf(versions[first:i+1], id.Version); (affectedByRoll(joined) || joined.InheritsRow()) && versions[i].Successor == 0 {
+		if joined := ledger.ChainOf(versions[first:i+1], id.Version); (affectedByRoll(joined) || joined.LacksOwnCounter()) && versions[i].Successor == 0 {
 			chains = append(chains, &chain{Chain: joined, last: id, onSale: onSale[id], added: added[id]})
 		}
 	}
@@ -104,8 +104,17 @@ func readChains(ctx context.Context, db querier, activityID, skuID string) (chai
 
 // countOrders completes the chains.
 func countOrders(ctx context.Context, db batchQuerier, chains []*chain) error {
+	queueCount := (*chain).queueCount
+	if slices.ContainsFunc(chains, (*chain).ShowsFree) {
+		view, err := describeStockView(ctx, db)
+		if err != nil {
+			return err
+		}
+		queueCount = view.queueCountWithFree
+	}
+
 	for page := range stockcount.Pages(chains, subjectsPerBatch, (*chain).units) {
-		if err := inBatches(ctx, db, page, (*chain).queueCount); err != nil {
+		if err := inBatches(ctx, db, page, queueCount); err != nil {
 			return err
 		}
 	}
@@ -201,7 +210,7 @@ func anyChain(c ledger.Chain) bool { return len(c) > 1 }
 func affectedByRoll(c ledger.Chain) bool { return anyChain(c) || c.RepaidInRow() > 0 }
 
 // rowCountsOthers reports whether a version's stock row may also count the sales of other versions.
-func rowCountsOthers(c ledger.Chain) bool { return c.MayShareRow() || c.InheritsRow() }
+func rowCountsOthers(c ledger.Chain) bool { return c.MayShareRow() || c.LacksOwnCounter() }
 
 // Indebted returns those of the versions whose predecessors lack units for late payments.
 func (s *Store) Indebted(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {

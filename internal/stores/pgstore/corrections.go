@@ -44,7 +44,7 @@ func (b StockCorrection) columns() (withheld, offset int64) {
 	}
 	total = min(total, b.Seen.Facts().Granted()+carried+max(c.Followed-before.Followed, 0))
 	withheld = max(before.Withheld-c.Withheld, 0)
-	if b.Seen.Chain.InheritsRow() { // its next reading deducts the followed sales from the total, as earlier ones
+	if b.Seen.Chain.LacksOwnCounter() { // the followed units will pass for earlier sales, or the view has no total
 		return withheld, 0
 	}
 	return withheld, total - (b.Seen.Units + c.Units()) - withheld
@@ -80,9 +80,13 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 		if b.Plan.Difference == b.Seen.Corrections.Difference {
 			return nil
 		}
+
+		detail := b.Seen.Evidence()
+		maps.Copy(detail, map[string]any{"before": b.Seen.Corrections.Difference, "after": b.Plan.Difference, "units": b.Units})
+
 		return addAudit(ctx, tx, AuditEntry{
 			Actor: b.Actor, Action: "difference_booked", Scope: b.Key.Scope(0).Tag(), Reason: b.Reason,
-			Detail: map[string]any{"before": b.Seen.Corrections.Difference, "after": b.Plan.Difference, "sold": b.Seen.Sold, "active": b.Seen.Active, "units": b.Units},
+			Detail: detail,
 		})
 	})
 }
@@ -106,6 +110,11 @@ func (b StockCorrection) beginRows(ctx context.Context, tx pgx.Tx) error {
 type ShopCounter struct {
 	Total, Sold          int64
 	Difference, Revision int64 // those of [stockcount.Corrections]
+	FreeOnly             bool  // see [ledger.FreeRow]
+}
+
+func (c ShopCounter) row() *ledger.Row {
+	return &ledger.Row{Total: c.Total, Sold: c.Sold, FreeOnly: c.FreeOnly}
 }
 
 // versionsInOrder is the versions v of [versionColumns], with their place in the list.
@@ -157,7 +166,7 @@ func shopCounters(ctx context.Context, db querier, row string, versions []reserv
 	}
 	found := map[reservation.VersionID]ShopCounter{}
 	var place int
-	var c ShopCounter
+	c := ShopCounter{FreeOnly: view.freeOnly}
 	_, err = pgx.ForEachRow(rows, []any{&place, &c.Total, &c.Sold, &c.Difference, &c.Revision}, func() error {
 		found[versions[place-1]] = c
 		return nil
@@ -165,9 +174,15 @@ func shopCounters(ctx context.Context, db querier, row string, versions []reserv
 	return found, err
 }
 
-// Differences returns the shop's counter minus the active orders for each version, from one snapshot. It leaves out
+// Difference is the shop's counter minus a version's active orders.
+type Difference struct {
+	Units           int64
+	LacksOwnCounter bool // see [ledger.Chain.LacksOwnCounter]
+}
+
+// Differences returns that of each version, from one snapshot. It leaves out
 // those that only a count can judge: versions with orders of an unknown status, or whose SKU has active ones that name none.
-func (s *Store) Differences(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]int64, error) {
+func (s *Store) Differences(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]Difference, error) {
 	snapshot, err := s.freeze(ctx)
 	if err != nil {
 		return nil, err
@@ -185,7 +200,7 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 	if err != nil {
 		return nil, err
 	}
-	differences := map[reservation.VersionID]int64{}
+	differences := map[reservation.VersionID]Difference{}
 	for i, v := range versions {
 		active, unknown := map[int64]int64{}, int64(0)
 		for _, n := range counts[i] {
@@ -193,17 +208,18 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 			unknown += n.Unknown
 		}
 		for _, c := range counters[i] {
-			if c.Version == v.Version && active[-1]+unknown == 0 {
-				differences[v] = c.Sold - active[v.Version]
+			if c.Version == v.Version && active[-1]+unknown == 0 && !c.FreeOnly {
+				differences[v] = Difference{Units: c.Sold - active[v.Version]}
 			}
 		}
 	}
 	return differences, failed("count the orders of rolled versions", useShares(ctx, snapshot.tx, versions, differences))
 }
 
-// useShares corrects the differences of the versions that share a row with earlier ones.
-func useShares(ctx context.Context, db batchQuerier, versions []reservation.VersionID, differences map[reservation.VersionID]int64) error {
-	chains, err := readChains(ctx, db, "", "")
+// useShares corrects the differences of the versions that share a row with earlier ones, or with other sales.
+func useShares(ctx context.Context, db batchQuerier, versions []reservation.VersionID, differences map[reservation.VersionID]Difference) error {
+	covering := stockcount.Covering(versions)
+	chains, err := readChains(ctx, db, covering.ActivityID, covering.SKUID)
 	if err != nil {
 		return err
 	}
@@ -212,9 +228,33 @@ func useShares(ctx context.Context, db batchQuerier, versions []reservation.Vers
 		return err
 	}
 	for _, c := range chains {
-		if last := c.Shares().Last(); (c.SharesRow() || c.InheritsRow()) && last.Unknown == 0 {
-			differences[c.last] = last.Row.Sold - last.Active
+		if last := c.Shares().Last(); (c.SharesRow() || c.LacksOwnCounter()) && last.Unknown == 0 {
+			differences[c.last] = Difference{Units: last.Row.Sold - last.Active, LacksOwnCounter: c.LacksOwnCounter()}
 		}
 	}
 	return nil
+}
+
+// DifferenceOfAllRounds is the counter of a version's row minus the active orders of all the SKU's versions, from one
+// snapshot. found is false if the view shows no such counter.
+func (s *Store) DifferenceOfAllRounds(ctx context.Context, v reservation.VersionID) (difference int64, found bool, _ error) {
+	snapshot, err := s.freeze(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	defer snapshot.Close()
+
+	counters, err := shopCounters(ctx, snapshot.tx, ownRow, []reservation.VersionID{v})
+	counter, found := counters[v]
+	if err != nil || !found || counter.FreeOnly {
+		return 0, false, failed("read the counter of "+v.String(), err)
+	}
+
+	counts, err := snapshot.Count(ctx, v.ActivityID, v.SKUID, nil)
+	difference = counter.Sold
+	for _, n := range counts {
+		difference -= n.Active + n.Unknown
+	}
+
+	return difference, err == nil, err
 }

@@ -98,7 +98,7 @@ func (s *Store) shopTotals(ctx context.Context) ([]servicehealth.ShopTotal, erro
 			return nil, err
 		}
 		v.Total = stock.Registered // withheld units are part of the shop's total
-		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.RowTotal, OfOthers: stock.OfOthers}
+		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.RowTotal, OfOthers: stock.OfOthers, Free: stock.Free}
 	}
 	return totals, err
 }

@@ -91,7 +91,13 @@ func (s *Store) examineStockView(ctx context.Context) servicehealth.View {
 		return err
 	})
 
-	return servicehealth.View{Scanned: scanned, Err: failed("explain the query for a SKU's stock", err)}
+	health := servicehealth.View{Scanned: scanned, FreeOnly: view.freeOnly, Err: failed("explain the query for a SKU's stock", err)}
+	if err == nil && view.freeOnly && view.versionType != 0 {
+		err = s.pool.QueryRow(ctx, `SELECT NOT `+viewReadsRegistry).Scan(&health.OwnVersions)
+		health.Err = failed("read the definition of seckill.stock_evidence", err)
+	}
+
+	return health
 }
 
 func (s *Store) tryStockQueries(ctx context.Context) error {

@@ -156,13 +156,16 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 // ShopStock is a version's stock in the shop's table.
 type ShopStock struct {
 	Reference   bool  // the table is shop.stock, which we keep up to date
-	Visible     bool  // seckill.stock_evidence shows the version
+	Visible     bool  // seckill.stock_evidence shows a total and a counter for the version
 	Total, Sold int64 // if Visible; of a row that rolled versions share, this version's part
 	Registered  int64 // what Total should be: the registry's total, with all stock adjustments and withheld units
 
 	// RowTotal is the total that the shop sees in its table, and OfOthers the part of it that belongs to other versions.
 	// Advice about that table must use them: with 20 units kept by a rolled version, a version of 80 needs a total of 100.
 	RowTotal, OfOthers int64
+
+	Free    *int64 // set if the view shows only the free units. Visible is then false
+	derived bool   // Total and Sold are: see [ledger.Chain.Derived]
 }
 
 // ShopStock reads a registered version's stock.
@@ -208,7 +211,7 @@ func readShopStocks(ctx context.Context, db batchQuerier, versions []reservation
 		stocks[i].Reference = reference
 		readings[i] = &stockReading{ShopStock: &stocks[i], id: v, view: view}
 	}
-	if err := inBatches(ctx, db, readings, (*stockReading).queue); err != nil || reference || !view.exists {
+	if err := inBatches(ctx, db, readings, (*stockReading).queue); err != nil || reference || !view.exists || view.freeOnly {
 		return stocks, err
 	}
 	var rolled []reservation.VersionID
@@ -238,7 +241,12 @@ func (r *stockReading) queue(batch *pgx.Batch) {
 		       OR `+rowServedEarlier+`
 		FROM seckill.scope_allocation AS a WHERE `+ofVersion, versionArgs(r.id)...).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&r.Registered, &r.rolled) })
-	if r.view.exists {
+
+	switch {
+	case r.view.freeOnly:
+		batch.Queue(`SELECT sum(total)::bigint FROM `+r.view.ofVersion(), versionArgs(r.id)...).
+			QueryRow(func(row pgx.Row) error { return row.Scan(&r.Free) })
+	case r.view.exists:
 		batch.Queue(`SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
 			FROM `+r.view.ofVersion(), versionArgs(r.id)...).
 			QueryRow(func(row pgx.Row) error {
@@ -257,6 +265,7 @@ func (r *stockReading) takeShare(joined ledger.Chain) {
 	}
 
 	r.Visible = true
+	r.derived = joined.Derived()
 	r.Total = version.Row.Total
 	r.Sold = version.Row.Sold
 
@@ -293,7 +302,8 @@ func (s *Store) StockCaps(ctx context.Context, versions []reservation.VersionID,
 			return nil, failed("read the stock of the old version", err)
 		}
 		for i, v := range page {
-			old, known := rows[v]
+			old, shown := rows[v]
+			known := shown && !old.FreeOnly
 			following, visible := rows[successors[i]]
 			capped := known && old.Total <= old.Sold
 			same := visible && following.Total == old.Total && following.Sold == old.Sold

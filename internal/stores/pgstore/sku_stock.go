@@ -23,6 +23,7 @@ type SKUStock struct {
 	Rolls map[int64]RollRecord // by rolled version
 
 	RowServedEarlier map[int64]bool // see [ledger.Version]; read only where there are stock adjustments
+	ShowsFree        bool           // the stock view shows only the free units; likewise
 }
 
 // RollRecord is what a roll has recorded of the shop's own stock table.
@@ -118,6 +119,7 @@ func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error
 	if adjusted != nil {
 		queueAdjustments(&batch, adjusted, owners)
 		queueRowServedEarlier(&batch, rolledOrAdjusted, owners)
+		queueShowsFree(&batch, stocks)
 	}
 	if batch.Len() == 0 {
 		return nil
@@ -160,6 +162,15 @@ func queueRowServedEarlier(batch *pgx.Batch, versions []reservation.VersionID, o
 			owners[v].RowServedEarlier = map[int64]bool{}
 		}
 		owners[v].RowServedEarlier[v.Version] = true
+	})
+}
+
+func queueShowsFree(batch *pgx.Batch, stocks []SKUStock) {
+	var showsFree bool
+	eachRow(batch.Queue(`SELECT `+viewShowsFree), []any{&showsFree}, func() {
+		for i := range stocks {
+			stocks[i].ShowsFree = showsFree
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -18,13 +19,15 @@ const recordedLayout = `CASE WHEN a.moved_at IS NULL THEN '' WHEN (` + reference
 // ClosingRows reads the stock rows of versions that a roll has closed: see [ledger.RollReadings].
 func (s *Store) ClosingRows(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]*ledger.Row, error) {
 	counters, err := s.WatchedCounters(ctx, versions)
+	maps.DeleteFunc(counters, func(_ reservation.VersionID, c ShopCounter) bool { return c.FreeOnly })
+
 	return rowsOf(counters), err
 }
 
 func rowsOf(counters map[reservation.VersionID]ShopCounter) map[reservation.VersionID]*ledger.Row {
 	rows := make(map[reservation.VersionID]*ledger.Row, len(counters))
 	for v, counter := range counters {
-		rows[v] = &ledger.Row{Total: counter.Total, Sold: counter.Sold}
+		rows[v] = counter.row()
 	}
 	return rows
 }

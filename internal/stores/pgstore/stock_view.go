@@ -2,6 +2,8 @@ package pgstore
 
 import (
 	"context"
+	"slices"
+	"strconv"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -12,7 +14,8 @@ import (
 type stockView struct {
 	exists        bool
 	activity, sku idColumn
-	versionType   uint32
+	versionType   uint32 // 0: it has no such column
+	freeOnly      bool   // it shows free instead of total and sold
 }
 
 // stockColumnsSQL lists the view's columns with their types, following each domain to its base type. It reads only the
@@ -25,9 +28,15 @@ const stockColumnsSQL = `
 	SELECT name::text, type, format_type(type, NULL) = 'citext' FROM c
 	WHERE (SELECT typtype FROM pg_type WHERE oid = c.type) <> 'd'`
 
-// viewFollowsRegistry is true if the stock view takes its version from the registry, as the manual's does. The shop's
+// viewShowsFree is [stockView].freeOnly in SQL.
+const viewShowsFree = `(SELECT coalesce(bool_or(attname = 'free'), false) AND count(*) < 3 FROM pg_attribute
+	WHERE attrelid = to_regclass('seckill.stock_evidence') AND attname IN ('free', 'total', 'sold'))`
+
+// viewFollowsRegistry is true if the stock view's version comes from the registry, as in the manual's views. The shop's
 // table then has one row for each SKU, whatever its versions.
-const viewFollowsRegistry = `EXISTS (SELECT FROM pg_depend
+const viewFollowsRegistry = `(` + viewReadsRegistry + ` OR ` + viewShowsFree + `)`
+
+const viewReadsRegistry = `EXISTS (SELECT FROM pg_depend
 	WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass
 	AND objid = (SELECT oid FROM pg_rewrite WHERE ev_class = to_regclass('seckill.stock_evidence') AND rulename = '_RETURN')
 	AND refobjid IN ('seckill.scope_allocation'::regclass, 'seckill.scope'::regclass))`
@@ -55,7 +64,18 @@ func describeStockView(ctx context.Context, db querier) (stockView, error) {
 		}
 	}
 
+	view.freeOnly = ShowsOnlyFree(func(name string) bool {
+		return slices.ContainsFunc(columns, func(c idColumn) bool { return c.name == name })
+	})
+
 	return view, err
+}
+
+// ShowsOnlyFree tells the two forms of a stock view apart. One that has total and sold keeps their meaning, whatever else it shows.
+func ShowsOnlyFree(hasColumn func(name string) bool) bool {
+	hasCounter := hasColumn("total") && hasColumn("sold")
+
+	return hasColumn("free") && !hasCounter
 }
 
 // ofSKU is a subquery for the rows of a SKU, whose ids are SQL expressions of type text.
@@ -69,6 +89,7 @@ func (v stockView) ofVersion() string {
 }
 
 // where is a subquery for some rows, with ids of type text and with numbers in the other columns.
+// Free units become a total of which none are sold, as in [ledger.FreeRow].
 func (v stockView) where(condition string) string {
 	version := "activity_version::bigint"
 	switch v.versionType {
@@ -76,12 +97,27 @@ func (v stockView) where(condition string) string {
 		version = "activity_version"
 	}
 
-	return `(SELECT activity_id::text, sku_id::text, ` + version + `, total::numeric, sold::numeric
+	numbers := "total::numeric, sold::numeric"
+	if v.freeOnly {
+		numbers = "floor(free::numeric) AS total, 0 AS sold"
+		condition += " AND free IS NOT NULL"
+	}
+	if v.freeOnly && v.versionType == 0 {
+		version = newestVersion
+	}
+
+	return `(SELECT activity_id::text, sku_id::text, ` + version + `, ` + numbers + `
 		FROM seckill.stock_evidence WHERE ` + condition + `)`
 }
 
+// newestVersion stands in for the column activity_version, which a view of the free units does not need.
+const newestVersion = `(SELECT max(newest.activity_version) FROM seckill.scope_allocation AS newest
+	WHERE newest.activity_id = stock_evidence.activity_id::text COLLATE "default"
+	AND newest.sku_id = stock_evidence.sku_id::text COLLATE "default") AS activity_version`
+
 // soldSQL selects a SKU's counters from a version on. Its parameters are [versionArgs].
 func (v stockView) soldSQL() string {
-	return `SELECT activity_version::bigint, sum(total)::bigint, sum(sold)::bigint FROM ` + v.ofSKU("$1::text", "$2::text") + ` AS e
+	return `SELECT activity_version::bigint, sum(total)::bigint, sum(sold)::bigint, ` + strconv.FormatBool(v.freeOnly) + `
+		FROM ` + v.ofSKU("$1::text", "$2::text") + ` AS e
 		WHERE activity_version >= $3::bigint GROUP BY e.activity_version ORDER BY e.activity_version`
 }

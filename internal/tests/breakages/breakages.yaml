@@ -1064,6 +1064,34 @@
   package: internal/reselling
   test: TestAShopWithItsOwnTableMovesLeftoversByAnAdjustment
 
+- name: waive max_return despite a surplus
+  file: internal/reselling/waiver.go
+  find: " && o.Chain.Surplus() <= 0"
+  replace: " && true"
+  package: internal/reselling
+  test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
+
+- name: waive max_return by a derived counter
+  file: internal/reselling/waiver.go
+  find: "o.Chain.EarlierSales() > 0"
+  replace: "false"
+  package: internal/reselling
+  test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
+
+- name: offer the surplus of a warehouse
+  file: internal/ledger/free_row.go
+  find: "Total: c.quotaOfLast(),"
+  replace: "Total: c.quotaOfLast() + max(c.Surplus(), 0),"
+  package: internal/ledger
+  test: TestAFreeViewOffersTheQuotaAsFarAsTheGoodsGo
+
+- name: carry an archived order out of a surplus
+  file: internal/ledger/free_row.go
+  find: "v.Kept-v.unused()"
+  replace: "0"
+  package: internal/ledger
+  test: TestAFreeViewOffersTheQuotaAsFarAsTheGoodsGo
+
 - name: ignore max_return
   file: internal/reselling/return_units.go
   find: "case left > 0:"

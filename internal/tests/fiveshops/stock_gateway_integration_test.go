@@ -216,6 +216,7 @@ func TestThePlanTriesTheStockSelect(t *testing.T) {
 	for query, refusal := range map[string]string{
 		";":                                   "the file is empty",
 		with("total"):                         "lacks the columns sold",
+		with("1 AS free, 1 activity_version"): "leave out activity_version",
 		with("total, sold, sold"):             "ambiguous",
 		with("total, 'x' || sold AS sold"):    "invalid input syntax",
 		plainStock + "s":                      "does not exist",
@@ -234,6 +235,9 @@ func TestThePlanTriesTheStockSelect(t *testing.T) {
 
 	for query, inSetup := range map[string]string{
 		with("sold AS total, total AS sold"):                  "sold exceeds total",
+		with("total - sold AS free"):                          "stock.free::numeric",
+		with("-1 AS free"):                                    "free is below 0",
+		with("total, sold, 1 AS free"):                        "stock.sold::numeric",
 		with("total, NULL AS sold"):                           "or the version is NULL",
 		plainStock + ", generate_series(1, 2)":                "several rows for one SKU",
 		"TABLE secured":                                       "Row-level security is enabled on secured",

@@ -38,6 +38,7 @@ var jobWaits = map[string]struct{ end, folder, test string }{
 	"no_version":           {"recording the order's version ends it", "internal/reselling", "TestPostgreSQLMustNameTheVersion"},
 	"sold_below_orders":    {"returns_waiting asks at once", "internal/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
 	"sold_above_orders":    {"the daemon books it, or returns_waiting asks", "internal/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
+	"shop_has_fewer":       {"the daemon books it, or returns_waiting asks", "internal/reselling", "TestALargeShortageNeedsAnApprovalOrFollowDown"},
 	"no_stock_row":         {"the row ends it", "internal/reselling", "TestWhatKeepsAUnit"},
 	"bucket_unreadable":    {"restoring or closing the bucket ends it", "internal/reselling", "TestAnUnreadableBucketStopsResellingInItsVersion"},
 	"offers_too_many":      {"its task asks, and approving ends it", "internal/reselling", "TestResellingWaitsWhileTheShopsTotalIsTooLow"},

@@ -906,8 +906,8 @@ looks_wrong:
   en: This looks like a mistake and cannot be undone
   zh: 这看起来有误，而且无法撤销
 lower_total:
-  en: After the withdrawal, lower the total in your shop's stock table by the same number.
-  zh: 撤回之后，请将商城库存表中的总量调低同样的件数。
+  en: After the withdrawal, lower your stock by the same number, if those units are gone and you have not lowered it yet.
+  zh: 撤回之后，如果这些货物已不存在且尚未扣减，请从商城库存表中减去同样的件数。
 maybe_elsewhere:
   en: Not found so far, but the search is incomplete
   zh: 暂未找到，但有数据源未能查询

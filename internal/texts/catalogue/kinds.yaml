@@ -786,8 +786,8 @@ sold_mismatch:
   means:
     en: >-
       Either the counter is wrong, or the reconciler's view of the orders is inaccurate. If the counter is too low, the
-      shop can oversell.
-    zh: 可能是计数有误，也可能是对账看到的订单不全。计数偏低会导致超卖。
+      shop can oversell. If regular orders or shipping change the counter, leave it, and let the stock view show `free` instead.
+    zh: 可能是计数有误，也可能是对账看到的订单不全。计数偏低会导致超卖。如果普通订单或发货也会改动该计数，请不要修改它，而是让库存视图改为提供 `free`。
   steps:
     - en: 'Show both numbers and the steps for this case: `reconciler task show {task}`.'
       zh: 查看两边的数字及对应的处理步骤：`reconciler task show {task}`。
@@ -809,11 +809,13 @@ sold_mismatch/above:
   means:
     en: >-
       The counter may well be correct: orders may have been archived, deleted, hidden from the view or placed through
-      another channel. In that case, lowering it would cause overselling.
-    zh: 计数很可能是对的：订单可能已归档、被误删、被视图过滤，或来自其他渠道。这时调低计数会导致一货两卖。
+      another channel. In a later round, a write-off looks the same. Lowering the counter would then cause overselling.
+    zh: 计数很可能是对的：订单可能已归档、被误删、被视图过滤，或来自其他渠道；在后续轮次中，报损也会有同样的表现。这时调低计数会导致一货两卖。
   steps:
-    - en: 'Do not change the counter. Check for missing orders: `reconciler reconcile {version} --deep`.'
-      zh: 先不要动计数，查找缺失的订单：`reconciler reconcile {version} --deep`。
+    - en: >-
+        Do not change the counter. If regular orders share the row, let the stock view show `free` instead
+        (docs/operate/stock.md#which-select-fits-your-table). Otherwise check for missing orders: `reconciler reconcile {version} --deep`.
+      zh: 先不要动计数。如果普通订单共用这行库存，请让库存视图改为提供 `free`（docs/operate/stock.md#which-select-fits-your-table）。否则查找缺失的订单：`reconciler reconcile {version} --deep`。
     - en: Restore those orders, or update `seckill.order_evidence` to include them.
       zh: 恢复这些订单，或调整 `seckill.order_evidence` 视图使其可见。
     - en: >-
@@ -829,13 +831,14 @@ sold_mismatch/below:
     en: The shop counts fewer sold units than orders
     zh: 商城已售计数少于订单数
   means:
-    en: Some orders did not deduct stock, so the shop's own stock check would allow too many orders.
-    zh: 有订单没有扣减库存，商城自身的防超卖校验会多放行。
+    en: Either shipping lowers the counter, or some orders did not deduct stock. In the second case, the shop's own stock check would allow too many orders.
+    zh: 可能是发货调低了计数，也可能有订单没有扣减库存。若是后者，商城自身的防超卖校验会多放行。
   steps:
     - en: >-
-        Check when the shop deducts stock. If it does so at payment, the counter is correct: add unpaid orders to `sold`
+        If shipping lowers the counter, it is correct: let the stock view show `free` instead (docs/operate/stock.md#which-select-fits-your-table).
+        It is also correct if the shop deducts stock at payment: then add unpaid orders to `sold`
         in `seckill.stock_evidence`.
-      zh: 先确认商城何时扣库存。如果是支付后扣减，计数没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
+      zh: 如果发货会调低计数，计数没有错，请让库存视图改为提供 `free`（docs/operate/stock.md#which-select-fits-your-table）。如果是支付后扣减，计数同样没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
     - en: Otherwise, raise the counter to the number of active orders, in a single transaction that locks its row.
       zh: 否则在一个事务中锁住该行，把计数调高到有效订单数。
     - en: 'Check the result: `reconciler reconcile {version} --checks sold_mismatch`.'
@@ -873,14 +876,15 @@ offers_too_many:
     zh: Redis 的可售数量多于商城库存
   means:
     en: >-
-      The shop's total was lowered, or units were sold without going through Redis. Buyers keep being queued for the
+      The shop's stock was lowered, or regular orders took units without going through Redis. Buyers keep being queued for the
       missing units and then rejected. A shop without its own stock check will oversell.
     zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
-        If the shop's stock is correct, withdraw the extra units from Redis: `reconciler task approve {task} --reason
+        If shipping lowers `total` and `sold` in your stock view, let it show `free` instead, and do not approve.
+        Otherwise, if the shop's stock is correct, withdraw the extra units from Redis: `reconciler task approve {task} --reason
         "why"`. This does not change the shop's stock.
-      zh: 如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
+      zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请让视图改为提供 `free`，不要批准。否则，如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
     - en: If it is wrong, correct the shop's stock table. The task then closes after the next reconciliation.
       zh: 如果商城的数字有误，请修正库存表，任务会在下一次对账后自动结束。
     - en: 'To have the daemon lower the stock in Redis automatically from now on, set `stock.follow: down`.'
@@ -914,10 +918,10 @@ offers_too_few:
       checked.
     zh: 商城的库存总量高于放入 Redis 的数量，多出的部分无人能买到。或者 `seckill.stock_evidence` 中没有该版本的记录：此时商城可能拒绝所有用户，其库存也无法核对。
   steps:
-    - en: 'If the units are in stock, put them on sale: `reconciler scope supply {version} --follow --reason "why"`.'
-      zh: 确有货源则放出售卖：`reconciler scope supply {version} --follow --reason "理由"`。
-    - en: If they are not, for example after a withdrawal, lower the total in your stock table.
-      zh: 如果没有货（例如刚撤回过库存），请调低库存表中的总量。
+    - en: 'If this sale is a quota, do nothing. If the units are in stock and meant for this sale, put them on sale: `reconciler scope supply {version} --follow --reason "why"`.'
+      zh: 如果本场秒杀只是库存中的一份配额，无需处理。确有货源且本就要在本场售卖，则放出：`reconciler scope supply {version} --follow --reason "理由"`。
+    - en: If units are gone, for example withdrawn ones, lower your stock by that many, unless you have done so.
+      zh: 如果有货物已不存在（例如刚撤回的库存），且尚未扣减，请从库存表中减去相应件数。
     - en: If the row is missing, add it to your stock table, or update `seckill.stock_evidence` to include it.
       zh: 如果缺少记录，请在库存表中补上，或修改 `seckill.stock_evidence` 使其可见。
   wait:
@@ -957,8 +961,8 @@ offers_too_few/followed_units_free:
   steps:
     - en: 'If the units are in stock, put them back on sale: `reconciler task approve {task} --reason "why"`.'
       zh: 确有货源则重新放出售卖：`reconciler task approve {task} --reason "理由"`。
-    - en: If they are not, lower the total in your stock table. The task then closes after the next reconciliation.
-      zh: 如果没有货，请调低库存表中的总量，任务会在下一次对账后自动结束。
+    - en: If they are not, lower your stock by the missing units. The task then closes after the next reconciliation.
+      zh: 如果没有货，请从库存表中减去缺少的件数，任务会在下一次对账后自动结束。
   wait:
     en: Waiting is safe, and these units stay unsold.
     zh: 可以等，只是这部分库存卖不出去。
@@ -1546,8 +1550,9 @@ return_storm:
   means:
     en: >-
       More orders have been cancelled than `returns.max_return` allows. A view that reports paid orders as cancelled
-      causes the same symptom, and returning those units would risk overselling.
-    zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。
+      causes the same symptom, and returning those units would risk overselling. A stock view that shows `free` cannot tell
+      the two apart while it has more than the sale needs, so the default limit also halts a real wave of over half the orders.
+    zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。只提供 `free` 的库存视图在库存多于秒杀所需时无法区分这两种情况，因此超过半数的订单确实被取消时，默认上限同样会熔断。
   steps:
     - en: 'Verify in the shop that these orders are really cancelled: `reconciler task show {task}`.'
       zh: 到商城核实这些订单确已取消：`reconciler task show {task}`。
@@ -1583,24 +1588,47 @@ returns_waiting:
 returns_waiting/sold_above_orders:
   means:
     en: >-
-      The shop's sold counter is above its active order count, for example after staff orders or refunds without
+      The shop's sold counter is above its active order count, for example after regular orders, earlier rounds, staff orders or refunds without
       restocking. The difference is too large for the daemon to record automatically. Until it is resolved, no units of
       this version are returned, and Redis may offer stock that the shop does not have.
-    zh: 商城的已售计数多于有效订单数，常见原因是退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
+    zh: 商城的已售计数多于有效订单数，常见原因是普通订单、之前轮次的销量、退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
   steps:
     - en: >-
         If the counter is correct, record the difference: `reconciler task approve {task} --reason "why"`. The daemon
         then deducts that many units from Redis, and returns resume.
       zh: 如果计数是对的，请将差额入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留相应件数，库存退回随即恢复。
-    - en: Otherwise, fix the counter. The task then closes automatically.
-      zh: 如果计数有误，请修正，任务随后会自动结束。
+    - en: Otherwise, restock the cancelled orders. Never lower the counter just to match. The task then closes automatically.
+      zh: 如果计数有误，请为已取消的订单归还库存，切勿为了对平而调低计数。任务随后会自动结束。
+
+returns_waiting/shop_has_fewer:
+  title:
+    en: Reselling waits, because regular orders or losses have taken units of the sale
+    zh: 普通订单或损耗占用了秒杀库存，库存退回正在等待
+  means:
+    en: >-
+      Your stock table has fewer free units than the sale has unsold, for example after regular orders, a write-off or refunds
+      without restocking. The shortage is too large to record automatically, or keeps changing. Until it is recorded, no units of
+      this version are returned, and Redis may offer units that the shop does not have.
+    zh: 库存表的剩余数量少于秒杀尚未售出的数量，常见原因是普通订单、报损，或退款未归还库存。缺口超出了自动入账的范围，或仍在不断变化。入账之前该版本不退回任何库存，Redis 还可能放出商城没有的库存。
+  steps:
+    - en: >-
+        If your table's free units are correct, record the shortage: `reconciler task approve {task} --reason "why"`. Redis
+        then withholds the missing units, and returns resume.
+      zh: 如果库存表的剩余数量正确，请将缺口入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留缺少的件数，库存退回随即恢复。
+    - en: >-
+        If regular orders keep changing the shortage, use a stock view that shows `free`, and set `stock.follow: down`. Redis then
+        follows about once a minute, and returns resume when the shortage stands still or a delivery ends it.
+      zh: '如果普通订单使缺口不断变化，请使用提供 `free` 的库存视图，并设置 `stock.follow: down`。Redis 约每分钟跟随一次；缺口稳定或到货补足后，库存退回即恢复。'
+  wait:
+    en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
+    zh: 仍有用户在抢购时不能等，抢到缺货库存的用户都会被拒绝。
 
 returns_waiting/sold_below_orders:
   means:
     en: >-
-      The shop's sold counter is below its active order count, so its own stock check would allow too many orders. Until
+      The shop's sold counter is below its active order count, so its own stock check would allow too many orders, unless shipping has lowered it. Until
       this is resolved, no units of this version are returned.
-    zh: 商城的已售计数少于有效订单数，其自身的库存校验会多放行。在此期间该版本不退回任何库存。
+    zh: 商城的已售计数少于有效订单数。除非是发货调低了计数，否则其自身的库存校验会多放行。在此期间该版本不退回任何库存。
   steps:
     - en: >-
         If those orders were not meant to deduct stock, record the difference: `reconciler task approve {task} --reason

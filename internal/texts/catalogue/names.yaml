@@ -162,6 +162,9 @@ field.offers_too_many:
 field.offers_too_few:
   en: not offered
   zh: 未放出的件数
+field.free:
+  en: free units
+  zh: 剩余数量
 field.sold:
   en: sold counter
   zh: 已售计数

@@ -482,6 +482,11 @@ harm.unsold:
   en: '{n} units available in the shop have been off sale for {time}'
   one: 1 unit available in the shop has been off sale for {time}
   zh: 商城有 {n} 件剩余库存无法售卖，已有 {time}
+harm.lacking_step:
+  en: >-
+    Regular orders or write-offs may be taking units from the sale's stock row faster than Redis follows. Run
+    `reconciler reconcile {flags}`, and follow its advice.
+  zh: 普通订单或报损可能正在占用该秒杀的库存，且快于 Redis 的跟随速度。请运行 `reconciler reconcile {flags}`，并按其建议处理。
 harm.doctor_step:
   en: >-
     The cause is unknown. Run `reconciler doctor`, and check below the summary in `reconciler status` for what is blocking
@@ -792,6 +797,12 @@ approval.row_replaced:
     `reconciler reconcile` and follow its advice until Redis matches the row. Then approve again. If the row was replaced, the units of an
     earlier version cannot be released. Keep them reserved: `reconciler task approve {task} --action accept --reason "why"`
   zh: 库存布局记录为共用一行，但该行的总量 {total} 只等于最新版本的库存，无法核对库存是否已回补。如果商城已替换该行，请执行 `reconciler scope roll {flags} --stock-layout separate`；如果商城调低了总量，请执行 `reconciler reconcile` 并按其建议操作，直到 Redis 与该行一致。然后重新批准。如果该行已被替换，较早版本的库存无法释放，请保持其占用：`reconciler task approve {task} --action accept --reason "理由"`
+approval.no_own_counter:
+  en: >-
+    the restock cannot be checked, because the stock view has no counter of this sale alone. Accept the loss:
+    `reconciler task approve {task} --action accept --reason "why"`. If your table has units to spare, replace the lost ones:
+    `reconciler scope supply {flags} --add UNITS --reason "why"`
+  zh: 库存视图中没有只统计本场秒杀的计数，无法核对库存是否已回补。请接受损失：`reconciler task approve {task} --action accept --reason "理由"`。如果库存表有富余，可以补上损失的件数：`reconciler scope supply {flags} --add UNITS --reason "理由"`
 approval.not_restocked:
   en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
   zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
@@ -1209,6 +1220,9 @@ status.no_registry:
     Redis is reachable, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
   zh: Redis 正常，但秒杀列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
+returns.free:
+  en: your table has {free} free, and Redis offers {offered}
+  zh: 库存表剩余 {free} 件，Redis 可售 {offered} 件
 returns.counter:
   en: sold {sold}, active orders {active}, difference {difference}
   zh: 已售计数 {sold}，有效订单 {active}，相差 {difference}
@@ -1279,9 +1293,9 @@ status.leftover_supply:
   zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
 offer.book:
   en: >-
-    record {difference} as the difference between the shop's counter and its active orders, and withhold {units} units in
+    record {difference} as the difference between the shop's stock table and this sale, and withhold {units} units in
     Redis; reselling then resumes, and the shop's stock is unchanged
-  zh: 将商城已售计数与有效订单数之差 {difference} 入账，并在 Redis 中扣留 {units} 件；之后库存退回继续进行，商城库存不变
+  zh: 将商城库存表与本场秒杀之间的差额 {difference} 入账，并在 Redis 中扣留 {units} 件；之后库存退回继续进行，商城库存不变
 offer.not_compared:
   en: >-
     the sale cannot be compared with the shop's stock now. `reconciler reconcile {flags}` says why. Fix that, and approve
@@ -1756,8 +1770,8 @@ account.supply_plain:
   en: added or withdrawn
   zh: 追加或撤回
 account.supply_withheld:
-  en: sold without an order, or put back
-  zh: 无订单售出，或其回补
+  en: no longer free in the shop, or put back
+  zh: 商城已无此库存，或其回补
 account.supply_followed:
   en: followed the shop's stock
   zh: 跟随商城库存
@@ -2100,13 +2114,13 @@ timeline.repaid:
   one: took {n} unit of {skus} for an order that was paid late
   zh: 从 {skus} 划出 {n} 件库存给逾期付款的订单
 timeline.withheld:
-  en: took {n} units of {skus} off sale, which the shop counts as sold without an order
-  one: took {n} unit of {skus} off sale, which the shop counts as sold without an order
-  zh: '{skus} 有 {n} 件库存被商城记为已售但没有订单，已停售'
+  en: took {n} units of {skus} off sale, which the shop no longer has free
+  one: took {n} unit of {skus} off sale, which the shop no longer has free
+  zh: '{skus} 有 {n} 件库存在商城中已无剩余，已停售'
 timeline.put_back:
-  en: put {n} units of {skus} back on sale, which the shop had counted as sold
-  one: put {n} unit of {skus} back on sale, which the shop had counted as sold
-  zh: '{skus} 有 {n} 件曾被商城记为已售的库存，已恢复售卖'
+  en: put {n} units of {skus} back on sale, which the shop has free again
+  one: put {n} unit of {skus} back on sale, which the shop has free again
+  zh: '{skus} 有 {n} 件库存在商城中又有剩余，已恢复售卖'
 timeline.withdrew:
   en: withdrew up to {n} units from {skus}
   one: withdrew up to {n} unit from {skus}
@@ -3002,11 +3016,14 @@ adopt.mark_stock_secured:
   en: 'Row-level security is enabled on {tables}. The stock view reads as the owner of schema seckill: give that role a policy, or the daemon will see no stock.'
   zh: '{tables} 启用了行级安全。库存视图以 seckill 模式所有者的身份读取：请为该角色添加策略，否则守护进程看不到库存。'
 adopt.mark_stock_null:
-  en: In {count} of the sampled rows of stock.sql, total, sold or the version is NULL. The daemon cannot check such a SKU. Use coalesce, or leave those rows out.
-  zh: stock.sql 的抽样结果中有 {count} 行的 total、sold 或版本为 NULL。守护进程无法检查这些商品。请使用 coalesce，或排除这些行。
+  en: In {count} of the sampled rows of stock.sql, total, sold, free or the version is NULL. The daemon cannot check such a SKU. Use coalesce, or leave those rows out.
+  zh: stock.sql 的抽样结果中有 {count} 行的 total、sold、free 或版本为 NULL。守护进程无法检查这些商品。请使用 coalesce，或排除这些行。
 adopt.mark_stock_overdrawn:
-  en: 'In {count} of the sampled rows of stock.sql, sold exceeds total. Are the columns right? The total must include the sold units: if your table counts the remaining ones, add the two.'
-  zh: stock.sql 的抽样结果中有 {count} 行的 sold 大于 total。列选对了吗？total 必须包含已售数量：如果表中记录的是剩余数量，请把两者相加。
+  en: 'In {count} of the sampled rows of stock.sql, sold exceeds total. Are the columns right? The total must include the sold units: if your table counts the remaining ones, select those as free instead.'
+  zh: stock.sql 的抽样结果中有 {count} 行的 sold 大于 total。列选对了吗？total 必须包含已售数量：如果表中记录的是剩余数量，请改为把它选作 free。
+adopt.mark_stock_negative:
+  en: In {count} of the sampled rows of stock.sql, free is below 0, which the daemon counts as 0. Is the column right?
+  zh: stock.sql 的抽样结果中有 {count} 行的 free 小于 0，守护进程会按 0 处理。列选对了吗？
 adopt.mark_stock_repeated:
   en: stock.sql has several rows for one SKU, which the daemon will add up. That is right for warehouses, but not for rows that a join repeats. For a row per version, select activity_version too, and plan again.
   zh: stock.sql 中同一商品有多行，守护进程会把它们相加。分仓库存可以这样，连接产生的重复行则不行。如果每个版本一行，请同时查询 activity_version，并重新生成方案。

@@ -1,0 +1,56 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// queueCountWithFree counts a chain's orders, and reads its free units again in the same statement. Otherwise an order
+// that commits in between would count on both sides, and pass for a surplus.
+func (v stockView) queueCountWithFree(c *chain, batch *pgx.Batch) {
+	sql := `SELECT stock.free, coalesce(n.version, -1), coalesce(n.active, 0), coalesce(n.cancelled, 0), coalesce(n.unknown, 0)
+		FROM (SELECT (SELECT sum(total - sold)::bigint FROM ` + v.ofSKU("$1::text", "$2::text") + ` AS e WHERE activity_version = ANY ($3::bigint[])
+		              GROUP BY activity_version ORDER BY activity_version DESC LIMIT 1) AS free) AS stock
+		LEFT JOIN (` + countSQL + `) AS n (version, bucket, active, cancelled, unknown) ON true`
+
+	var free *int64
+	var count reconcile.OrderCount
+	eachRow(batch.Queue(sql, c.countArgs()...), []any{&free, &count.Version, &count.Active, &count.Cancelled, &count.Unknown}, func() {
+		c.addOrders([]reconcile.OrderCount{count})
+		if free != nil {
+			c.Chain[len(c.Chain)-1].Row = ledger.FreeRow(*free)
+		}
+	})
+}
+
+// checkSurplus refuses to add more new units than a view of the free units has beyond the unsold quota.
+func checkSurplus(ctx context.Context, db batchQuerier, v reservation.VersionID, newUnits int64) error {
+	if newUnits <= 0 {
+		return nil
+	}
+
+	chains, err := chainsOf(ctx, db, []reservation.VersionID{v}, ledger.Chain.ShowsFree)
+	lacking := newUnits - chains[v].Surplus()
+	if err != nil || lacking <= 0 {
+		return err
+	}
+
+	return tooFewFreeError{free: chains[v].WholeRow(v.Version).Free(), lacking: lacking}
+}
+
+// tooFewFreeError is [ErrTotalNotRaised] for a row whose total means nothing to the sale.
+type tooFewFreeError struct{ free, lacking int64 }
+
+func (e tooFewFreeError) Error() string {
+	return fmt.Sprintf("%v: your table has %d free, which is %d too few for this addition and the sale's unsold units: "+
+		"enter the delivery in your stock table first, or add fewer units", transfer.ErrSupplyRefused, e.free, e.lacking)
+}
+
+func (tooFewFreeError) Unwrap() error { return ErrTotalNotRaised }
