@@ -194,9 +194,9 @@ func inNoRowAdvice(units int64) string {
 		"only if they are in stock besides those on sale and those that the rows show, raise this version's total by %[1]d and run `scope supply --add %[1]d` with a new --reason", units)
 }
 
-// rowNote describes the shop's row by its counter, or by its free units if the counter is derived.
+// rowNote describes the shop's row by its counter, or by its free units if the sale has no counter of its own.
 func (k *skuReading) rowNote(v Version, o stockcount.Offer, byCounter string) string {
-	if !o.Chain.Derived() {
+	if !o.Chain.ShowsFree() && !o.CountsEarlierRounds() {
 		return byCounter + k.wholeRowNote(v.Number)
 	}
 

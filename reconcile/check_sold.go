@@ -31,7 +31,7 @@ func mismatchedSold(k *skuReading) []contradiction {
 		switch {
 		case counter.Sold < least:
 			c.cause, c.lo, c.hi = "below", counter.Sold-least, counter.Sold-least
-			c.message = fmt.Sprintf("%s: %d orders were not deducted, and their units can be sold again", says, least-counter.Sold)
+			c.message = fmt.Sprintf("%s: unless shipping lowers the counter, %d orders were not deducted, and their units can be sold again", says, least-counter.Sold)
 		case counter.Sold > most && !at.Closed(): // a closed sale's orders may be archived
 			c.cause, c.lo, c.hi = "above", counter.Sold-most, counter.Sold-most
 			c.message = fmt.Sprintf("%s: %d sold units have no visible order", says, counter.Sold-most)
@@ -60,10 +60,12 @@ func describeInheritedRow(c *contradiction, row ledger.Row) {
 	c.pg["total"] = row.Total
 	c.pg["sold"] = row.Sold
 	c.pg["free"] = row.Free()
+	c.pg["active_in_version"] = c.pg["active"]
+	delete(c.pg, "active")
 
 	c.message = fmt.Sprintf("the stock row, which has also served earlier versions, shows %d of %d sold: ", row.Sold, row.Total)
 	if c.cause == "above" {
-		c.message += fmt.Sprintf("%d units were written off, or sold without a visible order", c.lo)
+		c.message += fmt.Sprintf("only %d are free, so units were written off, or sold without a visible order", row.Free())
 	} else {
 		c.message += "more than there are"
 	}

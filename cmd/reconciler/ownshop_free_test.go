@@ -49,6 +49,9 @@ func TestFreeViewOnlyAnAdditionPassesTheQuota(t *testing.T) {
 		s.run(exitDone, supplyFirst+"--follow", "Nothing to do")
 		s.run(exitFailed, supplyFirst+fmt.Sprint("--total-raised --add ", surplus+1), fmt.Sprintf("has %d free, which is 1 too few", 6+surplus))
 
+		s.setFree(-3)
+		s.run(exitFailed, supplyFirst+"--add 1", "has -3 free, which is 10 too few")
+
 		s.setFree(2)
 		s.run(exitDrift, "reconcile --output json", "your table has 2 free, and Redis offers 6")
 		s.run(exitDone, supplyFirst+"--follow", "2 are available")

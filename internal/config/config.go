@@ -430,7 +430,8 @@ type Returns struct {
 type Stock struct {
 	// What to do when Redis offers more units than the shop has available. off: open an
 	// offers_too_many task. down: withdraw the excess from Redis; requires reconcile.repair:
-	// auto. Adding units always requires an operator.
+	// auto. Adding units always requires an operator. With a stock view that shows free, down
+	// also lets reselling record a shortage of any size.
 	Follow string `yaml:"follow" oneof:"off down"`
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/ledger"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -63,6 +62,10 @@ type unbooked struct {
 	large         bool // it is beyond the tolerance of [ledger.MayCorrectAutomatically]
 	needsOperator bool
 	waiting       int // cancelled orders
+
+	// These describe a shortage, whose detail is left empty until a task needs it.
+	free    int64
+	selling []reservation.Scope
 }
 
 // reviewCounters books the differences that have stood for the grace, also where no order is cancelled: a unit that
@@ -104,7 +107,7 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 	if !counted && !last.unclear {
 		var plan allocator.Plan
 		plan, err = s.keeper.Plan(ctx, v.VersionID, ledger.Permission{})
-		difference = pgstore.Difference{Units: plan.Seen.Difference(), LacksOwnCounter: plan.Seen.Chain.LacksOwnCounter()}
+		difference = pgstore.Difference{Units: plan.Seen.Difference(), Chain: plan.Seen.Chain}
 		counted = err == nil
 	}
 
@@ -127,12 +130,9 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 }
 
 // reviewDifference books a new difference once it has stood for the grace, or leaves it to an operator.
-func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) error {
+func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) (err error) {
 	graceOver := s.stood(v.VersionID, d.Units)
-	u, err := s.describeDifference(ctx, v, c, d)
-	if err != nil {
-		return err
-	}
+	u := describeDifference(v, c, d)
 
 	followsAnyShortage := c.FreeOnly && s.settings().Stock.Follow == config.FollowDown
 	switch {
@@ -149,31 +149,28 @@ func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.Shop
 		u.needsOperator = errors.Is(err, allocator.ErrNeedsOperator)
 	}
 
-	s.unbooked = append(s.unbooked, u)
+	if u.reason != ReasonGrace {
+		s.unbooked = append(s.unbooked, u)
+	}
 
 	return err
 }
 
-// describeDifference reads Redis only for a row without a counter of its own, whose free units it sets against the offer.
-func (s *sweep) describeDifference(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) (unbooked, error) {
+func describeDifference(v *version, c pgstore.ShopCounter, d pgstore.Difference) unbooked {
 	u := unbooked{version: v.VersionID, obstacle: obstacleOfCounter(c.Sold, d.Units, c.Difference)}
-	total := c.Total
-
-	if d.LacksOwnCounter {
-		r, err := s.allocator.Read(ctx, s.allocator.Counter(), v.VersionID, nil)
-		if err != nil || !r.HasRow {
-			return u, cmp.Or(err, r.Unread, stockcount.ErrNoRow)
-		}
-
-		u.obstacle = obstacleOfRow(r.Offer)
-		if c.FreeOnly {
-			total = r.Chain.Quota()
-		}
+	if reason := reasonOfShortage(d.Chain, d.Units); reason != "" {
+		u.obstacle = obstacle{reason: reason}
+		u.free = d.Chain.WholeRow(v.Version).Free()
+		u.selling = v.selling
 	}
 
+	total := c.Total
+	if d.Chain.ShowsFree() {
+		total = d.Chain.Quota()
+	}
 	u.large = !ledger.MayCorrectAutomatically(d.Units, c.Difference, total)
 
-	return u, nil
+	return u
 }
 
 // correct books the difference, if a count still finds it, and withholds units or puts them back. Putting back takes a

@@ -119,17 +119,25 @@ func (s *sweep) obstacleUnread(v reservation.VersionID) obstacle {
 	return obstacle{reason: ReasonGrace}
 }
 
-// obstacleOfRow describes a difference that is not booked. It sets a counter beside the orders only if that counts nothing else.
+// obstacleOfRow describes a difference that is not booked.
 func obstacleOfRow(offer stockcount.Offer) obstacle {
-	o := obstacleOfCounter(offer.Sold, offer.Difference(), offer.Corrections.Difference)
-	if offer.Chain.LacksOwnCounter() && offer.Difference() >= 0 {
-		o.detail = texts.FreeStock(offer.WholeRow().Free(), offer.Offered())
-	}
-	if offer.Chain.Derived() {
-		o.reason = ReasonShopHasFewer
+	if reason := reasonOfShortage(offer.Chain, offer.Difference()); reason != "" {
+		return obstacle{reason, texts.FreeStock(offer.WholeRow().Free(), offer.Offered())}
 	}
 
-	return o
+	return obstacleOfCounter(offer.Sold, offer.Difference(), offer.Corrections.Difference)
+}
+
+// reasonOfShortage is empty if the counter can be set beside the orders: it counts nothing else, or is too low even for them.
+func reasonOfShortage(chain ledger.Chain, difference int64) Reason {
+	switch {
+	case !chain.LacksOwnCounter() || difference < 0:
+		return ""
+	case difference == 0: // the shortage is over, which is booked after the grace
+		return ReasonGrace
+	default:
+		return ReasonShopHasFewer
+	}
 }
 
 func obstacleOfCounter(sold, difference, corrections int64) obstacle {

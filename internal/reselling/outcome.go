@@ -19,7 +19,7 @@ const (
 	ReasonNoVersion     Reason = "no_version"
 	ReasonSoldBelow     Reason = "sold_below_orders"
 	ReasonSoldAbove     Reason = "sold_above_orders"
-	ReasonShopHasFewer  Reason = "shop_has_fewer" // instead of those two, where the counter is derived
+	ReasonShopHasFewer  Reason = "shop_has_fewer" // instead of those two, if the sale has no counter of its own
 	ReasonNoStockRow    Reason = "no_stock_row"
 	ReasonUnknownStatus Reason = reservation.CauseUnknownOrderStatus
 	ReasonUnreadable    Reason = "bucket_unreadable"

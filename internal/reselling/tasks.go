@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -22,7 +23,7 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 		causes[tag] = u.reason
 		if s.needsTask(u) {
 			firing = append(firing, reservation.TaskReport{
-				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
+				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: s.sampleOf(ctx, u),
 			})
 		}
 	}
@@ -40,6 +41,23 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 		s.noteCatchUp(t)
 	}
 	return err
+}
+
+// sampleOf returns the numbers that a task shows. For a shortage it asks Redis, and has none if that fails.
+func (s *sweep) sampleOf(ctx context.Context, u unbooked) []string {
+	if u.selling == nil {
+		return []string{u.detail}
+	}
+
+	var offered int64
+	for _, stock := range s.redis.Snapshots(ctx, u.selling) {
+		if stock.Err != nil || !stock.Configured() {
+			return nil
+		}
+		offered += stock.Available + stock.Expiry // undecided reservations will need a unit too
+	}
+
+	return []string{texts.FreeStock(u.free, offered)}
 }
 
 // changingPatience is how long beyond the grace a large difference may keep changing. Late restocks soon end, while regular

@@ -22,7 +22,7 @@ func (s *sale) wantTasks(want ...string) {
 
 	var got []string
 	for _, task := range s.tasks() {
-		got = append(got, fmt.Sprint(task.Cause, " ", task.Sample))
+		got = append(got, fmt.Sprint(task.Cause, " ", task.Sample[:1])) // the newest
 	}
 	s.equal("the tasks", got, want)
 }
@@ -157,7 +157,7 @@ func TestAWriteOffInASecondRoundShowsOnlyRealNumbers(t *testing.T) {
 
 	s.sql(`UPDATE shop.warehouse SET goods = 13`)
 	s.want(s.twice(), "", 15)
-	s.wantTasks("sold_above_orders [your table has 3 free, and Redis offers 15]")
+	s.wantTasks("shop_has_fewer [your table has 3 free, and Redis offers 15]")
 
 	s.approve(ledger.Permission{Book: true, Lower: true})
 	s.want(s.twice(), "", 3)

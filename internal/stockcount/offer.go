@@ -74,13 +74,18 @@ func (o Offer) Offered() int64 { return o.sale().Offered() }
 // WholeRow is the row as the shop's table has it.
 func (o Offer) WholeRow() ledger.Row { return o.Chain.WholeRow(o.number) }
 
+// CountsEarlierRounds reports whether the shop's counter may be above the orders merely because it includes earlier rounds.
+func (o Offer) CountsEarlierRounds() bool {
+	return o.Chain.EarlierSales() > 0 || (o.Chain.InheritsRow() && o.Difference() > 0)
+}
+
 // Evidence names the shop's numbers for a finding or an audit entry. It has no derived ones.
 func (o Offer) Evidence() map[string]any {
 	switch row := o.WholeRow(); {
 	case row.FreeOnly:
 		return map[string]any{"free": row.Free(), "active": o.Active}
-	case o.Chain.Derived():
-		return map[string]any{"total": row.Total, "sold": row.Sold, "free": row.Free(), "active": o.Active}
+	case o.CountsEarlierRounds():
+		return map[string]any{"total": row.Total, "sold": row.Sold, "free": row.Free(), "active_in_version": o.Active}
 	default:
 		return map[string]any{"total": o.Total, "sold": o.Sold, "active": o.Active}
 	}

@@ -282,6 +282,8 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	if returns := m.cfg.Returns; returns.Enabled {
 		window = max(window, returns.Grace+3*returns.Every)
 	}
+
+	m.noteStaleReselling(sales, now)
 	if err := m.divideRows(ctx, sales); err != nil {
 		return nil, err
 	}
@@ -315,12 +317,22 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	return inOrder(impacts), nil
 }
 
+func (m *Monitor) noteStaleReselling(sales map[reservation.VersionID]*saleStock, now time.Time) {
+	m.impacts.mu.Lock()
+	defer m.impacts.mu.Unlock()
+
+	returns := m.cfg.Returns
+	for _, s := range sales {
+		s.resellingStale = returns.Enabled && now.Sub(m.impacts.resellingRanAt) > returns.Grace+3*returns.Every
+	}
+}
+
 // divideRows takes earlier versions out of the rows that they share. After a roll at 60 of 100 sold, the new version's
 // 40 units must be compared with 0 sold, not 60. That counts orders, so it skips rows whose free units all reach buyers.
 func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionID]*saleStock) error {
 	var suspects []reservation.VersionID
 	for id, s := range sales {
-		if s.needsShare(m.cfg.Returns.Enabled) {
+		if s.needsShare() {
 			suspects = append(suspects, id)
 		}
 	}
@@ -335,13 +347,13 @@ func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionI
 }
 
 // needsShare reports whether only the version's part of its row can tell if units are stranded.
-func (s *saleStock) needsShare(resells bool) bool {
+func (s *saleStock) needsShare() bool {
 	switch {
 	case s.shop.Total-s.shop.Sold <= s.forBuyers():
 		return false
 	case !s.shop.FreeOnly:
 		return s.shop.Sold > 0
-	case resells: // any holder may be a cancelled order
+	case s.resellingStale: // any holder may be a cancelled order, and no job reports it
 		return s.granted > s.forBuyers()
 	default:
 		return s.granted-s.holders > s.forBuyers()
@@ -350,16 +362,12 @@ func (s *saleStock) needsShare(resells bool) bool {
 
 // trackStranded keeps tracking the sales that have stranded units now, and sets each one's holders to those that are not stranded.
 func (m *Monitor) trackStranded(ctx context.Context, sales map[reservation.VersionID]*saleStock, now time.Time) error {
-	returns := m.cfg.Returns
-	m.impacts.mu.Lock()
-	resellingStale := now.Sub(m.impacts.resellingRanAt) > returns.Grace+3*returns.Every
-	m.impacts.mu.Unlock()
 	tracked := map[reservation.VersionID]*strandedUnits{}
 	var partlyClosed []reservation.VersionID // only a count tells how many of their units cancelled orders keep permanently
 	for id, s := range sales {
-		s.resellingStale = returns.Enabled && resellingStale
 		// With reselling off, a cancelled order keeps its unit. Without the shop's counter, only the returns job or a count reveals one.
-		if returns.Enabled && (s.visible || resellingStale) {
+		hasCounter := s.visible && !s.shop.FreeOnly
+		if m.cfg.Returns.Enabled && (hasCounter || s.resellingStale) {
 			s.holders = 0
 		}
 		if s.stranded(s.holders) <= 0 {

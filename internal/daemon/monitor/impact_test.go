@@ -61,3 +61,25 @@ func TestTheWaitsOfManySalesAreSummedUp(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestAHealthySaleWithASurplusCostsNoOrderCount(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		sale   saleStock
+		counts bool
+	}{
+		"healthy":                  {saleStock{holders: 6}, false},
+		"reselling is blocked":     {saleStock{holders: 4, blocked: 2}, true},
+		"reselling has stopped":    {saleStock{holders: 6, resellingStale: true}, true},
+		"a reservation is overdue": {saleStock{holders: 5, undecided: 1, overdue: 1}, true},
+	} {
+		c.sale.granted = 10
+		c.sale.available = 4
+		c.sale.shop = pgstore.ShopCounter{Total: 500, FreeOnly: true}
+
+		if got := c.sale.needsShare(); got != c.counts {
+			t.Errorf("%s: the orders are counted: %t", name, got)
+		}
+	}
+}

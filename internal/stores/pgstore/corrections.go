@@ -176,8 +176,8 @@ func shopCounters(ctx context.Context, db querier, row string, versions []reserv
 
 // Difference is the shop's counter minus a version's active orders.
 type Difference struct {
-	Units           int64
-	LacksOwnCounter bool // see [ledger.Chain.LacksOwnCounter]
+	Units int64
+	Chain ledger.Chain // nil if the version has a counter of its own
 }
 
 // Differences returns that of each version, from one snapshot. It leaves out
@@ -229,7 +229,7 @@ func useShares(ctx context.Context, db batchQuerier, versions []reservation.Vers
 	}
 	for _, c := range chains {
 		if last := c.Shares().Last(); (c.SharesRow() || c.LacksOwnCounter()) && last.Unknown == 0 {
-			differences[c.last] = Difference{Units: last.Row.Sold - last.Active, LacksOwnCounter: c.LacksOwnCounter()}
+			differences[c.last] = Difference{Units: last.Row.Sold - last.Active, Chain: c.Chain}
 		}
 	}
 	return nil

@@ -37,12 +37,18 @@ func checkSurplus(ctx context.Context, db batchQuerier, v reservation.VersionID,
 	}
 
 	chains, err := chainsOf(ctx, db, []reservation.VersionID{v}, ledger.Chain.ShowsFree)
-	lacking := newUnits - chains[v].Surplus()
-	if err != nil || lacking <= 0 {
+	if err != nil {
 		return err
 	}
 
-	return tooFewFreeError{free: chains[v].WholeRow(v.Version).Free(), lacking: lacking}
+	// 12 orders for a quota of 10 leave a surplus of 2 only if the shop had their units, and not if it shows -2 free.
+	free := chains[v].WholeRow(v.Version).Free()
+	overdraft := max(-free, 0)
+	if lacking := newUnits + overdraft - chains[v].Surplus(); lacking > 0 {
+		return tooFewFreeError{free: free, lacking: lacking}
+	}
+
+	return nil
 }
 
 // tooFewFreeError is [ErrTotalNotRaised] for a row whose total means nothing to the sale.
@@ -50,7 +56,7 @@ type tooFewFreeError struct{ free, lacking int64 }
 
 func (e tooFewFreeError) Error() string {
 	return fmt.Sprintf("%v: your table has %d free, which is %d too few for this addition and the sale's unsold units: "+
-		"enter the delivery in your stock table first, or add fewer units", transfer.ErrSupplyRefused, e.free, e.lacking)
+		"if more goods have arrived, enter them in your stock table first; otherwise add fewer units", transfer.ErrSupplyRefused, e.free, e.lacking)
 }
 
 func (tooFewFreeError) Unwrap() error { return ErrTotalNotRaised }

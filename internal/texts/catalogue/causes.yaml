@@ -716,14 +716,14 @@ sold_above_orders:
 shop_has_fewer:
   en: the shop has fewer units available than Redis offers
   zh: 商城剩余库存少于 Redis 的可售数量
-paid_after_roll:
-  en: orders of an earlier version were paid after their units had moved to this one
-  zh: 旧版本的订单在其库存转入本版本之后才支付
   steps:
     - en: >-
         Look for regular orders, write-offs and cancelled orders that were not restocked, and make sure that
         `seckill.order_evidence` shows every active order.
       zh: 排查普通订单、报损以及取消后未归还库存的订单，并确认 `seckill.order_evidence` 没有漏掉有效订单。
+paid_after_roll:
+  en: orders of an earlier version were paid after their units had moved to this one
+  zh: 旧版本的订单在其库存转入本版本之后才支付
 negative_free:
   en: the stock view shows fewer than 0 free units
   zh: 库存视图显示的剩余数量小于 0

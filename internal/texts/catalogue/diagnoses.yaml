@@ -370,7 +370,13 @@ see `reconciler transfer list --open`; the daemon finishes it in act mode: 参�
 '{units}, but the shop''s total is {n}: the last buyers will be queued and then refused': '{units}，但商城的总量是 {n}：最后几位用户会先排队再被拒单'
 if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`: 确实有货就调高商城的总量；否则请执行 `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`
 '{units}, but the shop''s total is {n}: after a failover, withdrawn units could be sold': '{units}，但商城的总量是 {n}：主从切换后，已撤回的库存可能被卖出'
-lower the total in your stock table to {n}: 请把库存表中的总量调低到 {n}
+lower your stock by {n} now, if the withdrawn units are gone and you have not lowered it yet: 如果撤回的货物已不存在且尚未扣减，请立即从库存表中减去 {n} 件
+'{units}; lower your stock by {n} now, if the withdrawn units are gone and you have not lowered it yet': '{units}；如果撤回的货物已不存在且尚未扣减，请立即从库存表中减去 {n} 件'
+'{units}; your table has {n} free': '{units}；库存表剩余 {n} 件'
+cancelled orders are resold as far as your table has free units: 只要库存表仍有剩余，已取消订单的库存就会重新售卖
+seckill.stock_evidence works, and shows only the free units, so sold_mismatch is not checked: seckill.stock_evidence 工作正常；它只提供剩余数量，因此不检查 sold_mismatch
+seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU: seckill.stock_evidence 同时提供了 free 和自己的 activity_version，但 free 必须涵盖 SKU 的所有版本
+drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view): 请删除该视图，去掉 activity_version 后重建，并重新授权（docs/adopt/manual-setup.md#the-stock-view）
 
 # Clocks
 synchronize the hosts' clocks with NTP: 请同步各机器的时钟（NTP）

@@ -1588,10 +1588,10 @@ returns_waiting:
 returns_waiting/sold_above_orders:
   means:
     en: >-
-      The shop's sold counter is above its active order count, for example after regular orders, earlier rounds, staff orders or refunds without
+      The shop's sold counter is above its active order count, for example after regular orders, staff orders or refunds without
       restocking. The difference is too large for the daemon to record automatically. Until it is resolved, no units of
       this version are returned, and Redis may offer stock that the shop does not have.
-    zh: 商城的已售计数多于有效订单数，常见原因是普通订单、之前轮次的销量、退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
+    zh: 商城的已售计数多于有效订单数，常见原因是普通订单、退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
   steps:
     - en: >-
         If the counter is correct, record the difference: `reconciler task approve {task} --reason "why"`. The daemon

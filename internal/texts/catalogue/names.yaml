@@ -162,6 +162,9 @@ field.offers_too_many:
 field.offers_too_few:
   en: not offered
   zh: 未放出的件数
+field.active_in_version:
+  en: active orders of this version alone
+  zh: 仅本版本的有效订单
 field.free:
   en: free units
   zh: 剩余数量

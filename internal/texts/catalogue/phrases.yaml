@@ -800,9 +800,9 @@ approval.row_replaced:
 approval.no_own_counter:
   en: >-
     the restock cannot be checked, because the stock view has no counter of this sale alone. Accept the loss:
-    `reconciler task approve {task} --action accept --reason "why"`. If your table has units to spare, replace the lost ones:
+    `reconciler task approve {task} --action accept --reason "why"`. Only if your table has free units besides the restocked ones and those on sale, replace the lost ones:
     `reconciler scope supply {flags} --add UNITS --reason "why"`
-  zh: 库存视图中没有只统计本场秒杀的计数，无法核对库存是否已回补。请接受损失：`reconciler task approve {task} --action accept --reason "理由"`。如果库存表有富余，可以补上损失的件数：`reconciler scope supply {flags} --add UNITS --reason "理由"`
+  zh: 库存视图中没有只统计本场秒杀的计数，无法核对库存是否已回补。请接受损失：`reconciler task approve {task} --action accept --reason "理由"`。只有库存表在已回补和在售的库存之外还有剩余时，才可以补上损失的件数：`reconciler scope supply {flags} --add UNITS --reason "理由"`
 approval.not_restocked:
   en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
   zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
