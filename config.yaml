@@ -233,10 +233,11 @@ fencer:
   # Reloadable.
   recheck: 30s
   # Delay between sending a message and the early check of its unexpired reservation. The
-  # check records an order or rejection in Redis, and resends a lost message once. 0: do
-  # nothing before expiry.
+  # check records an order or rejection in Redis, and resends a lost message once. Leave it
+  # unset, and a fast pass does that within seconds. Any value turns the fast pass off.
+  # 0: do nothing before expiry.
   # Reloadable.
-  first_look: 30s
+  # first_look: 30s
   # How to handle a reservation whose message is proven absent. resend: resend up to
   # max_resends times, then release. release: release immediately.
   # One of: resend, release.

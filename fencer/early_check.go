@@ -77,7 +77,7 @@ type round struct {
 
 func (l *FirstLook) walk(ctx context.Context, in worker.Workable, tally *worker.Tally) *round {
 	r := &round{FirstLook: l, readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{}, done: tally}
-	r.measures = sync.OnceValue(func() bool { return l.Policy().FirstLook <= 0 || l.mayNotAct(ctx) })
+	r.measures = sync.OnceValue(func() bool { return l.Policy().FirstLook <= 0 || l.early().Forbidden(ctx) })
 	r.missing = worker.NewTally()
 	reading := worker.NewTally()
 	var scopes []reservation.Scope
@@ -108,8 +108,8 @@ func (r *round) Skips(member reservation.Ref) bool {
 
 func (r *round) onlyMeasures(scope reservation.Scope) bool { return r.readOnly[scope] || r.measures() }
 
-func (l *FirstLook) mayNotAct(ctx context.Context) bool {
-	return l.Actor.Observe.Now(ctx) || l.Paused(ctx, worker.JobFencer)
+func (l *FirstLook) early() worker.Early {
+	return worker.Early{Worker: &l.Worker, Paused: l.Paused, Settler: l.Settler, Sender: l.Sender}
 }
 
 func (r *round) check(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
@@ -194,27 +194,7 @@ func (r *round) act(ctx context.Context, inputs []reservation.Input, tally *work
 			cases = append(cases, worker.Case{Input: in, Action: a, Index: reservation.ReservationExpiry})
 		}
 	}
-	if len(cases) == 0 || r.mayNotAct(ctx) {
-		return
-	}
-	if r.Paused(ctx, worker.JobCompensator) {
-		_, cases = worker.Split(cases, (*worker.Case).Releases)
-	}
-	cases, _ = worker.ApplySanityChecks(ctx, &r.Worker, cases, tally)
-	held, err := r.Scopes.Held(ctx) // a hold may have begun while the evidence was gathered
-	if err != nil {
-		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
-		return
-	}
-	_, cases = worker.Split(cases, func(c *worker.Case) bool { return held[c.Input.Member.Scope] })
-	for i := range cases {
-		tally.Decided(cases[i].Member(), cases[i].Action, false)
-	}
-	rejected, cases := worker.SplitByVerb(cases, reservation.VerbCompensate)
-	lost, ordered := worker.SplitByVerb(cases, reservation.VerbResend)
-	r.Actor.Carry(ctx, ordered, tally)
-	r.Sender.SendEarly(ctx, lost, tally)
-	r.Settler.Settle(ctx, rejected, tally)
+	r.early().Carry(ctx, cases, tally)
 }
 
 // answered remembers reservations that have an order or a rejection, and that stay in the index because the check may

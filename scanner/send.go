@@ -164,7 +164,8 @@ func (d *Dispatcher) SendEarly(ctx context.Context, cases []worker.Case, tally *
 	for _, s := range d.send(ctx, cases, tally) {
 		d.count(s, worker.DoneSentEarly, tally)
 		d.noteEarlySend(s)
-		if m := s.Member(); s.Outcome == reservation.SendStored {
+		// Where probes decide, a copy at the recorded position could later pass for one.
+		if m := s.Member(); s.Outcome == reservation.SendStored && s.Input.Messages.Probing == reservation.NoProbe {
 			chains = append(chains, []reservation.Effect{{
 				Op: reservation.OpRecordSend, Scope: m.Scope, ID: m.ID,
 				Expected: string(m.Reservation.Status), Record: reservation.RecordStored, Position: s.Position,

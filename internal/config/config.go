@@ -348,9 +348,11 @@ type Fencer struct {
 	// Delay before rechecking a reservation that the scanner has not sent yet.
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`
 	// Delay between sending a message and the early check of its unexpired reservation. The
-	// check records an order or rejection in Redis, and resends a lost message once. 0: do
-	// nothing before expiry.
-	EarlyCheck time.Duration `yaml:"first_look" reload:"yes"`
+	// check records an order or rejection in Redis, and resends a lost message once. Leave it
+	// unset, and a fast pass does that within seconds. Any value turns the fast pass off.
+	// 0: do nothing before expiry.
+	EarlyCheck    time.Duration `yaml:"first_look" reload:"yes"`
+	EarlyCheckSet bool          `yaml:"-"` // the shop has given a value, even if it is the default
 	// How to handle a reservation whose message is proven absent. resend: resend up to
 	// max_resends times, then release. release: release immediately.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`

@@ -248,6 +248,7 @@ func (l *loader) decode() Config {
 			reflect.ValueOf(&cfg).Elem().FieldByIndex(f.file).Set(reflect.ValueOf(value.file))
 		}
 	}
+	_, cfg.Fencer.EarlyCheckSet = l.values[earlyCheckPath]
 	return cfg
 }
 
@@ -343,6 +344,12 @@ func (c Config) Reload(next Config) (merged Config, taken, restart []string) {
 			restart = append(restart, f.path)
 		}
 	}
+
+	merged.Fencer.EarlyCheckSet = next.Fencer.EarlyCheckSet
+	if merged.Fencer.FastPass() != c.Fencer.FastPass() && !slices.Contains(taken, earlyCheckPath) {
+		taken = append(taken, earlyCheckPath)
+	}
+
 	return merged, taken, restart
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/consumerwatch"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/daemon/notify"
+	"github.com/seckill/reconciler/internal/fastpass"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/rebuild"
 	"github.com/seckill/reconciler/internal/reconcilerun"
@@ -29,6 +30,7 @@ import (
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/scanner"
@@ -82,6 +84,8 @@ type Daemon struct {
 	scanner       *scanner.Scanner
 	fencer        *fencer.Fencer
 	earlyCheck    *fencer.FirstLook
+	fastPass      *fastpass.Pass
+	absences      *rocketmq.AbsenceSearch
 	consumerWatch *consumerwatch.Detector
 	compensator   *compensator.Compensator
 	refencer      *fencer.Refencer
@@ -120,6 +124,9 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	}
 	if err == nil {
 		d.notifier, err = d.newNotifier(ctx)
+	}
+	if err == nil {
+		d.absences, err = stores.OpenAbsenceSearch(d.cfg.RocketMQ, d.Postgres, d.Redis, d.log)
 	}
 	if err == nil {
 		d.wireWorkers()
@@ -173,6 +180,7 @@ func (d *Daemon) wireWorkers() {
 		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,
 		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence,
 	}
+	d.fastPass = d.newFastPass()
 	d.refencer = &fencer.Refencer{
 		Observe: actor.Observe, Claims: claims, Changed: claims, Released: d.Redis, Scopes: scopes, Registered: scopes, Tasks: d.Postgres,
 		Lanes: max(d.cfg.Postgres.MaxConns/2, 1), // the workers go on meanwhile
@@ -209,6 +217,9 @@ func (d *Daemon) Close(ctx context.Context) {
 		d.flushAudit(ctx)
 		if d.Monitor != nil {
 			d.Monitor.Close()
+		}
+		if d.absences != nil {
+			d.absences.Close()
 		}
 		if d.comparing != nil {
 			d.comparing.Close(ctx)

@@ -117,7 +117,7 @@ func (d *Daemon) workers() []periodicJob {
 	}
 }
 
-// jobs are the jobs of [JobNames] that no setting switches off.
+// jobs are the jobs of [JobNames] that no setting switches off, and the parts of the fast pass.
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
 	impacts := func(ctx context.Context) (schedule.Result, error) {
@@ -146,6 +146,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: yielding(d.Monitor.Samples)},
 		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: yielding(probe)})
+	jobs = append(jobs, d.fastPassJobs()...)
 
 	detectors := d.detectors()
 	for i, job := range jobs {

@@ -34,6 +34,8 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) error {
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
 	d.earlyCheck.Messages = broker
 	d.earlyCheck.Consumers, _ = broker.(fencer.Consumers)
+	d.fastPass.Messages = broker
+	d.fastPass.Consumers = d.earlyCheck.Consumers
 	d.rocketMQErr = func(context.Context) error { return nil }
 	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.

@@ -123,6 +123,7 @@ func (k check) taskScope(v reservation.VersionID) reservation.Scope {
 // Hold is part of [worker.SanityChecks].
 func (c *Checker) Hold(ctx context.Context, cases []worker.Case, tally *worker.Tally) (free, held []worker.Case) {
 	c.keepNumbers(ctx, cases)
+	c.forgetEmptySamples(cases)
 	for _, k := range all {
 		objections := map[reservation.VersionID]*objection{}
 		var waiting []worker.Case
@@ -140,6 +141,25 @@ func (c *Checker) Hold(ctx context.Context, cases []worker.Case, tally *worker.T
 		held = append(held, waiting...)
 	}
 	return cases, held
+}
+
+// forgetEmptySamples repeats the check of claims for a fast release, if it had found no order. A sale's first refusal
+// can precede its first order, and that finding would leave the whole rush unchecked.
+func (c *Checker) forgetEmptySamples(cases []worker.Case) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for i := range cases {
+		in := &cases[i].Input
+		if in.Orders.State != reservation.OrderRejected || in.NowMS >= in.Member.Reservation.ReservedAtMS+in.Policy.FirstLook.Milliseconds() {
+			continue
+		}
+
+		s := subject{reservation.CauseOrdersUnclaimed, in.Member.Scope.VersionID()}
+		if kept := c.kept[s]; kept != nil && !kept.until.IsZero() && kept.finding.Result == NothingToSample {
+			delete(c.kept, s)
+		}
+	}
 }
 
 // An objection is why the cases of a version wait for a sanity check. A nil one holds none.

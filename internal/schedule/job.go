@@ -26,6 +26,10 @@ type Job struct {
 	Limit time.Duration
 	// Detectors is how often a run calls [Detect]. Each call adds Limit to the run's time.
 	Detectors int
+	// Auxiliary marks work that only speeds up another job. It is logged, but not gated, recorded or listed.
+	Auxiliary bool
+	// Offset is the time until an auxiliary job's first run.
+	Offset time.Duration
 	// Quiet names the items that alone are not worth a log line.
 	Quiet []string
 	// Run does one pass and returns soon after its context ends. Its result counts even with an error.

@@ -120,8 +120,8 @@ func (s *Scheduler) Start() error {
 		return nil
 	}
 	s.started = true
-	for i, e := range s.jobs {
-		s.startTimer(e, i)
+	for _, e := range s.jobs {
+		s.startTimer(e)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (s *Scheduler) Jobs() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := make([]Status, 0, len(s.jobs))
-	for _, e := range s.jobs {
+	for _, e := range s.listed() {
 		st := Status{Name: e.job.Name}
 		if s.started && !s.stopped {
 			st.Next = s.nextRun(e)
@@ -194,6 +194,13 @@ func (s *Scheduler) Jobs() []Status {
 	}
 	return out
 }
+
+// listed returns the jobs that are not auxiliary. The caller holds mu.
+func (s *Scheduler) listed() []*entry {
+	return slices.DeleteFunc(slices.Clone(s.jobs), func(e *entry) bool { return e.job.Auxiliary })
+}
+
+func (s *Scheduler) records(e *entry) bool { return s.opts.Recorder != nil && !e.job.Auxiliary }
 
 // tick is a scheduled run. Nobody waits for its error, so it is logged.
 func (s *Scheduler) tick(e *entry) {
@@ -210,7 +217,7 @@ func (s *Scheduler) tick(e *entry) {
 		s.logRun(log, e, run)
 		return
 	}
-	if s.opts.Recorder != nil {
+	if s.records(e) {
 		s.opts.Recorder.JobSkipped(e.job.Name, err)
 	}
 }
@@ -230,7 +237,7 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	defer cancelLimit()
 	ctx = context.WithValue(ctx, limitKey{}, e.job.Limit)
 
-	if s.opts.Gate != nil {
+	if s.opts.Gate != nil && !e.job.Auxiliary {
 		if err := s.opts.Gate(ctx, e.job.Name, manual); err != nil {
 			if s.base.Err() != nil { // the shutdown has cancelled the gate's query
 				err = ErrStopped
@@ -239,7 +246,7 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 		}
 	}
 	run := Run{Job: e.job.Name, Manual: manual, Started: time.Now()}
-	if s.opts.Recorder != nil {
+	if s.records(e) {
 		s.opts.Recorder.JobStarted(run)
 	}
 	ctx, span := otel.Tracer(tracerName).Start(ctx, "job "+e.job.Name, trace.WithNewRoot())
@@ -253,7 +260,7 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	run.Outcome, run.Changed = outcome(ctx, run.Err), run.Items.changed(e.job.Quiet)
 	run.markPartial()
 	endSpan(span, run)
-	if s.opts.Recorder != nil {
+	if s.records(e) {
 		s.opts.Recorder.JobFinished(run)
 	}
 	return run, nil
@@ -324,10 +331,13 @@ func recovering(ctx context.Context, run func(context.Context) (Result, error)) 
 // clockCheckInterval is how soon a step of the wall clock is noticed.
 const clockCheckInterval = time.Second
 
-// startTimer starts the job whenever it is due. place is its position in the list. The caller holds mu.
-func (s *Scheduler) startTimer(e *entry, place int) {
+// startTimer starts the job whenever it is due. The caller holds mu.
+func (s *Scheduler) startTimer(e *entry) {
 	if pause, ok := e.when.(every); ok {
-		first := time.Duration(pause) * time.Duration(place) / time.Duration(len(s.jobs))
+		first := e.job.Offset
+		if listed := s.listed(); !e.job.Auxiliary {
+			first = time.Duration(pause) * time.Duration(slices.Index(listed, e)) / time.Duration(len(listed))
+		}
 		e.expect(first)
 		s.ticks.Go(func() { s.byPause(e, first, time.Duration(pause)) })
 		return

@@ -96,7 +96,13 @@ func (s *Scopes) Due(ctx context.Context, index reservation.Index) (worker.Worka
 	if err != nil {
 		return worker.Workable{}, err
 	}
-	due := s.redis.Due(ctx, index, v.unsettled())
+
+	occupied := s.redis.Occupied(ctx, index, v.unsettled())
+	if index == reservation.ReservationExpiry {
+		s.sawUndecided.Store(len(occupied) > 0)
+	}
+
+	due := s.redis.Due(ctx, index, occupied)
 	w, err := s.checkDue(ctx, v, due)
 	w.Scopes = slices.DeleteFunc(w.Scopes, func(scope reservation.Scope) bool { // those that only needed the check
 		_, isDue := due[scope]
@@ -204,7 +210,41 @@ func (s *Scopes) Undecided(ctx context.Context) (worker.Workable, error) {
 	if err != nil {
 		return worker.Workable{}, err
 	}
-	undecided := s.redis.WithMembers(ctx, reservation.ReservationExpiry, v.unsettled())
+	return s.checkUndecided(ctx, v, s.redis.WithMembers(ctx, reservation.ReservationExpiry, v.unsettled()))
+}
+
+// SawUndecided reports whether the workers' last poll has found an undecided reservation. It asks no server.
+func (s *Scopes) SawUndecided() bool { return s.sawUndecided.Load() }
+
+// Occupied lists the scopes that may have undecided reservations, without checking them. It goes by the registry as the
+// workers have last read it. A scope that did not answer maps to its error.
+func (s *Scopes) Occupied(ctx context.Context) (_ map[reservation.Scope]error, err error) {
+	v := s.last.Load()
+	if v == nil {
+		if v, err = s.survey(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	return s.redis.Occupied(ctx, reservation.ReservationExpiry, v.unsettled()), nil
+}
+
+// Check is [Scopes.Undecided] for the given scopes, which may repeat.
+func (s *Scopes) Check(ctx context.Context, scopes []reservation.Scope) (worker.Workable, error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return worker.Workable{}, err
+	}
+
+	wanted := map[reservation.Scope]error{}
+	for _, scope := range scopes {
+		wanted[scope] = nil
+	}
+
+	return s.checkUndecided(ctx, v, wanted)
+}
+
+func (s *Scopes) checkUndecided(ctx context.Context, v *survey, undecided map[reservation.Scope]error) (worker.Workable, error) {
 	if len(undecided) == 0 {
 		return worker.Workable{}, nil
 	}

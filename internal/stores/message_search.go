@@ -14,3 +14,13 @@ import (
 func OpenMessageSearch(c config.RocketMQ, postgres *pgstore.Store, redis *redisstore.Store) (*rocketmq.RoutedEvidence, error) {
 	return rocketmq.NewRoutedEvidence(c, readOnlyRegistry{registry{postgres, redis}}, slog.Default())
 }
+
+// OpenAbsenceSearch is the fast pass's search for lost messages. It records nothing either.
+func OpenAbsenceSearch(c config.RocketMQ, postgres *pgstore.Store, redis *redisstore.Store, log *slog.Logger) (*rocketmq.AbsenceSearch, error) {
+	own, err := rocketmq.NewRoutedEvidence(c, readOnlyRegistry{registry{postgres, redis}}, log)
+	if err != nil {
+		return nil, err
+	}
+
+	return rocketmq.NewAbsenceSearch(own), nil
+}

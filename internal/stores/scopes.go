@@ -28,6 +28,8 @@ type Scopes struct {
 	last     atomic.Pointer[survey]
 	patrols  atomic.Int64
 
+	sawUndecided atomic.Bool
+
 	surveying, checkingAll *semaphore.Weighted // one job at a time
 }
 

@@ -132,9 +132,14 @@ func (m *Metrics) JobFinished(run schedule.Run) {
 		m.skipped.WithLabelValues(run.Job).Set(float64(run.Items[schedule.ItemSkippedScopes]))
 		m.lastSuccess.WithLabelValues(run.Job).Set(float64(run.Finished.UnixMilli()) / 1000)
 	}
-	for result, n := range run.Items {
+	m.JobItems(run.Job, run.Items)
+}
+
+// JobItems counts what a job has done.
+func (m *Metrics) JobItems(job string, items schedule.Result) {
+	for result, n := range items {
 		if n > 0 && result != schedule.ItemSkippedScopes {
-			m.items.WithLabelValues(run.Job, result).Add(float64(n))
+			m.items.WithLabelValues(job, result).Add(float64(n))
 		}
 	}
 }

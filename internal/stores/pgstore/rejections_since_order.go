@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/worker"
 )
 
 // maxClaimsScanned bounds each search for an activity's claims. The indexes order those of all activities by time.
@@ -52,7 +54,7 @@ func (s *Store) RejectionsSince(ctx context.Context, activityID string, since ti
 }
 
 // A SKUBuyer is a user who buys a SKU.
-type SKUBuyer struct{ SKUID, UserID string }
+type SKUBuyer = worker.SKUBuyer
 
 // BuyersWithOrders returns those of the buyers who have an order for their SKU in any version of the activity.
 func (s *Store) BuyersWithOrders(ctx context.Context, activityID string, buyers []SKUBuyer) ([]SKUBuyer, error) {

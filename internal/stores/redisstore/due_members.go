@@ -54,6 +54,26 @@ func (s *Store) Pages(ctx context.Context, requests []worker.PageRequest) []work
 	return replies
 }
 
+// NamedPages is [Store.Pages] for given members of reservation_expiry, with one page for each scope. It does not read that index.
+func (s *Store) NamedPages(ctx context.Context, refs []reservation.Ref) (replies []worker.PageReply) {
+	pageOf := map[reservation.Scope]int{}
+
+	for _, ref := range refs {
+		if _, has := pageOf[ref.Scope]; !has {
+			pageOf[ref.Scope] = len(replies)
+			replies = append(replies, worker.PageReply{Page: reservation.Page{Scope: ref.Scope, Index: reservation.ReservationExpiry}})
+		}
+
+		page := &replies[pageOf[ref.Scope]]
+		page.Members = append(page.Members, reservation.Member{Scope: ref.Scope, ID: ref.ID})
+	}
+
+	s.readTimes(ctx, replies)
+	s.readHashes(ctx, replies)
+
+	return replies
+}
+
 // eachMember visits the members of the pages. An error fails the member's page.
 func eachMember(replies []worker.PageReply, visit func(index reservation.Index, m *reservation.Member) error) {
 	for i := range replies {

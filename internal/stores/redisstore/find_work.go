@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -66,10 +67,10 @@ func (s *Store) WithMembers(ctx context.Context, index reservation.Index, scopes
 	return found
 }
 
-// Due is [Store.Occupied] without the scopes in which no member is due. A damaged index counts as due,
+// Due is a result of [Store.Occupied] without the scopes in which no member is due. A damaged index counts as due,
 // so that the worker reports it.
-func (s *Store) Due(ctx context.Context, index reservation.Index, scopes []reservation.Scope) map[reservation.Scope]error {
-	due := s.Occupied(ctx, index, scopes)
+func (s *Store) Due(ctx context.Context, index reservation.Index, occupied map[reservation.Scope]error) map[reservation.Scope]error {
+	due := maps.Clone(occupied)
 	if len(due) == 0 {
 		return due
 	}

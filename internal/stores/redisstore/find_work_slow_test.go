@@ -29,7 +29,7 @@ func TestSlowDueFollowsAMovingSlot(t *testing.T) {
 	finds := func(when string) {
 		t.Helper()
 		for range 2 { // by the old routes, and by new ones
-			if got, want := store.Due(ctx, reservation.SendPending, scopes), (map[reservation.Scope]error{scopes[19]: nil}); !maps.Equal(got, want) {
+			if got, want := store.Due(ctx, reservation.SendPending, store.Occupied(ctx, reservation.SendPending, scopes)), (map[reservation.Scope]error{scopes[19]: nil}); !maps.Equal(got, want) {
 				t.Errorf("%s the move: %v, want %v", when, got, want)
 			}
 		}

@@ -19,12 +19,12 @@ func TestDueFindsDueAndDamagedIndexes(t *testing.T) {
 	const index = reservation.ReservationExpiry
 	onEveryRedis(t, 70, func(s sale) {
 		s.do("zadd", s.scopes[2].IndexKey(index), "+inf", "later")
-		if due := s.store.Due(s.t.Context(), index, s.scopes); len(due) != 0 {
+		if due := s.store.Due(s.t.Context(), index, s.store.Occupied(s.t.Context(), index, s.scopes)); len(due) != 0 {
 			s.t.Errorf("due: %v, want none", due)
 		}
 		s.reserve(s.scopes[69], 1)
 		s.do("set", s.scopes[5].IndexKey(index), "damaged")
-		if due, want := s.store.Due(s.t.Context(), index, s.scopes), (map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}); !maps.Equal(due, want) {
+		if due, want := s.store.Due(s.t.Context(), index, s.store.Occupied(s.t.Context(), index, s.scopes)), (map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}); !maps.Equal(due, want) {
 			s.t.Errorf("due: %v, want %v", due, want)
 		}
 	})
@@ -36,7 +36,7 @@ func TestDueDoesNotTakeSilenceForIdleness(t *testing.T) {
 		settings, scope := saletest.Redis(stacktest.DeadAddr(t)), stacktest.Scope(t)
 		settings.Mode = mode
 		store, _ := saletest.Store(t, settings, stacktest.Patience)
-		if store.Due(t.Context(), reservation.SendPending, []reservation.Scope{scope})[scope] == nil {
+		if store.Due(t.Context(), reservation.SendPending, store.Occupied(t.Context(), reservation.SendPending, []reservation.Scope{scope}))[scope] == nil {
 			t.Errorf("%s: no error from a server that is down", mode)
 		}
 	}

@@ -32,7 +32,7 @@ func TestARefusedLoginIsNotAnEmptyReply(t *testing.T) {
 	}
 	refused("Members", store.Members(ctx, refs)[0].Err)
 	refused("Markers", store.UserKeys(ctx, []reservation.Scope{scope}, "u")[0].Err)
-	refused("Due", store.Due(ctx, reservation.SendPending, []reservation.Scope{scope})[scope])
+	refused("Due", store.Due(ctx, reservation.SendPending, store.Occupied(ctx, reservation.SendPending, []reservation.Scope{scope}))[scope])
 	refused("Held", store.Held(ctx, refs)[0].Err)
 	refused("MemberStates", store.MemberStates(ctx, []reconcile.MemberQuery{{Ref: refs[0], UserID: "u", RequestID: "q"}})[0].Err)
 }

@@ -93,6 +93,8 @@ type Evidence struct {
 	logger   *slog.Logger
 	servers  *nameServers
 
+	onlyAbsence bool // it belongs to an [AbsenceSearch]
+
 	proxies   sync.Map     // address → when it was found to be a proxy's
 	watchedAt atomic.Int64 // when [Evidence.watchPOP] last looked, in Unix nanoseconds
 	forgetMS  atomic.Int64 // nothing reserved before is asked for any more; 0: unknown
@@ -282,6 +284,8 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 		return m.problem.evidence()
 	case p.overall != nil:
 		return p.overall.evidence()
+	case p.e.onlyAbsence:
+		return p.concludeAbsence(i)
 	case m.final:
 		return m.found
 	case m.probed != nil:

@@ -167,6 +167,10 @@ func (p *pass) run(ctx context.Context) {
 	}
 	p.checkPositions(ctx)
 	p.each(ctx, (*brokerPass).readSettings)
+	if p.e.onlyAbsence {
+		p.runAbsenceSearch(ctx)
+		return
+	}
 	if !p.needsProbes() {
 		p.runSweep(ctx)
 	}
@@ -188,9 +192,13 @@ func (p *pass) runSweep(ctx context.Context) {
 		return
 	}
 	p.each(ctx, (*brokerPass).lookForPOP)
-	if p.needsProbes() {
-		return
+	if !p.needsProbes() {
+		p.sweepAll(ctx)
 	}
+}
+
+// sweepAll searches every queue for the open queries. The offsets must have been read.
+func (p *pass) sweepAll(ctx context.Context) {
 	p.each(ctx, (*brokerPass).awaitDispatch)
 	sweepCtx, cancel := p.sweepContext(ctx)
 	p.each(sweepCtx, (*brokerPass).readRanges)

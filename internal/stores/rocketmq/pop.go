@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -111,10 +110,9 @@ func (p *pass) currentPOPSign() string {
 //	remoting  if this pass has seen a sign, or one is stored
 func (p *pass) needsProbes() bool {
 	protocol := p.e.cfg.ConsumerProtocol
-	behindProxy := slices.ContainsFunc(p.brokers, func(b *brokerPass) bool { return b.proxied })
 
 	switch {
-	case protocol == config.ProtocolProbe, behindProxy:
+	case protocol == config.ProtocolProbe, p.behindProxy():
 		return true
 	case protocol == config.ProtocolPop:
 		return false

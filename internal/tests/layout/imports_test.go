@@ -18,7 +18,7 @@ const (
 	ours       = `\./.*`
 	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
 	testTools  = `\./internal/(devstack|demo)(/.*)?`
-	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(worker|pgauthority|stockcount))`
+	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(worker|fastpass|pgauthority|stockcount))`
 	adapters   = `\./internal/stores/(redisstore|pgstore|rocketmq)(/.*)?`
 	everything = `.*`
 )

@@ -1,0 +1,71 @@
+package daemon
+
+import (
+	"context"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/fastpass"
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
+)
+
+// The parts of the fast pass, as the log names them. To operators and metrics they belong to [JobEarlyCheck].
+const (
+	FastRelease = JobEarlyCheck + "/release"
+	FastConfirm = JobEarlyCheck + "/confirm"
+	FastResend  = JobEarlyCheck + "/resend"
+)
+
+// newFastPass gives it stores without metrics, so that its failed reads raise no alert.
+func (d *Daemon) newFastPass() *fastpass.Pass {
+	return fastpass.New(fastpass.Deps{
+		Early:  worker.Early{Worker: &d.earlyCheck.Worker, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch},
+		Scopes: d.scopes, Redis: d.Redis, Postgres: d.Postgres,
+		Messages: d.absences, Consumers: d.Evidence, Sends: d.dispatch, Every: d.cfg.Fencer.Every,
+	})
+}
+
+// fastPassJobs start in quick succession and so share their reads. They follow the fencer, whose poll wakes them.
+func (d *Daemon) fastPassJobs() []schedule.Job {
+	if d.dryRun || d.cfg.Mode != config.ModeAct {
+		return nil
+	}
+
+	percent := d.cfg.Fencer.Every / 100
+
+	return []schedule.Job{
+		d.fastPassJob(FastRelease, 31*percent, d.fastPass.Release),
+		d.fastPassJob(FastConfirm, 37*percent, d.fastPass.Confirm),
+		d.fastPassJob(FastResend, 43*percent, d.fastPass.Resend),
+	}
+}
+
+func (d *Daemon) fastPassJob(name string, offset time.Duration, part func(context.Context) *worker.Tally) schedule.Job {
+	run := func(ctx context.Context, hasWork bool) (schedule.Result, error) {
+		if !hasWork || !d.Config().Fencer.FastPass() {
+			d.fastPass.Idle()
+			return nil, nil
+		}
+
+		work := &redisstore.Work{Yields: true, Limit: earlyCheckYield, Holds: d.scopes.Held}
+		tally := part(work.In(ctx))
+
+		d.recordPass(tally)
+		d.metrics.JobItems(JobEarlyCheck, tally.Counts())
+
+		if !tally.HasFailed() { // the fencer reports a damaged scope
+			return tally.Counts(), nil
+		}
+
+		return tally.Counts(), tally.Err()
+	}
+
+	return schedule.Job{
+		Name: name, Schedule: "@every " + d.cfg.Fencer.Every.String(), Limit: hardLimit(earlyCheckLimit), Auxiliary: true, Offset: offset,
+		Quiet:     append(worker.QuietCounts(), worker.DoneOrderCreated),
+		Run:       func(ctx context.Context) (schedule.Result, error) { return run(ctx, d.scopes.SawUndecided()) },
+		RunByHand: func(ctx context.Context) (schedule.Result, error) { return run(ctx, true) },
+	}
+}

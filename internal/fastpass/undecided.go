@@ -1,0 +1,260 @@
+package fastpass
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// undecided joins the two hints by reservation id, so a claim need not name its bucket. It is safe for concurrent use.
+type undecided struct {
+	mu      sync.Mutex
+	members map[string]*member
+	claims  map[string]*claim
+	listing int // counts the listings
+
+	answeredAt map[string]time.Time // by activity: when a new claim was last seen
+}
+
+// A member is a reservation that was in reservation_expiry.
+type member struct {
+	reservation.Ref
+	retry // of the search for its message
+
+	listedAt time.Time // when it was first listed
+	listedMS int64     // the same on Redis's clock
+	listing  int       // the last one that had it
+	searched bool      // its message needs no further search
+}
+
+// A claim is an answer that Redis may not show yet.
+type claim struct {
+	retry
+
+	outcome reservation.Outcome
+	seenAt  time.Time
+}
+
+// retry spaces the attempts at one reservation.
+type retry struct {
+	notBefore time.Time
+	pause     time.Duration
+}
+
+const (
+	firstRetryPause = 250 * time.Millisecond
+	maxRetryPause   = 30 * time.Second
+)
+
+// attempt schedules the next attempt in advance, so that no failure needs handling.
+func (r *retry) attempt(now time.Time) {
+	r.pause = min(cmp.Or(2*r.pause, firstRetryPause), maxRetryPause)
+	r.notBefore = now.Add(r.pause)
+}
+
+func (u *undecided) count() int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	return len(u.members)
+}
+
+func (u *undecided) reset() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	u.members = nil
+	u.claims = nil
+	u.answeredAt = nil
+}
+
+// update adds new claims, and a listing that was made after they were read. It returns the SKUs with a new order.
+func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[sku]bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if u.members == nil {
+		u.members = map[string]*member{}
+		u.claims = map[string]*claim{}
+		u.answeredAt = map[string]time.Time{}
+	}
+
+	now := time.Now()
+	u.listing++
+
+	for _, ref := range found.refs {
+		if u.members[ref.ID] == nil {
+			u.members[ref.ID] = &member{Ref: ref, listedAt: now, listedMS: found.nowMS[ref.Scope]}
+		}
+
+		if m := u.members[ref.ID]; m.Ref == ref {
+			m.listing = u.listing
+		}
+	}
+
+	ordered = map[sku]bool{}
+
+	for _, a := range answers {
+		u.claims[a.ID] = &claim{outcome: a.Outcome, seenAt: now}
+
+		of := sku{a.ActivityID, a.SKUID}
+		if m := u.members[a.ID]; m != nil {
+			of = skuOf(m.Scope)
+			m.searched = true
+		}
+
+		u.answeredAt[of.activityID] = now
+		if a.Outcome == reservation.OutcomeOrder {
+			ordered[of] = true
+		}
+	}
+
+	u.prune(found, now)
+
+	return ordered
+}
+
+func (u *undecided) prune(found listing, now time.Time) {
+	if found.full {
+		maps.DeleteFunc(u.members, func(_ string, m *member) bool { return m.listing != u.listing && !found.unread[m.Scope] })
+	}
+
+	knowsAll := found.full && len(found.unread) == 0
+
+	maps.DeleteFunc(u.claims, func(id string, c *claim) bool {
+		return now.Sub(c.seenAt) > claimWindow || (knowsAll && u.members[id] == nil)
+	})
+	maps.DeleteFunc(u.answeredAt, func(_ string, at time.Time) bool { return now.Sub(at) > maxBacklogAge })
+}
+
+// finish stops following reservations.
+func (u *undecided) finish(refs []reservation.Ref) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	for _, ref := range refs {
+		delete(u.members, ref.ID)
+		delete(u.claims, ref.ID)
+	}
+}
+
+// takeAnswered returns the reservations with such a claim that are due for an attempt, oldest first.
+func (u *undecided) takeAnswered(outcome reservation.Outcome, except map[sku]bool) []reservation.Ref {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	var due []*member
+
+	now := time.Now()
+
+	for id, c := range u.claims {
+		m := u.members[id]
+		if m != nil && c.outcome == outcome && !now.Before(c.notBefore) && !except[skuOf(m.Scope)] {
+			c.attempt(now)
+			due = append(due, m)
+		}
+	}
+
+	return oldestFirst(due)
+}
+
+func oldestFirst(members []*member) []reservation.Ref {
+	slices.SortFunc(members, func(a, b *member) int { return cmp.Or(a.listedAt.Compare(b.listedAt), cmp.Compare(a.ID, b.ID)) })
+
+	refs := make([]reservation.Ref, len(members))
+	for i, m := range members {
+		refs[i] = m.Ref
+	}
+
+	return refs
+}
+
+// waiting describes the buyers without an answer, of an activity or a consumer group.
+type waiting struct {
+	buyers     int
+	anyDue     bool // a message is due for a search
+	answeredAt time.Time
+}
+
+func (m *member) dueForSearch(now time.Time, minAge time.Duration) bool {
+	return !m.searched && now.Sub(m.listedAt) >= minAge && !now.Before(m.notBefore)
+}
+
+// unanswered sums up each activity. A message is due from minAge after its reservation was first listed.
+func (u *undecided) unanswered(minAge time.Duration) map[string]*waiting {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	now := time.Now()
+	all := map[string]*waiting{}
+
+	for activity, at := range u.answeredAt {
+		all[activity] = &waiting{answeredAt: at}
+	}
+
+	for id, m := range u.members {
+		if u.claims[id] != nil {
+			continue
+		}
+
+		w := all[m.Scope.ActivityID]
+		if w == nil {
+			w = &waiting{}
+			all[m.Scope.ActivityID] = w
+		}
+
+		w.buyers++
+		w.anyDue = w.anyDue || m.dueForSearch(now, minAge)
+	}
+
+	return all
+}
+
+// takeUnanswered returns up to limit reservations that are due for a search, and were listed before their activity's
+// time. It prefers the youngest, because the early check has the others.
+func (u *undecided) takeUnanswered(minAge time.Duration, beforeMS map[string]int64, limit int) []reservation.Ref {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	var due []*member
+
+	now := time.Now()
+
+	for _, m := range u.members {
+		if m.listedMS < beforeMS[m.Scope.ActivityID] && m.dueForSearch(now, minAge) {
+			due = append(due, m)
+		}
+	}
+
+	refs := oldestFirst(due)[max(len(due)-limit, 0):]
+	for _, ref := range refs {
+		u.members[ref.ID].attempt(now)
+	}
+
+	return refs
+}
+
+// searchAt sets the time of the next search for a message.
+func (u *undecided) searchAt(id string, at time.Time) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if m := u.members[id]; m != nil {
+		m.retry = retry{notBefore: at}
+	}
+}
+
+// endSearch notes that the fast pass will not resend a message.
+func (u *undecided) endSearch(id string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if m := u.members[id]; m != nil {
+		m.searched = true
+	}
+}

@@ -1,0 +1,19 @@
+package worker
+
+import "github.com/seckill/reconciler/reservation"
+
+// A ClaimSecond names the claims of one outcome that were inserted in one second of PostgreSQL's clock.
+type ClaimSecond struct {
+	Outcome reservation.Outcome
+	Unix    int64
+}
+
+// An Answer is an ORDER or REJECTED claim. What it does not name is empty.
+type Answer struct {
+	ClaimSecond
+
+	ID, ActivityID, SKUID string
+}
+
+// A SKUBuyer is a user who buys a SKU.
+type SKUBuyer struct{ SKUID, UserID string }
