@@ -26,7 +26,8 @@ const (
 
 // httpCrowd is buyers whose apps follow the guide, and the load balancer in front of the gateways.
 type httpCrowd struct {
-	skipsPolls bool // winners stop at QUEUED
+	skipsPolls bool      // winners stop at QUEUED
+	lossy      *httpPool // if set, it takes the purchases of the buyers who lose their message
 
 	mu        sync.Mutex
 	instances []*httpPool
@@ -104,7 +105,12 @@ func (c *httpCrowd) ask(v *visit, call answercheck.Call) client.Reply {
 	}
 
 	body := `{"activity_id":"` + v.ActivityID + `","sku_id":"` + v.SKUID + `","user_id":"` + v.UserID + `","request_id":"` + v.RequestID + `"}`
+
 	instance := c.nextInstance()
+	if c.lossy != nil && !call.IsLookup() && losesMessage(v.UserID) {
+		instance = c.lossy
+	}
+
 	asked := time.Now()
 
 	reply, err := instance.call(path, body, appTimeout)

@@ -28,7 +28,12 @@ const (
 
 func TestBenchServiceSale(t *testing.T) {
 	host := benchpage.Host()
-	valid, all := sizeHTTPSale(t, durableStack(t))
+	stack := durableStack(t)
+
+	valid, all := sizeHTTPSale(t, func(t *testing.T, buyers int) crowdResult {
+		t.Helper()
+		return sellAndKill(t, stack, buyers)
+	})
 
 	beyondInterval := valid.seconds(99, func(r crowdResult) []time.Duration { return r.beyondInterval })
 	publishHTTPSale(t, host, valid, all)
@@ -41,7 +46,7 @@ func TestBenchServiceSale(t *testing.T) {
 }
 
 // sizeHTTPSale halves the crowd until the load generator keeps its schedule in every run of one size.
-func sizeHTTPSale(t *testing.T, stack *devstack.Stack) (valid, all crowdResults) {
+func sizeHTTPSale(t *testing.T, sell func(t *testing.T, buyers int) crowdResult) (valid, all crowdResults) {
 	t.Helper()
 
 	for buyers := *maxBuyers; len(valid) < *benchpage.Runs; {
@@ -51,7 +56,7 @@ func sizeHTTPSale(t *testing.T, stack *devstack.Stack) (valid, all crowdResults)
 		}
 
 		var r crowdResult
-		if !t.Run(fmt.Sprint(buyers, " buyers"), func(t *testing.T) { r = sellAndKill(t, stack, buyers) }) {
+		if !t.Run(fmt.Sprint(buyers, " buyers"), func(t *testing.T) { r = sell(t, buyers) }) {
 			t.FailNow()
 		}
 

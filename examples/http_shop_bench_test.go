@@ -74,6 +74,8 @@ func (s *crowdedShop) awaitOrders(sku string, orders int) {
 
 // crowdResult sums up a sale. Its lists have an entry for each call, buyer or winner.
 type crowdResult struct {
+	recovery
+
 	buyers, units, unanswered, falseAnswers, busyReplies, noReplies int
 
 	lags, untilFirst, untilFinal []time.Duration
@@ -91,6 +93,10 @@ func (s *crowdedShop) sell(buyers int) crowdResult {
 	visits := s.crowd.run(buyers)
 	s.awaitOrders(plainshop.SKU, s.units)
 
+	return s.sumUp(visits)
+}
+
+func (s *crowdedShop) sumUp(visits []*visit) crowdResult {
 	r := crowdResult{buyers: len(visits), units: s.units}
 	history := answercheck.History{Orders: s.Orders(), Reasons: []answercheck.Reason{{Code: answercheck.SoldOut}}}
 	committed := map[string]time.Time{}

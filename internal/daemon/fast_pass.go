@@ -49,7 +49,7 @@ func (d *Daemon) fastPassJob(name string, offset time.Duration, part func(contex
 			return nil, nil
 		}
 
-		work := &redisstore.Work{Yields: true, Limit: earlyCheckYield, Holds: d.scopes.Held}
+		work := &redisstore.Work{Yields: true, Limit: earlyCheckYield, Holds: d.scopes.Held, Releases: name == FastRelease, Confirms: name == FastConfirm}
 		tally := part(work.In(ctx))
 
 		d.recordPass(tally)

@@ -174,6 +174,7 @@ func yieldingIn(ctx context.Context) context.Context {
 func (d *Daemon) workerJob(w periodicJob) schedule.Job {
 	run := func(ctx context.Context) (schedule.Result, error) {
 		began, work := time.Now(), &redisstore.Work{Sends: w.name == JobScanner, Yields: w.name == JobFencer || w.name == JobCompensator}
+		work.Releases = work.Yields
 		work.Holds = d.scopes.Held
 
 		tally, err := w.pass(work.In(ctx))

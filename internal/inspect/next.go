@@ -35,6 +35,11 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	job, every := firstWorker(e, c)
 	n.When, n.At = when(e, job, every)
 	early := e.Input
+	earlyEvery := worker.EarlyCheckEvery
+	if c.Fencer.FastPass() {
+		earlyEvery = c.Fencer.Every
+		early.Policy.FirstLook = fastPassDelay(early)
+	}
 	early.NowMS = max(early.NowMS, early.Member.Reservation.UpdatedAtMS+early.Policy.FirstLook.Milliseconds())
 	if a, ok := reservation.DecideEarly(early); ok && early.Member.InExpiry && early.Member.ExpiryScoreMS > early.NowMS {
 		if a.Verb == reservation.VerbResend { // the table still says "wait", and this send is not one of the resends
@@ -42,11 +47,23 @@ func (now situation) next(e Explanation, c config.Config) Next {
 			n.Does, n.Why = texts.Say("next.send"), why(e)
 		}
 		e.Input.Member.ExpiryScoreMS = early.NowMS
-		n.When, n.At = when(e, worker.JobEarlyCheck, worker.EarlyCheckEvery)
+		n.When, n.At = when(e, worker.JobEarlyCheck, earlyEvery)
 	}
 	n = now.withTasks(n, e)
 	n.HeldBack = append(n.HeldBack, now.heldBack(e, job)...)
 	return n
+}
+
+// fastPassDelay is how long after the send the fast pass acts. Only an absence needs time.
+func fastPassDelay(in reservation.Input) time.Duration {
+	switch {
+	case in.Orders.State != reservation.OrderNone:
+		return time.Nanosecond // 0 would mean never
+	case in.Messages.Deleted(): // it is left to the early check
+		return in.Policy.FirstLook
+	default:
+		return in.Policy.Settle
+	}
 }
 
 // never stands for a time when nothing will happen.

@@ -22,6 +22,7 @@ type Consumer struct {
 	mu        sync.Mutex
 	running   chan struct{}        // closed unless it is paused
 	committed map[string]time.Time // by reservation id
+	refuses   func(userID string) bool
 }
 
 func (s *Shop) startConsumer(login string) *Consumer {
@@ -65,6 +66,18 @@ func commitOften(ctx context.Context, commit func() error) {
 	}
 }
 
+// RefuseBuyers makes the consumer call reject_reservation for some buyers, as the guide's does. It grants the privilege for that.
+func (s *Shop) RefuseBuyers(refuses func(userID string) bool) {
+	s.tb.Helper()
+
+	s.Exec(`GRANT USAGE ON SCHEMA seckill TO plain_consumer; GRANT EXECUTE ON FUNCTION seckill.reject_reservation TO plain_consumer`)
+
+	s.Consumer.mu.Lock()
+	defer s.Consumer.mu.Unlock()
+
+	s.Consumer.refuses = refuses
+}
+
 // Pause holds back further messages, so that a backlog builds up.
 func (c *Consumer) Pause() {
 	c.mu.Lock()
@@ -98,7 +111,7 @@ func (c *Consumer) consume(ctx context.Context, messages []*primitive.MessageExt
 			return consumer.ConsumeRetryLater
 		}
 
-		if err := c.insert(ctx, m); err != nil && !c.isFinal(ctx, m, err) {
+		if err := c.answer(ctx, m); err != nil && !c.isFinal(ctx, m, err) {
 			return consumer.ConsumeRetryLater
 		}
 	}
@@ -120,8 +133,18 @@ type orderMessage struct {
 	RequestID     string `json:"request_id"`
 }
 
-func (c *Consumer) insert(ctx context.Context, m orderMessage) error {
-	if _, err := c.db.Exec(ctx, insertOrder, m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID); err != nil {
+func (c *Consumer) answer(ctx context.Context, m orderMessage) (err error) {
+	c.mu.Lock()
+	refuses := c.refuses
+	c.mu.Unlock()
+
+	if refuses != nil && refuses(m.UserID) {
+		_, err = c.db.Exec(ctx, `SELECT seckill.reject_reservation($1, 'risk_check')`, m.ReservationID)
+	} else {
+		_, err = c.db.Exec(ctx, insertOrder, m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID)
+	}
+
+	if err != nil {
 		return err
 	}
 
@@ -160,7 +183,8 @@ func (c *Consumer) hasOrder(ctx context.Context, m orderMessage) bool {
 	return err == nil && found
 }
 
-func (c *Consumer) committedAt(reservationID string) time.Time {
+// CommittedAt is when it committed the reservation's order or refusal, or the zero time.
+func (c *Consumer) CommittedAt(reservationID string) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 

@@ -52,7 +52,7 @@ func (s *Shop) Orders() []answercheck.Order {
 	s.must(err)
 
 	for i := range orders {
-		orders[i].Committed = s.Consumer.committedAt(orders[i].ReservationID)
+		orders[i].Committed = s.Consumer.CommittedAt(orders[i].ReservationID)
 	}
 
 	return orders

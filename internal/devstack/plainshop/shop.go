@@ -44,8 +44,8 @@ type Options struct {
 	RedisAddr string
 	// TextUserIDs makes the order table's user_id a text column.
 	TextUserIDs bool
-	// GatewayProgram replaces the binary of its gateways, for example with an earlier release.
-	GatewayProgram string
+	// GatewayProgram and DaemonProgram replace those binaries, for example with an earlier release.
+	GatewayProgram, DaemonProgram string
 }
 
 // Patient lists the settings that keep a slow machine from looking like an outage.
@@ -77,6 +77,7 @@ type Shop struct {
 	env   []string
 
 	gatewayProgram string
+	daemonProgram  string
 	health         postgresHealth
 
 	mu       sync.Mutex
@@ -92,7 +93,7 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 	s := &Shop{
 		Redis: stacktest.RedisTarget{Addrs: []string{redisAddr}}.Client(tb),
 		Keys:  reservation.Keyspace(stacktest.Scope(tb).ActivityID + ":"),
-		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram,
+		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram, daemonProgram: o.DaemonProgram,
 	}
 	s.Topic, s.Group = stacktest.Topic(tb, stack, queues)
 
@@ -190,5 +191,8 @@ func (s *Shop) StartDaemon(settings ...string) *stacktest.Server {
 
 	settings = append([]string{"RECONCILER_ADMIN_LISTEN=127.0.0.1:0"}, settings...)
 
-	return stacktest.StartServer(s.tb, s.command(s.tb.Context(), settings, "run"))
+	cmd := s.command(s.tb.Context(), settings, "run")
+	cmd.Path = cmp.Or(s.daemonProgram, cmd.Path)
+
+	return stacktest.StartServer(s.tb, cmd)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -54,6 +55,8 @@ type nodeLimit struct {
 	// All work but sending holds one place in the queue for the share. So a send waits for one other round trip at
 	// most, and the rest never starves.
 	others chan struct{}
+
+	releaseHeldAt atomic.Pointer[time.Time] // when a release last had to wait
 }
 
 func (l *Limiter) attach(client *redis.Client) {
@@ -179,12 +182,43 @@ func (h limitHook) admit(ctx context.Context, work *Work, cmds []redis.Cmder, yi
 		if h.pace.slowedLately() {
 			n, cost = nextTrip(cmds, loadOf)
 		}
+		if _, isScript := cmds[0].(lua.Costed); isScript && work.Confirms {
+			h.awaitReleases(ctx, work, yield, float64(n)/float64(len(cmds)))
+		}
 		h.awaitPause(ctx, work, yield)
 		h.awaitPace(ctx, work, cost, yield.spend(total(cmds[:n], loadOf)))
 	}
 	h.awaitShare(ctx, work, total(cmds[:n], costOf))
 	h.pace.noteSent(total(cmds[:n], costOf))
 	return n
+}
+
+// awaitReleases holds a round trip back while releases are waiting for the node. The round trip is a part of its
+// pipeline's remainder, and waits for at most that part of the remaining time.
+func (h limitHook) awaitReleases(ctx context.Context, work *Work, yield *allowance, part float64) {
+	if !h.releasesWait() {
+		return
+	}
+
+	began := time.Now()
+	defer h.heldSince(began, work)
+
+	waiting, cancel := context.WithTimeout(ctx, time.Duration(part*float64(time.Until(yield.end))))
+	defer cancel()
+
+	for h.releasesWait() && waiting.Err() == nil {
+		sleep(waiting, probeInterval)
+	}
+
+	yield.until = yield.until.Add(time.Since(began))
+}
+
+// releaseGap exceeds the time between two round trips of releases at the lowest share.
+const releaseGap = 100 * time.Millisecond
+
+func (n *nodeLimit) releasesWait() bool {
+	last := n.releaseHeldAt.Load()
+	return last != nil && time.Since(*last) < releaseGap
 }
 
 // awaitPause keeps work with a guaranteed share out of a pause, whose measurement it would spoil. The work does not
@@ -240,6 +274,9 @@ func (h limitHook) awaitShare(ctx context.Context, work *Work, cost time.Duratio
 func (h limitHook) heldSince(began time.Time, work *Work) {
 	held := time.Since(began)
 	work.held.Add(int64(held))
+	if work.Releases {
+		h.releaseHeldAt.Store(new(time.Now()))
+	}
 	if h.limiter.HeldBack != nil {
 		h.limiter.HeldBack(held)
 	}

@@ -78,6 +78,31 @@ func TestBuyersHardlyNoticeARecovery(t *testing.T) {
 	}
 }
 
+func TestReleasesComeBeforeConfirmations(t *testing.T) {
+	const work = 150 * time.Millisecond
+
+	for _, limit := range []time.Duration{0, 5 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			releaseBeside := func(confirmations time.Duration) time.Duration {
+				client := congested().client(t, NewLimiter(20), "127.0.0.1:1")
+
+				var confirming sync.WaitGroup
+				defer confirming.Wait()
+
+				confirming.Go(func() {
+					release((&Work{Yields: true, Limit: 5 * time.Second, Confirms: true}).In(t.Context()), client, confirmations)
+				})
+
+				return release((&Work{Yields: true, Limit: limit, Releases: true}).In(t.Context()), client, work)
+			}
+
+			if alone, beside := releaseBeside(0), releaseBeside(10*work); beside > alone*3/2 {
+				t.Errorf("limit %s: releases took %s beside confirmations, and %s alone", limit, beside, alone)
+			}
+		})
+	}
+}
+
 func TestADistantNodeWithTimeToSpareGetsTheWholeShare(t *testing.T) {
 	const work = 3 * time.Second
 	for _, latency := range []time.Duration{200 * time.Microsecond, 2 * time.Millisecond, 10 * time.Millisecond} {

@@ -18,6 +18,8 @@ type Work struct {
 	Yields bool
 	// Limit, if set, is for how long it yields. Such work always gets [guaranteedShare], and more the longer it runs.
 	Limit time.Duration
+	// Releases says that it puts units back on sale. The scripts of work that Confirms orders give way to that.
+	Releases, Confirms bool
 	// Holds, if set, reads the buckets that an operator holds. [Store.Apply] asks again after the limiter's waits.
 	Holds func(context.Context) (map[reservation.Scope]bool, error)
 

@@ -1,0 +1,199 @@
+package fastpass_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	enqueued = reservation.StatusEnqueued
+	released = reservation.StatusReleased
+	ordered  = reservation.StatusOrderCreated
+)
+
+func TestAnAnswerShowsASecondAfterItsCommit(t *testing.T) {
+	for _, backlog := range []int{0, 5000} {
+		for _, openFor := range []int{0, 1, 7, 28} {
+			inShop(t, func(s *shop) {
+				s.stall(backlog)
+
+				winner := s.reserve("x")
+				loser := s.reserve("x")
+				insertedAt := time.Now()
+
+				for range openFor { // later claims commit first
+					s.order(s.reserve("x"))
+					s.run(1)
+				}
+
+				s.want(enqueued, winner, loser)
+				s.commit(winner, reservation.OutcomeOrder, insertedAt)
+				s.commit(loser, reservation.OutcomeRejected, insertedAt)
+				s.run(1)
+				s.want(ordered, winner)
+				s.want(released, loser)
+			})
+		}
+	}
+}
+
+func TestAReservationWithAShorterLifetimeIsFound(t *testing.T) {
+	inShop(t, func(s *shop) {
+		s.stall(2500)
+		s.reserve("x")
+		s.run(1)
+
+		s.ttl = time.Minute
+		b := s.refuse(s.reserve("x"))
+		s.run(3)
+		s.want(released, b)
+	})
+}
+
+func TestAHintAloneChangesNothing(t *testing.T) {
+	inShop(t, func(s *shop) {
+		b := s.refuse(s.reserve("x"))
+		s.postgresErr = errDown
+		s.run(2)
+		s.want(enqueued, b)
+
+		s.postgresErr = nil
+		s.run(1)
+		s.want(released, b)
+	})
+}
+
+func TestAnAnswerDoesNotWaitForAGatewayThatHasDied(t *testing.T) {
+	inShop(t, func(s *shop) {
+		b := s.refuse(s.reserve("x"))
+		b.Reservation.Status = reservation.StatusReserved
+		s.run(2)
+		s.want(released, b)
+	})
+}
+
+func TestRepeatedRefusalsSlowASKUDownUntilItsNextOrder(t *testing.T) {
+	inShop(t, func(s *shop) {
+		first := s.refuse(s.reserve("x"))
+		beforeTheRelease := s.reserve("x")
+		s.run(1)
+		s.refuse(beforeTheRelease)
+
+		repeater := s.refuse(s.reserve("x"))
+		repeater.earlierOrder = true
+		s.run(1)
+		s.want(released, first, beforeTheRelease, repeater)
+
+		for range 2 {
+			next := s.refuse(s.reserve("x"))
+			ofAnotherSKU := s.refuse(s.reserve("y"))
+			s.order(s.reserve("y"))
+			s.run(20)
+			s.want(enqueued, next)
+			s.want(released, ofAnotherSKU)
+
+			s.order(s.reserve("x"))
+			s.run(1)
+			s.want(released, next)
+		}
+	})
+}
+
+func TestRefusalsAmongOrdersStayFast(t *testing.T) {
+	inShop(t, func(s *shop) {
+		for range 10 {
+			b := s.refuse(s.reserve("x"))
+			s.order(s.reserve("x"))
+			s.run(1)
+			s.want(released, b)
+		}
+	})
+}
+
+func TestOnlyAnAbsentMessageIsResentAndOnlyOnce(t *testing.T) {
+	settle := reservation.DefaultPolicy().Settle
+
+	for _, count := range []int{1, 900} {
+		for message, want := range map[reservation.MessageEvidence]int{
+			{State: reservation.MessageAbsent}:                                   1,
+			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}: 1,
+			{State: reservation.MessagePending}:                                  0,
+			reservation.UnknownMessages("broker_missing"):                        0,
+			reservation.UnknownMessages(reservation.CauseRetentionPassed):        0,
+		} {
+			inShop(t, func(s *shop) {
+				for range count {
+					s.reserve("x").message = message
+				}
+
+				s.run(60)
+
+				for _, b := range s.buyers {
+					s.want(enqueued, b)
+
+					if after := b.resentAfter; len(after) != want || (want > 0 && (after[0] < settle || after[0] > settle+time.Second)) {
+						s.t.Fatalf("one of %d messages that are %+v was resent after %v", count, message, after)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestAfterAnOutageItResendsOnlyWhatTheEarlyCheckCannot(t *testing.T) {
+	for probing, want := range map[reservation.Probing]int{reservation.NoProbe: 0, reservation.ProbeNeeded: 1} {
+		inShop(t, func(s *shop) {
+			b := s.reserve("x")
+			b.message = reservation.UnknownMessages("broker_missing")
+			s.run(40)
+
+			b.message = reservation.MessageEvidence{State: reservation.MessageAbsent, Probing: probing}
+			s.run(31)
+
+			if len(b.resentAfter) != want {
+				s.t.Errorf("probing %d: resent after %v, want %d sends", probing, b.resentAfter, want)
+			}
+		})
+	}
+}
+
+func TestAMessageLostInABacklogIsResentWhenTheConsumerGetsThere(t *testing.T) {
+	inShop(t, func(s *shop) {
+		ahead := s.stall(500)
+		lost := s.reserve("x")
+		lost.message.State = reservation.MessageAbsent
+		s.run(2)
+
+		behind := s.stall(500)
+		s.group = worker.Group{Lag: 1000, OldestMS: ahead[0].Reservation.ReservedAtMS}
+		s.run(18)
+
+		for _, b := range ahead {
+			s.order(b)
+		}
+
+		s.group = worker.Group{Lag: 500, OldestMS: behind[0].Reservation.ReservedAtMS}
+		s.run(1)
+
+		if len(lost.resentAfter) != 1 || s.load.searched != 1 {
+			s.t.Errorf("resent after %v, with searches for %d messages; want one of each", lost.resentAfter, s.load.searched)
+		}
+	})
+}
+
+// The early check reads each of these reservations, and the offsets, about three times a minute.
+func TestAStalledConsumerCostsLittle(t *testing.T) {
+	const backlog = 100_000
+
+	inShop(t, func(s *shop) {
+		s.stall(backlog)
+		s.run(60)
+
+		if l := s.load; l.hashes+l.records+l.searched > 0 || l.offsets > 1 || l.ids > backlog*11/10 {
+			s.t.Errorf("a minute has cost %+v; want one listing and one reading of the offsets", l)
+		}
+	})
+}
