@@ -24,6 +24,56 @@ func (c *Console) reconciledOrders(ctx context.Context, scopes []pgstore.Registe
 	return orders
 }
 
+// The overview counts at most so many activities itself, with so many reserved units in all.
+const (
+	maxRecountedActivities = 5
+	maxRecountedUnits      = 10_000
+)
+
+// recountUndecided updates the counts of activities with undecided reservations. Those may have orders that Redis does
+// not show, as in observe mode.
+func (c *Console) recountUndecided(ctx context.Context, from inspect.Sources, orders orderCounts) {
+	ctx, cancel := context.WithTimeout(ctx, c.Patience/3) // the page is useful without it
+	defer cancel()
+
+	for _, scopes := range activitiesToRecount(from) {
+		counted, err := c.timelines.Orders(ctx, c.Daemon.SaleReports().Postgres, c.Daemon.Redis, scopes)
+		if err != nil {
+			c.Log.DebugContext(ctx, "the orders could not be counted", "activity", scopes[0].Scope.ActivityID, "error", err)
+			return
+		}
+
+		for id, count := range counted {
+			if count.CountedAt.After(orders[id].CountedAt) {
+				orders[id] = count
+			}
+		}
+	}
+}
+
+func activitiesToRecount(from inspect.Sources) (chosen [][]pgstore.RegisteredScope) {
+	reserved := map[string]int64{}
+	undecided := map[string]int64{}
+
+	for i, live := range from.Snapshots {
+		id := from.Scopes[i].Scope.ActivityID
+		reserved[id] += live.Reserved
+		undecided[id] += live.Expiry
+	}
+
+	var units int64
+
+	for _, scopes := range pgstore.SplitScopes(from.Scopes, func(s reservation.Scope) string { return s.ActivityID }) {
+		id := scopes[0].Scope.ActivityID
+		if undecided[id] > 0 && units+reserved[id] <= maxRecountedUnits && len(chosen) < maxRecountedActivities {
+			units += reserved[id]
+			chosen = append(chosen, scopes)
+		}
+	}
+
+	return chosen
+}
+
 // addFigures gives each row its figures.
 func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from inspect.Sources, orders orderCounts) {
 	ctx, cancel := c.withPatience(ctx)

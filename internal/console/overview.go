@@ -98,6 +98,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	if data.Outage == nil {
 		last = data.Known.Compared
 		orders = c.reconciledOrders(r.Context(), from.Scopes, last)
+		c.recountUndecided(r.Context(), from, orders)
 		scopes := withUndecided(from)
 		asked.Go(func() {
 			counting, cancel := c.withPatience(r.Context())

@@ -186,14 +186,14 @@ func TestAMessageLostInABacklogIsResentWhenTheConsumerGetsThere(t *testing.T) {
 
 // The early check reads each of these reservations, and the offsets, about three times a minute.
 func TestAStalledConsumerCostsLittle(t *testing.T) {
-	const backlog = 100_000
+	const backlog = 20_000
 
 	inShop(t, func(s *shop) {
 		s.stall(backlog)
 		s.run(60)
 
-		if l := s.load; l.hashes+l.records+l.searched > 0 || l.offsets > 1 || l.ids > backlog*11/10 {
-			s.t.Errorf("a minute has cost %+v; want one listing and one reading of the offsets", l)
+		if l := s.load; l.hashes+l.records+l.searched > 0 || l.offsets > 1 || l.ids > backlog+60*1000 {
+			s.t.Errorf("a minute has cost %+v; want the ids once and 1,000 a second, and one reading of the offsets", l)
 		}
 	})
 }

@@ -77,10 +77,13 @@ func NewReader(patience time.Duration) *Reader {
 // Read is like the function [Read], but its orders may have been counted earlier. If ctx ends first, the count goes on
 // for later pages.
 func (r *Reader) Read(ctx context.Context, store *pgstore.Store, redis *redisstore.Store, scopes []pgstore.RegisteredScope) Activity {
+	return read(ctx, store, scopes, func() (versionOrders, error) { return r.Orders(ctx, store, redis, scopes) })
+}
+
+// Orders is the count of [Reader.Read] alone. Other readers share the result.
+func (r *Reader) Orders(ctx context.Context, store *pgstore.Store, redis *redisstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]figures.Orders, error) {
 	key := fmt.Sprint(scopes[0].Scope, scopes[len(scopes)-1].Scope, len(scopes))
-	return read(ctx, store, scopes, func() (versionOrders, error) {
-		return r.share(ctx, key, func(ctx context.Context) (versionOrders, bool, error) { return r.count(ctx, store, redis, scopes) })
-	})
+	return r.share(ctx, key, func(ctx context.Context) (versionOrders, bool, error) { return r.count(ctx, store, redis, scopes) })
 }
 
 // count reports whether the count was costly. Such a count notes what Redis held at its start, so that a page that

@@ -1,0 +1,22 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+)
+
+func TestAChosenFirstLookIsNoted(t *testing.T) {
+	if rows := fastPass(config.Default().Fencer); len(rows) != 0 {
+		t.Errorf("the defaults get %+v", rows)
+	}
+
+	for delay, want := range map[time.Duration]string{30 * time.Second: "wait for 30s", 0: "expire"} {
+		rows := fastPass(config.Fencer{EarlyCheck: delay, EarlyCheckSet: true})
+		if len(rows) != 1 || rows[0].State != OK || !rows[0].Note || !strings.Contains(rows[0].Why, want) {
+			t.Errorf("first_look %s gets %+v, want a note with %q", delay, rows, want)
+		}
+	}
+}
