@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/fastpass"
 	"github.com/seckill/reconciler/internal/schedule"
@@ -43,10 +45,9 @@ func (d *Daemon) fastPassJobs() []schedule.Job {
 }
 
 func (d *Daemon) fastPassJob(name string, offset time.Duration, part func(context.Context) *worker.Tally) schedule.Job {
-	run := func(ctx context.Context, hasWork bool) (schedule.Result, error) {
-		if !hasWork || !d.Config().Fencer.FastPass() {
-			d.fastPass.Idle()
-			return nil, nil
+	run := func(ctx context.Context) *worker.Tally {
+		if !d.Config().Fencer.FastPass() {
+			return worker.NewTally()
 		}
 
 		work := &redisstore.Work{Yields: true, Limit: earlyCheckYield, Holds: d.scopes.Held, Releases: name == FastRelease, Confirms: name == FastConfirm}
@@ -55,17 +56,37 @@ func (d *Daemon) fastPassJob(name string, offset time.Duration, part func(contex
 		d.recordPass(tally)
 		d.metrics.JobItems(JobEarlyCheck, tally.Counts())
 
-		if !tally.HasFailed() { // the fencer reports a damaged scope
-			return tally.Counts(), nil
-		}
-
-		return tally.Counts(), tally.Err()
+		return tally
 	}
+
+	logged := &rate.Sometimes{Interval: logInterval}
 
 	return schedule.Job{
-		Name: name, Schedule: "@every " + d.cfg.Fencer.Every.String(), Limit: hardLimit(earlyCheckLimit), Auxiliary: true, Offset: offset,
-		Quiet:     append(worker.QuietCounts(), worker.DoneOrderCreated),
-		Run:       func(ctx context.Context) (schedule.Result, error) { return run(ctx, d.scopes.SawUndecided()) },
-		RunByHand: func(ctx context.Context) (schedule.Result, error) { return run(ctx, true) },
+		Name: name, Schedule: "@every " + d.cfg.Fencer.Every.String(), Limit: hardLimit(earlyCheckLimit),
+		Auxiliary: true, Offset: offset, Wanted: d.wantsFastPass, Quiet: append(worker.QuietCounts(), worker.DoneOrderCreated),
+		Run: func(ctx context.Context) (schedule.Result, error) {
+			tally := run(ctx)
+			if tally.HasFailed() && ctx.Err() == nil { // no error: the early check reports one that lasts
+				logged.Do(func() {
+					d.log.Info("the fast pass leaves some work to the early check", "job", name, "error", tally.Err())
+				})
+			}
+
+			return tally.Counts(), nil
+		},
+		RunByHand: func(ctx context.Context) (schedule.Result, error) {
+			tally := run(ctx)
+			return tally.Counts(), tally.Err()
+		},
 	}
+}
+
+// wantsFastPass asks no server, so an idle daemon pays nothing for the fast pass.
+func (d *Daemon) wantsFastPass() bool {
+	wanted := d.scopes.SawUndecided() && d.Config().Fencer.FastPass()
+	if !wanted {
+		d.fastPass.Idle()
+	}
+
+	return wanted
 }

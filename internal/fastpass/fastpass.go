@@ -147,11 +147,14 @@ func (p *Pass) read(ctx context.Context, refs []reservation.Ref, tally *worker.T
 	return inputs
 }
 
-// keepOpen returns the reservations that wait for the consumer's answer, and stops following the others.
+// keepOpen returns the reservations that wait for the consumer's answer, and stops following the others. An expired one
+// belongs to the fencer.
 func (p *Pass) keepOpen(inputs []reservation.Input) []reservation.Input {
 	open, others := worker.Split(inputs, func(in *reservation.Input) bool {
 		m := &in.Member
-		return !m.Missing && m.Malformed == nil && (m.Reservation.Status == reservation.StatusEnqueued || m.Reservation.Status.Unsent())
+		waits := m.Reservation.Status == reservation.StatusEnqueued || m.Reservation.Status.Unsent()
+
+		return !m.Missing && m.Malformed == nil && waits && in.NowMS < m.Reservation.ExpiresAtMS
 	})
 	p.undecided.finish(refsOf(others))
 

@@ -53,6 +53,24 @@ func TestAReservationWithAShorterLifetimeIsFound(t *testing.T) {
 	})
 }
 
+func TestExpiredReservationsAreLeftToTheFencer(t *testing.T) {
+	inShop(t, func(s *shop) {
+		s.ttl = time.Millisecond
+		b := s.refuse(s.reserve("x"))
+
+		for range 10_000 {
+			s.reserve("x")
+		}
+
+		s.run(20)
+		s.want(enqueued, b)
+
+		if s.load.hashes > 1000 || s.load.records+s.load.searched > 0 {
+			s.t.Errorf("they have cost %+v", s.load)
+		}
+	})
+}
+
 func TestAHintAloneChangesNothing(t *testing.T) {
 	inShop(t, func(s *shop) {
 		b := s.refuse(s.reserve("x"))

@@ -33,7 +33,7 @@ type indexLister struct {
 type listing struct {
 	refs   []reservation.Ref
 	nowMS  map[reservation.Scope]int64
-	full   bool // it has every member, except those of unread
+	full   bool // it has every member that is not due, except those of unread
 	unread map[reservation.Scope]bool
 }
 
@@ -89,6 +89,10 @@ func (l *indexLister) readPages(ctx context.Context, pager worker.Pager, request
 			tally.Unread(reply.Scope, reply.Err, reply.Damaged)
 
 			continue
+		}
+
+		if now := float64(reply.NowMS); reply.Next.Score < now { // what is due belongs to the fencer
+			reply.Next = worker.Cursor{Score: now, Started: true}
 		}
 
 		found.nowMS[reply.Scope] = reply.NowMS

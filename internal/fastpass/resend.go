@@ -35,7 +35,7 @@ func (p *Pass) Resend(ctx context.Context) *worker.Tally {
 
 // settled returns the reservations that would be resent now if their message were absent.
 func (p *Pass) settled(ctx context.Context, refs []reservation.Ref, tally *worker.Tally) (settled []reservation.Input) {
-	for _, in := range p.keepOpen(p.read(ctx, refs, tally)) {
+	for _, in := range p.read(ctx, refs, tally) {
 		r := &in.Member.Reservation
 		settledMS := r.LastAttemptMS() + in.Policy.Settle.Milliseconds()
 
@@ -45,12 +45,12 @@ func (p *Pass) settled(ctx context.Context, refs []reservation.Ref, tally *worke
 		supposed.Messages.State = reservation.MessageAbsent
 
 		switch _, resends := p.decideResend(supposed); {
-		case r.Status.Unsent(): // the scanner sends it
-			p.undecided.searchAt(r.ID, time.Now().Add(in.Policy.Settle))
+		case r.Status.Unsent() && in.NowMS < r.ExpiresAtMS: // the scanner sends it
+			p.undecided.searchAt(in.Member.ID, time.Now().Add(in.Policy.Settle))
 		case !resends:
-			p.undecided.endSearch(r.ID)
+			p.undecided.endSearch(in.Member.ID)
 		case in.NowMS < settledMS:
-			p.undecided.searchAt(r.ID, time.Now().Add(time.Duration(settledMS-in.NowMS)*time.Millisecond))
+			p.undecided.searchAt(in.Member.ID, time.Now().Add(time.Duration(settledMS-in.NowMS)*time.Millisecond))
 		default:
 			settled = append(settled, in)
 		}

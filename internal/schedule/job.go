@@ -30,6 +30,8 @@ type Job struct {
 	Auxiliary bool
 	// Offset is the time until an auxiliary job's first run.
 	Offset time.Duration
+	// Wanted, if set, is asked when the job is due. If it returns false, nothing is run, traced or logged.
+	Wanted func() bool
 	// Quiet names the items that alone are not worth a log line.
 	Quiet []string
 	// Run does one pass and returns soon after its context ends. Its result counts even with an error.

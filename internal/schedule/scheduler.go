@@ -204,6 +204,10 @@ func (s *Scheduler) records(e *entry) bool { return s.opts.Recorder != nil && !e
 
 // tick is a scheduled run. Nobody waits for its error, so it is logged.
 func (s *Scheduler) tick(e *entry) {
+	if e.job.Wanted != nil && !e.job.Wanted() {
+		return
+	}
+
 	run, err := s.try(s.base, e, false)
 	log := s.opts.Logger.With("job", e.job.Name)
 	switch {
