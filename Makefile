@@ -228,6 +228,7 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/ben
 	$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-sale,TestBenchServiceRecovery,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-savings,TestBenchServiceSavings,./examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-slow-broker,TestBenchServiceWithASlowBroker,./examples,$(WITH_UNTUNED_STACK)) \
 	exit $$failed

@@ -21,7 +21,7 @@ func (p *Pass) Release(ctx context.Context) *worker.Tally {
 		}
 
 		cases := p.decideAnswered(ctx, batch, reservation.OrderRejected, tally)
-		cases = p.brake.admit(ctx, p.Postgres, cases, tally)
+		cases = p.brake.admit(ctx, p.Postgres, &p.undecided, cases, tally)
 
 		began := time.Now()
 		p.Early.Carry(ctx, cases, tally)

@@ -22,9 +22,9 @@ const brakeMemory = 24 * time.Hour
 // brake leaves a SKU's releases to the early check while they only lead to further refusals. Otherwise a unit that the
 // shop lacks, or a consumer that refuses everybody, would disappoint a new buyer every second.
 //
-// Ann is refused, and her unit is released at once. Bob reserves after that and is refused too, and the SKU has had no
-// order in between. The brake then engages until the next order. It does not if Bob already has an order, which explains
-// his refusal. It is safe for concurrent use.
+// Suppose ten units are released, and the SKU has no order after that. The brake engages once ten buyers who reserved
+// since are refused too, or fewer if no other such buyer still waits. It stays engaged until the next order. A buyer who
+// already has an order does not count, because that explains the refusal. It is safe for concurrent use.
 type brake struct {
 	mu   sync.Mutex
 	skus map[sku]sinceOrder
@@ -35,6 +35,8 @@ type sinceOrder struct {
 	orderSeenAt time.Time
 	changedAt   time.Time
 	releasedMS  int64 // Redis time of the first fast release; 0: there was none
+	units       int   // released fast, of the buyers who reserved before that
+	refused     int   // buyers who reserved after it
 	engaged     bool
 }
 
@@ -70,6 +72,11 @@ func (b *brake) noteReleases(after []reservation.Input, began time.Time) {
 		if m.Reservation.Status == reservation.StatusReleased && !s.orderSeenAt.After(began) {
 			atMS := m.Reservation.UpdatedAtMS
 			s.releasedMS = min(cmp.Or(s.releasedMS, atMS), atMS)
+
+			if m.Reservation.ReservedAtMS < s.releasedMS {
+				s.units++
+			}
+
 			b.set(skuOf(m.Scope), s)
 		}
 	}
@@ -91,8 +98,9 @@ func (b *brake) engaged() map[sku]bool {
 }
 
 // admit judges new refusals, and returns those that may be released now.
-func (b *brake) admit(ctx context.Context, orders Postgres, refused []worker.Case, tally *worker.Tally) []worker.Case {
+func (b *brake) admit(ctx context.Context, orders Postgres, others *undecided, refused []worker.Case, tally *worker.Tally) []worker.Case {
 	unjudged := map[string]bool{}
+	again := map[sku]int{}
 
 	for activity, buyers := range b.refusedAgain(refused) {
 		served, err := orders.BuyersWithOrders(ctx, activity, slices.Collect(maps.Keys(buyers)))
@@ -108,8 +116,12 @@ func (b *brake) admit(ctx context.Context, orders Postgres, refused []worker.Cas
 		}
 
 		for buyer := range buyers {
-			b.engage(sku{activity, buyer.SKUID})
+			again[sku{activity, buyer.SKUID}]++
 		}
+	}
+
+	if len(again) > 0 {
+		b.noteRefusals(again, others.newestUnanswered())
 	}
 
 	engaged := b.engaged()
@@ -146,12 +158,21 @@ func (b *brake) refusedAgain(refused []worker.Case) map[string]map[worker.SKUBuy
 	return buyers
 }
 
-func (b *brake) engage(of sku) {
+func (b *brake) noteRefusals(again map[sku]int, newestUnansweredMS map[sku]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if s := b.skus[of]; s.releasedMS != 0 { // an order may have come meanwhile
-		s.engaged = true
+	for of, buyers := range again {
+		s := b.skus[of]
+		if s.releasedMS == 0 { // an order has come meanwhile
+			continue
+		}
+
+		s.refused += buyers
+		if s.refused >= s.units || newestUnansweredMS[of] <= s.releasedMS {
+			s.engaged = true
+		}
+
 		b.set(of, s)
 	}
 }

@@ -120,6 +120,40 @@ func TestRepeatedRefusalsSlowASKUDownUntilItsNextOrder(t *testing.T) {
 	})
 }
 
+func TestASKUSlowsDownOnlyOnceAllNextBuyersAreRefused(t *testing.T) {
+	for _, c := range []struct {
+		released, refused, waiting int
+		want                       reservation.Status
+	}{
+		{10, 1, 9, released},
+		{10, 9, 1, released},
+		{10, 10, 0, enqueued},
+		{10, 3, 0, enqueued},   // few buyers are left
+		{10, 10, 50, enqueued}, // stock is plentiful, so somebody always waits
+	} {
+		inShop(t, func(s *shop) {
+			for range c.released {
+				s.refuse(s.reserve("x"))
+			}
+
+			s.run(1)
+
+			var next []*buyer
+			for range c.refused {
+				next = append(next, s.refuse(s.reserve("x")))
+			}
+
+			for range c.waiting {
+				s.reserve("x")
+			}
+
+			s.run(2)
+			s.t.Logf("%+v", c)
+			s.want(c.want, next...)
+		})
+	}
+}
+
 func TestRefusalsAmongOrdersStayFast(t *testing.T) {
 	inShop(t, func(s *shop) {
 		for range 10 {

@@ -174,6 +174,22 @@ func oldestFirst(members []*member) []reservation.Ref {
 	return refs
 }
 
+// newestUnanswered returns when each SKU's newest reservation without an answer was listed, on Redis's clock.
+func (u *undecided) newestUnanswered() map[sku]int64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	newestMS := map[sku]int64{}
+
+	for id, m := range u.members {
+		if of := skuOf(m.Scope); u.claims[id] == nil {
+			newestMS[of] = max(newestMS[of], m.listedMS)
+		}
+	}
+
+	return newestMS
+}
+
 // waiting describes the buyers without an answer, of an activity or a consumer group.
 type waiting struct {
 	buyers     int

@@ -16,6 +16,13 @@
   package: reservation
   test: TestDecideEarly
 
+- name: release fast although every next buyer is refused
+  file: internal/fastpass/brake.go
+  find: s.engaged = true
+  replace: s.engaged = false
+  package: internal/fastpass
+  test: TestRepeatedRefusalsSlowASKUDownUntilItsNextOrder
+
 - name: send a lost message early again and again
   file: reservation/decide.go
   find: " && (r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked)"

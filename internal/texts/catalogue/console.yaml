@@ -1693,6 +1693,9 @@ sold_chart_description:
 sold_since:
   en: Later sales are estimated from Redis.
   zh: 此后的销量按 Redis 估算。
+sold_uncounted:
+  en: "Reserved in {activity}, and not yet counted as sold: {units}."
+  zh: 活动 {activity} 另有 {units} 件已预占，尚未计入销量。
 sold_from_redis:
   en: Orders have not been counted, so Sold comes from Redis and includes cancelled orders that still hold a unit.
   zh: 订单尚未统计，“已售”取自 Redis，包含仍占用库存的已取消订单。
