@@ -29,7 +29,8 @@ func TestSlowDueFollowsAMovingSlot(t *testing.T) {
 	finds := func(when string) {
 		t.Helper()
 		for range 2 { // by the old routes, and by new ones
-			if got, want := store.Due(ctx, reservation.SendPending, store.Occupied(ctx, reservation.SendPending, scopes)), (map[reservation.Scope]error{scopes[19]: nil}); !maps.Equal(got, want) {
+			want := map[reservation.Scope]error{scopes[19]: nil}
+			if got := store.Due(ctx, reservation.SendPending, store.Occupied(ctx, reservation.SendPending, scopes)); !maps.Equal(got, want) {
 				t.Errorf("%s the move: %v, want %v", when, got, want)
 			}
 		}

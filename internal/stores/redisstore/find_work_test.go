@@ -24,7 +24,8 @@ func TestDueFindsDueAndDamagedIndexes(t *testing.T) {
 		}
 		s.reserve(s.scopes[69], 1)
 		s.do("set", s.scopes[5].IndexKey(index), "damaged")
-		if due, want := s.store.Due(s.t.Context(), index, s.store.Occupied(s.t.Context(), index, s.scopes)), (map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}); !maps.Equal(due, want) {
+		want := map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}
+		if due := s.store.Due(s.t.Context(), index, s.store.Occupied(s.t.Context(), index, s.scopes)); !maps.Equal(due, want) {
 			s.t.Errorf("due: %v, want %v", due, want)
 		}
 	})

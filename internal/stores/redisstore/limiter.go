@@ -56,6 +56,7 @@ type nodeLimit struct {
 	// most, and the rest never starves.
 	others chan struct{}
 
+	releasing     atomic.Int32              // pipelines of releases under way
 	releaseHeldAt atomic.Pointer[time.Time] // when a release last had to wait
 }
 
@@ -95,6 +96,11 @@ func (h limitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 func (h limitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) (first error) {
 		work := workOf(ctx)
+		if work.Releases {
+			h.releasing.Add(1)
+			defer h.releasing.Add(-1)
+		}
+
 		yield := work.allowanceFor(ctx, cmds, h.pace.ceiling)
 		for len(cmds) > 0 {
 			n := h.admit(ctx, work, cmds, yield)
@@ -213,12 +219,12 @@ func (h limitHook) awaitReleases(ctx context.Context, work *Work, yield *allowan
 	yield.until = yield.until.Add(time.Since(began))
 }
 
-// releaseGap exceeds the time between two round trips of releases at the lowest share.
+// releaseGap bridges the time between two pipelines of a backlog of releases.
 const releaseGap = 100 * time.Millisecond
 
 func (n *nodeLimit) releasesWait() bool {
 	last := n.releaseHeldAt.Load()
-	return last != nil && time.Since(*last) < releaseGap
+	return n.releasing.Load() > 0 || (last != nil && time.Since(*last) < releaseGap)
 }
 
 // awaitPause keeps work with a guaranteed share out of a pause, whose measurement it would spoil. The work does not

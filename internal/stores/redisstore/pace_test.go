@@ -96,7 +96,8 @@ func TestReleasesComeBeforeConfirmations(t *testing.T) {
 				return release((&Work{Yields: true, Limit: limit, Releases: true}).In(t.Context()), client, work)
 			}
 
-			if alone, beside := releaseBeside(0), releaseBeside(10*work); beside > alone*3/2 {
+			alone := releaseBeside(0)
+			if beside := releaseBeside(10 * work); beside > alone*3/2 {
 				t.Errorf("limit %s: releases took %s beside confirmations, and %s alone", limit, beside, alone)
 			}
 		})
