@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -17,25 +18,21 @@ type LatePayments interface {
 	RecentLatePayments(ctx context.Context) ([]Ref, error)
 }
 
-// returnedStatus is the result of a request whose unit was returned.
-const returnedStatus = "ORDER_CANCELLED"
-
 // paidLate reports whether the reservation's unit was returned, and its order is active again.
 func (v view) paidLate() bool {
-	if !v.state.Missing || v.evidence.State != reservation.OrderExists || !v.evidence.Active {
-		return false
-	}
-	result, _ := reservation.ParseRequestResult(v.state.Request)
-	return result.ReservationID == v.state.ID && result.Status == returnedStatus
+	return v.evidence.State == reservation.OrderExists && v.evidence.Active && stockcount.UnitWasReturned(v.state)
 }
 
 // recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in
 // between leaves a difference that no member explains. noted holds the findings from before the repairs.
 func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]MemberQuery) *Report {
 	report := last.report
-	if last.excuseRepaidOrders(); cancelled(ctx) || !report.Drift() {
+	last.excuseRepaidOrders()
+	r.excuseReplacedRounds(ctx, last)
+	if cancelled(ctx) || !report.Drift() {
 		return report
 	}
+
 	late := map[Scope]lateOrders{}
 	if payments, can := r.Guard.(LatePayments); can && o.AwaitLatePayments {
 		late = last.recheckLatePayments(ctx, payments, noted)

@@ -1,35 +1,117 @@
 package reconcile
 
-import "time"
+import (
+	"context"
+	"slices"
+	"time"
 
-// excuseRepaidOrders handles late payments in a rolled bucket that is sold out. A later version provides their units,
-// but no unit can enter the closed bucket, so these orders never get a reservation again. That is no drift.
+	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// No unit can enter a closed bucket. Once it is sold out, an order that is paid late never gets a reservation again. That is
+// no drift if the unit comes from elsewhere. These notes say from where.
+const (
+	coveredByRoll = "a later version provides the units of orders that were paid after the roll"
+	coveredByRow  = "a later round has replaced this version, and the stock row covers its late payments, provided that each has deducted its unit"
+)
+
+// excuseRepaidOrders excuses the late payments of rolled versions, whose units a later version provides.
 func (c reconciliation) excuseRepaidOrders() {
-	excused := map[Scope]int64{}
-	findings, _ := c.lateFindings()
-	for _, f := range findings {
-		if c.report.repaid[f.Scope] {
-			excused[f.Scope]++
-			f.markRepaid()
-		}
+	excused := c.excuseLatePayments(coveredByRoll, func(s Scope) bool { return c.report.repaid[s] })
+	if len(excused) > 0 {
+		c.report.finish(time.Now())
 	}
-	if len(excused) == 0 {
-		return
+}
+
+// excuseReplacedRounds excuses the late payments of replaced rounds, whose units the shop's row provides.
+func (r *Reconciler) excuseReplacedRounds(ctx context.Context, c reconciliation) {
+	rounds, err := r.counter().Rounds(ctx, c.versionsLackingUnits())
+	if err != nil || len(rounds) == 0 {
+		return // the findings stand
 	}
-	explained := map[Scope]bool{}
+
+	soldOut := map[Scope]bool{}
 	for _, row := range c.report.Scopes {
-		explained[row.Scope] = row.Deviation != nil && *row.Deviation < 0 && *row.Deviation+excused[row.Scope] >= 0
+		soldOut[row.Scope] = row.Redis != nil && row.Redis.Available != nil && *row.Redis.Available == 0
 	}
-	for i, f := range c.report.Findings {
-		if f.Check == CheckCountDrift && explained[f.Scope] {
-			c.report.Findings[i].markRepaid()
+
+	coveredRound := func(s Scope) ledger.Chain { return rounds[s.Reservation().VersionID()].Covering(s.Version) }
+	excused := c.excuseLatePayments(coveredByRow, func(s Scope) bool { return soldOut[s] && coveredRound(s) != nil })
+
+	for i := range c.report.Findings {
+		f := &c.report.Findings[i]
+		if f.Check == CheckOversold && onlyPaidLate(*f, coveredRound(f.Scope), excused) {
+			f.excuse(coveredByRow)
 		}
 	}
+
 	c.report.finish(time.Now())
 }
 
-func (f *Finding) markRepaid() {
-	f.inProgress = true
+// versionsLackingUnits lists those that are oversold, or have a late payment without a unit.
+func (c reconciliation) versionsLackingUnits() (versions []reservation.VersionID) {
+	_, late := c.lateFindings()
+	for _, query := range late {
+		versions = append(versions, query.Scope.VersionID())
+	}
+
+	for _, f := range c.report.Findings {
+		if f.Check == CheckOversold {
+			versions = append(versions, f.Scope.Reservation().VersionID())
+		}
+	}
+
+	return slices.Compact(versions)
+}
+
+// onlyPaidLate reports whether late payments account for a round's whole oversale. With 7 orders for 5 units, that takes two.
+func onlyPaidLate(oversale Finding, round ledger.Chain, excused map[reservation.VersionID]int64) bool {
+	if round == nil {
+		return false
+	}
+
+	last := oversale.Scope.Reservation().VersionID()
+	last.Version = round.Last().Number
+
+	active, hasOrders := oversale.Evidence.Postgres["active"].(int64)
+	units, hasUnits := oversale.Evidence.Postgres["allocated"].(int64)
+
+	return hasOrders && hasUnits && active-units <= excused[last]+round.PaidAfterRolls()
+}
+
+// excuseLatePayments excuses those of the covered buckets, and each count that they explain. It returns their number by version.
+func (c reconciliation) excuseLatePayments(note string, covered func(Scope) bool) map[reservation.VersionID]int64 {
+	byBucket := map[Scope]int64{}
+	byVersion := map[reservation.VersionID]int64{}
+
+	findings, _ := c.lateFindings()
+	for _, f := range findings {
+		if covered(f.Scope) {
+			byBucket[f.Scope]++
+			byVersion[f.Scope.Reservation().VersionID()]++
+			f.excuse(note)
+		}
+	}
+
+	explained := map[Scope]bool{}
+	for _, row := range c.report.Scopes {
+		if row.Deviation != nil && *row.Deviation < 0 {
+			explained[row.Scope] = *row.Deviation+byBucket[row.Scope] >= 0
+		}
+	}
+
+	for i, f := range c.report.Findings {
+		if f.Check == CheckCountDrift && explained[f.Scope] {
+			c.report.Findings[i].excuse(note)
+		}
+	}
+
+	return byVersion
+}
+
+func (f *Finding) excuse(note string) {
+	f.inProgress = f.Check != CheckOversold // [Report.explain] would count an oversale as one more waiting order
 	f.Severity = SeverityInfo
-	f.Message += "; a later version provides the units of orders that were paid after the roll"
+	f.Message += "; " + note
 }

@@ -69,3 +69,91 @@ func TestASecondRoundIsNotChargedMoreOrdersThanItHasUnits(t *testing.T) {
 	s.run(exitIncomplete, "reconcile --repair --yes", "place-orders")
 	s.wantStock(s.at(2, 0), "ACTIVE", 1, 3)
 }
+
+// inBothViews runs a test in a reselling shop of 10 units, with each form of the stock view.
+func inBothViews(t *testing.T, test func(s *stockShop, showsFree bool)) {
+	t.Helper()
+
+	for name, showsFree := range map[string]bool{"total and sold": false, "free": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newOneRowShop(t)
+			s.allowCancellations()
+			s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=true", "RECONCILER_RETURNS_GRACE=1ms")
+			if showsFree {
+				s.sql(`DROP VIEW seckill.stock_evidence;
+					CREATE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id, total - sold AS free FROM public.stock;
+					GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`)
+			}
+
+			test(s, showsFree)
+		})
+	}
+}
+
+// markCancelled cancels orders of any round, or accepts their late payments. The row's counter follows.
+func (s *stockShop) markCancelled(cancelled bool, buyers ...string) {
+	s.t.Helper()
+
+	s.sql(`UPDATE public.sales SET cancelled = $1 WHERE rid = ANY ($2)`, cancelled, buyers)
+	s.sql(`UPDATE stock SET sold = (SELECT count(*) FROM public.sales WHERE NOT cancelled)`)
+}
+
+func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
+	t.Parallel()
+
+	inBothViews(t, func(s *stockShop, _ bool) {
+		s.sql(`UPDATE stock SET total = 1000`)
+		s.sell(6)
+		s.startSecondRound(4)
+
+		s.markCancelled(true, "buyer1", "buyer2")
+		s.wantSaid("status", true, `--version 2 --add 2 --reason "earlier-round-1"`)
+		s.run(exitDone, "scope supply $SKU --version 2 --add 2 --reason earlier-round-1")
+		s.wantSaid("status", false, "--add")
+
+		s.markCancelled(true, "buyer3", "buyer4")
+		s.wantSaid("status", true, `--add 2 --reason "earlier-round-3"`)
+		s.wantSaid("report sale --output json --activity "+s.scope.ActivityID, true, `"withdrawn": 6`, `"held_by_cancelled": 2`, `"left": 6`, `"replaced"`)
+
+		s.run(exitDone, "scope supply $SKU --version 2 --withdraw 1 --reason damaged")
+		s.wantSaid("status", true, "first lower your stock", "--add 2")
+	})
+}
+
+func TestTheRowCoversOnlyTheLatePaymentsOfAReplacedRound(t *testing.T) {
+	t.Parallel()
+
+	inBothViews(t, func(s *stockShop, showsFree bool) {
+		const repair = "reconcile --repair --yes"
+
+		s.sell(10)
+		s.markCancelled(true, "buyer1")
+		s.run(exitDone, repair+" --checks cancelled_order_holds_stock")
+		s.sell(1)
+		s.sql(`UPDATE stock SET total = 30`)
+		s.startSecondRound(5)
+
+		s.markCancelled(false, "buyer1")
+		s.run(exitDone, repair)
+		s.wantSaid("task list", false, "oversold", "deficit")
+		s.wantSaid("status", showsFree, "Your table has 19 free")
+		s.wantSaid("status --output json", false, `"status": "true"`)
+
+		s.sql(`UPDATE stock SET total = 10`)
+		s.run(exitDrift, repair)
+		s.wantSaid("task list", true, "oversold", "deficit")
+
+		s.sql(`UPDATE stock SET total = 30`)
+		s.run(exitDone, repair)
+		s.wantSaid("task list", false, "oversold", "deficit")
+
+		// A failover has lost this order, and its unit was sold again.
+		s.sql(`INSERT INTO public.sales VALUES ('o-lost', 'lost', $1, $2, 1, 0)`, s.scope.ActivityID, s.scope.SKUID)
+		s.sql(`UPDATE stock SET sold = sold + 1`)
+		s.run(exitDrift, repair)
+		s.wantSaid("task list", true, "oversold", "deficit")
+		s.wantSaid("status --output json", true, `"status": "true"`)
+	})
+}

@@ -128,7 +128,12 @@ func addProblems(sheet *tabular.Sheet, h inspect.StatusSummary, all bool) {
 		next = texts.Sentences(next, texts.Say("status.details", "command", h.Next.Command))
 	}
 	sheet.Line(next)
-	for _, notice := range h.Notices {
+
+	notices := h.Notices
+	if all {
+		notices = h.AllNotices
+	}
+	for _, notice := range notices {
 		sheet.Line(notice)
 	}
 	sheet.Gap()

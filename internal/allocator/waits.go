@@ -12,7 +12,8 @@ import (
 )
 
 // LongWaits returns the orders that have lacked a unit for [pgstore.UnitPatience]. A covered one is no oversale: an
-// undecided reservation holds the unit that it will get, or its version was rolled and the SKU has a unit for each order.
+// undecided reservation holds the unit that it will get, its version was rolled and the SKU has a unit for each order,
+// or the stock row covers it as a late payment of a replaced round.
 func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.UnitWait, _ error) {
 	waits, err := k.postgres.LongUnitWaits(ctx)
 	if err != nil {
@@ -45,7 +46,10 @@ func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.Un
 			}
 		}
 	}
-	return covered, uncovered, nil
+
+	paidLate, uncovered, err := k.coveredByRow(ctx, uncovered)
+
+	return append(covered, paidLate...), uncovered, err
 }
 
 // coverOf returns a function that assigns a unit to one waiting order of the version, if any is left.

@@ -63,17 +63,35 @@ func (c *rolledUnitsCache) get(ctx context.Context, read func(context.Context) i
 // forget makes the next page show the effect of a stock adjustment.
 func (c *rolledUnitsCache) forget() { c.slow.Store(nil) }
 
-// rolledUnits reads nothing for a page without a rolled version.
+// rolledUnits reads nothing for a page without a rolled version or a later round.
 func (c *Console) rolledUnits(ctx context.Context, from inspect.Sources) inspect.RolledUnits {
 	anyRolled := slices.ContainsFunc(from.Scopes, func(s pgstore.RegisteredScope) bool { return s.Moved })
-	if !anyRolled || from.Postgres == nil || from.PostgresErr != nil {
+	if (!anyRolled && !inspect.HasLaterRound(from.Scopes)) || from.Postgres == nil || from.PostgresErr != nil {
 		return inspect.RolledUnits{}
 	}
 
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
 
-	return c.rolled.get(ctx, func(ctx context.Context) inspect.RolledUnits { return inspect.ReadRolledUnits(ctx, from.Postgres) })
+	return c.rolled.get(ctx, func(ctx context.Context) inspect.RolledUnits { return readAllRolledUnits(ctx, from) })
+}
+
+// readAllRolledUnits replaces the page's scopes with all live ones, because other pages share the result.
+func readAllRolledUnits(ctx context.Context, from inspect.Sources) inspect.RolledUnits {
+	scopes, err := from.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return inspect.RolledUnits{Err: err}
+	}
+
+	from.Scopes = nil
+	for _, sku := range pgstore.StocksOf(scopes) {
+		if inspect.HasLaterRound(sku.Scopes) {
+			from.Scopes = append(from.Scopes, sku.Scopes...)
+		}
+	}
+	from.Snapshots = from.Redis.Snapshots(ctx, pgstore.ScopesOf(from.Scopes))
+
+	return inspect.ReadRolledUnits(ctx, from)
 }
 
 // refuseUnready keeps a page from carrying units that need a count. The command accepts those, since `status` asks for it.

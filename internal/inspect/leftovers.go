@@ -9,18 +9,23 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-// RolledUnits are the units that are off sale because of a roll.
+// RolledUnits are the units that are off sale because of a roll or a later round.
 type RolledUnits struct {
 	Leftovers []pgstore.Leftover
 	Doubts    []pgstore.Doubt
 	Err       error // why some may be missing
+
+	rounds []skuRounds
 }
 
-// ReadRolledUnits counts the orders of the rolled SKUs that are on sale, and whose stock rows may have such units.
-func ReadRolledUnits(ctx context.Context, store *pgstore.Store) (r RolledUnits) {
-	r.Leftovers, r.Err = store.Leftovers(ctx)
+// ReadRolledUnits counts the orders of the SKUs whose stock rows may have such units.
+func ReadRolledUnits(ctx context.Context, from Sources) (r RolledUnits) {
+	r.Leftovers, r.Err = from.Postgres.Leftovers(ctx)
 	if r.Err == nil {
-		r.Doubts, r.Err = store.Doubts(ctx)
+		r.Doubts, r.Err = from.Postgres.Doubts(ctx)
+	}
+	if r.Err == nil {
+		r.rounds, r.Err = readRounds(ctx, from)
 	}
 
 	return r

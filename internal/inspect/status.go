@@ -101,7 +101,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
 
-		f.Rolled = ReadRolledUnits(ctx, i.Stores.Postgres)
+		f.Rolled = ReadRolledUnits(ctx, f.Sources)
 		if err := f.Rolled.Err; err != nil {
 			s.Incomplete = append(s.Incomplete, err.Error())
 		}

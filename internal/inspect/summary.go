@@ -41,6 +41,8 @@ type StatusSummary struct {
 	Todo       []Problem   `json:"-"` // the most urgent first
 
 	Notices []texts.Text `json:"notices,omitempty"` // information that needs no action
+	// AllNotices is Notices without the limit on those about replaced rounds.
+	AllNotices []texts.Text `json:"-"`
 
 	Leftovers    []Leftover `json:"-"`
 	LeftoversErr error      `json:"-"` // why some may be missing
@@ -89,6 +91,7 @@ func (f *facts) summary() StatusSummary {
 	h.PostgresDown = f.postgresDown
 	h.Notices = f.unsoldNotices()
 	f.addLeftovers(&h)
+	f.addRoundNotices(&h)
 	if f.seen.Waits != nil {
 		h.Waits = f.seen.Waits.Scopes
 	}

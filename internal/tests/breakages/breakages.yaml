@@ -1040,6 +1040,27 @@
   test: TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments
   tier: integration
 
+- name: let an overdrawn row cover a replaced round
+  file: internal/ledger/rounds.go
+  find: "row.Free() < 0 || "
+  replace: ""
+  package: internal/ledger
+  test: TestTheRulesForReplacedRounds
+
+- name: advise cancelled units that the row lacks
+  file: internal/ledger/rounds.go
+  find: "upTo(r.surplus(), cancelled)"
+  replace: "cancelled"
+  package: internal/ledger
+  test: TestTheRulesForReplacedRounds
+
+- name: guess an order's round while an earlier one can still sell
+  file: internal/stockcount/untraced_orders.go
+  find: " || !earlier.allBucketsAre(reservation.ScopeClosed)"
+  replace: ""
+  package: internal/stockcount
+  test: TestWhenAnUntracedOrderIsChargedToTheNewestRound
+
 - name: let an ordered reservation cover a waiting order
   file: internal/allocator/waits.go
   find: "len(records[m.ID].Orders) == 0"

@@ -1248,6 +1248,29 @@ unsold.extend_activity:
 unsold.one_by_one:
   en: Its SKUs have different end times, so extend them one by one, except any that were ended on purpose.
   zh: 各 SKU 的结束时间不同，请逐个延长，有意提前结束的除外。
+rounds.cancelled:
+  en: '{n} units of orders that were cancelled in an earlier round are not on sale'
+  one: 1 unit of an order that was cancelled in an earlier round is not on sale
+  zh: 之前轮次中已取消订单的 {n} 件库存未在售
+rounds.cancelled_step:
+  en: >-
+    If this round already has all that you want to sell, do nothing. Otherwise run
+    `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`.
+  zh: 如果本轮已包含你想售卖的全部库存，则无需处理。否则请运行 `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`。
+rounds.cancelled_withdrawn:
+  en: If the units that you withdrew are gone and your table still counts them, first lower your stock and check the status again.
+  zh: 如果已撤回的库存已不存在，而库存表仍计入了它们，请先调低库存，再重新查看状态。
+rounds.paid_late:
+  en: Earlier rounds have {n} more active orders than units
+  one: An earlier round has 1 more active order than units
+  zh: 之前轮次的有效订单比库存多 {n} 笔
+rounds.paid_late_step:
+  en: Your table has {free} free, so a late payment is no oversale if it has deducted its unit. The stock view cannot show that; if in doubt, count the goods.
+  zh: 库存表中还有 {free} 件可用，因此只要延迟支付时扣减了库存，就不算超卖。库存视图无法证实这一点；如有疑问，请清点实物。
+rounds.more:
+  en: The same applies to {n} more SKUs. To list them, run `reconciler status --all`.
+  one: The same applies to 1 more SKU. To list it, run `reconciler status --all`.
+  zh: 另有 {n} 个 SKU 情况相同，可运行 `reconciler status --all` 查看。
 unsold.more:
   en: Other activities have {n} such units. Their console pages have the details.
   one: Another activity has 1 such unit. Its console page has the details.

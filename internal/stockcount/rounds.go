@@ -1,0 +1,161 @@
+package stockcount
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// roundsAtOnce is how many SKUs share a snapshot and its round trips.
+const roundsAtOnce = 50
+
+// skuRounds is the rounds of one SKU while they are counted.
+type skuRounds struct {
+	sku    SKU
+	rounds ledger.Rounds
+}
+
+// Rounds returns the rounds of each given version's SKU, with their orders and the stock row of one snapshot. It leaves out
+// a version, and counts nothing for it, unless a later round on the same row has replaced it. It reads nothing from Redis.
+func (c *Counter) Rounds(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Rounds, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+
+	covering := Covering(versions)
+	skus, err := c.Registry.SKUs(ctx, covering.ActivityID, covering.SKUID)
+	if err != nil {
+		return nil, err
+	}
+
+	wanted := map[reservation.VersionID]bool{}
+	for _, id := range versions {
+		wanted[id] = true
+	}
+
+	found := map[reservation.VersionID]ledger.Rounds{}
+	var toCount []skuRounds
+	for _, sku := range skus {
+		k := skuRounds{sku, roundsOf(sku)}
+		replaced := slices.DeleteFunc(k.replacedVersions(), func(id reservation.VersionID) bool { return !wanted[id] })
+		for _, id := range replaced {
+			found[id] = k.rounds
+		}
+		if len(replaced) > 0 {
+			toCount = append(toCount, k)
+		}
+	}
+
+	for page := range Pages(toCount, roundsAtOnce, skuRounds.units) {
+		if err := c.countRounds(ctx, page); err != nil {
+			return nil, err
+		}
+	}
+
+	return found, nil
+}
+
+// roundsOf returns a SKU's retained rounds without orders and rows, or nil unless they share a row.
+func roundsOf(sku SKU) (rounds ledger.Rounds) {
+	for _, v := range sku.Versions {
+		if !v.over() && v.Kept == nil {
+			rounds = append(rounds, ledger.Round{Chain: chainOf(sku, v.Number)})
+		}
+	}
+
+	if len(rounds) < 2 || !rounds.Current().Chain[0].RowServedEarlier {
+		return nil
+	}
+
+	return rounds
+}
+
+func (k skuRounds) replacedVersions() (ids []reservation.VersionID) {
+	for _, round := range k.rounds.Replaced() {
+		for _, v := range round.Chain {
+			ids = append(ids, reservation.VersionID{ActivityID: k.sku.ActivityID, SKUID: k.sku.SKUID, Version: v.Number})
+		}
+	}
+
+	return ids
+}
+
+// units estimates the SKU's orders before they are counted.
+func (k skuRounds) units() (units int64) {
+	for _, round := range k.rounds {
+		units += round.Quota()
+	}
+
+	return units
+}
+
+func (c *Counter) countRounds(ctx context.Context, page []skuRounds) error {
+	snapshot, err := c.Orders.Freeze(ctx)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+
+	if err := snapshot.Fix(ctx); err != nil {
+		return err
+	}
+
+	walks := make([]OrderWalk, len(page))
+	for i, k := range page {
+		walks[i] = OrderWalk{ActivityID: k.sku.ActivityID, SKUID: k.sku.SKUID, Since: k.sku.Since}
+	}
+
+	counts, err := together(snapshot).CountEach(ctx, walks)
+	if err != nil {
+		return err
+	}
+
+	counters, err := together(snapshot).SoldEach(ctx, walks)
+	if err != nil {
+		return err
+	}
+
+	for i, k := range page {
+		k.addOrders(counts[i])
+		k.setRow(counters[i])
+	}
+
+	return nil
+}
+
+// addOrders counts those without a version for the current round. Creating it has recorded the version of the earlier ones.
+func (k skuRounds) addOrders(counts []OrderCount) {
+	for _, n := range counts {
+		if n.Version < 0 {
+			k.rounds.Current().AddUnplaced(n.Active + n.Unknown)
+		}
+
+		for _, round := range k.rounds {
+			if v := round.Find(n.Version); v != nil {
+				v.Active += n.Active
+				v.Cancelled += n.Cancelled
+				v.Unknown += n.Unknown
+			}
+		}
+	}
+}
+
+func (k skuRounds) setRow(counters []SoldCounter) {
+	for _, counter := range counters {
+		if v := k.rounds.Current().Find(counter.Version); v != nil {
+			v.Row = &ledger.Row{Total: counter.Total, Sold: counter.Sold, FreeOnly: counter.FreeOnly}
+		}
+	}
+}
+
+// returnedStatus is the result of a request whose unit was returned.
+const returnedStatus = "ORDER_CANCELLED"
+
+// UnitWasReturned reports whether reselling has deleted the reservation. If its order is active, it was paid late.
+func UnitWasReturned(state MemberState) bool {
+	result, _ := reservation.ParseRequestResult(state.Request)
+
+	return state.Missing && result.ReservationID == state.ID && result.Status == returnedStatus
+}
