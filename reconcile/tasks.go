@@ -119,9 +119,7 @@ func foundBy(id string) string { return cmp.Or(taskkind.Of(id).FoundBy, id) }
 func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	at := jsonScope(s)
 	check := foundBy(kind)
-	_, made := r.Summary[check]
-	obsolete := r.NotMade[check] == notMadeFreeOnly // the shop has replaced the view, as the task advises
-	if (!made && !obsolete) || !r.Complete() {
+	if !r.madeOrObsolete(check) || !r.Complete() {
 		return false
 	}
 	switch {
@@ -141,6 +139,13 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	default:
 		return r.comparedFor(kind, check, at)
 	}
+}
+
+// madeOrObsolete reports whether the run made a check, or the shop has ended it by switching to a view of free units.
+func (r *Report) madeOrObsolete(check string) bool {
+	_, made := r.Summary[check]
+
+	return made || r.NotMade[check] == notMadeFreeOnly
 }
 
 // comparedFor reports whether the run has read as much of the scope as the check needs.

@@ -12,9 +12,9 @@ func FreeRow(free int64) *Row { return &Row{Total: free, FreeOnly: true} }
 func (c Chain) ShowsFree() bool { return c.freeRow() != nil }
 
 func (c Chain) freeRow() *Row {
-	for i := len(c) - 1; i >= 0; i-- {
-		if row := c[i].Row; row != nil && row.FreeOnly {
-			return row
+	for _, v := range slices.Backward(c) {
+		if v.Row != nil && v.Row.FreeOnly {
+			return v.Row
 		}
 	}
 

@@ -63,14 +63,14 @@ func (o Outcome) Count(reasons ...Reason) (n int) {
 	return n
 }
 
-// add records that an order waits, together with the others of its scope that wait for the same.
-func (o *Outcome) add(m reservation.Member, reason Reason, detail string) {
-	for i, w := range o.Waiting {
+// appendWait records that an order waits, together with the others of its scope that wait for the same.
+func appendWait(waits []Wait, m reservation.Member, reason Reason, detail string) []Wait {
+	for i, w := range waits {
 		if w.Scope == m.Scope && w.Reason == reason && w.Detail == detail {
-			o.Waiting[i].IDs = append(w.IDs, m.ID)
-			return
+			waits[i].IDs = append(waits[i].IDs, m.ID)
+			return waits
 		}
 	}
 
-	o.Waiting = append(o.Waiting, Wait{Scope: m.Scope, Reason: reason, Detail: detail, IDs: []string{m.ID}})
+	return append(waits, Wait{Scope: m.Scope, Reason: reason, Detail: detail, IDs: []string{m.ID}})
 }

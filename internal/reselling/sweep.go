@@ -121,7 +121,7 @@ func (s *sweep) wait(reason Reason, detail string, members ...reservation.Member
 		if s.closed[m.Scope] && reason != ReasonGrace && reason != ReasonStatusLags {
 			continue // no buyer misses this unit, and an order that does is reported as a deficit
 		}
-		s.out.add(m, reason, detail)
+		s.out.Waiting = appendWait(s.out.Waiting, m, reason, detail)
 	}
 }
 

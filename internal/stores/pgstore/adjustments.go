@@ -76,7 +76,7 @@ func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequ
 }
 
 // checkAddition makes sure that the shop has the units, or will get them.
-func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (err error) {
+func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) error {
 	if stock.Reference && r.From == nil {
 		return mayRaiseReferenceStock(ctx, db)
 	}
@@ -84,9 +84,16 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 		return err
 	}
 
-	switch {
-	case stock.Free != nil:
+	if stock.Free != nil {
 		return checkSurplus(ctx, db, r.Key, r.Units-stock.addition.Units())
+	}
+
+	return stock.checkTotal(r, totalRaised)
+}
+
+// checkTotal makes sure that the shop has raised its total for an addition.
+func (stock *adjustable) checkTotal(r transfer.SupplyRequest, totalRaised bool) (err error) {
+	switch {
 	case stock.Visible && stock.overdraft > 0 && stock.Total-stock.overdraft < stock.Registered+r.Units:
 		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals",
 			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft)
