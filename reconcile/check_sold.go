@@ -61,7 +61,6 @@ func describeInheritedRow(c *contradiction, row ledger.Row) {
 	c.pg["sold"] = row.Sold
 	c.pg["free"] = row.Free()
 	c.pg["active_in_version"] = c.pg["active"]
-	delete(c.pg, "active")
 
 	c.message = fmt.Sprintf("the stock row, which has also served earlier versions, shows %d of %d sold: ", row.Sold, row.Total)
 	if c.cause == "above" {

@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -55,7 +56,12 @@ func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
 
 			const supply = "scope supply $SKU --version 2 --reason counted "
 			s.sql(`UPDATE stock SET total = $1, sold = $2`, c.total, c.sold)
-			s.run(exitDrift, "reconcile --output json", fmt.Sprintf("shows %d of %d sold", c.sold, c.total))
+			findings := s.run(exitDrift, "reconcile --output json", fmt.Sprintf("shows %d of %d sold", c.sold, c.total))
+			withBoth := regexp.MustCompile(`"active": ?\d+,\s*"active_in_version"`).FindAllString(findings, -1)
+			if len(withBoth) != strings.Count(findings, `"active_in_version"`) {
+				t.Errorf("a finding lacks the released key active:\n%s", findings)
+			}
+
 			s.run(exitDone, supply+"--follow")
 
 			report := s.run(exitDone, "report sale $ACTIVITY --output json")

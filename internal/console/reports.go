@@ -255,6 +255,10 @@ type namedValue struct {
 func (s translator) values(evidence map[string]any) []namedValue {
 	var all []namedValue
 	for _, name := range slices.Sorted(maps.Keys(evidence)) {
+		if name == "active" && evidence["active_in_version"] != nil {
+			continue // the same number, whose plain label misleads beside a counter of all rounds
+		}
+
 		all = append(all, s.flatten(name, evidence[name])...)
 	}
 	return all

@@ -85,7 +85,7 @@ func (o Offer) Evidence() map[string]any {
 	case row.FreeOnly:
 		return map[string]any{"free": row.Free(), "active": o.Active}
 	case o.CountsEarlierRounds():
-		return map[string]any{"total": row.Total, "sold": row.Sold, "free": row.Free(), "active_in_version": o.Active}
+		return map[string]any{"total": row.Total, "sold": row.Sold, "free": row.Free(), "active": o.Active, "active_in_version": o.Active}
 	default:
 		return map[string]any{"total": o.Total, "sold": o.Sold, "active": o.Active}
 	}
