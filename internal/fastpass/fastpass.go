@@ -61,7 +61,6 @@ type Deps struct {
 
 // Sends is what the sender remembers of earlier attempts.
 type Sends interface {
-	fencer.BlockedSends
 	Refusals(id string) int64
 }
 

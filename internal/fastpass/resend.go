@@ -122,11 +122,11 @@ func earlyCheckResends(in reservation.Input) bool {
 	return in.NowMS >= dueMS && in.Messages.Probing == reservation.NoProbe
 }
 
-// decideResend is the early check's decision, without its delay.
+// decideResend is the early check's decision, without its delay. It does not repeat a send that no broker took, because
+// each attempt counts as a lost message, and would raise that alert.
 func (p *Pass) decideResend(in reservation.Input) (_ reservation.Action, resends bool) {
 	in.Policy.FirstLook = in.Policy.Settle
 	in.Refusals = p.Sends.Refusals(in.Member.ID)
-	in.EarlySendBlocked = p.Sends.EarlySendBlocked(in.Member.ID)
 
 	action, ok := reservation.DecideEarly(in)
 

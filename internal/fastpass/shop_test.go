@@ -144,7 +144,6 @@ func (*shop) Held(context.Context) (map[reservation.Scope]bool, error) { return 
 func (*shop) ServerTime(context.Context) (time.Time, error)            { return time.Now(), nil }
 func (*shop) GroupOf(string) int                                       { return 0 }
 func (*shop) Refusals(string) int64                                    { return 0 }
-func (*shop) EarlySendBlocked(string) bool                             { return false }
 
 func (*shop) Check(_ context.Context, scopes []reservation.Scope) (worker.Workable, error) {
 	return worker.Workable{Scopes: scopes}, nil
