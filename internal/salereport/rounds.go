@@ -18,7 +18,7 @@ type round struct {
 	opened   bool  // gateways were sent to it
 
 	replaced bool
-	lacked   Count // units that left Redis because the shop did not have them
+	lacked   Count // see [lackedInSharedRow]
 	unsold   Count // see [correctRounds]
 }
 
@@ -34,15 +34,26 @@ func addToRound(rounds []*round, v *version, share tally) []*round {
 	r.last = v
 	r.units.Add(share.Units)
 	r.returned += max(share.Daemon.Returned, 0)
+	r.lacked += lackedInSharedRow(v.sku.stock, v.Version)
 	r.opened = r.opened || !v.buckets[0].CurrentSince.IsZero()
 
-	for _, a := range v.sku.stock.Adjustments {
-		if a.Version == v.Version && (a.Kind == transfer.Withheld || a.Kind == transfer.Followed) {
-			r.lacked -= Count(a.Units)
+	return rounds
+}
+
+// lackedInSharedRow is the units that a version lost because its stock row lacked them. It is 0 for a row of its own,
+// from which no earlier round's late payment can take a unit.
+func lackedInSharedRow(stock figures.Stock, version int64) (units Count) {
+	if !stock.RowServedEarlier[version] {
+		return 0
+	}
+
+	for _, a := range stock.Adjustments {
+		if a.Version == version && (a.Kind == transfer.Withheld || a.Kind == transfer.Followed) {
+			units -= Count(a.Units)
 		}
 	}
 
-	return rounds
+	return units
 }
 
 // endReplacedRounds lists the unsold units of replaced rounds among the SKU's adjustments, and returns what to add to its units.

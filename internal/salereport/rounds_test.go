@@ -1,6 +1,12 @@
 package salereport
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/transfer"
+)
 
 func sumOfRounds(rounds ...*round) (sum Units) {
 	for i, r := range rounds {
@@ -51,6 +57,20 @@ func TestOnlyALatePaymentExplainsARoundsExcessOrder(t *testing.T) {
 			&round{units: Units{Offered: 20, Withdrawn: 1, SoldWithoutOrder: 1, Left: 19}, lacked: 1})
 		if got != want {
 			t.Errorf("%d returned: %+v, want %+v", returned, got, want)
+		}
+	}
+}
+
+func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
+	t.Parallel()
+
+	for shared, want := range map[bool]Count{true: 1, false: 0} {
+		var stock figures.Stock
+		stock.Adjustments = []pgstore.Adjustment{{Version: 2, Kind: transfer.Followed, Units: -1}}
+		stock.RowServedEarlier = map[int64]bool{2: shared}
+
+		if got := lackedInSharedRow(stock, 2); got != want {
+			t.Errorf("shared row %t: %d units can cover a late payment, want %d", shared, got, want)
 		}
 	}
 }
