@@ -701,18 +701,18 @@ sold_below_orders:
   zh: 商城已售计数低于有效订单数
   steps:
     - en: >-
-        If shipping lowers the counter, let the stock view show `free` instead (docs/operate/stock.md#which-select-fits-your-table), and skip the other steps.
+        If shipping lowers the counter, let the stock view show `free` instead (`docs/operate/stock.md#which-select-fits-your-table`), and skip the other steps.
         Otherwise look for an order that did not deduct stock. A shop that deducts stock only at payment cannot use reselling.
-      zh: 如果发货会调低计数，请让库存视图改为提供 `free`（docs/operate/stock.md#which-select-fits-your-table），并跳过其余步骤。否则排查是否有订单未扣库存。支付时才扣库存的商城不能使用库存退回。
+      zh: 如果发货会调低计数，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`），并跳过其余步骤。否则排查是否有订单未扣库存。支付时才扣库存的商城不能使用库存退回。
 sold_above_orders:
   en: the shop's sold counter is above its active order count
   zh: 商城已售计数高于有效订单数
   steps:
     - en: >-
-        If regular orders share the row, let the stock view show `free` instead (docs/operate/stock.md#which-select-fits-your-table), and skip the other steps.
+        If regular orders share the row, let the stock view show `free` instead (`docs/operate/stock.md#which-select-fits-your-table`), and skip the other steps.
         Otherwise look for a cancelled order that was not restocked, and make sure that
         `seckill.order_evidence` shows every active order.
-      zh: 如果普通订单共用这行库存，请让库存视图改为提供 `free`（docs/operate/stock.md#which-select-fits-your-table），并跳过其余步骤。否则排查是否有订单取消后未归还库存，并确认 `seckill.order_evidence` 没有漏掉有效订单。
+      zh: 如果普通订单共用这行库存，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`），并跳过其余步骤。否则排查是否有订单取消后未归还库存，并确认 `seckill.order_evidence` 没有漏掉有效订单。
 shop_has_fewer:
   en: the shop has fewer units available than Redis offers
   zh: 商城剩余库存少于 Redis 的可售数量

@@ -814,8 +814,8 @@ sold_mismatch/above:
   steps:
     - en: >-
         Do not change the counter. If regular orders share the row, let the stock view show `free` instead
-        (docs/operate/stock.md#which-select-fits-your-table). Otherwise check for missing orders: `reconciler reconcile {version} --deep`.
-      zh: 先不要动计数。如果普通订单共用这行库存，请让库存视图改为提供 `free`（docs/operate/stock.md#which-select-fits-your-table）。否则查找缺失的订单：`reconciler reconcile {version} --deep`。
+        (`docs/operate/stock.md#which-select-fits-your-table`). Otherwise check for missing orders: `reconciler reconcile {version} --deep`.
+      zh: 先不要动计数。如果普通订单共用这行库存，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`）。否则查找缺失的订单：`reconciler reconcile {version} --deep`。
     - en: Restore those orders, or update `seckill.order_evidence` to include them.
       zh: 恢复这些订单，或调整 `seckill.order_evidence` 视图使其可见。
     - en: >-
@@ -835,10 +835,10 @@ sold_mismatch/below:
     zh: 可能是发货调低了计数，也可能有订单没有扣减库存。若是后者，商城自身的防超卖校验会多放行。
   steps:
     - en: >-
-        If shipping lowers the counter, it is correct: let the stock view show `free` instead (docs/operate/stock.md#which-select-fits-your-table).
+        If shipping lowers the counter, it is correct: let the stock view show `free` instead (`docs/operate/stock.md#which-select-fits-your-table`).
         It is also correct if the shop deducts stock at payment: then add unpaid orders to `sold`
         in `seckill.stock_evidence`.
-      zh: 如果发货会调低计数，计数没有错，请让库存视图改为提供 `free`（docs/operate/stock.md#which-select-fits-your-table）。如果是支付后扣减，计数同样没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
+      zh: 如果发货会调低计数，计数没有错，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`）。如果是支付后扣减，计数同样没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
     - en: Otherwise, raise the counter to the number of active orders, in a single transaction that locks its row.
       zh: 否则在一个事务中锁住该行，把计数调高到有效订单数。
     - en: 'Check the result: `reconciler reconcile {version} --checks sold_mismatch`.'
