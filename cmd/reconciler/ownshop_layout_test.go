@@ -318,7 +318,7 @@ func TestEarlierSalesProveNoRestock(t *testing.T) {
 	s.sell(3)
 
 	s.deleteNewestOrders(1, 0)
-	s.run(exitFailed, releaseMissing, "may not be restocked")
+	s.run(exitFailed, releaseMissing, "the restock cannot be checked")
 
 	s.sql(`UPDATE stock SET total = 8, sold = 2`) // restocked, and without the first round
 	s.run(exitDone, releaseMissing)

@@ -140,6 +140,7 @@ var free = []string{
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrderRowsOfAll", "OrdersWithoutReservation", "Records",
+	"AnswersIn", "CountAnswers", "DifferenceOfAllRounds",
 
 	// The registry of activities and scopes, which an operator changes.
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessors", "Reschedule", "RegisterVersion", "SKUs",

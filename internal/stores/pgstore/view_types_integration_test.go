@@ -156,7 +156,7 @@ func soldCounters(ctx context.Context, store *pgstore.Store, v reservation.Versi
 func TestViewsOfEveryColumnTypeAreReadThroughTheirIndexes(t *testing.T) {
 	t.Parallel()
 	const (
-		found   = "row true, own 3, watched 3, stock 3/10, free 7, cancelled 1, sold [{1 10 3}]"
+		found   = "row true, own 3, watched 3, stock 3/10, free 7, cancelled 1, sold [{1 10 3 false}]"
 		nothing = "row false, own 0, watched 0, stock 0/0, free 0, cancelled 0, sold []"
 	)
 

@@ -73,10 +73,10 @@ var (
 	reads = []string{
 		"AcceptsGatewayReports", "GatewayReports",
 		"AnyMemberKey", "Backlogs", "Disturbed", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "FindTransferMarkers", "Held", "Immortal", "IndexPages", "KeySizes", "UserKeys",
-		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "RequestsIn", "ResultPages",
+		"Clocks", "MemberStates", "Members", "MissingFields", "NamedPages", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "RequestsIn", "ResultPages",
 		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithin", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Records", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes", "ShardSizesOfAll",
 	}
-	control = []string{"AwaitDurability", "ForceRecords", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "SetNextVersions", "Writer"}
+	control = []string{"AwaitDurability", "ForceRecords", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "SetNextVersions", "SetRolling", "Writer"}
 )
 
 var lost = lua.RestoreArgs{
