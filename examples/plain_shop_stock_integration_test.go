@@ -129,7 +129,7 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 	if err == nil {
 		t.Fatal("units that earlier versions have sold were added")
 	}
-	s.wantText(err.Error(), "shows 96, and must show 101")
+	s.wantText(err.Error(), "has 84 free, which is 5 too few")
 
 	cancel(9) // of the first round
 	s.Run(s.command("supply", 4, "--follow", "--reason", "cancelled")...)
