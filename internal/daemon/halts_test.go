@@ -127,7 +127,7 @@ func (s *sale) forgetPosition(d *daemon.Daemon) {
 // every released reservation is fenced again. A task names the one whose order beat its new fence.
 func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t))
+	s := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 	var ids []string
 	for range 5 {
 		ids = append(ids, s.expired("RELEASE_PENDING"))
@@ -244,7 +244,7 @@ func (s *sale) lacking(version int64) (of *sale, released string) {
 // the daemon cannot find out which versions are missing.
 func TestTheHaltOutlastsEveryVersionThatTheRegistryLacks(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t))
+	s := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 	s.passes(s.open(), 1)
 	s.forgetPosition(s.open())
 	known := s.expired("RELEASE_PENDING")
@@ -286,7 +286,7 @@ func TestTheHaltOutlastsEveryVersionThatTheRegistryLacks(t *testing.T) {
 // the restore once the identity in Redis is readable again.
 func TestWithoutASavedIdentityNothingIsReleased(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t))
+	s := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 	s.passes(s.open(), 1)
 	waiting, ordered := s.expired("RELEASE_PENDING"), s.expired("ENQUEUED")
 	s.mustOrder(ordered)

@@ -36,7 +36,7 @@ func TestAnAuthorityRecordThatExcludesTheServerHaltsUntilItIsDesignated(t *testi
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSale(t, stacktest.Shared(t))
+			s := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 			d := s.open()
 			d.Once(t.Context())
 			change(s, d)
@@ -102,7 +102,7 @@ func TestAnEmptiedTableOfClaimsIsNoticed(t *testing.T) {
 // The database answers as Aurora does below wal_level logical.
 func TestWithoutWALFunctionsACounterShowsARestore(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t))
+	s := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 	s.exec(`ALTER FUNCTION pg_catalog.pg_current_wal_lsn() RENAME TO real_wal_lsn;
 		CREATE FUNCTION pg_catalog.pg_current_wal_lsn() RETURNS pg_lsn LANGUAGE plpgsql AS
 		$$ BEGIN RAISE 'wal_level must be set to ''logical''' USING ERRCODE = '55000'; END $$`)
@@ -151,7 +151,7 @@ func (refusingRecords) RenewRecords(_ context.Context, changes []pgauthority.Cha
 
 func TestARefusedAuthorityRecordIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t))
+	s := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 	d, scopes := s.open(), []reservation.Scope{s.scope}
 	s.releasedBy(d, 1)
 	record, _ := d.Redis.Records(t.Context(), scopes)[0].Record()

@@ -85,7 +85,7 @@ func (s *sale) doctorFinds(d *daemon.Daemon, check string, state doctor.State, w
 
 func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 	t.Parallel()
-	old := newSale(t, stacktest.Shared(t))
+	old := newSale(t, stacktest.Shared(t), onEmptyRedis(t))
 	oldPod := old.open()
 	released := old.releasedBy(oldPod, 1)[0]
 	moved := old.inNewDatabase()

@@ -313,3 +313,11 @@ func (s *sale) brokenf(format string, args ...any) {
 func due() { time.Sleep(250 * time.Millisecond) }
 
 func z(member string, score float64) redis.Z { return redis.Z{Member: member, Score: score} }
+
+// onEmptyRedis is for a test whose daemon scans all keys, as after a change of PostgreSQL.
+func onEmptyRedis(t *testing.T) func(*config.Config) {
+	t.Helper()
+	addr := stacktest.EmptyRedis(t)
+
+	return func(c *config.Config) { c.Redis.Addrs = []string{addr} }
+}

@@ -44,7 +44,7 @@ func TestTaskLifeCycles(t *testing.T) {
 		}
 	}
 
-	s := newSale(t, stacktest.Shared(t), comparing, func(c *config.Config) { c.Returns.Enabled = true })
+	s := newSale(t, stacktest.Shared(t), onEmptyRedis(t), comparing, func(c *config.Config) { c.Returns.Enabled = true })
 	l := lifeCycles{sale: s, daemon: s.open(), subject: s.ordered(), words: map[reservation.Task][]string{}}
 	l.recordClosers(tasks)
 	l.recordNotifications(tasks)

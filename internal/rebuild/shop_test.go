@@ -52,7 +52,7 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	c := config.Default()
 	saletest.Patient(&c)
 	c.Mode = config.ModeAct
-	c.Redis.Addrs = []string{stack.Redis().Addr()}
+	c.Redis.Addrs = []string{stacktest.EmptyRedis(t)}
 	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
 	c.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_daemon", "seckill_operator")
 	c.Fencer.Settle, c.Reconcile.Settle = time.Millisecond, time.Millisecond

@@ -121,6 +121,14 @@ func PartlyOwn(tb testing.TB, opts devstack.Options) *devstack.Stack {
 	return stack
 }
 
+// EmptyRedis starts a Redis for this test alone, and returns its address. That is far cheaper than a SCAN or KEYS of
+// the shared one, which holds every other test's keys.
+func EmptyRedis(tb testing.TB) (addr string) {
+	tb.Helper()
+
+	return Own(tb, devstack.Options{Redis: true}).Redis().Addr()
+}
+
 // unique is a name that no other test of any run has.
 func unique() string { return strings.ToLower(rand.Text()[:12]) }
 
