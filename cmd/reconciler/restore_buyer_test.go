@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 // A buyer's retries and lookups read the keys under their own name, so a restore must not follow the order to its new owner.
@@ -14,6 +16,10 @@ func TestALostReservationIsRestoredForItsBuyer(t *testing.T) {
 	for _, lost := range [][]string{{"hash"}, {"hash", "request"}, {"hash", "user"}, {"hash", "request", "user"}} {
 		for _, accepted := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s accepted=%t", strings.Join(lost, ","), accepted), func(t *testing.T) {
+				if len(lost) == 2 {
+					stacktest.LongVariant(t)
+				}
+
 				t.Parallel()
 				s := newTroubledShop(t, 1)
 				s.changeOwner()

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -49,6 +50,10 @@ func TestEveryBuyerGetsAnAnswer(t *testing.T) {
 			simulate(t, 30, func(s *shop) { s.rush(c, 250, client.Options{}) })
 		})
 		t.Run(name+", long wait", func(t *testing.T) {
+			if name != "large fleet" {
+				stacktest.LongVariant(t)
+			}
+
 			simulate(t, 30, func(s *shop) {
 				buyers := s.rush(c, 250, client.Options{QueueWait: exampleWait})
 				atMost(s, "P99", buyers.percentile(99), 2*s.server.timeToSell(250))

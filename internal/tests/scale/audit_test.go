@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/timeline"
 )
@@ -52,6 +53,10 @@ func TestAnAuditPageCostsTheSameInATenfoldTrail(t *testing.T) {
 		"the daemon's work":    {trail{26_000, `'reconciler'`, `'units_released'`, `NULL`, `n % 200`}, 1 + 2}, // it goes on on the next page
 	} {
 		t.Run(name, func(t *testing.T) {
+			if shape.entries > 3_000 {
+				stacktest.LongVariant(t)
+			}
+
 			s := newShop(t)
 			s.addCampaigns(shape.trail, chosenCampaign)
 			store := s.onlySession()
