@@ -105,7 +105,7 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 				return err
 			}
 		}
-		return nil
+		return o.narrowReferenceIndex(ctx, db)
 	})
 	return applied, err
 }
