@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -71,10 +70,23 @@ func TestImportRules(t *testing.T) {
 	}
 }
 
-func matcher(pattern, exception string) func(string) bool {
-	whole := func(pattern string) *regexp.Regexp { return regexp.MustCompile("^(" + pattern + ")$") }
-	is, isExcepted := whole(pattern), whole(exception)
-	return func(name string) bool { return is.MatchString(name) && !isExcepted.MatchString(name) }
+func TestImportRulesNameExistingPackages(t *testing.T) {
+	t.Parallel()
+	var packages []string
+	for dir := range ownImports(t) {
+		packages = append(packages, "./"+dir)
+	}
+
+	for _, r := range rules {
+		patterns := []string{r.from, r.exceptFrom, r.to, r.exceptTo}
+		for _, pattern := range patterns {
+			for _, name := range unmatched(pattern, packages) {
+				if strings.HasPrefix(name, `\./`) {
+					t.Errorf("the rule %q names %s, which is no package", r.why, name)
+				}
+			}
+		}
+	}
 }
 
 // productFiles parses the module's Go files, whatever their build tags, but not its tests.

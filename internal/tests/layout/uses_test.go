@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/types"
+	"maps"
+	"slices"
 	"testing"
 )
 
@@ -31,7 +33,7 @@ func TestFrontEndsCallWholeActions(t *testing.T) {
 
 	const step = `.*\.(Change|CreateAll|SetTimes|SetScopeState|PauseScopes|ResumeScopes|MayCreateReferenceStock|Cancellable|Postgres\.CancelTransfer)\(\)`
 
-	readUses(t).forbid(t, step, matcher(`(cmd/reconciler|internal/console)/.*`, ""))
+	readUses(t).forbid(t, step, inside(`(cmd/reconciler|internal/console)/.*`))
 }
 
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
@@ -39,7 +41,7 @@ func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
 	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.(Compensator|FenceGate)|` +
 		`reconcile\.(Reconciler|Counter)|stockcount\.Counter|transfer\.(Worker|Planner|Filler|Rebalancer)`
-	readUses(t).forbid(t, aWorker, matcher(`internal/stores/.*`, ""))
+	readUses(t).forbid(t, aWorker, inside(`internal/stores/.*`))
 }
 
 // uses lists the files in which each selector "a.B", each call "a.B()" and each literal "a.B{}" is written.
@@ -70,10 +72,32 @@ func readUses(t *testing.T) uses {
 	return found
 }
 
-func outside(files string) func(string) bool { return matcher(everything, files) }
+// A fileSet is the files that match a pattern, or all the others.
+type fileSet struct {
+	pattern  string
+	matching bool
+}
 
-func (u uses) forbid(t *testing.T, what string, in func(file string) bool) {
+func inside(pattern string) fileSet  { return fileSet{pattern: pattern, matching: true} }
+func outside(pattern string) fileSet { return fileSet{pattern: pattern} }
+
+func (u uses) files() []string {
+	found := map[string]bool{}
+	for _, files := range u {
+		for _, file := range files {
+			found[file] = true
+		}
+	}
+	return slices.Collect(maps.Keys(found))
+}
+
+func (u uses) forbid(t *testing.T, what string, in fileSet) {
 	t.Helper()
+	for _, name := range unmatched(in.pattern, u.files()) {
+		t.Errorf("the rule about %s names %s, which is no file", what, name)
+	}
+
+	matches := matcher(in.pattern, "")
 	restricted, seen := matcher(what, ""), false
 	for use, files := range u {
 		if !restricted(use) {
@@ -81,11 +105,12 @@ func (u uses) forbid(t *testing.T, what string, in func(file string) bool) {
 		}
 		seen = true
 		for _, file := range files {
-			if in(file) {
+			if matches(file) == in.matching {
 				t.Errorf("%s must not use %s", file, use)
 			}
 		}
 	}
+
 	if !seen {
 		t.Errorf("nothing uses %s: update this rule", what)
 	}
