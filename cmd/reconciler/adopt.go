@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,6 +42,7 @@ func newAdoptPlan(a *app) *cobra.Command {
   orders.sql   the SELECT through which the daemon reads your orders
   setup.sql    roles, indexes, grants and the trigger on your order table
   undo.sql     reverts setup.sql
+  impact.md    what will change for your own programs
 
 On request it also prepares the stock view and the gateway service:
 
@@ -50,8 +52,7 @@ On request it also prepares the stock view and the gateway service:
 
 No service is modified. It prompts for anything that it cannot detect, or marks it with a
 comment in the file. This includes the order table, unless the data identifies it. With
---orders FILE, the trigger is installed on a table that your SELECT reads. The output ends
-with what will change for your applications.
+--orders FILE, the trigger is installed on a table that your SELECT reads.
 
 A rerun replaces the plan in DIR, unless that was edited or partly applied, or is for
 another database. To keep an edited SELECT, pass it as --orders DIR/orders.sql.
@@ -100,12 +101,9 @@ func (a *app) planAdoption(cmd *cobra.Command, dir string, given *checkFlags, pl
 	if added {
 		a.printLines(a.stdout, texts.Say("adopt.addition"))
 
-		next := []texts.Text{texts.Say("adopt.next_apply_addition", "dir", dir, "file", cmp.Or(plan.Settings.File, "FILE"))}
-		if plan.Stock != "" {
-			next = append(next, texts.Text{}, texts.Say("adopt.impact"), texts.Say("adopt.impact_stock"))
-		}
+		flags := " --config " + shellWord(cmp.Or(plan.Settings.File, "FILE"))
 
-		return a.printPlan(dir, replaces, next)
+		return a.printPlan(dir, replaces, plan.AsAddition().Risks(), texts.Say("adopt.next_apply_addition"), applyCommand(dir, flags))
 	}
 
 	found, err := a.check(cmd, plan.Settings, given, func(found *check.Result, shop *pgstore.Shop) error {
@@ -120,10 +118,25 @@ func (a *app) planAdoption(cmd *cobra.Command, dir string, given *checkFlags, pl
 		return err
 	}
 
-	return a.printPlan(dir, replaces, append([]texts.Text{texts.Say("adopt.next_apply", "dir", dir), {}}, plan.Impact()...))
+	return a.printPlan(dir, replaces, plan.Risks(), texts.Say("adopt.next_apply"), applyCommand(dir, ""))
 }
 
-func (a *app) printPlan(dir string, replaces bool, next []texts.Text) error {
+func applyCommand(dir, flags string) string {
+	return "reconciler adopt apply " + shellWord(dir) + flags + " --postgres URL"
+}
+
+var plainWord = regexp.MustCompile(`^[\pL\pN_./-]+$`)
+
+// shellWord quotes a path for a command that the user copies.
+func shellWord(path string) string {
+	if plainWord.MatchString(path) {
+		return path
+	}
+
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
+
+func (a *app) printPlan(dir string, replaces bool, risks []texts.Text, next texts.Text, command string) error {
 	marks, err := adopt.Marks(dir)
 	if err != nil {
 		return err
@@ -140,13 +153,18 @@ func (a *app) printPlan(dir string, replaces bool, next []texts.Text) error {
 	}
 
 	contents := adopt.ContentsOf(dir)
-	if contents.Stock {
-		a.printLines(a.stdout, texts.Say("adopt.planned_stock"))
-	}
 	if contents.Gateway {
 		a.printLines(a.stdout, texts.Say("adopt.planned_gateway"))
 	}
 
+	if len(risks) > 0 {
+		a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.risks", "file", filepath.Join(dir, adopt.ImpactFile)))
+		a.printLines(a.stdout, risks...)
+	}
+
+	if len(warnings)+len(marks) > 0 {
+		fmt.Fprintln(a.stdout)
+	}
 	for _, warning := range warnings {
 		a.printLines(a.stdout, texts.Say("adopt.warning", "text", warning))
 	}
@@ -158,7 +176,8 @@ func (a *app) printPlan(dir string, replaces bool, next []texts.Text) error {
 		a.printLines(a.stdout, texts.Verbatim("  "+mark))
 	}
 
-	a.printLines(a.stdout, next...)
+	a.printLines(a.stdout, texts.Text{}, next)
+	fmt.Fprintln(a.stdout, "  "+command) // never wrapped, so that it can be copied
 
 	return nil
 }

@@ -8,6 +8,12 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
+// AsAddition is the plan that [Plan.WriteAddition] writes.
+func (p Plan) AsAddition() Plan {
+	p.addition = true
+	return p
+}
+
 // WriteAddition plans only the stock view or the gateway, for a database that is adopted already. It reports false, and
 // writes nothing, if neither is requested or the database needs a full plan.
 func (p Plan) WriteAddition(ctx context.Context, dir string) (written bool, _ error) {
@@ -32,9 +38,8 @@ func (p Plan) WriteAddition(ctx context.Context, dir string) (written bool, _ er
 			"(docs/adopt/special-cases.md#adding-to-an-installation)", dir)
 	}
 
-	p.addition = true
 	p.Found = &check.Result{Standby: shop.Standby()}
-	err = p.Write(ctx, dir, shop)
+	err = p.AsAddition().Write(ctx, dir, shop)
 
 	return err == nil, err
 }

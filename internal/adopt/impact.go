@@ -9,7 +9,7 @@ import (
 )
 
 // No write that works before adoption may fail afterwards, unless the plan has said so. What holds for every shop is
-// listed by [Plan.Impact]. What this shop's schema or data make likely is a question, which blocks `adopt apply`.
+// listed in [ImpactFile]. What this shop's schema or data make likely is a question, which blocks `adopt apply`.
 // What they only make possible is a warning, so that unattended installations keep working.
 
 // What the trigger adds, in microseconds. A plan only reads, so these are the benchmark's figures.
@@ -31,29 +31,83 @@ const acknowledgeRefusals = `    try { createOrder(message); } catch (SQLExcepti
         }
     }`
 
-// Impact lists what will change for the shop's own programs, line by line.
-func (p Plan) Impact() []texts.Text {
-	m := p.Found.Mapping
-	id := m.Fields[ordertable.ReservationID]
-	lines := []texts.Text{texts.Say("adopt.impact"), texts.Say("adopt.impact_refusals")}
-	for code := range strings.SplitSeq(acknowledgeRefusals, "\n") {
-		lines = append(lines, texts.Verbatim(code))
+// A consequence is something that changes for the shop's own programs.
+type consequence struct {
+	summary texts.Text // one line; zero if it cannot stop orders
+	details texts.Text // an item of a Markdown list
+	java    string
+}
+
+func (p Plan) consequences() (all []consequence) {
+	if !p.addition {
+		all = slices.Concat(consequencesForConsumer(), consequencesForOrders(p.Found.Mapping))
 	}
-	lines = append(lines,
-		texts.Say("adopt.impact_rule"),
-		texts.Say("adopt.impact_id", "column", id.String()),
-		texts.Say("adopt.impact_transactions"),
-		texts.Say("adopt.impact_schema"))
+
 	if p.Stock != "" {
-		lines = append(lines, texts.Say("adopt.impact_stock"))
+		all = append(all, consequence{summary: texts.Say("adopt.risk_stock"), details: texts.Say("adopt.impact_stock")})
 	}
+
+	return all
+}
+
+func consequencesForConsumer() []consequence {
+	return []consequence{
+		{summary: texts.Say("adopt.risk_grant"), details: texts.Say("adopt.impact_grant")},
+		{details: texts.Say("adopt.impact_place_order")},
+		{summary: texts.Say("adopt.risk_refusals"), details: texts.Say("adopt.impact_refusals"), java: acknowledgeRefusals},
+		{details: texts.Say("adopt.impact_rule")},
+	}
+}
+
+func consequencesForOrders(m *ordertable.Mapping) []consequence {
+	id := m.Fields[ordertable.ReservationID].String()
+	all := []consequence{
+		{summary: texts.Say("adopt.risk_id", "column", id), details: texts.Say("adopt.impact_id", "column", id)},
+		{summary: texts.Say("adopt.risk_transactions"), details: texts.Say("adopt.impact_transactions")},
+		{details: texts.Say("adopt.impact_cost", "order", orderCost, "payment", paymentCost)},
+	}
+
 	if len(addedColumns(m)) > 0 {
-		lines = append(lines, texts.Say("adopt.impact_columns", "table", m.Table.Name))
+		table := m.Table.Name
+		all = append(all, consequence{summary: texts.Say("adopt.risk_columns", "table", table), details: texts.Say("adopt.impact_columns", "table", table)})
 	}
+
 	if columns := unparsedJSON(m); columns != "" {
-		lines = append(lines, texts.Say("adopt.impact_json", "columns", columns))
+		all = append(all, consequence{summary: texts.Say("adopt.risk_json", "columns", columns), details: texts.Say("adopt.impact_json", "columns", columns)})
 	}
-	return append(lines, texts.Say("adopt.impact_cost", "order", orderCost, "payment", paymentCost))
+
+	return append(all,
+		consequence{summary: texts.Say("adopt.risk_rename"), details: texts.Say("adopt.impact_rename")},
+		consequence{summary: texts.Say("adopt.risk_schema"), details: texts.Say("adopt.impact_schema")})
+}
+
+// Risks has one line for each consequence that can stop orders. [ImpactFile] has the details.
+func (p Plan) Risks() (lines []texts.Text) {
+	for _, c := range p.consequences() {
+		if !c.summary.IsZero() {
+			lines = append(lines, c.summary)
+		}
+	}
+
+	return lines
+}
+
+func (p Plan) addImpact(d *draft) {
+	all := p.consequences()
+	if len(all) == 0 {
+		return
+	}
+
+	language := texts.Language(p.Settings.Config.Language)
+	paragraphs := []string{texts.Say("adopt.impact").In(language)}
+	for _, c := range all {
+		paragraphs = append(paragraphs, c.details.In(language))
+		if c.java != "" {
+			paragraphs = append(paragraphs, "    ```java\n"+c.java+"\n    ```")
+		}
+	}
+
+	d.content[ImpactFile] = strings.Join(paragraphs, "\n\n") + "\n"
 }
 
 // unparsedJSON names the columns of type json that the plan reads. Unlike jsonb, it stores text that its operators reject.

@@ -27,13 +27,14 @@ const (
 	OrdersFile = "orders.sql"
 	SetupFile  = "setup.sql"
 	UndoFile   = "undo.sql"
+	ImpactFile = "impact.md" // only for reading: plans of 0.9.0 lack it
 
 	StockFile   = "stock.sql"
 	GatewayFile = "gateway.yaml"
 	TokenFile   = "gateway.token"
 )
 
-// files are those of a plan without options.
+// files are those that a plan without options needs.
 var files = []string{ConfigFile, OrdersFile, SetupFile, UndoFile}
 
 // markWord begins a comment that says what an operator has yet to decide.
@@ -73,6 +74,8 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir)); err != nil {
 		return err
 	}
+
+	p.addImpact(d)
 
 	var errs [3]error
 	d.content[SetupFile], errs[0] = s.render(SetupFile)

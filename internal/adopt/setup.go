@@ -21,7 +21,6 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{"literal":
 type setup struct {
 	DB       database
 	Marks    string
-	Impact   []string
 	Roles    []string
 	Verifier string // of the daemon's password; "" if its login exists
 
@@ -83,9 +82,6 @@ func (p Plan) newSetup(db database) (*setup, error) {
 	}
 	for _, warning := range warningsOnWrites(m, db) {
 		s.Marks += p.warning("--", warning)
-	}
-	for _, line := range p.Impact() {
-		s.Impact = append(s.Impact, line.In(texts.Language(p.Settings.Config.Language)))
 	}
 	s.chooseIndexes(m)
 	return s, s.chooseFenceColumns(m)

@@ -17,10 +17,8 @@ func TestOrdersMayBeNumberedAfterTheInsert(t *testing.T) {
 	stacktest.AdoptionRoles(s.t, s.stack)
 	s.exec(`ALTER TABLE t_order ALTER order_no DROP NOT NULL`)
 	s.sell(6)
-	_, impact, _ := strings.Cut(s.plan(0, "--cancelled", "none"), "What will change")
-	for _, text := range []string{impact, s.planned("setup.sql")} {
-		s.wantSaid(text, "orderly consumer", `"SK001".equals`, "SK003", "An ORM", "--suspend", "µs")
-	}
+	s.wantSaid(s.plan(0, "--cancelled", "none"), "adoption/impact.md", "Acknowledge them", "cannot be changed or cleared", "An ORM")
+	s.wantSaid(s.planned("impact.md"), "orderly consumer", `"SK001".equals`, "SK003", "An ORM", "--suspend", "µs")
 	s.wantQuestions("by its primary key (id)")
 	s.install()
 

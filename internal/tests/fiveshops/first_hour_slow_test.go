@@ -162,7 +162,7 @@ func TestSlowTheFirstHour(t *testing.T) {
 	s.set("ADMIN_LISTEN="+n.console, "NOTIFY_EVERY=1s", "RECONCILE_QUICK=@every 2s")
 
 	s.wantSaid(n.next(), "No units are leaked", "Found the orders in public.t_order", "on topic "+topic)
-	s.wantSaid(n.next(), "The plan is in adoption", "SK001")
+	s.wantSaid(n.next(), "The plan is in adoption", "impact.md")
 	s.wantQuestions()
 	s.env = slices.DeleteFunc(s.env, func(v string) bool { // from here on, these must come from the plan
 		return strings.HasPrefix(v, "RECONCILER_REDIS_KEY_PREFIX=") || strings.HasPrefix(v, "RECONCILER_REDIS_DB=")

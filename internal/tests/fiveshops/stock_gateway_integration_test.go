@@ -141,6 +141,12 @@ func TestOnePlanLeadsToAFirstPurchase(t *testing.T) {
 		t.Errorf("the plan asks for a flag that it has, or expects a tool that creates sales:\n%s%s", out, first)
 	}
 
+	endsWithCommand := strings.HasSuffix(out, "\n  reconciler adopt apply adoption --postgres URL\n")
+	if words := len(strings.Fields(out)); words > 230 || strings.Contains(out, "SK00") || !endsWithCommand {
+		t.Errorf("want a summary that ends with the next command, got %d words:\n%s", words, out)
+	}
+
+	s.must(os.Remove(filepath.Join(s.dir, "adoption", "impact.md"))) // as in a plan of 0.9.0
 	s.decide()
 	s.relyOnFiles()
 	out, _ = s.run(0, "adopt", "apply", "adoption", "--postgres", admin)

@@ -2909,8 +2909,47 @@ adopt.marks:
   one: '1 item needs your decision. Resolve it, and delete its line:'
   zh: 有 {n} 处需要你决定。请逐一处理，并删除对应的行：
 adopt.next_apply:
-  en: 'Then run `reconciler adopt apply {dir} --postgres URL`, with a login that owns the order table and may create roles and schemas.'
-  zh: 然后执行 `reconciler adopt apply {dir} --postgres URL`，所用账号须拥有订单表，并且可以创建角色和模式。
+  en: 'Next, with a login that owns the order table and may create roles and schemas:'
+  zh: '下一步，使用拥有订单表且可以创建角色和模式的账号执行：'
+adopt.risks:
+  en: 'What can stop orders afterwards (details in {file}):'
+  zh: '接入后可能导致无法下单的情况（详见 {file}）：'
+adopt.risk_grant:
+  en: '- Your consumer''s login needs the role `seckill_consumer`.'
+  zh: '- 消费者的账号需要 `seckill_consumer` 角色。'
+adopt.risk_refusals:
+  en: '- Late and duplicate orders fail. Acknowledge them, or use `seckill.place_order`.'
+  zh: '- 迟到和重复的订单会失败。请确认这些消息，或使用 `seckill.place_order`。'
+adopt.risk_id:
+  en: '- {column} cannot be changed or cleared.'
+  zh: '- {column} 不能修改或清空。'
+adopt.risk_transactions:
+  en: '- Flash-sale orders wait for a synchronous standby, if you have one.'
+  zh: '- 如果有同步备库，秒杀订单会等待它。'
+adopt.risk_columns:
+  en: '- {table} gets new columns, which can break `SELECT *` and `COPY`. Apply outside a sale.'
+  zh: '- {table} 会新增列，可能使 `SELECT *` 和 `COPY` 失败。请避开秒杀执行。'
+adopt.risk_json:
+  en: '- The JSON in {columns} is parsed on every write, which fails on invalid Unicode.'
+  zh: '- 每次写入都会解析 {columns} 中的 JSON，遇到无效的 Unicode 会失败。'
+adopt.risk_rename:
+  en: '- Renaming the reservation id or order number column fails orders.'
+  zh: '- 重命名预占号列或订单号列会使下单失败。'
+adopt.risk_schema:
+  en: '- An ORM or migration fails if it retypes or drops a column of orders.sql.'
+  zh: '- ORM 或迁移若重设 orders.sql 所用列的类型或删除这些列，将会失败。'
+adopt.risk_stock:
+  en: '- Retyping or dropping a column of stock.sql fails.'
+  zh: '- 重设 stock.sql 所用列的类型或删除这些列将会失败。'
+adopt.impact_grant:
+  en: '- After applying the plan, run `GRANT seckill_consumer TO` your consumer''s login. Otherwise its calls of the reconciler''s functions fail, and block its queue.'
+  zh: '- 执行方案后，请用 `GRANT seckill_consumer TO` 为消费者的账号授权，否则它调用本系统的函数时会失败并阻塞队列。'
+adopt.impact_place_order:
+  en: '- A consumer that calls `seckill.place_order` acknowledges after a commit, and otherwise retries. It can skip the next two items, which are for one that inserts the order itself.'
+  zh: '- 调用 `seckill.place_order` 的消费者只需在提交后确认消息，否则重试，可以跳过下面两项。这两项针对自行插入订单的消费者。'
+adopt.impact_rename:
+  en: '- Renaming the reservation id or order number column fails orders until the trigger is reinstalled (docs/operate/schema-changes.md).'
+  zh: '- 重命名预占号列或订单号列后须重装触发器，否则下单会失败（docs/operate/schema-changes.md）。'
 adopt.impact:
   en: 'What will change for your own programs, even while the daemon is stopped:'
   zh: 接入后你的程序会受到以下影响（即使守护进程未运行）：
@@ -2931,9 +2970,9 @@ adopt.impact_transactions:
 adopt.impact_schema:
   en: >-
     - The columns in orders.sql cannot be dropped or given a type, even the same one. An ORM that re-applies column types at startup, such as Sequelize with
-    `sync({ alter: true })`, will not start: turn that off first. Renaming the reservation id or order number column fails orders until the trigger is reinstalled.
+    `sync({ alter: true })`, will not start: turn that off first.
     For migrations, see `reconciler migrate evidence --suspend` in docs/operate/schema-changes.md.
-  zh: '- orders.sql 用到的列不能删除，也不能重设类型（即使类型不变）。启动时重设列类型的 ORM（如 Sequelize 的 `sync({ alter: true })`）将无法启动：请先关闭该功能。重命名预占号列或订单号列后须重装触发器，否则下单会失败。变更表结构请参见 docs/operate/schema-changes.md 中的 `reconciler migrate evidence --suspend`。'
+  zh: '- orders.sql 用到的列不能删除，也不能重设类型（即使类型不变）。启动时重设列类型的 ORM（如 Sequelize 的 `sync({ alter: true })`）将无法启动：请先关闭该功能。变更表结构请参见 docs/operate/schema-changes.md 中的 `reconciler migrate evidence --suspend`。'
 adopt.impact_columns:
   en: >-
     - {table} gets new columns. `COPY` without a column list and `INSERT … SELECT *` can fail: name the columns.
@@ -2952,23 +2991,20 @@ adopt.applied:
     Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
   zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
 adopt.impact_rule:
-  en: '- The two lookups are queries on your order table, after the rollback. To refuse, commit `SELECT seckill.reject_reservation(reservation_id, reason)`. First run `GRANT seckill_consumer TO` your consumer''s login, or the refusal fails and blocks the queue. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
-  zh: '- 其中两个查询在回滚之后针对你的订单表执行。拒绝预占时，请执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。须先用 `GRANT seckill_consumer TO` 为消费者的账号授权，否则拒绝会失败并阻塞队列。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
+  en: '- The two lookups are queries on your order table, after the rollback. To refuse, commit `SELECT seckill.reject_reservation(reservation_id, reason)`. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
+  zh: '- 其中两个查询在回滚之后针对你的订单表执行。拒绝预占时，请执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
 adopt.impact_stock:
-  en: '- The columns in stock.sql cannot be dropped or given a type while the view seckill.stock_evidence exists. Drop the view before such a migration, and then add it again (docs/adopt/special-cases.md#adding-to-an-installation).'
-  zh: '- 视图 seckill.stock_evidence 存在期间，stock.sql 用到的列不能删除，也不能重设类型。此类变更前请先删除该视图，变更后再重新添加（docs/adopt/special-cases.md#adding-to-an-installation）。'
-adopt.planned_stock:
-  en: The SELECT in stock.sql was tried, and will become the stock view.
-  zh: stock.sql 中的查询已试运行，将成为库存视图。
+  en: '- The columns in stock.sql cannot be dropped or given a type. In such a migration, the tables'' owner first runs `SELECT seckill.suspend_evidence()`, and afterwards `SELECT seckill.resume_evidence()` (docs/operate/schema-changes.md).'
+  zh: '- stock.sql 用到的列不能删除，也不能重设类型。进行此类变更时，表的所有者应先执行 `SELECT seckill.suspend_evidence()`，变更后再执行 `SELECT seckill.resume_evidence()`（docs/operate/schema-changes.md）。'
 adopt.planned_gateway:
-  en: The gateway service's settings and key are in gateway.yaml, and your backend's token is in gateway.token. Keep both secret.
-  zh: 网关服务的配置和密钥在 gateway.yaml 中，后端的令牌在 gateway.token 中。两个文件都须保密。
+  en: 'Keep gateway.yaml and gateway.token secret.'
+  zh: 'gateway.yaml 和 gateway.token 须保密。'
 adopt.addition:
   en: This database has been adopted already, so the plan has only what `--stock` and `--gateway` add. The order view and the trigger stay as they are.
   zh: 此数据库已经接入，因此方案只包含 `--stock` 和 `--gateway` 新增的内容。订单视图和触发器保持不变。
 adopt.next_apply_addition:
-  en: Then run `reconciler adopt apply {dir} --config {file} --postgres URL`, with the daemon's settings and the login that installed it.
-  zh: 然后执行 `reconciler adopt apply {dir} --config {file} --postgres URL`，使用守护进程的配置和当初安装时的账号。
+  en: 'Next, with the daemon''s settings and the login that installed it:'
+  zh: '下一步，使用守护进程的配置和当初安装时的账号执行：'
 adopt.applied_addition:
   en: Installed. The daemon needs no restart.
   zh: 安装完成。守护进程无需重启。
