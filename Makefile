@@ -204,7 +204,7 @@ test-down: $(DEVSTACK) ## stop the shared test stack
 BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 3h -count 1 -v
 
 .PHONY: bench
-bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a broken bound; writes docs/contribute/benchmarks.md
+bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a broken bound; writes bench/daemon-results.md
 	@$(BENCH) $(TESTFLAGS) -publish
 
 .PHONY: bench-quick
@@ -216,7 +216,7 @@ BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS) || failed=1;)
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/contribute/bench-gateway.md (BENCHPARTS='http-sale http-cost')
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes bench/gateway-results.md (BENCHPARTS='http-sale http-cost')
 	@failed=0; \
 	$(call bench_part,million,TestBenchMillion,./internal/tests/rush) \
 	$(call bench_part,cost,TestBenchCost,./internal/tests/rush) \

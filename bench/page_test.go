@@ -16,7 +16,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-var publish = flag.Bool("publish", false, "write docs/contribute/benchmarks.md and the figures that other pages quote")
+var publish = flag.Bool("publish", false, "write bench/daemon-results.md and the figures that other pages quote")
 
 // services names the servers that were measured, with their versions.
 var services string
@@ -90,7 +90,7 @@ func figure(v float64, unit string) string {
 
 const pageText = `# Daemon benchmarks
 
-This page has every result, bound and missed target. [Performance](../reference/performance.md) has the key figures.
+This page has every result, bound and missed target. [Performance](../docs/reference/performance.md) has the key figures.
 "Under load" means 1,000 purchases per second.
 
 ## Method
@@ -111,7 +111,7 @@ and more for times, because a virtual machine's speed can vary by a factor of tw
 
 ## A large shop under load
 
-The shop has 10,000 live [buckets](../learn/concepts.md), 100,000 expired ones, and 3 million orders. The daemon uses default
+The shop has 10,000 live [buckets](../docs/learn/concepts.md), 100,000 expired ones, and 3 million orders. The daemon uses default
 settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is disabled, because it would
 halt this many releases. A proxy adds 1 ms to every Redis and PostgreSQL response and
 counts round trips. RocketMQ is not delayed, because clients connect to the broker's advertised address.
@@ -147,7 +147,7 @@ The two required bounds are the targets themselves, without a margin.
 // writePage leaves the other sections as they are if only the comparison with River has run.
 func writePage(began time.Time) {
 	const (
-		path        = "../docs/contribute/benchmarks.md"
+		path        = "daemon-results.md"
 		nextHeading = "## A large shop under load"
 	)
 
@@ -167,7 +167,7 @@ func writePage(began time.Time) {
 
 func page(began time.Time) string {
 	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a result violates its required bound.\n"+
-		"`make bench-quick` runs only the short benchmarks. See also [the gateway benchmark](bench-gateway.md).",
+		"`make bench-quick` runs only the short benchmarks. See also [the gateway benchmark](gateway-results.md).",
 		began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
 	if only := flag.Lookup("test.run").Value.String(); only != "" || *quick {
 		intro += "\n\n**This was a partial run: some rows are missing.**"

@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// A realShop is busy, old and a millisecond away. docs/contribute/benchmarks.md describes it.
+// A realShop is busy, old and a millisecond away. bench/daemon-results.md describes it.
 type realShop struct {
 	*shop                // for its own gateways and consumers
 	far      remote      // for the reconciler

@@ -65,8 +65,8 @@ func (p page) write(t *testing.T) {
 	}
 	benchpage.Publish(t, "faults", fmt.Sprintf(pageText, benchpage.Number(p.n), *benchWorkers, benchBudget.Milliseconds(), p.host,
 		strings.Join(table, "\n"), strings.Join(stories, "\n"), crowded**benchWorkers, netDelay.Milliseconds()))
-	benchpage.Replace(t, "docs/images/bench-gateway-throughput.svg", "(?s).+", throughput.File())
-	benchpage.Replace(t, "docs/images/bench-gateway-latency.svg", "(?s).+", latency.File())
+	benchpage.Replace(t, "bench/images/gateway-throughput.svg", "(?s).+", throughput.File())
+	benchpage.Replace(t, "bench/images/gateway-latency.svg", "(?s).+", latency.File())
 }
 
 const pageText = `%s buyers, %d concurrent requests, a budget of %d ms. Client, Redis and a six-node cluster share %s.

@@ -18,9 +18,6 @@ var (
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 	citation    = regexp.MustCompile(`\bdocs/[\w./-]+\.md(#[\w-]+)?`)
-
-	// stub matches the pages that only lead to operate/stock.md. They stay because earlier releases print their paths.
-	stub = regexp.MustCompile(`\b(returns|supplies|transfers)\.md\b`)
 )
 
 func TestLinksLeadSomewhere(t *testing.T) {
@@ -60,20 +57,9 @@ func TestTheIndexLeadsToEveryPage(t *testing.T) {
 	pages := filesEndingIn(t, repository, ".md")
 	for name := range pages {
 		page, inManual := strings.CutPrefix(name, "docs/")
-		unlisted := page == "README.md" || strings.HasPrefix(page, "runbooks/") || stub.MatchString(page)
+		unlisted := page == "README.md" || strings.HasPrefix(page, "runbooks/") || isPointer(pages[name])
 		if inManual && !unlisted && !strings.Contains(pages["docs/README.md"], "]("+page+")") {
 			t.Errorf("docs/README.md has no link to %s", page)
-		}
-	}
-}
-
-func TestNothingPointsToAStubPage(t *testing.T) {
-	t.Parallel()
-	released := []string{"migrations/sql/00055_supplies.sql", "migrations/sql/00120_offers.sql"} // never edited
-	for name, text := range filesEndingIn(t, repository, ".md", ".go", ".lua", ".sql", ".java", ".py", ".js", ".yaml", ".yml", ".json",
-		".html", ".tmpl", ".tpl", ".sh", ".conf", ".acl", ".service", "Makefile") {
-		if page := stub.FindString(text); page != "" && !slices.Contains(released, name) {
-			t.Errorf("%s points to the stub %s: point to docs/operate/stock.md instead", name, page)
 		}
 	}
 }

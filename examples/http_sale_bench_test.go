@@ -138,13 +138,13 @@ Buyers without an answer: %s. False answers: %s. Calls per buyer: %.1f.
 		times("beyond", func(r crowdResult) []time.Duration { return r.beyondInterval }))
 
 	benchpage.PublishOn(t, benchpage.PerformancePage, "http-sale", experience)
-	benchpage.Publish(t, "http-sale", fmt.Sprintf(`%s
+	benchpage.Publish(t, "http-sale", fmt.Sprintf(`[Performance](../docs/reference/performance.md#what-a-buyer-experiences) has the crowd and its times.
 Times are medians of %d runs, and the counts below are their totals. Load generator, gateways, consumer, daemon and all three servers share %s.
 
 | largest crowd tried | generator lag, P99 | last order after | calls without a reply | SYSTEM_BUSY replies | by cause | shed, by reason |
 |---|---|---|---|---|---|---|
 | %s | %.2f s | %.1f s | %s | %s | %s | %s |
-`, experience, len(valid), host, number(all[0].buyers),
+`, len(valid), host, number(all[0].buyers),
 		valid.seconds(99, func(r crowdResult) []time.Duration { return r.lags }), valid.lastOrder(),
 		number(valid.total(func(r crowdResult) int { return r.noReplies })),
 		number(valid.total(func(r crowdResult) int { return r.busyReplies })),

@@ -120,7 +120,7 @@ func TestBenchServiceSavings(t *testing.T) {
 	row("per purchase: Redis", "", func(r savingsRound) float64 { return r.redis })
 	row("per purchase: brokers", "", func(r savingsRound) float64 { return r.broker })
 
-	benchpage.Publish(t, "http-savings", fmt.Sprintf(`Medians of %d alternating rounds of %s refusals and %s purchases by %d concurrent callers, on %s.
+	benchpage.Publish(t, "http-savings", fmt.Sprintf(`Medians of %d alternating runs of %s refusals and %s purchases by %d concurrent callers, on %s.
 
 | CPU time | this version | %s | ratio | target |
 |---|---|---|---|---|

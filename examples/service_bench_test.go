@@ -29,9 +29,6 @@ const (
 	httpCallers  = 64
 	httpRefusals = 20_000 // in a round
 	httpBuyers   = 4000   // in a round
-
-	peakRequests = 300_000 // per second
-	peakLoad     = 0.7     // of a core
 )
 
 // servedShop is one instance of the service, with a SKU that never sells out. No daemon or consumer runs.
@@ -156,7 +153,7 @@ func medianRound(rounds []costRound) costRound {
 func (r costRound) publish(t *testing.T, host string) {
 	t.Helper()
 	number := func(figure float64) string { return benchpage.Number(int(math.Round(figure))) }
-	benchpage.Publish(t, "http-cost", fmt.Sprintf(`Medians of %d alternating rounds of %s refusals and %s purchases by %d concurrent callers, on %s.
+	benchpage.Publish(t, "http-cost", fmt.Sprintf(`Medians of %d alternating runs of %s refusals and %s purchases by %d concurrent callers, on %s.
 
 | | service | baseline | ratio | target | Redis CPU per answer |
 |---|---|---|---|---|---|
@@ -168,18 +165,16 @@ func (r costRound) publish(t *testing.T, host string) {
 		number(1/r.unmarked.server), number(1/r.bare.server), r.bare.server/r.unmarked.server, r.unmarked.redis*1e6,
 		number(r.service), number(r.example), r.service/r.example))
 
-	cores := func(cpuPerAnswer float64) int { return max(1, int(math.Ceil(peakRequests*cpuPerAnswer/peakLoad))) }
 	row := func(c cpuCost) string {
-		return fmt.Sprintf("%.1f µs | %.1f µs | %d | %d", c.server*1e6, c.redis*1e6, cores(c.server), cores(c.redis))
+		return fmt.Sprintf("%.1f µs | %d", c.server*1e6, benchpage.CoresAtPeak(c.server))
 	}
-	benchpage.PublishOn(t, benchpage.PerformancePage, "http-peak", fmt.Sprintf(`| first attempts | service CPU per answer, measured | Redis CPU per answer, measured | instances, calculated | Redis nodes, calculated |
-|---|---|---|---|---|
+	benchpage.PublishOn(t, benchpage.PerformancePage, "http-peak", fmt.Sprintf(`| first attempts | service CPU per answer, measured | instances, calculated |
+|---|---|---|
 | marked | %s |
 | not marked | %s |
 
-Each count is %s × the CPU time ÷ %.1f, rounded up: one core per instance or node, %.0f%% busy.
 With Redis and the broker on the same cores, one instance completed %s purchases per second.
-`, row(r.marked), row(r.unmarked), benchpage.Number(peakRequests), peakLoad, 100*peakLoad, number(r.service)))
+`, row(r.marked), row(r.unmarked), number(r.service)))
 }
 
 func TestBenchServiceMemory(t *testing.T) {
@@ -200,8 +195,6 @@ func TestBenchServiceMemory(t *testing.T) {
 |---|---|---|---|
 | %s | %.0f MiB | %.0f MiB | %.2f |
 `, host, benchpage.Number(first), benchpage.Number(10*first), benchpage.Number(len(s.pool.idle)), early, late, late/early))
-	benchpage.PublishOn(t, benchpage.PerformancePage, "http-memory",
-		"With "+benchpage.Number(connections)+" waiting buyers, an instance used at most "+strconv.Itoa(int(math.Ceil(late)))+" MiB.\n")
 	if late >= 400 || late > 1.1*early {
 		t.Error("a target is missed")
 	}

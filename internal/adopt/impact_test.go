@@ -20,9 +20,9 @@ func page(t *testing.T, name string) string {
 
 func TestThePlanQuotesTheBenchmark(t *testing.T) {
 	for row, quoted := range map[string]float64{"Order transaction": orderCost, "Order payment update": paymentCost} {
-		found := regexp.MustCompile(`\| ` + row + ` \| ([\d,.]+) µs.*\n.*without the order trigger \| ([\d,.]+) µs`).FindStringSubmatch(page(t, "contribute/benchmarks.md"))
+		found := regexp.MustCompile(`\| ` + row + ` \| ([\d,.]+) µs.*\n.*without the order trigger \| ([\d,.]+) µs`).FindStringSubmatch(page(t, "../bench/daemon-results.md"))
 		if found == nil {
-			t.Fatalf("benchmarks.md has no row %q", row)
+			t.Fatalf("daemon-results.md has no row %q", row)
 		}
 		with, _ := strconv.ParseFloat(strings.ReplaceAll(found[1], ",", ""), 64)
 		without, _ := strconv.ParseFloat(strings.ReplaceAll(found[2], ",", ""), 64)

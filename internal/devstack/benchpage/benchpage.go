@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,7 +21,7 @@ import (
 )
 
 // Page is the results page.
-const Page = "docs/contribute/bench-gateway.md"
+const Page = "bench/gateway-results.md"
 
 // PerformancePage summarizes the results for users.
 const PerformancePage = "docs/reference/performance.md"
@@ -117,6 +118,16 @@ func loadAverage() string {
 	}
 	load, _, _ := strings.Cut(string(text), " ")
 	return load
+}
+
+// CoresAtPeak is how many cores serve the peak that [PerformancePage] sizes for, if an answer takes so much CPU time.
+func CoresAtPeak(secondsPerAnswer float64) int {
+	const (
+		requestsPerSecond = 300_000
+		loadPerCore       = 0.7
+	)
+
+	return max(1, int(math.Ceil(requestsPerSecond*secondsPerAnswer/loadPerCore)))
 }
 
 // Number formats n with thousands separators.

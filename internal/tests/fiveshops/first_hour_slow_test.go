@@ -200,7 +200,7 @@ func TestSlowTheFirstHour(t *testing.T) {
 	}
 
 	s.acknowledgeAll(topic, group)
-	n.blocks = s.codeBlocks("operate/rehearsal.md")["sh"]
+	n.blocks = s.codeBlocks("operate/disaster-recovery.md")["sh"]
 	n.rehearse(messages)
 }
 

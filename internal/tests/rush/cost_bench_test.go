@@ -42,7 +42,7 @@ func TestBenchCost(t *testing.T) {
 		ours.measure(t, rdb, g, sale)
 		plain.measure(t, rdb, newBaseline(rdb, sale), sale)
 	}
-	benchpage.Publish(t, "cost", fmt.Sprintf(`Medians of %d alternating rounds of %s purchases by %d concurrent callers, on %s.
+	benchpage.Publish(t, "cost", fmt.Sprintf(`Medians of %d alternating runs of %s purchases by %d concurrent callers, on %s.
 
 | | gateway | baseline | ratio | target |
 |---|---|---|---|---|

@@ -42,10 +42,10 @@ func TestBenchSoldOut(t *testing.T) {
 	defer rdb.Close()
 
 	var page strings.Builder
-	fmt.Fprintf(&page, `Medians of %d alternating rounds of %d seconds, on %s.
+	fmt.Fprintf(&page, `Medians of %d alternating runs of %d seconds, on %s.
 
-| sold-out SKU | requests per second and instance | Redis CPU per answer | with a script for each | ratio |
-|---|---|---|---|---|
+| sold-out SKU | requests per second and instance | Redis CPU per answer | with a script for each | ratio | Redis nodes, calculated |
+|---|---|---|---|---|---|
 `, soldOutRounds, soldOutSeconds, benchpage.Host())
 
 	random := seeded.Rand(t)
@@ -61,8 +61,9 @@ func TestBenchSoldOut(t *testing.T) {
 			scripted = append(scripted, c.redisMicros(t, rdb, -1))
 		}
 
-		fmt.Fprintf(&page, "| %s | %s | %.1f µs | %.1f µs | %.2f |\n",
-			c.name, benchpage.Number(c.perSecond), median(checked), median(scripted), median(checked)/median(scripted))
+		fmt.Fprintf(&page, "| %s | %s | %.1f µs | %.1f µs | %.2f | %d |\n",
+			c.name, benchpage.Number(c.perSecond), median(checked), median(scripted), median(checked)/median(scripted),
+			benchpage.CoresAtPeak(median(checked)/1e6))
 	}
 
 	benchpage.PublishOn(t, benchpage.PerformancePage, "sold-out", page.String())

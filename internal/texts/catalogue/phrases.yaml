@@ -48,6 +48,45 @@ unknown.wait:
 runbook.languages:
   en: English | [简体中文](zh-Hans/{page})
   zh: '[English](../{page}) | 简体中文'
+runbook.halts:
+  en: 'These kinds are halts: {kinds}.'
+  zh: 这些类型属于熔断：{kinds}。
+runbook.accept_always:
+  en: 'You can always accept {kinds}.'
+  zh: 随时可以接受的差异：{kinds}。
+runbook.accept_closed:
+  en: 'In a closed bucket, you can also accept {kinds}.'
+  zh: 库存桶关闭后还可以接受：{kinds}。
+runbook.next:
+  en: Next steps of a transfer
+  zh: 调拨的下一步
+runbook.next_columns:
+  en: '| `NEXT` | what the daemon does, or why |'
+  zh: '| `NEXT` | 守护进程的动作或原因 |'
+runbook.next_begin:
+  en: Debit the donor.
+  zh: 从调出桶扣减。
+runbook.next_raise:
+  en: Credit the receiver.
+  zh: 给调入桶增加。
+runbook.next_top_up:
+  en: A failover reverted the debit. Repeat it.
+  zh: 主从切换撤销了扣减，需要重做。
+runbook.next_lower:
+  en: A failover reverted the debit, and the donor has sold those units since. Take them back from the receiver.
+  zh: 主从切换撤销了扣减，调出桶此后已售出这些库存，需要从调入桶收回。
+runbook.next_cancel:
+  en: A bucket was closed before anything moved, or both halves were reverted.
+  zh: 库存移动之前有库存桶已关闭，或者两边都被撤销。
+runbook.next_strand:
+  en: A bucket was abandoned with units in transit. Only a roll can put them on sale.
+  zh: 库存还在途中时有库存桶被放弃，只有切换版本才能重新开售。
+runbook.next_wait:
+  en: The transfer is blocked.
+  zh: 调拨受阻。
+runbook.next_rest:
+  en: The transfer is complete.
+  zh: 调拨已完成。
 runbook.title:
   en: Runbooks
   zh: 处理手册
@@ -998,8 +1037,8 @@ recount.sibling_lost:
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
-    lost, see `docs/operate/stock.md`
-  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/operate/stock.md`
+    lost, see `docs/reference/behaviour.md#transfers`
+  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/reference/behaviour.md#transfers`
 recount.blocked:
   en: '`{check}` of `{id}` must be repaired first. {step}'
   zh: 须先处理 `{id}` 的 `{check}`。{step}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -71,6 +72,8 @@ func (p *page) alert(e texts.Entry, r rule) {
 func (p *page) kinds() {
 	p.head(texts.Say("runbook.kinds"))
 	p.printf("\n%s\n", texts.Say("runbook.kinds_intro"))
+	p.kindsByTrait()
+
 	for _, name := range texts.Kinds() {
 		kind, cause, special := strings.Cut(name, "/")
 		e := texts.Kind(kind, texts.About{Cause: cause})
@@ -88,10 +91,55 @@ func (p *page) kinds() {
 	}
 }
 
+func (p *page) kindsByTrait() {
+	acceptable := func(when taskkind.Acceptance) string {
+		return listKinds(func(t taskkind.Traits) bool { return t.Accept == when })
+	}
+
+	p.printf("\n- %s\n", texts.Say("runbook.halts", "kinds", listKinds(taskkind.Traits.Halts)))
+	p.printf("- %s\n", texts.Say("runbook.accept_always", "kinds", acceptable(taskkind.Always)))
+	p.printf("- %s\n", texts.Say("runbook.accept_closed", "kinds", acceptable(taskkind.OnceClosed)))
+}
+
+// listKinds names the kinds that match. One that matches only for some causes is named with each of them.
+func listKinds(matches func(taskkind.Traits) bool) string {
+	var names []string
+
+	for _, kind := range taskkind.Where(matches) {
+		if matches(taskkind.Of(kind)) {
+			names = append(names, "`"+kind+"`")
+			continue
+		}
+
+		for _, cause := range texts.Causes() {
+			if matches(taskkind.OfTask(kind, cause)) {
+				names = append(names, fmt.Sprintf("`%s` (`%s`)", kind, cause))
+			}
+		}
+	}
+
+	return strings.Join(names, ", ")
+}
+
 func (p *page) causes() {
 	p.head(texts.Say("runbook.causes"))
 	p.printf("\n%s\n|---|---|---|\n", texts.Say("runbook.cause_columns"))
 	for _, name := range texts.Causes() {
 		p.printf("| `%s` | %s | %s |\n", name, texts.Cause(name), texts.About{}.Fill(texts.Sentences(texts.Remedy(name)...)))
 	}
+
+	p.transferSteps()
+}
+
+func (p *page) transferSteps() {
+	p.printf("\n## %s\n\n%s\n|---|---|\n", texts.Say("runbook.next"), texts.Say("runbook.next_columns"))
+
+	p.printf("| `begin` | %s |\n", texts.Say("runbook.next_begin"))
+	p.printf("| `raise` | %s |\n", texts.Say("runbook.next_raise"))
+	p.printf("| `top_up` | %s |\n", texts.Say("runbook.next_top_up"))
+	p.printf("| `lower` | %s |\n", texts.Say("runbook.next_lower"))
+	p.printf("| `cancel` | %s |\n", texts.Say("runbook.next_cancel"))
+	p.printf("| `strand` | %s |\n", texts.Say("runbook.next_strand"))
+	p.printf("| `wait` | %s |\n", texts.Say("runbook.next_wait"))
+	p.printf("| `rest` | %s |\n", texts.Say("runbook.next_rest"))
 }
