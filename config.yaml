@@ -184,7 +184,7 @@ rocketmq:
   # unknown.
   max_sweep_messages: 8000000
 
-# Sales that your own tool creates in Redis. See docs/operate/scopes.md.
+# Sales that your own tool creates in Redis. See docs/adopt/adopting.md.
 scopes:
   # How to handle an unregistered sale that has orders in this database. report: list it in
   # the status summary, doctor and reports. strict: also mark a reconciliation of all sales

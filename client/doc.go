@@ -30,6 +30,57 @@
 // shown that it holds no unit in any version that the source knows. So a winner who retries hears that they won, also
 // after a roll.
 //
+// # Admission control
+//
+//   - Concurrency limit. Calls in flight are limited per Redis node, depending on its latency. The limit starts at one,
+//     so a sudden burst waits a few round trips. Up to about 80 requests per second bypass it.
+//   - Queue. A bucket's queue holds 65,536 requests. Further ones fail with [KindOverloaded].
+//   - Send backlog. If you send from a queue, [MessageOptions].SendRoom keeps requests waiting while it is full. They are
+//     shed after QueueWait, unless a shorter MaxSendWait lets them reserve anyway. [Result].ReservedAt tells how old a
+//     message is.
+//   - Sold-out hint. After a SOLD_OUT, requests without Retry are refused locally for 200 to 400 ms. A release clears the
+//     hint through Pub/Sub.
+//   - Retry check. In a crowd at a sold-out bucket, requests with Retry wait up to 20 ms to share one read, which starts
+//     after they arrived. If the node is a master, and the bucket is on sale and empty, they get a local SOLD_OUT.
+//   - Shared refusals. While a bucket is not selling, one request of a crowd goes to Redis every 25 to 100 ms. The
+//     requests without Retry that arrived before it was sent get its refusal too.
+//   - Fail fast. If Redis responds to neither attempt of a call, the bucket's queued requests fail as unreachable.
+//   - Circuit breaker. Failures such as OOM stop a SKU on this gateway. It answers SYSTEM_BUSY until a trial call
+//     succeeds, starting after [Options].Cooldown.
+//
+// These requests run the script despite the retry check:
+//
+//   - One with a stored result, a reservation, a user key, or an attempt of unknown outcome on this gateway.
+//   - One per bucket every 300 ms, so that rebalancing sees the demand.
+//   - A repeat of one of the gateway's last 500,000 local SOLD_OUT answers, so that its app gets a final one. While the
+//     scripts cannot keep up, repeats may run them for only a quarter of the time. During the other three quarters, a
+//     repeat gets a local SOLD_OUT again.
+//
+// Local refusals are not stored, so [Gateway.Lookup] does not find them. A negative [Options].SoldOutTTL disables the
+// hint, Pub/Sub, the retry check and shared refusals. go-redis hooks see the context values of a pipeline's first request.
+//
+// # Timeouts
+//
+// [Options].Budget bounds each attempt, from when it is sent. Reserve makes at most two, and a repeated request also
+// reads its reservation. These worst cases include connecting and the retry check:
+//
+//	options          longest wait in the queue   worst case of Reserve
+//	defaults         1 s                         1.12 s
+//	only Budget      two budgets                 three budgets
+//	QueueWait        QueueWait                   QueueWait plus three budgets
+//	QueueWait: -1    no queue, and no limit      three budgets
+//
+// So with only a Budget of 100 ms, a request is shed after 200 ms in the queue, and Reserve returns within 300 ms. To
+// shed fewer, up to 512 requests that have waited 100 ms are sent despite the concurrency limit, unless Redis seems
+// overloaded or a crowd is still arriving.
+//
+// The worst cases exclude a retry's reads of other versions, and the reads for a sale that Redis lacks. Each of these
+// waits at most QueueWait or three budgets, whichever is longer, and the latter gets at least 250 ms. Stalls of the
+// gateway's own process, such as a CPU limit or a GC pause, count toward the wait in the queue, but not toward Budget.
+//
+// The caller's context ends only its own wait in the queue. A request that was not sent has reserved nothing, and a sent
+// request always returns its result. A lookup fails as busy if [Options].MaxLookups keeps it waiting for 100 ms.
+//
 // # Consumer
 //
 // In this order, for each message:
@@ -53,4 +104,20 @@
 // [Connect] finds out whether Redis is a single server or a cluster, and turns off go-redis's retries: by default it
 // repeats a script whose reply was lost up to three times. [NewGateway] and [NewConsumer] refuse such a client with
 // [lua.ErrUnsafeClient].
+//
+// Scripts use the PipelinePoolSize pool, then the PoolSize pool. Use a separate client for SCAN. Lookups and product
+// pages share pipelines on at most four connections per node. A [RedisCatalog] uses up to three more, and reads of
+// Redis's clock two.
+//
+// # Failovers
+//
+// Connections are renewed within a minute (ConnMaxLifetime), so they follow a DNS name to the new master even if the old
+// one is still up. After an idle minute, the first requests must reconnect. go-redis also closes old connections while
+// DNS or Redis refuses new ones. ConnMaxLifetime: -1 avoids both. With Sentinel, connections last until it announces a
+// new master.
+//
+// A lookup or a retry that reads a replica gets SYSTEM_BUSY instead of NOT_FOUND. That, or a READONLY reply, renews all
+// connections of the client once their calls have finished. [NewGateway] and [NewConsumer] add a go-redis hook for this;
+// connections that were opened before are closed one at a time. A gateway that has met a replica sells nothing until it
+// reaches a master. Keep replica-read-only yes: a writable replica sells until a lookup or a new connection reveals it.
 package client

@@ -22,7 +22,7 @@ const (
 	ModeDeep  = "deep"
 )
 
-// Report is the result of a run. Its JSON form is a stable contract (docs/operate/reports.md).
+// Report is the result of a run. Its JSON form is a stable contract (docs/reference/formats.md).
 type Report struct {
 	Schema     int            `json:"schema"`
 	RunID      string         `json:"run_id"`

@@ -85,7 +85,7 @@ type Config struct {
 	// The brokers between the gateway and the order consumer.
 	RocketMQ RocketMQ `yaml:"rocketmq"`
 
-	// Sales that your own tool creates in Redis. See docs/operate/scopes.md.
+	// Sales that your own tool creates in Redis. See docs/adopt/adopting.md.
 	Scopes Scopes `yaml:"scopes"`
 
 	// Sends the order messages that gateways left unsent.

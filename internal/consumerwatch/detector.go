@@ -1,6 +1,6 @@
 // Package consumerwatch detects a faulty consumer, which takes messages without answering them, while a resend can still help.
 //
-// It opens and closes release_storm, rejection_storm and all_rejected by the rules in docs/learn/protocol.md, and releases nothing: the
+// It opens and closes release_storm, rejection_storm and all_rejected by the rules in docs/reference/safeguards.md, and releases nothing: the
 // compensator's gate enforces the halts. Decisions are stored in PostgreSQL, so a restart loses none.
 //
 // The package uses these terms:

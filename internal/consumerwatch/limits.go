@@ -11,7 +11,7 @@ import (
 )
 
 // limit holds the rules that follow from fencer.max_release, as pure functions. "Silent reservations" in
-// docs/learn/protocol.md describes them for operators.
+// docs/reference/safeguards.md describes them for operators.
 //
 // The examples in this file use the defaults: percent 5, min 20 and a window of 10 minutes.
 type limit struct{ compensator.MaxRelease }

@@ -2,7 +2,7 @@
 //
 // A missing order, claim or message looks the same whether it is really missing or the daemon reads the wrong place. So before
 // such a release, a sanity check searches for something that must exist. If it fails, the releases that depend on it wait,
-// and the task control_failed says what differs. docs/learn/protocol.md lists the checks.
+// and the task control_failed says what differs. docs/reference/safeguards.md lists the checks.
 //
 // A check samples one version, and runs only when such a release is due. Its result is cached.
 package sanitycheck

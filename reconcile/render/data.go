@@ -125,7 +125,7 @@ func omittedRows(r *reconcile.Report) []omittedRow {
 	return rows
 }
 
-// csvColumns are the columns of a report as CSV; docs/operate/reports.md explains them.
+// csvColumns are the columns of a report as CSV; docs/reference/formats.md explains them.
 var csvColumns = []string{
 	"run_id", "kind", "check", "severity", "activity_id", "sku_id", "activity_version", "bucket_id", "subject", "message", "rounds",
 	"repair_kind", "repair_state", "repair_detail", "repair_before", "repair_after", "evidence_redis", "evidence_postgres", "evidence_mq",

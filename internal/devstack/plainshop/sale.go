@@ -23,7 +23,7 @@ func (s *Shop) CreateSale(sku string, units, buckets int) {
 		"--total", strconv.Itoa(units), "--buckets", strconv.Itoa(buckets), "--starts", "now", "--ends", "+2h")
 }
 
-// Roll takes the activity to its next version, in the steps of docs/operate/scopes.md. A daemon must be running.
+// Roll takes the activity to its next version, in the steps of docs/operate/rolls.md. A daemon must be running.
 func (s *Shop) Roll(buckets int) {
 	s.tb.Helper()
 

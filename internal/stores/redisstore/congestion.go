@@ -35,6 +35,10 @@ const (
 //
 // A probe's delay alone does not show who causes it: jitter, stalls and another application's slow commands look like
 // a queue. So the daemon pauses to measure a baseline, and yields only for delay above that.
+//
+// A probe is a TIME command between round trips, and its wait is its delay beyond the recent minimum. Suppose two in a
+// row wait 4 ms. The daemon pauses, and finds that probes still wait 2 ms: the baseline. For the next one or two
+// seconds, the share falls while probes wait over 3 ms, and rises while they wait about as long as in the pause.
 type congestion struct {
 	share, ceiling float64
 	slowedAt       time.Time // when the share last fell

@@ -252,7 +252,7 @@ func rollSale(d *simulation, s step) string {
 	})
 }
 
-// rollThrough rolls as docs/operate/scopes.md says, which takes two commands with a stock table of one's own.
+// rollThrough rolls as docs/operate/rolls.md says, which takes two commands with a stock table of one's own.
 func (d *simulation) rollThrough(s step) string {
 	if t := d.count(); !t.selling {
 		return skipped("the sale is over")

@@ -164,7 +164,7 @@ func (d *simulation) impactsIn(t tally) (all []string) {
 }
 
 // awaitsFirstBuyer reports whether the shop's tool has opened a version that nobody has bought from. The daemon imports
-// it only with its first order (docs/operate/scopes.md).
+// it only with its first order (docs/adopt/adopting.md).
 func (d *simulation) awaitsFirstBuyer() bool {
 	bought := slices.ContainsFunc(d.purchases, d.inVersionOnSale)
 	return d.has("maker", "tool") && !bought && len(d.scopes(fmt.Sprint("v", d.version))) == 0
