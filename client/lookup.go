@@ -23,6 +23,10 @@ type Query struct {
 	UserID        string
 	RequestID     string // or
 	ReservationID string
+	// CheckOrder makes a lookup by either id answer [StateOrderCancelled] as soon as [Options].Orders shows the order
+	// as inactive, although the user cannot buy again until its unit is resold. It shares the queries of
+	// [Options].CheckQueued, and Redis's answer stands if they fail.
+	CheckOrder bool
 }
 
 // Source says where a lookup found its answer.
@@ -112,7 +116,7 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	case err == nil && found.State == StateQueued:
 		return g.checkQueued(ctx, s), nil
 	case err == nil:
-		return found, nil
+		return g.checkOrder(ctx, s), nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; %w", err, errNeedsOrders)
 	case errors.Is(err, errBucketMissing) && q.byUser():

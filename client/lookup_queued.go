@@ -37,6 +37,10 @@ func (g *Gateway) checkQueued(ctx context.Context, s *search) Found {
 		return queued
 	}
 
+	if s.query.CheckOrder {
+		return found
+	}
+
 	return asRedisWillShow(found, queued)
 }
 

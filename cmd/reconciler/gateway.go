@@ -22,7 +22,7 @@ func newGateway(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gateway",
 		Short: "Run the HTTP service through which your backend buys",
-		Long: `Serves POST /v1/reserve, /v1/lookup and /v1/availability for every sale that is open,
+		Long: `Serves POST /v1/buy, /v1/reserve, /v1/lookup and /v1/availability for every open sale,
 and sends the order messages. It keeps no state, so run as many instances as you need. It
 starts even while Redis, RocketMQ or PostgreSQL is down. Messages that it cannot send are
 left to a daemon in act mode. See docs/reference/gateway.md.

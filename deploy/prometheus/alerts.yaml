@@ -421,6 +421,7 @@ groups:
         annotations:
           summary: 'Gateway {{ $labels.instance }} keeps turning buyers away from a sale that is {{ $labels.reason }} in Redis'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSaleNotFound.md
+      # Calls of /v1/buy count under the routes reserve and lookup.
       - alert: SeckillGatewayBusy
         # One stuck app asks about once a second, so all instances together must exceed that, as in the daemon's rule.
         # The previous alert stands in only if it explains most of these answers.

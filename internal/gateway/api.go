@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 )
 
 const (
+	pathBuy          = "/v1/buy"
 	pathReserve      = "/v1/reserve"
 	pathLookup       = "/v1/lookup"
 	pathAvailability = "/v1/availability"
@@ -34,9 +36,12 @@ var errorCodes = map[int]string{
 // response is the outcome of a call.
 type response struct {
 	client.Reply
+	Resume string `json:"resume,omitempty"`
 	Error  string `json:"error,omitempty"`
 	status int
 	page   *client.Availability // if set, it is the whole body
+	// withheldCode is the code that SYSTEM_BUSY stands in for. Health reports count it, because nothing has failed.
+	withheldCode string
 }
 
 func (r *response) body() any {
@@ -61,6 +66,8 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	began, route := time.Now(), routeOther
 	var answer response
 	switch path := r.URL.Path; {
+	case path == pathBuy:
+		route, answer = s.buy(w, r)
 	case path == pathReserve:
 		route = routeReserve
 		answer = call(s, w, r, parseRequest, s.backend.reserve, client.NextRepeat)
@@ -83,7 +90,7 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 	if s.stopping.Load() || answer.status != http.StatusOK && answer.status != http.StatusBadRequest {
 		header.Set("Connection", "close")
 	}
-	s.metrics.responded(route, answer.status, answer.Code, time.Since(began))
+	s.metrics.responded(route, answer.status, cmp.Or(answer.withheldCode, answer.Code), time.Since(began))
 	w.WriteHeader(answer.status)
 	_ = json.NewEncoder(w).Encode(answer.body()) //nolint:errchkjson // the caller may be gone, and will then repeat the call
 }
@@ -98,7 +105,7 @@ func (s *Service) unknownRoute(r *http.Request) response {
 		}
 	}
 
-	return reject(http.StatusNotFound, "there is no such route: use POST "+pathReserve+", "+pathLookup+" or "+pathAvailability)
+	return reject(http.StatusNotFound, "there is no such route: use POST "+pathBuy+", "+pathReserve+", "+pathLookup+" or "+pathAvailability)
 }
 
 // handleFunc answers the requests of one route.
@@ -144,14 +151,11 @@ func call[T any](s *Service, w http.ResponseWriter, r *http.Request, parse func(
 	if err != nil {
 		return reject(http.StatusBadRequest, err.Error())
 	}
-	reply, err := handle(r.Context(), request)
-	if err == nil {
-		return response{Reply: reply, status: http.StatusOK}
-	}
-	return s.explain(reply, err)
+
+	return s.explain(handle(tracedContext(r), request))
 }
 
-// explain tells an error of package client to whoever can fix it: the caller, or the operator.
+// explain makes the response. It tells an error of package client to whoever can fix it: the caller, or the operator.
 func (s *Service) explain(reply client.Reply, err error) response {
 	if busy, ok := errors.AsType[*client.BusyError](err); ok {
 		s.metrics.busy.WithLabelValues(busy.Kind).Inc()

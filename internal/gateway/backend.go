@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
@@ -146,13 +147,13 @@ func (b *backend) reserve(ctx context.Context, r client.Request) (_ client.Reply
 	} else {
 		result.Request, err = r, notConnected(r.RequestID)
 	}
-	return b.finishPurchase(&result, err), err
+	return b.finishPurchase(ctx, &result, err), err
 }
 
 // finishPurchase queues the message of a new reservation, even if the caller has left.
-func (b *backend) finishPurchase(result *client.Result, err error) client.Reply {
+func (b *backend) finishPurchase(ctx context.Context, result *client.Result, err error) client.Reply {
 	if err == nil && result.Unsent() {
-		b.sends.add(result.Reservation, result.ReservedAt())
+		b.sends.add(result.Reservation, result.ReservedAt(), trace.SpanContextFromContext(ctx).TraceID())
 	}
 	return client.ReplyToReserve(*result, err)
 }

@@ -83,11 +83,13 @@ type caller struct {
 	t    *testing.T
 	url  string
 	http *http.Client
+
+	traceparents []string // the headers of that name
 }
 
 func newCaller(t *testing.T, addr string) *caller {
 	t.Helper()
-	c := &caller{t, "http://" + addr, &http.Client{Transport: &http.Transport{}}}
+	c := &caller{t: t, url: "http://" + addr, http: &http.Client{Transport: &http.Transport{}}}
 	t.Cleanup(c.http.CloseIdleConnections)
 	return c
 }
@@ -102,6 +104,7 @@ type heard struct {
 	Final         bool        `json:"final"`
 	ReservationID string      `json:"reservation_id"`
 	OrderID       string      `json:"order_id"`
+	Resume        string      `json:"resume"`
 	Error         string      `json:"error"`
 }
 
@@ -116,6 +119,7 @@ func (c *caller) do(method, path, authorization string, body io.Reader) (h heard
 	request, _ := http.NewRequestWithContext(c.t.Context(), method, c.url+path, body)
 	request.Header.Set("Authorization", authorization)
 	request.Header.Set("Origin", "https://shop.example")
+	request.Header["Traceparent"] = c.traceparents
 	response, err := c.http.Do(request)
 	if err != nil {
 		return heard{Error: err.Error()}

@@ -3,6 +3,7 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"strings"
@@ -14,24 +15,34 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The consumer only inserts, no daemon runs, and the service has only the documented permissions.
-func TestABuyerWhoReloadsHearsOfTheOrder(t *testing.T) {
-	t.Parallel()
+// withOrders gives the gateway a login with the documented privileges, and returns the shop's connection.
+func (s *sale) withOrders() *pgx.Conn {
+	t := s.t
+	t.Helper()
 
-	sale := onSale(t, 5)
-	database := stacktest.Database(t, sale.stack)
-	login, err := url.Parse(stacktest.LoginURL(t, sale.stack, database))
+	database := stacktest.Database(t, s.stack)
+	login, err := url.Parse(stacktest.LoginURL(t, s.stack, database))
 	must(t, err)
 
 	db, err := pgx.Connect(t.Context(), database)
 	must(t, err)
 
-	defer db.Close(t.Context())
+	t.Cleanup(func() { db.Close(context.WithoutCancel(t.Context())) })
 
 	_, err = db.Exec(t.Context(), fmt.Sprintf(`GRANT USAGE ON SCHEMA seckill TO %s; GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO %[1]s`, login.User))
 	must(t, err)
 
-	sale.settings.Gateway.PostgresURL = login.String()
+	s.settings.Gateway.PostgresURL = login.String()
+
+	return db
+}
+
+// The consumer only inserts, no daemon runs, and the service has only the documented permissions.
+func TestABuyerWhoReloadsHearsOfTheOrder(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 5)
+	db := sale.withOrders()
 	s := start(t, sale.settings)
 	byUser := strings.Replace(sale.click(1), `,"request_id":"r1"`, "", 1)
 	s.want(pathLookup, byUser, "200 NOT_FOUND stop")

@@ -56,6 +56,7 @@ type metrics struct {
 	responses          *prometheus.CounterVec
 	answered           [len(routeNames)]prometheus.Counter // the responses with status 200
 	duration           [len(routeNames)]prometheus.Observer
+	buyCalls           [len(stepNames)]prometheus.Counter
 	busy               *prometheus.CounterVec
 	refusedConnections prometheus.Counter
 	messages           *prometheus.CounterVec
@@ -95,6 +96,7 @@ func newMetrics(version string) *metrics {
 	}
 	m.info("build_info", "Always 1; the label is the version.", prometheus.Labels{"version": version})
 	duration := create.NewHistogramVec(histogram("http_duration_seconds", "Time from a request's headers to its answer."), []string{"route"})
+	buyCalls := create.NewCounterVec(counter("buy_calls_total", "Well-formed calls of /v1/buy, by the step that their resume names."), []string{"step"})
 
 	// increase() misses a series that first appears during a short sale.
 	for route, name := range routeNames {
@@ -102,6 +104,9 @@ func newMetrics(version string) *metrics {
 		for status := range errorCodes {
 			m.responses.WithLabelValues(name, strconv.Itoa(status))
 		}
+	}
+	for step, name := range stepNames {
+		m.buyCalls[step] = buyCalls.WithLabelValues(name)
 	}
 	for _, reason := range []string{reasonHandshake, reasonUnreadable, reasonUnknownRoute} {
 		m.unhandled.WithLabelValues(reason)

@@ -79,15 +79,15 @@ func checkAgainstDocument(t *testing.T, method, path string, h heard) {
 func TestTheServiceHasWhatTheDocumentDescribes(t *testing.T) {
 	t.Parallel()
 	s, d := start(t, withoutStores(t)), document()
-	purchase := d.Get("components.schemas.Purchase")
-	if got := slices.Sorted(maps.Keys(purchase.Get("properties").Map())); !slices.Equal(got, slices.Sorted(slices.Values(requestFields[:]))) {
-		t.Errorf("the document has the fields %v, and the parser %v", got, requestFields)
+	for schema, fields := range map[string][]string{"Click": clickFields[:], "Purchase": requestFields[:], "Query": queryFields} {
+		documented := slices.Sorted(maps.Keys(d.Get("components.schemas." + schema + ".properties").Map()))
+		if !slices.Equal(documented, slices.Sorted(slices.Values(fields))) {
+			t.Errorf("the document's %s has the fields %v, and the parser %v", schema, documented, fields)
+		}
 	}
-	if got := slices.Sorted(maps.Keys(d.Get("components.schemas.Query.properties").Map())); !slices.Equal(got, slices.Sorted(slices.Values(queryFields))) {
-		t.Errorf("the document has the lookup's fields %v, and the parser %v", got, queryFields)
-	}
+
 	paths := d.Get("paths").Map()
-	if got := slices.Sorted(maps.Keys(paths)); !slices.Equal(got, []string{pathHealth, pathReady, pathAvailability, pathLookup, pathReserve}) {
+	if got := slices.Sorted(maps.Keys(paths)); !slices.Equal(got, []string{pathHealth, pathReady, pathAvailability, pathBuy, pathLookup, pathReserve}) {
 		t.Errorf("the document has the paths %v", got)
 	}
 	for path, operations := range paths {

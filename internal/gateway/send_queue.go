@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"go.opentelemetry.io/otel/trace"
+
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -144,8 +146,8 @@ func (q *sendQueue) backlogAge(capacity int) time.Duration {
 }
 
 // add never waits.
-func (q *sendQueue) add(r reservation.Reservation, reservedAt time.Time) {
-	if !q.enqueue(&message{Reservation: r, StartBy: reservedAt.Add(q.window)}) {
+func (q *sendQueue) add(r reservation.Reservation, reservedAt time.Time, traceID trace.TraceID) {
+	if !q.enqueue(&message{Reservation: r, StartBy: reservedAt.Add(q.window), TraceID: traceID}) {
 		q.leaveToDaemon(outcomeDropped, errDropped)
 	}
 }

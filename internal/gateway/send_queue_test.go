@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.opentelemetry.io/otel/trace"
+
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -79,7 +81,7 @@ func singly(send func(reservation.Reservation, time.Time) rocketmq.GatewayResult
 
 func (b *fakeBroker) reserved(id string, ago time.Duration) {
 	at := time.Now().Add(-ago)
-	b.add(reservation.Reservation{ID: id, ReservedAtMS: at.UnixMilli()}, at)
+	b.add(reservation.Reservation{ID: id, ReservedAtMS: at.UnixMilli()}, at, trace.TraceID{})
 }
 
 // rush reserves up to 8 units in each millisecond, as far as the queue has room. It returns their number.

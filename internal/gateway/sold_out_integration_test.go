@@ -51,6 +51,10 @@ func (s *soldOutSale) newClick() string {
 
 // wave sends the clicks amid those of new buyers, all at once. Their answers come first.
 func (s *soldOutSale) wave(to *instance, clicks ...string) []string {
+	return s.waveAt(pathReserve, to, clicks...)
+}
+
+func (s *soldOutSale) waveAt(path string, to *instance, clicks ...string) []string {
 	for range 100 {
 		clicks = append(clicks, s.newClick())
 	}
@@ -58,7 +62,7 @@ func (s *soldOutSale) wave(to *instance, clicks ...string) []string {
 	answers := make([]string, len(clicks))
 	var calls sync.WaitGroup
 	for i, click := range clicks {
-		calls.Go(func() { answers[i] = to.post(pathReserve, click).summary() })
+		calls.Go(func() { answers[i] = to.post(path, click).summary() })
 	}
 	calls.Wait()
 
@@ -99,6 +103,7 @@ func TestACrowdAtASoldOutSKUHearsTheTruth(t *testing.T) {
 			s := newSoldOutSale(t, target)
 			s.winnersComeBack()
 			s.aLoserInsists()
+			s.onlyAFirstBuyStopsUnstored()
 			s.theSaleStops()
 			s.aUnitComesBack()
 			s.theSaleRolls()
@@ -128,6 +133,18 @@ func (s *soldOutSale) aLoserInsists() {
 	})
 
 	s.other.want(pathLookup, click, storedSoldOut)
+}
+
+func (s *soldOutSale) onlyAFirstBuyStopsUnstored() {
+	stacktest.Await(s.t, "a retry whose refusal is not stored", func() bool {
+		answers := s.waveAt(pathBuy, s.crowded, s.click(0), resumed(s.newClick(), "retry"))
+
+		s.wantAll("a winner whose call was repeated silently", answers[:1], buyQueued)
+		s.wantAll("a retry", answers[1:2], busyPurchase, storedSoldOut)
+		s.wantAll("the losers' only call", answers[2:], unstoredSoldOut, storedSoldOut)
+
+		return answers[1] == busyPurchase && slices.Contains(answers, unstoredSoldOut)
+	})
 }
 
 func (s *soldOutSale) theSaleStops() {

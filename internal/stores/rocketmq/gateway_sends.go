@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"go.opentelemetry.io/otel/trace"
+
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -12,7 +14,8 @@ import (
 // GatewayMessage is the order message of a new reservation.
 type GatewayMessage struct {
 	Reservation reservation.Reservation
-	StartBy     time.Time // no broker gets it later
+	StartBy     time.Time     // no broker gets it later
+	TraceID     trace.TraceID // of the purchase; may be zero
 }
 
 // GatewayResult is the outcome of a [GatewayMessage]. It has [CauseNotSent] if the message's turn came too late.
@@ -41,6 +44,11 @@ func (s *OrderSender) SendAsGateway(ctx context.Context, messages []*GatewayMess
 		if err != nil {
 			report(m, GatewayResult{SendResult: unbuildable(err)})
 			continue
+		}
+
+		_, configured := s.properties[route][TraceProperty]
+		if m.TraceID.IsValid() && !configured {
+			built.Properties[TraceProperty] = m.TraceID.String()
 		}
 
 		built.StartBy = m.StartBy

@@ -1,0 +1,103 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/lua"
+)
+
+// click is the body of a call of [pathBuy].
+type click struct {
+	client.Request
+	progress
+}
+
+// clickFields are [requestFields], with resume in the place of first_attempt.
+var clickFields = [...]string{"activity_id", "sku_id", "user_id", "request_id", "resume", "extra"}
+
+// parseClick marks every request as a retry, because HTTP clients repeat calls silently. Its errors show no value.
+func parseClick(body []byte) (c click, err error) {
+	var values [len(clickFields)]gjson.Result
+	if err := parseFields(body, exampleBody, clickFields[:], values[:]); err != nil {
+		return c, err
+	}
+
+	resume := values[4]
+	if resume.Type != gjson.String && resume.Type != gjson.Null {
+		return c, errors.New(`resume: want the text from the latest reply, or "retry"`)
+	}
+
+	values[4] = gjson.Result{}
+	c.progress = parseProgress(resume.Str)
+	c.Request, err = requestOf(values[:], 4)
+
+	return c, err
+}
+
+func (c *click) query() client.Query {
+	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID}
+	if c.earlier == "" {
+		q.RequestID = c.RequestID
+		return q
+	}
+
+	// A buyer who clicks again must not be sent to pay for a cancelled order.
+	q.ReservationID = c.earlier
+	q.CheckOrder = true
+
+	return q
+}
+
+// buy answers a call of [pathBuy], and returns the route whose work it has done. The call is counted under that route,
+// so alerts and health reports mean the same for both kinds of app.
+func (s *Service) buy(w http.ResponseWriter, r *http.Request) (countAs route, answer response) {
+	body, rejection := s.readCall(w, r, client.NextRepeat)
+	if rejection != nil {
+		return routeReserve, *rejection
+	}
+
+	c, err := parseClick(body)
+	if err != nil {
+		return routeReserve, reject(http.StatusBadRequest, err.Error())
+	}
+
+	s.metrics.buyCalls[c.step].Inc()
+
+	countAs = routeReserve
+	if c.step == stepPoll {
+		countAs = routeLookup
+	}
+
+	answer = s.explain(s.backend.buy(tracedContext(r), &c))
+	answer.RequestID = c.RequestID
+
+	if answer.status == http.StatusOK {
+		c.advance(&answer)
+	}
+
+	return countAs, answer
+}
+
+var codeAlreadyReserved = lua.ReserveUserAlreadyReserved.String()
+
+// buy takes the click's step. If an earlier click of the user holds a unit, it turns to that one.
+func (b *backend) buy(ctx context.Context, c *click) (reply client.Reply, err error) {
+	if c.step == stepPoll {
+		return b.lookup(ctx, c.query())
+	}
+
+	reply, err = b.reserve(ctx, c.Request)
+	if reply.Code != codeAlreadyReserved {
+		return reply, err
+	}
+
+	c.step = stepPoll
+	c.earlier = reply.ReservationID
+
+	return b.lookup(ctx, c.query())
+}

@@ -1,0 +1,148 @@
+//go:build integration
+
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	buyQueued    = "200 QUEUED repeat"
+	buyOrdered   = "200 ORDER_CREATED stop final"
+	buyCancelled = "200 ORDER_CANCELLED stop final"
+)
+
+// awaitBuy repeats a call, because a busy machine makes the service answer without PostgreSQL.
+func (c *caller) awaitBuy(body, summary string) (h heard) {
+	c.t.Helper()
+
+	stacktest.Await(c.t, summary, func() bool {
+		h = c.post(pathBuy, body)
+		return h.summary() == summary
+	})
+
+	return h
+}
+
+// No daemon runs, so nothing is resold.
+func TestASecondClickHearsWhatBecameOfTheFirst(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 5)
+	db := sale.withOrders()
+	s := start(t, sale.settings)
+	again := strings.Replace(sale.click(1), `"r1"`, `"again"`, 1)
+
+	first := s.want(pathBuy, sale.click(1), buyQueued)
+	second := s.want(pathBuy, again, buyQueued)
+
+	if second.ReservationID != first.ReservationID || !strings.Contains(second.Body, `"request_id":"again"`) {
+		t.Errorf("the first click hears %s and the second %s", first.Body, second.Body)
+	}
+
+	purchase := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
+	purchase.ID = first.ReservationID
+	must(t, purchase.Order(t.Context(), db))
+
+	order := s.awaitBuy(resumed(sale.click(1), first.Resume), buyOrdered).OrderID
+	secondClickHears := func(status, summary string) {
+		_, err := db.Exec(t.Context(), `UPDATE shop.orders SET status = $1`, status)
+		must(t, err)
+
+		for _, resume := range []string{"", "retry", second.Resume} {
+			if h := s.awaitBuy(resumed(again, resume), summary); h.OrderID != order || h.Resume != "" {
+				t.Errorf("at %q: %s, want order %s", resume, h.Body, order)
+			}
+		}
+	}
+
+	secondClickHears("PAID", buyOrdered)
+	secondClickHears("CANCELLED", buyCancelled)
+
+	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(purchase.ID), "status", "ORDER_CREATED", "order_id", order).Err())
+	secondClickHears("PAID", buyOrdered)
+	secondClickHears("CANCELLED", buyCancelled)
+	s.want(pathLookup, sale.click(1), buyOrdered)
+
+	stranger := s.want(pathBuy, resumed(sale.click(2), second.Resume), busyPurchase)
+	if stranger.ReservationID != "" || stranger.OrderID != "" || sale.reserved() != 1 {
+		t.Errorf("with another user's resume: %s, and %d units are reserved", stranger.Body, sale.reserved())
+	}
+
+	// A poll that finds its own click refused for the earlier one gets there too.
+	h := s.post(pathBuy, resumed(again, "poll"))
+	s.awaitBuy(resumed(again, cmp.Or(h.Resume, "poll")), buyCancelled)
+}
+
+func TestAPollNeverReservesAndItsRetryDoes(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 1)
+	s := start(t, sale.settings)
+
+	lost := s.want(pathBuy, resumed(sale.click(1), "poll"), busyPurchase)
+	if sale.reserved() != 0 {
+		t.Error("a poll has reserved")
+	}
+
+	s.want(pathBuy, resumed(sale.click(1), lost.Resume), buyQueued)
+	s.want(pathBuy, sale.click(2), storedSoldOut)
+
+	h := s.health()
+	if got := fmt.Sprint(h.purchases, h.lookups, count(t, s.metrics, "http_busy_total", "")); got != "map[QUEUED:1 SOLD_OUT:1] map[NOT_FOUND:1] 0" {
+		t.Errorf("the purchases, lookups and failures are %s", got)
+	}
+}
+
+func TestAMessageCarriesItsPurchasesTraceID(t *testing.T) {
+	t.Parallel()
+
+	const (
+		id     = "5c1e7a90d3b2486fa0c4e19b7d62f358"
+		header = "00-" + id + "-1d9f04b7c6a2e835-01"
+	)
+
+	calls := []struct {
+		headers []string
+		traceID string
+	}{
+		{[]string{header}, id},
+		{[]string{strings.TrimSuffix(header, "1") + "0"}, id}, // not sampled
+		{[]string{"01" + header[2:] + "-later"}, id},
+		{nil, ""},
+		{[]string{header, header}, ""},
+		{[]string{strings.ToUpper(header)}, ""},
+		{[]string{strings.Replace(header, id, strings.Repeat("0", 32), 1)}, ""},
+		{[]string{"ff" + header[2:]}, ""},
+		{[]string{id}, ""},
+	}
+
+	for _, configured := range []config.Properties{nil, {"trace_id": "configured"}} {
+		sale := onSale(t, 100)
+		sale.settings.RocketMQ.Properties = configured
+		s := start(t, sale.settings)
+		want := map[string]string{}
+
+		for _, path := range []string{pathBuy, pathReserve} {
+			for _, call := range calls {
+				s.traceparents = call.headers
+				key := reservation.MessageID(s.post(path, sale.click(len(want))).ReservationID)
+				want[key] = cmp.Or(configured["trace_id"], call.traceID)
+			}
+		}
+
+		for _, m := range sale.awaitMessages(sale.settings.RocketMQ.Topic, 2*len(calls)) {
+			if got, want := m.Properties["trace_id"], want[m.Properties["KEYS"]]; got != want {
+				t.Errorf("%s has the trace id %q, want %q", m.Body, got, want)
+			}
+		}
+	}
+}
