@@ -3,157 +3,173 @@
 package examples
 
 import (
-	"fmt"
+	"bytes"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/plainshop"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// tryLoops runs the guide's three programs against a gateway whose replies go wrong.
-func (r *reader) tryLoops() {
-	r.enter(`psql -q "$SHOP_URL" -c 'UPDATE stock SET total = total + 3'
-		reconciler scope supply --activity 10001 --sku 88001 --version 1 --add 3 --reason loops`)
+// loopProgram is one of the example loops. Its command runs in a copy of its files.
+type loopProgram struct{ files, command string }
 
-	programs := []struct{ runner, file, user string }{
-		{"bash", "buy.sh", "601"},
-		{"java -cp /usr/share/java/gson.jar", "Buy.java", "602"},
-		{"python3", "buy.py", "603"},
-	}
-
-	// The programs mostly sleep, so they run side by side.
-	runAll := func(variables func(i int) string) (printed []string) {
-		var jobs strings.Builder
-		for i, p := range programs {
-			fmt.Fprintf(&jobs, "%s %s %s %s >printed-%d & ", variables(i), p.runner, p.file, p.user, i)
-		}
-
-		r.enter("(" + jobs.String() + "wait)")
-
-		for i := range programs {
-			printed = append(printed, strings.TrimSpace(r.enter(fmt.Sprintf("cat printed-%d", i))))
-		}
-
-		return printed
-	}
-
-	calls := make([]*atomic.Int64, len(programs))
-	bought := runAll(func(i int) (address string) {
-		address, calls[i] = unreliableProxy(r.t, r.gateway)
-		return "GATEWAY_URL=" + address
-	})
-	again := runAll(func(int) string { return "" })
-	refused := runAll(func(int) string { return "GATEWAY_TOKEN=outdated" })
-
-	crowded := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuseUnstored(w) }))
-	defer crowded.Close()
-
-	inCrowd := runAll(func(int) string { return "GATEWAY_URL=" + crowded.URL })
-
-	for i, p := range programs {
-		order, created := strings.CutPrefix(bought[i], "ORDER_CREATED ")
-		if !created || r.count("orders WHERE user_id = $1 AND id = $2", p.user, order) != 1 || calls[i].Load() <= int64(len(mishaps)) {
-			r.t.Errorf("%s prints %q after %d calls", p.file, bought[i], calls[i].Load())
-		}
-		if again[i] != bought[i] {
-			r.t.Errorf("%s prints %q for a second click", p.file, again[i])
-		}
-		if !strings.HasPrefix(refused[i], "UNAUTHORIZED ") {
-			r.t.Errorf("%s prints %q with a wrong token", p.file, refused[i])
-		}
-		if inCrowd[i] != "SOLD_OUT" {
-			r.t.Errorf("%s prints %q in a crowd", p.file, inCrowd[i])
-		}
-	}
-
-	// In four seconds, pauses of at least 0.25, 0.5, 1, 2 and 4 seconds leave room for five calls.
-	r.enter("sed -i s/120/4/ buy.sh Buy.java buy.py")
-	undecided := runAll(func(i int) (address string) {
-		address, calls[i] = endlessOutage(r.t)
-		return "GATEWAY_URL=" + address
-	})
-
-	for i, p := range programs {
-		if undecided[i] != "UNDECIDED" || calls[i].Load() > 5 {
-			r.t.Errorf("in an outage, %s prints %q after %d calls", p.file, undecided[i], calls[i].Load())
-		}
-	}
+var loopPrograms = []loopProgram{
+	{"shell/buy.sh", "bash buy.sh"},
+	{"python/buy.py", python + " buy.py"},
+	{"java/Buy.java", "java -XX:TieredStopAtLevel=1 -cp /usr/share/java/gson.jar Buy.java"},
+	{"javascript/*.*", "node try.js"},
 }
 
-func refuseUnstored(w http.ResponseWriter) {
-	io.WriteString(w, `{"code":"SOLD_OUT","next":"stop","retry_after_ms":0,"final":false}`)
-}
+var loopDeadline = regexp.MustCompile(`(DEADLINE_SECONDS ?= ?)120`)
 
-// mishaps replace the replies to an app's first calls.
-var mishaps = []struct {
-	reachesService bool
-	reply          func(http.ResponseWriter)
-}{
-	{false, func(w http.ResponseWriter) {
-		io.WriteString(w, `{"code":"SYSTEM_BUSY","next":"repeat","retry_after_ms":10,"final":false}`)
-	}},
-	{false, func(w http.ResponseWriter) { http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway) }},
-	{false, func(w http.ResponseWriter) { http.Error(w, `{"message":"slow down"}`, http.StatusTooManyRequests) }},
-	{false, refuseUnstored},
-	{true, func(http.ResponseWriter) { panic(http.ErrAbortHandler) }}, // with a new request id, the buyer would be refused
-	{true, func(w http.ResponseWriter) {
-		io.WriteString(w, `{"code":"QUEUED","next":"poll","retry_after_ms":10,"final":false}`)
-	}},
-}
-
-// unreliableProxy plays the mishaps, and then forwards the calls, which must be polls.
-func unreliableProxy(t *testing.T, service string) (proxyURL string, calls *atomic.Int64) {
+func (p loopProgram) run(t *testing.T, gateway, token, user string, deadline time.Duration) string {
 	t.Helper()
 
-	calls = new(atomic.Int64)
-	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: service})
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		call := int(calls.Load())
-		if polls := call >= len(mishaps); polls != (r.URL.Path == "/v1/lookup") {
-			t.Errorf("call %d goes to %s", call, r.URL.Path)
-		}
+	dir := t.TempDir()
+	for _, file := range must(filepath.Glob(p.files)) {
+		text := loopDeadline.ReplaceAll(must(os.ReadFile(file)), []byte("${1}"+strconv.Itoa(int(deadline.Seconds()))))
+		must(0, os.WriteFile(filepath.Join(dir, filepath.Base(file)), text, 0o600))
+	}
 
-		if call >= len(mishaps) {
-			calls.Add(1)
-			forward.ServeHTTP(w, r)
+	words := append(strings.Fields(p.command), plainshop.Activity, plainshop.SKU, user)
+	cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "GATEWAY_URL="+gateway, "GATEWAY_TOKEN="+token)
+	cmd.Stderr = t.Output()
+
+	printed, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v", p.command, err)
+	}
+
+	return string(bytes.TrimSuffix(printed, []byte("\n")))
+}
+
+func TestSlowTheExampleLoops(t *testing.T) {
+	t.Parallel()
+
+	tools := devstack.Packages{
+		"curl": "curl", "jq": "jq", "openssl": "openssl", "python3": python, "nodejs": "node",
+		"default-jdk-headless": "javac", "libgoogle-gson-java": "/usr/share/java/gson.jar",
+	}
+	must(0, must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), tools))
+
+	shop := plainshop.Open(t, stacktest.Shared(t), plainshop.Options{Settings: plainshop.Patient()})
+	shop.CreateSale(plainshop.SKU, len(loopPrograms), 1)
+	gateway := "http://" + shop.StartGateway("RECONCILER_SCANNER_SEND_GRACE="+stacktest.Patience.String()).Addr
+
+	for i, p := range loopPrograms {
+		t.Run(filepath.Dir(p.files), func(t *testing.T) {
+			t.Parallel()
+
+			user := strconv.Itoa(1<<62 + i)
+			for range 2 { // A second click gets the same order.
+				printed := p.run(t, gateway, stacktest.GatewayToken, user, stacktest.Patience)
+				if printed != saletest.Value[string](t, shop.DB, `SELECT 'ORDER_CREATED ' || id FROM orders WHERE user_id = $1`, user) {
+					t.Errorf("it prints %q", printed)
+				}
+			}
+
+			if printed := p.run(t, gateway, "outdated", user, stacktest.Patience); !strings.HasPrefix(printed, "UNAUTHORIZED send ") {
+				t.Errorf("with a wrong token, it prints %q", printed)
+			}
+
+			if printed := p.run(t, scriptedGateway(t, mishaps...), "any", user, stacktest.Patience); printed != "SOLD_OUT" {
+				t.Errorf("after the mishaps, it prints %q", printed)
+			}
+
+			outage := exchange{status: http.StatusOK, body: `{"code":"SYSTEM_BUSY","next":"repeat","retry_after_ms":3000,"resume":"a"}`}
+			if printed := p.run(t, scriptedGateway(t, outage), "any", user, 2*time.Second); printed != "UNDECIDED" {
+				t.Errorf("at its deadline, it prints %q", printed)
+			}
+		})
+	}
+
+	t.Run("the relay does not trust the browser", func(t *testing.T) {
+		echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) }))
+		defer echo.Close()
+
+		cmd := exec.Command("node", "--input-type=module", "--eval", `import { relay } from "./javascript/relay.js";
+			console.log(JSON.stringify(await relay({ sku_id: "1", user_id: "other", extra: { price: 0 } }, "own")))`)
+		cmd.Env = append(os.Environ(), "GATEWAY_URL="+echo.URL)
+
+		if sent := string(must(cmd.Output())); sent != `{"sku_id":"1","user_id":"own"}`+"\n" {
+			t.Errorf("it sends %s", sent)
+		}
+	})
+}
+
+// exchange is a call that a loop must make, and its reply.
+type exchange struct {
+	minPause time.Duration // before the call
+	resume   string
+	status   int // 0 breaks the connection
+	body     string
+}
+
+var mishaps = []exchange{
+	{0, "", 0, ""},
+	{time.Second, "retry", http.StatusOK, `{"code":"SYSTEM_BUSY","next":"repeat","retry_after_ms":300,"resume":"a"}`},
+	{300 * time.Millisecond, "a", http.StatusBadGateway, "<h1>Bad Gateway</h1>"},
+	{time.Second, "a", http.StatusOK, `{"code":"A_LATER_CODE","next":"repeat","retry_after_ms":0,"resume":"b"}`},
+	{0, "b", http.StatusTooManyRequests, `{"error":"slow down"}`},
+	{time.Second, "b", http.StatusRequestTimeout, `{"code":"REQUEST_TIMEOUT","next":"repeat","retry_after_ms":0,"error":"too slow"}`},
+	{0, "b", http.StatusOK, `{"code":"SOLD_OUT","next":"stop","retry_after_ms":0,"final":false}`},
+}
+
+// scriptedGateway accepts only the script's calls, all with one request id, and returns its URL.
+func scriptedGateway(t *testing.T, script ...exchange) string {
+	t.Helper()
+
+	var (
+		mu         sync.Mutex
+		requestIDs []string
+		lastCall   time.Time
+	)
+
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+
+		var click map[string]string
+		if err := json.NewDecoder(r.Body).Decode(&click); err != nil || len(script) == 0 {
+			t.Errorf("an unexpected call: %v, %v", click, err)
 			return
 		}
 
-		if mishaps[call].reachesService {
-			reply := httptest.NewRecorder()
-			forward.ServeHTTP(reply, r)
+		want := script[0]
+		script = script[1:]
+		requestIDs = slices.Compact(append(requestIDs, click["request_id"]))
+		pause := time.Since(lastCall)
+		lastCall = time.Now()
 
-			if !strings.Contains(reply.Body.String(), "reservation_id") { // the service is not selling yet
-				http.Error(w, "try again", http.StatusBadGateway)
-				return
-			}
+		if click["resume"] != want.resume || len(requestIDs) > 1 || pause < want.minPause*9/10 {
+			t.Errorf("%v after %s, want %+v with the request id %s", click, pause, want, requestIDs[0])
 		}
 
-		calls.Add(1)
-		mishaps[call].reply(w)
-	}))
-	t.Cleanup(proxy.Close)
-	return proxy.URL, calls
-}
-
-// endlessOutage answers with SYSTEM_BUSY and with a proxy's error page in turn.
-func endlessOutage(t *testing.T) (serverURL string, calls *atomic.Int64) {
-	t.Helper()
-
-	calls = new(atomic.Int64)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/reserve" {
-			t.Errorf("a purchase without an answer is followed by a call of %s", r.URL.Path)
+		if want.status == 0 {
+			panic(http.ErrAbortHandler)
 		}
 
-		call := calls.Add(1)
-		mishaps[call%2].reply(w)
+		w.WriteHeader(want.status)
+		io.WriteString(w, want.body)
 	}))
 	t.Cleanup(server.Close)
 
-	return server.URL, calls
+	return server.URL
 }

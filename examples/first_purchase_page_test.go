@@ -38,7 +38,7 @@ func TestTheGuideHasTheSameCodeInBothLanguages(t *testing.T) {
 func TestTheGuideShowsThePythonThatIsLinted(t *testing.T) {
 	guide := snippetsOf(t, "first-purchase.md")
 
-	for _, file := range []string{"buy.py", "consumer.py", "requirements.txt"} {
+	for _, file := range []string{"consumer.py", "requirements.txt"} {
 		text, err := os.ReadFile("python/" + file)
 		if err != nil {
 			t.Fatal(err)

@@ -47,7 +47,6 @@ func TestSlowFirstPurchase(t *testing.T) {
 		t.Fatalf("the guide ends with the orders %q, of which stock must count two", orders)
 	}
 
-	r.tryLoops()
 	r.tryConsumersRule()
 
 	r.enter(`for job in $(jobs -pr); do kill $job; wait $job; done`) // the gateway and the consumer stop cleanly

@@ -40,6 +40,19 @@
           <includeResources>false</includeResources>
           <includeTestResources>false</includeTestResources>
         </configuration>
+        <executions>
+          <!-- Buy.java belongs to no module. -->
+          <execution>
+            <id>default-cli</id>
+            <inherited>false</inherited>
+            <configuration>
+              <sourceDirectories>
+                <directory>${project.basedir}</directory>
+              </sourceDirectories>
+              <includes>*.java</includes>
+            </configuration>
+          </execution>
+        </executions>
         <dependencies>
           <dependency>
             <groupId>com.puppycrawl.tools</groupId>
