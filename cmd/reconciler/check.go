@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/config"
@@ -118,8 +117,7 @@ func (a *app) check(cmd *cobra.Command, loaded config.Loaded, given *checkFlags,
 	}
 	found, err := check.Run(cmd.Context(), o, with)
 	if errors.Is(err, check.ErrNothingToCompare) {
-		const label = len("reconciler: ") // stands before the message
-		return nil, &verdict{exitIncomplete, errors.New(tabular.Wrap(err.Error(), terminalWidth(a.stderr)-label))}
+		return nil, &verdict{exitIncomplete, err}
 	}
 	return found, err
 }
@@ -174,10 +172,8 @@ func (a *app) printLines(w io.Writer, lines ...texts.Text) {
 
 // terminalWidth is that of the stream's terminal, or else COLUMNS. It is 0 for a pipe or a file, whose lines programs read.
 func terminalWidth(stream io.Writer) int {
-	if f, ok := stream.(*os.File); ok {
-		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
-			return width
-		}
+	if width := tabular.TerminalWidth(stream); width > 0 {
+		return width
 	}
 	width, _ := strconv.Atoi(os.Getenv("COLUMNS"))
 	return max(width, 0)

@@ -68,7 +68,10 @@ func printExamination(out *result, report doctor.Report, all bool) error {
 	return out.print(report, func() error {
 		coloured := os.Getenv("NO_COLOR") == "" && isTerminal(out.a.stdout)
 		say := func(t texts.Text) string { return t.In(out.a.language()) }
+
 		var rows []table.Row
+		var paragraphs []string
+		width := tabular.TerminalWidth(out.a.stdout)
 		for _, r := range report.Rows {
 			state := paint(r.State, say(stateWord(r.State)), coloured)
 			if r.Note {
@@ -79,21 +82,39 @@ func printExamination(out *result, report doctor.Report, all bool) error {
 			}
 			if r.State != doctor.OK || r.Note || all {
 				rows = append(rows, table.Row{state, r.Area, orDash(r.Subject), r.Check, wrapped(say(texts.Translate(r.Why))), wrapped(orDash(say(texts.Translate(r.Remedy))))})
+				paragraphs = append(paragraphs, string(state)+" "+out.a.examinationParagraph(r))
 			}
 		}
 		var header table.Row
 		for _, head := range []string{"STATE", "AREA", "SUBJECT", "CHECK", "WHY", "REMEDY"} {
 			header = append(header, say(texts.Label(head)))
 		}
-		if err := out.table(say(texts.Say("doctor.fine")), header, rows); err != nil {
-			return err
+
+		var err error
+		if width > 0 && len(rows) > 0 {
+			err = out.line("%s", styled(strings.Join(paragraphs, "\n")))
+		} else {
+			err = out.table(say(texts.Say("doctor.fine")), header, rows)
 		}
-		if err := printDetails(out, report, all); err != nil {
+		if err := cmp.Or(err, printDetails(out, report, all)); err != nil {
 			return err
 		}
 		return out.line("\n%s", say(texts.Say("doctor.summary",
 			"ok", report.Summary[doctor.OK], "warnings", report.Summary[doctor.Warning], "broken", report.Summary[doctor.Broken], "unread", report.Unread)))
 	})
+}
+
+// examinationParagraph is a row without its state. Two columns of prose fit few terminals.
+func (a *app) examinationParagraph(r doctor.Row) string {
+	sheet := a.sheet()
+	sheet.Line(texts.Verbatim(oneLine(fmt.Sprintf("%s %s (%s)", r.Area, r.Subject, r.Check))))
+	for _, prose := range []string{r.Why, r.Remedy} {
+		if prose != "" {
+			sheet.Line(texts.Verbatim("  " + oneLine(texts.Translate(prose).In(sheet.Language))))
+		}
+	}
+
+	return sheet.String()
 }
 
 // printDetails writes what does not fit into the table: for each check, that of the first row that is shown.
@@ -103,7 +124,8 @@ func printDetails(out *result, report doctor.Report, all bool) error {
 		if key := r.Check + string(r.State); r.Details != "" && (r.State != doctor.OK || all) && !shown[key] {
 			shown[key] = true
 			for line := range strings.Lines("\n" + r.Check + " of " + cmp.Or(r.Subject, r.Area) + "\n" + r.Details) {
-				if err := out.line("%s", texts.Translate(strings.TrimSuffix(line, "\n")).In(out.a.language())); err != nil {
+				detail := texts.Translate(strings.TrimSuffix(line, "\n")).In(out.a.language()) // may be a table, or settings to paste
+				if err := out.line("%s", styled(tabular.PrintableLines(detail))); err != nil {
 					return err
 				}
 			}

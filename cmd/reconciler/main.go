@@ -11,7 +11,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -43,7 +42,7 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	root.SetErr(stderr)
 	err := withList(root.ExecuteContextC(pgstore.WithCommand(ctx)))
 	if message := errorMessage(err); message != "" {
-		fmt.Fprintf(a.stderr, "reconciler: %s\n", message)
+		a.sayf("reconciler: %s", message)
 	}
 	return exitStatus(err)
 }

@@ -74,7 +74,9 @@ func (a *app) zone() *time.Location {
 	return a.loadedZone
 }
 
-func (a *app) sheet() *tabular.Sheet { return &tabular.Sheet{Language: a.language()} }
+func (a *app) sheet() *tabular.Sheet {
+	return &tabular.Sheet{Language: a.language(), Width: tabular.TerminalWidth(a.stdout)}
+}
 
 // oneLine joins the lines of an error or a reason.
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
@@ -97,14 +99,19 @@ func (r *result) table(none string, header table.Row, rows []table.Row) error {
 	return r.line("%s", styled(tabular.Render(header, rows)))
 }
 
-// line writes a line. Strings among the arguments cannot move the terminal's cursor.
+// line writes a line, wrapped to the terminal. Strings among the arguments cannot move the terminal's cursor.
 func (r *result) line(format string, args ...any) error {
+	width := tabular.TerminalWidth(r.a.stdout)
 	for i, arg := range args {
-		if text, ok := arg.(string); ok {
-			args[i] = tabular.PrintableLines(text)
+		switch value := arg.(type) {
+		case string:
+			args[i] = tabular.PrintableLines(value)
+		case styled, *tabular.Sheet: // already laid out
+			width = 0
 		}
 	}
-	if _, err := fmt.Fprintf(r.a.stdout, format+"\n", args...); err != nil {
+
+	if _, err := fmt.Fprintln(r.a.stdout, tabular.Wrap(fmt.Sprintf(format, args...), width)); err != nil {
 		return fmt.Errorf("write the result: %w", err)
 	}
 	return nil
@@ -137,9 +144,9 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// sayf writes a line to standard error.
+// sayf writes a line to standard error, wrapped to the terminal.
 func (a *app) sayf(format string, args ...any) {
-	fmt.Fprintln(a.stderr, tabular.PrintableLines(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(a.stderr, tabular.Wrap(tabular.PrintableLines(fmt.Sprintf(format, args...)), tabular.TerminalWidth(a.stderr)))
 }
 
 func (a *app) warn(warnings ...string) {

@@ -126,7 +126,8 @@ func TestReconcileListChecks(t *testing.T) {
 		t.Fatalf("status %d: %s", status, stderr)
 	}
 	for line := range strings.SplitSeq(stdout, "\n") {
-		if len([]rune(line)) > 100 {
+		onlyACommand := strings.HasPrefix(strings.TrimSpace(line), "`reconciler ") && strings.HasSuffix(line, "`.")
+		if len([]rune(line)) > 100 && !onlyACommand {
 			t.Errorf("wider than 100 columns: %s", line)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/seckill/reconciler"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/migrations"
 )
 
@@ -44,6 +45,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	root.Example = "  reconciler status\n  reconciler --config /etc/reconciler/config.yaml migrate status"
 	root.Version = readBuild().String() // --version
 	root.SetVersionTemplate("{{.Version}}\n")
+	wrapFlagUsages(root, tabular.TerminalWidth(a.stdout))
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.SetFlagErrorFunc(flagError)
@@ -60,10 +62,10 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Available Commands:\n\nStart here:", []*cobra.Command{
-			newDemo(a), newCheck(a), newAdopt(a), newDoctor(a), newRun(a), newGateway(a), newStatus(a), newScope(a), newTask(a), newReconcile(a), newReport(a),
-		}},
-		{"Inspect and intervene:", []*cobra.Command{newShow(a), newAudit(a), newMode(a), newJob(a), newTransfer(a), newRebalance(a)}},
+		{"Available Commands:\n\nStart here:", []*cobra.Command{newDemo(a), newAdopt(a), newScope(a), newStatus(a), newDoctor(a)}},
+		{"Run the services:", []*cobra.Command{newRun(a), newGateway(a)}},
+		{"Reconcile and report:", []*cobra.Command{newCheck(a), newReconcile(a), newReport(a)}},
+		{"Inspect and intervene:", []*cobra.Command{newTask(a), newShow(a), newAudit(a), newMode(a), newJob(a), newTransfer(a), newRebalance(a)}},
 		{"Maintenance:", []*cobra.Command{newConfig(a), newMigrate(a), newNotify(a), newBroker(a), newPostgres(a), newPurge(a)}},
 		{"About this program:", []*cobra.Command{newVersion(a), newMan()}},
 	} {
@@ -77,6 +79,13 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	}
 	a.guardFlags(root)
 	return root
+}
+
+// wrapFlagUsages fits the flags in every command's help to a terminal.
+func wrapFlagUsages(root *cobra.Command, width int) {
+	if width > 0 {
+		root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", width)))
+	}
 }
 
 // group is a command that only holds others.

@@ -71,10 +71,10 @@ func (x *terminal) screen() string {
 	return x.shown.String()
 }
 
-// awaits waits until the terminal shows a text.
+// awaits waits until the terminal shows a text, wherever its lines are wrapped.
 func (x *terminal) awaits(text string) {
 	x.t.Helper()
-	for end := time.Now().Add(time.Minute); !strings.Contains(x.screen(), text); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !strings.Contains(oneLine(x.screen()), oneLine(text)); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			x.t.Fatalf("the terminal does not show %q:\n%q", text, x.screen())
 		}

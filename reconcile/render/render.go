@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -63,6 +64,7 @@ func WriteInZone(w io.Writer, format, language string, zone *time.Location, r *r
 	buffered := bufio.NewWriter(w)
 	t := tallyOf(r)
 	t.language, t.zone = texts.Language(language), zone
+	t.width = tabular.TerminalWidth(w)
 	if err := write(buffered, r, t); err != nil {
 		return fmt.Errorf("write the report as %s: %w", format, err)
 	}
@@ -121,6 +123,7 @@ type tally struct {
 	scopes     map[reconcile.Verdict]int
 	inMotion   int
 	checks     []Group // with findings, the gravest first, and that of the servers' settings last
+	width      int     // of the terminal; 0: any
 }
 
 // Group is one check with its findings.

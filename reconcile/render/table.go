@@ -19,7 +19,7 @@ import (
 const tableRows = 50
 
 func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
-	sheet := &tabular.Sheet{Language: t.language}
+	sheet := &tabular.Sheet{Language: t.language, Width: t.width}
 	switch {
 	case len(r.Scopes) > 0:
 		addScopes(sheet, r)
@@ -57,11 +57,11 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 }
 
 // WriteBrief is the table for a shop that has nothing installed. It says what the findings mean, and leaves out the steps,
-// whose commands need an installation. No line is wider than width, unless that is 0.
+// whose commands need an installation. Lines are wrapped to width, unless that is 0.
 func WriteBrief(w io.Writer, language string, width int, r *reconcile.Report) error {
 	t := tallyOf(r)
 	t.language = texts.Language(language)
-	sheet := &tabular.Sheet{Language: t.language, Width: width}
+	sheet := &tabular.Sheet{Language: t.language, Width: width, FitAllTables: true}
 	if addScopes(sheet, r); len(r.Scopes) == 0 {
 		sheet.Line(texts.Say("report.unread"))
 	}

@@ -81,7 +81,7 @@ func (s *Statement) Write(w io.Writer, format string) (err error) {
 	var b bytes.Buffer
 	switch format {
 	case render.FormatTable:
-		b.WriteString(s.terminal())
+		b.WriteString(s.terminal(tabular.TerminalWidth(w)))
 	case render.FormatMarkdown:
 		b.WriteString(s.markdown())
 	case render.FormatHTML:
@@ -108,8 +108,8 @@ func (s *Statement) Write(w io.Writer, format string) (err error) {
 	return nil
 }
 
-func (s *Statement) terminal() string {
-	sheet := &tabular.Sheet{}
+func (s *Statement) terminal(width int) string {
+	sheet := &tabular.Sheet{Width: width}
 	lines := func(all ...string) {
 		for _, line := range all {
 			sheet.Line(texts.Verbatim(line))

@@ -1,35 +1,56 @@
 package tabular
 
 import (
+	"io"
+	"os"
 	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
+	"golang.org/x/term"
 )
 
-// unbroken is what a line is not broken within: a word, or a Chinese character, with the punctuation and blanks after it.
-var unbroken = regexp.MustCompile(`(\p{Han}|[^\p{Han} ，。；：、？）]+)[，。；：、？）]* *|.`)
+// unbroken is what a line is not broken within: a word, code in backticks, or a Chinese character, with the punctuation
+// and blanks after it.
+var unbroken = regexp.MustCompile("(\\p{Han}|(`[^`]*`|[^\\p{Han} ，。；：、？）])+)[，。；：、？）]* *|.")
+
+// TerminalWidth is 0 for a pipe or a file, whose lines programs read.
+func TerminalWidth(stream io.Writer) int {
+	file, isFile := stream.(*os.File)
+	if !isFile {
+		return 0
+	}
+
+	width, _, err := term.GetSize(int(file.Fd()))
+	if err != nil {
+		return 0
+	}
+
+	return width
+}
 
 // Wrap breaks each line of a text so that it fits a width, unless that is 0. Further lines are indented a little more than
 // the first. Unlike go-pretty's wrapping, it keeps indents and breaks Chinese, which has no blanks.
+//
+// A command or path that is too long stays whole on its own line: pasted in two halves, it could run without its last flags.
 func Wrap(text string, width int) string {
 	if width <= 0 {
 		return text
 	}
+
 	var lines []string
 	for whole := range strings.SplitSeq(text, "\n") {
 		indent := strings.Repeat(" ", min(len(whole)-len(strings.TrimLeft(whole, " "))+2, width/2))
 		line := ""
 		for _, word := range unbroken.FindAllString(whole, -1) {
 			if strings.TrimSpace(line) != "" && runewidth.StringWidth(line+strings.TrimRight(word, " ")) > width {
-				lines, line = append(lines, strings.TrimRight(line, " ")), indent
+				lines = append(lines, strings.TrimRight(line, " "))
+				line = indent
 			}
-			for line += word; runewidth.StringWidth(strings.TrimRight(line, " ")) > max(width, len(indent)+2); {
-				fits := runewidth.Truncate(line, max(width, len(indent)+2), "")
-				lines, line = append(lines, fits), indent+line[len(fits):]
-			}
+			line += word
 		}
 		lines = append(lines, strings.TrimRight(line, " "))
 	}
+
 	return strings.Join(lines, "\n")
 }
