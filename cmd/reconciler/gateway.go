@@ -44,10 +44,7 @@ func (a *app) serveGateway(cmd *cobra.Command) error {
 	hangups := make(chan os.Signal, 1) // from the very start, so that an early SIGHUP does not end the process
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	signal.Ignore(syscall.SIGPIPE) // or the process would end with the log's reader
-	a.stderr = &telemetry.LogOutput{To: a.stderr, Dropped: func() {}, Resumed: func(dropped int) {
-		slog.Warn("nobody read the log for a while, so lines were dropped. Check what collects the log", "count", dropped)
-	}}
+	a.outliveLogReader()
 	a.configSearch = config.GatewayFiles
 	loaded, err := a.settings(cmd)
 	if err != nil {
@@ -87,6 +84,14 @@ func (a *app) serveGateway(cmd *cobra.Command) error {
 		return &verdict{exitFailed, err}
 	}
 	return nil
+}
+
+// outliveLogReader keeps a service working while nobody reads its log.
+func (a *app) outliveLogReader() {
+	signal.Ignore(syscall.SIGPIPE) // or the process would end with the log's reader
+	a.stderr = &telemetry.LogOutput{To: a.stderr, Dropped: func() {}, Resumed: func(dropped int) {
+		slog.Warn("nobody read the log for a while, so lines were dropped. Check what collects the log", "count", dropped)
+	}}
 }
 
 // reloadGateway applies the tokens and the log level, and names the other settings that differ from those at the start.

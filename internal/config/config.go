@@ -140,6 +140,9 @@ type Config struct {
 
 	// The gateway service, `reconciler gateway`. See docs/reference/gateway.md.
 	Gateway Gateway `yaml:"gateway"`
+
+	// The built-in order consumer, `reconciler consume`. See docs/reference/consumer.md.
+	Consumer Consumer `yaml:"consumer"`
 }
 
 // Redis is how the reservations' servers are reached.

@@ -16,7 +16,7 @@ func TestTheServiceGetsEverySecretExceptTheOwnersLogin(t *testing.T) {
 	}
 	for _, f := range fields {
 		lines := fmt.Sprintf("LoadCredential=%[1]s%[2]s:/etc/reconciler/credentials/%[2]s\nSetCredential=%[1]s%[2]s:\\n\n", unitCredentialPrefix, f.credential())
-		if want := f.secret != "" && !f.ofGateway() && f.path != "postgres.migrate_url"; strings.Contains(string(unit), lines) != want {
+		if want := f.secret != "" && f.service() == "" && f.path != "postgres.migrate_url"; strings.Contains(string(unit), lines) != want {
 			t.Errorf("these lines should be in the units: %t\n%s", want, lines)
 		}
 	}

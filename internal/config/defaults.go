@@ -105,5 +105,6 @@ func Default() Config { //nolint:funlen // one table
 			Listen: "127.0.0.1:8644", MetricsListen: "127.0.0.1:8645", ReservationTTL: 15 * time.Minute, QueueWait: 5 * time.Second,
 			MaxConnections: 10_000, SendConcurrency: 64, SendQueue: 512, ShutdownDelay: 2 * time.Second,
 		},
+		Consumer: Consumer{Function: "create_order", Connections: 8, MetricsListen: "127.0.0.1:8648"},
 	}
 }

@@ -40,6 +40,16 @@ const (
 
 func (f field) env() string { return envName(f.path) }
 
+// service is the setting's section if only the gateway service or the consumer reads it, and otherwise "".
+func (f field) service() string {
+	section, _, _ := strings.Cut(f.path, ".")
+	if section != "gateway" && section != "consumer" {
+		return ""
+	}
+
+	return section
+}
+
 // envName is the environment variable of a path.
 func envName(path string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(path, ".", "_"))

@@ -18,14 +18,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var update = flag.Bool("update", false, "write config.yaml, gateway.yaml and docs/config.schema.json from the comments and defaults in config.go")
+var update = flag.Bool("update", false, "write config.yaml, gateway.yaml, consumer.yaml and docs/config.schema.json from the comments and defaults in config.go")
 
 const rootFile = "../../config.yaml"
 
 // TestConfigFile proves that config.yaml and its JSON Schema name every setting with its default
 // and its documentation.
 func TestConfigFile(t *testing.T) {
-	for file, want := range map[string][]byte{rootFile: generate(t), gatewayFile: generateGateway(t), schemaFile: generateSchema(t)} {
+	for file, want := range map[string][]byte{rootFile: generate(t), gatewayFile: generateGateway(t), consumerFile: generateConsumer(t), schemaFile: generateSchema(t)} {
 		if *update {
 			if err := os.WriteFile(file, want, 0o644); err != nil {
 				t.Fatal(err)
@@ -60,7 +60,7 @@ func TestConfigFileIsDefault(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range fields {
-		if _, named := l.origins[f.path]; named == (f.ofGateway() || f.path == earlyCheckPath) { // older daemons would reject the gateway's
+		if _, named := l.origins[f.path]; named == (f.service() != "" || f.path == earlyCheckPath) { // older daemons would reject the gateway's
 			t.Errorf("config.yaml names %s: %t", f.path, named)
 		}
 	}
@@ -79,7 +79,7 @@ func generate(t *testing.T) []byte {
 # ` + "`reconciler config check`" + ` validates the settings; ` + "`reconciler config show`" + ` prints the effective values.
 # For editors, docs/config.schema.json describes this file as a JSON Schema.
 `)
-	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return path != "gateway" })
+	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return path != "gateway" && path != "consumer" })
 	return b.Bytes()
 }
 
@@ -152,6 +152,7 @@ func comments(t *testing.T) map[string]string {
 	docs := map[string]string{}
 	addComments(t, docs, "config.go")
 	addComments(t, docs, "gateway.go")
+	addComments(t, docs, "consumer.go")
 	return docs
 }
 

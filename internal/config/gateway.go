@@ -72,8 +72,6 @@ func (g Gateway) EffectiveRedisTimeout() time.Duration {
 	return cmp.Or(g.RedisTimeout, defaultRedisTimeout)
 }
 
-func (f field) ofGateway() bool { return strings.HasPrefix(f.path, "gateway.") }
-
 // KeyChanges parses new_keys: the keys by activity and first version. Its errors show no part of the text.
 func (g Gateway) KeyChanges() (map[string]map[int64][]byte, error) {
 	changes := map[string]map[int64][]byte{}

@@ -48,7 +48,7 @@ func TestGatewayFileIsDefault(t *testing.T) {
 		t.Errorf("gateway.yaml and Default differ (-default +file):\n%s", diff)
 	}
 	for _, f := range fields {
-		if _, named := l.origins[f.path]; f.ofGateway() && !named {
+		if _, named := l.origins[f.path]; f.service() == "gateway" && !named {
 			t.Errorf("gateway.yaml does not name %s", f.path)
 		}
 	}

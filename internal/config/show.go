@@ -24,14 +24,17 @@ type Setting struct {
 	Origin string `json:"origin,omitempty"`
 }
 
-// Settings lists every setting in the order of config.yaml, secrets masked. The gateway service's are listed only if
-// one of them is given.
+// Settings lists every setting in the order of config.yaml, secrets masked. The sections of the gateway service and
+// the consumer are listed only if one of their settings is given.
 func (l Loaded) Settings() []Setting {
 	v := reflect.ValueOf(l.Config)
 	out := make([]Setting, 0, len(fields))
-	forGateway := slices.ContainsFunc(fields, func(f field) bool { return f.ofGateway() && l.origins[f.path] != "" })
+	isGiven := func(service string) bool {
+		return slices.ContainsFunc(fields, func(f field) bool { return f.service() == service && l.origins[f.path] != "" })
+	}
+
 	for _, f := range fields {
-		if f.ofGateway() && !forGateway {
+		if f.service() != "" && !isGiven(f.service()) {
 			continue
 		}
 		value := format(v.FieldByIndex(f.index).Interface())

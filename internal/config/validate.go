@@ -51,6 +51,7 @@ func (c Config) Validate() error {
 	k.notify(c.Notify)
 	k.admin(c.Admin)
 	k.gateway(c)
+	k.consumer(c.Consumer)
 	if c.Lease.TTL < minLeaseTTL {
 		k.failf("lease.ttl", "%s is below %s", FormatDuration(c.Lease.TTL), minLeaseTTL)
 	}

@@ -302,6 +302,20 @@ func (p *Peer) Groups(ctx context.Context) (map[string]bool, error) {
 	return groups, nil
 }
 
+// DiscardsRetries reports whether the group exists without a retry queue. The broker then accepts its failed messages, and drops them.
+func (p *Peer) DiscardsRetries(ctx context.Context, group string) (bool, error) {
+	var body struct {
+		Table map[string]struct {
+			RetryQueues int `json:"retryQueueNums"`
+		} `json:"subscriptionGroupTable"`
+	}
+
+	err := p.query(ctx, RequestAllGroups, nil, &body)
+	settings, exists := body.Table[group]
+
+	return exists && settings.RetryQueues <= 0, err
+}
+
 // QueueRange is what a broker keeps of a queue: offsets from Min to Max, Max exclusive.
 type QueueRange struct {
 	Queue    int32

@@ -1,0 +1,148 @@
+package rocketmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+)
+
+// maxFirstMessageAge keeps a new group from messages that predate the adoption. Those have no claim, so they could be
+// ordered although their units were released long ago.
+const maxFirstMessageAge = 15 * time.Minute
+
+// ErrUnsafeGroup marks the errors of [Member.MayJoin] that only an operator can end.
+var ErrUnsafeGroup = errors.New("it is unsafe to consume")
+
+// MayJoin verifies that joining the group would neither skip messages nor order old ones.
+func (m *Member) MayJoin(ctx context.Context, now time.Time) error {
+	for _, topic := range m.subscription.topics() {
+		if err := m.mayConsume(ctx, topic, now); err != nil {
+			return m.explain(topic, err)
+		}
+	}
+
+	return nil
+}
+
+// mayConsume needs every broker only for a new group. An established one must be able to restart while a broker is down.
+func (m *Member) mayConsume(ctx context.Context, topic string, now time.Time) error {
+	route, err := m.servers.route(ctx, topic)
+	if err != nil {
+		return err
+	}
+
+	established := false
+
+	err = m.askBrokers(route, func(name string, broker *remoting.Peer) error {
+		if err := m.checkGroupSettings(ctx, broker); err != nil {
+			return err
+		}
+
+		if _, err := m.alikeMembers(ctx, broker); err != nil {
+			return err
+		}
+
+		found, err := m.hasOffsets(ctx, broker, topic, route.queues[name])
+		established = established || found
+
+		return err
+	})
+
+	switch {
+	case established && !errors.Is(err, ErrUnsafeGroup):
+		return nil
+	case err != nil:
+		return err
+	}
+
+	return m.askBrokers(route, func(name string, broker *remoting.Peer) error {
+		return m.refuseOldMessages(ctx, broker, topic, route.queues[name], now)
+	})
+}
+
+func (m *Member) checkGroupSettings(ctx context.Context, broker *remoting.Peer) error {
+	discards, err := broker.DiscardsRetries(ctx, m.cfg.ConsumerGroup)
+
+	switch {
+	case remoting.IsCode(err, remoting.NotSupported):
+		return fmt.Errorf("%w through a proxy: set rocketmq.name_servers to the name servers, or call seckill.place_order from a consumer of your own", ErrUnsafeGroup)
+	case discards:
+		return fmt.Errorf("%w in a group without a retry queue, because the broker discards failed messages: run `mqadmin updateSubGroup -b %s -g %s -q 1`",
+			ErrUnsafeGroup, broker.Addr(), m.cfg.ConsumerGroup)
+	case remoting.IsDenied(err): // A consumer's account is rarely allowed to list all groups.
+		return nil
+	default:
+		return err
+	}
+}
+
+// alikeMembers lists the online members, and fails if their subscription is not ours.
+func (m *Member) alikeMembers(ctx context.Context, broker *remoting.Peer) (remoting.ConsumerConnections, error) {
+	members, err := broker.Consumers(ctx, m.cfg.ConsumerGroup)
+	if err != nil || len(members.Connections) == 0 {
+		return members, err
+	}
+
+	theirs := subscriptionOf(members)
+	if !maps.Equal(theirs, m.subscription) {
+		return members, fmt.Errorf("%w %s beside members that subscribe to %s, because buyers' messages would be skipped: stop the old members first",
+			ErrUnsafeGroup, m.subscription, theirs)
+	}
+
+	return members, nil
+}
+
+func (m *Member) hasOffsets(ctx context.Context, broker *remoting.Peer, topic string, queues int32) (bool, error) {
+	atZero := false
+
+	for queue := range queues {
+		offset, found, err := broker.ConsumerOffset(ctx, m.cfg.ConsumerGroup, topic, queue)
+		if err != nil || offset > 0 {
+			return err == nil, err
+		}
+
+		atZero = atZero || found
+	}
+
+	if !atZero {
+		return false, nil
+	}
+
+	groups, err := broker.GroupsOf(ctx, topic) // RocketMQ 4.9 answers 0 for any group.
+
+	return slices.Contains(groups, m.cfg.ConsumerGroup), err
+}
+
+func (m *Member) refuseOldMessages(ctx context.Context, broker *remoting.Peer, topic string, queues int32, now time.Time) error {
+	for queue := range queues {
+		first, firstErr := broker.MinOffset(ctx, topic, queue)
+		end, endErr := broker.MaxOffset(ctx, topic, queue)
+		if err := errors.Join(firstErr, endErr); err != nil {
+			return err
+		}
+
+		if first >= end {
+			continue
+		}
+
+		storedMS, err := broker.EarliestStoreTime(ctx, topic, queue)
+		if err != nil {
+			return err
+		}
+
+		age := now.Sub(time.UnixMilli(storedMS))
+		if age >= maxFirstMessageAge {
+			return fmt.Errorf("%w without offsets, because a message is %s old, and one from before the adoption could be ordered again. "+
+				"Use your previous consumer's group, or a new topic. On RocketMQ 5 you can instead set the offsets to a time after the adoption and before the first waiting buyer: "+
+				"`mqadmin updateSubGroup -n %[3]s -c CLUSTER -g %[4]s`, then `mqadmin resetOffsetByTime -n %[3]s -g %[4]s -t %[5]s -s UNIX_MILLISECONDS`",
+				ErrUnsafeGroup, age.Round(time.Minute), m.cfg.NameServers[0], m.cfg.ConsumerGroup, topic)
+		}
+	}
+
+	return nil
+}
