@@ -1,0 +1,114 @@
+//go:build slow
+
+package consumer_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+func TestSlowEveryRouteIsConsumed(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, stacktest.Shared(t))
+	sameGroup, _ := stacktest.Topic(t, s.stack, 1)
+	newGroup, _ := stacktest.Topic(t, s.stack, queues)
+	p := s.startReady(fmt.Sprintf(`ROCKETMQ_ROUTES=[{activities: [2], tag: 秒杀}, {activities: [3], topic: %s, tag: ""}, {activities: [4], topic: %s, consumer_group: %s-new}]`,
+		sameGroup, newGroup, s.group))
+
+	s.tag = "OTHER"
+	foreign := s.send(stocked, 8)
+
+	for _, tag := range []string{"秒杀", "ORDER"} {
+		s.tag = tag
+		s.awaitOutcomes(s.send(stocked, 8))
+	}
+
+	s.topic = newGroup
+	failing := s.send(withoutStockRow, 1)
+	p.awaitCount("retry", 1)
+	s.exec(`INSERT INTO stock VALUES (1, 4, 100)`)
+	s.awaitOutcomes(failing)
+
+	s.topic = sameGroup
+	s.tag = "ANY"
+	s.updateTopic(sameGroup, queues, readWrite) // The new queues start at their first message.
+	s.awaitOutcomes(s.send(stocked, 8))
+
+	if len(s.withoutOutcome(foreign)) != len(foreign) {
+		t.Error("a message with a foreign tag was ordered")
+	}
+}
+
+// The errors come at the commit, after place_order has returned "ordered". They quote the user id.
+func TestSlowOnlyTransientErrorsAreRepeatedInPlace(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, stacktest.Shared(t))
+	s.exec(`CREATE TABLE faults (reservation_id text, state text); GRANT SELECT ON faults TO PUBLIC;
+		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$
+		DECLARE state text := (SELECT state FROM faults WHERE reservation_id = NEW.reservation_id);
+		BEGIN
+			IF state IS NOT NULL THEN RAISE 'user %', NEW.user_id USING ERRCODE = state; END IF;
+			RETURN NULL;
+		END $$;
+		CREATE CONSTRAINT TRIGGER fail AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail()`)
+
+	sendFailing := func(state string) []string {
+		ids := s.send(stocked, 1)
+		s.exec(fmt.Sprintf(`INSERT INTO faults VALUES ('%s', '%s')`, ids[0], state))
+
+		return ids
+	}
+	sendFailing("40P01")
+	lasting := slices.Concat(sendFailing("23514"), sendFailing("40001"), sendFailing("53200"))
+
+	p := s.start("LOG_LEVEL=debug")
+	p.awaitCount("40P01", 2)
+	p.awaitCount("23514", 1)
+	s.exec(`DELETE FROM faults WHERE state IN ('40P01', '23514')`)
+
+	stacktest.Await(t, "the lasting errors are left to RocketMQ", func() bool { return len(s.acknowledged()) == s.buyers })
+	s.exec(`DELETE FROM faults`)
+	s.awaitAll()
+	s.wantRetried(lasting)
+	p.terminate()
+}
+
+func TestSlowAConsumerIsAddedToAnInstallation(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, stacktest.Shared(t))
+	login := s.parsedLogin().User.Username()
+	s.exec(fmt.Sprintf(`REVOKE seckill_consumer FROM %q`, login))
+	s.wantRefusal("GRANT seckill_consumer TO")
+
+	wantFailure := func(advice string, args ...string) {
+		out, err := s.command(nil, args...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), advice) {
+			t.Errorf("%v: want a failure with %q:\n%s", args, advice, out)
+		}
+	}
+	wantFailure("names no PostgreSQL login", "adopt", "plan", "added", "--consumer", "nobody")
+
+	s.succeeds(s.command(nil, "adopt", "plan", "added", "--consumer", login))
+	s.succeeds(s.command(nil, "adopt", "apply", "added", "--postgres", s.adminURL))
+	s.startReady().terminate()
+
+	s.edit("added/consumer.yaml", s.group, "other")
+	wantFailure("rocketmq.consumer_group", "adopt", "apply", "added", "--postgres", s.adminURL)
+
+	s.updateGroup("retryQueueNums", 0)
+	s.wantRefusal("discards failed messages")
+
+	undo, err := os.ReadFile(filepath.Join(s.dir, "added", "undo.sql"))
+	must(t, err)
+	s.exec(string(undo))
+	s.wantRefusal("GRANT seckill_consumer TO")
+}

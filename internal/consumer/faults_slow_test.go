@@ -1,0 +1,224 @@
+//go:build slow
+
+package consumer_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+)
+
+func TestSlowNoMessageIsAcknowledgedWithoutAnOutcome(t *testing.T) {
+	t.Parallel()
+	playFaults(t, devstack.Options{})
+}
+
+// playFaults runs each fault with new consumers. With ACL, their account has only the documented permissions.
+func playFaults(t *testing.T, options devstack.Options) {
+	t.Helper()
+
+	options.Postgres = true
+	options.Brokers = 1
+	s := openShop(t, stacktest.PartlyOwn(t, options))
+
+	account, err := s.stack.CreateAccount(t.Context(), devstack.Permissions{Topic: "unused", ReadTopics: []string{s.topic}, Groups: []string{s.group}})
+	must(t, err)
+	s.useAccount(account)
+
+	if options.BrokerACL {
+		p := s.start("ROCKETMQ_SECRET_KEY=a-wrong-key")
+		p.awaitNotReady("check rocketmq.access_key")
+		p.terminate()
+	}
+
+	for _, fault := range []struct {
+		name string
+		play func()
+	}{
+		{"old messages", func() { s.meetOldMessages(account) }},
+		{"kill", func() { s.interrupt((*process).Kill) }},
+		{"SIGTERM", func() { s.interrupt((*process).terminate) }},
+		{"rebalance", s.rebalance},
+		{"PostgreSQL outage", s.losePostgres},
+		{"forbidden pulls", s.forbidPulls},
+		{"broker restart", s.restartBroker},
+		{"refused retries", s.refuseRetries},
+	} {
+		passed := t.Run(fault.name, func(t *testing.T) {
+			s.t = t
+			fault.play()
+			s.awaitAll()
+		})
+		if !passed {
+			return
+		}
+	}
+}
+
+// meetOldMessages asks at a later time, because a broker sets the age of its messages.
+func (s *shop) meetOldMessages(account devstack.Account) {
+	c := config.Default().RocketMQ
+	c.NameServers = []string{s.stack.NameServer().Addr()}
+	c.Topic = s.topic
+	c.ConsumerGroup = s.group
+	c.Tag = s.tag
+	c.AccessKey = account.AccessKey
+	c.SecretKey = account.SecretKey
+	c.RequestTimeout = stacktest.Patience
+
+	member := rocketmq.NewMembers(c)[0]
+	joinAfter := func(d time.Duration) error { return member.MayJoin(s.t.Context(), time.Now().Add(d)) }
+	must(s.t, joinAfter(time.Hour))
+
+	s.send(stocked, 2)
+	stacktest.Await(s.t, "the messages are old", func() bool { return joinAfter(15*time.Minute) != nil })
+	must(s.t, joinAfter(13*time.Minute))
+
+	err := joinAfter(15 * time.Minute)
+	if !errors.Is(err, rocketmq.ErrUnsafeGroup) || !strings.Contains(err.Error(), "resetOffsetByTime") {
+		s.t.Fatalf("a new group with old messages: %v", err)
+	}
+
+	const requestStoreOffset = 15
+
+	_, err = s.broker.Do(s.t.Context(), requestStoreOffset, map[string]string{"consumerGroup": s.group, "topic": s.topic, "queueId": "1", "commitOffset": "0"}, nil)
+	must(s.t, err)
+	must(s.t, joinAfter(time.Hour))
+
+	s.startReady()
+}
+
+// blockOrders leaves two messages in progress, with finished ones behind them in their queues.
+func (s *shop) blockOrders() (unblock func()) {
+	locker := saletest.Connect(s.t, s.adminURL)
+	saletest.Exec(s.t, locker, `BEGIN; SELECT FROM stock WHERE sku_id = 2 FOR UPDATE`)
+
+	before := len(s.acknowledged())
+	s.send(lockable, 2)
+	s.awaitOutcomes(s.send(stocked, 40))
+	stacktest.Await(s.t, "the other queues' offsets are stored", func() bool { return len(s.acknowledged()) >= before+20 })
+	s.wantNoneSkipped()
+
+	return func() { saletest.Exec(s.t, locker, `ROLLBACK`) }
+}
+
+func (s *shop) interrupt(end func(*process)) {
+	p := s.startReady()
+	unblock := s.blockOrders()
+
+	s.awaitOutcomes(s.send(stocked, 500)[:1])
+	end(p)
+	s.wantNoneSkipped()
+
+	// The server would finish the abandoned calls, which could hide a lost message.
+	s.exec(`SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = 'reconciler consume'`)
+	unblock()
+
+	s.startReady()
+	s.awaitAll()
+	s.wantRetried(nil)
+}
+
+func (s *shop) rebalance() {
+	first := s.startReady("LOG_LEVEL=debug")
+	unblock := s.blockOrders()
+
+	s.send(stocked, 300)
+	second := s.startReady()
+	s.send(stocked, 300)
+	second.awaitCount("ordered", 1)
+	s.wantNoneSkipped()
+
+	unblock()
+	first.terminate()
+	s.wantNoneSkipped()
+	s.send(stocked, 40)
+}
+
+func (s *shop) losePostgres() {
+	p := s.startReady()
+	s.blockOrders()
+
+	must(s.t, s.stack.Postgres().Kill())
+	s.send(stocked, 100)
+	late := s.start()
+	late.awaitNotReady("no writable PostgreSQL")
+	p.awaitNotReady("no writable PostgreSQL")
+	p.awaitCount("none", 100) // Eight connections take over ten seconds for that, the limit for repeats in place.
+
+	must(s.t, s.stack.Postgres().Start(s.t.Context()))
+	s.db.Reset()
+	s.wantNoneSkipped()
+	late.awaitReady()
+	late.terminate()
+	s.awaitAll()
+	p.awaitReady()
+
+	s.exec(`ALTER SYSTEM SET default_transaction_read_only = on`)
+	s.exec(`SELECT pg_reload_conf()`)
+	failed := p.count("none")
+	s.send(stocked, 500)
+	p.awaitCount("none", failed+16)
+	p.awaitNotReady("PostgreSQL")
+	s.wantNoneSkipped()
+
+	s.exec(`ALTER SYSTEM RESET default_transaction_read_only`)
+	s.exec(`SELECT pg_reload_conf()`)
+	s.awaitAll()
+	s.wantRetried(nil)
+}
+
+func (s *shop) forbidPulls() {
+	p := s.startReady()
+
+	s.updateGroup("consumeEnable", false)
+	s.send(stocked, 8)
+	p.awaitNotReady("cannot pull from a broker")
+	s.updateGroup("consumeEnable", true)
+	p.awaitReady()
+
+	s.updateTopic(s.topic, queues, writeOnly)
+	p.awaitNotReady("cannot")
+	s.send(stocked, 8)
+	s.updateTopic(s.topic, queues, readWrite)
+	p.awaitReady()
+}
+
+func (s *shop) restartBroker() {
+	p := s.startReady()
+	broker := s.stack.Brokers()[0]
+
+	s.awaitOutcomes(s.send(stocked, 1000)[:1])
+	must(s.t, broker.Kill())
+	p.awaitNotReady("cannot pull")
+
+	must(s.t, broker.Start(s.t.Context()))
+	restarted := time.Now()
+	s.wantNoneSkipped()
+	s.awaitOutcomes(s.send(stocked, 40))
+	s.t.Logf("new buyers had their orders %s after the restart", time.Since(restarted))
+	p.awaitReady()
+}
+
+func (s *shop) refuseRetries() {
+	s.updateTopic("%RETRY%"+s.group, 1, readOnly)
+	p := s.startReady()
+
+	failing := s.send(withoutStockRow, 10)
+	s.awaitOutcomes(s.send(stocked, 40))
+	p.awaitCount("retry", 2*len(failing))
+	s.wantNoneSkipped()
+
+	s.updateTopic("%RETRY%"+s.group, 1, readWrite)
+	stacktest.Await(s.t, "the broker has taken the retries", func() bool { return len(s.acknowledged()) == s.buyers })
+	s.exec(`INSERT INTO stock VALUES (1, 4, 100)`)
+	s.awaitAll()
+	s.wantRetried(failing)
+}
