@@ -44,11 +44,12 @@ func newAdoptPlan(a *app) *cobra.Command {
   undo.sql     reverts setup.sql
   impact.md    what will change for your own programs
 
-On request it also prepares the stock view and the gateway service:
+On request it also prepares the stock view, the gateway service and the consumer:
 
   stock.sql      with --stock FILE: your SELECT of activity_id, sku_id, and free or total and sold
   gateway.yaml   with --gateway: the service's settings, key and PostgreSQL login
   gateway.token  with --gateway: the token for your backend
+  consumer.yaml  with --consumer LOGIN: the built-in consumer's settings, without a password
 
 No service is modified. It prompts for anything that it cannot detect, or marks it with a
 comment in the file. This includes the order table, unless the data identifies it. With
@@ -56,7 +57,7 @@ comment in the file. This includes the order table, unless the data identifies i
 
 A rerun replaces the plan in DIR, unless that was edited or partly applied, or is for
 another database. To keep an edited SELECT, pass it as --orders DIR/orders.sql.
-The key, the token and the passwords stay the same. To add --stock or --gateway to an
+The key, the token and the passwords stay the same. To add these optional parts to an
 installed reconciler, name a new DIR, and pass the daemon's settings with --config.
 
 Exit status: 0 files written, regardless of findings; 1 nothing written; 3 something could
@@ -68,6 +69,7 @@ not be found.`,
 	given := newCheckFlags(cmd)
 	stockFile := cmd.Flags().String("stock", "", "`file` with the SELECT for the stock view (default: no stock view)")
 	gateway := cmd.Flags().Bool("gateway", false, "prepare the gateway service's settings, token and PostgreSQL login")
+	consumer := cmd.Flags().String("consumer", "", "prepare the built-in consumer for this PostgreSQL `login`, which inserts your orders")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *stockFile == "-" && given.orders == "-" {
@@ -84,7 +86,7 @@ not be found.`,
 			return err
 		}
 
-		return a.planAdoption(cmd, args[0], given, adopt.Plan{Settings: loaded, Stock: stock, Gateway: *gateway})
+		return a.planAdoption(cmd, args[0], given, adopt.Plan{Settings: loaded, Stock: stock, Gateway: *gateway, Consumer: *consumer})
 	}
 
 	return cmd
@@ -277,26 +279,38 @@ func (a *app) printFirstReport(c config.Config, r *reconcile.Report, allImported
 	return render.WriteInZone(a.stdout, render.FormatTable, c.Language, c.Zone(), r)
 }
 
-// finishAdoption checks the gateway's settings, if the plan has any, and prints the next steps.
+// finishAdoption checks the gateway's and the consumer's settings, if the plan has any, and prints the next steps.
 func (a *app) finishAdoption(ctx context.Context, dir string, contents adopt.Contents, daemon config.Loaded) error {
 	done := texts.Say("adopt.applied", "file", a.configFile)
 	if contents.Addition {
 		done = texts.Say("adopt.applied_addition")
 	}
 
-	if !contents.Gateway {
-		a.printLines(a.stdout, texts.Text{}, done)
-		return nil
+	next := []texts.Text{{}, done}
+
+	if contents.Gateway {
+		file := filepath.Join(dir, adopt.GatewayFile)
+		warnings, err := adopt.CheckGateway(ctx, file, daemon)
+		a.printLines(a.stdout, warnings...)
+		if err != nil {
+			return fmt.Errorf("the database is prepared, but the gateway would not work. Fix the following, and run this again:\n%w", err)
+		}
+
+		next = append(next, texts.Say("adopt.applied_gateway", "file", file, "token", filepath.Join(dir, adopt.TokenFile)))
 	}
 
-	file := filepath.Join(dir, adopt.GatewayFile)
-	warnings, err := adopt.CheckGateway(ctx, file, daemon)
-	a.printLines(a.stdout, warnings...)
-	if err != nil {
-		return fmt.Errorf("the database is prepared, but the gateway would not work. Fix the following, and run this again:\n%w", err)
+	if contents.Consumer {
+		file := filepath.Join(dir, adopt.ConsumerFile)
+		warnings, err := adopt.CheckConsumer(file, daemon)
+		a.printLines(a.stdout, warnings...)
+		if err != nil {
+			return fmt.Errorf("the database is prepared, but the consumer would not work. Fix the following, and run this again:\n%w", err)
+		}
+
+		next = append(next, texts.Say("adopt.applied_consumer", "file", file))
 	}
 
-	a.printLines(a.stdout, texts.Text{}, done, texts.Say("adopt.applied_gateway", "file", file, "token", filepath.Join(dir, adopt.TokenFile)))
+	a.printLines(a.stdout, next...)
 
 	return nil
 }

@@ -102,7 +102,7 @@ var pooledCommands = []struct {
 func TestSlowPoolerTestCoversEveryCommand(t *testing.T) {
 	t.Parallel()
 	covered := "\nconfig check \nconfig show \nconfig token \ndemo \nman \nreport schema \nversion " // these never use the shop's database
-	covered += "\ngateway "                                                                          // it has its own test with a pooler
+	covered += "\nconsume \ngateway "                                                                // each has its own test with a pooler
 	var coveredSb102 strings.Builder
 	for _, c := range pooledCommands {
 		coveredSb102.WriteString("\n" + c.line + " ")

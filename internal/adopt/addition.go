@@ -14,10 +14,10 @@ func (p Plan) AsAddition() Plan {
 	return p
 }
 
-// WriteAddition plans only the stock view or the gateway, for a database that is adopted already. It reports false, and
-// writes nothing, if neither is requested or the database needs a full plan.
+// WriteAddition plans only the optional parts, for a database that is adopted already. It reports false, and
+// writes nothing, if none is requested or the database needs a full plan.
 func (p Plan) WriteAddition(ctx context.Context, dir string) (written bool, _ error) {
-	if p.Stock == "" && !p.Gateway {
+	if p.Stock == "" && !p.Gateway && p.Consumer == "" {
 		return false, nil
 	}
 
@@ -34,7 +34,7 @@ func (p Plan) WriteAddition(ctx context.Context, dir string) (written bool, _ er
 
 	if Exists(dir) && !ContentsOf(dir).Addition {
 		return false, fmt.Errorf("no plan was written: this database has been adopted already, and the files in %s may be the only record of that. "+
-			"To add the stock view or the gateway, name a new directory, and pass the daemon's settings with --config "+
+			"To add the stock view, the gateway or the consumer, name a new directory, and pass the daemon's settings with --config "+
 			"(docs/adopt/special-cases.md#adding-to-an-installation)", dir)
 	}
 

@@ -10,6 +10,7 @@ import (
 const (
 	additionHeading = "-- Adds to an installed reconciler."
 	gatewayHeading  = "-- 7. The gateway's login."
+	consumerHeading = "-- 8. The consumer's login"
 	stockInclude    = "-- include: " + StockFile
 )
 
@@ -18,6 +19,7 @@ type Contents struct {
 	Addition bool // it adds to an installation, and has no config.yaml or orders.sql
 	Stock    bool
 	Gateway  bool // false once gateway.yaml was moved to the gateway's machine
+	Consumer bool // likewise for consumer.yaml
 }
 
 // ContentsOf goes by setup.sql, because the shop may keep a stock.sql or gateway.yaml of its own in the directory.
@@ -28,6 +30,7 @@ func ContentsOf(dir string) Contents {
 		Addition: strings.Contains(setup, additionHeading),
 		Stock:    strings.Contains(setup, stockInclude),
 		Gateway:  strings.Contains(setup, gatewayHeading) && hasFile(dir, GatewayFile),
+		Consumer: strings.Contains(setup, consumerHeading) && hasFile(dir, ConsumerFile),
 	}
 }
 
@@ -43,6 +46,10 @@ func (c Contents) reviewed() (names []string) {
 
 	if c.Gateway {
 		names = append(names, GatewayFile)
+	}
+
+	if c.Consumer {
+		names = append(names, ConsumerFile)
 	}
 
 	return append(names, SetupFile, UndoFile)

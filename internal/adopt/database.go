@@ -44,6 +44,7 @@ type database struct {
 	Fenced       bool // an order table has the trigger
 	HasStockView bool
 	Gateway      gatewayRole
+	Consumer     consumerRole
 
 	ShopTriggers       string // the names of those on the order table
 	TriggersExpandRows bool   // the source of one has NEW.*, SELECT * or the like
@@ -71,6 +72,10 @@ func (db database) fingerprint(url string) (string, error) {
 	state := fmt.Sprintln(address, db.Name, db.NewRoles, db.MayConnect, db.HasSchema, db.Migrated, db.View)
 	if db.Fenced { // an addition changes only these
 		state += fmt.Sprintln(db.HasStockView, db.Gateway)
+	}
+
+	if db.Fenced && db.Consumer.Granted {
+		state += db.Consumer.Name
 	}
 
 	return checksum(state), nil

@@ -142,7 +142,7 @@ func (d *draft) refuseLostParts(dir string, earlier checksums) error {
 		return fmt.Errorf("no plan was written: the earlier plan has %s. To keep it, pass %s. To do without it, delete that file", filepath.Join(dir, name), flag)
 	}
 
-	return errors.Join(refuse(StockFile, "--stock "+filepath.Join(dir, StockFile)), refuse(GatewayFile, "--gateway"))
+	return errors.Join(refuse(StockFile, "--stock "+filepath.Join(dir, StockFile)), refuse(GatewayFile, "--gateway"), refuse(ConsumerFile, "--consumer LOGIN"))
 }
 
 // refuseLostEdits allows an edited SELECT that was passed to the new plan, and an edited gateway.yaml that can stay as it is.

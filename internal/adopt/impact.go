@@ -39,8 +39,12 @@ type consequence struct {
 }
 
 func (p Plan) consequences() (all []consequence) {
+	if !p.addition && p.Consumer == "" {
+		all = consequencesForConsumer()
+	}
+
 	if !p.addition {
-		all = slices.Concat(consequencesForConsumer(), consequencesForOrders(p.Found.Mapping))
+		all = append(all, consequencesForOrders(p.Found.Mapping)...)
 	}
 
 	if p.Stock != "" {

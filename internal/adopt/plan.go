@@ -32,6 +32,8 @@ const (
 	StockFile   = "stock.sql"
 	GatewayFile = "gateway.yaml"
 	TokenFile   = "gateway.token"
+
+	ConsumerFile = "consumer.yaml"
 )
 
 // files are those that a plan without options needs.
@@ -49,6 +51,7 @@ type Plan struct {
 	Settings config.Loaded
 	Stock    string // the SELECT for the stock view; "" for none
 	Gateway  bool   // whether to prepare the gateway service
+	Consumer string // the shop's login for the built-in consumer; "" for none
 
 	addition bool // see [Plan.WriteAddition]
 }
@@ -65,13 +68,18 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 		return err
 	}
 
+	db.Consumer, err = p.readConsumerRole(ctx, shop)
+	if err != nil {
+		return err
+	}
+
 	s, err := p.newSetup(db)
 	if err != nil {
 		return err
 	}
 
 	d := &draft{content: map[string]string{}}
-	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir)); err != nil {
+	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir), p.addConsumer(d)); err != nil {
 		return err
 	}
 

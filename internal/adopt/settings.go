@@ -123,6 +123,10 @@ func (p Plan) questionsWithoutMessages() []texts.Text {
 		question = texts.Sentences(question, texts.Say("adopt.also_in_gateway"))
 	}
 
+	if p.Consumer != "" {
+		question = texts.Sentences(question, texts.Say("adopt.also_in_consumer"))
+	}
+
 	return []texts.Text{question}
 }
 

@@ -45,6 +45,12 @@ func Gateway(tb testing.TB) Page {
 	return section(tb, "The gateway service")
 }
 
+// Consumer reads what the page says of the built-in consumer.
+func Consumer(tb testing.TB) Page {
+	tb.Helper()
+	return section(tb, "The built-in consumer")
+}
+
 func section(tb testing.TB, title string) Page {
 	tb.Helper()
 	_, part, _ := strings.Cut(read(tb), "\n## "+title+"\n")

@@ -3039,8 +3039,8 @@ adopt.planned_gateway:
   en: 'Keep gateway.yaml and gateway.token secret.'
   zh: 'gateway.yaml 和 gateway.token 须保密。'
 adopt.addition:
-  en: This database has been adopted already, so the plan has only what `--stock` and `--gateway` add. The order view and the trigger stay as they are.
-  zh: 此数据库已经接入，因此方案只包含 `--stock` 和 `--gateway` 新增的内容。订单视图和触发器保持不变。
+  en: This database has been adopted already, so the plan has only what `--stock`, `--gateway` and `--consumer` add. The order view and the trigger stay as they are.
+  zh: 此数据库已经接入，因此方案只包含 `--stock`、`--gateway` 和 `--consumer` 新增的内容。订单视图和触发器保持不变。
 adopt.next_apply_addition:
   en: 'Next, with the daemon''s settings and the login that installed it:'
   zh: '下一步，使用守护进程的配置和当初安装时的账号执行：'
@@ -3056,6 +3056,24 @@ adopt.no_sale:
 adopt.config_discover:
   en: matters only if a sale is ever created without `reconciler scope create`
   zh: 仅在有秒杀不是由 `reconciler scope create` 创建时才起作用
+adopt.applied_consumer:
+  en: Once your order function exists, start the consumer with `reconciler consume --config {file}`. If its login has a password, add that to the file first.
+  zh: 创建下单函数后，请用 `reconciler consume --config {file}` 启动消费者。如果其账号有密码，请先填入该文件。
+adopt.consumer_header:
+  en: The settings of `reconciler consume` (docs/reference/consumer.md). Its topics, groups and tags must be the daemon's.
+  zh: '`reconciler consume` 的配置（docs/reference/consumer.md）。主题、消费者组和标签须与守护进程一致。'
+adopt.consumer_password:
+  en: If this login has a password, add it to the URL.
+  zh: 如果该账号有密码，请填入 URL。
+adopt.consumer_rocketmq_login:
+  en: The daemon's RocketMQ login is not copied. Before you start the consumer, fill in its own below. It must be allowed to subscribe to the order topics in their groups.
+  zh: 守护进程的 RocketMQ 账号不会被复制。启动消费者前，请在下面填写它自己的账号。该账号须有以相应消费者组订阅订单主题的权限。
+adopt.consumer_unchecked:
+  en: 'Warning: {file} could not be checked, because a consumer would not start with it on this machine: {why}'
+  zh: 警告：消费者在本机无法用 {file} 启动，因此未能检查该文件：{why}
+adopt.also_in_consumer:
+  en: Give consumer.yaml the same name servers, topic, group and tag.
+  zh: 请在 consumer.yaml 中填写相同的名称服务器、主题、消费者组和标签。
 adopt.gateway_header:
   en: The settings of `reconciler gateway` (docs/reference/gateway.md). Give every instance the same file, and keep it secret.
   zh: '`reconciler gateway` 的配置（docs/reference/gateway.md）。所有实例使用同一份文件，并须保密。'
