@@ -10,7 +10,7 @@ install -d "${1:?name the directory}"
 target=$(realpath "$1")
 cd "$(dirname "$0")/.."
 
-for file in docs/**/*.md docs/*.json docs/images/* CHANGELOG.md config.yaml gateway.yaml contract/vectors.json lua/*.lua \
+for file in docs/**/*.md docs/*.json docs/images/* CHANGELOG.md config.yaml gateway.yaml consumer.yaml contract/vectors.json lua/*.lua \
 	deploy/redis/{README.md,users.acl} deploy/prometheus/alerts.yaml deploy/grafana/*.json deploy/nginx/*.conf \
 	deploy/helm/**/*.{yaml,tpl,json}; do
 	install -D -m 644 "$file" "$target/$file"

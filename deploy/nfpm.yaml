@@ -14,7 +14,7 @@ description: |-
   recovers each stuck reservation by confirming its order, resending its message
   or releasing its unit exactly once. It also reconciles Redis with PostgreSQL
   and applies provably safe repairs. The package also has an optional gateway
-  service, through which a shop buys over HTTP.
+  service, through which a shop buys over HTTP, and an optional consumer.
 homepage: https://github.com/seckill/reconciler
 license: Apache-2.0
 depends: [procps, systemd (>= 251)] # credentials.conf uses %d
@@ -25,6 +25,7 @@ contents:
   - {src: deploy/systemd/reconciler.service, dst: /lib/systemd/system/reconciler.service, file_info: {mode: 0644}}
   - {src: "deploy/systemd/reconciler@.service", dst: "/lib/systemd/system/reconciler@.service", file_info: {mode: 0644}}
   - {src: deploy/systemd/reconciler-gateway.service, dst: /lib/systemd/system/reconciler-gateway.service, file_info: {mode: 0644}}
+  - {src: deploy/systemd/reconciler-consumer.service, dst: /lib/systemd/system/reconciler-consumer.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/reconciler.conf, file_info: {mode: 0644}}
 
   - {dst: /etc/reconciler/credentials, type: dir, file_info: {mode: 0700}}
@@ -32,6 +33,8 @@ contents:
   - {src: "deploy/runs/*.conf", dst: /etc/reconciler/runs/, type: config|noreplace, file_info: {mode: 0644}}
   - {dst: /etc/reconciler-gateway/credentials, type: dir, file_info: {mode: 0700}}
   - {src: gateway.yaml, dst: /etc/reconciler-gateway/gateway.yaml, type: config|noreplace, file_info: {mode: 0640}}
+  - {dst: /etc/reconciler-consumer/credentials, type: dir, file_info: {mode: 0700}}
+  - {src: consumer.yaml, dst: /etc/reconciler-consumer/consumer.yaml, type: config|noreplace, file_info: {mode: 0640}}
 
   - {src: "dist/stage/man/*.8.gz", dst: /usr/share/man/man8/, file_info: {mode: 0644}}
   - {src: "dist/stage/completion/reconciler.bash", dst: /usr/share/bash-completion/completions/reconciler, file_info: {mode: 0644}}

@@ -230,7 +230,7 @@ func install(m *machine, _ *site) {
 	if got := m.run("stat", "--format", "%U:%G %a", "/etc/reconciler/config.yaml"); got != "root:reconciler 640\n" {
 		m.t.Errorf("config.yaml is %s", got)
 	}
-	for _, name := range []string{"reconciler", "reconciler-gateway"} {
+	for _, name := range []string{"reconciler", "reconciler-gateway", "reconciler-consumer"} {
 		enabled, _ := m.try("systemctl", "is-enabled", name)
 		if active, _ := m.try("systemctl", "is-active", name); enabled+active != "disabled\ninactive\n" {
 			m.t.Errorf("%s is %q and %q after the installation", name, enabled, active)
@@ -239,7 +239,7 @@ func install(m *machine, _ *site) {
 	m.run("runuser", "-u", "reconciler", "--", "reconciler", "--config", "/etc/reconciler/config.yaml", "config", "check")
 	m.run("runuser", "-u", "reconciler", "--", "test", "-r", "/usr/share/doc/reconciler/docs/runbooks/README.md")
 	m.run("bash", "-n", "/usr/share/bash-completion/completions/reconciler")
-	for _, page := range []string{"reconciler", "reconciler-run", "reconciler-gateway", "reconciler-reconcile", "reconciler-task-approve"} {
+	for _, page := range []string{"reconciler", "reconciler-run", "reconciler-consume", "reconciler-gateway", "reconciler-reconcile", "reconciler-task-approve"} {
 		m.run("gzip", "--test", "/usr/share/man/man8/"+page+".8.gz")
 	}
 }
@@ -248,11 +248,11 @@ func install(m *machine, _ *site) {
 // 10 or less.
 func checkUnits(m *machine, _ *site) {
 	out := m.run("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/reconciler.service", "/lib/systemd/system/reconciler@quick.service",
-		"/lib/systemd/system/reconciler-gateway.service")
+		"/lib/systemd/system/reconciler-gateway.service", "/lib/systemd/system/reconciler-consumer.service")
 	if out != "" {
 		m.t.Errorf("systemd-analyze verify: %s", out) // its exit status is 0 even with unknown settings
 	}
-	for _, name := range []string{"reconciler.service", "reconciler@.service", "reconciler-gateway.service"} {
+	for _, name := range []string{"reconciler.service", "reconciler@.service", "reconciler-gateway.service", "reconciler-consumer.service"} {
 		m.run("systemd-analyze", "security", "--no-pager", "--offline=yes", "--threshold=13", "/lib/systemd/system/"+name)
 	}
 }
@@ -471,7 +471,7 @@ func remove(m *machine, _ *site) {
 
 func purge(m *machine, _ *site) {
 	m.run("dpkg", "--purge", "reconciler")
-	for _, path := range []string{"/etc/reconciler", "/etc/reconciler-gateway", "/var/lib/reconciler"} {
+	for _, path := range []string{"/etc/reconciler", "/etc/reconciler-gateway", "/etc/reconciler-consumer", "/var/lib/reconciler"} {
 		if m.exists(path) {
 			m.t.Errorf("%s is left: %s", path, m.run("find", path))
 		}

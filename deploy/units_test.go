@@ -67,7 +67,11 @@ func TestUnitsHaveTheSameSandbox(t *testing.T) {
 	}
 }
 
-func TestTheGatewayHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
+// loadSandboxed checks a service's sandbox, user and credentials, and returns the settings that it would get.
+func loadSandboxed(t *testing.T, role string) config.Config {
+	t.Helper()
+
+	own := "reconciler-" + role
 	service := func(name string) (sandbox, credentials []string) {
 		lines := unit(t, name)["[Service]"]
 		for _, line := range lines[slices.Index(lines, "NoNewPrivileges=yes"):] {
@@ -80,12 +84,12 @@ func TestTheGatewayHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
 		return sandbox, credentials
 	}
 	want, _ := service("reconciler.service")
-	sandbox, credentials := service("reconciler-gateway.service")
+	sandbox, credentials := service(own + ".service")
 	if diff := cmp.Diff(want, sandbox); diff != "" {
-		t.Errorf("-reconciler.service +reconciler-gateway.service\n%s", diff)
+		t.Errorf("-reconciler.service +%s.service\n%s", own, diff)
 	}
-	lines := unit(t, "reconciler-gateway.service")["[Service]"]
-	if user := value(t, lines, "User"); user != "reconciler-gateway" {
+	lines := unit(t, own+".service")["[Service]"]
+	if user := value(t, lines, "User"); user != own {
 		t.Errorf("it runs as %s", user)
 	}
 
@@ -94,21 +98,35 @@ func TestTheGatewayHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
 	copies := t.TempDir()
 	for _, credential := range credentials {
 		name, source, _ := strings.Cut(credential, ":")
-		if source != "/etc/reconciler-gateway/credentials/"+name || !slices.Contains(lines, "SetCredential=reconciler."+name+`:\n`) {
-			t.Errorf("%s is not the gateway's own, or is not optional", credential)
+		if source != "/etc/"+own+"/credentials/"+name || !slices.Contains(lines, "SetCredential=reconciler."+name+`:\n`) {
+			t.Errorf("%s is not the service's own, or is not optional", credential)
 		}
-		text := map[bool]string{true: "postgres://db/shop", false: secret}[name == "gateway_postgres_url"]
+		text := map[bool]string{true: "postgres://db/shop", false: secret}[name == role+"_postgres_url"]
 		if err := os.WriteFile(copies+"/reconciler."+name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	loaded, err := config.Load(config.Options{File: "../gateway.yaml", Environ: []string{
+	loaded, err := config.Load(config.Options{File: "../" + role + ".yaml", Environ: []string{
 		"CREDENTIALS_DIRECTORY=" + copies, "RECONCILER_ROCKETMQ_ACCESS_KEY=key", "RECONCILER_REDIS_SENTINEL_MASTER=main",
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := loaded.Config
+
+	return loaded.Config
+}
+
+func TestTheConsumerHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
+	c := loadSandboxed(t, "consumer")
+	if err := c.ValidateConsumer(); err != nil || c.RocketMQ.SecretKey == "" {
+		t.Errorf("a secret is missing: %v", err)
+	}
+}
+
+func TestTheGatewayHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
+	c := loadSandboxed(t, "gateway")
+	lines := unit(t, "reconciler-gateway.service")["[Service]"]
+
 	if got := []string{c.Gateway.Key, c.Gateway.NewKeys, c.Gateway.PostgresURL, c.Redis.Password, c.Redis.Sentinel.Password, c.RocketMQ.SecretKey}; slices.Contains(got, "") {
 		t.Errorf("a secret is missing: %q", got)
 	}

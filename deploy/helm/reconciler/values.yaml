@@ -85,3 +85,22 @@ gateway:
   podAnnotations: {}
   # Must exceed gateway.shutdown_delay plus run.stop_timeout.
   terminationGracePeriodSeconds: 30
+
+# The built-in order consumer, `reconciler consume`.
+consumer:
+  enabled: false
+  replicas: 2
+  # The content of consumer.yaml, without secrets. The chart sets the listen address.
+  # It overrides what the consumer takes from the daemon's settings: rocketmq without its login, and log.
+  settings: {}
+  # Repeat any RocketMQ setting that the daemon gets from env or envFrom.
+  env: {}
+  # An existing Secret. Each key is named after its setting and mounted as a file.
+  secret:
+    name: reconciler-consumer
+    settings: [consumer.postgres_url]
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}

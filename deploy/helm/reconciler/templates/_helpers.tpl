@@ -38,7 +38,7 @@ securityContext:
 terminationMessagePolicy: FallbackToLogsOnError
 {{- end }}
 
-{{/* The next three take the values of the daemon or of the gateway. */}}
+{{/* The next three take the values of the daemon, the gateway or the consumer. */}}
 {{- define "reconciler.env" -}}
 {{- range .secret.settings }}
 - {name: RECONCILER_{{ . | upper | replace "." "_" }}_FILE, value: /run/reconciler/secrets/{{ . }}}
@@ -53,7 +53,7 @@ terminationMessagePolicy: FallbackToLogsOnError
 {{- if .secret.settings }}
 - {name: secrets, mountPath: /run/reconciler/secrets, readOnly: true}
 {{- end }}
-{{- if .tls.secretName }}
+{{- if (.tls).secretName }}
 - {name: tls, mountPath: /run/reconciler/tls, readOnly: true}
 {{- end }}
 {{- range .extraVolumeMounts }}
@@ -72,7 +72,7 @@ terminationMessagePolicy: FallbackToLogsOnError
       - {key: {{ . }}, path: {{ . }}}
       {{- end }}
 {{- end }}
-{{- with .tls.secretName }}
+{{- with (.tls).secretName }}
 - name: tls
   secret: {secretName: {{ quote . }}, defaultMode: 0440}
 {{- end }}
@@ -138,4 +138,18 @@ app.kubernetes.io/component: gateway
   {{- fail "the gateway's token would go over the network in the clear: set gateway.tls.secretName, or on a private network gateway.settings.gateway.allow_plain_http" }}
 {{- end }}
 {{- toPrettyJson (set $settings "gateway" $gateway) }}
+{{- end }}
+
+{{- define "reconciler.consumer.selector" -}}
+{{ include "reconciler.labels" . }}
+app.kubernetes.io/component: consumer
+{{- end }}
+
+{{/* consumer.yaml. It must consume in the groups that the daemon watches, so it starts from the daemon's settings, without the login. */}}
+{{- define "reconciler.consumer.settings" -}}
+{{- $daemon := deepCopy (.Values.settings | default dict) }}
+{{- $settings := pick $daemon "log" }}
+{{- $_ := set $settings "rocketmq" (omit ($daemon.rocketmq | default dict) "access_key" "secret_key" "secret_key_file") }}
+{{- $listen := dict "consumer" (dict "metrics_listen" ":8648") }}
+{{- toPrettyJson (mergeOverwrite $settings (deepCopy (.Values.consumer.settings | default dict)) $listen) }}
 {{- end }}

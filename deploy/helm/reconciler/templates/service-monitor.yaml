@@ -14,7 +14,7 @@ spec:
       scheme: https
       tlsConfig: {{ toJson .Values.serviceMonitor.tlsConfig }}
       {{- end }}
-    {{- if (.Values.gateway).enabled }}
+    {{- if or (.Values.gateway).enabled (.Values.consumer).enabled }}
     - port: metrics
       path: /metrics
     {{- end }}
