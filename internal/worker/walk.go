@@ -68,6 +68,8 @@ type Walk struct {
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
 	// Start, if set, lets batches overlap.
 	Start Starter
+	// FirstBatch, if set, bounds the first batch of each pass.
+	FirstBatch int
 
 	cursors map[reservation.Scope]Cursor
 	turn    int // which scope comes first, when not all fit into a batch
@@ -87,6 +89,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 	deadline := time.Now().Add(limits.Time)
 	open := w.inTurn(scopes)
 	left := limits.Items
+	size := cmp.Or(w.FirstBatch, limits.Batch)
 	until := map[reservation.Scope]int64{}
 	for len(open) > 0 {
 		if ctx.Err() != nil {
@@ -99,7 +102,8 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		if open = w.notHeld(ctx, open, tally); len(open) == 0 {
 			break
 		}
-		requests := w.requests(open, min(limits.Batch, left), until)
+		requests := w.requests(open, min(size, limits.Batch, left), until)
+		size = limits.Batch
 		open = open[len(requests):]
 		var pages []reservation.Page
 		own := NewTally()

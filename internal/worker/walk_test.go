@@ -184,3 +184,38 @@ func TestAPassDoesNotMeetItsOwnDeferrals(t *testing.T) {
 		t.Errorf("the requests end at %v, want %v", s.until, want)
 	}
 }
+
+// allDue is a registry whose scopes all have work.
+type allDue struct {
+	worker.Scopes
+
+	scopes []reservation.Scope
+}
+
+func (a allDue) Due(context.Context, reservation.Index) (worker.Workable, error) {
+	return worker.Workable{Scopes: a.scopes}, nil
+}
+
+func (allDue) Held(context.Context) (map[reservation.Scope]bool, error) {
+	return map[reservation.Scope]bool{}, nil
+}
+
+func TestABacklogsFirstReleaseWaitsOnlyForASmallPage(t *testing.T) {
+	for _, buckets := range []int{1, 4, 20} {
+		s, all := fill(slices.Repeat([]int{10_000 / buckets}, buckets)...)
+		w := worker.Worker{Pager: s, Scopes: allDue{scopes: all}, Limits: worker.Limits{Batch: 1000, Items: 50_000, Time: time.Hour}}
+
+		for pass := range 2 {
+			var largest []int // of the batches read before each is handled
+
+			s.largest = 0
+			tally, err := w.Through(t.Context(), reservation.ReservationExpiry, func(context.Context, []reservation.Page, *worker.Tally) {
+				largest = append(largest, s.largest)
+			})
+
+			if err != nil || !tally.Complete || largest[0] > 100 || len(largest) > 11 {
+				t.Errorf("%d buckets, pass %d: batches of up to %v, complete %t, error %v", buckets, pass, largest, tally.Complete, err)
+			}
+		}
+	}
+}

@@ -31,6 +31,10 @@ type Worker struct {
 	walk Walk
 }
 
+// firstReleases is the size of a pass's first batch of expired reservations. No unit is released until a whole batch has
+// been read and fenced, which takes seconds for a full one while the daemon yields to buyers.
+const firstReleases = 64
+
 // Through makes one pass over the due members of the index and reports its tasks. The tally is valid even
 // if there is an error.
 func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Handler) (*Tally, error) {
@@ -40,6 +44,10 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Ha
 		return tally, err
 	}
 	w.walk.Index, w.walk.Held, w.walk.Start = index, w.Scopes.Held, w.Start
+	if index == reservation.ReservationExpiry {
+		w.walk.FirstBatch = firstReleases
+	}
+
 	w.walk.Each(ctx, w.Pager, scopes, w.Limits, tally, handle)
 	Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()
