@@ -59,45 +59,70 @@ func (f *Filler) FillDeficit(ctx context.Context, scope reservation.Scope, units
 
 func (f *Filler) fill(ctx context.Context, scope reservation.Scope, units int64, alsoClosed bool) (int64, error) {
 	key := KeyOf(scope)
-	probe := Request{Key: key, Receiver: scope.Bucket, Reason: ReasonDeficit, Actor: f.Actor}
-	books, err := f.Planner.open(ctx, probe)
-	if err != nil {
-		return 0, err
+	probe := Request{Key: key, Receiver: scope.Bucket, Amount: units, Reason: ReasonDeficit, Actor: f.Actor}
+
+	planned, _, planErr := f.Planner.drawOnDonors(ctx, probe, alsoClosed, f.Planner.plan)
+	if len(planned) == 0 {
+		return 0, planErr
 	}
-	var planned []string
-	var errs []error
-	for _, donor := range donors(books, scope.Bucket, alsoClosed) {
-		if units <= 0 {
+
+	_, driveErr := f.Worker.Drive(ctx, FilterOf(key))
+	came, err := f.unitsReceived(ctx, probe, planned)
+
+	return came, errors.Join(planErr, driveErr, err)
+}
+
+// ProposeFill returns the transfers that [Filler.FillDeficit] would make now, and why it would pass over other buckets
+// that have units. It changes nothing.
+func (p *Planner) ProposeFill(ctx context.Context, scope reservation.Scope, units int64) ([]Transfer, []*RefusedError, error) {
+	return p.drawOnDonors(ctx, Request{Key: KeyOf(scope), Receiver: scope.Bucket, Amount: units, Reason: ReasonDeficit}, true, p.propose)
+}
+
+// drawOnDonors plans or proposes a transfer from one donor after the other, until they cover the wanted amount.
+func (p *Planner) drawOnDonors(
+	ctx context.Context, wanted Request, alsoClosed bool, draw func(context.Context, Request, bool) (Transfer, []string, error),
+) (transfers []Transfer, refusals []*RefusedError, _ error) {
+	books, err := p.open(ctx, wanted)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, donor := range donors(books, wanted.Receiver, alsoClosed) {
+		if wanted.Amount <= 0 {
 			break
 		}
-		r := probe
-		r.Donor, r.Amount = donor, min(units, books.Buckets[donor].Available)
-		t, _, err := f.Planner.plan(ctx, r, true)
-		if _, refused := errors.AsType[*RefusedError](err); refused {
+
+		stock := books.Buckets[donor]
+		r := wanted
+		r.Donor = donor
+		r.Amount = min(wanted.Amount, stock.Available)
+
+		if stock.State == reservation.ScopeClosed && stock.Initial != stock.Available+stock.Reserved { // see [Pair.Frozen]
+			refusals = append(refusals, &RefusedError{r, "the source bucket is closed, and its counters do not add up"})
+			continue
+		}
+
+		t, _, err := draw(ctx, r, true)
+		if refusal, refused := errors.AsType[*RefusedError](err); refused {
+			refusals = append(refusals, refusal)
 			continue
 		}
 		if err != nil {
-			errs = append(errs, err)
-			break
+			return transfers, refusals, err
 		}
-		planned, units = append(planned, t.ID), units-t.Amount
+
+		transfers = append(transfers, t)
+		wanted.Amount -= t.Amount
 	}
-	if len(planned) == 0 {
-		return 0, errors.Join(errs...)
-	}
-	if _, err := f.Worker.Drive(ctx, FilterOf(key)); err != nil {
-		errs = append(errs, err)
-	}
-	came, err := f.unitsReceived(ctx, probe, planned)
-	return came, errors.Join(append(errs, err)...)
+
+	return transfers, refusals, nil
 }
 
 // donors are the other buckets with units, the one with most first.
 func donors(b Books, receiver int64, alsoClosed bool) []int64 {
 	var ids []int64
 	for id, r := range b.Buckets {
-		frozen := r.State == reservation.ScopeClosed && r.Initial != r.Available+r.Reserved // see [Pair.Frozen]
-		if id != receiver && r.Err == nil && r.Available > 0 && takesPart(r.State, alsoClosed) && !frozen {
+		if id != receiver && r.Err == nil && r.Available > 0 && takesPart(r.State, alsoClosed) {
 			ids = append(ids, id)
 		}
 	}
@@ -107,14 +132,14 @@ func donors(b Books, receiver int64, alsoClosed bool) []int64 {
 	return ids
 }
 
-func (f *Filler) unitsReceived(ctx context.Context, r Request, planned []string) (int64, error) {
+func (f *Filler) unitsReceived(ctx context.Context, r Request, planned []Transfer) (int64, error) {
 	books, err := f.Planner.open(ctx, r)
 	if err != nil {
 		return 0, fmt.Errorf("see what came in: %w", err)
 	}
 	var units int64
-	for _, id := range planned {
-		units += books.Buckets[r.Receiver].Markers[id].Amount
+	for _, t := range planned {
+		units += books.Buckets[r.Receiver].Markers[t.ID].Amount
 	}
 	return units, nil
 }

@@ -1,103 +1,67 @@
 package approval
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
-// donors holds the available units of the buckets that could cover another's shortfall, by bucket id.
-type donors map[int64]int64
-
-func donorsOf(books transfer.Books, receiver reservation.Scope) donors {
-	found := donors{}
-
+// availableElsewhere sums the available units of the version's other buckets, whether or not they can be moved now.
+func availableElsewhere(books transfer.Books, scope reservation.Scope) (units int64) {
 	for id, bucket := range books.Buckets {
-		if id != receiver.Bucket && bucket.Available > 0 {
-			found[id] = bucket.Available
+		if id != scope.Bucket {
+			units += max(bucket.Available, 0)
 		}
-	}
-
-	return found
-}
-
-func (d donors) total() (units int64) {
-	for _, available := range d {
-		units += available
 	}
 
 	return units
 }
 
-func (d donors) fullest() int64 {
-	return slices.MaxFunc(slices.Sorted(maps.Keys(d)), func(x, y int64) int { return cmp.Compare(d[x], d[y]) })
-}
-
-// shortfallAdvice reports whether the other buckets together can give enough units to cover a shortfall.
-// If so, the advice names one transfer, from the bucket that has the most. Otherwise it says why they cannot.
+// shortfallAdvice asks the transfer planner whether the other buckets together can cover a shortfall.
+// If so, the advice names its first transfer. Otherwise it says why they cannot.
 //
-// That transfer may be only the first. For a shortfall of 3, and other buckets with 2 and 1 available, it moves 2 units.
+// For a shortfall of 3, and other buckets with 2 and 1 available, that transfer moves 2 units.
 func (a *Approver) shortfallAdvice(ctx context.Context, books transfer.Books, scope reservation.Scope, held int64) (advice texts.Text, coverable bool, _ error) {
 	initial := books.Expected(scope.Bucket)
 	shortfall := held - initial
 	flags := texts.VersionFlags(scope.VersionID())
 
-	others := donorsOf(books, scope)
-	if shortfall > others.total() {
-		return texts.Say("recount.oversold", "n", held, "initial", initial, "spare", others.total()), false, nil
+	if available := availableElsewhere(books, scope); shortfall > available {
+		return texts.Say("recount.oversold", "n", held, "initial", initial, "spare", available), false, nil
 	}
 
-	damaged, err := a.dropUnusable(ctx, books, others)
+	transfers, refusals, err := a.keeper().Filler().Planner.ProposeFill(ctx, scope, shortfall)
 	if err != nil {
 		return advice, false, err
 	}
 
-	if shortfall > others.total() {
-		return texts.Say("recount.closed_donor", "n", held, "initial", initial, "spare", others.total(), "from", damaged, "flags", flags), false, nil
+	var spare int64
+	for _, t := range transfers {
+		spare += t.Amount
 	}
 
-	donor := others.fullest()
-	units := min(shortfall, others[donor])
-	advice = texts.Say("recount.transfer", "n", held, "initial", initial, "flags", flags, "from", donor, "to", scope.Bucket, "units", units)
-
-	return advice, true, nil
+	switch {
+	case spare >= shortfall:
+		first := transfers[0]
+		return texts.Say("recount.transfer", "n", held, "initial", initial, "flags", flags, "from", first.Donor, "to", scope.Bucket, "units", first.Amount), true, nil
+	case len(refusals) > 0:
+		return texts.Say("recount.refused_donor", "n", held, "initial", initial, "spare", spare, "remedy", remedyFor(refusals, books.Version)), false, nil
+	default:
+		return texts.Say("recount.oversold", "n", held, "initial", initial, "spare", spare), false, nil
+	}
 }
 
-// dropUnusable removes the donors whose units no transfer can take because a closed bucket has wrong counters. Unlike an
-// open one, it cannot be recounted first. If any donor is removed, the result names such a bucket.
-func (a *Approver) dropUnusable(ctx context.Context, books transfer.Books, others donors) (damaged int64, _ error) {
-	for _, id := range slices.Sorted(maps.Keys(books.Buckets)) {
-		stock := books.Buckets[id]
-		if stock.State != reservation.ScopeClosed {
-			continue
-		}
-
-		// A wrong sum stops every transfer of the version.
-		if stock.Initial != books.Expected(id) && books.Difference() != 0 {
-			clear(others)
-			return id, nil
-		}
-
-		if others[id] == 0 {
-			continue
-		}
-
-		deviation := a.keeper().Filler().Planner.Drift.Deviations(ctx, []reservation.Scope{books.Version.Key.Scope(id)})[0]
-
-		switch {
-		case stock.Available+stock.Reserved != stock.Initial, deviation.Units < 0:
-			delete(others, id)
-			damaged = id
-		case deviation.Err != nil:
-			return 0, fmt.Errorf("count the closed bucket %d: %w", id, deviation.Err)
+// remedyFor words one of the planner's refusals. A hold comes first, because it is the easiest to end.
+func remedyFor(refusals []*transfer.RefusedError, v transfer.Version) texts.Text {
+	for _, refusal := range refusals {
+		for _, b := range v.Buckets {
+			if b.Held && (b.ID == refusal.Request.Donor || b.ID == refusal.Request.Receiver) {
+				return texts.Say("recount.lift_hold", "bucket", b.ID, "flags", texts.BucketFlags(v.Key.Scope(b.ID)))
+			}
 		}
 	}
 
-	return damaged, nil
+	return texts.Say("recount.repair_donor", "from", refusals[0].Request.Donor, "why", refusals[0].Why, "flags", texts.VersionFlags(v.Key))
 }

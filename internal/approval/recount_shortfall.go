@@ -38,7 +38,7 @@ func (a *Approver) coverShortfall(ctx context.Context, r *Recounting, books tran
 	}
 
 	// No transfer reaches a bucket with damaged counters, so this recount only repairs them, with nothing left on sale.
-	if !isSoundStock(r.Seen, initial) && shortfall <= donorsOf(books, scope).total() {
+	if !isSoundStock(r.Seen, initial) && shortfall <= availableElsewhere(books, scope) {
 		r.Becomes = Stock{Initial: initial, Available: 0, Reserved: initial}
 		return nil
 	}

@@ -38,7 +38,7 @@ func TestARecountCoversAShortfallFromOtherBuckets(t *testing.T) {
 		"too few in total":     {stock: sound, other: 1, approvals: 1, advice: "other buckets can give 1: cancel orders first"},
 		"filling turned off":   {stock: sound, other: 5, fillOff: true, approvals: 1, advice: command},
 		"broken, filling off":  {stock: []any{"initial", units}, other: 5, fillOff: true, approvals: 2, advice: command},
-		"other bucket is held": {stock: sound, other: 5, otherHeld: true, approvals: 1, advice: command},
+		"other bucket is held": {stock: sound, other: 5, otherHeld: true, approvals: 1, advice: "Bucket 1 is on hold"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -120,11 +120,34 @@ func TestARecountAdvisesNoTransferThatAClosedBucketCannotMake(t *testing.T) {
 			closed.addThirdBucket(c.inThirdBucket)
 
 			report := s.mustApprove(s.task(reconcile.CheckCountDrift), all)
-			refused := strings.Contains(report.Results[0].Detail.EN, "the closed bucket 1 has wrong counters")
+			refused := strings.Contains(report.Results[0].Detail.EN, "Bucket 1 can give none")
 			if report.Resolved != c.covered || refused == c.covered {
 				t.Errorf("resolved = %t, want %t: %+v", report.Resolved, c.covered, report.Results)
 			}
 		})
+	}
+}
+
+func TestARecountAdvisesNoTransferFromAHeldBucket(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t, func(settings *config.Config) { settings.Transfer.FillDeficit = "off" })
+	s.setStock("initial", units+2, "available", units+2)
+	for range units + 2 {
+		s.reserve()
+	}
+	s.setStock("initial", units, "available", 0, "reserved", units)
+	s.pause()
+
+	fullest := s.siblingWith(5)
+	fullest.addThirdBucket(2)
+	if err := s.daemon.Postgres.Registry.HoldScopes(t.Context(), []reservation.Scope{fullest.scope}, "operator", "audit"); err != nil {
+		t.Fatal(err)
+	}
+
+	report := s.mustApprove(s.task(reconcile.CheckCountDrift), all)
+	if advice := report.Results[0].Detail.EN; !strings.Contains(advice, "--from 2 --to 0 --units 2") {
+		t.Errorf("the advice is %q", advice)
 	}
 }
 

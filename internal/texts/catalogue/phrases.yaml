@@ -1003,12 +1003,17 @@ recount.moving:
 recount.oversold:
   en: '{n} units are held, but the bucket has only {initial}, and other buckets can give {spare}: cancel orders first, or close the sale and accept the difference. If a restore has undone a stock addition, repeat that instead'
   zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件：请先取消超出的订单，或关闭秒杀后接受该差异。如果是数据库恢复撤销了追加的库存，请改为重做该次追加
-recount.closed_donor:
+recount.refused_donor:
+  en: '{n} units are held, but the bucket has only {initial}, and other buckets can give {spare}. {remedy}'
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件。{remedy}
+recount.lift_hold:
+  en: Bucket {bucket} is on hold. Once the hold can be lifted, run `reconciler scope unhold {flags} --reason "why"`, and approve again
+  zh: 桶 {bucket} 已暂停自动修复。确认可以恢复后，请执行 `reconciler scope unhold {flags} --reason "理由"`，然后再次批准
+recount.repair_donor:
   en: >-
-    {n} units are held, but the bucket has only {initial}, and other buckets can give {spare}. No more can be transferred,
-    because the closed bucket {from} has wrong counters. Run `reconciler reconcile {flags} --deep --repair`, and approve again.
+    Bucket {from} can give none ({why}). Run `reconciler reconcile {flags} --deep --repair`, handle its tasks, and approve again.
     If this refusal remains, close the sale and accept the difference
-  zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件。已关闭的桶 {from} 计数有误，因此无法调入更多库存。请执行 `reconciler reconcile {flags} --deep --repair`，然后再次批准。如果仍被拒绝，请关闭秒杀后接受该差异
+  zh: 桶 {from} 无法调出库存（{why}）。请执行 `reconciler reconcile {flags} --deep --repair`，处理其任务，然后再次批准。如果仍被拒绝，请关闭秒杀后接受该差异
 recount.transfer:
   en: >-
     {n} units are held, but the bucket has only {initial}. Keep it paused, run `reconciler transfer create {flags} --from
