@@ -117,10 +117,25 @@ func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) 
 	h.run(ctx, pairs)
 	for _, id := range again {
 		if slices.ContainsFunc(transfers, func(t transfer.Transfer) bool { return t.Key == id }) {
-			_, _ = h.Filler().Worker.Drive(ctx, transfer.FilterOf(id)) // the job `transfer` repeats and reports what fails
+			_, _ = h.keepingPromises(pairs).Filler().Worker.Drive(ctx, transfer.FilterOf(id)) // the job `transfer` repeats and reports what fails
 		}
 	}
 	return again, nil
+}
+
+// keepingPromises returns the keeper that completes the pairs' transfers. A unit that was freed only for an order must not
+// become available. So that order gets it even if it was cancelled meanwhile, as it would within one bucket.
+func (h *handOver) keepingPromises(pairs []pairing) *Keeper {
+	with := *h.Keeper
+	with.promised = map[string][]taker{}
+
+	for _, p := range pairs {
+		if h.onlyOrders && p.via != nil {
+			with.promised[p.via.ID] = append(with.promised[p.via.ID], p.taker)
+		}
+	}
+
+	return &with
 }
 
 // pair gives each open chain of the version a taker, from its own bucket if there is one.
@@ -304,9 +319,7 @@ func (k *Keeper) raiseFor(ctx context.Context, m transfer.Move, in int64, takers
 // takersOf reads who waits for the units of a move, and how many of those are in already. Units that are added to the
 // version were no bucket's before, so they also go to the takers of other buckets, by a transfer.
 func (k *Keeper) takersOf(ctx context.Context, m transfer.Move, spent map[name]bool, progress int64) (here []taker, in int64, _ error) {
-	id := m.Scope.VersionID()
-	queues, err := k.readQueues(ctx, []reservation.VersionID{id})
-	q := queues[id]
+	q, err := k.queueFor(ctx, m)
 	if err != nil || q == nil {
 		return nil, 0, err
 	}
@@ -326,6 +339,35 @@ func (k *Keeper) takersOf(ctx context.Context, m transfer.Move, spent map[name]b
 	}
 	route := k.route(m.Scope, to, min(lacks, m.Target-in))
 	return []taker{legOf(route)}, in, k.postgres.CreateTransfers(ctx, []transfer.Transfer{route})
+}
+
+// queueFor reads the takers of a move's version. The orders that were promised its units, and no longer wait, come last.
+func (k *Keeper) queueFor(ctx context.Context, m transfer.Move) (*queue, error) {
+	id := m.Scope.VersionID()
+	queues, err := k.readQueues(ctx, []reservation.VersionID{id})
+
+	q := queues[id]
+	if err != nil || len(k.promised[m.TransferID]) == 0 {
+		return q, err
+	}
+
+	if q == nil {
+		live, err := k.postgres.Versions(ctx, transfer.FilterOf(id))
+		if err != nil || len(live) == 0 {
+			return nil, err
+		}
+
+		q = &queue{version: live[0]}
+	}
+
+	for _, promised := range k.promised[m.TransferID] {
+		waits := slices.ContainsFunc(q.takers, func(t taker) bool { return t.name() == promised.name() })
+		if !waits && !q.held(promised) {
+			q.takers = append(q.takers, promised)
+		}
+	}
+
+	return q, nil
 }
 
 // unservedElsewhere finds another bucket whose takers lack more units than it has, or has on their way to it.
