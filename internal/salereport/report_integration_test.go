@@ -502,6 +502,7 @@ func TestAReconciliationThatCountsOtherOrdersMakesTheReportDue(t *testing.T) {
 	s := newShop(t, 5)
 	s.buy("ann", "CREATED", time.Second)
 	s.buy("bob", "CREATED", time.Second)
+	s.buy("carl", "CREATED", time.Second)
 	s.recheck()
 	s.end()
 	s.wantStored(1)
@@ -534,4 +535,34 @@ func TestAReconciliationThatCountsOtherOrdersMakesTheReportDue(t *testing.T) {
 
 	s.wantStored(1)
 	wantDue("once the report has the same counts", 0)
+
+	s.sql(`DELETE FROM shop.orders WHERE order_id = 'o-carl'`)
+	wantDue("after an order was archived", 0)
+
+	s.sql(`SELECT shop.cancel_order('o-ann')`)
+	wantDue("after a cancellation beside an archived order", 1)
+	s.wantStored(1)
+	wantDue("once the report has that cancellation", 0)
+}
+
+func TestAnAbandonedBucketDoesNotMakeTheReportDue(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t, 5, 5)
+	s.buy("ann", "CREATED", time.Second)
+	s.scope.Bucket = 1
+	s.buy("bob", "CREATED", time.Second)
+	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 day'`)
+	s.wantStored(1)
+
+	s.loseKeys()
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 1`)
+
+	report, err := s.reader.NewReconciler().Run(t.Context(), reconcile.Options{})
+	s.must(err)
+	s.must(s.reader.NoteReconciled(t.Context(), report))
+
+	due, err := s.reader.Postgres.SaleReports.Due(t.Context(), time.Hour)
+	s.must(err)
+	same(t, "the reports that are due", 0, len(due))
 }

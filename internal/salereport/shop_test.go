@@ -36,7 +36,7 @@ type shop struct {
 	versionless bool // neither its view nor its claims name versions
 }
 
-func newShop(t *testing.T, units int64) *shop {
+func newShop(t *testing.T, units ...int64) *shop {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	s := &shop{t: t, scope: stacktest.Scope(t), owner: stacktest.Database(t, stack)}
@@ -46,7 +46,7 @@ func newShop(t *testing.T, units int64) *shop {
 	t.Cleanup(s.db.Close)
 	s.redis = stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}.Client(t)
 	s.scripts = saletest.Scripts(t, s.redis)
-	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, units)
+	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, units...)
 	s.reader = s.readerAs("seckill_daemon")
 	return s
 }
