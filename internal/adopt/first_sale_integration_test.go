@@ -23,6 +23,8 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -327,5 +329,71 @@ func TestTheDaemonFindsTheSaleOfAnOrderWithoutAScan(t *testing.T) {
 
 	if len(sales) != 1 || entries != 1 {
 		t.Errorf("%d index entries were read to find %+v", entries, sales)
+	}
+}
+
+// readBySKU makes six reads of one SKU's orders, as reselling and reconciliation do.
+func (s *firstSale) readBySKU() {
+	t := s.t
+	store, err := pgstore.Open(t.Context(), s.settings.Config.Postgres, pgstore.Named("by SKU"))
+	must(t, err)
+	defer store.Close()
+
+	versions := []reservation.VersionID{{ActivityID: "1", SKUID: "1", Version: 1}}
+	_, err = store.CancelledLines(t.Context(), versions)
+	must(t, err)
+	_, err = store.Differences(t.Context(), versions)
+	must(t, err)
+	_, err = store.OrderRows(t.Context(), "1", "1", "", 1000)
+	must(t, err)
+
+	orders, err := store.Freeze(t.Context())
+	must(t, err)
+	defer orders.Close()
+
+	walk := reconcile.OrderWalk{ActivityID: "1", SKUID: "1", Limit: 1000}
+	must(t, orders.Walk(t.Context(), walk, func([]reconcile.Order) error { return nil }))
+
+	counts, err := orders.Count(t.Context(), "1", "1", nil)
+	if err != nil || len(counts) != 1 || counts[0].Active != saleOrders/10 {
+		t.Fatalf("counted %+v: %v", counts, err)
+	}
+}
+
+// indexEntriesRead waits for the sessions of [firstSale.readBySKU], which report their statistics as they end.
+func (s *firstSale) indexEntriesRead() (entries int) {
+	stacktest.Await(s.t, "the end of the sessions", func() (ended bool) {
+		must(s.t, s.conn.QueryRow(s.t.Context(), `SELECT count(*) = 0 FROM pg_stat_activity
+			WHERE datname = current_database() AND application_name = 'by SKU'`).Scan(&ended))
+		return ended
+	})
+
+	must(s.t, s.conn.QueryRow(s.t.Context(), `SELECT sum(idx_tup_read)::int FROM pg_stat_user_indexes WHERE schemaname = 'public'`).Scan(&entries))
+
+	return entries
+}
+
+func TestAReadBySKUIsLinearInTheFirstSale(t *testing.T) {
+	t.Parallel()
+
+	for header, item := range map[string]string{"hold": "activity, sku", "activity": "hold, sku", "activity, hold": "sku"} {
+		t.Run(header+" in the header", func(t *testing.T) {
+			l := headerAndItem(header, item)
+			l.tables = strings.Replace(l.tables, " REFERENCES orders", "", 1) // Its checks would count as reads.
+			if strings.Contains(item, "hold") {
+				l.from = strings.Replace(l.from, "orders JOIN items", "items JOIN orders", 1)
+			}
+
+			s := newFirstSale(t, l)
+			s.insert(1, regularOrders, "NULL", "NULL")
+			s.adopt()
+			s.sell()
+			s.readBySKU()
+
+			// Each read may see the sale's rows in both tables. Pairing them all would take 900,000 entries.
+			if entries := s.indexEntriesRead(); entries == 0 || entries > 6*2*saleOrders+regularOrders {
+				t.Errorf("%d index entries were read", entries)
+			}
+		})
 	}
 }

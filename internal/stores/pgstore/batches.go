@@ -11,6 +11,8 @@ import (
 type batchQuerier interface {
 	querier
 	runBatch(ctx context.Context, batch *pgx.Batch) error
+	// runBySKU is runBatch for reads of the order view by SKU: see [joinMethod].
+	runBySKU(ctx context.Context, reads *pgx.Batch) error
 }
 
 // batchTx makes a transaction a [batchQuerier].

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -22,9 +23,20 @@ type Leftover struct {
 	Serial    int64                 // see [Doubt]
 }
 
-// Leftovers lists the carries of the ledger's plans for all versions on sale.
-func (s *Store) Leftovers(ctx context.Context) (found []Leftover, _ error) {
-	chains, err := chainsOnSale(ctx, s.pool, "", "", ledger.Chain.MayCarry)
+// Leftovers lists the carries of the ledger's plans for the versions on sale. If any are given, it counts only those.
+func (s *Store) Leftovers(ctx context.Context, only ...reservation.VersionID) (found []Leftover, _ error) {
+	var covering reservation.Selection
+	if len(only) > 0 {
+		covering = stockcount.Covering(only)
+	}
+
+	chains, err := readChains(ctx, s.pool, covering.ActivityID, covering.SKUID)
+	if err == nil {
+		chains = slices.DeleteFunc(chains, func(c *chain) bool {
+			return !c.onSale || !c.MayCarry() || (len(only) > 0 && !slices.Contains(only, c.last))
+		})
+		err = countOrders(ctx, s.pool, chains)
+	}
 	if err != nil {
 		return nil, failed("look for units that rolls have left behind", err)
 	}

@@ -114,7 +114,12 @@ func countOrders(ctx context.Context, db batchQuerier, chains []*chain) error {
 	}
 
 	for page := range stockcount.Pages(chains, subjectsPerBatch, (*chain).units) {
-		if err := inBatches(ctx, db, page, queueCount); err != nil {
+		var batch pgx.Batch
+		for _, c := range page {
+			queueCount(c, &batch)
+		}
+
+		if err := db.runBySKU(ctx, &batch); err != nil {
 			return err
 		}
 	}

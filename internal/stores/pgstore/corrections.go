@@ -176,8 +176,9 @@ func shopCounters(ctx context.Context, db querier, row string, versions []reserv
 
 // Difference is the shop's counter minus a version's active orders.
 type Difference struct {
-	Units int64
-	Chain ledger.Chain // nil if the version has a counter of its own
+	Units  int64
+	Orders int64        // the active ones
+	Chain  ledger.Chain // nil if the version has a counter of its own
 }
 
 // Differences returns that of each version, from one snapshot. It leaves out
@@ -192,7 +193,7 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 	for i, v := range versions {
 		walks[i] = stockcount.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}, Since: v.Version}
 	}
-	counts, err := snapshot.CountEach(ctx, walks)
+	active, err := snapshot.countActive(ctx, walks)
 	if err != nil {
 		return nil, err
 	}
@@ -202,14 +203,9 @@ func (s *Store) Differences(ctx context.Context, versions []reservation.VersionI
 	}
 	differences := map[reservation.VersionID]Difference{}
 	for i, v := range versions {
-		active, unknown := map[int64]int64{}, int64(0)
-		for _, n := range counts[i] {
-			active[n.Version] += n.Active
-			unknown += n.Unknown
-		}
 		for _, c := range counters[i] {
-			if c.Version == v.Version && active[-1]+unknown == 0 && !c.FreeOnly {
-				differences[v] = Difference{Units: c.Sold - active[v.Version]}
+			if c.Version == v.Version && active[i].Exact && !c.FreeOnly {
+				differences[v] = Difference{Units: c.Sold - active[i].Orders, Orders: active[i].Orders}
 			}
 		}
 	}
@@ -229,7 +225,7 @@ func useShares(ctx context.Context, db batchQuerier, versions []reservation.Vers
 	}
 	for _, c := range chains {
 		if last := c.Shares().Last(); (c.SharesRow() || c.LacksOwnCounter()) && last.Unknown == 0 {
-			differences[c.last] = Difference{Units: last.Row.Sold - last.Active, Chain: c.Chain}
+			differences[c.last] = Difference{Units: last.Row.Sold - last.Active, Orders: last.Active, Chain: c.Chain}
 		}
 	}
 	return nil

@@ -134,6 +134,7 @@ type planNode struct {
 	Index    string     `json:"Index Name"`
 	Cond     string     `json:"Index Cond"`
 	Filter   string     `json:"Filter"`
+	Cost     float64    `json:"Total Cost"`
 	Plans    []planNode `json:"Plans"`
 }
 

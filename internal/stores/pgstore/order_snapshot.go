@@ -108,16 +108,18 @@ func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, vers
 // CountEach is part of [stockcount.Together]. The database reads the orders by activity, SKU and version; nothing
 // but the counts is sent.
 func (f *frozenOrders) CountEach(ctx context.Context, of []reconcile.OrderWalk) ([][]reconcile.OrderCount, error) {
-	counts, err := forEach(ctx, f.tx.runBatch, of, f.shop.bySKU(countSQL), skuArgs, scanOrderCount)
+	counts, err := forEach(ctx, f.runBySKU, of, f.shop.bySKU(countSQL), skuArgs, scanOrderCount)
 	return counts, failed("count the orders", err)
 }
 
-// countSQL counts orders by version and bucket. Its parameters are [skuArgs].
+// countSQL counts orders by version and bucket. Its parameters are [skuArgs]. Most of its time goes into sorting the
+// reservation ids, so it compares them as bytes.
 const countSQL = `
 		SELECT activity_version, bucket_id, count(*) FILTER (WHERE status = 'active'),
 		       count(*) FILTER (WHERE status = 'cancelled'), count(*) FILTER (WHERE status = 'unknown')
 		FROM (SELECT ` + orderVersion + ` AS activity_version, bucket_id, ` + orderStatus + ` AS status
-		      FROM seckill.order_evidence AS o WHERE ` + ofSKU + `
+		      FROM (SELECT reservation_id COLLATE "C" AS reservation_id, activity_id, sku_id, activity_version, bucket_id, active
+		            FROM seckill.order_evidence WHERE ` + ofSKU + `) AS o
 		      GROUP BY reservation_id, activity_id, sku_id, o.activity_version, bucket_id) AS o
 		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`
 
@@ -168,7 +170,7 @@ func walkArgs(w reconcile.OrderWalk) []any { return append(skuArgs(w), w.Bucketl
 
 // ListEach is part of [stockcount.Together].
 func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk) ([][]reconcile.Order, error) {
-	orders, err := forEach(ctx, f.tx.runBatch, walks, f.shop.bySKU(walkSQL), walkArgs, scanOrder)
+	orders, err := forEach(ctx, f.runBySKU, walks, f.shop.bySKU(walkSQL), walkArgs, scanOrder)
 	return orders, failed("read the orders one by one", err)
 }
 
@@ -176,10 +178,13 @@ func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk
 // server-side cursor, so that memory does not grow with their number.
 func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page func([]reconcile.Order) error) error {
 	const action = "read the orders one by one"
-	_, err := f.tx.Exec(ctx, `DECLARE orders NO SCROLL CURSOR FOR `+f.shop.bySKU(walkSQL), walkArgs(w)...)
-	if err != nil {
+
+	var declare pgx.Batch
+	declare.Queue(`DECLARE orders NO SCROLL CURSOR FOR `+f.shop.bySKU(walkSQL), walkArgs(w)...)
+	if err := f.runBySKU(ctx, &declare); err != nil {
 		return failed(action, err)
 	}
+
 	for {
 		orders, err := query(ctx, f.tx, scanOrder, `FETCH `+strconv.Itoa(w.Limit)+` FROM orders`)
 		if err != nil {

@@ -78,12 +78,12 @@ func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, 
 
 // OrderRows implements [reconcile.OrderRows].
 func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
-	const action = "read a page of the orders"
-	if err := mustBePrimary(ctx, s.pool); err != nil {
-		return nil, failed(action, err)
+	pages, err := s.OrderRowsOfAll(ctx, []stockcount.OrderPageRequest{{ActivityID: activityID, SKUID: skuID, After: after, Limit: limit}})
+	if err != nil {
+		return nil, err
 	}
-	orders, err := orderRows(ctx, s.pool, activityID, skuID, after, limit)
-	return orders, failed(action, err)
+
+	return pages[0], nil
 }
 
 // OrderRowsOfAll implements [stockcount.OrderPager].
@@ -92,7 +92,7 @@ func (s *Store) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderP
 	if err := mustBePrimary(ctx, s.pool); err != nil {
 		return nil, failed(action, err)
 	}
-	pages, err := forEach(ctx, s.runBatch, requests, orderRowsSQL,
+	pages, err := forEach(ctx, s.pool.runBySKU, requests, orderRowsSQL,
 		func(r stockcount.OrderPageRequest) []any { return []any{r.ActivityID, r.SKUID, r.After, r.Limit} },
 		func(row pgx.CollectableRow) (o reconcile.Order, err error) {
 			err = row.Scan(orderRowColumns(&o)...)

@@ -24,6 +24,7 @@ type Pool struct {
 	*pgxpool.Pool // of direct connections; it refuses to connect through a pooler
 
 	shared   *pgxpool.Pool
+	joins    joinMethod
 	settings pgsession.Settings
 	local    atomic.Pointer[string] // the statements that begin a transaction in a shared session; nil until one is found
 }

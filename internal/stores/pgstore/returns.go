@@ -20,30 +20,26 @@ type OrderRef struct {
 // version of its SKU. One whose edit is accepted has the bucket of its reservation, whoever owns it now.
 func (s *Store) CancelledLines(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID][]OrderRef, error) {
 	found := map[reservation.VersionID][]OrderRef{}
-	// Compiling the query would take longer than running it.
-	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
-		// OFFSET 0 forces one lookup for each version. A plain join reads the whole table of orders.
-		rows, err := tx.Query(ctx, `
-			SELECT v.place, o.reservation_id, coalesce(o.user_id, ''), coalesce(e.bucket_id, o.bucket_id, -1)
-			FROM unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, number, place)
-			CROSS JOIN LATERAL (
-				SELECT reservation_id, user_id, bucket_id FROM seckill.order_evidence AS o
-				WHERE o.activity_id = v.activity_id AND o.sku_id = v.sku_id AND `+ofVersionOrNone("v.number")+`
-				  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o
-			LEFT JOIN seckill.accepted_difference AS e ON e.check_id = 'order_scope_mismatch' AND e.subject = o.reservation_id COLLATE "C"
-			     AND (e.activity_id, e.sku_id, e.activity_version) = (v.activity_id, v.sku_id, v.number)`, versionColumns(versions)...)
-		if err != nil {
-			return err
-		}
-		var place int
-		var o OrderRef
-		_, err = pgx.ForEachRow(rows, []any{&place, &o.ReservationID, &o.UserID, &o.Bucket}, func() error {
-			found[versions[place-1]] = append(found[versions[place-1]], o)
-			return nil
-		})
-		return err
+
+	// OFFSET 0 forces one lookup for each version. A plain join reads the whole table of orders.
+	var batch pgx.Batch
+	lines := batch.Queue(`
+		SELECT v.place, o.reservation_id, coalesce(o.user_id, ''), coalesce(e.bucket_id, o.bucket_id, -1)
+		FROM unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, number, place)
+		CROSS JOIN LATERAL (
+			SELECT reservation_id, user_id, bucket_id FROM seckill.order_evidence AS o
+			WHERE o.activity_id = v.activity_id AND o.sku_id = v.sku_id AND `+ofVersionOrNone("v.number")+`
+			  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o
+		LEFT JOIN seckill.accepted_difference AS e ON e.check_id = 'order_scope_mismatch' AND e.subject = o.reservation_id COLLATE "C"
+		     AND (e.activity_id, e.sku_id, e.activity_version) = (v.activity_id, v.sku_id, v.number)`, versionColumns(versions)...)
+
+	var place int
+	var o OrderRef
+	eachRow(lines, []any{&place, &o.ReservationID, &o.UserID, &o.Bucket}, func() {
+		found[versions[place-1]] = append(found[versions[place-1]], o)
 	})
-	return found, failed("look for cancelled orders", err)
+
+	return found, failed("look for cancelled orders", s.pool.runBySKU(ctx, &batch))
 }
 
 // NoteReselling writes the audit entry that comes before the return of these reservations' units.

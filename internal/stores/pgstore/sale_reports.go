@@ -199,7 +199,7 @@ func (s SaleReports) OrderMarks(ctx context.Context, versions []reservation.Vers
 	if err != nil {
 		return nil, failed(action, err)
 	}
-	found, err := forEach(ctx, s.runBatch, versions, `
+	found, err := forEach(ctx, s.pool.runBySKU, versions, `
 		SELECT concat_ws(' ', count(*) FILTER (WHERE active), count(*) FILTER (WHERE NOT active), count(*) FILTER (WHERE active AND `+paid+`), count(*))
 		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL AND `+ofVersionOrNone("$3"),
 		func(v reservation.VersionID) []any { return versionArgs(v) }, pgx.RowTo[string])

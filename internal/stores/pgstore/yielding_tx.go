@@ -24,7 +24,7 @@ var ErrGaveWay = errors.New("the reading of the orders was ended, because a chan
 type yieldingTx struct {
 	stop      context.CancelFunc
 	watched   chan struct{} // closed when watch has returned
-	others    querier       // other connections, for the question while this one is in use
+	others    *Pool         // other connections, for the question while this one is in use
 	conn      *pgconn.PgConn
 	pid       atomic.Uint32 // of the server process; known from the first statement on
 	cancelled atomic.Bool   // a statement was cancelled to give way
@@ -35,7 +35,7 @@ type yieldingTx struct {
 	ended error // why tx is of no more use
 }
 
-func newYieldingTx(ctx context.Context, tx pgx.Tx, others querier, every time.Duration) *yieldingTx {
+func newYieldingTx(ctx context.Context, tx pgx.Tx, others *Pool, every time.Duration) *yieldingTx {
 	y := &yieldingTx{tx: tx, conn: tx.Conn().PgConn(), others: others, watched: make(chan struct{})}
 	ctx, y.stop = context.WithCancel(context.WithoutCancel(ctx))
 	go y.watch(ctx, every)

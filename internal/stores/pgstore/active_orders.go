@@ -1,0 +1,66 @@
+package pgstore
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stockcount"
+)
+
+// activeOrders is the number of a version's active orders.
+type activeOrders struct {
+	Orders int64
+	Exact  bool // no order of an unknown status or version may add to it
+}
+
+// activeSQL counts one version by the lines that name it. Its parameters are [skuArgs]. It sorts one short value per
+// order, where [countSQL] sorts whole rows twice.
+const activeSQL = `
+	SELECT count(DISTINCT concat(reservation_id, ' ', bucket_id) COLLATE "C") FILTER (WHERE active AND activity_version IS NOT NULL),
+	       count(*) FILTER (WHERE active IS NULL OR active AND activity_version IS NULL) = 0
+	FROM seckill.order_evidence WHERE ` + ofSKU
+
+// countActive counts the one version of each walk. Reselling repeats this throughout a rush, so a version gets the full
+// count only if its lines alone leave a doubt.
+func (f *frozenOrders) countActive(ctx context.Context, walks []stockcount.OrderWalk) ([]activeOrders, error) {
+	byLines, err := forEach(ctx, f.runBySKU, walks, activeSQL, skuArgs, pgx.RowToStructByPos[activeOrders])
+	if err != nil {
+		return nil, failed("count the orders", err)
+	}
+
+	var places []int
+	var doubtful []stockcount.OrderWalk
+
+	active := make([]activeOrders, len(walks))
+	for i, walk := range walks {
+		active[i] = byLines[i][0]
+		if !active[i].Exact {
+			places = append(places, i)
+			doubtful = append(doubtful, walk)
+		}
+	}
+
+	if len(doubtful) == 0 {
+		return active, nil
+	}
+
+	counts, err := f.CountEach(ctx, doubtful)
+	for i, walk := range doubtful {
+		active[places[i]] = activeIn(walk.Versions[0], counts[i])
+	}
+
+	return active, err
+}
+
+func activeIn(version int64, counts []stockcount.OrderCount) activeOrders {
+	var unknown int64
+
+	active := map[int64]int64{}
+	for _, n := range counts {
+		active[n.Version] += n.Active
+		unknown += n.Unknown
+	}
+
+	return activeOrders{Orders: active[version], Exact: active[-1]+unknown == 0}
+}
