@@ -89,15 +89,32 @@ func (s *sweep) reviewCounters(ctx context.Context, versions []*version) error {
 		}
 	}
 	for some := range slices.Chunk(changed, versionsAtOnce) {
-		differences, err := s.postgres.Differences(ctx, idsOfVersions(some))
+		differences, err := s.countDifferences(ctx, some)
 		if err != nil {
 			return err
 		}
-		for _, v := range some {
+		for _, v := range slices.DeleteFunc(some, s.timedOut) {
 			s.fail(unlessRefused(s.review(ctx, v, counters[v.VersionID], differences, before[v.VersionID])))
 		}
 	}
 	return nil
+}
+
+func (s *sweep) countDifferences(ctx context.Context, versions []*version) (map[reservation.VersionID]pgstore.Difference, error) {
+	all := map[reservation.VersionID]pgstore.Difference{}
+
+	return all, s.readTogether(ctx, versions, func(some []*version) error {
+		began := time.Now()
+		counted, err := s.postgres.Differences(ctx, idsOfVersions(some))
+		if err != nil {
+			return err
+		}
+
+		s.divideDuration(some, counted, time.Since(began))
+		maps.Copy(all, counted)
+
+		return nil
+	})
 }
 
 func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, differences map[reservation.VersionID]pgstore.Difference, last agreement) error {
@@ -106,7 +123,10 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 	difference, counted := differences[v.VersionID]
 	if !counted && !last.unclear {
 		var plan allocator.Plan
-		plan, err = s.keeper.Plan(ctx, v.VersionID, ledger.Permission{})
+		err = s.readAlone(ctx, v, func() (err error) {
+			plan, err = s.keeper.Plan(ctx, v.VersionID, ledger.Permission{})
+			return err
+		})
 		difference = pgstore.Difference{Units: plan.Seen.Difference(), Chain: plan.Seen.Chain}
 		counted = err == nil
 	}

@@ -29,6 +29,11 @@ func (r *Reseller) Age(by time.Duration) {
 		r.agreed[v] = a
 	}
 	r.restUntil = r.restUntil.Add(-by)
+	r.slowAt = r.slowAt.Add(-by)
+
+	for _, own := range r.isolated {
+		own.Age(by)
+	}
 }
 
 func age[K comparable](times map[K]time.Time, by time.Duration) {

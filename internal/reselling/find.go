@@ -61,6 +61,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 		return nil, err
 	}
 	registered, err := s.watchedScopes(ctx)
+	registered = slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool { return !s.handles(r.Scope) })
 	if err != nil || len(registered) == 0 {
 		return nil, err
 	}
@@ -78,9 +79,18 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 			v.selling = append(v.selling, r.Scope)
 		}
 	}
-	lines, err := s.postgres.CancelledLines(ctx, ids)
+
+	s.shared = skuOf(ids[0]) != skuOf(ids[len(ids)-1])
+	err = s.readTogether(ctx, versions, func(some []*version) error { return s.findCancelled(ctx, some) })
+
+	return slices.DeleteFunc(versions, s.timedOut), err
+}
+
+// findCancelled gives the versions their cancelled orders.
+func (s *sweep) findCancelled(ctx context.Context, versions []*version) error {
+	lines, err := s.postgres.CancelledLines(ctx, idsOfVersions(versions))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, v := range versions {
 		v.lines = lines[v.VersionID]
@@ -89,7 +99,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 			return len(v.cancelled[scope]) == 0 || s.onlyForOrders(v, scope) && !slices.Contains(s.awaited, v.VersionID)
 		})
 	}
-	return versions, nil
+	return nil
 }
 
 // settledOrders are a scope's cancelled orders that hold no unit. They soon make up most cancelled orders, so they

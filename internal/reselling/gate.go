@@ -18,10 +18,17 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 	defer written()
 	counter := s.allocator.Counter()
 	counter.Stocks, counter.Tries = sparingSettled{s.redis, s.stillSettled}, 2
-	r, err := s.allocator.Read(ctx, counter, v.VersionID, idsOf(holders))
-	if err == nil && r.Unknown == 0 && r.Unread != nil && stockcount.SourceOf(r.Unread) == stockcount.SourcePostgres {
-		err = r.Unread
-	}
+
+	var r allocator.Reading
+	err := s.readAlone(ctx, v, func() (err error) {
+		r, err = s.allocator.Read(ctx, counter, v.VersionID, idsOf(holders))
+		if err == nil && r.Unknown == 0 && r.Unread != nil && stockcount.SourceOf(r.Unread) == stockcount.SourcePostgres {
+			return r.Unread
+		}
+
+		return err
+	})
+
 	v.excess = r.Chain.Shortfall(v.Version)
 	v.mayOwe = r.Chain.Debt() > 0
 	if err != nil || !r.HasRow {
@@ -69,7 +76,7 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 	unread := r.Buckets[scope.Bucket].Unread != nil || r.HasRow && r.Unread != nil
 	unbooked := r.HasRow && r.Difference() != r.Corrections.Difference
 	switch {
-	case r.LacksRow:
+	case r.LacksRow && !v.ended: // after the end, a shop may delete or reset the row
 		return obstacle{reason: ReasonNoStockRow}
 	case r.Unknown > 0 && (unread || unbooked):
 		return obstacle{reason: ReasonUnknownStatus}

@@ -134,3 +134,56 @@ func TestAnOrderServedDuringAReconciliationOpensNoTask(t *testing.T) {
 	s.equal("the verdict", report.Verdict, reconcile.VerdictConsistent)
 	s.equal("tasks", len(report.Tasks(nil)), 0)
 }
+
+func TestAfterTheEndAClearedStockRowKeepsNoOrderWaiting(t *testing.T) {
+	for stop, change := range map[string]string{"ended": "ends_at = now() - interval '1 second'", "closed": "state = 'CLOSED'"} {
+		for name, cleanUp := range map[string]string{"reset": `UPDATE shop.stock SET total = 0, sold = 0`, "deleted": `DELETE FROM shop.stock`} {
+			t.Run(stop+", "+name, func(t *testing.T) {
+				s := resold(t)
+				s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ` + change)
+				if stop == "closed" {
+					s.do("hset", s.scope.MetaKey(), "state", "CLOSED")
+				}
+
+				s.cancel("bob", "eve")
+				s.pay("ann")
+				s.sql(cleanUp)
+				s.sweep()
+
+				s.want(s.twice(), "returned=1", 0)
+				s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")
+				s.want(s.twice(), "", 0)
+			})
+		}
+	}
+}
+
+// bob's unit is returned only for ann, who cancels again while it is on its way.
+func TestACancellationDuringAHandOverLeavesNoUnitAvailable(t *testing.T) {
+	for name, bucket := range map[string]int64{"within a bucket": 0, "across buckets": 1} {
+		t.Run(name, func(t *testing.T) {
+			s := newSelling(t, 2, 1)
+			s.buy(s.scope, "ann")
+			s.buy(s.bucket(bucket), "bob")
+			s.buy(s.bucket(1-bucket), "eve")
+			s.cancel("ann")
+			s.want(s.twice(), "returned=1", 1)
+			s.buy(s.scope, "joe")
+
+			s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
+			s.cancel("bob")
+			s.pay("ann")
+			s.sweep()
+
+			s.job.SetEffects(delayed{s.redis, sync.OnceFunc(func() { s.cancel("ann") })})
+			s.want(s.twice(), "returned=1", 0)
+			s.equal("available", s.availableIn(s.scope, s.bucket(1)), []int64{0, 0})
+
+			s.pay("bob")
+			s.sweep()
+			s.want(s.twice(), "returned=1", 0)
+			s.equal("bob", s.status(s.bucket(bucket), "bob"), "ORDER_CREATED")
+			s.wantClean()
+		})
+	}
+}

@@ -10,11 +10,22 @@ import (
 // carryLeftovers moves the units of orders that were cancelled after a roll to the version on sale. Only shop.stock
 // can be changed from here. `status` names the other units.
 func (s *sweep) carryLeftovers(ctx context.Context, versions []*version) error {
+	if len(versions) == 0 {
+		return nil
+	}
+
 	if reference, err := s.postgres.HasReferenceStock(ctx); err != nil || !reference {
 		return err
 	}
 
-	leftovers, err := s.postgres.Leftovers(ctx)
+	var leftovers []pgstore.Leftover
+	err := s.readTogether(ctx, versions, func(some []*version) error {
+		found, err := s.postgres.Leftovers(ctx, idsOfVersions(some)...)
+		leftovers = append(leftovers, found...)
+
+		return err
+	})
+
 	for _, l := range leftovers {
 		if l.Automatic > 0 {
 			s.fail(s.carryAfterGrace(ctx, l, versions))

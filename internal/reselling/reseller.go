@@ -53,6 +53,10 @@ type Reseller struct {
 
 	restUntil time.Time
 	last      Outcome // repeated while resting
+
+	in       reservation.Selection
+	isolated map[reservation.Selection]*Reseller // by SKU: see slow_skus.go
+	slowAt   time.Time                           // when a read was last slow
 }
 
 // Deps are what a [Reseller] needs. All are required.
@@ -76,7 +80,7 @@ func New(d Deps) (*Reseller, error) {
 func (r *Reseller) For(actor string, effects worker.Effects, observe worker.Observing) *Reseller {
 	return &Reseller{
 		redis: r.redis, postgres: r.postgres, authority: r.authority, allocator: r.allocator, settings: r.settings,
-		actor: actor, effects: effects, observe: observe,
+		actor: actor, effects: effects, observe: observe, isolated: map[reservation.Selection]*Reseller{},
 	}
 }
 
@@ -88,7 +92,8 @@ type hashVersion struct {
 
 // Look finds the cancelled orders that hold a unit, and what each waits for. It changes nothing and ignores the grace.
 func (r *Reseller) Look(ctx context.Context, in reservation.Selection) Outcome {
-	s := &sweep{Reseller: r.For("", nil, nil), policy: r.settings().Returns, in: in}
+	s := &sweep{Reseller: r.For("", nil, nil), policy: r.settings().Returns}
+	s.in = in
 	s.policy.Grace = 0
 	s.run(ctx)
 	return s.out
@@ -97,6 +102,11 @@ func (r *Reseller) Look(ctx context.Context, in reservation.Selection) Outcome {
 // Pass is a scheduled pass. Searching should take a tenth of the time: after long searches, the next calls only
 // repeat what waits.
 func (r *Reseller) Pass(ctx context.Context) Outcome {
+	isolated := slices.Collect(maps.Values(r.isolated)) // without those that this pass adds
+	return r.passIsolated(ctx, isolated, r.passUnlessResting(ctx))
+}
+
+func (r *Reseller) passUnlessResting(ctx context.Context) Outcome {
 	if time.Now().Before(r.restUntil) {
 		return r.last
 	}
@@ -107,11 +117,20 @@ func (r *Reseller) Pass(ctx context.Context) Outcome {
 	s := r.sweep(ctx, nil)
 	searched := time.Since(began) - s.writing
 
+	// Other SKUs wait for an isolated one, so it also rests for slow reads that fail or return no unit.
+	delaysOthers := !r.in.All() && len(s.slow) > 0 && len(s.out.Returned) == 0
+	if delaysOthers {
+		searched = time.Since(began)
+	}
+
 	r.last = Outcome{Waiting: s.out.Waiting, Err: s.out.Err}
 	r.restUntil = restUntil(r.restUntil, began, searched)
-	if s.out.Err != nil && time.Until(r.restUntil) > restAfterFailure {
+	if s.out.Err != nil && !delaysOthers && time.Until(r.restUntil) > restAfterFailure {
 		r.restUntil = time.Now().Add(restAfterFailure)
 	}
+
+	r.isolate(s)
+
 	return s.out
 }
 
@@ -137,6 +156,7 @@ func (r *Reseller) twice(ctx context.Context, only map[reservation.Ref]bool) Out
 	r.agreed = nil
 	r.caughtUpAt = nil
 	r.restUntil = time.Time{}
+	clear(r.isolated)
 
 	var out Outcome
 	sweep := func() {

@@ -17,8 +17,7 @@ import (
 type sweep struct {
 	*Reseller
 	policy config.Returns
-	act    bool // false: it only reports what it would do
-	in     reservation.Selection
+	act    bool                     // false: it only reports what it would do
 	only   map[reservation.Ref]bool // nil: all reservations
 	whole  bool                     // it also handles late payments, counters and tasks
 	keeper *allocator.Keeper        // nil in [Reseller.Look]
@@ -31,6 +30,9 @@ type sweep struct {
 	stillCancelled map[hashVersion]time.Time
 	stillSettled   map[reservation.Scope]settledOrders
 	stillStanding  map[reservation.VersionID]standing
+
+	shared         bool                           // it watches several SKUs
+	slow, timeouts map[reservation.Selection]bool // by SKU
 
 	awaited  []reservation.VersionID // with orders that wait for a unit
 	closed   map[reservation.Scope]bool
@@ -55,6 +57,8 @@ func (s *sweep) run(ctx context.Context) {
 	s.stillSettled = map[reservation.Scope]settledOrders{}
 	s.stillStanding = map[reservation.VersionID]standing{}
 	s.closed = map[reservation.Scope]bool{}
+	s.slow = map[reservation.Selection]bool{}
+	s.timeouts = map[reservation.Selection]bool{}
 
 	versions, err := s.watchedVersions(ctx)
 	if err != nil {
@@ -66,7 +70,7 @@ func (s *sweep) run(ctx context.Context) {
 		s.correctStock(ctx, versions)
 	}
 
-	withCancellations := slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 })
+	withCancellations := slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 || s.timedOut(v) })
 	for some := range slices.Chunk(withCancellations, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
@@ -86,7 +90,7 @@ func (s *sweep) correctStock(ctx context.Context, versions []*version) {
 	running := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return v.ended })
 	if s.policy.Enabled && len(running) > 0 {
 		s.fail(s.reviewCounters(ctx, running))
-		s.fail(s.carryLeftovers(ctx, running))
+		s.fail(s.carryLeftovers(ctx, slices.DeleteFunc(running, s.timedOut)))
 	}
 }
 

@@ -32,7 +32,8 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 		Firing: firing,
 		Covers: func(t pgstore.Task) bool {
 			pending := string(causes[t.Scope]) == t.Cause || s.stillRefused(t)
-			return s.out.Err == nil && !pending
+			scope, _ := reservation.ParseTag(t.Scope) // A task without a bucket falls to the shared pass.
+			return s.out.Err == nil && !pending && s.handles(scope)
 		},
 		Reason: "returns no longer wait for this",
 		Actor:  s.actor,

@@ -101,7 +101,7 @@ func (o Offer) sale() ledger.Sale {
 var ErrNoOffer = errors.New("the version cannot be compared with the shop's stock")
 
 // ErrNoRow is the [ErrNoOffer] of a version that the stock view lacks.
-var ErrNoRow = fmt.Errorf("%w: seckill.stock_evidence does not show it", ErrNoOffer)
+var ErrNoRow = fmt.Errorf("%w: seckill.stock_evidence does not show it, or its row was reset after the sale", ErrNoOffer)
 
 // Check returns an [ErrNoOffer] unless the reading is complete enough to change the stock by it.
 func (o Offer) Check() error {
