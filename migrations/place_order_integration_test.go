@@ -1,0 +1,174 @@
+//go:build integration
+
+package migrations_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestPlaceOrderLeavesNothingOfAWrongFunction(t *testing.T) {
+	t.Parallel()
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+
+	for _, tt := range []struct{ fault, body, want string }{
+		{"no order", ``, "SK101"},
+		{"no reservation id", `INSERT INTO adopter.orders (id) VALUES (1);`, "SK101"},
+		{"another reservation id", `INSERT INTO adopter.orders VALUES (1, 'other');`, "SK101"},
+		{"only a claim", `PERFORM seckill.claim_reservation(message ->> 'reservation_id', '1');`, "SK101"},
+		{"reject_reservation", `PERFORM seckill.reject_reservation(message ->> 'reservation_id', 'risk');`, "SK101"},
+		{"a swallowed error", writeOrder + `RAISE 'broken'; EXCEPTION WHEN OTHERS THEN NULL;`, "SK101"},
+		{"a swallowed refusal", writeOrder + refuseBuyer + `EXCEPTION WHEN assert_failure THEN NULL;`, "SK101"},
+		{"two orders", writeOrder + writeOrder, "SK002"},
+		{"a unique violation", writeOrder + `RAISE unique_violation;`, "23505"},
+		{"a failed assertion", writeOrder + `ASSERT false, 'seckill.refuse';`, "P0004"},
+		{"a commit", writeOrder + `COMMIT;`, "2D000"},
+		{"a privilege that the caller lacks", writeOrder + `PERFORM FROM seckill.reservation_claim;`, "42501"},
+	} {
+		s.define(t, deductStock+tt.body)
+		wantDeliveries(t, consumer, tt.fault, tt.want)
+	}
+
+	s.define(t, writeOrder+deductStock)
+	exec(t, s.owner, `ALTER TABLE adopter.orders DISABLE TRIGGER USER`)
+	wantDeliveries(t, consumer, "a disabled trigger", "SK101")
+	exec(t, s.owner, `SELECT seckill.remove_order_fence('adopter.orders')`)
+	wantDeliveries(t, consumer, "no trigger", "SK101")
+
+	s.wantSold(t, 0)
+	if claims := s.claims(t); len(claims) > 0 {
+		t.Errorf("claims remain: %v", claims)
+	}
+}
+
+func TestPlaceOrderChecksItsArgumentsAndItsCaller(t *testing.T) {
+	t.Parallel()
+	const placeWith = `SELECT seckill.place_order($1, $2)`
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+
+	for _, message := range []any{nil, `{}`, `[]`, `"r"`, `{"reservation_id": ""}`, `{"reservation_id": null}`, `{"reservation_id": {}}`} {
+		refused(t, consumer, "SK102", placeOrder, message)
+	}
+	for name, want := range map[string]string{"missing": "42883", "create_order": "42883", "lower": "42883", "1; SELECT adopter.create_order": "42602"} {
+		refused(t, consumer, want, placeWith, orderMessage("r"), name)
+	}
+	refused(t, s.daemon, "42501", placeWith, orderMessage("r"), "jsonb_typeof")
+	refused(t, consumer, "P0004", `SELECT seckill.refuse('outside')`)
+
+	exec(t, s.owner, `ALTER FUNCTION adopter.create_order RENAME TO "Create Order"; CREATE FUNCTION adopter."Create Order"(text) RETURNS int RETURN 1`)
+	exec(t, consumer, `SET search_path = adopter`)
+	exec(t, consumer, placeWith, orderMessage("r"), `"Create Order"`)
+	s.wantSold(t, 1)
+}
+
+func TestPlaceOrderRecordsTheBucketAndTheReason(t *testing.T) {
+	t.Parallel()
+	const claim = `SELECT concat_ws(' ', outcome, activity_id, sku_id, activity_version, bucket_id, user_id, reason)
+		FROM seckill.reservation_claim WHERE reservation_id = $1`
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+	standard := orderMessage("%s")
+
+	for i, tt := range []struct{ body, message, want string }{
+		{``, standard, "ORDER a s 2 3 ann"},
+		{``, `{"reservation_id": %s}`, "ORDER"},
+		{``, strings.Replace(standard, "2", `"second"`, 1), "ORDER ann"},
+		{refuseBuyer, standard, "REJECTED a s 2 3 risk"},
+		{refuseBuyer, `{"reservation_id": "%s", "sku_id": 7}`, "REJECTED risk"},
+		{refuseBuyer + `EXCEPTION WHEN OTHERS THEN NULL;`, standard, "REJECTED a s 2 3 risk"},
+		{`SET LOCAL plpgsql.check_asserts = off; PERFORM seckill.refuse(NULL);`, standard, "REJECTED a s 2 3 "},
+	} {
+		id := fmt.Sprint(i)
+		s.define(t, writeOrder+deductStock+tt.body)
+		exec(t, consumer, placeOrder, fmt.Sprintf(tt.message, id))
+
+		if got := get[string](t, s.daemon, claim, id); got != tt.want {
+			t.Errorf("%s with %s: the claim is %q, want %q", tt.body, tt.message, got, tt.want)
+		}
+	}
+
+	s.wantSold(t, 3)
+}
+
+func TestPlaceOrderCommitsDurably(t *testing.T) {
+	t.Parallel()
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+	exec(t, consumer, `SET synchronous_commit = off`)
+
+	for result, body := range map[string]string{"ordered": writeOrder + `SET LOCAL synchronous_commit = off;`, "refused": refuseBuyer} {
+		s.define(t, body)
+		exec(t, consumer, `BEGIN`)
+		wantDeliveries(t, consumer, result, result)
+		if got := get[string](t, consumer, `SHOW synchronous_commit`); got != "on" {
+			t.Errorf("%s with synchronous_commit = %s", result, got)
+		}
+		exec(t, consumer, `COMMIT`)
+	}
+}
+
+func TestPlaceOrderWhereClaimsAndOrdersDiffer(t *testing.T) {
+	t.Parallel()
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+	exec(t, consumer, `SELECT seckill.claim_reservation('only-claimed'), seckill.claim_reservation('not-completed')`)
+	exec(t, s.owner, `ALTER TABLE adopter.orders DISABLE TRIGGER zzz_seckill_order_insert;
+		INSERT INTO adopter.orders VALUES (100, 'unclaimed'), (101, 'not-completed');
+		ALTER TABLE adopter.orders ENABLE ALWAYS TRIGGER zzz_seckill_order_insert`)
+
+	for _, view := range []string{"installed", "suspended"} {
+		s.define(t, writeOrder)
+		wantDeliveries(t, consumer, "not-completed", "duplicate")
+		wantDeliveries(t, consumer, "winner-"+view, "ordered", "duplicate")
+
+		s.define(t, refuseBuyer)
+		wantDeliveries(t, consumer, "unclaimed", "duplicate", "duplicate")
+		wantDeliveries(t, consumer, "only-claimed", "SK103")
+		wantDeliveries(t, consumer, "loser-"+view, "refused", "too_late")
+
+		exec(t, s.super, `SELECT seckill.suspend_evidence()`)
+	}
+
+	exec(t, s.owner, `REVOKE SELECT ON adopter.orders FROM adopter_migrator`)
+	wantDeliveries(t, consumer, "unclaimed", "SK013")
+}
+
+func TestPlaceOrderFailsUntilTheBackfillIsComplete(t *testing.T) {
+	t.Parallel()
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+	exec(t, s.owner, `SELECT seckill.remove_order_fence('adopter.orders'); INSERT INTO adopter.orders VALUES (100, 'old');`+installFence)
+	wantDeliveries(t, consumer, "old", "SK010")
+	wantDeliveries(t, consumer, "new", "SK010")
+
+	exec(t, s.owner, backfillFence)
+	wantDeliveries(t, consumer, "old", "duplicate")
+	wantDeliveries(t, consumer, "new", "ordered")
+}
+
+func TestPlaceOrderWithHeaderAndItemTables(t *testing.T) {
+	t.Parallel()
+	const writeOther = `INSERT INTO adopter.other VALUES (currval('adopter.numbers'));`
+	s := newPlacingShop(t, plainOrders+`; CREATE TABLE adopter.other (id int)`)
+	consumer := connect(t, s.consumerURL)
+
+	for name, body := range map[string]string{
+		"the header has the id": writeOrder + writeOther + writeOther,
+		"an item has the id":    `PERFORM nextval('adopter.numbers');` + writeOther + writeOrder + writeOther,
+		"the id is set last": `INSERT INTO adopter.orders VALUES (nextval('adopter.numbers'));` + writeOther + writeOther +
+			`UPDATE adopter.orders SET rid = message ->> 'reservation_id' WHERE id = currval('adopter.numbers');`,
+	} {
+		s.define(t, body+deductStock)
+		wantDeliveries(t, consumer, name, "ordered", "duplicate")
+		s.define(t, body+deductStock+refuseBuyer)
+		wantDeliveries(t, consumer, name+", refused", "refused", "too_late")
+	}
+
+	s.wantSold(t, 3)
+	if rows := get[int](t, s.super, `SELECT count(*) FROM adopter.other`); rows != 6 {
+		t.Errorf("three orders have %d rows in the other table, want two each", rows)
+	}
+}
