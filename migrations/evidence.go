@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/pgsession"
+	"github.com/seckill/reconciler/internal/schemaaccess"
 )
 
 // evidenceColumns are the columns of order_evidence.
@@ -20,15 +21,27 @@ var evidenceColumns = []string{
 }
 
 // EvidenceError says why a SELECT cannot become order_evidence.
-type EvidenceError struct{ Reason string }
+type EvidenceError struct {
+	Reason string
+
+	denial error
+}
 
 func (e *EvidenceError) Error() string { return "install the evidence view: " + e.Reason }
+
+// Unwrap returns PostgreSQL's error if a missing permission is the reason, and otherwise nil.
+func (e *EvidenceError) Unwrap() error { return e.denial }
+
+// stateStockView marks the warnings about a stock view that could not be suspended or restored.
+const stateStockView = "SK015"
 
 // EvidenceResult is what [InstallEvidence] found out about the installed view.
 type EvidenceResult struct {
 	// Problems lists what still stops releases, such as a table behind the
 	// view that has no order trigger; empty when nothing does.
 	Problems []string `json:"problems"`
+	// Warnings say that the stock view could not be suspended or restored, and what to do.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // InstallEvidence replaces the view seckill.order_evidence by query, one SELECT, in one transaction. It casts the
@@ -41,7 +54,7 @@ func InstallEvidence(ctx context.Context, url, query string) (EvidenceResult, er
 
 // SuspendEvidence takes the view off the shop's tables, so that the types of
 // their columns can be changed. Orders are still taken and claimed. Nothing is
-// released until [ResumeEvidence] or [InstallEvidence].
+// released until [ResumeEvidence] or [InstallEvidence]. The stock view is suspended and restored with it.
 func SuspendEvidence(ctx context.Context, url string) (EvidenceResult, error) {
 	return changeEvidence(ctx, url, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SELECT seckill.suspend_evidence()`); err != nil {
@@ -68,6 +81,14 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
+
+	var warnings []string
+	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+		if notice.Code == stateStockView && !slices.Contains(warnings, notice.Message) {
+			warnings = append(warnings, notice.Message)
+		}
+	}
+
 	stopWatching := pgsession.WatchWaits(ctx, config, pgsession.Activity{Step: pgsession.Step("migrate evidence")})
 	defer stopWatching()
 	conn, local, err := pgsession.Connect(ctx, config, sessionLimits)
@@ -77,6 +98,8 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 	defer pgsession.Close(conn)
 	var result EvidenceResult
 	err = untilUnlocked(ctx, func() error {
+		warnings = nil
+
 		// The statements read only the catalog, but hold locks on the tables of the view meanwhile.
 		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: local + `BEGIN; SET LOCAL statement_timeout = '30s'`}, func(tx pgx.Tx) error {
 			if err := Check(ctx, tx); err != nil {
@@ -86,6 +109,8 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 				return err
 			}
 			result, err = checkEvidence(ctx, tx)
+			result.Warnings = warnings
+
 			return err
 		})
 	})
@@ -108,7 +133,7 @@ func installEvidence(ctx context.Context, tx pgx.Tx, query string) error {
 	}
 	const read = "read the view with its owner's privileges"
 	if unreadable != nil {
-		return &EvidenceError{read + ": " + *unreadable}
+		return &EvidenceError{Reason: read + ": " + *unreadable}
 	}
 	if _, err := tx.Exec(ctx, `SELECT 1 FROM seckill.order_evidence LIMIT 0`); err != nil {
 		return evidenceFailure(read, err)
@@ -143,7 +168,7 @@ func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (definition st
 		}
 	}
 	if len(missing) > 0 {
-		return "", false, &EvidenceError{"the query lacks the columns " + strings.Join(missing, ", ")}
+		return "", false, &EvidenceError{Reason: "the query lacks the columns " + strings.Join(missing, ", ")}
 	}
 	if err := tx.QueryRow(ctx, `SELECT pg_get_viewdef('seckill.order_evidence_new'::regclass)
 		FROM set_config('search_path', '', true)`).Scan(&definition); err != nil {
@@ -167,7 +192,7 @@ func checkEvidence(ctx context.Context, tx pgx.Tx) (EvidenceResult, error) {
 	}
 	for _, p := range problems {
 		if strings.Contains(p, "security_invoker") || strings.Contains(p, "reads the function") {
-			return EvidenceResult{}, &EvidenceError{p}
+			return EvidenceResult{}, &EvidenceError{Reason: p}
 		}
 	}
 	return EvidenceResult{Problems: problems}, nil
@@ -180,7 +205,10 @@ func evidenceFailure(what string, err error) error {
 		if refused.Hint != "" {
 			reason += " (" + refused.Hint + ")"
 		}
-		return &EvidenceError{reason}
+		if schemaaccess.Denied(err) {
+			return &EvidenceError{Reason: reason, denial: err}
+		}
+		return &EvidenceError{Reason: reason}
 	}
 	return fmt.Errorf("%s: %w", what, err)
 }

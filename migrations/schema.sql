@@ -558,6 +558,13 @@ CREATE TABLE seckill.suspended_evidence (
     CONSTRAINT suspended_evidence_only_row_check CHECK (only_row)
 );
 
+CREATE TABLE seckill.suspended_stock_evidence (
+    only_row boolean NOT NULL DEFAULT true,
+    definition text NOT NULL,
+    CONSTRAINT suspended_stock_evidence_pkey PRIMARY KEY (only_row),
+    CONSTRAINT suspended_stock_evidence_only_row_check CHECK (only_row)
+);
+
 CREATE TABLE seckill.task_proposal (
     task_id bigint NOT NULL,
     reservation_id text NOT NULL,
@@ -1260,7 +1267,7 @@ END $$;
 -- Turns the ORDER claims whose order is gone into FENCED, and returns their ids. It skips a claim that an open
 -- transaction holds, and raises SK014 if an order table has or may have an order that the view lacks. The claims are
 -- locked before either is read, so an order that was inserted again is seen. The caller checks the restock before it commits.
--- In force since 00510_hidden_orders.sql.
+-- In force since 00681_inactive_orders.sql.
 CREATE OR REPLACE FUNCTION seckill.fence_missing_orders(reservation_ids text[], reason text, scope text) RETURNS SETOF text
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -1277,7 +1284,7 @@ BEGIN
     IF FOUND THEN
         RAISE EXCEPTION 'the unit of reservation % stays reserved: %', stored.reservation_id, CASE stored.finding
             WHEN 'row' THEN format('%s still has its order, which seckill.order_evidence hides. Make the view show that row, with '
-                                   'active = false if it is deleted, and run "reconciler migrate evidence FILE"', stored.relation)
+                                   'active = false only if its unit was restocked, and run "reconciler migrate evidence FILE"', stored.relation)
             WHEN 'unreadable' THEN format('%s cannot be searched for its order. As %s, run: %s', stored.relation, stored.grantor, stored.statements)
             ELSE format('its order predates "reconciler adopt", so %s cannot be searched for it. Restore the order, or accept its loss', stored.relation)
         END USING ERRCODE = 'SK014';
@@ -2175,10 +2182,10 @@ BEGIN
             WHERE n.nspname = schema_name AND c.relname = table_name);
 END $$;
 
--- Makes the definition the view, owned by the owner of the schema. Who could
--- read the view before, such as a gateway, still can.
--- In force since 00018_evidence_view.sql.
-CREATE FUNCTION seckill.replace_evidence(definition text, mark text) RETURNS void
+-- Makes the definition the view, owned by the owner of the schema, and ends a suspension. Who could read the view before
+-- still can. So can the gateway's login of "reconciler adopt", whose grant is lost if the view was dropped.
+-- In force since 00680_suspended_stock_view.sql.
+CREATE OR REPLACE FUNCTION seckill.replace_evidence(definition text, mark text) RETURNS void
 LANGUAGE plpgsql VOLATILE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     readers text[];
@@ -2187,12 +2194,16 @@ BEGIN
         SELECT CASE WHEN a.grantee = 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
         FROM pg_class AS c CROSS JOIN LATERAL aclexplode(c.relacl) AS a
         WHERE c.oid = to_regclass('seckill.order_evidence') AND a.privilege_type = 'SELECT');
+    IF has_table_privilege(to_regrole('seckill_gateway')::oid, 'seckill.reservation_claim', 'SELECT') THEN
+        readers := array_append(readers, 'seckill_gateway');
+    END IF;
     DROP VIEW IF EXISTS seckill.order_evidence;
     EXECUTE 'CREATE VIEW seckill.order_evidence AS ' || definition;
     EXECUTE format('ALTER VIEW seckill.order_evidence OWNER TO %s', (SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'seckill'));
     EXECUTE 'GRANT SELECT ON seckill.order_evidence TO ' || array_to_string(readers, ', ');
     EXECUTE format('COMMENT ON VIEW seckill.order_evidence IS %L', mark);
     DELETE FROM seckill.suspended_evidence;
+    PERFORM seckill.resume_stock_evidence();
 END $$;
 
 -- A shop's SELECT with every column cast to its type, and without the rows that
@@ -2207,8 +2218,8 @@ LANGUAGE sql IMMUTABLE RETURN
     'WHERE coalesce(reservation_id::text <> ALL ((SELECT seckill.placeholders())::text[]), false)';
 
 -- The SET clauses of these two make constants mean the same in both sessions.
--- In force since 00018_evidence_view.sql.
-CREATE FUNCTION seckill.suspend_evidence() RETURNS void
+-- In force since 00680_suspended_stock_view.sql.
+CREATE OR REPLACE FUNCTION seckill.suspend_evidence() RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on SET DateStyle = ISO SET IntervalStyle = postgres AS $$
 DECLARE
@@ -2216,17 +2227,19 @@ DECLARE
 BEGIN
     LOCK TABLE seckill.suspended_evidence IN EXCLUSIVE MODE;
     IF seckill.evidence_is_suspended() THEN
+        PERFORM seckill.suspend_stock_evidence();
         RETURN;
     END IF;
     kept := ROW(true, rtrim(pg_get_viewdef('seckill.order_evidence'::text::regclass), ';'),
                 obj_description('seckill.order_evidence'::text::regclass, 'pg_class'), seckill.reference_stock_counts());
     PERFORM seckill.replace_evidence('SELECT * FROM seckill.no_evidence()', 'taken off by seckill.suspend_evidence()');
     INSERT INTO seckill.suspended_evidence SELECT kept.*;
+    PERFORM seckill.suspend_stock_evidence();
     INSERT INTO seckill.audit_log (actor, action) VALUES (session_user, 'evidence_suspended');
 END $$;
 
--- As in step 18, but the column paid stays.
--- In force since 00182_evidence_paid.sql.
+-- Puts both views back. The order view keeps its column paid.
+-- In force since 00680_suspended_stock_view.sql.
 CREATE OR REPLACE FUNCTION seckill.resume_evidence() RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on SET DateStyle = ISO SET IntervalStyle = postgres AS $$
@@ -2237,6 +2250,7 @@ DECLARE
 BEGIN
     LOCK TABLE seckill.suspended_evidence IN EXCLUSIVE MODE;
     IF NOT seckill.evidence_is_suspended() THEN
+        PERFORM seckill.resume_stock_evidence();
         RETURN;
     END IF;
     SELECT * INTO kept FROM seckill.suspended_evidence;
@@ -2301,6 +2315,104 @@ LANGUAGE sql IMMUTABLE RETURN
     'activity_version::bigint, bucket_id::bigint, user_id::text, active::boolean, created_at::timestamptz, paid::boolean '
     'FROM (' || query || ') AS orders '
     'WHERE coalesce(reservation_id::text <> ALL ((SELECT seckill.placeholders())::text[]), false)';
+
+-- What a suspended stock view reads. A missing or empty view would switch off the checks that protect the stock.
+-- In force since 00680_suspended_stock_view.sql.
+CREATE FUNCTION seckill.no_stock_evidence() RETURNS SETOF record
+LANGUAGE plpgsql VOLATILE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    RAISE EXCEPTION 'the view seckill.stock_evidence is suspended: when the tables are altered, run "reconciler migrate evidence --resume"'
+        USING ERRCODE = 'SK015';
+END $$;
+
+-- Whether the stock view itself names one of the objects of a system catalog.
+-- In force since 00680_suspended_stock_view.sql.
+CREATE FUNCTION seckill.stock_evidence_reads(catalog regclass, VARIADIC objects oid[]) RETURNS boolean
+LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+    SELECT EXISTS (SELECT FROM pg_rewrite AS r JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid
+                   WHERE r.ev_class = to_regclass('seckill.stock_evidence') AND d.refclassid = catalog AND d.refobjid = ANY (objects))
+$$;
+
+-- Changes the stock view's SELECT, and keeps its owner, readers, options and comment.
+-- In force since 00680_suspended_stock_view.sql.
+CREATE FUNCTION seckill.replace_stock_evidence(definition text) RETURNS void
+LANGUAGE plpgsql VOLATILE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    was      record;
+    creation text;
+BEGIN
+    SELECT c.relowner::regrole AS owner, obj_description(c.oid, 'pg_class') AS mark,
+           'WITH (' || array_to_string(c.reloptions, ', ') || ')' AS options,
+           (SELECT string_agg(CASE WHEN a.grantee = 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END, ', ')
+            FROM aclexplode(c.relacl) AS a WHERE a.privilege_type = 'SELECT') AS readers
+    INTO was FROM pg_class AS c WHERE c.oid = to_regclass('seckill.stock_evidence');
+
+    creation := format('CREATE OR REPLACE VIEW seckill.stock_evidence %s AS %s', was.options, definition);
+    EXECUTE creation;
+EXCEPTION WHEN invalid_table_definition THEN -- a column has another type now
+    DROP VIEW seckill.stock_evidence;
+    EXECUTE creation;
+    EXECUTE format('ALTER VIEW seckill.stock_evidence OWNER TO %s', was.owner);
+    EXECUTE format('COMMENT ON VIEW seckill.stock_evidence IS %L', was.mark);
+    IF was.readers IS NOT NULL THEN
+        EXECUTE 'GRANT SELECT ON seckill.stock_evidence TO ' || was.readers;
+    END IF;
+END $$;
+
+-- The suspended view keeps its columns and its dependency on the registry, from which daemons tell how the shop keeps its stock.
+-- In force since 00680_suspended_stock_view.sql.
+CREATE FUNCTION seckill.suspend_stock_evidence() RETURNS void
+LANGUAGE plpgsql VOLATILE SET client_min_messages = warning
+SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on SET DateStyle = ISO SET IntervalStyle = postgres AS $$
+DECLARE
+    stock    CONSTANT regclass := to_regclass('seckill.stock_evidence');
+    kept     text;
+    columns  text;
+    registry text;
+BEGIN
+    IF stock IS NULL OR seckill.stock_evidence_reads('pg_proc', 'seckill.no_stock_evidence()'::regprocedure) THEN
+        RETURN;
+    END IF;
+    IF (SELECT relkind <> 'v' FROM pg_class WHERE oid = stock) THEN
+        RAISE wrong_object_type USING MESSAGE = 'it is not a plain view';
+    END IF;
+
+    -- This fails unless the current role can also put the view back.
+    kept := rtrim(pg_get_viewdef(stock), ';');
+    PERFORM seckill.replace_stock_evidence(kept);
+
+    SELECT string_agg(format('%I %s %s', attname, format_type(atttypid, atttypmod), 'COLLATE ' || nullif(attcollation, 0)::regcollation::text), ', ' ORDER BY attnum)
+    INTO columns FROM pg_attribute WHERE attrelid = stock AND attnum > 0;
+    IF seckill.stock_evidence_reads('pg_class', 'seckill.scope_allocation'::regclass, 'seckill.scope'::regclass) THEN
+        registry := 'WHERE ''seckill.scope_allocation''::regclass IS NOT NULL';
+    END IF;
+    PERFORM seckill.replace_stock_evidence(format('SELECT * FROM seckill.no_stock_evidence() AS suspended (%s) %s', columns, registry));
+
+    INSERT INTO seckill.suspended_stock_evidence (definition) VALUES (kept) ON CONFLICT (only_row) DO UPDATE SET definition = excluded.definition;
+EXCEPTION WHEN syntax_error_or_access_rule_violation OR feature_not_supported THEN
+    RAISE WARNING 'the view seckill.stock_evidence was skipped (%). If it blocks your migration, have its owner % drop it and create it again afterwards',
+        SQLERRM, (SELECT relowner::regrole FROM pg_class WHERE oid = stock) USING ERRCODE = 'SK015';
+END $$;
+
+-- Puts the stock view back, unless the shop has dropped or replaced it. One that no longer fits only causes a warning,
+-- because releases wait for the order view that returns in the same transaction.
+-- In force since 00680_suspended_stock_view.sql.
+CREATE FUNCTION seckill.resume_stock_evidence() RETURNS void
+LANGUAGE plpgsql VOLATILE SET client_min_messages = warning
+SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on SET DateStyle = ISO SET IntervalStyle = postgres AS $$
+BEGIN
+    IF seckill.stock_evidence_reads('pg_proc', 'seckill.no_stock_evidence()'::regprocedure) THEN
+        PERFORM seckill.replace_stock_evidence((SELECT definition FROM seckill.suspended_stock_evidence));
+    END IF;
+    DELETE FROM seckill.suspended_stock_evidence;
+EXCEPTION
+    WHEN lock_not_available OR transaction_rollback THEN
+        RAISE; -- the caller tries again
+    WHEN OTHERS THEN
+        RAISE WARNING 'the view seckill.stock_evidence no longer fits the tables (%), so your stock is not checked and cancelled orders are not resold. '
+            'Fix that and resume again. Or, as an administrator, run "DROP VIEW seckill.stock_evidence", and add it with a corrected SELECT: '
+            'see --stock in "reconciler adopt plan --help"', SQLERRM USING ERRCODE = 'SK015';
+END $$;
 
 -- ======== Claims ========
 
@@ -2677,4 +2789,24 @@ BEGIN
     EXECUTE format('COMMENT ON VIEW seckill.order_evidence IS %L', 'seckill-reconciler shipped view ' || evidence_hash());
 EXCEPTION WHEN insufficient_privilege THEN
     RAISE NOTICE 'seckill.order_evidence gets no column paid: %', SQLERRM;
+END $$;
+
+-- Whether a partial index of an order table has a row of one of these reservations. The daemon may not read that table.
+-- In force since 00681_inactive_orders.sql.
+CREATE FUNCTION seckill.index_covers_orders(index_id oid, reservation_ids text[]) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET row_security = off SET jit = off AS $$
+DECLARE
+    search  text;
+    covered boolean := false;
+BEGIN
+    -- A partition is read through its root, which has the grant.
+    SELECT format('SELECT EXISTS (SELECT FROM %s WHERE %I = ANY ($1) AND (%s) %s)', t.relation, t.reservation_column, pg_get_expr(i.indpred, i.indrelid),
+                  CASE WHEN i.indrelid <> t.relation THEN format('AND tableoid IN (SELECT relid FROM pg_partition_tree(%s::oid))', i.indrelid) END)
+    INTO search FROM pg_index AS i JOIN seckill.order_table AS t ON t.relation IN (i.indrelid, pg_partition_root(i.indrelid))
+    WHERE i.indexrelid = index_id AND i.indpred IS NOT NULL;
+
+    IF search IS NOT NULL AND cardinality(reservation_ids) > 0 THEN
+        EXECUTE search INTO covered USING reservation_ids;
+    END IF;
+    RETURN covered;
 END $$;

@@ -196,7 +196,8 @@ It then uses DIR/config.yaml, as the daemon will, to register the sales that hav
 and run doctor and a deep reconciliation. It does not start the daemon or release
 anything. If the plan has a gateway.yaml, it tries that file's PostgreSQL login, and
 compares its settings with the daemon's. A plan that only adds to an installation has no
-config.yaml: pass the daemon's with --config.
+config.yaml: pass the daemon's with --config. It imports nothing if the settings name another
+database than --postgres.
 
 Exit status: 0 installed and consistent, 1 not installed or something is broken,
 2 installed, and there is drift for the daemon to repair, 3 something could not be read.`,
@@ -219,9 +220,24 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 		if err := adopt.Apply(a.reportingWaits(cmd.Context()), dir, loaded.Config.Postgres.MigrateString(), func(step string) { a.sayf("%s", step) }); err != nil {
 			return err
 		}
+
+		warnings, err := adopt.CheckDatabase(cmd.Context(), dir, loaded)
+		if errors.Is(err, adopt.ErrOtherDatabase) {
+			return err
+		}
+		if err != nil {
+			return unusableSettings(loaded, err)
+		}
+		a.printLines(a.stdout, warnings...)
+
 		return a.verifyAdoption(cmd, dir, loaded)
 	}
 	return cmd
+}
+
+func unusableSettings(daemon config.Loaded, err error) error {
+	return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w",
+		cmp.Or(daemon.File, "the environment"), err)
 }
 
 // verifyAdoption goes on after a sale that cannot be imported, so that one run shows all that is wrong.
@@ -237,8 +253,7 @@ func (a *app) verifyAdoption(cmd *cobra.Command, dir string, daemon config.Loade
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w",
-			cmp.Or(a.current.File, "the environment"), err)
+		return unusableSettings(daemon, err)
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), max(time.Minute, 2*c.Postgres.StatementTimeout))
 	defer cancel()

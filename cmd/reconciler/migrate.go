@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/stores"
@@ -22,9 +23,15 @@ import (
 func newMigrate(a *app) *cobra.Command {
 	cmd := group("migrate", "Create and migrate the seckill database schema",
 		`Applies the numbered migrations of schema seckill, which holds the claims. It connects
-with postgres.migrate_url if set, otherwise with postgres.url.`,
+with postgres.migrate_url if set, otherwise with postgres.url. After "adopt apply", set it to
+an administrator's URL with ?role=seckill_owner.`,
 		newMigrateUp(a), newMigrateDown(a), newMigrateStatus(a), newMigrateEvidence(a), newMigrateGrants(a))
 	cmd.Example = "  reconciler migrate up"
+
+	for _, sub := range cmd.Commands() {
+		a.adviseOnLogin(sub)
+	}
+
 	return cmd
 }
 
@@ -143,7 +150,7 @@ func newMigrateGrants(a *app) *cobra.Command {
 		Long: `Gives the seckill roles every privilege that the migrations grant, and creates missing
 roles. Run it as the schema's owner after a restore without grants (pg_restore --no-acl).
 It also grants again what an administrator has revoked from these roles. It does not grant
-the roles to your logins.`,
+the roles to your logins. If the login seckill_gateway exists, it gets its grants too.`,
 		Example: "  reconciler migrate grants",
 		Args:    args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -187,7 +194,8 @@ The current view is replaced atomically.
 
 PostgreSQL cannot change the type of a column that a view uses. --suspend detaches the
 view from your tables, and --resume restores it; neither takes a FILE. While it is
-suspended, orders are accepted as usual, but nothing is released.`,
+suspended, orders are accepted as usual, but nothing is released. The stock view is suspended
+and restored with it.`,
 		Example: `  reconciler migrate evidence orders.sql
   reconciler migrate evidence --suspend   # then ALTER TABLE, then --resume`,
 		Args: func(cmd *cobra.Command, got []string) error {
@@ -220,24 +228,30 @@ suspended, orders are accepted as usual, but nothing is released.`,
 			if query, err = readArgument(a.stdin, args[0]); err == nil {
 				evidence, err = migrations.InstallEvidence(ctx, url, query)
 			}
+			for _, warning := range check.RowLimitWarnings(args[0], query) {
+				evidence.Warnings = append(evidence.Warnings, warning.EN)
+			}
 		}
 		if err != nil {
 			return err
 		}
-		return printEvidence(out, state, evidence.Problems)
+		return printEvidence(out, state, evidence)
 	}
 	return cmd
 }
 
-func printEvidence(out *result, state string, problems []string) error {
+func printEvidence(out *result, state string, evidence migrations.EvidenceResult) error {
+	out.a.warn(evidence.Warnings...)
+
 	return out.print(struct {
 		Schema   int      `json:"schema"`
 		Problems []string `json:"problems"`
-	}{1, apitypes.NonNil(problems)}, func() error {
+		Warnings []string `json:"warnings,omitempty"`
+	}{1, apitypes.NonNil(evidence.Problems), evidence.Warnings}, func() error {
 		if err := out.line("the view order_evidence is %s", state); err != nil {
 			return err
 		}
-		for _, p := range problems {
+		for _, p := range evidence.Problems {
 			if err := out.line("releases are stopped until this is fixed: %s", p); err != nil {
 				return err
 			}

@@ -53,7 +53,7 @@ units whose orders are missing from this server will be released and sold again.
 All other servers, and all earlier copies of this one, immediately stop being
 authoritative. Releases resume once the daemon has re-fenced the released reservations.
 The command requires the role seckill_operator, works in either mode, and is safe to
-repeat.`,
+repeat. Point gateway.postgres_url at this server too, and restart the gateways.`,
 		Example: `  reconciler postgres designate 7423150918264403512/shop --reason "upgrade to 18"`,
 		Args:    args("NAME"),
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -127,11 +126,7 @@ func tryGatewayLogin(ctx context.Context, gateway config.Config) error {
 		return nil
 	}
 
-	settings := gateway.Postgres
-	settings.URL = gateway.Gateway.PostgresURL
-	settings.URLFile = ""
-
-	shop, err := pgstore.OpenShop(ctx, settings, "reconciler adopt")
+	shop, err := openAs(ctx, gateway.Postgres, gateway.Gateway.PostgresURL)
 	if err != nil {
 		return fmt.Errorf("gateway.postgres_url does not work. Correct its password, or admit its login in pg_hba.conf: %w", err)
 	}

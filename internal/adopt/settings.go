@@ -44,6 +44,7 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 		y.WriteString("  # This login exists already. If it needs a password, add that here or in a file that url_file names.\n")
 	}
 	y.WriteString("  url: " + quoted(url) + "\n")
+	y.WriteString(p.line("  #", texts.Say("adopt.config_migrate")))
 
 	y.WriteString("rocketmq:\n  name_servers: " + flow(c.RocketMQ.NameServers) + "\n")
 	for _, question := range p.questionsOnMessages() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/template"
 
+	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/check/ordertable"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -80,7 +81,7 @@ func (p Plan) newSetup(db database) (*setup, error) {
 	for _, question := range slices.Concat(p.questionsOnTrigger(), questionsOnWrites(m, db)) {
 		s.Marks += p.mark("--", question)
 	}
-	for _, warning := range warningsOnWrites(m, db) {
+	for _, warning := range slices.Concat(check.RowLimitWarnings(OrdersFile, p.Found.OwnSelect), warningsOnWrites(m, db)) {
 		s.Marks += p.warning("--", warning)
 	}
 	s.chooseIndexes(m)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/check/ordertable"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -154,6 +155,10 @@ func (p Plan) stockMarks(s *stockSelect) (marks string) {
 		marks += p.mark("--", texts.Say("adopt.mark_stock_repeated"))
 	}
 
+	for _, warning := range check.RowLimitWarnings(StockFile, s.query) {
+		marks += p.warning("--", warning)
+	}
+
 	return marks
 }
 
@@ -163,7 +168,8 @@ func (p Plan) addStock(d *draft, s *setup, stock *stockSelect) error {
 	}
 
 	if s.DB.HasStockView {
-		return errors.New("no plan was written: the view seckill.stock_evidence exists already. To keep it, leave out --stock. To replace it, drop it first")
+		return errors.New("no plan was written: the view seckill.stock_evidence exists already. To keep it, leave out --stock. " +
+			"To replace it, first run `DROP VIEW seckill.stock_evidence` as an administrator")
 	}
 
 	s.Stock = stock

@@ -110,6 +110,7 @@ func Run(ctx context.Context, o Options, plan func(*Result, *pgstore.Shop) error
 		}
 	}
 	if plan == nil {
+		l.Notes = append(l.Notes, RowLimitWarnings("--orders", o.Orders)...) // a plan has it among its warnings
 		return &l.Result, nil
 	}
 	return &l.Result, plan(&l.Result, l.shop)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -104,6 +105,16 @@ func JoinQuestion(j ordertable.Join) texts.Text {
 		return question
 	}
 	return texts.Sentences(question, texts.Say("check.other_joins", "joins", strings.Join(j.Others, "; ")))
+}
+
+// RowLimitWarnings warns of a clause that was left in a file's SELECT after a trial.
+func RowLimitWarnings(file, query string) []texts.Text {
+	clauses := pgstore.RowLimits(query)
+	if len(clauses) == 0 {
+		return nil
+	}
+
+	return []texts.Text{texts.Say("check.row_limit", "file", file, "clauses", strings.Join(clauses, ", "))}
 }
 
 // traceSelect finds the table for the order trigger among those that an operator's SELECT reads.
@@ -221,6 +232,8 @@ func notBefore(selected reservation.Selection, since time.Time) string {
 
 func timeLiteral(at time.Time) string { return ordertable.Literal(at.UTC().Format(time.RFC3339)) }
 
+var aboutDeletion = regexp.MustCompile(`(?i)delet|(^|_)del[_=]|remov|hidden`)
+
 // askForStatuses learns which orders are cancelled. No value in Redis tells.
 func (l *checkRun) askForStatuses(ctx context.Context) (err error) {
 	if l.Orders != "" {
@@ -249,6 +262,9 @@ func (l *checkRun) askForStatuses(ctx context.Context) (err error) {
 		return fmt.Errorf("--cancelled %w\n%s", err, strings.Join(english(met), "\n"))
 	}
 	l.note(texts.Say("check.cancelled", "answer", strings.Join(answers, "; ")))
+	if slices.ContainsFunc(answers, aboutDeletion.MatchString) {
+		l.note(texts.Say("check.soft_deleted"))
+	}
 	l.orders, err = l.selectOrders(ctx, nil)
 	return err
 }

@@ -40,15 +40,14 @@ func Examine(ctx context.Context, c config.Config) Report {
 
 			controlling.Go(func() { buyerWait = longestBuyerWait(ctx, c.Redis, store) })
 			controlling.Go(func() { sanityCheckRows = examineSanityChecks(ctx, c, store) })
-			controlling.Go(func() { gateways.readPostgres(ctx, store) })
+			controlling.Go(func() { gateways.readPostgres(ctx, store, found.Settings.InRecovery) })
 			for i, route := range routes {
 				popSeen[i], _, _ = store.Brokers.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
 			}
 			keys = examineKeys(ctx, c.Redis, store)
 			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store), examineRebuild(ctx, store))
 			keys = append(keys, StockView(found.StockView, c.Returns.Enabled)...)
-			limits, err := store.PurchaseLimits(ctx)
-			keys = append(keys, PurchaseLimits(limits, err, c.Returns.Enabled)...)
+			keys = append(keys, examinePurchaseLimits(ctx, store, c.Returns.Enabled)...)
 			if !found.Settings.InRecovery {
 				keys = append(keys, Authority(examineAuthority(ctx, c.Redis, store))...)
 			}

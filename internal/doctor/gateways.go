@@ -27,6 +27,8 @@ type gatewayFacts struct {
 
 	scopes []pgstore.RegisteredScope
 	tasks  []pgstore.Task
+
+	database gatewayreport.Database // the daemon's, unless that is a standby
 }
 
 func (g *gatewayFacts) readRedis(ctx context.Context, c config.Redis) {
@@ -40,7 +42,11 @@ func (g *gatewayFacts) readRedis(ctx context.Context, c config.Redis) {
 }
 
 // readPostgres leaves it to PostgreSQL's rows to name a failure.
-func (g *gatewayFacts) readPostgres(ctx context.Context, store *pgstore.Store) {
+func (g *gatewayFacts) readPostgres(ctx context.Context, store *pgstore.Store, standby bool) {
+	if !standby {
+		g.database, _ = store.RunningDatabase(ctx)
+	}
+
 	g.scopes, _ = store.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	g.tasks, _ = store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{taskkind.TaskGatewayUnhealthy}})
 }
@@ -72,12 +78,27 @@ func (g *gatewayFacts) rows(c config.Config, others []Row) []Row {
 			r.ok("instance", describeGateway(instance))
 		}
 
+		r.gatewayDatabase(instance, g.database, g.reading.Now)
+
 		for _, p := range instance.Problems {
 			r.gatewayProblem(p, g.mayBeUpdate(p.Cause, fleet))
 		}
 	}
 
 	return r.list
+}
+
+func (r *rows) gatewayDatabase(instance gatewayreport.Instance, daemon gatewayreport.Database, now time.Time) {
+	const check = "database"
+
+	switch {
+	case instance.Postgres.State != gatewayreport.StoreWorks:
+	case !instance.Database.Known():
+		r.note(check, "not checked, because it does not report which database it reads")
+	case instance.Database.DiffersFrom(daemon, now):
+		r.add(check, Warning, "it reads another database than the daemon, so winners can hear QUEUED although their orders exist",
+			"point gateway.postgres_url and the daemon's postgres.url at the database with the orders, and restart the instance")
+	}
 }
 
 // unreadGatewayReports adds no row if Redis's own rows name the failure.

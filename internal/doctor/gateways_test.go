@@ -22,10 +22,22 @@ func TestGatewaysWarnAtWorst(t *testing.T) {
 	}
 	updating := reading(gatewayreport.Report{StartedAt: now, Messages: wrongTopic})
 
+	shop := gatewayreport.Database{OID: 1, ServerStart: now.Add(-time.Hour)}
+	databases := func(ofGateway, ofDaemon gatewayreport.Database) gatewayFacts {
+		report := gatewayreport.Report{Postgres: gatewayreport.Store{State: gatewayreport.StoreWorks}, Database: ofGateway}
+		return gatewayFacts{reading: reading(report), database: ofDaemon}
+	}
+
 	for name, c := range map[string]struct {
 		facts gatewayFacts
 		want  string
 	}{
+		"the same database":    {databases(shop, shop), ""},
+		"a restored dump":      {databases(shop, gatewayreport.Database{OID: 2, ServerStart: shop.ServerStart}), "database"},
+		"a clone":              {databases(shop, gatewayreport.Database{OID: 1, ServerStart: now.Add(-time.Minute)}), "database"},
+		"PostgreSQL restarted": {databases(shop, gatewayreport.Database{OID: 1, ServerStart: now}), ""},
+		"PostgreSQL is down":   {databases(shop, gatewayreport.Database{}), ""},
+		"an older gateway":     {databases(gatewayreport.Database{}, shop), ""},
 		"no service":           {gatewayFacts{}, ""},
 		"unreadable":           {gatewayFacts{err: errors.New("EOF")}, "reports"},
 		"not permitted":        {gatewayFacts{err: replyError("NOPERM")}, ""},

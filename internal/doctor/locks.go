@@ -110,7 +110,8 @@ func (r *rows) suspect(check string, root servicehealth.WaitRoot, buyerWait time
 			root.Name, strings.Join(root.Changed, ", ")), remedy)
 	case root.MayDelayBuyers(buyerWait):
 		r.add(check, Warning, "buyers may be waiting, because "+blocks,
-			"check whether the blocked sessions are the consumer's: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. "+
+			"as the consumer's user or a superuser, check whether the blocked sessions are the consumer's: "+
+				"`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. "+
 				"If so, ask the holder's owner to release the lock. Otherwise it delays no order")
 	case mayBeElection(root, buyerWait):
 		r.note(check, describeElection(root))
@@ -135,7 +136,7 @@ func describeOutsideLock(root servicehealth.WaitRoot) string {
 }
 
 const (
-	endTransaction = "let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
+	endTransaction = "let that transaction finish, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
 	finishPrepared = "find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`"
 	restoreStandby = "restore the standby that `synchronous_standby_names` requires. The waiting sessions then continue, so leave them and the consumers running"
 )
@@ -145,7 +146,7 @@ func explainWait(root servicehealth.WaitRoot) (what, remedy string) {
 	switch root.Cause {
 	case servicehealth.WaitIdle:
 		return root.Name + " has left a transaction open",
-			"have its owner commit or roll back, or end it with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help"
+			"have its owner commit or roll back, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help"
 	case servicehealth.WaitBusy:
 		return root.Name + " is running a long statement", endTransaction
 	case servicehealth.WaitPrepared:

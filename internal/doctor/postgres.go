@@ -75,7 +75,7 @@ func (r *rows) serverSettings(p servicehealth.Postgres) {
 }
 
 func (r *rows) fence(p servicehealth.Postgres) {
-	const remedy = "run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md)"
+	const remedy = "run the listed commands, using the table's owner for SQL statements, and an administrator for seckill.lookup_table (docs/adopt/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
 		r.add("order-fence", Broken, "cannot be checked on a standby", "point postgres.url at the primary")
@@ -171,7 +171,7 @@ func (r *rows) backups(p servicehealth.Postgres) {
 		return
 	}
 	r.judge("backups", len(p.BackupWarnings) == 0, "every login that can dump the shop's tables can also dump schema seckill", Warning,
-		strings.Join(p.BackupWarnings, " Also, "), "run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md)")
+		strings.Join(p.BackupWarnings, " Also, "), "run the listed grants as an administrator; later upgrades keep them up to date (docs/operate/postgres.md)")
 }
 
 func (r *rows) postgresPermissions(p servicehealth.Postgres) {

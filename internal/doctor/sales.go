@@ -61,6 +61,9 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 // adjustments checks that the shop's total has followed what was added and withdrawn.
 func (r *rows) adjustments(p servicehealth.Postgres) {
 	const name = "supplies"
+	if pgstore.StockViewSuspended(p.AdjustmentsErr) {
+		return // the row stock-view says so
+	}
 	if p.AdjustmentsErr != nil {
 		remedy := "check that the login can read seckill.stock_evidence"
 		if !strings.Contains(p.AdjustmentsErr.Error(), "stock_evidence") { // the shop owns that view

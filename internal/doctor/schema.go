@@ -41,9 +41,9 @@ func schemaRemedy(p servicehealth.Postgres, err error) string {
 		return "check that postgres.url names the order database. If it does, install the schema (docs/adopt/adopting.md)"
 	case tooOld:
 		return "run `reconciler migrate up` as the schema's owner " + access.Owner
-	case denied(err) && (access.HasRoles || access.ActsAsOwner): // our functions and views use their owner's privileges
+	case pgstore.LacksRight(err) && (access.HasRoles || access.ActsAsOwner): // our functions and views use their owner's privileges
 		return fmt.Sprintf("if the error names your own table or schema, grant SELECT or USAGE on it to %s. Otherwise run `reconciler migrate grants` as that role", access.Owner)
-	case denied(err):
+	case pgstore.LacksRight(err):
 		return fmt.Sprintf("as an administrator, run `ALTER ROLE %s INHERIT; GRANT seckill_daemon, seckill_operator TO %s`", access.Login, access.Login)
 	case refused:
 		return "the schema differs from what the migrations made: undo the manual change, or restore it from a backup (docs/operate/postgres.md)"
@@ -54,14 +54,8 @@ func schemaRemedy(p servicehealth.Postgres, err error) string {
 
 // unlessDenied returns a check's usual remedy, which would not help if the check was denied access.
 func unlessDenied(p servicehealth.Postgres, err error, usual string) string {
-	if denied(err) {
+	if pgstore.LacksRight(err) {
 		return schemaRemedy(p, err)
 	}
 	return usual
-}
-
-func denied(err error) bool {
-	const insufficientPrivilege = "42501"
-	refused, is := errors.AsType[*pgconn.PgError](err)
-	return is && refused.Code == insufficientPrivilege
 }

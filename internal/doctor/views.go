@@ -18,9 +18,17 @@ func (r *rows) orderView(p servicehealth.Postgres) {
 			"the daemon's queries fail on seckill.order_evidence, so stuck reservations may wait and reconciliation is incomplete: ",
 			unlessDenied(p, view.Err, "correct the SELECT or the value that the error names, "+
 				"and install the view with `reconciler migrate evidence FILE` (docs/adopt/manual-setup.md#4-the-view)"))
+	case len(view.RowLimits) > 0:
+		r.add(name, Warning, "seckill.order_evidence ends in "+rowLimits(view)+", which can hide orders from the daemon and from their buyers",
+			"remove the clause from your SELECT, and run `reconciler migrate evidence FILE`")
 	default:
 		r.ok(name, "the daemon's queries work on seckill.order_evidence")
 	}
+}
+
+// rowLimits names FETCH too, because PostgreSQL stores FETCH FIRST as LIMIT.
+func rowLimits(view servicehealth.View) string {
+	return strings.Replace(strings.Join(view.RowLimits, ", "), "LIMIT", "LIMIT/FETCH", 1)
 }
 
 // StockView judges the optional stock view, or says which checks are off without it. Only reselling makes its absence a warning.
@@ -29,7 +37,7 @@ func StockView(view servicehealth.View, reselling bool) []Row {
 	r.stockView(view)
 
 	switch {
-	case !reselling:
+	case !reselling, pgstore.StockViewSuspended(view.Err):
 	case view.Err != nil:
 		r.unread("returns", view.Err, stockViewRemedy(view.Err))
 	case view.FreeOnly:
@@ -49,13 +57,19 @@ func (r *rows) stockView(view servicehealth.View) {
 	case view.Missing:
 		r.note(name, "without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, "+
 			"so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view)")
+	case pgstore.StockViewSuspended(view.Err):
+		r.add(name, Broken, "seckill.stock_evidence is suspended, so your stock table is not checked and cancelled orders are not resold",
+			"when the tables are altered, run `reconciler migrate evidence --resume`. It says what to do if the view no longer fits")
 	case view.Err != nil:
 		r.failedQuery(name, view.Err,
 			"the daemon's queries fail on seckill.stock_evidence, so your stock table is not checked and cancelled orders are not resold: ",
 			stockViewRemedy(view.Err))
+	case len(view.RowLimits) > 0:
+		r.add(name, Warning, "seckill.stock_evidence ends in "+rowLimits(view)+", which can hide stock rows from the daemon",
+			"remove the clause from your plan's stock.sql and run `reconciler adopt apply DIR --postgres URL` again, or replace the view as an administrator")
 	case view.OwnVersions:
 		r.add(name, Warning, "seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU",
-			"drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view)")
+			"as an administrator, drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view)")
 	case len(view.Scanned) > 0:
 		r.add(name, Warning, "the query for one SKU's stock scans all of "+strings.Join(view.Scanned, ", "),
 			"create an index that begins with activity and SKU, and show both columns in seckill.stock_evidence without casts")
@@ -67,8 +81,8 @@ func (r *rows) stockView(view servicehealth.View) {
 }
 
 func stockViewRemedy(err error) string {
-	if denied(err) {
-		return "run `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`, and let the view's owner read your stock table"
+	if pgstore.LacksRight(err) {
+		return "as an administrator, run `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`, and let the view's owner read your stock table"
 	}
 
 	return "correct the view or the value that the error names (docs/adopt/manual-setup.md#the-stock-view)"

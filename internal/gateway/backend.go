@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -29,7 +30,8 @@ type backend struct {
 
 	sender   *rocketmq.OrderSender
 	sends    *sendQueue
-	postgres *pgstore.Store // nil without a login
+	postgres *pgstore.Store                         // nil without a login
+	database atomic.Pointer[gatewayreport.Database] // as of the last check
 
 	// gateway and redis are nil until Redis's topology is known. With redis.mode auto, that needs an answer.
 	gateway  atomic.Pointer[client.Gateway]

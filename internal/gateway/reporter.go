@@ -93,6 +93,10 @@ func (r *reporter) update(h health) {
 	r.report.Postgres = gatewayreport.Store{State: string(h.postgres.state), Error: h.postgres.cause}
 	r.report.Broker = gatewayreport.Store{State: string(h.broker.state), Error: h.broker.cause}
 	r.report.CertificateExpiry = h.certificateExpiry
+
+	if database := r.service.backend.database.Load(); database != nil {
+		r.report.Database = *database
+	}
 }
 
 // logOutcome logs a missing permission once, and without a warning, because the permission is optional.

@@ -125,6 +125,9 @@ func (b *backend) checkPostgres(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 
+	database, _ := b.postgres.RunningDatabase(ctx) // lookups work without it
+	b.database.Store(&database)
+
 	const anyID = "0"
 
 	if _, err := claims.Read(ctx, b.postgres.Pool(), []string{anyID}); err != nil {

@@ -32,6 +32,7 @@ type Report struct {
 
 	Redis             Store     `json:"redis"` // it may store reports and yet refuse purchases
 	Postgres          Store     `json:"postgres"`
+	Database          Database  `json:"database,omitzero"`
 	Broker            Store     `json:"broker"`
 	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
 
@@ -93,6 +94,7 @@ func (r Report) sanitized() Report {
 	r.CertificateExpiry = encodable(r.CertificateExpiry)
 	r.Redis = r.Redis.sanitized()
 	r.Postgres = r.Postgres.sanitized()
+	r.Database.ServerStart = encodable(r.Database.ServerStart)
 	r.Broker = r.Broker.sanitized()
 	r.Latest = r.Latest.sanitized()
 

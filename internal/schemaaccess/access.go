@@ -2,7 +2,14 @@
 // for a login that is denied the schema.
 package schemaaccess
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
 
 // Access describes schema seckill for the connected login. Without the schema, only Login is set.
 type Access struct {
@@ -39,4 +46,18 @@ func Scan(row Row) (a Access, err error) {
 		return Access{}, fmt.Errorf("read the owner and grants of schema seckill: %w", err)
 	}
 	return a, nil
+}
+
+// OwnerAdvice says how a migrate command becomes the owner. The owner that `adopt` creates has no password.
+func (a Access) OwnerAdvice() string {
+	return "set postgres.migrate_url to the login " + a.Owner + ", or to an administrator who takes that role, such as the one who ran `adopt apply`: " +
+		"RECONCILER_POSTGRES_MIGRATE_URL='postgres://ADMIN@HOST/DATABASE?role=" + url.PathEscape(strings.Trim(a.Owner, `"`)) + "'"
+}
+
+// Denied reports whether the server refused a statement because the login may not make it.
+func Denied(err error) bool {
+	const insufficientPrivilege = "42501"
+	refused, is := errors.AsType[*pgconn.PgError](err)
+
+	return is && refused.Code == insufficientPrivilege
 }

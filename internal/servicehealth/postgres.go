@@ -109,10 +109,12 @@ type ReleasedHiddenOrders struct {
 
 // View is the result of running the daemon's queries against a view over the shop's tables.
 type View struct {
-	Missing bool // it is not installed, or is suspended
+	Missing bool // it is not installed, or is the suspended order view
 	Err     error
 	// Scanned are the tables that a query for one SKU reads whole. Only the stock view has them: see [Postgres].Scans.
 	Scanned []string
+	// RowLimits are the LIMIT, OFFSET and FETCH clauses of its outermost SELECT.
+	RowLimits []string
 
 	FreeOnly    bool // the stock view shows free instead of total and sold
 	OwnVersions bool // and yet it names versions that are not from the registry

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -58,6 +59,7 @@ const (
 	stateFenceNotReady = "SK010"
 	stateInRecovery    = "SK011"
 	stateNoEvidence    = "SK013"
+	stateNoStockView   = "SK015"
 	stateNoRelation    = "42P01"
 	stateLockTimeout   = "55P03"
 	stateCancelled     = "57014" // as by statement_timeout
@@ -93,7 +95,10 @@ var stateCauses = map[string]string{
 }
 
 // LacksRight reports whether the server refused a statement because the login may not make it.
-func LacksRight(err error) bool { return sqlState(err) == "42501" } // insufficient_privilege
+func LacksRight(err error) bool { return schemaaccess.Denied(err) }
+
+// StockViewSuspended reports whether a statement failed because the stock view is suspended.
+func StockViewSuspended(err error) bool { return sqlState(err) == stateNoStockView }
 
 // sequenceBehind reports whether a new task or audit entry was given an id that is taken.
 func sequenceBehind(err error) bool {

@@ -30,7 +30,20 @@ func (s *Store) examineOrderView(ctx context.Context) servicehealth.View {
 		return servicehealth.View{Missing: true}
 	}
 
-	return servicehealth.View{Err: err}
+	return s.withRowLimits(ctx, "seckill.order_evidence", servicehealth.View{Err: err})
+}
+
+func (s *Store) withRowLimits(ctx context.Context, name string, view servicehealth.View) servicehealth.View {
+	if view.Err != nil {
+		return view
+	}
+
+	var definition string
+	err := s.pool.QueryRow(ctx, `SELECT coalesce(pg_get_viewdef(to_regclass($1)), '')`, name).Scan(&definition)
+	view.RowLimits = RowLimits(definition)
+	view.Err = failed("read the definition of "+name, err)
+
+	return view
 }
 
 func (s *Store) tryOrderQueries(ctx context.Context) error {
@@ -97,7 +110,7 @@ func (s *Store) examineStockView(ctx context.Context) servicehealth.View {
 		health.Err = failed("read the definition of seckill.stock_evidence", err)
 	}
 
-	return health
+	return s.withRowLimits(ctx, "seckill.stock_evidence", health)
 }
 
 func (s *Store) tryStockQueries(ctx context.Context) error {

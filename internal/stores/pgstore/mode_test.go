@@ -145,7 +145,8 @@ var free = []string{
 	// The registry of activities and scopes, which an operator changes.
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessors", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
-	"AnnounceRollPause", "PausesWithAnnounced", "PurchaseLimits", "EverPausedAsActivity", "PauseScopes", "RollRunning", "NoteRollProgress",
+	"AnnounceRollPause", "PausesWithAnnounced", "PurchaseLimits", "FindCoveredInactiveOrders", "RunningDatabase",
+	"EverPausedAsActivity", "PauseScopes", "RollRunning", "NoteRollProgress",
 
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",

@@ -17,6 +17,9 @@ type PurchaseLimit struct {
 	PerVersion    []string // indexes that include the version or bucket, and so allow one after a roll
 	Unclear       []string // indexes with the user whose effect depends on other columns, expressions or partitions
 	WithCancelled []string // indexes that also refuse a buyer whose order is cancelled
+	WithInactive  []string // indexes that leave out some orders, but cover an inactive one; see [Store.FindCoveredInactiveOrders]
+
+	partial []uniqueIndex // whose predicate may be about the order's status
 }
 
 // Missing reports whether no index refuses an earlier buyer after a roll.
@@ -24,6 +27,7 @@ func (l *PurchaseLimit) Missing() bool { return l.KnowsUser && len(l.Enforced)+l
 
 // uniqueIndex lists its columns by their names in seckill.order_evidence, and those of unknown meaning as "".
 type uniqueIndex struct {
+	ID          uint32   `json:"id"`
 	Name        string   `json:"name"`
 	Keys        []string `json:"keys"`
 	Others      []string `json:"others"` // in its predicate and expressions
@@ -45,7 +49,7 @@ const uniqueIndexesSQL = `
 		FROM seckill.order_table AS t JOIN pg_attribute AS a ON a.attrelid = t.relation AND a.attnum > 0 AND NOT a.attisdropped)
 	SELECT t.relation::text, bool_or(t.meaning = 'user_id'), (
 		SELECT coalesce(jsonb_agg(jsonb_build_object(
-			'name', i.indexrelid::regclass::text, 'keys', c.keys, 'others', c.others,
+			'id', i.indexrelid::bigint, 'name', i.indexrelid::regclass::text, 'keys', c.keys, 'others', c.others,
 			'expressions', i.indexprs IS NOT NULL, 'of_partition', i.indrelid <> t.relation) ORDER BY i.indexrelid), '[]')
 		FROM pg_index AS i JOIN pg_class AS x ON x.oid = i.indexrelid CROSS JOIN LATERAL (
 			SELECT array_agg(k.meaning) FILTER (WHERE a.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])) AS keys,
@@ -64,6 +68,39 @@ func (s *Store) PurchaseLimits(ctx context.Context) ([]PurchaseLimit, error) {
 		}
 		return l, err
 	}, uniqueIndexesSQL)
+}
+
+// coversInactiveSQL takes an index and a number of SKUs. Ended sales count too, so that the next one is spared the mistake.
+const coversInactiveSQL = `
+	SELECT seckill.index_covers_orders($1, ARRAY(
+		SELECT inactive.reservation_id
+		FROM (SELECT activity_id, sku_id FROM seckill.scope GROUP BY 1, 2 ORDER BY max(created_at) DESC, 1, 2 LIMIT $2) AS newest,
+		LATERAL (SELECT reservation_id FROM seckill.order_evidence AS o
+		         WHERE o.activity_id = newest.activity_id COLLATE "default" AND o.sku_id = newest.sku_id COLLATE "default"
+		         GROUP BY 1 HAVING bool_and(active IS FALSE)) AS inactive))`
+
+// FindCoveredInactiveOrders fills in WithInactive from the orders of the newest SKUs. Only orders can show whether an
+// index's predicate and the order view agree, because the two may use different columns.
+func (s *Store) FindCoveredInactiveOrders(ctx context.Context, limits []PurchaseLimit) error {
+	const maxSKUs = 200
+
+	ctx, cancel := context.WithTimeout(ctx, viewTrialLimit)
+	defer cancel()
+
+	for i, limit := range limits {
+		for _, index := range limit.partial {
+			var covers bool
+			if err := s.pool.QueryRow(ctx, coversInactiveSQL, index.ID, maxSKUs).Scan(&covers); err != nil {
+				return failed("look for inactive orders in a unique index", err)
+			}
+
+			if covers {
+				limits[i].WithInactive = append(limits[i].WithInactive, index.Name)
+			}
+		}
+	}
+
+	return nil
 }
 
 func (i uniqueIndex) hasKey(anyOf ...string) bool {
@@ -91,6 +128,8 @@ func (l *PurchaseLimit) add(i uniqueIndex) {
 	}
 	if understood && !slices.Contains(i.Others, "") { // any unknown column may be the order's status
 		l.WithCancelled = append(l.WithCancelled, i.Name)
+	} else if understood {
+		l.partial = append(l.partial, i)
 	}
 }
 

@@ -6,6 +6,9 @@ its account was never stored, so only the refusals and releases that still have 
 its list of buyers who got no order was deleted, as by purge.buyers_after; the account still counts them: 未成单用户名单已被删除（例如因 purge.buyers_after），账单中的人数不受影响
 
 # The gateway service
+'not checked, because it does not report which database it reads': '未检查：它没有上报所读取的数据库'
+'it reads another database than the daemon, so winners can hear QUEUED although their orders exist': '它读取的数据库与守护进程的不同，已成单的用户可能仍收到 QUEUED'
+'point gateway.postgres_url and the daemon''s postgres.url at the database with the orders, and restart the instance': '请让 gateway.postgres_url 和守护进程的 postgres.url 都指向订单所在的数据库，并重启该实例'
 gateways were reporting, and none is now: 网关此前一直在上报，现在全部失联
 "most calls are refused or get SYSTEM_BUSY: {detail}": 大多数调用被拒绝或返回“系统繁忙”：{detail}
 "the instances' keys differ: {detail}": 各实例的密钥不一致：{detail}
@@ -61,7 +64,7 @@ run doctor again after the lock is released: 请在锁释放后重新运行 doct
 '{session} is queued for {mode} on {tables}, behind {others}': '{session} 正在排队等待 {tables} 上的 {mode}，被 {others} 阻塞'
 'writes are blocked, so buyers may be waiting: {lock}': 写入被阻塞，用户可能正在等待：{lock}
 'reads and writes are blocked, so buyers may be waiting: {lock}': 读写均被阻塞，用户可能正在等待：{lock}
-let that transaction finish, or end it with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically: 请等该事务结束，或用 `SELECT pg_terminate_backend(PID)` 终止它。之后守护进程会自动恢复
+let that transaction finish, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically: 请等该事务结束，或以该会话的用户或超级用户身份用 `SELECT pg_terminate_backend(PID)` 终止它。之后守护进程会自动恢复
 this session is itself waiting, so resolve the wait that the other rows name: 该会话自身也在等待，请先解决其他检查结果指出的等待
 'buyers may be waiting, because {cause} (blocked sessions: {n})': 用户可能正在等待，原因：{cause}（被阻塞的会话：{n} 个）
 'buyers may be waiting, because {cause}': 用户可能正在等待，原因：{cause}
@@ -72,12 +75,12 @@ check the consumer's log for lock or statement timeouts, and ask that session's 
 'buyers may be waiting, because {session} holds a lock outside the order and stock views (blocked sessions: {n})': 用户可能正在等待，原因：{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）
 '{lock}, which is advisory as in a leader election, and doctor cannot tell whether it delays a buyer': '{lock}。这是咨询锁，常用于选主，doctor 无法判断是否有用户因此等待'
 '{lock}, which delays no waiting buyer': '{lock}，没有用户因此等待'
-'check whether the blocked sessions are the consumer''s: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请确认被阻塞的会话是否属于消费者：`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
+'as the consumer''s user or a superuser, check whether the blocked sessions are the consumer''s: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请以消费者的账号或超级用户身份确认被阻塞的会话是否属于消费者：`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
 '{session} holds an advisory lock, and has no open transaction': '{session} 持有咨询锁，且没有未提交的事务'
 ask its owner to release the lock with `pg_advisory_unlock`. Restarting or adding consumers does not help: 请让其使用者用 `pg_advisory_unlock` 释放该锁。重启或增加消费者没有用
 no order can commit, because a synchronous standby is not connected: 同步备库未连接，所有订单都无法提交
 '{session} has left a transaction open': '{session} 的事务一直未提交'
-have its owner commit or roll back, or end it with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或用 `SELECT pg_terminate_backend(PID)` 终止它。重启或增加消费者没有用
+have its owner commit or roll back, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或以该会话的用户或超级用户身份用 `SELECT pg_terminate_backend(PID)` 终止它。重启或增加消费者没有用
 '{session} is running a long statement': '{session} 正在执行耗时很长的语句'
 a prepared transaction holds a lock: 一个两阶段提交的预备事务持有锁
 find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`: 请在 `pg_prepared_xacts` 中找到它，并让其所有者执行 `COMMIT PREPARED` 或 `ROLLBACK PREPARED`
@@ -292,7 +295,7 @@ check that postgres.url names the order database. If it does, install the schema
 run `reconciler migrate up` as the schema's owner {owner}: 请以 schema 所有者 {owner} 的身份执行 `reconciler migrate up`
 as an administrator, run `ALTER ROLE {login} INHERIT; GRANT seckill_daemon, seckill_operator TO {member}`: 请以管理员身份执行 `ALTER ROLE {login} INHERIT; GRANT seckill_daemon, seckill_operator TO {member}`
 'the schema differs from what the migrations made: undo the manual change, or restore it from a backup (docs/operate/postgres.md)': 表结构与迁移的结果不一致：请撤销手工修改，或从备份恢复（docs/operate/postgres.md）
-run the listed commands, using the table's owner for SQL statements (docs/adopt/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopt/adopting.md）
+run the listed commands, using the table's owner for SQL statements, and an administrator for seckill.lookup_table (docs/adopt/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行，seckill.lookup_table 由管理员修改（docs/adopt/adopting.md）
 cannot be checked on a standby: 无法在备库上检查
 'nothing is released: {problems}': 所有释放已暂停：{problems}
 releases continue, but {warnings}: 释放照常，但是：{warnings}
@@ -328,13 +331,19 @@ the daemon's queries work on {view}: 守护进程的查询可以在 {view} 上�
 correct the SELECT or the value that the error names, and install the view with `reconciler migrate evidence FILE` (docs/adopt/manual-setup.md#4-the-view): 请修正 SELECT 或错误中指出的值，再用 `reconciler migrate evidence FILE` 安装视图（docs/adopt/manual-setup.md#4-the-view）
 'the daemon''s queries fail on seckill.stock_evidence, so your stock table is not checked and cancelled orders are not resold: {error}': 守护进程查询 seckill.stock_evidence 失败，库存表不会被核对，已取消的订单也不会重新售卖：{error}
 correct the view or the value that the error names (docs/adopt/manual-setup.md#the-stock-view): 请修正视图或错误中指出的值（docs/adopt/manual-setup.md#the-stock-view）
-? run `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`, and let the view's owner read your stock table
-: 请执行 `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`，并允许视图的所有者读取库存表
+? as an administrator, run `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`, and let the view's owner read your stock table
+: 请以管理员身份执行 `GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`，并允许视图的所有者读取库存表
+'seckill.order_evidence ends in {clauses}, which can hide orders from the daemon and from their buyers': 'seckill.order_evidence 以 {clauses} 结尾，可能使守护进程和用户查不到订单'
+'remove the clause from your SELECT, and run `reconciler migrate evidence FILE`': '请从查询中删除该子句，再执行 `reconciler migrate evidence FILE`'
+'seckill.stock_evidence ends in {clauses}, which can hide stock rows from the daemon': 'seckill.stock_evidence 以 {clauses} 结尾，可能使守护进程看不到部分库存行'
+'remove the clause from your plan''s stock.sql and run `reconciler adopt apply DIR --postgres URL` again, or replace the view as an administrator': '请从接入方案的 stock.sql 中删除该子句并重新执行 `reconciler adopt apply DIR --postgres URL`，或以管理员身份替换该视图'
+'seckill.stock_evidence is suspended, so your stock table is not checked and cancelled orders are not resold': 'seckill.stock_evidence 已暂停，库存表不会被核对，已取消的订单也不会重新售卖'
+'when the tables are altered, run `reconciler migrate evidence --resume`. It says what to do if the view no longer fits': '表结构变更完成后，请执行 `reconciler migrate evidence --resume`。如果视图已不适用，该命令会给出处理办法'
 the query for one SKU's stock scans all of {table}: 查询单个 SKU 的库存会全表扫描 {table}
 create an index that begins with activity and SKU, and show both columns in seckill.stock_evidence without casts: 请建立以活动和 SKU 开头的索引，并在 seckill.stock_evidence 中直接返回这两列，不要做类型转换
 run doctor again, or try the shop's pg_dump: 请重新执行 `reconciler doctor`，或试运行商城的 pg_dump
 every login that can dump the shop's tables can also dump schema seckill: 能备份商城表的账号也都能备份本程序的表
-run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
+run the listed grants as an administrator; later upgrades keep them up to date (docs/operate/postgres.md): 请以管理员身份执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
 the login has the permissions that the daemon and the commands need: 账号具备守护进程和命令所需的权限
 'the login is missing {rights}: a job or command fails once it needs one of them': 账号缺少 {rights}：作业或命令用到时会失败
 'grant the role seckill_daemon to the daemon''s login, and seckill_operator to operators'' logins: upgrades keep these roles up to date (docs/adopt/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopt/adopting.md）
@@ -361,6 +370,8 @@ without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_ma
 check that the login can read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 use a unique index on activity, SKU and user that leaves out cancelled orders (docs/adopt/adopting.md#one-order-per-buyer): 请在活动、SKU 和用户上建立不含已取消订单的唯一索引（docs/adopt/adopting.md#one-order-per-buyer）
 'the unique index {index} includes cancelled orders: a buyer who cancels and buys again is queued and gets no order': 唯一索引 {index} 包含已取消的订单：用户取消后再次抢购，会进入排队却无法成单
+'the unique index {index} includes orders that the order view shows as inactive: a buyer who has one and buys again is queued and gets no order': '唯一索引 {index} 包含订单视图认为已失效的订单：这些用户再次抢购，会进入排队却无法成单'
+'as the table''s owner, create an index whose WHERE leaves out every inactive status. Use the same condition in your consumer''s check or ON CONFLICT clause, and then drop the old index': '请以表的所有者身份新建索引，用 WHERE 排除所有失效状态。在消费者的检查或 ON CONFLICT 子句中使用相同的条件，然后删除旧索引'
 the unique index {index} includes the version or bucket, so earlier buyers can order again after a roll unless your consumer refuses them (docs/adopt/adopting.md#one-order-per-buyer): 唯一索引 {index} 包含版本或库存桶，除非消费者自行拒单，已购用户在版本切换后可以再次下单（docs/adopt/adopting.md#one-order-per-buyer）
 '{table} has no unique index on activity, SKU and user, so earlier buyers can order again after a roll unless your consumer refuses them (docs/adopt/adopting.md#one-order-per-buyer)': '{table} 没有活动、SKU 和用户上的唯一索引，除非消费者自行拒单，已购用户在版本切换后可以再次下单（docs/adopt/adopting.md#one-order-per-buyer）'
 cannot tell from the indexes of {table} whether earlier buyers are refused after a roll (docs/adopt/adopting.md#one-order-per-buyer): 无法根据 {table} 的索引判断版本切换后是否会拒绝已购用户（docs/adopt/adopting.md#one-order-per-buyer）
@@ -378,7 +389,7 @@ lower your stock by {n} now, if the withdrawn units are gone and you have not lo
 cancelled orders are resold as far as your table has free units: 只要库存表仍有剩余，已取消订单的库存就会重新售卖
 seckill.stock_evidence works, and shows only the free units, so sold_mismatch is not checked: seckill.stock_evidence 工作正常；它只提供剩余数量，因此不检查 sold_mismatch
 seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU: seckill.stock_evidence 同时提供了 free 和自己的 activity_version，但 free 必须涵盖 SKU 的所有版本
-drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view): 请删除该视图，去掉 activity_version 后重建，并重新授权（docs/adopt/manual-setup.md#the-stock-view）
+as an administrator, drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view): 请以管理员身份删除该视图，去掉 activity_version 后重建，并重新授权（docs/adopt/manual-setup.md#the-stock-view）
 
 # Clocks
 synchronize the hosts' clocks with NTP: 请同步各机器的时钟（NTP）

@@ -175,8 +175,8 @@ postgres_changed/other_server:
       zh: 对比两台服务器：`reconciler postgres show`。
     - en: If the shop writes its orders elsewhere, correct `postgres.url`.
       zh: 如果商城的订单写在另一台上，请修正 `postgres.url`。
-    - en: 'Only if the shop has moved to this server: `reconciler postgres designate NAME`.'
-      zh: 仅当商城确已迁到当前这台时，才执行 `reconciler postgres designate NAME`。
+    - en: 'Only if the shop has moved to this server: `reconciler postgres designate NAME`. Point `gateway.postgres_url` at it too.'
+      zh: 仅当商城确已迁到当前这台时，才执行 `reconciler postgres designate NAME`，并让 `gateway.postgres_url` 也指向它。
   wait:
     en: It is safe to stay halted. Designating the wrong server can cause overselling.
     zh: 保持现状是安全的。指定错了服务器会导致一货两卖。
@@ -260,9 +260,9 @@ control_failed/orders_unclaimed:
   steps:
     - en: >-
         Make sure that all orders, including old ones, have their reservation id in the column registered in
-        `seckill.order_table`. Then run `SELECT seckill.restart_backfill('TABLE')` and `CALL
+        `seckill.order_table`. Then, as the table's owner, run `SELECT seckill.restart_backfill('TABLE')` and `CALL
         seckill.backfill_order_fence('TABLE')`.
-      zh: 确保所有订单（包括历史订单）都把预占 ID 写在 `seckill.order_table` 登记的列中，然后依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
+      zh: 确保所有订单（包括历史订单）都把预占 ID 写在 `seckill.order_table` 登记的列中，然后以表的所有者身份依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
     - en: >-
         The task then closes automatically. Check for orders that bypassed the trigger: `reconciler reconcile --deep`.
       zh: 之后任务自动关闭。再检查是否有漏网订单：`reconciler reconcile --deep`。
@@ -1303,8 +1303,10 @@ order_missing:
     en: The order was created, but its row is missing or not visible. The buyer may have paid.
     zh: 订单确实创建过，现在却查不到，用户可能已经付款。
   steps:
-    - en: If it was archived, make `seckill.order_evidence` include the archive. If it was soft-deleted, make the view show it with `active = false`.
-      zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。如果是软删除，让视图返回该行，并令 `active = false`。
+    - en: >-
+        If it was archived or soft-deleted, make `seckill.order_evidence` show it: `reconciler migrate evidence FILE`. Use `active = false` only if
+        its unit was restocked. An order that its buyer merely hid stays active, or that buyer could buy twice.
+      zh: 如果订单已归档或被软删除，请让 `seckill.order_evidence` 返回它：`reconciler migrate evidence FILE`。仅当库存已退回时才令 `active = false`。用户只是隐藏的订单仍然有效，否则该用户可以重复购买。
     - en: If it was deleted by mistake, restore the row.
       zh: 如果是误删，请恢复该行。
     - en: >-
@@ -1335,8 +1337,8 @@ order_without_claim:
       zh: 检查触发器：`reconciler doctor`。
     - en: >-
         Run `SELECT seckill.restart_backfill('TABLE')` and `CALL seckill.backfill_order_fence('TABLE')` for the order
-        table.
-      zh: 对订单表依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
+        table, as its owner.
+      zh: 以订单表所有者的身份，对它依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
   wait:
     en: Waiting is safe once the trigger is restored, but no units are released until the order has a claim.
     zh: 触发器恢复后没有资损风险，但在该订单补上裁决记录之前不会释放任何库存。

@@ -854,8 +854,8 @@ approval.restock_vouched:
 hidden.row:
   en: >-
     `{table}` still has the order of reservation `{id}`, but the view hides it, so it could be restored after its unit is sold again.
-    Make `seckill.order_evidence` show the row, with `active` false if the order is deleted, and run `reconciler migrate evidence FILE`
-  zh: '`{table}` 中仍有预占 `{id}` 的订单，只是被视图隐藏，库存再次售出后它仍可能被恢复。请让 `seckill.order_evidence` 返回该行（已删除的订单 `active` 为 `false`），再执行 `reconciler migrate evidence FILE`'
+    Make `seckill.order_evidence` show the row, with `active` false only if its unit was restocked, and run `reconciler migrate evidence FILE`
+  zh: '`{table}` 中仍有预占 `{id}` 的订单，只是被视图隐藏，库存再次售出后它仍可能被恢复。请让 `seckill.order_evidence` 返回该行（仅当库存已退回时 `active` 才为 `false`），再执行 `reconciler migrate evidence FILE`'
 hidden.unreadable:
   en: '`{table}` is unreadable, so it may still have an order that the view hides. To enable this check, connect as {role} and run `{sql}`'
   zh: 无法读取 `{table}`，其中可能仍有被视图隐藏的订单。要启用此检查，请以 {role} 的身份连接并执行 `{sql}`
@@ -2885,6 +2885,12 @@ check.all_active:
 check.cancelled:
   en: 'Counted as cancelled: {answer}'
   zh: 按已取消统计：{answer}
+check.soft_deleted:
+  en: 'Count a deleted order as cancelled only if its unit was restocked. If buyers can delete finished orders to hide them, they could otherwise buy twice.'
+  zh: '仅当库存已退回时，才能把已删除的订单算作已取消。如果用户可以删除已完成的订单来隐藏它，这样统计会让他们重复购买。'
+check.row_limit:
+  en: 'The SELECT of {file} ends in {clauses}, which can hide rows from the daemon. Remove that clause.'
+  zh: '{file} 的查询以 {clauses} 结尾，可能使守护进程看不到部分行。请删除该子句。'
 check.earlier:
   en: Skipped {n} orders of earlier versions, which Redis no longer holds.
   one: Skipped 1 order of an earlier version, which Redis no longer holds.
@@ -2945,6 +2951,12 @@ adopt.config_notify:
 adopt.config_reselling:
   en: Whether to resell the units of cancelled orders. Check the requirements first (docs/operate/stock.md).
   zh: 是否重新售卖已取消订单的库存。请先确认满足前提条件（docs/operate/stock.md）。
+adopt.config_migrate:
+  en: 'This login cannot change the schema or a view. For that, pass `postgres.migrate_url` to the command: `RECONCILER_POSTGRES_MIGRATE_URL=''postgres://ADMIN@HOST/DATABASE?role=seckill_owner''`.'
+  zh: '此账号不能修改模式或视图。需要修改时，请为命令提供 `postgres.migrate_url`：`RECONCILER_POSTGRES_MIGRATE_URL=''postgres://ADMIN@HOST/DATABASE?role=seckill_owner''`。'
+adopt.overridden_database:
+  en: 'Warning: `postgres.url` in {file} names another database, {database}, and is only overridden in this shell. Correct the file before you deploy it.'
+  zh: '警告：{file} 中的 `postgres.url` 指向另一个数据库 {database}，只是在当前终端中被覆盖。请在部署前修正该文件。'
 adopt.config_detected:
   en: The plan detected the settings below, or was given them.
   zh: 以下配置由接入方案自动检测，或取自生成方案时的参数。
@@ -2986,8 +2998,8 @@ adopt.risk_stock:
   en: '- Retyping or dropping a column of stock.sql fails.'
   zh: '- 重设 stock.sql 所用列的类型或删除这些列将会失败。'
 adopt.impact_grant:
-  en: '- After applying the plan, run `GRANT seckill_consumer TO` your consumer''s login. Otherwise its calls of the reconciler''s functions fail, and block its queue.'
-  zh: '- 执行方案后，请用 `GRANT seckill_consumer TO` 为消费者的账号授权，否则它调用本系统的函数时会失败并阻塞队列。'
+  en: '- After applying the plan, use the same login to run `GRANT seckill_consumer TO` your consumer''s login. Otherwise its calls of the reconciler''s functions fail, and block its queue.'
+  zh: '- 执行方案后，请以同一账号用 `GRANT seckill_consumer TO` 为消费者的账号授权，否则它调用本系统的函数时会失败并阻塞队列。'
 adopt.impact_place_order:
   en: '- A consumer that calls `seckill.place_order` acknowledges after a commit, and otherwise retries. It can skip the next two items, which are for one that inserts the order itself.'
   zh: '- 调用 `seckill.place_order` 的消费者只需在提交后确认消息，否则重试，可以跳过下面两项。这两项针对自行插入订单的消费者。'

@@ -1,0 +1,175 @@
+//go:build integration
+
+package fiveshops_test
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// adoptWithOptions installs a plan, after which commands have only its settings and logins.
+func (s *shop) adoptWithOptions() (planOutput string) {
+	s.t.Helper()
+
+	stacktest.AdoptionRoles(s.t, s.stack)
+	planOutput = s.planFirstSale(0, "--stock", "stock.sql", "--gateway")
+	s.install()
+	s.relyOnFiles()
+
+	return planOutput
+}
+
+func (s *shop) asDaemon(exit int, line string) string {
+	s.t.Helper()
+
+	out, said := s.run(exit, strings.Fields(line+" --config adoption/config.yaml")...)
+
+	return out + said
+}
+
+// diagnosis has doctor's complaints about the views and the index on buyers, with reselling on.
+func (s *shop) diagnosis() string {
+	s.t.Helper()
+
+	store, err := pgstore.Open(s.t.Context(), s.settingsIn("config.yaml").Postgres)
+	s.must(err)
+	defer store.Close()
+
+	found := store.Examine(s.t.Context())
+	limits, err := store.PurchaseLimits(s.t.Context())
+	s.must(err)
+	s.must(store.FindCoveredInactiveOrders(s.t.Context(), limits))
+
+	var text strings.Builder
+	for _, row := range slices.Concat(doctor.Postgres(found), doctor.StockView(found.StockView, true), doctor.PurchaseLimits(limits, nil, true)) {
+		if row.State == doctor.OK || !slices.Contains([]string{"order-view", "stock-view", "returns", "purchase-limit"}, row.Check) {
+			continue
+		}
+
+		if row.Unread || texts.Translate(row.Why).ZH == row.Why || texts.Translate(row.Remedy).ZH == row.Remedy {
+			s.t.Errorf("unread or not translated: %+v", row)
+		}
+
+		text.WriteString(row.Why + ": " + row.Remedy + "\n")
+	}
+
+	return text.String()
+}
+
+func (s *shop) wantNoComplaint() {
+	s.t.Helper()
+
+	if said := s.diagnosis(); said != "" {
+		s.t.Errorf("doctor says:\n%s", said)
+	}
+}
+
+func TestAdviceWorksWithTheLoginsOfAPlan(t *testing.T) {
+	t.Parallel()
+
+	s := openWithoutSale(t, stacktest.Shared(t))
+	s.write("orders.sql", strings.Replace(plainOrders, ";", " FETCH FIRST 10 ROWS ONLY;", 1))
+	s.write("stock.sql", plainStock+" OFFSET 1")
+	s.wantSaid(s.adoptWithOptions(), "orders.sql ends in FETCH", "stock.sql ends in OFFSET")
+	s.wantSaid(s.diagnosis(), "order_evidence ends in LIMIT/FETCH", "stock_evidence ends in OFFSET")
+
+	s.followDenials()
+	s.wantSaid(s.asDaemon(0, "migrate evidence orders.sql"), "ends in FETCH")
+
+	s.write("adoption/orders.sql", strings.Replace(plainOrders, "status <> 40", "status NOT IN (40, 50)", 1))
+	s.write("adoption/stock.sql", plainStock)
+	s.install()
+	s.wantNoComplaint()
+
+	s.regainGatewayGrants()
+	s.renameStockColumn()
+	s.expireOrder()
+}
+
+// followDenials sets postgres.migrate_url as the migrate commands advise.
+func (s *shop) followDenials() {
+	var advised []string
+
+	for _, command := range []string{"evidence orders.sql", "evidence --suspend", "evidence --resume", "grants", "down", "up --with-reference"} {
+		said := s.asDaemon(1, "migrate "+command)
+
+		advised = regexp.MustCompile(`postgres\.migrate_url.*\?role=(\w+)`).FindStringSubmatch(said)
+		if advised == nil {
+			s.t.Fatalf("migrate %s: %s", command, said)
+		}
+	}
+
+	s.set("POSTGRES_MIGRATE_URL=" + connstring.WithRole(s.url, advised[1]))
+}
+
+func (s *shop) regainGatewayGrants() {
+	gateway := s.connect(s.settingsIn("gateway.yaml").Gateway.PostgresURL)
+
+	for loss, command := range map[string]string{
+		`DROP VIEW seckill.order_evidence`: "migrate evidence adoption/orders.sql",
+		`REVOKE ALL ON ALL TABLES IN SCHEMA seckill FROM seckill_gateway; REVOKE ALL ON SCHEMA seckill FROM seckill_gateway`: "migrate grants",
+	} {
+		s.exec(loss)
+		s.asDaemon(0, command)
+		s.number(gateway, `SELECT count(*) FROM seckill.order_evidence, seckill.reservation_claim`)
+	}
+}
+
+func (s *shop) renameStockColumn() {
+	s.asDaemon(0, "migrate evidence --suspend")
+	s.asDaemon(0, "scope create --activity 10001 --sku "+sku+" --version 1 --total 10 --starts now --ends +1h")
+	s.exec(`ALTER TABLE depot.stock ALTER sold TYPE bigint; ALTER TABLE depot.stock RENAME sold TO taken`)
+
+	s.wantSaid(s.asDaemon(0, "migrate evidence --resume"), "order_evidence is installed", "stock_evidence no longer fits")
+	s.wantSaid(s.diagnosis(), "stock_evidence is suspended", "--resume")
+
+	s.exec(`ALTER TABLE depot.stock RENAME taken TO sold`)
+	s.asDaemon(0, "migrate evidence --resume")
+	s.wantNoComplaint()
+}
+
+func (s *shop) expireOrder() {
+	const index = `CREATE UNIQUE INDEX one_each ON t_order (activity_id, sku_id, user_id) WHERE `
+
+	for _, user := range []string{"ann", "bob"} {
+		s.must(s.insert(reservation.Reservation{ID: strings.Repeat(user, 8), ActivityID: "10001", SKUID: sku, UserID: user, RequestID: user}))
+	}
+
+	s.exec(index + `status <> 40; UPDATE t_order SET status = 40 WHERE user_id = 'ann'`)
+	s.wantNoComplaint()
+
+	s.exec(`UPDATE t_order SET status = 50 WHERE user_id = 'bob'`)
+	s.wantSaid(s.diagnosis(), "one_each includes orders that the order view shows as inactive")
+
+	s.exec(`DROP INDEX one_each;` + index + `status NOT IN (40, 50)`)
+	s.wantNoComplaint()
+}
+
+func TestApplyFailsWhileAFileNamesAnotherDatabase(t *testing.T) {
+	t.Parallel()
+
+	staging := openWithoutSale(t, stacktest.Shared(t))
+	production := openWithoutSale(t, staging.stack)
+	staging.adoptWithOptions()
+
+	old := "/" + staging.db.Config().Database
+	current := "/" + production.db.Config().Database
+	apply := "adopt apply adoption --postgres " + production.url
+
+	staging.wantSaid(staging.asDaemon(1, apply), current+", but no sale was imported", "the daemon's postgres.url names", old+": another database")
+
+	staging.set("POSTGRES_URL=" + strings.Replace(staging.settingsIn("config.yaml").Postgres.URL, old, current, 1))
+	staging.wantSaid(staging.asDaemon(1, apply), "gateway.postgres_url in adoption/gateway.yaml names")
+
+	staging.write("adoption/gateway.yaml", strings.Replace(staging.planned("gateway.yaml"), old, current, 1))
+	staging.wantSaid(staging.asDaemon(0, apply), "only overridden in this shell")
+}
