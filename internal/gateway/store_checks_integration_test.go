@@ -103,6 +103,12 @@ func TestAnUnusablePostgresLoginIsLogged(t *testing.T) {
 		s := start(t, sale.settings)
 		awaitCheck(t, s.backend.postgresStatus, step.cause)
 
+		r := newReporter(s.Service, sale.settings, "test")
+		r.update(s.health())
+		if !r.report.Database.Known() {
+			t.Errorf("%s: the report does not name the database", step.sql)
+		}
+
 		stacktest.Await(t, "a stale link's answer, or the cause in the log", func() bool {
 			answer := s.post(pathReserve, anyPurchase)
 			if step.cause == "" {

@@ -81,7 +81,7 @@ func (l *laden) stuckReservationsSettle() {
 	cancelled := ordered(l.reserve(enqueued))
 	l.changed(cancelled, `status = 'cancelled'`)
 	deleted := ordered(l.reserve(enqueued))
-	l.changed(deleted, `deleted_at = now()`)
+	l.changed(deleted, `deleted_at = now()`) // hidden by its buyer, and still active
 	halfCancelled := ordered(l.reserve(enqueued))
 	l.exec(l.super, `UPDATE retail.purchase_lines SET cancelled = true WHERE line_no = 1 AND order_no = (SELECT order_no FROM retail.orders WHERE reservation = $1)`, halfCancelled.ReservationID)
 	lost := l.reserve(enqueued)
@@ -113,7 +113,7 @@ func (l *laden) stuckReservationsSettle() {
 	if saletest.SQLState(err) != "SK002" {
 		l.t.Errorf("a second order of one reservation: %v, want SK002", err)
 	}
-	l.agree(4, 2)
+	l.agree(5, 1)
 }
 
 // unknownStatusIsHeld checks that the daemon does not guess at an order status that the view does not map.
@@ -149,7 +149,7 @@ func (l *laden) unknownStatusIsHeld() {
 	stop = l.run()
 	l.becomes(orderCreated, held, releasing)
 	stop()
-	l.agree(6, 2)
+	l.agree(7, 1)
 }
 
 // drift checks that a reconciliation finds exactly the writes that Redis lost in a failover.
@@ -159,7 +159,7 @@ func (l *laden) drift() {
 	stop := l.run()
 	l.becomes(orderCreated, m)
 	stop()
-	l.agree(7, 2)
+	l.agree(8, 1)
 
 	// Undo the reservation and every later write for it.
 	s, ctx := m.Scope(), l.t.Context()
@@ -174,7 +174,7 @@ func (l *laden) drift() {
 	}
 	l.env = append(l.env, "RECONCILER_MODE=act")
 	l.reconcile(0, "--deep", "--repair", "--yes")
-	l.agree(7, 2)
+	l.agree(8, 1)
 	if got := l.status(m); got != orderCreated {
 		l.t.Errorf("restored as %q", got)
 	}
@@ -226,7 +226,7 @@ func (l *laden) newPartitions() {
 	stop = l.run()
 	l.becomes(orderCreated, m)
 	stop()
-	l.agree(9, 2)
+	l.agree(10, 1)
 }
 
 // backOut checks that the shop is back in its old state, and that its original consumer works.
