@@ -26,6 +26,7 @@ func TestColumnsChangeTheirTypeWhileTheViewIsOff(t *testing.T) {
 	exec(t, s.owner, `BEGIN; `+alter)
 	s.wantProblems(t, "--resume")
 	refused(t, s.daemon, "SK013", `SELECT FROM seckill.order_evidence WHERE reservation_id = 'r1'`)
+	refused(t, s.consumer, "SK013", `SELECT FROM seckill.order_evidence`)
 	exec(t, s.owner, `COMMIT`)
 	exec(t, s.consumer, `INSERT INTO adopter.orders VALUES (2, 'r2', 8)`)
 

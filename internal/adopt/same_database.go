@@ -40,7 +40,8 @@ func CheckDatabase(ctx context.Context, dir string, daemon config.Loaded) (warni
 		return nil, err
 	}
 
-	if err := errors.Join(err, probe.checkServices(ctx, dir)); err != nil {
+	warnings, servicesErr := probe.checkServices(ctx, dir)
+	if err := errors.Join(err, servicesErr); err != nil {
 		return nil, fmt.Errorf("the plan is now installed in %s, but no sale was imported and nothing else was checked:\n%w\n"+
 			"If that is where it belongs, correct these settings, check the Redis and RocketMQ settings beside them, and run this again. "+
 			"Otherwise take it back there with %s", address(c.MigrateURL), err, filepath.Join(dir, UndoFile))
@@ -61,21 +62,23 @@ type databaseProbe struct {
 	settings  config.Postgres
 }
 
-// checkServices reports only what is certain. A login may work only from its service's machine, and a standby may be this database's.
-func (p databaseProbe) checkServices(ctx context.Context, dir string) error {
-	var errs []error
-
+// checkServices fails only for what is certain. A login may work only from its service's machine, and a standby may be this database's.
+func (p databaseProbe) checkServices(ctx context.Context, dir string) (warnings []texts.Text, failures error) {
 	check := func(name, setting string, urlOf func(config.Config) string) {
 		file := filepath.Join(dir, name)
 
 		loaded, err := loadFile(file)
-		if err != nil || urlOf(loaded.Config) == "" {
-			return
+		url := urlOf(loaded.Config)
+		if err != nil || url == "" {
+			return // the file's own check reports it
 		}
 
-		err = p.check(ctx, setting+" in "+file, urlOf(loaded.Config))
-		if errors.Is(err, ErrOtherDatabase) && !errors.Is(err, errStandby) {
-			errs = append(errs, err)
+		err = p.check(ctx, setting+" in "+file, url)
+		switch {
+		case errors.Is(err, ErrOtherDatabase) && !errors.Is(err, errStandby):
+			failures = errors.Join(failures, err)
+		case err != nil && address(url) != address(p.settings.URL):
+			warnings = append(warnings, texts.Say("adopt.unproved_database", "setting", setting, "file", file, "database", address(url)))
 		}
 	}
 
@@ -83,8 +86,11 @@ func (p databaseProbe) checkServices(ctx context.Context, dir string) error {
 	if contents.Gateway {
 		check(GatewayFile, "gateway.postgres_url", func(c config.Config) string { return c.Gateway.PostgresURL })
 	}
+	if contents.Consumer {
+		check(ConsumerFile, "consumer.postgres_url", func(c config.Config) string { return c.Consumer.PostgresURL })
+	}
 
-	return errors.Join(errs...)
+	return warnings, failures
 }
 
 func (p databaseProbe) check(ctx context.Context, setting, url string) error {

@@ -192,7 +192,8 @@ END $$;
 -- +goose StatementEnd
 
 REVOKE EXECUTE ON FUNCTION seckill.stock_evidence_reads, seckill.replace_stock_evidence, seckill.suspend_stock_evidence, seckill.resume_stock_evidence FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION seckill.no_stock_evidence TO PUBLIC;
+-- These only raise. Without the grant, a gateway would report a suspension as a missing privilege.
+GRANT EXECUTE ON FUNCTION seckill.no_evidence, seckill.no_stock_evidence TO PUBLIC;
 
 -- suspend_evidence() runs as its owner, who must be able to use these even if an administrator applies this step.
 -- +goose StatementBegin
@@ -278,3 +279,4 @@ END $$;
 -- +goose StatementEnd
 DROP FUNCTION seckill.resume_stock_evidence, seckill.suspend_stock_evidence, seckill.replace_stock_evidence, seckill.stock_evidence_reads, seckill.no_stock_evidence;
 DROP TABLE seckill.suspended_stock_evidence;
+REVOKE EXECUTE ON FUNCTION seckill.no_evidence FROM PUBLIC;

@@ -17,11 +17,11 @@ import (
 )
 
 // adoptWithOptions installs a plan, after which commands have only its settings and logins.
-func (s *shop) adoptWithOptions() (planOutput string) {
+func (s *shop) adoptWithOptions(flags ...string) (planOutput string) {
 	s.t.Helper()
 
 	stacktest.AdoptionRoles(s.t, s.stack)
-	planOutput = s.planFirstSale(0, "--stock", "stock.sql", "--gateway")
+	planOutput = s.planFirstSale(0, append(flags, "--stock", "stock.sql", "--gateway")...)
 	s.install()
 	s.relyOnFiles()
 
@@ -86,8 +86,12 @@ func TestAdviceWorksWithTheLoginsOfAPlan(t *testing.T) {
 	s.wantSaid(s.asDaemon(0, "migrate evidence orders.sql"), "ends in FETCH")
 
 	s.write("adoption/orders.sql", strings.Replace(plainOrders, "status <> 40", "status NOT IN (40, 50)", 1))
-	s.write("adoption/stock.sql", plainStock)
-	s.install()
+	s.asDaemon(0, "migrate evidence adoption/orders.sql")
+
+	s.write("stock.sql", plainStock)
+	s.exec(`DROP VIEW seckill.stock_evidence`)
+	s.asDaemon(0, "adopt plan addition --stock stock.sql --postgres "+s.url)
+	s.asDaemon(0, "adopt apply addition --postgres "+s.url)
 	s.wantNoComplaint()
 
 	s.regainGatewayGrants()
@@ -159,7 +163,7 @@ func TestApplyFailsWhileAFileNamesAnotherDatabase(t *testing.T) {
 
 	staging := openWithoutSale(t, stacktest.Shared(t))
 	production := openWithoutSale(t, staging.stack)
-	staging.adoptWithOptions()
+	staging.adoptWithOptions("--consumer", "postgres")
 
 	old := "/" + staging.db.Config().Database
 	current := "/" + production.db.Config().Database
@@ -168,8 +172,9 @@ func TestApplyFailsWhileAFileNamesAnotherDatabase(t *testing.T) {
 	staging.wantSaid(staging.asDaemon(1, apply), current+", but no sale was imported", "the daemon's postgres.url names", old+": another database")
 
 	staging.set("POSTGRES_URL=" + strings.Replace(staging.settingsIn("config.yaml").Postgres.URL, old, current, 1))
-	staging.wantSaid(staging.asDaemon(1, apply), "gateway.postgres_url in adoption/gateway.yaml names")
+	staging.wantSaid(staging.asDaemon(1, apply), "gateway.postgres_url in adoption/gateway.yaml names", "consumer.postgres_url in")
 
 	staging.write("adoption/gateway.yaml", strings.Replace(staging.planned("gateway.yaml"), old, current, 1))
-	staging.wantSaid(staging.asDaemon(0, apply), "only overridden in this shell")
+	staging.write("adoption/consumer.yaml", strings.Replace(staging.planned("consumer.yaml"), "postgres@", "nobody@", 1))
+	staging.wantSaid(staging.asDaemon(0, apply), "only overridden in this shell", old+", which could not be verified")
 }

@@ -2954,6 +2954,9 @@ adopt.config_reselling:
 adopt.config_migrate:
   en: 'This login cannot change the schema or a view. For that, pass `postgres.migrate_url` to the command: `RECONCILER_POSTGRES_MIGRATE_URL=''postgres://ADMIN@HOST/DATABASE?role=seckill_owner''`.'
   zh: '此账号不能修改模式或视图。需要修改时，请为命令提供 `postgres.migrate_url`：`RECONCILER_POSTGRES_MIGRATE_URL=''postgres://ADMIN@HOST/DATABASE?role=seckill_owner''`。'
+adopt.unproved_database:
+  en: 'Warning: `{setting}` in {file} names {database}, which could not be verified and is not the daemon''s address. Make sure that it is the same database.'
+  zh: '警告：{file} 中的 `{setting}` 指向 {database}，它无法验证，且与守护进程使用的地址不同。请确认两者是同一个数据库。'
 adopt.overridden_database:
   en: 'Warning: `postgres.url` in {file} names another database, {database}, and is only overridden in this shell. Correct the file before you deploy it.'
   zh: '警告：{file} 中的 `postgres.url` 指向另一个数据库 {database}，只是在当前终端中被覆盖。请在部署前修正该文件。'
