@@ -24,7 +24,7 @@ GRANT EXECUTE ON ROUTINE seckill.has_earlier_triggers(regclass) TO seckill_insta
 GRANT EXECUTE ON ROUTINE seckill.index_covers_orders(oid,text[]) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.install_order_fence(regclass,name,name,jsonb) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.lower_reference_stock(text,bigint) TO seckill_daemon, seckill_operator;
-GRANT EXECUTE ON ROUTINE seckill.no_evidence() TO seckill_daemon, seckill_operator;
+GRANT EXECUTE ON ROUTINE seckill.no_evidence() TO PUBLIC, seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.no_stock_evidence() TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.order_fence() TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.order_table_problems(seckill.order_table) TO seckill_installer;

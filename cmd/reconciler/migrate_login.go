@@ -2,16 +2,12 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/connstring"
-	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -29,7 +25,7 @@ func (a *app) adviseOnLogin(cmd *cobra.Command) {
 			return err
 		}
 
-		access := schemaAccessOf(cmd.Context(), a.current.Config.Postgres.MigrateString())
+		access, _ := schemaaccess.Read(cmd.Context(), a.current.Config.Postgres.MigrateString()) // without it, the advice is general
 
 		switch {
 		case access.Owner != "" && !access.ActsAsOwner:
@@ -41,25 +37,4 @@ func (a *app) adviseOnLogin(cmd *cobra.Command) {
 			return err
 		}
 	}
-}
-
-// schemaAccessOf is zero after any failure, because it only improves another error.
-func schemaAccessOf(ctx context.Context, url string) (access schemaaccess.Access) {
-	settings, err := connstring.Conn(url)
-	if err != nil {
-		return access
-	}
-
-	conn, local, err := pgsession.Connect(ctx, settings, pgsession.Settings{"statement_timeout": "10s"})
-	if err != nil {
-		return access
-	}
-	defer pgsession.Close(conn)
-
-	_ = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: local + "BEGIN"}, func(tx pgx.Tx) (err error) {
-		access, err = schemaaccess.Scan(tx.QueryRow(ctx, schemaaccess.Query))
-		return err
-	})
-
-	return access
 }

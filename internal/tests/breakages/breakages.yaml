@@ -171,7 +171,7 @@
   test: TestARolledBackOrderThatComesBackKeepsItsUnit
 
 - name: fence an order that the view only hides
-  file: migrations/sql/00510_hidden_orders.sql
+  file: migrations/sql/00681_inactive_orders.sql
   find: "FROM stored_orders(missing) LIMIT 1"
   replace: "FROM stored_orders(missing) LIMIT 0"
   package: internal/approval
