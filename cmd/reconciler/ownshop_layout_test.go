@@ -327,7 +327,7 @@ func TestEarlierSalesProveNoRestock(t *testing.T) {
 	s.sql(`INSERT INTO stock SELECT act, 'stocked', 2, 10, 0 FROM stock`)
 	for sku, warns := range map[string]bool{"stocked": false, "unstocked": true} {
 		create := fmt.Sprintf("scope create --activity %s --sku %s --version 2 --total 10 --starts now --ends +1h --dry-run", s.scope.ActivityID, sku)
-		if _, stdout, stderr := s.program(strings.Fields(create)...); strings.Contains(stdout+stderr, "has rows for other SKUs") != warns {
+		if _, stdout, stderr := s.program(strings.Fields(create)...); strings.Contains(stdout+stderr, "has no stock row") != warns {
 			t.Errorf("SKU %s: want a warning: %t\n%s%s", sku, warns, stdout, stderr)
 		}
 	}

@@ -100,5 +100,5 @@ func TestAViewThatOnlyJoinsTheRegistryNeedsARowPerVersion(t *testing.T) {
 	s.roll(dropOldRow, "separate")
 
 	s.sql(`INSERT INTO stock SELECT act, 'stocked', 3, 10, 0 FROM stock`)
-	s.run(exitDone, "scope create $SKU --version 3 --total 10 --starts now --ends +1h --dry-run", "has rows for other SKUs")
+	s.run(exitDone, "scope create $SKU --version 3 --total 10 --starts now --ends +1h --dry-run", "has no stock row")
 }

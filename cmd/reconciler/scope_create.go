@@ -119,7 +119,7 @@ func (a *app) createScopes(ctx context.Context, svc *services.Services, request 
 func showCreated(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, list skulist.List) error {
 	err := showScopesWith(ctx, svc, out, scopeDetails{list: apitypes.OfSKUList(list)}, filtersOf(specs))
 	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
-		fmt.Fprintln(out.a.stderr, summary.In(out.a.language()))
+		out.a.sayf("%s", summary.In(out.a.language()))
 	}
 	return err
 }
@@ -146,7 +146,7 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 	}
 
 	a.warn(creation.Warnings...)
-	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings()) {
+	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings(), creation.Unready) {
 		a.warn(warning.In(a.language()))
 	}
 

@@ -227,7 +227,7 @@ func (a *app) tellWaiting() func(texts.Text) {
 	return func(what texts.Text) {
 		if time.Since(last) >= tellEvery {
 			last = time.Now()
-			fmt.Fprintln(a.stderr, what.In(a.language()))
+			a.sayf("%s", what.In(a.language()))
 		}
 	}
 }

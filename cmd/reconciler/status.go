@@ -15,7 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/reselling"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/reservation"
@@ -34,9 +36,9 @@ func newStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show whether customers can buy, whether money is at risk, and what to do",
 		Long: `The first three lines show what cannot be sold, the worst risk and the next step. They are
-followed by other problems that need attention, the daemon's state, the gateway service's
-instances, and the undecided reservations with what they wait for. All data is read live,
-and nothing is changed.
+followed by other problems, the readiness of the next sale, the units of running activities,
+and the gateway service's instances. In case of trouble, or with --all, it adds the leader and
+the undecided reservations with what they wait for. Nothing is changed.
 
 It exits with 0 whatever it finds, or with 3 if some data could not be read. If Redis or
 PostgreSQL is down, it still shows the data from the other.`,
@@ -48,7 +50,7 @@ PostgreSQL is down, it still shows the data from the other.`,
 	cmd.Flags().BoolVar(&f.watch, "watch", false, "refresh until interrupted")
 	cmd.Flags().DurationVar(&f.every, "every", 2*time.Second, "refresh interval for --watch")
 	cmd.Flags().IntVar(&f.most, "most", 20_000, "maximum number of undecided reservations to inspect")
-	cmd.Flags().BoolVar(&f.all, "all", false, "list every row, including buckets without undecided reservations")
+	cmd.Flags().BoolVar(&f.all, "all", false, "show every detail and row, including the leader and all buckets")
 	cmd.Flags().BoolVar(&f.delayed, "delayed", false, "also search the brokers' delayed messages (reads those of every application)")
 	cmd.Flags().StringSliceVar(&tags, "scope", nil, "a `scope` to read from Redis while PostgreSQL cannot list them (a:…:s:…:v:…:b:…)")
 	out := outputFlag(a, cmd)
@@ -106,14 +108,23 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 	return out.print(apitypes.OfStatus(s), func() error {
 		sheet := out.a.sheet()
 		addProblems(sheet, s.StatusSummary, all)
-		out.a.addDaemon(sheet, s)
+		out.a.addNextSale(sheet, s.StatusSummary, all)
+		out.a.addRunning(sheet, s.Running, all)
+
+		detailed := all || s.StatusSummary.Level != inspect.Good || len(s.Incomplete) > 0
+		out.a.addDaemon(sheet, s, detailed)
 		out.a.addGateways(sheet, s.Gateways, all)
-		addBacklog(sheet, s, all)
-		addWaiting(sheet, s)
-		addReturns(sheet, s, all)
+		if detailed {
+			addBacklog(sheet, s, all)
+			addWaiting(sheet, s)
+		}
+		if detailed || slices.ContainsFunc(s.Reselling, isHeldUp) {
+			addReturns(sheet, s, all)
+		}
 		addAdjustments(sheet, s, all)
 		addLeftovers(sheet, s, all)
-		first := s.StatusSummary.Summary().In(sheet.Language)
+
+		first := tabular.Wrap(s.StatusSummary.Summary().In(sheet.Language), sheet.Width)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
 			first = text.Colors{text.Bold, levelColours[s.StatusSummary.Level]}.Sprint(first)
 		}
@@ -148,19 +159,23 @@ func addProblems(sheet *tabular.Sheet, h inspect.StatusSummary, all bool) {
 	sheet.Gap()
 }
 
-func (a *app) addDaemon(sheet *tabular.Sheet, s inspect.Status) {
+func (a *app) addDaemon(sheet *tabular.Sheet, s inspect.Status, detailed bool) {
 	if s.PostgresErr != nil {
 		if s.RedisErr == nil && len(s.Backlogs) == 0 {
 			sheet.Line(texts.Say("status.no_registry"))
 		}
 		return
 	}
-	if s.Lease.Held {
-		sheet.Line(texts.Say("status.lease", "holder", s.Lease.Holder, "since", a.stamp(s.Lease.AcquiredAt)))
-	} else {
+
+	if !s.Lease.Held {
 		sheet.Line(texts.Say("status.no_lease"))
+	} else if detailed {
+		sheet.Line(texts.Say("status.lease", "holder", s.Lease.Holder, "since", a.stamp(s.Lease.AcquiredAt)))
 	}
-	sheet.Line(inspect.ModeText(s.Mode))
+	if detailed || s.Mode.Mode() != config.ModeAct {
+		sheet.Line(inspect.ModeText(s.Mode))
+	}
+
 	if s.NotReady != "" {
 		sheet.Line(texts.Say("status.halted", "why", oneLine(s.NotReady)))
 	}
@@ -229,6 +244,11 @@ func addWaiting(sheet *tabular.Sheet, s inspect.Status) {
 	}
 }
 
+// isHeldUp is false for the cancelled orders that the daemon is about to resell.
+func isHeldUp(w reselling.Wait) bool {
+	return w.Reason != reselling.ReasonDue && w.Reason != reselling.ReasonGrace
+}
+
 func addReturns(sheet *tabular.Sheet, s inspect.Status, all bool) {
 	if len(s.Reselling) == 0 {
 		return
@@ -248,7 +268,8 @@ func addAdjustments(sheet *tabular.Sheet, s inspect.Status, all bool) {
 	}
 	adjustments, more := firstRows(s.Adjustments, all)
 	for _, v := range adjustments {
-		line := texts.Say("status.supplied", "name", v.String(), "added", v.Added, "withdrawn", v.Withdrawn, "total", v.Total)
+		name := texts.Say("sale", "activity", v.ActivityID, "sku", v.SKUID, "version", v.Version)
+		line := texts.Say("status.supplied", "name", name, "added", v.Added, "withdrawn", v.Withdrawn, "total", v.Total)
 		if v.Unfinished > 0 {
 			line = texts.Sentences(line, texts.Say("status.supply_open"))
 		}

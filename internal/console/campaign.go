@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -39,11 +40,6 @@ type statusCount struct {
 	Count  int
 }
 
-// statuses are ordered by how much they say that a version is the one that people mean.
-var statuses = []string{
-	inspect.SaleSelling, inspect.SaleSoldOut, inspect.SalePaused, inspect.SaleStopped, inspect.SaleUnknown, inspect.SaleUpcoming, inspect.SaleStandby, inspect.SaleEnded,
-}
-
 func sumOf(sales []*versionRow) *versionRow {
 	sum := &versionRow{Buckets: make([]bucketRow, 0, len(sales))}
 	for _, v := range sales {
@@ -65,7 +61,7 @@ func sumUp(sales []*versionRow) activityRow {
 	for _, v := range sales {
 		count[v.Status]++
 	}
-	for _, status := range statuses {
+	for _, status := range inspect.SaleStatuses {
 		if count[status] > 0 {
 			a.Statuses = append(a.Statuses, statusCount{status, count[status]})
 		}
@@ -79,7 +75,7 @@ func versionsOf(sales []*versionRow) (versions []activityRow) {
 		versions = append(versions, sumUp(alike))
 	}
 	rank := func(a activityRow) int {
-		return slices.IndexFunc(statuses, func(status string) bool { return len(a.Statuses) > 0 && a.Statuses[0].Status == status })
+		return slices.IndexFunc(inspect.SaleStatuses, func(status string) bool { return len(a.Statuses) > 0 && a.Statuses[0].Status == status })
 	}
 	slices.SortFunc(versions, func(a, b activityRow) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Version, a.Version))
@@ -90,17 +86,14 @@ func versionsOf(sales []*versionRow) (versions []activityRow) {
 // campaignOf sums up the first of an activity's versions and those that rolls have joined with it, with one row for each
 // chain. It includes the SKUs that a roll has left behind. A version that was created on its own is another round.
 func campaignOf(versions []activityRow) activityRow {
-	joined := map[int64]bool{versions[0].Version: true}
-	for before := 0; before < len(joined); {
-		before = len(joined)
-		for _, a := range versions {
-			for _, v := range a.Sales {
-				if joined[v.Version] || joined[v.Last.Version] {
-					joined[v.Version], joined[v.Last.Version] = true, true
-				}
-			}
+	last := map[reservation.VersionID]reservation.VersionID{}
+	for _, a := range versions {
+		for _, v := range a.Sales {
+			last[v.VersionID] = v.Last
 		}
 	}
+	joined := figures.JoinedVersions(versions[0].Version, last)
+
 	var all, chains []*versionRow
 	for _, a := range versions {
 		if joined[a.Version] {

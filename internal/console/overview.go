@@ -29,10 +29,10 @@ type overviewData struct {
 	Known         *knownData // nil if PostgreSQL cannot be read
 }
 
-// Pausable returns the first activities with several SKUs that are on sale. They get a pause button at the top of the page.
+// Pausable returns the first activities that are on sale. They get a pause button at the top of the page.
 func (d overviewData) Pausable() []activityRow {
 	onSale := only(d.Campaigns, func(a activityRow) bool {
-		return len(a.Sales) > 1 && slices.ContainsFunc(a.Statuses, func(s statusCount) bool { return s.Status == inspect.SaleSelling || s.Status == inspect.SaleSoldOut })
+		return slices.ContainsFunc(a.Statuses, func(s statusCount) bool { return s.Status == inspect.SaleSelling || s.Status == inspect.SaleSoldOut })
 	})
 	return onSale[:min(len(onSale), overviewCampaigns)]
 }
@@ -77,7 +77,7 @@ func (c *Console) withPatience(ctx context.Context) (context.Context, context.Ca
 // overview answers even while services are down, since that is when people look.
 func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	var data overviewData
-	var from inspect.Sources
+	from := inspect.Sources{WithNextSale: true}
 	asking, cancel := c.withPatience(r.Context())
 	defer cancel()
 	var asked sync.WaitGroup

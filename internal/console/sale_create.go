@@ -58,7 +58,7 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 	}
 	answer := apitypes.OfCreation(data.Preview, data.List, data.DryRun)
 	answer.Warnings = data.Warnings
-	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings(), data.Omitted.Warnings()) {
+	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings(), data.Omitted.Warnings(), data.Unready) {
 		answer.Warnings = append(answer.Warnings, note.EN)
 	}
 	writeJSON(w, http.StatusOK, answer)

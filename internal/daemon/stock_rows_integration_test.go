@@ -9,7 +9,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -43,28 +42,6 @@ func TestASellingSKUWithoutItsStockRowNotifies(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantTasks("after the rejection", 0)
-}
-
-func TestCreatingASKUWithoutItsStockRowWarns(t *testing.T) {
-	t.Parallel()
-	s := newSale(t, stacktest.Shared(t))
-	d := s.open()
-	warns := func(sku string) bool {
-		warnings, err := d.Services.Sales.Warnings(t.Context(), []sales.Spec{{
-			ActivityID: s.scope.ActivityID, SKUID: sku, Version: s.scope.Version, Total: 10, Buckets: 1, EndsAt: time.Now().Add(time.Hour),
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.Contains(strings.Join(warnings, "\n"), "none for SKU "+sku)
-	}
-	if warns("new") {
-		t.Error("a warning although the creation adds the row to shop.stock")
-	}
-	s.exec(`ALTER TABLE shop.stock RENAME TO inventory`)
-	if !warns("new") || warns(s.scope.SKUID) {
-		t.Error("with the shop's own table, only the SKU without a row needs a warning")
-	}
 }
 
 func TestAStockRowThatIsResetAfterItsSaleCountsAsDeleted(t *testing.T) {

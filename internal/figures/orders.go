@@ -150,3 +150,18 @@ func Reconciled(
 
 	return all, err
 }
+
+// LastReconciled is [Reconciled] with the newest reconciliation of everything.
+func LastReconciled(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (map[reservation.VersionID]Orders, error) {
+	runs, err := store.Runs.List(ctx, pgstore.RunFilter{States: []pgstore.RunState{pgstore.RunFinished}, Covers: &pgstore.RunSelection{}, Limit: 1})
+	if err != nil || len(runs) == 0 {
+		return nil, err
+	}
+
+	results, _, err := store.Runs.ScopeResults(ctx, runs[0].ID)
+	if err != nil {
+		return nil, err
+	}
+
+	return Reconciled(ctx, store, scopes, &runs[0], results)
+}

@@ -42,6 +42,23 @@ func (t Table) Last(id reservation.VersionID) reservation.VersionID {
 	return id
 }
 
+// JoinedVersions returns a version of an activity and those that rolls have joined with it, through any SKU.
+// last has [Table.Last] of each of the activity's sales.
+func JoinedVersions(version int64, last map[reservation.VersionID]reservation.VersionID) map[int64]bool {
+	joined := map[int64]bool{version: true}
+	for before := 0; before < len(joined); {
+		before = len(joined)
+		for id, end := range last {
+			if joined[id.Version] || joined[end.Version] {
+				joined[id.Version] = true
+				joined[end.Version] = true
+			}
+		}
+	}
+
+	return joined
+}
+
 // Read works out the figures of any number of SKUs in a fixed number of queries, and reads no orders or claims.
 //
 // The store is nil while PostgreSQL is down. The table is usable then, and also if Read returns an error, but less exact.

@@ -81,7 +81,7 @@ func (k *skuRounds) addBucket(b pgstore.RegisteredScope, inRedis redisstore.Snap
 	}
 }
 
-// readRounds counts the orders of the SKUs whose replaced rounds may need a notice.
+// readRounds returns the SKUs whose replaced rounds may need a notice.
 func readRounds(ctx context.Context, from Sources) ([]skuRounds, error) {
 	skus := skusWithRounds(from)
 	if len(skus) == 0 {
@@ -107,7 +107,7 @@ func readRounds(ctx context.Context, from Sources) ([]skuRounds, error) {
 		}
 	}
 
-	counted, err := from.Allocator.Counter().Rounds(ctx, toCount)
+	counted, err := roundsOf(ctx, from, toCount, rows)
 	if err != nil {
 		return nil, err
 	}

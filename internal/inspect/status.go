@@ -32,6 +32,7 @@ type Status struct {
 	PostgresErr, RedisErr error
 
 	Gateways gatewayreport.Fleet
+	Running  []RunningActivity
 
 	Lease       pgstore.LeaseHolder
 	Mode        mode.State
@@ -70,7 +71,7 @@ func heldBack(all []pgstore.Job, lease pgstore.LeaseHolder) (jobs []string) {
 // While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
 func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
 	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
-	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Allocator: i.Allocator, Config: i.Config}, now: time.Now(), postgresDown: true}
+	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Allocator: i.Allocator, Config: i.Config, WithNextSale: true}, now: time.Now(), postgresDown: true}
 	if s.PostgresErr == nil {
 		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}
@@ -110,7 +111,9 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		s.NotReady = err.Error()
 	}
 	f.Mode = s.Mode
+	f.readReadiness(ctx)
 	s.StatusSummary = f.summary()
+	s.Running = f.runningActivities(ctx, s.StatusSummary.Sales)
 	return s, nil
 }
 

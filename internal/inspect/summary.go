@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/allocator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/readiness"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -43,6 +44,8 @@ type StatusSummary struct {
 	Notices []texts.Text `json:"notices,omitempty"` // information that needs no action
 	// AllNotices is Notices without the limit on those about replaced rounds.
 	AllNotices []texts.Text `json:"-"`
+
+	NextSale *readiness.Report `json:"-"` // see [Sources].WithNextSale
 
 	Leftovers    []Leftover `json:"-"`
 	LeftoversErr error      `json:"-"` // why some may be missing
@@ -83,13 +86,14 @@ func (h StatusSummary) Summary() texts.Text {
 func (f *facts) summary() StatusSummary {
 	sales := f.sales()
 	waits := f.waiting()
-	symptoms := slices.Concat(stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales))
+	symptoms := slices.Concat(stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.unreadySales())
 	h := StatusSummary{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.Selling = h.Selling.withGateways(h.Todo)
 	h.Tasks = f.worstTasks()
 	h.PostgresDown = f.postgresDown
 	h.Notices = f.unsoldNotices()
+	f.addNextSale(&h)
 	f.addLeftovers(&h)
 	f.addRoundNotices(&h)
 	if f.seen.Waits != nil {
@@ -126,7 +130,7 @@ func (f *facts) selling(s sales, waits []waiting, troubled bool) Line {
 	switch {
 	case stopped:
 	case line.Level == Good:
-		line.Short = texts.Sentences(cmp.Or(onSale, texts.Say("selling.none")), line.Short)
+		line.Short = texts.Sentences(cmp.Or(onSale, f.nothingOnSale()), line.Short)
 	default:
 		line.Short = texts.Sentences(line.Short, onSale)
 	}
@@ -285,6 +289,9 @@ type Sources struct {
 
 	Rolled RolledUnits // only where an operator reads the summary, because finding them counts orders
 
+	// WithNextSale also judges the next activity that starts within a day, which takes requests to RocketMQ.
+	WithNextSale bool
+
 	// Only chooses the sales that the status summary is about; nil means all. What concerns the whole installation stays.
 	Only func(reservation.VersionID) bool
 }
@@ -314,6 +321,9 @@ type facts struct {
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
 
+	upcoming []readiness.Report // the earliest first, and without the services
+	nextSale *readiness.Report
+
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 	unsearched   bool                    // the search for those has failed
 	neverFenced  []reservation.Scope     // those that await their first fencing
@@ -334,6 +344,7 @@ func ReadStatusSummary(ctx context.Context, from Sources) StatusSummary {
 	}
 	reading.Wait()
 	f.readBoth(ctx, notesOfEnded)
+	f.readReadiness(ctx)
 	return f.summary()
 }
 

@@ -52,7 +52,7 @@ func (f *facts) sales() sales {
 	versions := map[reservation.VersionID][]stores.LiveBucket{}
 	for i, s := range f.Scopes {
 		id, b := s.Scope.VersionID(), f.bucket(i)
-		if s.State == reservation.ScopeClosed && !f.closedByRoll(id) || b.Ended() || endedByOwner(b) {
+		if (s.State == reservation.ScopeClosed && !f.closedByRoll(id)) || b.Ended() || b.EndedByOwner() {
 			all.status[id] = SaleEnded // unless another bucket is left
 			continue
 		}
@@ -78,11 +78,6 @@ func (f *facts) sales() sales {
 		}
 	}
 	return all
-}
-
-// endedByOwner reports whether the shop's own tool has closed an imported bucket, or has opened its next version.
-func endedByOwner(b stores.LiveBucket) bool {
-	return b.Imported && (string(b.Redis.State) == reservation.ScopeClosed || b.Current > b.Scope.Version)
 }
 
 func (s *sales) add(id reservation.VersionID, buckets []stores.LiveBucket, faultOf func(stores.LiveBucket) Problem) (status string) {

@@ -202,10 +202,7 @@ func span(d time.Duration) texts.Text {
 }
 
 func waited(buyers int, longest time.Duration, known bool) texts.Text {
-	lasted := span(longest)
-	if longest < 2*time.Minute { // the precision of the console's tables
-		lasted = texts.Say("span.seconds", "n", int(longest.Seconds()))
-	}
+	lasted := Duration(longest)
 	if !known { // some of them may have been refused
 		return texts.Say("wait.no_answer", "n", buyers, "time", lasted)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -26,6 +27,7 @@ type Creation struct {
 
 	Warnings []string
 	Omitted  Omitted
+	Unready  []texts.Text // the findings of package readiness
 	// DurabilityWarnings name the Redis servers that did not confirm the new buckets.
 	DurabilityWarnings []string
 }
@@ -72,6 +74,9 @@ func (m *Manager) planCreation(ctx context.Context, r CreateRequest) (creation C
 		if creation.Omitted, err = m.omittedBy(ctx, r.Specs); err != nil {
 			return creation, err
 		}
+	}
+	if creation.Unready, err = m.unready(ctx, r.Specs); err != nil {
+		return creation, err
 	}
 	creation.Warnings, err = m.Warnings(ctx, r.Specs)
 

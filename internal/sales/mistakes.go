@@ -232,27 +232,6 @@ func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) 
 		}
 		warnings = append(warnings, left...)
 	}
-	rowless, err := m.withoutStockRow(ctx, specs)
-	return append(warnings, rowless...), err
-}
-
-// withoutStockRow warns of SKUs that the shop's own stock table lacks. In shop.stock, the creation adds their rows.
-func (m *Manager) withoutStockRow(ctx context.Context, specs []Spec) (warnings []string, _ error) {
-	if reference, err := m.postgres.HasReferenceStock(ctx); err != nil || reference {
-		return nil, err
-	}
-	versions := make([]reservation.VersionID, len(specs))
-	for i, s := range specs {
-		versions[i] = s.ID()
-	}
-	lacking, err := m.postgres.LackingStockRows(ctx, versions)
-	if err != nil { // creating a sale needs no access to the view
-		return []string{"the shop's stock rows were not checked: " + err.Error()}, nil //nolint:nilerr // it becomes the warning
-	}
-	for _, v := range lacking {
-		warnings = append(warnings, fmt.Sprintf("activity %s: seckill.stock_evidence has rows for other SKUs, but none for SKU %s in version %d: "+
-			"add it to your stock table before the sale starts, or the shop may reject every buyer", v.ActivityID, v.SKUID, v.Version))
-	}
 	return warnings, nil
 }
 

@@ -20,6 +20,13 @@ type skuRounds struct {
 // Rounds returns the rounds of each given version's SKU, with their orders and the stock row of one snapshot. It leaves out
 // a version, and counts nothing for it, unless a later round on the same row has replaced it. It reads nothing from Redis.
 func (c *Counter) Rounds(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Rounds, error) {
+	return c.EstimatedRounds(ctx, versions, func(SKU, ledger.Rounds) bool { return false })
+}
+
+// EstimatedRounds is [Counter.Rounds], but counts no orders of a SKU whose orders and row estimate has filled in.
+func (c *Counter) EstimatedRounds(
+	ctx context.Context, versions []reservation.VersionID, estimate func(SKU, ledger.Rounds) (done bool),
+) (map[reservation.VersionID]ledger.Rounds, error) {
 	if len(versions) == 0 {
 		return nil, nil
 	}
@@ -43,7 +50,7 @@ func (c *Counter) Rounds(ctx context.Context, versions []reservation.VersionID) 
 		for _, id := range replaced {
 			found[id] = k.rounds
 		}
-		if len(replaced) > 0 {
+		if len(replaced) > 0 && !estimate(sku, k.rounds) {
 			toCount = append(toCount, k)
 		}
 	}

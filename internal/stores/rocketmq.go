@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -41,6 +42,17 @@ func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
 	}
 	defer evidence.Close()
 	return evidence.OldestMessage(ctx)
+}
+
+// ConsumerGroup reads the group that consumes an activity's order messages.
+func (b Brokers) ConsumerGroup(ctx context.Context, activityID string) worker.Group {
+	evidence, err := rocketmq.NewRoutedEvidence(b.Settings, registry{store: b.Store}, slog.Default())
+	if err != nil {
+		return worker.Group{Unread: rocketmq.Cause(err), Online: -1}
+	}
+	defer evidence.Close()
+
+	return evidence.Groups(ctx)[evidence.GroupOf(activityID)]
 }
 
 // registry keeps in PostgreSQL what was seen of queues and consumer groups.

@@ -140,6 +140,11 @@ func (b LiveBucket) Started() bool { return b.nowMS() >= b.StartsAt.UnixMilli() 
 // Ended reports whether the sale's end has come.
 func (b LiveBucket) Ended() bool { return b.nowMS() >= b.EndsAt.UnixMilli() }
 
+// EndedByOwner reports whether the shop's own tool has closed an imported bucket, or has opened its next version.
+func (b LiveBucket) EndedByOwner() bool {
+	return b.Imported && (string(b.Redis.State) == reservation.ScopeClosed || b.Current > b.Scope.Version)
+}
+
 func (b LiveBucket) nowMS() int64 { return cmp.Or(b.Redis.TimeMS, b.ReadAt.UnixMilli()) }
 
 // Availability is the one rule for whether a bucket can sell. It goes by Redis and its clock, as gateways do.

@@ -151,7 +151,7 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return err
 	}
 
-	rowsErr := schedule.Detect(ctx, taskkind.StockRowWatch, func(ctx context.Context) error { return m.watchStockRows(ctx, on, sales) })
+	rowsErr := schedule.Detect(ctx, taskkind.StockRowWatch, func(ctx context.Context) error { return m.watchStockRows(ctx, registered, on, sales) })
 	for _, id := range m.impacts.withoutRow {
 		if sale := sales[id]; sale != nil {
 			sale.visible = true // as a counter of 0 units

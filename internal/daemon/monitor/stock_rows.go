@@ -2,9 +2,13 @@ package monitor
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/readiness"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/taskkind"
@@ -12,14 +16,30 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// watchStockRows keeps a task open for each selling SKU that has no stock row. The shop is then taken to have no units
+// watchStockRows keeps a task open for each SKU that sells, or soon will, without a stock row. The shop is then taken to have no units
 // of it, unless an operator has dismissed the task because its stock is kept elsewhere.
-func (m *Monitor) watchStockRows(ctx context.Context, on inspect.Sources, sales map[reservation.VersionID]*saleStock) error {
+func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources, sales map[reservation.VersionID]*saleStock) error {
 	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.StockRowWatch)
 	if err != nil {
 		return err
 	}
-	lacking, err := m.stores.Postgres.LackingStockRows(ctx, m.sellingWithoutCounter(ctx, sales))
+
+	// A SKU that has orders may keep its stock elsewhere. Its row is missed only if its activity's other SKUs have theirs.
+	var withOrders []reservation.VersionID
+	withoutOrders := map[reservation.VersionID]bool{}
+	for _, id := range m.sellingWithoutCounter(ctx, sales) {
+		if s := sales[id]; s.holders+s.blocked+s.returned > 0 {
+			withOrders = append(withOrders, id)
+		} else {
+			withoutOrders[id] = true
+		}
+	}
+
+	lacking, err := m.stores.Postgres.LackingStockRows(ctx, withOrders)
+	if err != nil {
+		return err
+	}
+	unready, err := m.withoutRow(ctx, m.salesBeforeOrders(ctx, registered, on, withoutOrders))
 	if err != nil {
 		return err
 	}
@@ -29,7 +49,7 @@ func (m *Monitor) watchStockRows(ctx context.Context, on inspect.Sources, sales 
 		findings.Covers = pgstore.Everything
 	}
 	byTag := map[string]reservation.VersionID{}
-	for _, id := range lacking {
+	for _, id := range slices.Concat(lacking, unready) {
 		tag := id.Scope(0).Tag()
 		byTag[tag] = id
 		findings.Firing = append(findings.Firing, reservation.TaskReport{Kind: reconcile.CheckOffersTooFew, Scope: tag, Cause: reconcile.CauseNoStockRow, Count: 1})
@@ -46,6 +66,56 @@ func (m *Monitor) watchStockRows(ctx context.Context, on inspect.Sources, sales 
 	}
 
 	return nil
+}
+
+// salesBeforeOrders returns the sales that start within [readiness.Lead], and the given ones of those that are on.
+func (m *Monitor) salesBeforeOrders(
+	ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources, selling map[reservation.VersionID]bool,
+) []readiness.Sale {
+	snapshots := map[reservation.Scope]redisstore.Snapshot{}
+	for i, s := range on.Scopes {
+		snapshots[s.Scope] = on.Snapshots[i]
+	}
+
+	now := time.Now()
+	wanted := maps.Clone(selling)
+	var soon []reservation.Scope
+	var activities []string
+	for _, r := range registered {
+		if _, isOn := snapshots[r.Scope]; !isOn && !r.EndedBy(now) && r.StartsAt.Sub(now) <= readiness.Lead {
+			wanted[r.Scope.VersionID()] = true
+			soon = append(soon, r.Scope)
+			activities = append(activities, r.Scope.ActivityID)
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+
+	for i, snapshot := range m.stores.Redis.Snapshots(ctx, soon) {
+		snapshots[soon[i]] = snapshot
+	}
+	current := m.stores.Redis.KnownCurrentVersions(ctx, slices.Compact(activities))
+
+	buckets := make([]stores.LiveBucket, len(registered))
+	for i, r := range registered {
+		buckets[i] = stores.LiveBucket{RegisteredScope: r, Redis: snapshots[r.Scope], Current: current[r.Scope.ActivityID], ReadAt: now}
+	}
+
+	return slices.DeleteFunc(readiness.SalesOf(buckets), func(s readiness.Sale) bool { return !wanted[s.VersionID] || s.Stopped() })
+}
+
+func (m *Monitor) withoutRow(ctx context.Context, sales []readiness.Sale) (ids []reservation.VersionID, _ error) {
+	stock := readiness.ReadStock(ctx, m.stores.Postgres, sales)
+	for _, ofActivity := range readiness.ByActivity(sales) {
+		for _, found := range readiness.Judge(ofActivity, stock, nil).Findings {
+			if found.Check == readiness.StockRow && found.State == readiness.NotReady {
+				ids = append(ids, found.Sale.VersionID)
+			}
+		}
+	}
+
+	return ids, stock.Err
 }
 
 // sellingWithoutCounter lists the versions that buyers can reserve or are queued in, and that the stock view does not show.

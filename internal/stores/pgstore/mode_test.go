@@ -188,7 +188,7 @@ var free = []string{
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "ShopCounters",
-	"FreeStock", "LackingStockRows", "SharingRow", "StockRows",
+	"FreeByRow", "FreeStock", "LackingStockRows", "SharingRow", "StockRows",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",

@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -13,24 +14,49 @@ import (
 // StockRows lists the versions that seckill.stock_evidence has a row for, in some activities. Without that view
 // there are none.
 func (s *Store) StockRows(ctx context.Context, activityIDs ...string) ([]reservation.VersionID, error) {
-	return s.stockRows(ctx, `activity_version::bigint`, activityIDs)
+	free, err := s.stockRows(ctx, `activity_version::bigint`, activityIDs)
+
+	return slices.Collect(maps.Keys(free)), err
 }
 
-// stockRows lists each row under the version that an SQL expression gives it.
-func (s *Store) stockRows(ctx context.Context, version string, activityIDs []string) ([]reservation.VersionID, error) {
+// AnyVersion is the version of a stock row that serves all of its SKU's, including those yet to be created.
+const AnyVersion = -1
+
+// FreeByRow returns the free units of some activities' stock rows, under the version that each serves, or [AnyVersion].
+// It is nil without a stock view.
+func (s *Store) FreeByRow(ctx context.Context, activityIDs []string) (map[reservation.VersionID]int64, error) {
+	return s.stockRows(ctx, servedVersion, activityIDs)
+}
+
+// stockRows returns each row's free units under the version that an SQL expression gives it.
+func (s *Store) stockRows(ctx context.Context, version string, activityIDs []string) (map[reservation.VersionID]int64, error) {
 	const action = "list the rows of seckill.stock_evidence"
 	view, err := describeStockView(ctx, s.pool)
 	if err != nil || !view.exists {
 		return nil, failed(action, err)
 	}
 
-	return collect(ctx, s, action, pgx.RowToStructByPos[reservation.VersionID], `
-		SELECT DISTINCT activity_id COLLATE "C", sku_id COLLATE "C", version FROM (
-			SELECT activity_id, sku_id, `+version+` AS version
+	type stockRow struct {
+		reservation.VersionID
+		Free int64
+	}
+	rows, err := collect(ctx, s, action, pgx.RowToStructByPos[stockRow], `
+		SELECT activity_id COLLATE "C", sku_id COLLATE "C", version, floor(sum(free))::bigint FROM (
+			SELECT activity_id, sku_id, `+version+` AS version, total - sold AS free
 			FROM `+view.where(view.activity.equalsAny("$1::text[]"))+` AS e
 			WHERE (sku_id, total, sold) IS NOT NULL) AS shown
-		WHERE version IS NOT NULL`,
+		WHERE version IS NOT NULL GROUP BY 1, 2, 3`,
 		slices.Compact(slices.Sorted(slices.Values(activityIDs))))
+	if err != nil {
+		return nil, err
+	}
+
+	free := make(map[reservation.VersionID]int64, len(rows))
+	for _, row := range rows {
+		free[row.VersionID] = row.Free
+	}
+
+	return free, nil
 }
 
 // SharingRow returns the versions whose orders draw on the same stock row as those of v, including v.
@@ -95,12 +121,12 @@ func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.Ver
 	for i, v := range versions {
 		activities[i] = v.ActivityID
 	}
-	rows, err := s.stockRows(ctx, servedVersion, activities)
+	rows, err := s.FreeByRow(ctx, activities)
 	if err != nil {
 		return nil, err
 	}
 	var lacking []reservation.VersionID
-	for _, v := range lackingRows(versions, rows) {
+	for _, v := range lackingRows(versions, slices.Collect(maps.Keys(rows))) {
 		sharing, err := s.SharingRow(ctx, v)
 		if err != nil {
 			return nil, err
@@ -114,12 +140,11 @@ func (s *Store) LackingStockRows(ctx context.Context, versions []reservation.Ver
 
 // lackingRows allows for views that omit a whole activity, and for those with one row per SKU whatever its version.
 func lackingRows(versions, rows []reservation.VersionID) []reservation.VersionID {
-	const anyVersion = -1
 	shown := map[reservation.VersionID]bool{} // an empty SKU stands for any
 	for _, row := range rows {
 		for _, sku := range []string{row.SKUID, ""} {
 			shown[reservation.VersionID{ActivityID: row.ActivityID, SKUID: sku, Version: row.Version}] = true
-			shown[reservation.VersionID{ActivityID: row.ActivityID, SKUID: sku, Version: anyVersion}] = true
+			shown[reservation.VersionID{ActivityID: row.ActivityID, SKUID: sku, Version: AnyVersion}] = true
 		}
 	}
 	onlyOthersHave := func(v reservation.VersionID, number int64) bool {
@@ -127,6 +152,6 @@ func lackingRows(versions, rows []reservation.VersionID) []reservation.VersionID
 			!shown[reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: number}]
 	}
 	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool {
-		return !onlyOthersHave(v, v.Version) && !onlyOthersHave(v, anyVersion)
+		return !onlyOthersHave(v, v.Version) && !onlyOthersHave(v, AnyVersion)
 	})
 }

@@ -1164,6 +1164,12 @@ pages:
 pause:
   en: Pause
   zh: 暂停
+next_sale:
+  en: 'Next sale: activity {activity}'
+  zh: 下一场秒杀：活动 {activity}
+before_the_start:
+  en: Check before the start
+  zh: 开始前请确认
 pause_activity:
   en: Pause activity
   zh: 暂停活动

@@ -932,13 +932,13 @@ offers_too_few:
 
 offers_too_few/no_stock_row:
   title:
-    en: A SKU is on sale, but the shop has no stock row for it
-    zh: SKU 正在售卖，商城却没有它的库存记录
+    en: The shop has no stock row for a SKU
+    zh: 商城没有某个 SKU 的库存记录
   means:
     en: >-
-      `seckill.stock_evidence` has rows for the activity's other SKUs, but not for this one. Redis offers units that the
+      The SKU is on sale or starts within 30 minutes, and `seckill.stock_evidence` has no row for it. Redis offers units that the
       shop does not have, so buyers are probably queued and then rejected.
-    zh: '`seckill.stock_evidence` 中有该活动其他 SKU 的记录，却没有这个 SKU 的。Redis 在售卖商城没有的库存，用户很可能先看到排队中，随后被拒绝。'
+    zh: '该 SKU 正在售卖或将在 30 分钟内开售，而 `seckill.stock_evidence` 中没有它的记录。Redis 在售卖商城没有的库存，用户很可能先看到排队中，随后被拒绝。'
   pause_step: 2
   steps:
     - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically.
@@ -948,8 +948,8 @@ offers_too_few/no_stock_row:
     - en: 'If the shop sells this SKU without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'
       zh: 如果商城售卖该 SKU 本就不需要库存记录，可对该版本忽略此任务：`reconciler task reject {task} --reason "理由"`。
   wait:
-    en: Do not wait while buyers are still arriving.
-    zh: 仍有用户在抢购时不能等。
+    en: Only until the sale starts.
+    zh: 最多等到秒杀开始。
 
 offers_too_few/followed_units_free:
   means:

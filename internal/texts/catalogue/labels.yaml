@@ -67,6 +67,7 @@ ORDER: 订单号
 WHAT IT DOES: 说明
 ACTION: 操作
 SOLD: 已售
+QUEUED: 排队中
 OFF SALE: 不再售卖
 OUTCOME: 结果
 BEFORE: 之前

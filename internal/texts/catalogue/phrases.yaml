@@ -147,6 +147,9 @@ selling.sold_out:
   en: '{n} sales are sold out.'
   one: 1 sale is sold out.
   zh: '{n} 场秒杀已售罄。'
+selling.soon:
+  en: The next sale starts in {time}.
+  zh: 下一场秒杀将在 {time}后开始。
 selling.none:
   en: Nothing is on sale.
   zh: 当前没有进行中的秒杀。
@@ -324,6 +327,9 @@ todo.leftovers:
   en: '{n} units of rolled versions are not on sale.'
   one: 1 unit of a rolled version is not on sale.
   zh: 已切换的版本中有 {n} 件库存未在售。
+todo.not_urgent:
+  en: Nothing is urgent.
+  zh: 暂无紧急事项。
 todo.none:
   en: Nothing needs you.
   zh: 无需处理。
@@ -1218,6 +1224,90 @@ rebuild.count:
   zh: '{done} / {total}'
 
 # The commands
+status.next_sale:
+  en: 'Activity {activity} starts at {at}: {verdict}.'
+  zh: 活动 {activity} 将于 {at} 开始：{verdict}。
+status.counted:
+  en: Orders were counted {time} ago. Later sales are estimated from Redis.
+  zh: 订单统计于 {time}前，此后的销量按 Redis 估算。
+status.uncounted:
+  en: Sales are estimated from Redis, and may include cancelled orders.
+  zh: 销量按 Redis 估算，可能包含已取消的订单。
+ready.yes:
+  en: ready
+  zh: 已就绪
+ready.no:
+  en: not ready
+  zh: 未就绪
+ready.unknown:
+  en: partly unchecked
+  zh: 部分项目未检查
+ready.unchecked_step:
+  en: See `reconciler doctor`.
+  zh: 请查看 `reconciler doctor`。
+ready.never_sells:
+  en: Version {number} of activity {activity} will never sell, because gateways sell only the highest version, {later}
+  zh: 活动 {activity} 的版本 {number} 永远不会开售，因为网关只售卖最高版本 {later}
+ready.never_sells_step:
+  en: Use one activity per time slot. Once both versions exist, create the sale of version {number} again under another activity id, and run `reconciler scope close {flags}`.
+  zh: 请为每个时段使用单独的活动。如果两个版本都已创建，请用另一个活动 ID 重新创建版本 {number} 的秒杀，再运行 `reconciler scope close {flags}`。
+ready.stock_unread:
+  en: The stock is unchecked, because the stock view cannot be read
+  zh: 库存未检查：无法读取库存视图
+ready.no_view:
+  en: The stock is unchecked, because there is no stock view
+  zh: 库存未检查：没有库存视图
+ready.dismissed:
+  en: The stock is unchecked, because an operator has dismissed the missing row
+  zh: 库存未检查：缺少库存记录的任务已被人工忽略
+ready.short:
+  en: Your stock table has {free} free, and the sale offers {units}
+  zh: 库存表中有 {free} 件可用，而本场秒杀要售卖 {units} 件
+ready.short_step:
+  en: Raise your stock, or the last buyers will be rejected. To sell fewer instead, run `reconciler scope supply {flags} --follow --reason "why"`.
+  zh: 请调高库存，否则最后的用户会被拒绝。如果要少卖，请运行 `reconciler scope supply {flags} --follow --reason "理由"`。
+ready.short_planned_step:
+  en: Raise your stock or sell fewer, or the last buyers will be rejected.
+  zh: 请调高库存或减少售卖数量，否则最后的用户会被拒绝。
+ready.no_row:
+  en: The shop has no stock row for a SKU
+  zh: 商城没有某个 SKU 的库存记录
+ready.no_row_step:
+  en: Add it to your stock table with {units} free, or its buyers may get no order.
+  zh: 请在库存表中补上该记录，可用数量为 {units} 件，否则用户可能无法下单。
+ready.redis_unread:
+  en: The sale is unchecked, because Redis cannot be read
+  zh: 秒杀未检查：无法读取 Redis
+ready.paused:
+  en: The sale is paused
+  zh: 秒杀已暂停
+ready.paused_step:
+  en: To let it start, run `reconciler scope resume {flags}`.
+  zh: 要让它按时开始，请运行 `reconciler scope resume {flags}`。
+ready.not_open:
+  en: Redis would refuse purchases
+  zh: Redis 将拒绝抢购请求
+ready.mode_unread:
+  en: The mode is unchecked, because its switch cannot be read
+  zh: 模式未检查：读不到模式开关
+ready.observes_step:
+  en: To see what set it, run `reconciler mode show`.
+  zh: 运行 `reconciler mode show` 可查看模式的来源。
+ready.consumer_unread:
+  en: The consumer is unchecked, because RocketMQ does not say who is connected
+  zh: 消费者未检查：RocketMQ 没有给出连接情况
+ready.offline_step:
+  en: Start your order consumer, or buyers will wait for their orders.
+  zh: 请启动订单消费者，否则用户会一直等待出单。
+ready.gateways_unread:
+  en: The gateways are unchecked, because their reports cannot be read
+  zh: 网关未检查：无法读取网关的上报
+ready.no_gateway:
+  en: No instance of the gateway service is reporting
+  zh: 网关服务没有任何实例在上报
+ready.no_gateway_step:
+  en: Start one, or nobody can buy.
+  zh: 请启动一个实例，否则无人能够抢购。
 status.details:
   en: 'Details: `{command}`'
   zh: 详情：`{command}`

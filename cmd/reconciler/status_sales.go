@@ -1,0 +1,58 @@
+package main
+
+import (
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+
+	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/tabular"
+)
+
+func (a *app) addNextSale(sheet *tabular.Sheet, h inspect.StatusSummary, all bool) {
+	next := h.NextSale
+	if next == nil {
+		return
+	}
+
+	sheet.Line(texts.Say("status.next_sale", "activity", next.ActivityID, "at", a.stamp(next.StartsAt), "verdict", next.Verdict()))
+	for _, line := range next.Lines(all) {
+		if !strings.Contains(h.Next.Detail.EN, line.EN) { // the next step has said it
+			sheet.Line(texts.Verbatim("- " + line.In(sheet.Language)))
+		}
+	}
+	sheet.Gap()
+}
+
+func (a *app) addRunning(sheet *tabular.Sheet, activities []inspect.RunningActivity, all bool) {
+	if len(activities) == 0 {
+		return
+	}
+
+	var rows []table.Row
+	var sum figures.Figures
+	activities, more := firstRows(activities, all)
+	for _, r := range activities {
+		units := r.Figures.Units
+		row := table.Row{r.ActivityID, int64(units.Sold), int64(units.Left), int64(units.HeldForWaiting), a.stamp(r.EndsAt)}
+		if r.Unread {
+			row = table.Row{r.ActivityID, "-", "-", "-", a.stamp(r.EndsAt)}
+		}
+
+		rows = append(rows, row)
+		sum.Add(r.Figures)
+	}
+
+	sheet.Table(table.Row{"ACTIVITY", "SOLD", "AVAILABLE", "QUEUED", "ENDS"}, rows)
+	addMore(sheet, more, "--all")
+
+	if sum.CountedAt.IsZero() {
+		sheet.Line(texts.Say("status.uncounted"))
+	} else {
+		sheet.Line(texts.Say("status.counted", "time", inspect.Duration(time.Since(sum.CountedAt))))
+	}
+	sheet.Gap()
+}

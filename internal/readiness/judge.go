@@ -1,0 +1,214 @@
+// Package readiness decides whether an activity will sell once it starts. The status summary, the daemon and the
+// creation of a sale all ask [Judge].
+package readiness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	// Horizon is how long before its start an activity's readiness is shown.
+	Horizon = 24 * time.Hour
+	// Lead is how long before its start a finding about stock or versions notifies.
+	Lead = gatewayreport.Lead
+)
+
+// The states of a report and of its findings.
+const (
+	Ready     = "ready"
+	NotReady  = "not_ready"
+	Unchecked = "unchecked"
+	Skipped   = "skipped" // the shop has chosen to do without the check, so the activity can still be ready
+)
+
+// The checks.
+const (
+	StockRow  = "stock_row"
+	FreeUnits = "free_units"
+	Version   = "version"
+	Buckets   = "buckets"
+	Mode      = "mode"
+	Consumer  = "consumer"
+	Gateway   = "gateway"
+)
+
+// Report is the readiness of one activity.
+type Report struct {
+	ActivityID string
+	StartsAt   time.Time
+	State      string
+	Findings   []Finding
+}
+
+// Finding is a check that has failed, or was not made.
+type Finding struct {
+	Check string
+	State string
+	Title texts.Text
+	Step  texts.Text
+	Sale  Sale // the earliest that it is about; zero if it is about none
+}
+
+// Judge takes some sales of one activity, the earliest first. With nil services, it judges only the sales themselves.
+func Judge(sales []Sale, stock Stock, services *Services) Report {
+	superseded := slices.DeleteFunc(slices.Clone(sales), func(s Sale) bool { return !s.Superseded() })
+	selling := slices.DeleteFunc(slices.Clone(sales), Sale.Superseded)
+
+	findings := slices.Concat(judgeVersions(superseded), stock.judge(selling), judgeBuckets(selling))
+	if services != nil {
+		findings = slices.Concat(findings, services.judgeMode(), services.judgeConsumer(), services.judgeGateways())
+	}
+
+	report := Report{ActivityID: sales[0].ActivityID, StartsAt: sales[0].StartsAt, State: Ready, Findings: findings}
+	for _, f := range findings {
+		if f.State != Skipped && report.State != NotReady {
+			report.State = f.State
+		}
+	}
+
+	return report
+}
+
+func (s Sale) finding(check, state string, what, step texts.Text) Finding {
+	name := texts.Say("sale", "activity", s.ActivityID, "sku", s.SKUID, "version", s.Version)
+
+	return Finding{Check: check, State: state, Title: texts.Say("selling.where", "what", what, "sale", name), Step: step, Sale: s}
+}
+
+func failed(check string, title, step texts.Text) []Finding {
+	return []Finding{{Check: check, State: NotReady, Title: title, Step: step}}
+}
+
+func unchecked(check string, title texts.Text) []Finding {
+	return []Finding{{Check: check, State: Unchecked, Title: title, Step: texts.Say("ready.unchecked_step")}}
+}
+
+// judgeVersions makes one finding of a whole version, because none of its SKUs can sell.
+func judgeVersions(superseded []Sale) (all []Finding) {
+	for _, version := range groupBy(superseded, func(s Sale) int64 { return s.Version }) {
+		s := version[0]
+		flags := texts.VersionFlags(s.VersionID)
+		if len(version) > 1 {
+			flags = fmt.Sprintf("--activity %s --version %d --yes", s.ActivityID, s.Version)
+		}
+
+		all = append(all, Finding{
+			Check: Version, State: NotReady, Sale: s,
+			Title: texts.Say("ready.never_sells", "activity", s.ActivityID, "number", s.Version, "later", s.current),
+			Step:  texts.Say("ready.never_sells_step", "number", s.Version, "flags", flags),
+		})
+	}
+
+	return all
+}
+
+func (k Stock) judge(sales []Sale) (all []Finding) {
+	switch {
+	case len(sales) == 0:
+		return nil
+	case k.Err != nil:
+		return unchecked(StockRow, texts.Say("ready.stock_unread"))
+	case !k.hasView:
+		return []Finding{{Check: StockRow, State: Skipped, Title: texts.Say("ready.no_view")}}
+	}
+
+	for _, s := range sales {
+		switch free, found := k.freeFor(s); {
+		case found && free < s.units:
+			step := texts.Say("ready.short_step", "flags", texts.VersionFlags(s.VersionID))
+			if s.planned {
+				step = texts.Say("ready.short_planned_step")
+			}
+			all = append(all, s.finding(FreeUnits, NotReady, texts.Say("ready.short", "free", free, "units", s.units), step))
+		case found, s.planned && k.reference: // the creation adds the row to shop.stock
+		case k.dismissed[s.VersionID]:
+			all = append(all, s.finding(StockRow, Skipped, texts.Say("ready.dismissed"), texts.Text{}))
+		default:
+			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row"), texts.Say("ready.no_row_step", "units", s.units)))
+		}
+	}
+
+	return all
+}
+
+// freeFor returns the free units of the row that a sale's orders will deduct from.
+func (k Stock) freeFor(s Sale) (free int64, found bool) {
+	row := func(version int64) reservation.VersionID {
+		return reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: version}
+	}
+
+	for _, version := range []int64{s.Version, pgstore.AnyVersion} {
+		if free, found := k.free[row(version)]; found {
+			return max(free, 0), true
+		}
+	}
+
+	// A view may keep a shared row under a rolled version. A row of that version alone was capped at the roll.
+	for _, version := range s.rolledFrom {
+		if free, found := k.free[row(version)]; found && !k.reference {
+			return max(free, 0), free > 0 || s.units == 0
+		}
+	}
+
+	return 0, false
+}
+
+func judgeBuckets(sales []Sale) (all []Finding) {
+	for _, s := range sales {
+		flags := texts.VersionFlags(s.VersionID)
+
+		switch s.obstacle {
+		case "":
+		case stores.Unknown:
+			all = append(all, s.finding(Buckets, Unchecked, texts.Say("ready.redis_unread"), texts.Say("ready.unchecked_step")))
+		case stores.Paused:
+			all = append(all, s.finding(Buckets, NotReady, texts.Say("ready.paused"), texts.Say("ready.paused_step", "flags", flags)))
+		default:
+			all = append(all, s.finding(Buckets, NotReady, texts.Say("ready.not_open"), texts.Say("status.details", "command", "reconciler scope show "+flags)))
+		}
+	}
+
+	return all
+}
+
+func (s *Services) judgeMode() []Finding {
+	switch {
+	case s.mode.Mode() == config.ModeAct:
+		return nil
+	case s.mode.Unread != nil:
+		return unchecked(Mode, texts.Say("ready.mode_unread"))
+	default:
+		return failed(Mode, texts.Say("problem.observes"), texts.Say("ready.observes_step"))
+	}
+}
+
+func (s *Services) judgeConsumer() []Finding {
+	switch g := s.group; {
+	case g.Online > 0:
+		return nil
+	case g.Online < 0, g.Unread != "" && !g.Absent:
+		return unchecked(Consumer, texts.Say("ready.consumer_unread"))
+	default:
+		return failed(Consumer, texts.Say("wait.offline", "group", g.Name), texts.Say("ready.offline_step"))
+	}
+}
+
+func (s *Services) judgeGateways() []Finding {
+	switch {
+	case s.gatewaysReporting > 0, !s.usesGateways:
+		return nil
+	case s.gatewaysErr != nil:
+		return unchecked(Gateway, texts.Say("ready.gateways_unread"))
+	default:
+		return failed(Gateway, texts.Say("ready.no_gateway"), texts.Say("ready.no_gateway_step"))
+	}
+}

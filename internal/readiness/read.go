@@ -1,0 +1,109 @@
+package readiness
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/gatewayreport"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Patience is how long an operator waits for a reading. What takes longer is unchecked.
+const Patience = 3 * time.Second
+
+// Stock is what the stock view shows of some sales' activities.
+type Stock struct {
+	Err error // why it is unknown
+
+	hasView   bool
+	reference bool                            // the table is shop.stock
+	free      map[reservation.VersionID]int64 // see [pgstore.Store.FreeByRow]
+	dismissed map[reservation.VersionID]bool  // an operator has said that the sale needs no row
+}
+
+// ReadStock queries the stock view once, and counts no orders.
+func ReadStock(ctx context.Context, store *pgstore.Store, sales []Sale) (k Stock) {
+	if len(sales) == 0 {
+		return k
+	}
+
+	activities := make([]string, len(sales))
+	scopes := make([]reservation.Scope, len(sales))
+	for i, s := range sales {
+		activities[i] = s.ActivityID
+		scopes[i] = s.Scope(0)
+	}
+
+	k.free, k.Err = store.FreeByRow(ctx, activities)
+	k.hasView = k.free != nil
+	if !k.hasView {
+		return k
+	}
+
+	dismissed, err := store.Tasks.DismissedAgo(ctx, reservation.Task{Kind: reconcile.CheckOffersTooFew, Cause: reconcile.CauseNoStockRow}, scopes)
+	if err != nil {
+		return Stock{Err: err}
+	}
+
+	k.dismissed = map[reservation.VersionID]bool{}
+	for _, scope := range scopes {
+		_, k.dismissed[scope.VersionID()] = dismissed[scope.Tag()]
+	}
+	k.reference, k.Err = store.HasReferenceStock(ctx)
+
+	return k
+}
+
+// Services is the state of the processes that an activity needs.
+type Services struct {
+	mode  mode.State
+	group worker.Group
+
+	usesGateways      bool // or may
+	gatewaysReporting int
+	gatewaysErr       error
+}
+
+// Sources are where [Services] are read from.
+type Sources struct {
+	Postgres *pgstore.Store
+	Redis    *redisstore.Store // nil if it is down
+	Config   config.Config
+	Mode     mode.State
+}
+
+// ReadServices needs no running daemon. It takes at most [Patience].
+func ReadServices(ctx context.Context, from Sources, activityID string) *Services {
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+
+	s := &Services{mode: from.Mode}
+	s.readGateways(ctx, from)
+	s.group = stores.Brokers{Settings: from.Config.RocketMQ, Store: from.Postgres}.ConsumerGroup(ctx, activityID)
+
+	return s
+}
+
+func (s *Services) readGateways(ctx context.Context, from Sources) {
+	seen, err := from.Postgres.LastObservations(ctx)
+	watch := cmp.Or(seen.Gateways, &gatewayreport.Watch{})
+
+	var reading gatewayreport.Reading
+	redisErr := redisstore.ErrUnreachable
+	if from.Redis != nil {
+		reading, redisErr = from.Redis.GatewayReports(ctx)
+	}
+	watch.Saw(time.Now(), reading)
+
+	s.usesGateways = err != nil || watch.ExpectsReports()
+	s.gatewaysReporting = reading.Assess(gatewayreport.MessagesOf(from.Config.RocketMQ), nil).Reporting()
+	s.gatewaysErr = cmp.Or(err, redisErr)
+}

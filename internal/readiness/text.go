@@ -1,0 +1,41 @@
+package readiness
+
+import "github.com/seckill/reconciler/internal/texts"
+
+// maxAlike is how many findings of one check a brief list has. A campaign may lack a thousand stock rows.
+const maxAlike = 3
+
+// Verdict says in a few words whether the activity is ready.
+func (r Report) Verdict() texts.Text {
+	switch r.State {
+	case Ready:
+		return texts.Say("ready.yes")
+	case NotReady:
+		return texts.Say("ready.no")
+	default:
+		return texts.Say("ready.unknown")
+	}
+}
+
+// Lines describes the findings with their steps. Unless all are wanted, it sums up those beyond [maxAlike].
+func (r Report) Lines(all bool) (lines []texts.Text) {
+	alike := map[[2]string]int{}
+	for _, f := range r.Findings {
+		key := [2]string{f.Check, f.State}
+		alike[key]++
+		if all || alike[key] <= maxAlike {
+			lines = append(lines, f.Text())
+		}
+	}
+
+	if more := len(r.Findings) - len(lines); more > 0 {
+		lines = append(lines, texts.Say("rounds.more", "n", more))
+	}
+
+	return lines
+}
+
+// Text says what is wrong, and what to do.
+func (f Finding) Text() texts.Text {
+	return texts.Sentences(texts.Say("sentence", "text", f.Title), f.Step)
+}
