@@ -60,4 +60,10 @@ func TestStatusAndDoctorShowThePlainShopsGateways(t *testing.T) {
 
 	faulty.Stop()
 	shows("status", `stopped +unchecked`, `SOLD_OUT 2`)
+
+	shop.Run("scope", "reschedule", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1", "--starts", "+2h", "--ends", "+3h", "--force")
+	shows("status", `The next sale starts in`, `starts at .*: ready`)
+
+	healthy.Stop()
+	shows("status", `: not ready`, `No instance of the gateway service is reporting`)
 }

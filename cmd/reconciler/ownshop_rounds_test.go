@@ -4,6 +4,9 @@ package main
 
 import (
 	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // newVersionlessRounds sells 2 units in a first round, and 3 of 4 in a second.
@@ -119,6 +122,28 @@ func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
 
 		s.run(exitDone, "scope supply $SKU --version 2 --withdraw 1 --reason damaged")
 		s.wantSaid("status", true, "first lower your stock", "--add 2")
+	})
+}
+
+func TestBesideADaemonStatusCountsNoOrdersOfASecondRound(t *testing.T) {
+	t.Parallel()
+
+	inBothViews(t, func(s *stockShop, _ bool) {
+		lease, err := pgstore.AcquireLease(s.t.Context(), pgstore.LeaseOptions{URL: s.url, Holder: "test", TTL: time.Hour, ConnectTimeout: time.Minute})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		defer lease.Release(s.t.Context())
+
+		s.sell(6)
+		s.startSecondRound(4)
+		s.markCancelled(true, "buyer1", "buyer2")
+		s.run(exitDone, "reconcile")
+		s.sell(3)
+
+		s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=false") // it looks for cancelled orders
+		s.sql(`REVOKE SELECT ON seckill.order_evidence FROM seckill_daemon, seckill_operator`)
+		s.run(exitDone, "status", "--version 2 --add 2")
 	})
 }
 
