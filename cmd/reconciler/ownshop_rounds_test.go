@@ -141,7 +141,7 @@ func TestBesideADaemonStatusCountsNoOrdersOfASecondRound(t *testing.T) {
 		s.run(exitDone, "reconcile")
 		s.sell(3)
 
-		s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=false") // it looks for cancelled orders
+		s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=false", "RECONCILER_SCOPES_DISCOVER=off") // both look up some orders
 		s.sql(`REVOKE SELECT ON seckill.order_evidence FROM seckill_daemon, seckill_operator`)
 		s.run(exitDone, "status", "--version 2 --add 2")
 	})

@@ -90,7 +90,7 @@ func TestJudge(t *testing.T) {
 		{"a dismissed row", "ready stock_row", func(s *shop) {
 			s.stock = Stock{hasView: true, dismissed: map[reservation.VersionID]bool{version(1): true}}
 		}},
-		{"postponed after some sales, and created again", "ready", func(s *shop) {
+		{"created again after some sales", "ready", func(s *shop) {
 			s.buckets[0].Redis.Available = 4
 			s.buckets[0].Redis.Reserved = 6
 			s.showRow(1, 4)

@@ -104,7 +104,7 @@ func registeredSales(buckets []stores.LiveBucket) map[reservation.VersionID]*Sal
 	return sales
 }
 
-// unitsOf prefers Redis to the registry, because a postponed sale may have sold some.
+// unitsOf prefers Redis to the registry, because the creation of a running sale may be repeated.
 func unitsOf(b stores.LiveBucket) int64 {
 	if b.Redis.Err == nil && b.Redis.Configured() {
 		return b.Redis.Available
