@@ -172,8 +172,14 @@
 
 - name: fence an order that the view only hides
   file: migrations/sql/00681_inactive_orders.sql
-  find: "FROM stored_orders(missing) LIMIT 1"
-  replace: "FROM stored_orders(missing) LIMIT 0"
+  find: |-
+    RAISE EXCEPTION 'the unit of reservation % stays reserved: %', stored.reservation_id, CASE stored.finding
+                WHEN 'row' THEN format('%s still has its order, which seckill.order_evidence hides. Make the view show that row, with '
+                                       'active = false only if
+  replace: |-
+    RAISE DEBUG 'the unit of reservation % stays reserved: %', stored.reservation_id, CASE stored.finding
+                WHEN 'row' THEN format('%s still has its order, which seckill.order_evidence hides. Make the view show that row, with '
+                                       'active = false only if
   package: internal/approval
   test: TestAHiddenOrderKeepsItsUnit
 
