@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	stockTable = `; CREATE TABLE adopter.stock (sku varchar(9) COLLATE "C", free int); INSERT INTO adopter.stock VALUES ('s', 7)`
+	stockTable = `; CREATE TABLE adopter.stock (sku text COLLATE "C", free int); INSERT INTO adopter.stock VALUES ('1', 7)`
 	stockView  = `DROP VIEW IF EXISTS seckill.stock_evidence CASCADE;
 		CREATE VIEW seckill.stock_evidence WITH (security_barrier) AS
-			SELECT sku AS sku_id, free, (SELECT max(activity_version) FROM seckill.scope_allocation) AS activity_version FROM adopter.stock;
+			SELECT sku AS sku_id, free, (SELECT max(activity_version) FROM seckill.scope_allocation AS v WHERE v.sku_id = sku::text) AS activity_version
+			FROM adopter.stock;
 		ALTER VIEW seckill.stock_evidence OWNER TO test_adopter_migrator;
 		COMMENT ON VIEW seckill.stock_evidence IS 'ours';
 		GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, adopter_consumer;`
-	readStock = `SELECT free::int FROM seckill.stock_evidence WHERE sku_id = 's'`
+	readStock = `SELECT free::int FROM seckill.stock_evidence WHERE sku_id = '1'`
 
 	// stockTraits are what the shop and the daemons rely on, besides the rows.
 	stockTraits = `SELECT concat(relowner, relacl, reloptions, obj_description(oid, 'pg_class'),
@@ -75,6 +76,8 @@ func TestTheOrderViewReturnsWhateverBecameOfTheStockView(t *testing.T) {
 		"replaced":        {meanwhile: strings.Replace(stockView, " free,", " 3 AS free,", 1), free: 3},
 		"another role's":  {before: `ALTER VIEW seckill.stock_evidence OWNER TO CURRENT_USER`, warning: "skipped", free: 7},
 		"a column gone":   {meanwhile: `ALTER TABLE adopter.stock DROP free`, warning: "no longer fits", state: "SK015"},
+		"numeric ids":     {meanwhile: `ALTER TABLE adopter.stock ALTER sku TYPE bigint USING sku::bigint`, free: 7},
+		"locked":          {meanwhile: `BEGIN; LOCK adopter.stock`, warning: "locked", state: "SK015"},
 		"in use":          {before: report, free: 7},
 		"in use, retyped": {before: report, meanwhile: `ALTER TABLE adopter.stock ALTER free TYPE bigint`, warning: "no longer fits", state: "SK015"},
 	} {
@@ -88,6 +91,7 @@ func TestTheOrderViewReturnsWhateverBecameOfTheStockView(t *testing.T) {
 			}
 
 			exec(t, s.super, c.meanwhile)
+			defer exec(t, s.super, `ROLLBACK`)
 
 			resumed, err := migrations.ResumeEvidence(t.Context(), s.migrateURL)
 			if err != nil {

@@ -222,22 +222,14 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 		}
 
 		warnings, err := adopt.CheckDatabase(cmd.Context(), dir, loaded)
-		if errors.Is(err, adopt.ErrOtherDatabase) {
-			return err
-		}
 		if err != nil {
-			return unusableSettings(loaded, err)
+			return err
 		}
 		a.printLines(a.stdout, warnings...)
 
 		return a.verifyAdoption(cmd, dir, loaded)
 	}
 	return cmd
-}
-
-func unusableSettings(daemon config.Loaded, err error) error {
-	return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w",
-		cmp.Or(daemon.File, "the environment"), err)
 }
 
 // verifyAdoption goes on after a sale that cannot be imported, so that one run shows all that is wrong.
@@ -253,7 +245,8 @@ func (a *app) verifyAdoption(cmd *cobra.Command, dir string, daemon config.Loade
 		return nil
 	})
 	if err != nil {
-		return unusableSettings(daemon, err)
+		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or grant its login access, and run this again: %w",
+			cmp.Or(daemon.File, "the environment"), err)
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), max(time.Minute, 2*c.Postgres.StatementTimeout))
 	defer cancel()

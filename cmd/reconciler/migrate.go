@@ -159,7 +159,7 @@ the roles to your logins. If the login seckill_gateway exists, it gets its grant
 				err = migrations.RestoreGrants(cmd.Context(), url)
 			}
 			if err == nil {
-				a.sayf("the grants are restored; run `reconciler doctor` as the daemon's login")
+				a.sayf("the grants are restored, including read access for the login seckill_gateway if it exists; run `reconciler doctor` as the daemon's login")
 			}
 			return err
 		},

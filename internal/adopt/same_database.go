@@ -18,10 +18,10 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-// ErrOtherDatabase means that a service's settings name another database than the one that the plan was applied to.
-var ErrOtherDatabase = errors.New("another database")
+// errOtherDatabase means that a service's settings name another database than the one that the plan was applied to.
+var errOtherDatabase = errors.New("another database")
 
-var errStandby = fmt.Errorf("%w, which is a standby", ErrOtherDatabase)
+var errStandby = fmt.Errorf("%w, which is a standby", errOtherDatabase)
 
 // CheckDatabase proves that the plan's services will use the database of postgres.migrate_url, in which it was installed.
 func CheckDatabase(ctx context.Context, dir string, daemon config.Loaded) (warnings []texts.Text, _ error) {
@@ -36,8 +36,9 @@ func CheckDatabase(ctx context.Context, dir string, daemon config.Loaded) (warni
 	probe := databaseProbe{installed: installed, settings: c}
 
 	err = probe.check(ctx, "the daemon's postgres.url", c.URL)
-	if err != nil && !errors.Is(err, ErrOtherDatabase) {
-		return nil, err
+	if err != nil && !errors.Is(err, errOtherDatabase) {
+		return nil, fmt.Errorf("the database is prepared at %s, but the daemon's settings in %s do not work. "+
+			"Make them name that database, or grant its login access there, and run this again:\n%w", address(c.MigrateURL), cmp.Or(daemon.File, "the environment"), err)
 	}
 
 	warnings, servicesErr := probe.checkServices(ctx, dir)
@@ -49,7 +50,7 @@ func CheckDatabase(ctx context.Context, dir string, daemon config.Loaded) (warni
 
 	// A deployed daemon may lack the variable that overrides its file in this shell.
 	written := readSecrets("", daemon.File).Postgres.URL
-	if written != "" && written != c.URL && errors.Is(probe.reach(ctx, written), ErrOtherDatabase) {
+	if written != "" && written != c.URL && errors.Is(probe.reach(ctx, written), errOtherDatabase) {
 		warnings = append(warnings, texts.Say("adopt.overridden_database", "file", daemon.File, "database", address(written)))
 	}
 
@@ -75,7 +76,7 @@ func (p databaseProbe) checkServices(ctx context.Context, dir string) (warnings 
 
 		err = p.check(ctx, setting+" in "+file, url)
 		switch {
-		case errors.Is(err, ErrOtherDatabase) && !errors.Is(err, errStandby):
+		case errors.Is(err, errOtherDatabase) && !errors.Is(err, errStandby):
 			failures = errors.Join(failures, err)
 		case err != nil && address(url) != address(p.settings.URL):
 			warnings = append(warnings, texts.Say("adopt.unproved_database", "setting", setting, "file", file, "database", address(url)))
@@ -127,7 +128,7 @@ func (p databaseProbe) reach(ctx context.Context, url string) error {
 		})
 	})
 	if err == nil && free {
-		return ErrOtherDatabase
+		return errOtherDatabase
 	}
 
 	return err

@@ -48,7 +48,7 @@ func PurchaseLimits(limits []pgstore.PurchaseLimit, err error, reselling bool) [
 			r.note(check, l.WhyMissing())
 		case len(l.Enforced) == 0:
 			r.note(check, "cannot tell from the indexes of "+l.Table+" whether earlier buyers are refused after a roll (docs/adopt/adopting.md#one-order-per-buyer)")
-		case !strands:
+		case !strands && err == nil:
 			r.ok(check, strings.Join(l.Enforced, ", ")+" refuses earlier buyers after a roll")
 		}
 	}

@@ -14,7 +14,7 @@ CREATE TABLE seckill.suspended_stock_evidence (
 CREATE FUNCTION seckill.no_stock_evidence() RETURNS SETOF record
 LANGUAGE plpgsql VOLATILE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-    RAISE EXCEPTION 'the view seckill.stock_evidence is suspended: when the tables are altered, run "reconciler migrate evidence --resume"'
+    RAISE EXCEPTION 'the view seckill.stock_evidence is suspended: when the tables are altered, run `reconciler migrate evidence --resume`'
         USING ERRCODE = 'SK015';
 END $$;
 -- +goose StatementEnd
@@ -91,24 +91,32 @@ EXCEPTION WHEN syntax_error_or_access_rule_violation OR feature_not_supported TH
 END $$;
 -- +goose StatementEnd
 
--- Puts the stock view back, unless the shop has dropped or replaced it. One that no longer fits only causes a warning,
+-- Puts the stock view back, unless the shop has dropped or replaced it. A failure only causes a warning,
 -- because releases wait for the order view that returns in the same transaction.
 -- +goose StatementBegin
 CREATE FUNCTION seckill.resume_stock_evidence() RETURNS void
 LANGUAGE plpgsql VOLATILE SET client_min_messages = warning
 SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on SET DateStyle = ISO SET IntervalStyle = postgres AS $$
+DECLARE
+    kept CONSTANT text := (SELECT definition FROM seckill.suspended_stock_evidence);
 BEGIN
     IF seckill.stock_evidence_reads('pg_proc', 'seckill.no_stock_evidence()'::regprocedure) THEN
-        PERFORM seckill.replace_stock_evidence((SELECT definition FROM seckill.suspended_stock_evidence));
+        BEGIN
+            PERFORM seckill.replace_stock_evidence(kept);
+        EXCEPTION WHEN undefined_function THEN
+            -- PostgreSQL forgets a cast that changes nothing. If the ids were text, the comparison with the registry now needs it.
+            PERFORM seckill.replace_stock_evidence(regexp_replace(kept, '(\(v(_\d+)?\.(activity|sku)_id = [\w."]+)\)', '\1::text)', 'g'));
+        END;
     END IF;
     DELETE FROM seckill.suspended_stock_evidence;
 EXCEPTION
-    WHEN lock_not_available OR transaction_rollback THEN
-        RAISE; -- the caller tries again
+    WHEN lock_not_available OR deadlock_detected THEN
+        RAISE WARNING 'the view seckill.stock_evidence stays suspended, because it or one of its tables is locked. Your stock is not checked '
+            'until you run `reconciler migrate evidence --resume` again' USING ERRCODE = 'SK015';
     WHEN OTHERS THEN
         RAISE WARNING 'the view seckill.stock_evidence no longer fits the tables (%), so your stock is not checked and cancelled orders are not resold. '
-            'Fix that and resume again. Or, as an administrator, run "DROP VIEW seckill.stock_evidence", and add it with a corrected SELECT: '
-            'see --stock in "reconciler adopt plan --help"', SQLERRM USING ERRCODE = 'SK015';
+            'Fix that and resume again. Or, as an administrator, run `DROP VIEW seckill.stock_evidence`, and add it with a corrected SELECT: '
+            'see --stock in `reconciler adopt plan --help`', SQLERRM USING ERRCODE = 'SK015';
 END $$;
 -- +goose StatementEnd
 

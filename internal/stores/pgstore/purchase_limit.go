@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 )
 
 // PurchaseLimit is what an order table's unique indexes show of the rule "one active order per activity, SKU and user".
@@ -70,27 +72,25 @@ func (s *Store) PurchaseLimits(ctx context.Context) ([]PurchaseLimit, error) {
 	}, uniqueIndexesSQL)
 }
 
-// coversInactiveSQL takes an index and a number of SKUs. Ended sales count too, so that the next one is spared the mistake.
-const coversInactiveSQL = `
-	SELECT seckill.index_covers_orders($1, ARRAY(
-		SELECT inactive.reservation_id
-		FROM (SELECT activity_id, sku_id FROM seckill.scope GROUP BY 1, 2 ORDER BY max(created_at) DESC, 1, 2 LIMIT $2) AS newest,
-		LATERAL (SELECT reservation_id FROM seckill.order_evidence AS o
-		         WHERE o.activity_id = newest.activity_id COLLATE "default" AND o.sku_id = newest.sku_id COLLATE "default"
-		         GROUP BY 1 HAVING bool_and(active IS FALSE)) AS inactive))`
-
 // FindCoveredInactiveOrders fills in WithInactive from the orders of the newest SKUs. Only orders can show whether an
 // index's predicate and the order view agree, because the two may use different columns.
 func (s *Store) FindCoveredInactiveOrders(ctx context.Context, limits []PurchaseLimit) error {
-	const maxSKUs = 200
+	if !slices.ContainsFunc(limits, func(l PurchaseLimit) bool { return len(l.partial) > 0 }) {
+		return nil
+	}
 
 	ctx, cancel := context.WithTimeout(ctx, viewTrialLimit)
 	defer cancel()
 
+	inactive, err := s.sampleInactiveOrders(ctx)
+	if err != nil {
+		return err
+	}
+
 	for i, limit := range limits {
 		for _, index := range limit.partial {
 			var covers bool
-			if err := s.pool.QueryRow(ctx, coversInactiveSQL, index.ID, maxSKUs).Scan(&covers); err != nil {
+			if err := s.pool.QueryRow(ctx, `SELECT seckill.index_covers_orders($1, $2)`, index.ID, inactive).Scan(&covers); err != nil {
 				return failed("look for inactive orders in a unique index", err)
 			}
 
@@ -101,6 +101,42 @@ func (s *Store) FindCoveredInactiveOrders(ctx context.Context, limits []Purchase
 	}
 
 	return nil
+}
+
+// sampleInactiveOrders returns reservation ids. Ended sales count too, so that the next one is spared the mistake.
+func (s *Store) sampleInactiveOrders(ctx context.Context) (inactive []string, _ error) {
+	const (
+		action    = "look for inactive orders"
+		maxSKUs   = 200
+		maxOrders = 50_000
+	)
+
+	skus, err := collect(ctx, s, action, pgx.RowToStructByPos[claims.SKU],
+		`SELECT activity_id, sku_id FROM seckill.scope GROUP BY 1, 2 ORDER BY max(created_at) DESC, 1, 2 LIMIT $1`, maxSKUs)
+	if err != nil {
+		return nil, err
+	}
+
+	budget := maxOrders
+	for _, sku := range skus {
+		var read int
+		var ids []string
+
+		err := s.pool.QueryRow(ctx, `SELECT count(*), array_agg(reservation_id) FILTER (WHERE inactive) FROM (
+			SELECT reservation_id, bool_and(active IS FALSE) AS inactive FROM seckill.order_evidence
+			WHERE activity_id = $1 AND sku_id = $2 GROUP BY 1 LIMIT $3) AS sample`, sku.ActivityID, sku.SKUID, budget).Scan(&read, &ids)
+		if err != nil {
+			return nil, failed(action, err)
+		}
+
+		inactive = append(inactive, ids...)
+		budget -= read
+		if budget == 0 {
+			break
+		}
+	}
+
+	return inactive, nil
 }
 
 func (i uniqueIndex) hasKey(anyOf ...string) bool {

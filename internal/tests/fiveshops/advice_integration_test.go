@@ -171,6 +171,9 @@ func TestApplyFailsWhileAFileNamesAnotherDatabase(t *testing.T) {
 
 	staging.wantSaid(staging.asDaemon(1, apply), current+", but no sale was imported", "the daemon's postgres.url names", old+": another database")
 
+	staging.set("POSTGRES_URL=" + strings.Replace(staging.url, "postgres@", "nobody@", 1)) // as if the plan was never applied there
+	staging.wantSaid(staging.asDaemon(1, apply), current+", but the daemon's settings", old+": ")
+
 	staging.set("POSTGRES_URL=" + strings.Replace(staging.settingsIn("config.yaml").Postgres.URL, old, current, 1))
 	staging.wantSaid(staging.asDaemon(1, apply), "gateway.postgres_url in adoption/gateway.yaml names", "consumer.postgres_url in")
 
