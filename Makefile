@@ -234,7 +234,7 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes bench/gateway-resul
 	exit $$failed
 
 .PHONY: lint
-lint: $(GOLANGCI_LINT) lint-readability lint-java lint-python ## run the linters (make lint FIX=1 corrects what it can)
+lint: $(GOLANGCI_LINT) lint-readability lint-java lint-javascript lint-python lint-shell ## run the linters (make lint FIX=1 corrects what it can)
 	$(GOLANGCI_LINT) config verify
 	$(ROOMY) $(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
 	cd bench && $(ROOMY) $(abspath $(GOLANGCI_LINT)) run $(if $(FIX),--fix) ./...
@@ -260,6 +260,19 @@ lint-python: $(DEVSTACK)
 		-r <(grep -v '^rocketmq' examples/python/requirements.txt) # it has no types, and is only for x86-64
 	.bin/python/bin/ruff check --quiet --no-cache examples/testdata/generated_client.py $(GUIDE_PYTHON)
 	.bin/python/bin/mypy --strict --ignore-missing-imports --cache-dir .bin/python/mypy-cache $(GUIDE_PYTHON)
+
+# It checks a copy, which keeps node_modules out of the examples.
+.PHONY: lint-javascript
+lint-javascript: $(DEVSTACK)
+	@$(DEVSTACK) install-node
+	@mkdir -p .bin/javascript && rm -f .bin/javascript/*.js && cp examples/javascript/*.* .bin/javascript
+	@npm --prefix .bin/javascript install --loglevel error --ignore-scripts --no-audit --no-fund >/dev/null
+	npm --prefix .bin/javascript run --silent lint
+
+.PHONY: lint-shell
+lint-shell: $(DEVSTACK)
+	@$(DEVSTACK) install-shellcheck
+	shellcheck examples/shell/*.sh
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## scan for known vulnerabilities in code that the daemon calls
