@@ -20,10 +20,10 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-func TestSlowPlainShopThroughARoll(t *testing.T) {
-	t.Parallel()
+func TestSlowPlainShopThroughARoll(t *testing.T) { withEitherConsumer(t, sellThroughARoll) }
 
-	s := openBusyShop(t, stacktest.Shared(t), plainshop.Options{})
+func sellThroughARoll(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:thelper // it is the test itself
+	s := openBusyShop(t, stacktest.Shared(t), plainshop.Options{Consumer: consumer})
 	s.awaitWinners()
 
 	roll := answercheck.Period{From: time.Now()}
@@ -44,8 +44,10 @@ func TestSlowPlainShopThroughARoll(t *testing.T) {
 // Redis is reached by a name, which moves to a replica that has fallen behind. The old master stays up as a replica, and
 // keeps its connections.
 func TestSlowPlainShopThroughAFailoverThatLosesWrites(t *testing.T) {
-	t.Parallel()
+	withEitherConsumer(t, sellThroughAFailover)
+}
 
+func sellThroughAFailover(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:thelper // it is the test itself
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, RedisArgs: []string{"--repl-diskless-sync-delay", "0"}})
 	master := redisNodeOf(t, stack)
 	replica := redisNodeOf(t, stacktest.Own(t, devstack.Options{Redis: true}))
@@ -54,7 +56,7 @@ func TestSlowPlainShopThroughAFailoverThatLosesWrites(t *testing.T) {
 	name := must(faultproxy.Start(master.addr))
 	t.Cleanup(name.Close)
 
-	s := openBusyShop(t, stack, plainshop.Options{RedisAddr: name.Addr()})
+	s := openBusyShop(t, stack, plainshop.Options{Consumer: consumer, RedisAddr: name.Addr()})
 	s.awaitWinners()
 
 	unreplicated := answercheck.Period{From: time.Now()}
@@ -77,6 +79,10 @@ func TestSlowPlainShopThroughAFailoverThatLosesWrites(t *testing.T) {
 
 	if answercheck.Check(history).Excused[answercheck.RedisLostWrite] == 0 {
 		t.Error("no buyer has noticed a lost write")
+	}
+
+	if !s.loops.anyHeard(answercheck.Queued, answercheck.Busy) {
+		t.Error("no loop has noticed the failover")
 	}
 
 	s.AwaitBalance(plainshop.SKU)
@@ -127,6 +133,7 @@ func excuseLostReservations(history answercheck.History, unreplicated answerchec
 
 		untilOrdered := lost
 		untilOrdered.Until = committed[click.RequestID]
+		untilOrdered.Calls = []answercheck.Call{answercheck.Poll, answercheck.Follow} // a loop must go on instead
 
 		byUser := lost
 		byUser.Calls = []answercheck.Call{answercheck.Find}
@@ -138,11 +145,11 @@ func excuseLostReservations(history answercheck.History, unreplicated answerchec
 }
 
 // The buyers' ids are email addresses, which the rebuild writes into keys.
-func TestSlowPlainShopThroughARebuild(t *testing.T) {
-	t.Parallel()
+func TestSlowPlainShopThroughARebuild(t *testing.T) { withEitherConsumer(t, sellThroughARebuild) }
 
+func sellThroughARebuild(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:thelper // it is the test itself
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	s := openBusyShop(t, stack, plainshop.Options{TextUserIDs: true})
+	s := openBusyShop(t, stack, plainshop.Options{Consumer: consumer, TextUserIDs: true})
 	s.awaitWinners()
 	s.Consumer.Pause() // so that queued buyers lose their reservations too
 	s.awaitWinners()
@@ -161,10 +168,12 @@ func TestSlowPlainShopThroughARebuild(t *testing.T) {
 }
 
 func TestSlowPlainShopThroughRestartsAndABrokerOutage(t *testing.T) {
-	t.Parallel()
+	withEitherConsumer(t, sellThroughRestarts)
+}
 
+func sellThroughRestarts(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:thelper // it is the test itself
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
-	s := openBusyShop(t, stack, plainshop.Options{})
+	s := openBusyShop(t, stack, plainshop.Options{Consumer: consumer})
 	gateway := s.gateways[0]
 
 	s.awaitWinners()
@@ -206,6 +215,61 @@ func TestSlowPlainShopThroughRestartsAndABrokerOutage(t *testing.T) {
 	s.AwaitBalance(plainshop.SKU)
 }
 
+// Buyers of both kinds of app lose their orders, and click again before and after the daemon resells the units.
+func TestSlowPlainShopThroughCancellations(t *testing.T) {
+	withEitherConsumer(t, sellThroughCancellations)
+}
+
+func sellThroughCancellations(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:thelper // it is the test itself
+	s := openBusyShop(t, stacktest.Shared(t), plainshop.Options{Consumer: consumer, Settings: []string{
+		"RECONCILER_RETURNS_ENABLED=true", "RECONCILER_RETURNS_EVERY=500ms", "RECONCILER_RETURNS_GRACE=2s",
+	}})
+	s.awaitWinners()
+
+	cancelled := []answercheck.Click{s.cancelAWinner(s.Clicks), s.cancelAWinner(s.loops.clicks)}
+	for _, click := range cancelled {
+		lostOrder := click.Last().OrderID
+		firstID := click.RequestID
+		clicks := 0
+
+		stacktest.Await(t, "the buyer gets a new order", func() bool {
+			clicks++
+			click.RequestID = fmt.Sprint(firstID, "-", clicks)
+			outcome := s.loops.clickAgain(t.Context(), click).Last()
+
+			return outcome.Code == answercheck.OrderCreated && outcome.OrderID != lostOrder
+		})
+	}
+
+	wantTrueAnswers(t, s.history())
+	s.AwaitBalance(plainshop.SKU)
+
+	if !s.loops.anyHeard(answercheck.OrderCancelled) {
+		t.Error("no loop has heard of a cancellation")
+	}
+}
+
+// cancelAWinner picks a buyer who has clicked twice. Those reload no more, so no page confuses their later orders.
+func (s *busyShop) cancelAWinner(clicks func() []answercheck.Click) (winner answercheck.Click) {
+	s.t.Helper()
+
+	stacktest.Await(s.t, "a buyer with two clicks hears of an order", func() bool {
+		all := clicks()
+
+		return slices.ContainsFunc(all, func(c answercheck.Click) bool {
+			winner = c
+			second := func(other answercheck.Click) bool {
+				return other.RequestID == c.RequestID+"-again" && other.Last().Final
+			}
+
+			return c.Last().Code == answercheck.OrderCreated && slices.ContainsFunc(all, second)
+		})
+	})
+	s.Cancel(winner.Last().OrderID)
+
+	return winner
+}
+
 // busyShop is a plain shop with two gateways and steady traffic. It never sells out.
 type busyShop struct {
 	*plainshop.Shop
@@ -223,14 +287,14 @@ var shortWaits = []string{
 func openBusyShop(t *testing.T, stack *devstack.Stack, o plainshop.Options) *busyShop {
 	t.Helper()
 
-	o.Settings = slices.Concat(plainshop.Patient(), shortWaits)
+	o.Settings = slices.Concat(plainshop.Patient(), shortWaits, o.Settings)
 	s := &busyShop{Shop: plainshop.Open(t, stack, o)}
 	s.CreateSale(plainshop.SKU, 100_000, 2)
 	s.StartDaemon()
 	s.gateways = []*plainshop.Gateway{s.StartGateway(), s.StartGateway()}
 
 	s.WatchPostgres()
-	s.traffic = startTraffic(t, s.Shop, func(n int) client.Request {
+	s.traffic = startTraffic(t, s.Shop, s.NextGateway, func(n int) client.Request {
 		click := clickOf(strconv.Itoa(n))
 		if o.TextUserIDs {
 			click.UserID = fmt.Sprintf("buyer+%d@example.com", n)

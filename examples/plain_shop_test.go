@@ -11,11 +11,11 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-func TestASmallSaleInThePlainShop(t *testing.T) {
-	t.Parallel()
+func TestASmallSaleInThePlainShop(t *testing.T) { withEitherConsumer(t, sellAFewUnits) }
 
+func sellAFewUnits(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:thelper // it is the test itself
 	ctx := t.Context()
-	shop := plainshop.Open(t, stacktest.Shared(t), plainshop.Options{Settings: append(plainshop.Patient(), "RECONCILER_RECONCILE_SETTLE=50ms")})
+	shop := plainshop.Open(t, stacktest.Shared(t), plainshop.Options{Consumer: consumer, Settings: append(plainshop.Patient(), "RECONCILER_RECONCILE_SETTLE=50ms")})
 	shop.CreateSale(plainshop.SKU, 5, 1)
 
 	sendsAll := "RECONCILER_SCANNER_SEND_GRACE=" + stacktest.Patience.String()
@@ -62,12 +62,31 @@ func TestASmallSaleInThePlainShop(t *testing.T) {
 	wantOutcomes(t, &crowd, "ORDER_CREATED", "ORDER_CREATED", "USER_ALREADY_RESERVED", "ORDER_CREATED", "ORDER_CREATED", "ORDER_CREATED", "SOLD_OUT",
 		"ORDER_CREATED", "SOLD_OUT")
 
+	loser := apps.NewLoop(clickOf("9"))
+	loser.Step(ctx, shop.NextGateway())
+
+	if answer := loser.Last(); answer.Code != answercheck.SoldOut || !answer.Final {
+		t.Errorf("a loser's loop does not end with its first call: %+v", answer)
+	}
+
 	cancelled := client.Query{ActivityID: plainshop.Activity, SKUID: plainshop.SKU, UserID: "1", RequestID: clickOf("1").RequestID}
 	stacktest.Await(t, "the first buyer hears of the cancellation", func() bool { return shop.Poll(ctx, cancelled).Code == answercheck.OrderCancelled })
 
 	wantTrueAnswers(t, answercheck.History{
 		Clicks: crowd.Clicks(), Orders: shop.Orders(), SlowPostgres: shop.SlowPostgres(), Reasons: []answercheck.Reason{{Code: answercheck.SoldOut}},
 	})
+}
+
+func withEitherConsumer(t *testing.T, play func(*testing.T, plainshop.ConsumerKind)) {
+	t.Helper()
+	t.Parallel()
+
+	for _, consumer := range []plainshop.ConsumerKind{plainshop.Inserting, plainshop.BuiltIn} {
+		t.Run(string(consumer), func(t *testing.T) {
+			t.Parallel()
+			play(t, consumer)
+		})
+	}
 }
 
 func clickOf(user string) client.Request {

@@ -22,7 +22,8 @@ func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 	s.start(stacktest.Program(t), "run")
 	service := s.startService(s.gateway, stacktest.PatientGateway()...)
 
-	buyers := startTraffic(t, apps.Service{Addr: s.gateway, Token: stacktest.GatewayToken}, func(n int) client.Request {
+	instance := apps.Service{Addr: s.gateway, Token: stacktest.GatewayToken}
+	buyers := startTraffic(t, instance, func() apps.Service { return instance }, func(n int) client.Request {
 		return client.Request{ActivityID: s.ActivityID, SKUID: sku, UserID: buyer(n), RequestID: requestOf(buyer(n))}
 	})
 	buyers.awaitWinners()

@@ -19,25 +19,32 @@ import (
 const trafficTick = 100 * time.Millisecond
 
 // traffic is a steady flow of buyers. At each tick one arrives, and one who holds a unit may reload.
+// At every other tick, another buyer starts a loop of /v1/buy.
 type traffic struct {
 	apps.Crowd
 	t          *testing.T
 	shop       apps.Shop
+	loops      loops
 	doorClosed atomic.Bool // nobody arrives or reloads
 	arriving   sync.WaitGroup
 	stop       func()
 }
 
 // startTraffic takes the nth buyer's request from clickOf.
-func startTraffic(t *testing.T, shop apps.Shop, clickOf func(n int) client.Request) *traffic {
+func startTraffic(t *testing.T, shop apps.Shop, instance func() apps.Service, clickOf func(n int) client.Request) *traffic {
 	t.Helper()
 
-	tr := &traffic{t: t, shop: shop}
+	tr := &traffic{t: t, shop: shop, loops: loops{instance: instance}}
 	ctx, cancel := context.WithCancel(t.Context())
 
 	tr.arriving.Go(func() {
 		for n := 0; !tr.doorClosed.Load() && ctx.Err() == nil; n++ {
 			tr.arriving.Go(func() { tr.arrive(ctx, n, clickOf(n)) })
+
+			if n%2 == 0 {
+				tr.arriving.Go(func() { tr.loops.visit(ctx, n, clickOf(firstLoopBuyer+n)) })
+			}
+
 			time.Sleep(trafficTick)
 		}
 	})
@@ -137,5 +144,9 @@ func (tr *traffic) finish() []answercheck.Click {
 
 	tr.stop()
 
-	return tr.Clicks()
+	if !tr.loops.anyHeard(answercheck.Queued, answercheck.OrderCreated) {
+		tr.t.Error("no loop has led to an order")
+	}
+
+	return slices.Concat(tr.Clicks(), tr.loops.clicks())
 }

@@ -19,7 +19,7 @@ const (
 	NoLateAnswer      Rule = "late answer"      // no lookup says QUEUED long after the order, while PostgreSQL is healthy
 	NoWrongAdvice     Rule = "wrong advice"     // an app that does as told neither gives up early nor buys by mistake
 	NoHiddenOrder     Rule = "hidden order"     // a buyer who returns to the page is shown an active order, whichever click made it
-	NoObsoleteOrder   Rule = "obsolete order"   // a cancelled order does not hide the next round's buy button
+	NoObsoleteOrder   Rule = "obsolete order"   // a cancelled order neither hides the next round's buy button nor passes for a new click's
 )
 
 // MaxQueuedAfterOrder is how long after its commit an order may stay hidden from its buyer.
@@ -39,6 +39,7 @@ var rules = []struct {
 	{NoWrongAdvice, (*checker).wrongAdvice},
 	{NoHiddenOrder, (*checker).hiddenOrders},
 	{NoObsoleteOrder, (*checker).obsoleteOrders},
+	{NoObsoleteOrder, (*checker).revivedOrders},
 }
 
 // Check applies the rules to every click. Call it once the services are up and the apps have had time to finish.
@@ -136,12 +137,16 @@ func (c *checker) orderedBefore(click Click, t time.Time) bool {
 	return slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return !o.Committed.IsZero() && o.Committed.Before(t) })
 }
 
-func (c *checker) falseDenials(click Click) []Answer {
-	if !slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return o.Active }) {
-		return nil
-	}
+func (c *checker) hasActiveOrder(click Click) bool {
+	return slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return o.Active })
+}
 
+func (c *checker) falseDenials(click Click) []Answer {
 	return click.answersWhere(func(a Answer) bool {
+		if !c.hasActiveOrder(click) && !c.hasActiveOrder(c.subject(click, a)) {
+			return false
+		}
+
 		missesOrder := a.Code == NotFound && c.orderedBefore(click, a.Asked)
 
 		return missesOrder || (a.Code != OrderCreated && click.Concludes(a))
@@ -153,7 +158,7 @@ func (c *checker) falseOrders(click Click) []Answer {
 		named := func(o Order) bool {
 			return cmp.Or(a.OrderID, o.ID) == o.ID && cmp.Or(a.ReservationID, o.ReservationID) == o.ReservationID
 		}
-		return (a.Code == OrderCreated || a.Code == OrderCancelled) && !slices.ContainsFunc(c.orders[click.RequestID], named)
+		return (a.Code == OrderCreated || a.Code == OrderCancelled) && !slices.ContainsFunc(c.orders[c.subject(click, a).RequestID], named)
 	})
 }
 
@@ -164,7 +169,9 @@ func (c *checker) secondUnits(click Click) []Answer {
 		first = cmp.Or(first, reservationID)
 		return reservationID != "" && reservationID != first
 	}
-	found := click.answersWhere(func(a Answer) bool { return a.Accepted() && isSecond(a.ReservationID) })
+	found := click.answersWhere(func(a Answer) bool {
+		return a.Accepted() && !c.isAboutAnotherClick(click, a) && isSecond(a.ReservationID)
+	})
 	if len(found) == 0 && slices.ContainsFunc(c.orders[click.RequestID], func(o Order) bool { return isSecond(o.ReservationID) }) {
 		return []Answer{click.Last()}
 	}
@@ -209,7 +216,7 @@ func (c *checker) lateAnswers(click Click) []Answer {
 
 // orderIsDue reports whether the answer is to a lookup that may no longer say QUEUED.
 func (c *checker) orderIsDue(click Click, a Answer) bool {
-	if !a.Call.IsLookup() || !c.orderedBefore(click, a.Asked.Add(-MaxQueuedAfterOrder)) {
+	if !a.Call.IsLookup() || !c.orderedBefore(c.subject(click, a), a.Asked.Add(-MaxQueuedAfterOrder)) {
 		return false
 	}
 
@@ -227,6 +234,8 @@ func (*checker) wrongAdvice(click Click) []Answer {
 // rightAdvice keeps an app asking while there is more to learn, and never turns a lookup into a purchase.
 func rightAdvice(a Answer) string {
 	switch {
+	case a.Call.InLoop() && slices.Contains([]string{Queued, Busy, AlreadyReserved}, a.Code):
+		return NextRepeat
 	case a.Code == Queued, a.Code == Busy && a.Call.IsLookup():
 		return NextPoll
 	case a.Code == Busy:

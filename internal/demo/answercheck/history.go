@@ -39,10 +39,25 @@ const (
 	Poll   Call = "poll"   // a lookup by request id
 	Follow Call = "follow" // a lookup by the reservation id that a second click was told
 	Find   Call = "find"   // a lookup by the user alone
+
+	Loop     Call = "loop"      // a call of /v1/buy
+	LoopPoll Call = "loop poll" // one that follows QUEUED
 )
 
+// InLoop reports whether the call is one of /v1/buy.
+func (c Call) InLoop() bool { return c == Loop || c == LoopPoll }
+
+// NextLoopCall names the click's next call of /v1/buy.
+func (c Click) NextLoopCall() Call {
+	if c.Last().Code == Queued {
+		return LoopPoll
+	}
+
+	return Loop
+}
+
 // IsLookup reports whether the call only asks, and must not buy.
-func (c Call) IsLookup() bool { return c == Poll || c == Follow || c == Find }
+func (c Call) IsLookup() bool { return c == Poll || c == Follow || c == Find || c == LoopPoll }
 
 // What the gateway service can tell an app to do next.
 const (
@@ -101,6 +116,8 @@ type Order struct {
 	Active                       bool // not cancelled
 	// Committed is when the consumer saw the commit, by the clock of the apps. If it is zero, no answer counts as late.
 	Committed time.Time
+	// Cancelled is when the shop saw its cancellation commit; zero if that is unknown.
+	Cancelled time.Time
 	// Obsolete is since when it has been both cancelled and of an earlier round; zero if it is not.
 	Obsolete time.Time
 }

@@ -18,7 +18,7 @@ type Service struct {
 	Unmarked bool
 }
 
-// serviceCall is the body of both routes.
+// serviceCall is the body of every route.
 type serviceCall struct {
 	ActivityID    string `json:"activity_id"`
 	SKUID         string `json:"sku_id"`
@@ -26,6 +26,13 @@ type serviceCall struct {
 	RequestID     string `json:"request_id,omitempty"`
 	ReservationID string `json:"reservation_id,omitempty"`
 	FirstAttempt  bool   `json:"first_attempt,omitempty"`
+	Resume        string `json:"resume,omitempty"`
+}
+
+// ServiceReply is the body of the service's response.
+type ServiceReply struct {
+	client.Reply
+	Resume string `json:"resume"`
 }
 
 // Buy implements [Shop].
@@ -48,10 +55,10 @@ func (s Service) answer(ctx context.Context, path string, call serviceCall) answ
 	if err != nil {
 		return answercheck.Answer{Gateway: s.Addr + " (no reply)", Code: answercheck.Busy}
 	}
-	return answerOf(s.Addr, reply)
+	return answerOf(s.Addr, reply.Reply)
 }
 
-func (s Service) post(ctx context.Context, path string, call serviceCall) (reply client.Reply, err error) {
+func (s Service) post(ctx context.Context, path string, call serviceCall) (reply ServiceReply, err error) {
 	body, err := json.Marshal(call)
 	if err != nil {
 		return reply, err

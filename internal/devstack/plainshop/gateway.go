@@ -80,16 +80,16 @@ func (g *Gateway) Start() {
 
 // Buy implements [buyer.Shop] through the load balancer.
 func (s *Shop) Buy(ctx context.Context, r client.Request) answercheck.Answer {
-	return s.nextGateway().Buy(ctx, r)
+	return s.NextGateway().Buy(ctx, r)
 }
 
 // Poll implements [buyer.Shop] through the load balancer.
 func (s *Shop) Poll(ctx context.Context, q client.Query) answercheck.Answer {
-	return s.nextGateway().Poll(ctx, q)
+	return s.NextGateway().Poll(ctx, q)
 }
 
-// nextGateway takes the instances in turn, whether they are up or not.
-func (s *Shop) nextGateway() buyer.Service {
+// NextGateway takes the instances in turn, whether they are up or not.
+func (s *Shop) NextGateway() buyer.Service {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
@@ -41,6 +42,11 @@ func (s *Shop) Cancel(orderID string) {
 		WITH cancelled AS (UPDATE orders SET status = 'cancelled' WHERE id = $1 AND status = 'new' RETURNING activity_id, sku_id)
 		UPDATE stock SET sold = sold - 1 FROM cancelled WHERE (stock.activity_id, stock.sku_id) = (cancelled.activity_id, cancelled.sku_id)`,
 		orderID)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.cancelled[orderID] = time.Now()
 }
 
 // Orders reads the shop's own table, oldest order first.
@@ -51,7 +57,11 @@ func (s *Shop) Orders() []answercheck.Order {
 	orders, err := pgx.CollectRows(rows, buyer.ScanOrder)
 	s.must(err)
 
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	for i := range orders {
+		orders[i].Cancelled = s.cancelled[orders[i].ID]
 		orders[i].Committed = s.Consumer.CommittedAt(orders[i].ReservationID)
 	}
 

@@ -1,7 +1,7 @@
 // Package plainshop gives tests and benchmarks the shop that the README promises:
 //
 //   - Its backend buys through the gateway service, and marks no first attempts.
-//   - Its consumer only inserts and acknowledges. It has no Redis client and no privilege in the schema seckill.
+//   - Its consumer is the built-in one, or only inserts and acknowledges. Neither has a Redis client.
 //   - Its order and stock tables are its own, with numeric ids.
 //   - `reconciler adopt` has installed it.
 //
@@ -21,6 +21,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
@@ -40,6 +41,8 @@ const (
 type Options struct {
 	// Settings are variables for all its programs, such as those of [Patient].
 	Settings []string
+	// Consumer is [Inserting] by default.
+	Consumer ConsumerKind
 	// RedisAddr replaces the address of the stack's standalone Redis, for example with that of a proxy.
 	RedisAddr string
 	// TextUserIDs makes the order table's user_id a text column.
@@ -68,7 +71,7 @@ type Shop struct {
 	Redis        redis.UniversalClient
 	Keys         reservation.Keyspace
 	Topic, Group string
-	Consumer     *Consumer
+	Consumer     Consumer
 	GatewayLogin string // the URL with which gateways read PostgreSQL
 
 	tb    testing.TB
@@ -80,9 +83,10 @@ type Shop struct {
 	daemonProgram  string
 	health         postgresHealth
 
-	mu       sync.Mutex
-	gateways []*Gateway // behind the load balancer
-	calls    int
+	mu        sync.Mutex
+	gateways  []*Gateway // behind the load balancer
+	calls     int
+	cancelled map[string]time.Time // by order id
 }
 
 // Open creates the shop's tables, starts its consumer and adopts the reconciler.
@@ -94,6 +98,7 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 		Redis: stacktest.RedisTarget{Addrs: []string{redisAddr}}.Client(tb),
 		Keys:  reservation.Keyspace(stacktest.Scope(tb).ActivityID + ":"),
 		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram, daemonProgram: o.DaemonProgram,
+		cancelled: map[string]time.Time{},
 	}
 	s.Topic, s.Group = stacktest.Topic(tb, stack, queues)
 
@@ -110,8 +115,14 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 	s.DB = s.connect(database)
 
 	s.createTables(o)
-	s.Consumer = s.startConsumer(consumerLogin)
-	s.adopt(database)
+
+	if o.Consumer == BuiltIn {
+		s.adopt(database)
+		s.Consumer = s.startBuiltInConsumer(stacktest.LoginURL(tb, stack, database, "plain_consumer", "seckill_consumer"))
+	} else {
+		s.Consumer = s.startInsertingConsumer(consumerLogin)
+		s.adopt(database)
+	}
 
 	return s
 }

@@ -1485,6 +1485,24 @@
   tier: slow
   reports: "× late answer:"
 
+- name: stop the loop of a winner whose reservation Redis has lost
+  file: internal/gateway/buy_progress.go
+  find: "p.step == stepFirst:"
+  replace: "p.step != stepRetry:"
+  package: examples
+  test: TestSlowPlainShopThroughAFailoverThatLosesWrites
+  tier: slow
+  reports: "× false denial:"
+
+- name: answer a new click with a cancelled order
+  file: internal/gateway/buy.go
+  find: q.CheckOrder = true
+  replace: q.CheckOrder = false
+  package: examples
+  test: TestSlowPlainShopThroughCancellations
+  tier: slow
+  reports: "× obsolete order:"
+
 - name: show a winner their refused second click
   file: client/lookup_user.go
   find: return priorityOrder

@@ -31,7 +31,7 @@ func TestTheConsumerTellsUniqueViolationsApartOnAPartitionedTable(t *testing.T) 
 	db := saletest.Pool(t, stacktest.EmptyDatabase(t, stacktest.Shared(t)))
 	saletest.Exec(t, db, partitionedOrders)
 
-	c := &Consumer{db: db, running: make(chan struct{}), committed: map[string]time.Time{}}
+	c := &insertingConsumer{db: db, running: make(chan struct{}), committed: map[string]time.Time{}}
 	c.Resume()
 
 	for _, tt := range []struct {

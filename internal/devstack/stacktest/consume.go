@@ -1,0 +1,16 @@
+package stacktest
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// StartConsumer starts the command, which must be `reconciler consume`, and returns once it is ready.
+func StartConsumer(tb testing.TB, cmd *exec.Cmd) *Server {
+	tb.Helper()
+
+	server := StartServer(tb, cmd)
+	server.Await("the consumer is ready", func() bool { return server.hasLogged("consumer is ready") })
+
+	return server
+}
