@@ -13,10 +13,11 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/demo/answercheck"
+	apps "github.com/seckill/reconciler/internal/demo/buyer"
 	"github.com/seckill/reconciler/internal/devstack/plainshop"
 )
 
-// The timings of the loop in docs/adopt/first-purchase.md.
+// The timings of the apps in docs/reference/gateway.md.
 const (
 	appTimeout    = 15 * time.Second
 	appDeadline   = 2 * time.Minute
@@ -24,8 +25,9 @@ const (
 	appMaxBackoff = 4 * time.Second
 )
 
-// httpCrowd is buyers whose apps follow the guide, and the load balancer in front of the gateways.
+// httpCrowd is buyers whose apps follow the manual, and the load balancer in front of the gateways.
 type httpCrowd struct {
+	repeatsBuy bool      // the apps use /v1/buy
 	skipsPolls bool      // winners stop at QUEUED
 	lossy      *httpPool // if set, it takes the purchases of the buyers who lose their message
 
@@ -41,6 +43,7 @@ type visit struct {
 	lags         []time.Duration // by which the load generator was late for each call
 	noReplies    int
 	pollInterval time.Duration // from the last QUEUED
+	resume       string
 }
 
 // run returns once every app has stopped.
@@ -65,8 +68,16 @@ func newVisit(sku string, user int, due time.Time) *visit {
 	return &visit{Click: answercheck.Click{ActivityID: plainshop.Activity, SKUID: sku, UserID: id, RequestID: sku + "-" + id}, due: due}
 }
 
-// buy is the guide's loop, for a buyer who clicks only once.
+// buy plays a buyer who clicks only once.
 func (c *httpCrowd) buy(v *visit) {
+	if c.repeatsBuy {
+		c.repeatBuy(v)
+	} else {
+		c.reserveAndPoll(v)
+	}
+}
+
+func (c *httpCrowd) reserveAndPoll(v *visit) {
 	call := answercheck.Buy
 	backoff := appMinBackoff
 
@@ -98,13 +109,18 @@ func (c *httpCrowd) buy(v *visit) {
 }
 
 // ask makes one call and records its answer. A call without a reply counts as busy.
-func (c *httpCrowd) ask(v *visit, call answercheck.Call) client.Reply {
+func (c *httpCrowd) ask(v *visit, call answercheck.Call) apps.ServiceReply {
 	path := "/v1/reserve"
-	if call.IsLookup() {
+	if call.InLoop() {
+		path = "/v1/buy"
+	} else if call.IsLookup() {
 		path = "/v1/lookup"
 	}
 
-	body := `{"activity_id":"` + v.ActivityID + `","sku_id":"` + v.SKUID + `","user_id":"` + v.UserID + `","request_id":"` + v.RequestID + `"}`
+	body := `{"activity_id":"` + v.ActivityID + `","sku_id":"` + v.SKUID + `","user_id":"` + v.UserID + `","request_id":"` + v.RequestID + `"`
+	if v.resume != "" {
+		body += `,"resume":"` + v.resume + `"`
+	}
 
 	instance := c.nextInstance()
 	if c.lossy != nil && !call.IsLookup() && losesMessage(v.UserID) {
@@ -113,10 +129,10 @@ func (c *httpCrowd) ask(v *visit, call answercheck.Call) client.Reply {
 
 	asked := time.Now()
 
-	reply, err := instance.call(path, body, appTimeout)
+	reply, err := instance.call(path, body+"}", appTimeout)
 	if err != nil {
 		v.noReplies++
-		reply = client.Reply{Code: answercheck.Busy}
+		reply = apps.ServiceReply{Reply: client.Reply{Code: answercheck.Busy}}
 	}
 
 	if errors.Is(err, syscall.ECONNREFUSED) {
@@ -127,7 +143,7 @@ func (c *httpCrowd) ask(v *visit, call answercheck.Call) client.Reply {
 		Call: call, Gateway: instance.addr, Asked: asked, Heard: time.Now(),
 		Code: reply.Code, Next: string(reply.Next), ReservationID: reply.ReservationID, OrderID: reply.OrderID,
 		// The app believes a refusal that Redis has not stored only if no earlier attempt can still be on its way.
-		Final: reply.Next == client.NextStop && (reply.Final || call == answercheck.Buy),
+		Final: reply.Next == client.NextStop && (reply.Final || call == answercheck.Buy || call.InLoop()),
 	})
 
 	return reply

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/client"
+	apps "github.com/seckill/reconciler/internal/demo/buyer"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -64,7 +65,7 @@ func (p *httpPool) post(path, body string) (code string, err error) {
 	return reply.Code, err
 }
 
-func (p *httpPool) call(path, body string, timeout time.Duration) (reply client.Reply, err error) {
+func (p *httpPool) call(path, body string, timeout time.Duration) (reply apps.ServiceReply, err error) {
 	conn, err := p.take()
 	if err != nil {
 		return reply, err
@@ -82,7 +83,7 @@ func (p *httpPool) call(path, body string, timeout time.Duration) (reply client.
 	return reply, nil
 }
 
-func (c *httpConn) call(path, body string, timeout time.Duration) (reply client.Reply, err error) {
+func (c *httpConn) call(path, body string, timeout time.Duration) (reply apps.ServiceReply, err error) {
 	contentType := "application/x-www-form-urlencoded"
 	if body[0] == '{' {
 		contentType = "application/json"

@@ -30,18 +30,32 @@ func TestBenchServiceSale(t *testing.T) {
 	host := benchpage.Host()
 	stack := durableStack(t)
 
+	turns := []plainshop.ConsumerKind{plainshop.Inserting, plainshop.BuiltIn}
+
 	valid, all := sizeHTTPSale(t, func(t *testing.T, buyers int) crowdResult {
 		t.Helper()
-		return sellAndKill(t, stack, buyers)
+
+		results := map[plainshop.ConsumerKind]crowdResult{}
+		for _, consumer := range turns {
+			t.Run(string(consumer), func(t *testing.T) { results[consumer] = sellAndKill(t, stack, consumer, buyers) })
+		}
+
+		slices.Reverse(turns) // so that neither always meets the warmer servers
+
+		r := results[plainshop.Inserting]
+		r.twin = new(results[plainshop.BuiltIn])
+
+		return r
 	})
 
-	beyondInterval := valid.seconds(99, func(r crowdResult) []time.Duration { return r.beyondInterval })
 	publishHTTPSale(t, host, valid, all)
+	slices.Concat(all, all.twins()).wantAllAnswered(t)
 
-	all.wantAllAnswered(t)
-
-	if beyondInterval > 1 {
-		t.Errorf("winners heard of their orders %.2f s later than one poll interval (P99), want at most 1 s", beyondInterval)
+	for route, runs := range map[string]crowdResults{"/v1/lookup": valid, "/v1/buy": valid.twins()} {
+		beyondInterval := runs.seconds(99, func(r crowdResult) []time.Duration { return r.beyondInterval })
+		if beyondInterval > 1 {
+			t.Errorf("at %s, winners heard of their orders %.2f s later than one poll interval (P99), want at most 1 s", route, beyondInterval)
+		}
 	}
 }
 
@@ -63,7 +77,7 @@ func sizeHTTPSale(t *testing.T, sell func(t *testing.T, buyers int) crowdResult)
 		all = append(all, r)
 		valid = append(valid, r)
 
-		if lag := percentile(r.lags, 99); lag > *maxLag {
+		if lag := r.lag(); lag > *maxLag {
 			t.Logf("the load generator was %s late (P99)", lag)
 
 			valid = nil
@@ -74,11 +88,12 @@ func sizeHTTPSale(t *testing.T, sell func(t *testing.T, buyers int) crowdResult)
 	return valid, all
 }
 
-// sellAndKill kills one instance once a tenth of the units are reserved.
-func sellAndKill(t *testing.T, stack *devstack.Stack, buyers int) crowdResult {
+// sellAndKill kills one instance once a tenth of the units are reserved. With the built-in consumer, the apps use /v1/buy.
+func sellAndKill(t *testing.T, stack *devstack.Stack, consumer plainshop.ConsumerKind, buyers int) crowdResult {
 	t.Helper()
 
-	s := openCrowdedShop(t, stack, plainshop.Options{}, rushGateways, buyers/buyersPerUnit)
+	s := openCrowdedShop(t, stack, plainshop.Options{Consumer: consumer}, rushGateways, buyers/buyersPerUnit)
+	s.crowd.repeatsBuy = consumer == plainshop.BuiltIn
 	stock := s.Keys.Stock(reservation.Scope{ActivityID: plainshop.Activity, SKUID: plainshop.SKU, Version: 1})
 	doomed := s.gateways[0]
 	s.gateways = s.gateways[1:]
@@ -131,7 +146,7 @@ Buyers without an answer: %s. False answers: %s. Calls per buyer: %.1f.
 `,
 		quoted("buyers", number(valid[0].buyers)), quoted("units", number(valid[0].units)),
 		quoted("unanswered", number(all.unanswered())), quoted("false", number(all.falseAnswers())),
-		benchpage.Median(valid, func(r crowdResult) float64 { return float64(len(r.lags)) / float64(r.buyers) }),
+		valid.callsPerBuyer(),
 		times("first", func(r crowdResult) []time.Duration { return r.untilFirst }),
 		times("final", func(r crowdResult) []time.Duration { return r.untilFinal }),
 		times("heard", func(r crowdResult) []time.Duration { return r.untilHeard }),
@@ -144,12 +159,14 @@ Times are medians of %d runs, and the counts below are their totals. Load genera
 | largest crowd tried | generator lag, P99 | last order after | calls without a reply | SYSTEM_BUSY replies | by cause | shed, by reason |
 |---|---|---|---|---|---|---|
 | %s | %.2f s | %.1f s | %s | %s | %s | %s |
-`, len(valid), host, number(all[0].buyers),
+
+%s`, len(valid), host, number(all[0].buyers),
 		valid.seconds(99, func(r crowdResult) []time.Duration { return r.lags }), valid.lastOrder(),
 		number(valid.total(func(r crowdResult) int { return r.noReplies })),
 		number(valid.total(func(r crowdResult) int { return r.busyReplies })),
 		valid.byLabel(func(r crowdResult) map[string]int { return r.busyKinds }),
-		valid.byLabel(func(r crowdResult) map[string]int { return r.shedReasons })))
+		valid.byLabel(func(r crowdResult) map[string]int { return r.shedReasons }),
+		compareWithTwins(t, valid)))
 }
 
 // byLabel lists the totals that are not zero.

@@ -84,6 +84,17 @@ type crowdResult struct {
 	lastOrder                  time.Duration
 
 	busyKinds, shedReasons map[string]int
+
+	twin *crowdResult // the same sale with /v1/buy and the built-in consumer, if it was played
+}
+
+// lag is how late the load generator was (P99), in the worse of the sale and its twin.
+func (r *crowdResult) lag() time.Duration {
+	if r.twin == nil {
+		return percentile(r.lags, 99)
+	}
+
+	return max(percentile(r.lags, 99), r.twin.lag())
 }
 
 // sell lets in more buyers than there are units, and waits for all orders.
@@ -192,6 +203,10 @@ func (runs crowdResults) seconds(percent int, times func(crowdResult) []time.Dur
 
 func (runs crowdResults) firstAnswer(percent int) float64 {
 	return runs.seconds(percent, func(r crowdResult) []time.Duration { return r.untilFirst })
+}
+
+func (runs crowdResults) callsPerBuyer() float64 {
+	return benchpage.Median(runs, func(r crowdResult) float64 { return float64(len(r.lags)) / float64(r.buyers) })
 }
 
 func (runs crowdResults) lastOrder() float64 {
