@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // backend is the service's connection to the stores.
@@ -27,6 +28,8 @@ type backend struct {
 	limit    *connectionLimit
 	metrics  *metrics
 	log      *throttledLog
+
+	customBody *reservation.Template // nil for the contract's message
 
 	sender   *rocketmq.OrderSender
 	sends    *sendQueue
@@ -52,6 +55,12 @@ func openBackend(ctx context.Context, c config.Config, limit *connectionLimit, m
 		return nil, err
 	}
 	b := &backend{settings: c, options: options, limit: limit, metrics: m, log: log}
+	if c.RocketMQ.OwnMessage() {
+		if _, b.customBody, err = c.RocketMQ.Templates(); err != nil {
+			return nil, err
+		}
+	}
+
 	messages := c.RocketMQ
 	messages.SendConcurrency = c.Gateway.SendConcurrency // it also bounds each connection's calls
 	if b.sender, err = rocketmq.NewOrderSender(messages, nil); err != nil {

@@ -62,6 +62,10 @@ func (s *Service) buy(w http.ResponseWriter, r *http.Request) (countAs route, an
 	}
 
 	c, err := parseClick(body)
+	if err == nil {
+		err = checkNumbers(s.backend.customBody, &c.Request)
+	}
+
 	if err != nil {
 		return routeReserve, reject(http.StatusBadRequest, err.Error())
 	}

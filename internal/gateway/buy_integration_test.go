@@ -102,6 +102,39 @@ func TestAPollNeverReservesAndItsRetryDoes(t *testing.T) {
 	}
 }
 
+func TestBuyReservesOnlyForAMessageThatPostgresCanRead(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 100)
+	db := sale.withOrders()
+	sale.settings.RocketMQ.Body = `{"reservation_id":"${reservation_id}","v":${schema_version},"items":[{"n":${n}}],"note":"${note}"}`
+	s := start(t, sale.settings)
+
+	accepted := []string{
+		`"n":1e999,"note":"12e34567"`, `"n":-1.5E-0999,"note":1e999999`, `"n":false,"note":"\ud83d"`, `"n":1,"note":"\\u0000"`,
+		`"n":1,"note":"\",\"reservation_id\":\"other"`,
+	}
+	for i, extra := range accepted {
+		s.want(pathBuy, plus(sale.click(i), `"extra":{`+extra+`}`), buyQueued)
+	}
+
+	for _, extra := range []string{
+		`"n":1e999999,"note":"a"`, `"n":"1E-99999","note":"a"`, `"n":1,"note":"\u0000"`, `"n":1,"note":"` + "\xff" + `"`,
+		`"n":"1,\"user_id\":2","note":"a"`, `"n":1,"note":"a","reservation_id":"other"`, `"n":1,"note":"a","User_ID":2`,
+	} {
+		s.want(pathBuy, plus(sale.click(99), `"extra":{`+extra+`}`), "400 INVALID_REQUEST stop")
+	}
+
+	for _, m := range sale.awaitMessages(sale.settings.RocketMQ.Topic, len(accepted)) {
+		var id string
+
+		err := db.QueryRow(t.Context(), `SELECT $1::text::jsonb ->> 'reservation_id'`, m.Body).Scan(&id)
+		if err != nil || reservation.MessageID(id) != m.Properties["KEYS"] {
+			t.Errorf("in %s, PostgreSQL reads the reservation %q: %v", m.Body, id, err)
+		}
+	}
+}
+
 func TestAMessageCarriesItsPurchasesTraceID(t *testing.T) {
 	t.Parallel()
 
