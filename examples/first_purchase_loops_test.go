@@ -124,11 +124,11 @@ type exchange struct {
 
 var mishaps = []exchange{
 	{0, "", 0, ""},
-	{time.Second, "retry", http.StatusOK, `{"code":"SYSTEM_BUSY","next":"repeat","retry_after_ms":300,"resume":"a"}`},
+	{250 * time.Millisecond, "retry", http.StatusOK, `{"code":"SYSTEM_BUSY","next":"repeat","retry_after_ms":300,"resume":"a"}`},
 	{300 * time.Millisecond, "a", http.StatusBadGateway, "<h1>Bad Gateway</h1>"},
-	{time.Second, "a", http.StatusOK, `{"code":"A_LATER_CODE","next":"repeat","retry_after_ms":0,"resume":"b"}`},
-	{0, "b", http.StatusTooManyRequests, `{"error":"slow down"}`},
-	{time.Second, "b", http.StatusRequestTimeout, `{"code":"REQUEST_TIMEOUT","next":"repeat","retry_after_ms":0,"error":"too slow"}`},
+	{250 * time.Millisecond, "a", http.StatusTooManyRequests, `{"error":"slow down"}`},
+	{2 * time.Second, "a", http.StatusOK, `{"code":"A_LATER_CODE","next":"repeat","retry_after_ms":0,"resume":"b"}`},
+	{0, "b", http.StatusRequestTimeout, `{"code":"REQUEST_TIMEOUT","next":"repeat","retry_after_ms":0,"error":"too slow"}`},
 	{0, "b", http.StatusOK, `{"code":"SOLD_OUT","next":"stop","retry_after_ms":0,"final":false}`},
 }
 

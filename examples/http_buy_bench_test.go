@@ -15,6 +15,8 @@ import (
 
 // repeatBuy is the loop of python/buy.py.
 func (c *httpCrowd) repeatBuy(v *visit) {
+	backoff := appMinBackoff
+
 	for next := v.due; next.Sub(v.due) < appDeadline && !v.Last().Final; {
 		time.Sleep(time.Until(next))
 		v.lags = append(v.lags, time.Since(next))
@@ -23,10 +25,14 @@ func (c *httpCrowd) repeatBuy(v *visit) {
 		v.resume = cmp.Or(reply.Resume, v.resume, "retry")
 		pause := time.Duration(reply.RetryAfterMS) * time.Millisecond
 
-		switch {
-		case reply.Next == "":
-			pause = time.Second + rand.N(3*time.Second)
-		case reply.Code == answercheck.Queued:
+		if reply.Next == "" {
+			pause = backoff + rand.N(backoff)
+			backoff = 2 * time.Second
+		} else {
+			backoff = appMinBackoff
+		}
+
+		if reply.Code == answercheck.Queued {
 			v.pollInterval = pause
 		}
 
@@ -48,7 +54,10 @@ func (runs crowdResults) twins() (twins crowdResults) {
 func compareWithTwins(t *testing.T, runs crowdResults) string {
 	t.Helper()
 
-	const maxRatio, precision = 1.2, 0.01
+	const (
+		maxRatio  = 1.2
+		precision = 0.01
+	)
 
 	var table strings.Builder
 

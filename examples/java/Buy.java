@@ -18,13 +18,10 @@ public final class Buy {
     private static final long DEADLINE_SECONDS = 120;
     private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private static final Gson JSON = new Gson();
+    private static final Reply NO_REPLY = new Reply(null, "repeat", 0, null, null, null);
 
     record Reply(String code, String next, @SerializedName("retry_after_ms") long retryAfterMs, String resume,
-            @SerializedName("order_id") String orderId, String error) {
-        static Reply none() {
-            return new Reply(null, "repeat", ThreadLocalRandom.current().nextLong(1000, 4000), null, null, null);
-        }
-    }
+            @SerializedName("order_id") String orderId, String error) { }
 
     private Buy() { }
 
@@ -36,10 +33,10 @@ public final class Buy {
                 .build();
         try {
             Reply reply = JSON.fromJson(HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body(), Reply.class);
-            return reply != null && reply.next() != null ? reply : Reply.none();
+            return reply != null && reply.next() != null ? reply : NO_REPLY;
         } catch (IOException | JsonParseException e) {
             System.err.println("no reply: " + e);
-            return Reply.none();
+            return NO_REPLY;
         }
     }
 
@@ -47,6 +44,7 @@ public final class Buy {
         Map<String, String> click = new HashMap<>(Map.of(
                 "activity_id", activity, "sku_id", sku, "user_id", user, "request_id", UUID.randomUUID().toString()));
         Instant deadline = Instant.now().plusSeconds(DEADLINE_SECONDS);
+        long backoffMs = 250; // for calls without a reply
 
         while (Instant.now().isBefore(deadline)) {
             Reply reply = post(click);
@@ -56,7 +54,13 @@ public final class Buy {
             }
 
             click.put("resume", reply.resume() != null ? reply.resume() : click.getOrDefault("resume", "retry"));
-            Thread.sleep(reply.retryAfterMs());
+            if (reply == NO_REPLY) {
+                Thread.sleep(ThreadLocalRandom.current().nextLong(backoffMs, 2 * backoffMs));
+                backoffMs = 2000;
+            } else {
+                Thread.sleep(reply.retryAfterMs());
+                backoffMs = 250;
+            }
         }
 
         return "UNDECIDED"; // the order may still come

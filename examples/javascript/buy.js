@@ -17,6 +17,7 @@ export async function buy(backendUrl, activityId, skuId) {
   /** @type {Click} */
   const click = { activity_id: activityId, sku_id: skuId, request_id: crypto.randomUUID() };
   const deadline = Date.now() + DEADLINE_SECONDS * 1000;
+  let backoffMs = 250; // for calls without a reply
 
   while (Date.now() < deadline) {
     const reply = await post(backendUrl, click);
@@ -25,7 +26,8 @@ export async function buy(backendUrl, activityId, skuId) {
     }
 
     click.resume = reply.resume ?? click.resume ?? "retry";
-    await new Promise((resolve) => setTimeout(resolve, reply.retry_after_ms ?? 1000 + Math.random() * 3000));
+    await new Promise((resolve) => setTimeout(resolve, reply.retry_after_ms ?? backoffMs * (1 + Math.random())));
+    backoffMs = reply.next ? 250 : 2000;
   }
 
   return { code: "UNDECIDED" };

@@ -38,6 +38,7 @@ def post(click: dict[str, str]) -> dict[str, Any]:
 def buy(activity: str, sku: str, user: str) -> str:
     click = {"activity_id": activity, "sku_id": sku, "user_id": user, "request_id": uuid.uuid4().hex}
     deadline = time.monotonic() + DEADLINE_SECONDS
+    backoff_ms = 250  # for calls without a reply
 
     while time.monotonic() < deadline:
         reply = post(click)
@@ -45,7 +46,8 @@ def buy(activity: str, sku: str, user: str) -> str:
             return f"{reply['code']} {reply.get('order_id') or reply.get('error', '')}".strip()
 
         click["resume"] = reply.get("resume") or click.get("resume", "retry")
-        time.sleep(reply.get("retry_after_ms", random.randint(1000, 4000)) / 1000)
+        time.sleep(reply.get("retry_after_ms", random.randint(backoff_ms, 2 * backoff_ms)) / 1000)
+        backoff_ms = 250 if reply else 2000
 
     return "UNDECIDED"  # the order may still come
 

@@ -4,6 +4,7 @@ usage='usage: GATEWAY_URL=... GATEWAY_TOKEN=... buy.sh ACTIVITY SKU USER'
 : "${GATEWAY_URL:?$usage}" "${GATEWAY_TOKEN:?$usage}" "${3:?$usage}"
 
 DEADLINE_SECONDS=120
+backoff_ms=250 # for calls without a reply
 
 click=$(jq -n --arg activity "$1" --arg sku "$2" --arg user "$3" --arg request "$(openssl rand -hex 16)" \
   '{activity_id: $activity, sku_id: $sku, user_id: $user, request_id: $request}') || exit
@@ -19,7 +20,8 @@ while ((SECONDS < DEADLINE_SECONDS)); do
   fi
 
   click=$(jq --argjson reply "$reply" '.resume = ($reply.resume // .resume // "retry")' <<<"$click")
-  sleep "$(jq "(.retry_after_ms // $((1000 + RANDOM % 3000))) / 1000" <<<"$reply")"
+  sleep "$(jq "(.retry_after_ms // $((backoff_ms + RANDOM % backoff_ms))) / 1000" <<<"$reply")"
+  backoff_ms=$(jq 'if .next then 250 else 2000 end' <<<"$reply")
 done
 
 echo UNDECIDED # the order may still come

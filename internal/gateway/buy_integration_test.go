@@ -173,8 +173,9 @@ func TestAMessageCarriesItsPurchasesTraceID(t *testing.T) {
 		}
 
 		for _, m := range sale.awaitMessages(sale.settings.RocketMQ.Topic, 2*len(calls)) {
-			if got, want := m.Properties["trace_id"], want[m.Properties["KEYS"]]; got != want {
-				t.Errorf("%s has the trace id %q, want %q", m.Body, got, want)
+			key := m.Properties["KEYS"]
+			if got := m.Properties["trace_id"]; got != want[key] {
+				t.Errorf("%s has the trace id %q, want %q", m.Body, got, want[key])
 			}
 		}
 	}
