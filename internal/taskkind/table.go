@@ -65,6 +65,9 @@ var table = []struct {
 		Compares: "harms: the reports of the gateway service's instances with each other, and with the daemon's settings",
 	}},
 	{TaskGatewayUnhealthy + "/calls_fail", Traits{Precedence: BeforeHalts}},
+	{TaskGatewayUnhealthy + "/instance_fails", Traits{Precedence: BeforeHalts}},
+	{TaskGatewayUnhealthy + "/instance_lost", Traits{Precedence: BeforeHalts, Dismissal: Temporary}},
+	{TaskGatewayUnhealthy + "/keeps_restarting", Traits{Precedence: BeforeHalts}},
 	{TaskGatewayUnhealthy + "/not_reporting", Traits{Precedence: BeforeHalts, Dismissal: Temporary}},
 
 	// Reselling.

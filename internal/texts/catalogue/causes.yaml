@@ -813,6 +813,63 @@ not_reporting:
 calls_fail:
   en: most calls are refused or get SYSTEM_BUSY
   zh: 大多数调用被拒绝或返回“系统繁忙”
+keeps_restarting:
+  en: no gateway stays up for ten seconds
+  zh: 没有网关能持续运行十秒
+instance_lost:
+  en: the gateway that served buyers is gone, and no other has served one since
+  zh: 此前服务用户的网关已失联，之后没有其他网关服务过用户
+instance_fails:
+  en: most calls to one instance are refused or get SYSTEM_BUSY
+  zh: 某个实例的大多数调用被拒绝或返回“系统繁忙”
+call_busy:
+  en: callers get SYSTEM_BUSY
+  zh: 调用方收到“系统繁忙”
+  steps:
+    - en: Callers get `SYSTEM_BUSY`. Read the gateway's log, and fix the cause that it names.
+      zh: 调用方收到 `SYSTEM_BUSY`。请查看网关日志，排除其中指出的原因。
+call_over_limit:
+  en: the gateway has too many connections
+  zh: 网关的连接数过多
+  steps:
+    - en: Connections are refused at the limit (`CONNECTION_LIMIT`). Add instances, or shrink your backend's connection pool.
+      zh: 连接数已达上限（`CONNECTION_LIMIT`）。请增加实例，或缩小后端的连接池。
+call_handshake_fails:
+  en: TLS handshakes with the gateway fail
+  zh: 与网关的 TLS 握手失败
+  steps:
+    - en: Handshakes fail (`TLS_HANDSHAKE`). Check that your backend uses `https` and trusts the certificate, and that the certificate has not expired. Point health checks at `gateway.metrics_listen`.
+      zh: 握手失败（`TLS_HANDSHAKE`）。请确认后端使用 `https` 并信任该证书，且证书未过期。健康检查请改用 `gateway.metrics_listen`。
+call_unreadable:
+  en: the gateway cannot read the requests
+  zh: 网关无法解析请求
+  steps:
+    - en: Requests are unreadable (`UNREADABLE_REQUEST`). Check that your backend uses `HTTP/1.1`, the right one of `http` and `https`, and headers below 8 KiB. The gateway's log names the caller.
+      zh: 请求无法解析（`UNREADABLE_REQUEST`）。请确认后端使用 `HTTP/1.1`、没有混淆 `http` 和 `https`，且请求头小于 8 KiB。调用方地址见网关日志。
+call_unauthorized:
+  en: callers have no valid token
+  zh: 调用方没有有效的令牌
+  steps:
+    - en: Callers get `UNAUTHORIZED`. Give your backend the current token, or add the hash of its token to `gateway.token_sha256` and restart the instance.
+      zh: 调用方收到 `UNAUTHORIZED`。请为后端配置当前的令牌，或把其令牌的哈希加入 `gateway.token_sha256` 并重启该实例。
+call_invalid:
+  en: request bodies are invalid or too large
+  zh: 请求体无效或过大
+  steps:
+    - en: Correct the body that your backend sends. The field `error` of the gateway's reply says what is wrong.
+      zh: 请修正后端发送的请求体。网关响应的 `error` 字段说明了错在哪里。
+call_misdirected:
+  en: calls have the wrong path or method
+  zh: 调用的路径或方法有误
+  steps:
+    - en: Let your backend use `POST`, and a base URL without a path or trailing slash. Upgrade any instance that is too old for the route.
+      zh: 请让后端使用 `POST`，且基础地址不带路径和末尾的斜杠。若实例版本过旧、没有该接口，请升级。
+call_incomplete:
+  en: request bodies arrive too slowly
+  zh: 请求体到达过慢
+  steps:
+    - en: Callers get `REQUEST_TIMEOUT`. Check the network to the gateway, and that your backend sends as many bytes as its `Content-Length` says.
+      zh: 调用方收到 `REQUEST_TIMEOUT`。请检查到网关的网络，并确认后端发送的字节数与 `Content-Length` 一致。
 keys_differ:
   en: the instances' keys differ
   zh: 各实例的密钥不一致

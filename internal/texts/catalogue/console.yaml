@@ -1602,6 +1602,12 @@ search:
 search_buyers:
   en: Search for an order, request or user with this id
   zh: 按此编号查找订单、请求或用户
+search_matched:
+  en: Matched as
+  zh: 匹配类型
+search_no_user:
+  en: No user with this id has a reservation or an order.
+  zh: 以此为用户 ID 查不到任何预占或订单。
 search_note:
   en: Find a reservation, order, request, message, user, activity, SKU, task, report or transfer by its full id.
   zh: 输入完整编号，可查找预占、订单、请求、消息、用户、活动、SKU、任务、报告或调拨。

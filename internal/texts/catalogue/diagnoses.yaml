@@ -10,6 +10,8 @@ its list of buyers who got no order was deleted, as by purge.buyers_after; the a
 'it reads another database than the daemon, so winners can hear QUEUED although their orders exist': '它读取的数据库与守护进程的不同，已成单的用户可能仍收到 QUEUED'
 'point gateway.postgres_url and the daemon''s postgres.url at the database with the orders, and restart the instance': '请让 gateway.postgres_url 和守护进程的 postgres.url 都指向订单所在的数据库，并重启该实例'
 gateways were reporting, and none is now: 网关此前一直在上报，现在全部失联
+no gateway stays up for ten seconds: 没有网关能持续运行十秒
+the gateway that served buyers is gone, and no other has served one since: 此前服务用户的网关已失联，之后没有其他网关服务过用户
 "most calls are refused or get SYSTEM_BUSY: {detail}": 大多数调用被拒绝或返回“系统繁忙”：{detail}
 "the instances' keys differ: {detail}": 各实例的密钥不一致：{detail}
 "the message settings differ from the daemon's: {detail}": 消息配置与守护进程不一致：{detail}
@@ -45,6 +47,9 @@ renew the certificate: 请更新证书
 'some problems may go unreported: {error}': 部分问题可能漏报：{error}
 the job is stuck: 作业卡住
 fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
+the only channel is a webhook that receives only tasks, so nobody hears of an outage of Redis or PostgreSQL: 唯一的通知渠道是只接收任务的 Webhook，Redis 或 PostgreSQL 故障时不会有人收到通知
+set notify.webhook.events to all, or add a chat or Alertmanager channel, and restart the daemon: 请把 notify.webhook.events 设为 all，或增加群聊或 Alertmanager 渠道，然后重启守护进程
+'this login may not read the incidents: grant it SELECT on seckill.incident': 该账号无权读取故障记录：请授予它 seckill.incident 的 SELECT 权限
 no notification channel is configured, so the daemon tells nobody when a sale needs an operator: 未配置通知渠道，秒杀需要人工处理时，守护进程不会通知任何人
 ? set a channel under notify, and run `reconciler notify test` (docs/operate/calls.md). If its URL is in credentials/, run doctor with sudo
 : 请在 notify 下配置一个渠道，并执行 `reconciler notify test`（docs/operate/calls.md）。如果其 URL 放在 credentials/ 中，请用 sudo 执行 doctor

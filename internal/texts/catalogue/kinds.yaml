@@ -1714,10 +1714,45 @@ gateway_unhealthy/calls_fail:
     en: For over a minute, most calls were refused or got `SYSTEM_BUSY`, so those buyers cannot buy or learn their outcome.
     zh: 一分多钟以来，大多数调用被拒绝或返回 `SYSTEM_BUSY`，这些用户无法购买，也查不到结果。
   steps:
-    - en: 'See which codes the gateways answer with: `reconciler status`. Their logs name the cause of `SYSTEM_BUSY`.'
-      zh: 查看网关返回的结果码：`reconciler status`。`SYSTEM_BUSY` 的原因见网关日志。
-    - en: For `UNAUTHORIZED`, compare your backend's token with `gateway.token_sha256`. For `TLS_HANDSHAKE`, check the certificate and the backend's URL, and point health checks at `gateway.metrics_listen`. For `CONNECTION_LIMIT`, add instances. For other codes, read the error that your backend receives.
-      zh: 若为 `UNAUTHORIZED`，请核对后端的令牌与 `gateway.token_sha256`。若为 `TLS_HANDSHAKE`，请检查证书和后端使用的地址，并让健康检查改用 `gateway.metrics_listen`。若为 `CONNECTION_LIMIT`，请增加实例。其他结果码请查看后端收到的报错。
+    - en: 'See which instances fail, and what to do about their codes: `reconciler doctor`.'
+      zh: 查看哪些实例调用失败，以及对应结果码的处理方法：`reconciler doctor`。
+
+gateway_unhealthy/instance_fails:
+  title:
+    en: Most calls to a gateway instance fail
+    zh: 某个网关实例的大多数调用失败
+  means:
+    en: For over a minute, an instance has refused most of its calls or answered `SYSTEM_BUSY`. The buyers who reach it cannot buy.
+    zh: 一分多钟以来，某个实例拒绝了大多数调用或返回 `SYSTEM_BUSY`，被分配到该实例的用户无法购买。
+  steps:
+    - en: Take the instance out of your load balancer until it is fixed.
+      zh: 修复之前，请把该实例从负载均衡中摘除。
+    - en: 'See which instances fail, and what to do about their codes: `reconciler doctor`.'
+      zh: 查看哪些实例调用失败，以及对应结果码的处理方法：`reconciler doctor`。
+
+gateway_unhealthy/keeps_restarting:
+  title:
+    en: The gateways keep restarting
+    zh: 网关反复重启
+  means:
+    en: For over a minute, no process of the gateway service has stayed up for ten seconds, so calls get no reply.
+    zh: 一分多钟以来，网关服务没有任何进程能持续运行十秒，调用得不到响应。
+  steps:
+    - en: 'Find out what ends the gateway''s process: check its log, its memory limit and its liveness probe. Then start it again.'
+      zh: 查明网关进程退出的原因：检查其日志、内存限制和存活探针，然后重新启动。
+
+gateway_unhealthy/instance_lost:
+  title:
+    en: The gateway that served buyers is gone
+    zh: 服务用户的网关已失联
+  means:
+    en: An instance that was serving buyers has not reported for over a minute. Others are running, but none has served a buyer since, so calls probably do not reach them.
+    zh: 此前服务用户的实例已超过一分钟没有上报。其他实例仍在运行，但之后都没有服务过用户，调用很可能没有到达它们。
+  steps:
+    - en: Start the missing gateway, or send your backend's calls to another instance.
+      zh: 启动失联的网关，或把后端的调用转到其他实例。
+    - en: 'If you removed it on purpose and no buyer has come since, dismiss the task: `reconciler task reject {task} --reason "why"`.'
+      zh: 如果是有意下线，且之后没有用户访问，可忽略此任务：`reconciler task reject {task} --reason "理由"`。
 
 gateway_unhealthy/keys_differ:
   title:

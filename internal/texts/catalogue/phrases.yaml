@@ -124,6 +124,15 @@ selling.stopped:
   en: '{n} sales cannot sell.'
   one: 1 sale cannot sell.
   zh: '{n} 场秒杀无法下单。'
+selling.nobody:
+  en: Nobody can buy through the gateway service.
+  zh: 所有用户都无法通过网关服务购买。
+selling.lost_gateway:
+  en: The missing instance is `{name}`.
+  zh: 失联的实例是 `{name}`。
+selling.failed_calls:
+  en: 'Recent failures: `{calls}`.'
+  zh: 最近失败的调用：`{calls}`。
 selling.halted:
   en: Releasing is halted in {n} sales.
   one: Releasing is halted in 1 sale.
@@ -1479,6 +1488,39 @@ problem.in_activity:
 problem.more_alike:
   en: '{first}, and {n} more like it'
   zh: '{first}，另有 {n} 项同类问题'
+match.activity:
+  en: activity id
+  zh: 活动 ID
+match.sku:
+  en: SKU id
+  zh: SKU 编号
+match.scope:
+  en: scope
+  zh: 秒杀版本或库存桶
+match.task:
+  en: task number
+  zh: 任务编号
+match.report:
+  en: report id
+  zh: 报告 ID
+match.transfer:
+  en: transfer id
+  zh: 调拨 ID
+match.reservation:
+  en: reservation id
+  zh: 预占 ID
+match.message:
+  en: message id
+  zh: 消息 ID
+match.request:
+  en: request id
+  zh: 请求 ID
+match.order:
+  en: order number
+  zh: 订单号
+match.user:
+  en: user id
+  zh: 用户 ID
 list.row:
   en: 'line {line}, SKU {sku}: {why}'
   zh: 第 {line} 行，SKU {sku}：{why}
@@ -2174,6 +2216,15 @@ timeline.halted:
 timeline.halt_ended:
   en: Halt ended, after {after}
   zh: 熔断解除，历时 {after}
+timeline.incident_ended:
+  en: 'Incident ended, after {after}: {title}'
+  zh: 故障已结束，历时 {after}：{title}
+timeline.incident_flapped:
+  en: 'Incident ended, after coming and going for {after}: {title}'
+  zh: 故障已结束，其间反复出现，共历时 {after}：{title}
+timeline.incident_last_seen:
+  en: 'Incident last seen, after {after}; no daemon saw its end: {title}'
+  zh: 最后一次观察到故障，已持续 {after}，结束时间未知：{title}
 timeline.task_opened:
   en: '{title} ({skus})'
   zh: '{title}（{skus}）'
