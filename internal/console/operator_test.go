@@ -79,7 +79,13 @@ func TestSearchFindsAnyID(t *testing.T) {
 	} {
 		reads(t, v.search(typed), want)
 	}
-	reads(t, v.press(v.search("1"), "buyer", ""), id)
+
+	reads(t, v.search("1"), "Matched as", "task number", "user id", "orphan_member", id, "!No user with this id")
+	reads(t, v.search("o-"+id), "order number", "No user with this id", "!user id")
+
+	namesake := s.reserveFor("o-"+id, time.Hour)
+	reads(t, v.search("o-"+id), namesake+" Matched as: user id", id+" Matched as: order number")
+
 	if strings.Contains(v.search("u-2"), `"u-2"`) {
 		t.Error("the page repeats the user's id")
 	}

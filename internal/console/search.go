@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -19,7 +20,10 @@ import (
 
 // search is one id and everything that has it.
 type search struct {
-	ID string // emptied if it is a user's
+	ID string
+
+	Kinds   []texts.Text            // of id that matched
+	KindsOf map[string][]texts.Text // the same for each reservation
 
 	Activity      string // the id, if an activity has it
 	Sales         []reservation.VersionID
@@ -31,8 +35,9 @@ type search struct {
 	Earlier       []apitypes.Story // a user's reservations beyond those
 	Unread        []unread
 	Unknown       []texts.Text // why a buyer's reservations may be in no record
-	OfUser        bool
-	BuyersSkipped bool
+	OfUser        bool         // so the page must not repeat the id
+	NoSuchUser    bool
+	BuyersSkipped bool // searching them took too long
 
 	inspector *inspect.Inspector // writes times in the reader's zone
 }
@@ -45,11 +50,10 @@ func (s *search) Empty() bool {
 // finder looks for one kind of id.
 type finder func(*Console, context.Context, *search) error
 
-// finders are chosen by the form's field "kind". Those of a buyer may read the shop's whole order table, so a
-// search for any id runs them only if nothing else matches.
+// finders are chosen by the form's field "kind". A search for any id also runs those of a buyer.
 var finders = map[string][]finder{
 	"":            {(*Console).findSales, (*Console).findTaskByNumber, (*Console).findRun, (*Console).findTransfer, (*Console).findReservation},
-	"buyer":       {(*Console).findRequest, (*Console).findOrder, (*Console).findUser},
+	"buyer":       {(*Console).findRequest, (*Console).findUser, (*Console).findOrder},
 	"reservation": {(*Console).findReservation},
 	"request":     {(*Console).findRequest},
 	"user":        {(*Console).findUser},
@@ -91,29 +95,63 @@ func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string
 	}
 	if s.ID != "" {
 		c.runFinders(r.Context(), s, kind)
-		if s.BuyersSkipped = kind == "" && !s.Empty() && len(s.Found) == 0; kind == "" && s.Empty() {
-			c.runFinders(r.Context(), s, "buyer")
+		if kind == "" {
+			c.addBuyers(r.Context(), s)
 		}
 	}
 	c.render(w, r, http.StatusOK, "search", s)
 	return nil
 }
 
+// addBuyers may read the shop's whole order table, so it keeps other matches waiting only for a while.
+func (c *Console) addBuyers(ctx context.Context, s *search) {
+	if s.Empty() {
+		c.runFinders(ctx, s, "buyer")
+		return
+	}
+
+	ctx, cancel := c.withPatience(ctx)
+	defer cancel()
+
+	unreadBefore := s.Unread
+	c.runFinders(ctx, s, "buyer")
+
+	if ctx.Err() != nil {
+		s.Unread = unreadBefore // no service has failed
+		s.BuyersSkipped = true
+	}
+}
+
+// matched notes a kind of id that has matched, and the reservations that it has found.
+func (s *search) matched(kind texts.Text, found ...apitypes.Explanation) {
+	if s.KindsOf == nil {
+		s.KindsOf = map[string][]texts.Text{}
+	}
+
+	if !slices.Contains(s.Kinds, kind) {
+		s.Kinds = append(s.Kinds, kind)
+	}
+
+	for _, e := range found {
+		kinds := s.KindsOf[e.ReservationID]
+		if kinds == nil {
+			s.Found = append(s.Found, e)
+		}
+
+		s.KindsOf[e.ReservationID] = slices.Compact(append(kinds, kind))
+	}
+}
+
 func (c *Console) runFinders(ctx context.Context, s *search, kind string) {
 	for _, find := range finders[kind] {
 		if err := find(c, ctx, s); err != nil && statusOf(err) != http.StatusNotFound && statusOf(err) != http.StatusBadRequest {
-			s.add(nil, apitypes.Unread{Source: inspect.SourcePostgres, Reason: err.Error()})
+			s.failed(apitypes.Unread{Source: inspect.SourcePostgres, Reason: err.Error()})
 		}
 	}
 }
 
-// add keeps each reservation once, and one failure of each source.
-func (s *search) add(found []apitypes.Explanation, failures ...apitypes.Unread) {
-	for _, e := range found {
-		if !slices.ContainsFunc(s.Found, func(known apitypes.Explanation) bool { return known.ReservationID == e.ReservationID }) {
-			s.Found = append(s.Found, e)
-		}
-	}
+// failed keeps one failure of each source.
+func (s *search) failed(failures ...apitypes.Unread) {
 	for _, u := range failures {
 		if !slices.ContainsFunc(s.Unread, func(known unread) bool { return known.Source == u.Source }) {
 			s.Unread = append(s.Unread, unread{Source: u.Source, Reason: u.Reason})
@@ -125,10 +163,17 @@ func (c *Console) findSales(ctx context.Context, s *search) error {
 	scopes, _, err := c.Daemon.Monitor.LiveScopes(ctx)
 	var found []reservation.VersionID
 	for _, r := range scopes {
-		if id := r.Scope.VersionID(); slices.Contains([]string{id.ActivityID, id.SKUID, id.String(), r.Scope.Tag()}, s.ID) {
-			found = append(found, id)
+		id := r.Scope.VersionID()
+		for _, name := range []struct{ value, kind string }{
+			{id.ActivityID, "match.activity"}, {id.SKUID, "match.sku"}, {id.String(), "match.scope"}, {r.Scope.Tag(), "match.scope"},
+		} {
+			if name.value == s.ID {
+				found = append(found, id)
+				s.matched(texts.Say(name.kind))
+			}
 		}
-		if r.Scope.ActivityID == s.ID {
+
+		if id.ActivityID == s.ID {
 			s.Activity = s.ID
 		}
 	}
@@ -140,6 +185,7 @@ func (c *Console) findTaskByNumber(ctx context.Context, s *search) error {
 	t, err := c.readTask(ctx, s.ID)
 	if err == nil {
 		s.Tasks = []taskRow{rowOfTask(t)}
+		s.matched(texts.Say("match.task"))
 	}
 	return err
 }
@@ -148,6 +194,7 @@ func (c *Console) findRun(ctx context.Context, s *search) error {
 	run, err := c.Daemon.Postgres.Runs.Get(ctx, s.ID)
 	if err == nil {
 		s.Run = &run
+		s.matched(texts.Say("match.report"))
 	}
 	return err
 }
@@ -156,6 +203,7 @@ func (c *Console) findTransfer(ctx context.Context, s *search) error {
 	t, err := c.Daemon.Postgres.Transfer(ctx, s.ID)
 	if err == nil {
 		s.Sales = append(s.Sales, t.Key)
+		s.matched(texts.Say("match.transfer"))
 	}
 	return err
 }
@@ -164,20 +212,20 @@ func (c *Console) findTransfer(ctx context.Context, s *search) error {
 func (c *Console) findReservation(ctx context.Context, s *search) error {
 	id := s.ID
 	if parts := strings.Split(id, ":"); len(parts) > 1 && reservation.MessageID(parts[1]) == id {
-		id = parts[1]
+		return c.explain(ctx, s, parts[1], texts.Say("match.message"))
 	}
-	return c.explain(ctx, s, id)
+	return c.explain(ctx, s, id, texts.Say("match.reservation"))
 }
 
-func (c *Console) explain(ctx context.Context, s *search, id string) error {
+func (c *Console) explain(ctx context.Context, s *search, id string, kind texts.Text) error {
 	e, err := s.inspector.Reservation(ctx, id, inspect.In{})
 	if err != nil {
 		return err
 	}
 	v := apitypes.OfExplanation(e, c.Hasher)
-	s.add(nil, v.Unread...)
+	s.failed(v.Unread...)
 	if v.Scope != "" || v.Postgres.Claim != "" || len(v.Postgres.Orders) > 0 {
-		s.add([]apitypes.Explanation{v})
+		s.matched(kind, v)
 	}
 	return nil
 }
@@ -186,7 +234,10 @@ func (c *Console) findRequest(ctx context.Context, s *search) error {
 	f, err := s.inspector.Request(ctx, s.ID, inspect.In{})
 	v := apitypes.OfRequest(f, c.Hasher)
 	s.Results, s.Unknown = v.Results, f.Unknown
-	s.add(v.Reservations, v.Unread...)
+	s.failed(v.Unread...)
+	if len(v.Results)+len(v.Reservations) > 0 {
+		s.matched(texts.Say("match.request"), v.Reservations...)
+	}
 	return err
 }
 
@@ -194,21 +245,26 @@ func (c *Console) findOrder(ctx context.Context, s *search) error {
 	const lines = 20 // an order may hold several reservations
 	orders, err := c.Daemon.Postgres.FindOrders(ctx, pgstore.OrderQuery{OrderID: s.ID, Limit: lines})
 	for _, o := range orders {
-		err = cmp.Or(err, c.explain(ctx, s, o.ReservationID))
+		err = cmp.Or(err, c.explain(ctx, s, o.ReservationID, texts.Say("match.order")))
 	}
 	return err
 }
 
-// findUser must run last, because it takes the id off the page.
 func (c *Console) findUser(ctx context.Context, s *search) error {
 	f, err := s.inspector.User(ctx, s.ID, inspect.In{})
 	v := apitypes.OfUser(s.ID, f, c.Hasher)
-	s.add(v.Reservations, v.Unread...)
+	s.failed(v.Unread...)
+
+	s.Unknown = f.Unknown
+	s.OfUser = len(v.Reservations) > 0
+	s.NoSuchUser = errors.Is(err, pgstore.ErrNotFound) && len(f.Unknown) == 0
+	if s.OfUser {
+		s.matched(texts.Say("match.user"), v.Reservations...)
+	}
+
 	s.Earlier = only(v.Stories, func(story apitypes.Story) bool {
 		return !slices.ContainsFunc(s.Found, func(e apitypes.Explanation) bool { return e.ReservationID == story.ReservationID })
 	})
-	if s.Unknown, s.OfUser = f.Unknown, len(v.Reservations) > 0; s.OfUser {
-		s.ID = ""
-	}
+
 	return err
 }
