@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/notify"
+	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/stores"
 )
 
@@ -49,6 +50,11 @@ use a new channel.`,
 			return errors.New("no channel is configured, so no notifications are sent: set the url of notify.dingtalk, notify.feishu, notify.wecom, " +
 				"notify.slack, notify.alertmanager or notify.webhook (docs/operate/calls.md)")
 		}
+
+		for _, row := range doctor.UnheardOutages(c.Notify) {
+			a.warn(row.Why + ": " + row.Remedy)
+		}
+
 		return printAnswers(out, answers)
 	}
 	return cmd

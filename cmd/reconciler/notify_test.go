@@ -30,6 +30,7 @@ func TestNotifyTestShowsEachAnswer(t *testing.T) {
 	}{
 		{"every: 5s", "no channel is configured", exitFailed},
 		{slack, "slack delivered 200 ok", exitDone},
+		{"webhook: {secret: sixteen-characters, url: '" + server.URL + "/slack'}", "set notify.webhook.events to all", exitDone},
 		{slack + ", wecom: {url: '" + server.URL + "/send?key=hunter2hunter2'}", `wecom refused 200 {"errcode":93000`, exitFailed},
 		{slack + ", feishu: {url: 'http://" + stacktest.DeadAddr(t) + "/hunter2hunter2'}", "feishu failed", exitIncomplete},
 	} {

@@ -33,6 +33,16 @@ func TestActModeWithoutAChannelIsAWarning(t *testing.T) {
 		environ := []string{"RECONCILER_MODE=act", variable + "=https://chat.example.com/hook"}
 		if s.Key == "notify.webhook.url" {
 			environ = append(environ, "RECONCILER_NOTIFY_WEBHOOK_SECRET=sixteen-characters")
+			if got := notifications(load(environ...).Config); len(got) != 1 || got[0].State != Warning {
+				t.Errorf("with a webhook that gets only tasks: %+v", got)
+			}
+
+			withChat := append([]string{"RECONCILER_NOTIFY_SLACK_URL=https://chat.example.com/hook"}, environ...)
+			if got := notifications(load(withChat...).Config); len(got) > 0 {
+				t.Errorf("with a chat beside it: %+v", got)
+			}
+
+			environ = append(environ, "RECONCILER_NOTIFY_WEBHOOK_EVENTS=all")
 		}
 		if got := notifications(load(environ...).Config); len(got) > 0 {
 			t.Errorf("with %s: %+v", s.Key, got)
