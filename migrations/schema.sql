@@ -157,6 +157,20 @@ CREATE TABLE seckill.forgotten_broker (
 GRANT DELETE, SELECT ON seckill.forgotten_broker TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT ON seckill.forgotten_broker TO seckill_operator;
 
+CREATE TABLE seckill.incident (
+    problem text NOT NULL,
+    activity_id text NOT NULL,
+    started_at timestamp with time zone NOT NULL,
+    seen_at timestamp with time zone NOT NULL,
+    ended boolean NOT NULL,
+    intermittent boolean NOT NULL,
+    title_en text NOT NULL,
+    title_zh text NOT NULL,
+    CONSTRAINT incident_pkey PRIMARY KEY (problem, activity_id, started_at)
+);
+GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.incident TO seckill_daemon;
+GRANT SELECT ON seckill.incident TO seckill_operator;
+
 CREATE TABLE seckill.job (
     name text NOT NULL,
     paused boolean NOT NULL DEFAULT false,

@@ -42,6 +42,7 @@ type eventRow struct {
 
 var eventTones = map[timeline.Kind]chart.Tone{
 	timeline.Sale: chart.Info, timeline.TaskOpened: chart.Bad, timeline.TaskClosed: chart.Good, timeline.Decision: chart.Warn,
+	timeline.IncidentBegan: chart.Bad, timeline.IncidentEnded: chart.Good,
 }
 
 // salesChart shows the units sold by each moment of a period.

@@ -63,8 +63,8 @@ type Daemon struct {
 	metrics    *telemetry.Metrics
 	supervisor Supervisor
 	pages      func(*Daemon, *admin.Server) error
-	webhook    *notify.Webhook  // nil without one
-	notifier   *notify.Notifier // nil without a channel
+	webhook    *notify.Webhook // nil without one
+	notifier   *notify.Notifier
 
 	reloading  sync.Mutex                         // guards live
 	live       config.Config                      // cfg with the reloaded settings

@@ -31,6 +31,7 @@ func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error
 	}
 	return notify.NewNotifier(notify.NotifierOptions{
 		Config: c, Read: d.StatusSummary, MayNotify: d.heldLast.Load, Log: d.log, Answered: d.metrics.NotificationAnswered,
+		Record: d.Postgres.RecordIncident,
 	}), nil
 }
 
@@ -38,9 +39,7 @@ func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error
 func (d *Daemon) startNotifier(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	if d.notifier != nil {
-		running.Go(func() { d.notifier.Run(ctx) })
-	}
+	running.Go(func() { d.notifier.Run(ctx) })
 	return func() {
 		cancel()
 		running.Wait()

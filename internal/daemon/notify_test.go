@@ -3,13 +3,19 @@
 package daemon_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/timeline"
 )
 
 func TestAReturnStormIsPostedAsAHalt(t *testing.T) {
@@ -38,4 +44,34 @@ func TestAReturnStormIsPostedAsAHalt(t *testing.T) {
 	case <-time.After(stacktest.Patience):
 		t.Fatal("nothing was posted")
 	}
+}
+
+func TestAnOutageReachesTheTimelineWithoutAChannel(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), func(c *config.Config) { c.Notify.Every = 100 * time.Millisecond })
+	s.serve().awaitLog(1, logHolding)
+
+	operator := s.operator()
+	scopes, err := operator.Registry.Scopes(t.Context(), pgstore.ScopeFilter{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	shows := func(kind timeline.Kind) func() error {
+		return func() error {
+			read := timeline.Read(t.Context(), operator, scopes)
+			if !slices.ContainsFunc(read.Events, func(e timeline.Event) bool { return e.Kind == kind && strings.Contains(e.What.EN, "Redis") }) {
+				return fmt.Errorf("no %s in %+v", kind, read.Timeline)
+			}
+
+			return nil
+		}
+	}
+
+	s.redis.ConfigSet(t.Context(), "min-replicas-to-write", "1")
+	stacktest.Eventually(t, shows(timeline.IncidentBegan))
+
+	s.redis.ConfigSet(t.Context(), "min-replicas-to-write", "0")
+	stacktest.Eventually(t, shows(timeline.IncidentEnded))
 }

@@ -38,6 +38,7 @@ type Problem struct {
 	stops       bool       // it keeps a sale from selling
 	routine     bool       // it may be maintenance, which needs nobody unless it lasts
 	needsPause  bool       // its repair pauses the sale
+	pausedFor   bool       // the sale stops only because of that pause, which is no news
 	reminder    string     // the key of its reminder, once that is due
 	finish      string     // the command that finishes its roll
 	advice      catalogued // zero unless Step is from the catalogue of kinds
@@ -154,6 +155,7 @@ func (f *facts) causes(s sales) *problems {
 			all.add(live)
 		} else if live.stops || live.isPause() {
 			task.stops, task.rank, task.notifies = true, rankGrave, atOnce
+			task.pausedFor = live.kind == kindPaused || live.kind == kindPausedByOperator
 		}
 	}
 	return all
@@ -485,6 +487,8 @@ type Trouble struct {
 
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64
+
+	Incidents []Incident
 }
 
 // Troubles returns the problems that notify somebody, the most urgent first. Those of one kind count as one, unless each
@@ -492,25 +496,7 @@ type Trouble struct {
 func (h StatusSummary) Troubles() (all []Trouble) {
 	byKey := map[string][]Problem{}
 	for _, p := range h.Todo {
-		t := Trouble{Key: p.kind, Title: p.Title, Outage: p.rank == rankService, Money: p.risk.Money(), Doubt: p.notifies == ifItLasts}
-		switch {
-		case t.Outage:
-			t.Key = p.Title.EN
-		case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit(), pgstore.Task{Kind: p.kind, Cause: p.cause}.ResolvedPerActivity():
-			t.Key, t.Halt = p.kind+" a:"+p.version.ActivityID, p.task
-			t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{Cause: p.cause}).Title, "activity", p.version.ActivityID)
-		case taskkind.Of(p.kind).Halts():
-			t.Key, t.Halt = strings.TrimSpace(p.kind+" "+p.scope), cmp.Or(p.task, -1)
-		case p.reminder != "":
-			t.Key, t.Reminder = p.reminder, true
-		case p.kind == kindRollUnfinished:
-			t.Key += " " + p.version.ActivityID
-			t.Title = h.rollTitle(p)
-		case p.kind == taskkind.TaskGatewayUnhealthy: // an old warning must not hide an outage
-			t.Key += " " + p.cause
-		case p.stops:
-			t.Key = "stopped " + p.version.String()
-		}
+		t := h.troubleOf(p)
 		if p.notifies == silent && !t.Reminder {
 			continue
 		}
@@ -521,6 +507,7 @@ func (h StatusSummary) Troubles() (all []Trouble) {
 	}
 	for i := range all {
 		all[i].Affected = affectedBy(byKey[all[i].Key])
+		all[i].Incidents = incidentsOf(all[i], byKey[all[i].Key])
 		for _, p := range byKey[all[i].Key] {
 			if all[i].Halt > 0 {
 				all[i].Halt = min(all[i].Halt, cmp.Or(p.task, all[i].Halt)) // not the most urgent, which changes as buyers wait
@@ -529,4 +516,32 @@ func (h StatusSummary) Troubles() (all []Trouble) {
 		}
 	}
 	return all
+}
+
+func (h StatusSummary) troubleOf(p Problem) Trouble {
+	t := Trouble{Key: p.kind, Title: p.Title, Outage: p.rank == rankService, Money: p.risk.Money(), Doubt: p.notifies == ifItLasts}
+
+	switch {
+	case t.Outage:
+		t.Key = p.Title.EN
+	case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit(), pgstore.Task{Kind: p.kind, Cause: p.cause}.ResolvedPerActivity():
+		t.Key += " a:" + p.version.ActivityID
+		t.Halt = p.task
+		t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{Cause: p.cause}).Title, "activity", p.version.ActivityID)
+	case taskkind.Of(p.kind).Halts():
+		t.Key = strings.TrimSpace(p.kind + " " + p.scope)
+		t.Halt = cmp.Or(p.task, -1)
+	case p.reminder != "":
+		t.Key = p.reminder
+		t.Reminder = true
+	case p.kind == kindRollUnfinished:
+		t.Key += " " + p.version.ActivityID
+		t.Title = h.rollTitle(p)
+	case p.kind == taskkind.TaskGatewayUnhealthy: // an old warning must not hide an outage
+		t.Key += " " + p.cause
+	case p.stops && !p.pausedFor:
+		t.Key = "stopped " + p.version.String()
+	}
+
+	return t
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -88,6 +89,27 @@ func TestOnlyAPauseThatNobodyChoseIsAnIncident(t *testing.T) {
 		}
 		if h.Level != c.level || h.Conditions[0].Status != c.stopped || !strings.Contains(h.Next.Detail.EN, c.next) || strings.Join(notifies, " ") != c.notifies {
 			t.Errorf("%s: %s, stopped %s, notifies %q: %s %s", name, h.Level, h.Conditions[0].Status, notifies, h.Summary(), h.Next.Detail)
+		}
+	}
+}
+
+func TestTheAdvisedPauseIsNoNewTrouble(t *testing.T) {
+	for _, entry := range texts.Kinds() {
+		kind, cause, _ := strings.Cut(entry, "/")
+		if texts.Kind(kind, texts.About{Cause: cause}).PauseStep == 0 {
+			continue
+		}
+
+		for _, origin := range []pgstore.PauseOrigin{pgstore.PauseOfSKU, pgstore.PauseOfActivity, pgstore.PauseOfOwner} {
+			f := healthy()
+			f.pauses = map[reservation.Scope]pgstore.Pauses{}
+			f.addTask(kind, cause, 1)
+			selling := notifies(f.summary())
+
+			f.pause("s", origin, 0)
+			if paused := notifies(f.summary()); paused != selling {
+				t.Errorf("%s, paused by %s: %q became %q", entry, origin, selling, paused)
+			}
 		}
 	}
 }

@@ -26,8 +26,8 @@ func concerns(t pgstore.Task, wanted map[reservation.VersionID]bool) bool {
 	return len(versions) == 0 || slices.ContainsFunc(versions, func(v reservation.VersionID) bool { return wanted[v] })
 }
 
-// incident is alike tasks that were opened at about the same time, and were open together.
-type incident struct {
+// taskGroup is alike tasks that were opened at about the same time, and were open together.
+type taskGroup struct {
 	first      pgstore.Task
 	title      texts.Text
 	skus       skuSet
@@ -37,21 +37,22 @@ type incident struct {
 	lastClosed pgstore.Task // of the others
 }
 
-func (i *incident) takes(t pgstore.Task) bool {
+func (i *taskGroup) takes(t pgstore.Task) bool {
 	return t.FirstSeenAt.Sub(i.lastOpened) <= workPause && (i.open || !i.lastClosed.DecidedAt.Before(t.FirstSeenAt))
 }
 
 func taskEvents(tasks []pgstore.Task, wanted map[reservation.VersionID]bool) (events []Event) {
-	var incidents []*incident
-	latest := map[texts.Text]*incident{}
+	var groups []*taskGroup
+	latest := map[texts.Text]*taskGroup{}
 	for _, t := range slices.SortedFunc(slices.Values(tasks), func(a, b pgstore.Task) int {
 		return cmp.Or(a.FirstSeenAt.Compare(b.FirstSeenAt), cmp.Compare(a.ID, b.ID))
 	}) {
 		title := taskTitle(t.Kind, t.Cause)
 		i := latest[title]
 		if i == nil || !i.takes(t) {
-			i = &incident{first: t, title: title, skus: skuSet{}}
-			latest[title], incidents = i, append(incidents, i)
+			i = &taskGroup{first: t, title: title, skus: skuSet{}}
+			latest[title] = i
+			groups = append(groups, i)
 		}
 		i.count, i.lastOpened = i.count+t.Count, t.FirstSeenAt
 		if slices.Contains(pgstore.Unresolved, t.State) {
@@ -65,13 +66,13 @@ func taskEvents(tasks []pgstore.Task, wanted map[reservation.VersionID]bool) (ev
 			}
 		}
 	}
-	for _, i := range incidents {
+	for _, i := range groups {
 		events = append(events, i.events()...)
 	}
 	return events
 }
 
-func (i *incident) events() []Event {
+func (i *taskGroup) events() []Event {
 	opened := Event{At: i.first.FirstSeenAt, Kind: TaskOpened, What: i.title}
 	closed := Event{At: i.lastClosed.DecidedAt, Kind: TaskClosed}
 	after := elapsed(opened.At, closed.At)

@@ -1,6 +1,6 @@
 // Package timeline tells what happened in an activity, and sums up the audit trail in the same words.
 //
-// Events are derived from the registry, the audit trail, claims, tasks and order times. Nothing is stored or
+// Events are derived from the registry, the audit trail, claims, tasks, incidents and order times. Nothing is stored or
 // estimated, so an event disappears with its records.
 package timeline
 
@@ -31,6 +31,9 @@ const (
 	Daemon     Kind = "daemon"
 	Command    Kind = "command"
 	Decision   Kind = "decision" // a command that decided tasks
+
+	IncidentBegan Kind = "incident_began" // a problem without a task, such as an outage
+	IncidentEnded Kind = "incident_ended"
 )
 
 // Event is one line of a timeline.
@@ -67,6 +70,7 @@ func Of(f Facts) Activity {
 		events = append(events, b.event())
 	}
 	events = append(events, taskEvents(tasks, wanted)...)
+	events = append(events, incidentEvents(f.Incidents, f.Now)...)
 	for i := range events {
 		events[i].At = events[i].At.UTC()
 	}

@@ -108,6 +108,25 @@ var cases = []struct {
 	{name: "not yet open", record: func(f *facts) { f.Now = at("19:59:59") }},
 	{name: "ended", record: func(f *facts) { f.Now = at("22:00:00") }, want: []string{opened, "22:00:00 Ended: 3 SKUs"}},
 	{
+		name: "outages",
+		record: func(f *facts) {
+			down := texts.Say("problem.away", "service", "Redis")
+			f.Incidents = []pgstore.Incident{
+				{Title: down, StartedAt: at("20:01:00"), SeenAt: at("20:02:10"), Ended: true},
+				{Title: down, StartedAt: at("20:10:00"), SeenAt: at("20:11:00"), Ended: true, Intermittent: true},
+				{Title: down, StartedAt: at("20:20:00"), SeenAt: at("20:21:00")},
+				{Title: down, StartedAt: at("20:50:00"), SeenAt: at("20:59:40")},
+			}
+		},
+		want: []string{
+			opened,
+			"20:01:00 Redis cannot be read", "20:02:10 Incident ended, after 70 s: Redis cannot be read",
+			"20:10:00 Redis cannot be read", "20:11:00 Incident ended, after coming and going for 60 s: Redis cannot be read",
+			"20:20:00 Redis cannot be read", "20:21:00 Incident last seen, after 60 s; no daemon saw its end: Redis cannot be read",
+			"20:50:00 Redis cannot be read",
+		},
+	},
+	{
 		name: "an incident", decisions: 1,
 		record: func(f *facts) {
 			f.orders(0, 1, "20:00:07", "20:00:01")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 const (
@@ -19,6 +20,8 @@ const (
 	maxPollInterval = 15 * time.Second // between two polls
 	minBackoff      = 2 * time.Second
 	maxBackoff      = time.Minute
+	// recordTimeout bounds how long storing incidents delays the next poll.
+	recordTimeout = 3 * time.Second
 	// maxRetryAfter bounds the wait that a receiver may ask for.
 	maxRetryAfter = 10 * time.Minute
 )
@@ -33,9 +36,11 @@ type NotifierOptions struct {
 	Log       *slog.Logger
 	// Answered counts the attempts: [Delivered], [Refused] or [Failed].
 	Answered func(channel, result string)
+	// Record stores an incident for the timeline.
+	Record func(context.Context, pgstore.Incident) error
 }
 
-// Notifier polls the status summary and notifies the channels.
+// Notifier polls the status summary, notifies the channels, and records the incidents.
 //
 // It keeps no queue. Each channel gets the difference between the last state delivered to it and the current one, so
 // a channel that is slow or down gets one up-to-date message and delays no other.
@@ -44,14 +49,12 @@ type Notifier struct {
 	channels []channel
 	read     func(context.Context) reading
 	current  atomic.Pointer[state]
+	history  history
 }
 
-// NewNotifier returns nil if no channel is set. It connects to nothing.
+// NewNotifier connects to nothing. Without a channel, the notifier only records.
 func NewNotifier(o NotifierOptions) *Notifier {
 	channels := channelsOf(o.Config.Notify, o.Config.Notify.Webhook.Events == config.EventsAll)
-	if len(channels) == 0 {
-		return nil
-	}
 	return &Notifier{o: o, channels: channels, read: func(ctx context.Context) reading {
 		h := o.Read(ctx)
 		return reading{h, h.Troubles()}
@@ -68,12 +71,17 @@ func (c *Notifier) Run(ctx context.Context) {
 		running.Go(func() { c.serve(ctx, ch, polled[i]) })
 	}
 	w := watcher{every: c.o.Config.Notify.Every, incidents: map[string]*incident{}}
+	warned := &rate.Sometimes{Interval: warnInterval}
 	repeat(ctx, c.o.Config.Notify.Every, func() {
 		began, mayNotify := time.Now(), c.o.MayNotify()
+		postgresDown := false
 		if !mayNotify && len(w.current.firing) == 0 {
 			clear(w.incidents)
+			clear(c.history.current)
 		} else if r := c.read(ctx); ctx.Err() == nil { // a shutdown is not an outage
 			c.current.Store(new(w.poll(r, mayNotify)))
+			c.history.observe(began, r, w.current)
+			postgresDown = r.StatusSummary.PostgresDown
 		}
 		for _, wake := range polled {
 			select {
@@ -81,10 +89,24 @@ func (c *Notifier) Run(ctx context.Context) {
 			default:
 			}
 		}
+		if !postgresDown {
+			c.record(ctx, warned)
+		}
 		if w.idle() { // with thousands of sales a poll is slow, and should take a tenth of the time
 			sleep(ctx, min(9*time.Since(began), maxPollInterval)-c.o.Config.Notify.Every)
 		}
 	})
+}
+
+func (c *Notifier) record(ctx context.Context, warned *rate.Sometimes) {
+	bound, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+
+	if err := c.history.save(bound, c.o.Record); err != nil && ctx.Err() == nil {
+		warned.Do(func() {
+			c.o.Log.Warn("an incident could not be stored, so the timeline lacks it; it is tried again. Check PostgreSQL, and the login's permissions on seckill.incident", "error", err)
+		})
+	}
 }
 
 // serve keeps one channel up to date.

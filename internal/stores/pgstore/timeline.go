@@ -96,6 +96,8 @@ type ActivityRecords struct {
 	// UnplacedRejections counts the rejections during the activity whose claim names no sale.
 	UnplacedRejections int64
 	Tasks              []Task
+	Incidents          []Incident
+	IncidentsDenied    bool // the login may not read them
 }
 
 // ActionRejected is the action of rejections in [ActivityRecords].Claims. No audit entry has it.
@@ -150,6 +152,9 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 			return err
 		}
 		if r.Claims, err = claimGroups(ctx, tx, span); err != nil {
+			return err
+		}
+		if err := r.readIncidents(ctx, tx, span); err != nil {
 			return err
 		}
 		r.Tasks, err = query(ctx, tx, scanTask, `SELECT `+taskColumns+` FROM seckill.manual_task

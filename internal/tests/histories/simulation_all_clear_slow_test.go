@@ -4,7 +4,6 @@ package histories
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -68,10 +67,6 @@ func (d *simulation) judgeAllClear(h summary) {
 	if h.Level == critical {
 		problems = append(problems, "critical status")
 	}
-	if h.Level == critical && strings.Contains(h.Selling.Short, "paused") { // the list shows only the task that needs the pause
-		problems = append(problems, "paused in an incident")
-	}
-
 	slices.Sort(problems)
 	d.problems.observe(time.Now(), slices.Compact(problems), h.Level == good, d.phone.rings())
 	d.expectf(!d.phone.rings() || !time.Now().After(d.problems.dueAt), "calls: the all-clear is late: %s", h)

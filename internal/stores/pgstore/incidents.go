@@ -1,0 +1,83 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+const (
+	// IncidentRefresh is how often the daemon records an incident that continues.
+	IncidentRefresh = 30 * time.Second
+	// IncidentLasts is how long such a record counts. A new leader that finds the problem within it continues the incident.
+	IncidentLasts = 3 * time.Minute
+
+	maxDailyIncidents = 12 // of one problem
+	maxIncidents      = 10_000
+)
+
+// Incident is a problem that notified operators and had no task. Its times are those of the daemon's clock, because
+// PostgreSQL may have been down.
+type Incident struct {
+	Problem      string
+	ActivityID   string // empty if it concerns all
+	Title        texts.Text
+	StartedAt    time.Time
+	SeenAt       time.Time // its end, if it has ended
+	Ended        bool
+	Intermittent bool // it came and went in between
+}
+
+// RecordIncident stores an incident, or extends the one that it continues. So does every incident of a problem that
+// has had its [maxDailyIncidents]. Repeating a call changes nothing.
+func (s *Store) RecordIncident(ctx context.Context, i Incident) error {
+	return s.write(ctx, "record an incident", func(tx pgx.Tx) error {
+		values := pgx.NamedArgs{
+			"problem": storable(i.Problem), "activity": i.ActivityID, "en": storable(i.Title.EN), "zh": storable(i.Title.ZH),
+			"started": i.StartedAt, "seen": i.SeenAt, "ended": i.Ended, "intermittent": i.Intermittent,
+			"lasts": IncidentLasts, "daily": maxDailyIncidents, "kept": maxIncidents,
+		}
+
+		extended, err := tx.Exec(ctx, `
+			WITH earlier AS (SELECT started_at FROM seckill.incident WHERE problem = @problem AND activity_id = @activity AND started_at <= @seen)
+			UPDATE seckill.incident SET
+				seen_at = greatest(seen_at, @seen),
+				ended = CASE WHEN seen_at > @seen THEN ended ELSE @ended END,
+				intermittent = intermittent OR @intermittent OR (ended AND seen_at < @started::timestamptz)
+			WHERE problem = @problem AND activity_id = @activity AND started_at = (SELECT max(started_at) FROM earlier)
+			  AND (seen_at >= @started::timestamptz
+			       OR (NOT ended AND seen_at + @lasts::interval >= @started::timestamptz)
+			       OR (SELECT count(*) FROM earlier WHERE started_at + interval '24 hours' > @started::timestamptz) >= @daily)`, values)
+		if err != nil || extended.RowsAffected() > 0 {
+			return err
+		}
+
+		_, err = tx.Exec(ctx, `
+			WITH oldest AS (DELETE FROM seckill.incident WHERE ctid IN (SELECT ctid FROM seckill.incident ORDER BY seen_at DESC OFFSET @kept::int - 1))
+			INSERT INTO seckill.incident (problem, activity_id, started_at, seen_at, ended, intermittent, title_en, title_zh)
+			VALUES (@problem, @activity, @started, @seen, @ended, @intermittent, @en, @zh) ON CONFLICT DO NOTHING`, values)
+
+		return err
+	})
+}
+
+// readIncidents does not fail for a login that was granted single tables before this one existed.
+func (r *ActivityRecords) readIncidents(ctx context.Context, tx pgx.Tx, span activitySpan) error {
+	err := tx.QueryRow(ctx, `SELECT NOT has_table_privilege('seckill.incident', 'SELECT')`).Scan(&r.IncidentsDenied)
+	if err != nil || r.IncidentsDenied {
+		return err
+	}
+
+	r.Incidents, err = query(ctx, tx, func(row pgx.CollectableRow) (i Incident, _ error) {
+		err := row.Scan(&i.Problem, &i.ActivityID, &i.Title.EN, &i.Title.ZH, &i.StartedAt, &i.SeenAt, &i.Ended, &i.Intermittent)
+
+		return i, err
+	}, `SELECT problem, activity_id, title_en, title_zh, started_at, seen_at, ended, intermittent FROM seckill.incident
+		WHERE activity_id IN ('', $1) AND seen_at >= $2 AND started_at < $3 ORDER BY problem, activity_id, started_at`,
+		span.activityID, span.since, span.until)
+
+	return err
+}
