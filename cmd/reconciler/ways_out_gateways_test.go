@@ -10,12 +10,35 @@ import (
 	"github.com/seckill/reconciler/internal/taskkind"
 )
 
+var servedCalls = gatewayreport.Counts{Purchases: gatewayreport.ByCode{"SOLD_OUT": 100}}
+
 var waysOutOfGateways = []wayOut{
 	{
 		kind: taskkind.TaskGatewayUnhealthy, cause: gatewayreport.CauseNotReporting, raisedBy: theDaemon, ownRedis: true,
 		stage: func(s *troubledShop) { s.backdateGatewayProblem(gatewayreport.CauseNotReporting) },
 		steps: []step{skipped, typed},
 	},
+	{
+		kind: taskkind.TaskGatewayUnhealthy, cause: gatewayreport.CauseRestarting, raisedBy: theDaemon, ownRedis: true,
+		stage: func(s *troubledShop) {
+			s.keepReporting("crashing", gatewayreport.Report{StartedAt: time.Now(), SentAt: time.Now()})()
+			s.backdateGatewayProblem(gatewayreport.CauseNotReporting)
+		},
+		steps: []step{byHand(func(s *troubledShop) {
+			s.keepReporting("crashing", gatewayreport.Report{})
+			s.run(exitDone, "job run harms")
+		})},
+	},
+	{
+		kind: taskkind.TaskGatewayUnhealthy, cause: gatewayreport.CauseInstanceLost, raisedBy: theDaemon, ownRedis: true,
+		stage: func(s *troubledShop) {
+			s.keepReporting("idle", gatewayreport.Report{})
+			s.keepReporting("busy", gatewayreport.Report{Latest: servedCalls})()
+			s.backdateGatewayProblem(gatewayreport.CauseInstanceLost)
+		},
+		steps: []step{skipped, typed},
+	},
+	faultyGateway(gatewayreport.CauseInstanceFails, gatewayreport.Report{Latest: gatewayreport.Counts{Refused: gatewayreport.ByCode{"UNAUTHORIZED": 50}}}),
 	faultyGateway(gatewayreport.CauseCallsFail, gatewayreport.Report{Latest: gatewayreport.Counts{Refused: gatewayreport.ByCode{"UNAUTHORIZED": 900}}}),
 	faultyGateway(gatewayreport.CauseKeys, gatewayreport.Report{Keys: gatewayreport.Keys{Base: "wrong"}}),
 	faultyGateway(gatewayreport.CauseMessages, gatewayreport.Report{Messages: gatewayreport.Messages{"rocketmq.topic": "wrong"}}),
@@ -30,7 +53,7 @@ func faultyGateway(cause string, faulty gatewayreport.Report) wayOut {
 	return wayOut{
 		kind: taskkind.TaskGatewayUnhealthy, cause: cause, raisedBy: theDaemon, ownRedis: true,
 		stage: func(s *troubledShop) {
-			s.keepReporting("healthy", gatewayreport.Report{Keys: gatewayreport.Keys{Base: "right"}})
+			s.keepReporting("healthy", gatewayreport.Report{Keys: gatewayreport.Keys{Base: "right"}, Latest: servedCalls})
 			stop = s.keepReporting("faulty", faulty)
 			s.backdateGatewayProblem(cause)
 		},
@@ -43,7 +66,7 @@ func faultyGateway(cause string, faulty gatewayreport.Report) wayOut {
 
 func (s *troubledShop) backdateGatewayProblem(cause string) {
 	since := time.Now().Add(-time.Hour)
-	watch := gatewayreport.Watch{CheckedAt: time.Now(), LastReport: since, Since: map[string]time.Time{cause: since}}
+	watch := gatewayreport.Watch{CheckedAt: time.Now(), LastReport: since, Since: map[string]time.Time{cause: since, cause + " faulty": since}}
 
 	s.sql(`INSERT INTO seckill.observation (subject, seen_at, value) VALUES ('gateways', now(), $1)`, watch)
 }

@@ -50,7 +50,7 @@ func TestWhatOperatorsHearOfGateways(t *testing.T) {
 
 	var (
 		nothing     = gatewayNews{level: inspect.Good}
-		missing     = gatewayNews{inspect.Bad, []string{"No gateway is reporting"}}
+		missing     = gatewayNews{inspect.Bad, []string{"Nobody can buy through the gateway service. No gateway is reporting"}}
 		failing     = gatewayNews{inspect.Bad, []string{"Most calls to the gateways fail"}}
 		keys        = gatewayNews{inspect.Warn, []string{"different keys"}}
 		messages    = gatewayNews{inspect.Warn, []string{"other messages"}}
@@ -73,6 +73,13 @@ func TestWhatOperatorsHearOfGateways(t *testing.T) {
 		{"SYSTEM_BUSY", []gatewayPhase{{busy, 60, nothing}, {nil, 40, failing}, {calm, 20, nothing}}},
 		{"SYSTEM_BUSY among product pages", []gatewayPhase{{eachSecond(counts{Purchases: codes{"SYSTEM_BUSY": 9}, Pages: 900}), 100, failing}}},
 		{"no call gets through", []gatewayPhase{{eachSecond(counts{Refused: codes{"TLS_HANDSHAKE": 9}}), 100, failing}}},
+		{"a wrong token", []gatewayPhase{
+			{eachSecond(counts{Refused: codes{"UNAUTHORIZED": 1}}), 100, gatewayNews{inspect.Bad, []string{"Nobody can buy"}}},
+			{expectingAdvice("gateway.token_sha256"), 20, failing},
+		}},
+		{"scaling to zero after a sell-out", []gatewayPhase{
+			healthy, {sellingOut, 20, nothing}, {killing("a", "b"), 100, nothing}, {restocking, 20, missing},
+		}},
 		{"a wrong key", []gatewayPhase{{withKey("b", "key\n"), 600, nothing}, {nil, 20, keys}, {starting("b"), 20, nothing}}},
 		{"a key change that one has missed", []gatewayPhase{{withNewKey("b", 0), 620, keys}}},
 		{"a wrong topic", []gatewayPhase{{withTopic("b", "other"), 600, nothing}, {nil, 20, messages}, {starting("b"), 20, nothing}}},
@@ -233,7 +240,7 @@ func (f *gatewayFleet) notification(summary inspect.StatusSummary) string {
 	c.Notify.Every = time.Millisecond
 	notify.NewNotifier(notify.NotifierOptions{
 		Config: c, Read: func(context.Context) inspect.StatusSummary { return summary }, MayNotify: func() bool { return true },
-		Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {},
+		Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}, Record: f.daemon.Postgres.RecordIncident,
 	}).Run(ctx)
 	chat.Close()
 
@@ -348,6 +355,24 @@ func saleIn(d time.Duration) func(*gatewayFleet) {
 		f.exec(`UPDATE seckill.scope SET starts_at = now() + $1::interval, ends_at = now() + $1::interval + interval '1 hour',
 			retention_until = now() + interval '7 days'`, d)
 	}
+}
+
+func expectingAdvice(part string) func(*gatewayFleet) {
+	return func(f *gatewayFleet) {
+		if next := f.daemon.StatusSummary(f.t.Context()).Next.Detail.EN; !strings.Contains(next, part) {
+			f.t.Errorf("the next step lacks %q: %s", part, next)
+		}
+	}
+}
+
+func sellingOut(f *gatewayFleet) { f.moveStock("available", "reserved") }
+
+func restocking(f *gatewayFleet) { f.moveStock("reserved", "available") }
+
+func (f *gatewayFleet) moveStock(from, to string) {
+	units, err := f.redis.HGet(f.t.Context(), f.scope.StockKey(), from).Result()
+	f.check(err)
+	f.check(f.redis.HSet(f.t.Context(), f.scope.StockKey(), from, 0, to, units).Err())
 }
 
 func dismissing(f *gatewayFleet) {

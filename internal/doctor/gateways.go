@@ -61,8 +61,11 @@ func (g *gatewayFacts) rows(c config.Config, others []Row) []Row {
 	}
 
 	fleet := inspect.AssessGateways(g.reading, c, inspect.NeedGateways(g.scopes, g.reading.Now))
-	if cause := gatewayreport.CauseNotReporting; fleet.Reporting() == 0 && g.hasTask(cause) {
-		r.add("reports", Warning, texts.Cause(cause).EN, gatewayRemedy(cause))
+	for _, task := range g.tasks {
+		over := task.Cause == gatewayreport.CauseNotReporting && fleet.Reporting() > 0
+		if gatewayreport.Absence(task.Cause) && !over {
+			r.add("reports", Warning, texts.Cause(task.Cause).EN, gatewayRemedy(gatewayreport.Problem{Cause: task.Cause}))
+		}
 	}
 
 	if a := fleet.Answers; len(fleet.Instances) > 0 {
@@ -132,12 +135,14 @@ func (r *rows) gatewayProblem(p gatewayreport.Problem, mayBeUpdate bool) {
 	if mayBeUpdate {
 		r.note(check, why+"; fix this unless a rolling update is under way")
 	} else {
-		r.add(check, Warning, why, gatewayRemedy(p.Cause))
+		r.add(check, Warning, why, gatewayRemedy(p))
 	}
 }
 
-func gatewayRemedy(cause string) string {
-	return texts.Kind(taskkind.TaskGatewayUnhealthy, texts.About{Cause: cause}).Steps[0].EN
+func gatewayRemedy(p gatewayreport.Problem) string {
+	steps := append(texts.Remedy(p.CallCause()), texts.Kind(taskkind.TaskGatewayUnhealthy, texts.About{Cause: p.Cause}).Steps...)
+
+	return steps[0].EN
 }
 
 func describeGateway(g gatewayreport.Instance) string {

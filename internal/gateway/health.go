@@ -31,6 +31,7 @@ type callCounts struct {
 	purchases, lookups map[string]int64 // the answers with status 200, by code
 	pages              int64            // the answers for product pages
 	refusedCalls       map[string]int64 // all other calls, by their code or the reason why they reached no handler
+	refusedPages       map[string]int64 // those of them that were for product pages
 	refusedConnections int64
 }
 
@@ -41,7 +42,7 @@ type callCounter struct {
 }
 
 func newCallCounter() *callCounter {
-	return &callCounter{counts: callCounts{purchases: map[string]int64{}, lookups: map[string]int64{}, refusedCalls: map[string]int64{}}}
+	return &callCounter{counts: callCounts{purchases: map[string]int64{}, lookups: map[string]int64{}, refusedCalls: map[string]int64{}, refusedPages: map[string]int64{}}}
 }
 
 func (c *callCounter) responded(r route, status int, code string) {
@@ -52,6 +53,9 @@ func (c *callCounter) responded(r route, status int, code string) {
 	case r == routeOther: // Only a backend's call counts: see [Service.unknownRoute].
 	case status != http.StatusOK:
 		c.counts.refusedCalls[code]++
+		if r == routeAvailability {
+			c.counts.refusedPages[code]++
+		}
 	case r == routeReserve:
 		countAnswer(c.counts.purchases, code)
 	case r == routeLookup:
@@ -94,6 +98,7 @@ func (c *callCounter) snapshot() callCounts {
 	counts.purchases = maps.Clone(counts.purchases)
 	counts.lookups = maps.Clone(counts.lookups)
 	counts.refusedCalls = maps.Clone(counts.refusedCalls)
+	counts.refusedPages = maps.Clone(counts.refusedPages)
 
 	return counts
 }

@@ -25,11 +25,12 @@ func TestHealthWhileAllStoresAreDown(t *testing.T) {
 	s.post(pathLookup, anyPurchase)
 	s.post(pathLookup, "{}")
 	s.post(pathAvailability, `{"activity_id":1,"sku_ids":[2]}`)
+	s.post(pathAvailability, "{}")
 
 	stacktest.Await(t, "three failures", func() bool { return strings.Count(s.logged.String(), "does not work for") >= 3 })
 
 	h := s.health()
-	if got := fmt.Sprint(h.purchases, h.lookups, h.pages, h.refusedCalls); got != "map[SYSTEM_BUSY:2] map[SYSTEM_BUSY:1] 1 map[INVALID_REQUEST:1]" {
+	if got := fmt.Sprint(h.purchases, h.lookups, h.pages, h.refusedCalls, h.refusedPages); got != "map[SYSTEM_BUSY:2] map[SYSTEM_BUSY:1] 1 map[INVALID_REQUEST:2] map[INVALID_REQUEST:1]" {
 		t.Errorf("the counts are %s", got)
 	}
 	for _, store := range []storeHealth{h.redis, h.postgres, h.broker} {

@@ -86,9 +86,9 @@ func (r *reporter) send(ctx context.Context, timeout time.Duration) {
 func (r *reporter) update(h health) {
 	refused := gatewayreport.ByCode{gatewayreport.CodeConnectionLimit: h.refusedConnections}
 	maps.Copy(refused, h.refusedCalls)
-	totals := gatewayreport.Counts{Purchases: h.purchases, Lookups: h.lookups, Pages: h.pages, Refused: refused}
+	totals := gatewayreport.Counts{Purchases: h.purchases, Lookups: h.lookups, Pages: h.pages, Refused: refused, RefusedPages: h.refusedPages}
 
-	r.report.Latest, r.report.Minutes = r.history.Add(time.Now(), totals)
+	r.history.Update(&r.report, time.Now(), totals)
 	r.report.Redis = gatewayreport.Store{State: string(h.redis.state), Error: h.redis.cause}
 	r.report.Postgres = gatewayreport.Store{State: string(h.postgres.state), Error: h.postgres.cause}
 	r.report.Broker = gatewayreport.Store{State: string(h.broker.state), Error: h.broker.cause}

@@ -17,8 +17,6 @@ const (
 
 	// latestPeriod is short, so that a burst of failures does not seem to last.
 	latestPeriod = 3 * Interval
-	// trickle is the failures per second that a few stuck buyers or a port scanner can cause.
-	trickle = 2
 
 	maxCodes = 32
 	maxCount = 1 << 40
@@ -28,8 +26,10 @@ const (
 const CodeConnectionLimit = "CONNECTION_LIMIT"
 
 const (
-	codeBusy    = "SYSTEM_BUSY"
-	codeInvalid = "INVALID_REQUEST"
+	codeBusy       = "SYSTEM_BUSY"
+	codeInvalid    = "INVALID_REQUEST"
+	codeHandshake  = "TLS_HANDSHAKE"
+	codeUnreadable = "UNREADABLE_REQUEST"
 )
 
 // Counts holds the calls of some period.
@@ -38,6 +38,8 @@ type Counts struct {
 	Lookups   ByCode `json:"lookups,omitempty"`
 	Pages     int64  `json:"product_pages,omitempty"`
 	Refused   ByCode `json:"refused,omitempty"` // calls and connections that got no answer for the buyer
+
+	RefusedPages ByCode `json:"refused_product_pages,omitempty"` // a part of Refused, which release 0.9.0 does not send
 }
 
 // Total counts all calls.
@@ -52,16 +54,8 @@ func (c Counts) busy() int64 { return c.Purchases[codeBusy] + c.Lookups[codeBusy
 
 func (c Counts) buyersAnswered() int64 { return c.Purchases.total() + c.Lookups.total() }
 
-func trickleIn(period time.Duration) int64 { return trickle * int64(period/time.Second) }
-
-// mostlyFailed reports whether over half of the calls have failed, and more than are tolerated. Buyers' calls are also
-// judged alone, because product pages can outnumber them, and are answered even while nobody can buy.
-func (c Counts) mostlyFailed(tolerated int64) bool {
-	mostly := func(failed, all int64) bool { return failed > tolerated && 2*failed > all }
-	invalid := c.Refused[codeInvalid]
-
-	return mostly(c.Failed(), c.Total()) || mostly(c.busy()+invalid, c.buyersAnswered()+invalid)
-}
+// served counts the purchases and lookups that got a real answer.
+func (c Counts) served() int64 { return c.buyersAnswered() - c.busy() }
 
 func (c Counts) failures() ByCode { return c.Refused.combined(ByCode{codeBusy: c.busy()}, 1) }
 
@@ -71,15 +65,16 @@ func (c Counts) minus(other Counts) Counts { return c.combined(other, -1) }
 
 func (c Counts) combined(other Counts, sign int64) Counts {
 	return Counts{
-		Purchases: c.Purchases.combined(other.Purchases, sign),
-		Lookups:   c.Lookups.combined(other.Lookups, sign),
-		Pages:     c.Pages + sign*other.Pages,
-		Refused:   c.Refused.combined(other.Refused, sign),
+		Purchases:    c.Purchases.combined(other.Purchases, sign),
+		Lookups:      c.Lookups.combined(other.Lookups, sign),
+		Pages:        c.Pages + sign*other.Pages,
+		Refused:      c.Refused.combined(other.Refused, sign),
+		RefusedPages: c.RefusedPages.combined(other.RefusedPages, sign),
 	}
 }
 
 func (c Counts) sanitized() Counts {
-	clean := Counts{Purchases: c.Purchases.sanitized(), Lookups: c.Lookups.sanitized(), Refused: c.Refused.sanitized()}
+	clean := Counts{Purchases: c.Purchases.sanitized(), Lookups: c.Lookups.sanitized(), Refused: c.Refused.sanitized(), RefusedPages: c.RefusedPages.sanitized()}
 	if plausible(c.Pages) {
 		clean.Pages = c.Pages
 	}
@@ -154,8 +149,17 @@ type sample struct {
 	totals Counts
 }
 
-// Add takes the totals since the instance started, and returns [Report].Latest and [Report].Minutes.
-func (h *History) Add(now time.Time, totals Counts) (latest Counts, minutes []Counts) {
+// Update brings a report's counts and times up to date, given the totals since the instance started.
+func (h *History) Update(r *Report, now time.Time, totals Counts) {
+	r.SentAt = now
+	if totals.served() > h.totalsAt(now).served() {
+		r.ServedAt = now
+	}
+
+	r.Latest, r.Minutes = h.add(now, totals)
+}
+
+func (h *History) add(now time.Time, totals Counts) (latest Counts, minutes []Counts) {
 	for len(h.samples) > 1 && now.Sub(h.samples[1].at) >= Window {
 		h.samples = h.samples[1:]
 	}

@@ -11,14 +11,17 @@ import (
 
 // The causes of problems.
 const (
-	CauseNotReporting = "not_reporting"
-	CauseCallsFail    = "calls_fail"
-	CauseKeys         = "keys_differ"
-	CauseMessages     = "message_settings_differ"
-	CauseCertificate  = "certificate_expires"
-	CausePostgres     = "postgres_login_fails"
-	CauseBroker       = "broker_fails" // it opens no task, because the daemon sends those messages
-	CauseRedis        = "redis_fails"  // it opens no task, because an outage of Redis and failing calls are reported as such
+	CauseNotReporting  = "not_reporting"
+	CauseRestarting    = "keeps_restarting"
+	CauseInstanceLost  = "instance_lost"
+	CauseCallsFail     = "calls_fail"
+	CauseInstanceFails = "instance_fails"
+	CauseKeys          = "keys_differ"
+	CauseMessages      = "message_settings_differ"
+	CauseCertificate   = "certificate_expires"
+	CausePostgres      = "postgres_login_fails"
+	CauseBroker        = "broker_fails" // it opens no task, because the daemon sends those messages
+	CauseRedis         = "redis_fails"  // it opens no task, because an outage of Redis and failing calls are reported as such
 )
 
 // The states of an [Instance].
@@ -51,8 +54,9 @@ type Fleet struct {
 	Instances []Instance // those with problems first, and those that no longer report last
 	Answers   Counts     // within the window, including those of processes that were restarted
 
-	latest     Counts // of the instances that are reporting
-	lastMinute Counts // also of those that have just ended
+	processes []Instance // including those that were restarted
+	traffic   traffic
+	byName    map[string]traffic
 }
 
 // Instance is a report with what follows from it.
@@ -62,6 +66,8 @@ type Instance struct {
 	State    string
 	Answers  Counts    // within the window
 	Problems []Problem // however briefly they have lasted; none unless it is reporting
+
+	age time.Duration // of the report
 }
 
 // Problem is something wrong with an instance.
@@ -73,7 +79,7 @@ type Problem struct {
 // Assess compares the instances with each other, and with the daemon's messages. A key change counts only for the
 // versions on sale, so it can take any time to deploy before its roll.
 func (r Reading) Assess(daemon Messages, onSale []reservation.VersionID) Fleet {
-	var f Fleet
+	f := Fleet{byName: map[string]traffic{}}
 	for _, stored := range r.Reports {
 		age := r.Now.Sub(stored.At).Abs() // a failover can set the clock back
 		if age >= Window {
@@ -83,12 +89,11 @@ func (r Reading) Assess(daemon Messages, onSale []reservation.VersionID) Fleet {
 		instance := instanceOf(stored, age)
 		if instance.State == Reporting {
 			instance.Problems = stored.problems(daemon, r.Now)
-			f.latest = f.latest.plus(stored.Latest)
 		}
 
-		if age < time.Minute && len(stored.Minutes) > 0 {
-			f.lastMinute = f.lastMinute.plus(stored.Minutes[0])
-		}
+		f.processes = append(f.processes, instance)
+		f.traffic = f.traffic.with(instance)
+		f.byName[stored.Name] = f.byName[stored.Name].with(instance)
 
 		f.Answers = f.Answers.plus(instance.Answers)
 		if instance.State == Reporting || !r.restarted(stored) {
@@ -96,6 +101,7 @@ func (r Reading) Assess(daemon Messages, onSale []reservation.VersionID) Fleet {
 		}
 	}
 
+	f.markFailingCalls()
 	f.compareKeys(onSale)
 	slices.SortFunc(f.Instances, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(len(b.Problems), len(a.Problems)), cmp.Compare(a.State, b.State), cmp.Compare(a.Name, b.Name))
@@ -109,7 +115,7 @@ func (r Reading) restarted(old Stored) bool {
 }
 
 func instanceOf(stored Stored, age time.Duration) Instance {
-	instance := Instance{Stored: stored, State: Reporting}
+	instance := Instance{Stored: stored, State: Reporting, age: age}
 	switch {
 	case stored.Stopped:
 		instance.State = Stopped
@@ -133,10 +139,6 @@ func instanceOf(stored Stored, age time.Duration) Instance {
 }
 
 func (r Report) problems(daemon Messages, now time.Time) (all []Problem) {
-	if r.Latest.mostlyFailed(trickleIn(latestPeriod)) {
-		all = append(all, Problem{CauseCallsFail, r.Latest.failures().String()})
-	}
-
 	if settings := daemon.differences(r.Messages); len(settings) > 0 {
 		all = append(all, Problem{CauseMessages, strings.Join(settings, ", ")})
 	}
@@ -158,6 +160,15 @@ func (r Report) problems(daemon Messages, now time.Time) (all []Problem) {
 	}
 
 	return all
+}
+
+func (f Fleet) markFailingCalls() {
+	for i, instance := range f.Instances {
+		state, failures := f.judgeCalls(f.byName[instance.Name], false)
+		if state == callsFail && instance.State == Reporting {
+			f.Instances[i].Problems = slices.Insert(instance.Problems, 0, Problem{CauseCallsFail, failures.String()})
+		}
+	}
 }
 
 func (f Fleet) compareKeys(onSale []reservation.VersionID) {

@@ -38,6 +38,10 @@ type Report struct {
 
 	Latest  Counts   `json:"latest"`  // of the last [latestPeriod]
 	Minutes []Counts `json:"minutes"` // of each minute of the [Window], the newest first
+
+	// These are by the instance's clock, like StartedAt. Release 0.9.0 sends neither.
+	SentAt   time.Time `json:"sent_at,omitzero"`
+	ServedAt time.Time `json:"served_at,omitzero"` // the first report after it last served a buyer
 }
 
 // Store says whether a store works for an instance.
@@ -91,6 +95,8 @@ func (r Report) sanitized() Report {
 	r.Version = identifier(r.Version)
 	r.Keys.Base = identifier(r.Keys.Base)
 	r.StartedAt = encodable(r.StartedAt)
+	r.SentAt = encodable(r.SentAt)
+	r.ServedAt = encodable(r.ServedAt)
 	r.CertificateExpiry = encodable(r.CertificateExpiry)
 	r.Redis = r.Redis.sanitized()
 	r.Postgres = r.Postgres.sanitized()

@@ -62,7 +62,7 @@ func TestAnswersCoverTheLastFiveMinutes(t *testing.T) {
 	last := Stored{Report: Report{Name: "a"}}
 	for second := int64(0); second <= 3600; second += 5 {
 		last.At = noon.Add(time.Duration(second*1000+second%7) * time.Millisecond)
-		last.Latest, last.Minutes = history.Add(last.At, Counts{Purchases: ByCode{"SOLD_OUT": second}})
+		history.Update(&last.Report, last.At, Counts{Purchases: ByCode{"SOLD_OUT": second}})
 
 		shown := Reading{last.At, []Stored{last}}.Assess(nil, nil).Answers.Total()
 		if shown != min(second, 300) || last.Latest.Total() != min(second, 15) || len(history.samples) > 70 {

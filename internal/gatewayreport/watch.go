@@ -1,12 +1,11 @@
 package gatewayreport
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/seckill/reconciler/internal/condition"
 )
 
 const (
@@ -25,13 +24,19 @@ const (
 
 // firesAfter lists the causes that open a task, and how long each must last.
 var firesAfter = map[string]time.Duration{
-	CauseNotReporting: time.Minute,
-	CauseCallsFail:    time.Minute + latestPeriod, // a failure stays in the reports for that period
-	CauseKeys:         RollingUpdate,
-	CauseMessages:     RollingUpdate,
-	CauseCertificate:  3 * time.Minute,
-	CausePostgres:     3 * time.Minute,
+	CauseNotReporting:  time.Minute,
+	CauseRestarting:    time.Minute,
+	CauseInstanceLost:  time.Minute,
+	CauseCallsFail:     time.Minute + latestPeriod, // a failure stays in the reports for that period
+	CauseInstanceFails: time.Minute + latestPeriod,
+	CauseKeys:          RollingUpdate,
+	CauseMessages:      RollingUpdate,
+	CauseCertificate:   3 * time.Minute,
+	CausePostgres:      3 * time.Minute,
 }
+
+// setupCauses are about how an instance is set up, so no fault of Redis can cause them.
+var setupCauses = []string{CauseCertificate, CauseKeys, CauseMessages, CausePostgres}
 
 // Watch is what the daemon remembers between two checks. It is stored in PostgreSQL and uses that clock, so it survives
 // a change of leader and the loss of Redis.
@@ -39,8 +44,12 @@ type Watch struct {
 	CheckedAt  time.Time            `json:"checked_at"`
 	LastReport time.Time            `json:"last_report"` // zero if no gateway has ever reported
 	RetiredAt  time.Time            `json:"retired_at"`  // when an operator last dismissed the missing gateways
-	Since      map[string]time.Time `json:"since"`       // when each current problem was first seen, by cause
+	Since      map[string]time.Time `json:"since"`       // when each current problem was first seen, by its timer
 	Blind      bool                 `json:"blind"`       // a fault of Redis kept the last check from judging a sale's gateways
+
+	LastServer  *Server   `json:"last_server,omitempty"`
+	ExcusedAt   time.Time `json:"excused_at,omitzero"`    // an instance that went silent before this is not missed
+	NoPurchases bool      `json:"no_purchases,omitempty"` // at the last check, every purchase failed
 }
 
 // Finding is a problem of the whole fleet.
@@ -49,8 +58,22 @@ type Finding struct {
 
 	Instances int
 	Lasting   bool // it has lasted long enough for a task, or has one
+}
 
-	lull bool // few calls arrive just now, which neither ends the problem nor opens a task
+// sighting is a problem at one check.
+type sighting struct {
+	Problem
+
+	timer     string // its key in [Watch].Since
+	instances int
+	lull      bool // it is uncertain just now, which neither ends the problem nor opens a task
+}
+
+// Excuse stops missing the instances that went silent before a time.
+func (w *Watch) Excuse(before time.Time) {
+	if before.After(w.ExcusedAt) {
+		w.ExcusedAt = before
+	}
 }
 
 // ExpectsReports is false for a shop that has never run the service, or has retired it.
@@ -67,30 +90,51 @@ func (w *Watch) Saw(now time.Time, r Reading) {
 
 // Check returns the fleet's problems, and remembers when each began. It takes the causes of the open tasks.
 func (w *Watch) Check(now time.Time, f Fleet, open map[string]bool) (findings []Finding) {
-	tracker := condition.Tracker[string]{}
-	if now.Sub(w.CheckedAt).Abs() <= maxGap {
-		for cause, since := range w.Since {
-			tracker[cause] = condition.Restored(since)
-		}
+	sightings := slices.Concat(w.findDown(f, open), w.findLost(now, f), w.findFailingCalls(f, open), f.findWrongSetups())
+
+	before := w.Since
+	if now.Sub(w.CheckedAt).Abs() > maxGap {
+		before = nil
 	}
 
 	w.CheckedAt = now
 	w.Since = map[string]time.Time{}
+	w.NoPurchases = f.traffic.noPurchaseWorks()
 
-	for _, cause := range slices.Sorted(maps.Keys(firesAfter)) {
-		finding, found := w.find(cause, f, open[cause])
-		if !found {
-			continue
+	lasting := map[string][]sighting{}
+	for _, s := range sightings {
+		w.Since[s.timer] = cmp.Or(before[s.timer], now)
+		due := now.Sub(w.Since[s.timer]) >= firesAfter[s.Cause]-jitter
+		if open[s.Cause] || (due && !s.lull) {
+			lasting[s.Cause] = append(lasting[s.Cause], s)
 		}
+	}
 
-		rule := condition.Rule{For: firesAfter[cause] - jitter}
-		status := tracker.Next(rule, now, map[string]condition.Value{cause: condition.True}, condition.False)[cause]
-		w.Since[cause] = status.ActiveAt
-		finding.Lasting = open[cause] || (status.State == condition.Firing && !finding.lull)
-		findings = append(findings, finding)
+	// The fleet's task covers its instances. While nobody is served, that task is about to open.
+	_, fleetFails := w.Since[CauseCallsFail]
+	if !open[CauseInstanceFails] && (lasting[CauseCallsFail] != nil || (fleetFails && f.traffic.latest.served() == 0)) {
+		delete(lasting, CauseInstanceFails)
+	}
+
+	for _, s := range slices.CompactFunc(sightings, func(a, b sighting) bool { return a.Cause == b.Cause }) {
+		findings = append(findings, findingOf(s.Cause, lasting[s.Cause]))
 	}
 
 	return findings
+}
+
+func findingOf(cause string, lasting []sighting) Finding {
+	finding := Finding{Lasting: len(lasting) > 0}
+
+	var details []string
+	for _, s := range lasting {
+		finding.Instances += s.instances
+		details = append(details, s.Detail)
+	}
+
+	finding.Problem = Problem{cause, strings.Join(details[:min(len(details), maxNamed)], ", ")}
+
+	return finding
 }
 
 // Discard takes back a check that a fault of Redis has spoiled, given the watch from before it. The problems that such
@@ -98,51 +142,51 @@ func (w *Watch) Check(now time.Time, f Fleet, open map[string]bool) (findings []
 func (w *Watch) Discard(before Watch) {
 	w.CheckedAt = before.CheckedAt
 	w.Since = maps.Clone(before.Since)
+	w.LastServer = before.LastServer
 
-	delete(w.Since, CauseNotReporting)
-	delete(w.Since, CauseCallsFail)
+	maps.DeleteFunc(w.Since, func(timer string, _ time.Time) bool { return !slices.Contains(setupCauses, timer) })
 }
 
-func (w *Watch) find(cause string, f Fleet, open bool) (_ Finding, found bool) {
-	switch cause {
-	case CauseNotReporting:
-		return Finding{Problem: Problem{Cause: cause}}, f.Reporting() == 0 && w.ExpectsReports()
-	case CauseCallsFail:
-		return f.failingCalls(open)
-	}
-
-	var affected []string
-	for _, instance := range f.Instances {
-		for _, p := range instance.Problems {
-			if p.Cause == cause {
-				affected = append(affected, instance.Name+" ("+p.Detail+")")
+func (f Fleet) findWrongSetups() (all []sighting) {
+	for _, cause := range setupCauses {
+		for _, instance := range f.Instances {
+			for _, p := range instance.Problems {
+				if p.Cause == cause {
+					all = append(all, sighting{Problem: p.of(instance.Name), timer: cause, instances: 1})
+				}
 			}
 		}
 	}
 
-	detail := strings.Join(affected[:min(len(affected), maxNamed)], ", ")
-
-	return Finding{Problem: Problem{cause, detail}, Instances: len(affected)}, len(affected) > 0
+	return all
 }
 
-// failingCalls judges a lull by the last minute, because only calls that succeed show that the problem is over.
-func (f Fleet) failingCalls(open bool) (_ Finding, found bool) {
-	finding := Finding{Problem: Problem{CauseCallsFail, f.latest.failures().String()}, Instances: f.Reporting()}
-	if f.latest.mostlyFailed(trickleIn(latestPeriod)) {
-		return finding, true
+// findFailingCalls times each instance alone, so that the brief failures of several do not add up.
+func (w *Watch) findFailingCalls(f Fleet, open map[string]bool) (all []sighting) {
+	state, failures := f.judgeCalls(f.traffic, open[CauseCallsFail])
+	if state != callsWork {
+		all = append(all, sighting{Problem{CauseCallsFail, failures.String()}, CauseCallsFail, f.Reporting(), state == callsLull})
 	}
 
-	if f.latest.buyersAnswered() > 0 && !f.latest.mostlyFailed(0) {
-		return Finding{}, false
+	reporting := map[string]bool{}
+	for _, process := range f.where(func(i Instance) bool { return i.State == Reporting }) {
+		reporting[process.Name] = true
 	}
 
-	tolerated := trickleIn(time.Minute)
-	if open {
-		tolerated = 0
+	for _, name := range slices.Sorted(maps.Keys(reporting)) {
+		timer := CauseInstanceFails + " " + name
+		_, failedBefore := w.Since[timer]
+
+		state, failures := f.judgeCalls(f.byName[name], failedBefore && open[CauseInstanceFails])
+		if state != callsWork {
+			all = append(all, sighting{Problem{CauseInstanceFails, failures.String()}.of(name), timer, 1, state == callsLull})
+		}
 	}
 
-	finding.lull = true
-	finding.Detail = f.lastMinute.failures().String()
+	return all
+}
 
-	return finding, f.lastMinute.mostlyFailed(tolerated)
+// of names the instance in the detail.
+func (p Problem) of(instance string) Problem {
+	return Problem{p.Cause, instance + " (" + p.Detail + ")"}
 }

@@ -51,7 +51,7 @@ func taskEvents(calls string, phase int) string {
 		totals = totals.plus(Counts{Purchases: perReport[calls[i/2]]})
 		last := &reports[len(reports)-1]
 		last.At = noon.Add(time.Duration(i) * Interval)
-		last.Latest, last.Minutes = history.Add(last.At, totals)
+		history.Update(&last.Report, last.At, totals)
 
 		if i%4 != phase {
 			continue

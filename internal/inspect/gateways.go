@@ -1,7 +1,9 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -42,23 +44,55 @@ func ReadGateways(ctx context.Context, redis *redisstore.Store, c config.Config,
 	return AssessGateways(reading, c, NeedGateways(scopes, reading.Now))
 }
 
-// gatewaysStopSales is true for the causes with which most buyers cannot buy.
-func gatewaysStopSales(cause string) bool {
-	return cause == gatewayreport.CauseNotReporting || cause == gatewayreport.CauseCallsFail
+// gatewaysStopBuyers is true for the causes with which some or all buyers cannot buy.
+func gatewaysStopBuyers(cause string) bool {
+	return gatewayreport.Absence(cause) || cause == gatewayreport.CauseCallsFail || cause == gatewayreport.CauseInstanceFails
+}
+
+func (f *facts) gatewaysStopEverybody(p Problem) bool {
+	watch := cmp.Or(f.seen.Gateways, &gatewayreport.Watch{})
+
+	switch p.cause {
+	case gatewayreport.CauseCallsFail:
+		return watch.NoPurchases
+	case gatewayreport.CauseInstanceLost: // in a quiet sale, the next buyer may well reach another instance
+		return watch.LastServer != nil && watch.LastServer.Busy
+	default:
+		return gatewayreport.Absence(p.cause)
+	}
+}
+
+// gatewayDetail names the instances or codes of a task.
+func (f *facts) gatewayDetail(p Problem) texts.Text {
+	i := slices.IndexFunc(f.tasks, func(t pgstore.Task) bool { return t.ID == p.task && t.Detail != "" })
+
+	switch {
+	case i < 0:
+		return texts.Text{}
+	case p.cause == gatewayreport.CauseInstanceLost:
+		return texts.Say("selling.lost_gateway", "name", f.tasks[i].Detail)
+	default:
+		return texts.Say("selling.failed_calls", "calls", f.tasks[i].Detail)
+	}
 }
 
 // withGateways adds the gateway service's tasks to the line that says whether customers can buy.
-func (l Line) withGateways(todo []Problem) Line {
+func (f *facts) withGateways(l Line, todo []Problem) Line {
 	for _, p := range todo {
 		switch {
 		case p.kind != taskkind.TaskGatewayUnhealthy:
-		case gatewaysStopSales(p.cause):
+		case gatewaysStopBuyers(p.cause):
 			l = l.withProblem(sentence(p.Title), p.Path, p.Command)
+			l.Detail = texts.Sentences(l.Detail, f.gatewayDetail(p))
 		case l.Level == Good:
 			l = Line{Warn, texts.Sentences(sentence(p.Title), l.Short), l.Detail, p.Path, p.Command}
 		default:
 			l.Detail = texts.Sentences(l.Detail, sentence(p.Title))
 		}
+	}
+
+	if slices.ContainsFunc(todo, f.gatewaysStopEverybody) {
+		l.Short = texts.Sentences(texts.Say("selling.nobody"), l.Short)
 	}
 
 	return l

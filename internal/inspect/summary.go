@@ -89,7 +89,7 @@ func (f *facts) summary() StatusSummary {
 	symptoms := slices.Concat(stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.unreadySales())
 	h := StatusSummary{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
-	h.Selling = h.Selling.withGateways(h.Todo)
+	h.Selling = f.withGateways(h.Selling, h.Todo)
 	h.Tasks = f.worstTasks()
 	h.PostgresDown = f.postgresDown
 	h.Notices = f.unsoldNotices()

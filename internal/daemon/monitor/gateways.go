@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/stores"
@@ -66,15 +67,29 @@ func (m *Monitor) lastGatewayWatch(ctx context.Context) (*gatewayreport.Watch, e
 		return watch, nil
 	}
 
-	dismissed, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
-		Kinds: []string{taskkind.TaskGatewayUnhealthy}, Scope: new(""), Cause: gatewayreport.CauseNotReporting,
-		States: []pgstore.TaskState{pgstore.TaskRejected}, Limit: 1,
-	})
-	if len(dismissed) > 0 {
-		watch.RetiredAt = dismissed[0].DecidedAt
+	retiredAt, err := m.lastDismissal(ctx, gatewayreport.CauseNotReporting)
+	if err != nil {
+		return nil, err
 	}
 
+	removedAt, err := m.lastDismissal(ctx, gatewayreport.CauseInstanceLost)
+	watch.RetiredAt = cmp.Or(retiredAt, watch.RetiredAt)
+	watch.Excuse(removedAt)
+
 	return watch, err
+}
+
+// lastDismissal is zero if no task with that cause was rejected.
+func (m *Monitor) lastDismissal(ctx context.Context, cause string) (time.Time, error) {
+	dismissed, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
+		Kinds: []string{taskkind.TaskGatewayUnhealthy}, Scope: new(""), Cause: cause,
+		States: []pgstore.TaskState{pgstore.TaskRejected}, Limit: 1,
+	})
+	if len(dismissed) == 0 {
+		return time.Time{}, err
+	}
+
+	return dismissed[0].DecidedAt, err
 }
 
 // checkGateways advances the watch. A fault of Redis is no error here, because the status summary reports it as such.
@@ -95,19 +110,24 @@ func (m *Monitor) checkGateways(ctx context.Context, evaluation *pgstore.Evaluat
 	watch.Saw(now, reading)
 	found := watch.Check(now, fleet, open)
 
-	saleNear := len(near) > 0
+	sales := gatewayDemand{unclosed: len(near) > 0, awaitsBuyers: len(near) > 0}
 	redisWorks := err == nil
 	if redisWorks && len(found) > 0 {
-		saleNear, redisWorks = m.askRedis(ctx, pgstore.ScopesOf(near))
+		sales, redisWorks = m.askRedis(ctx, pgstore.ScopesOf(near))
 	}
 
-	watch.Blind = !redisWorks && saleNear && watch.ExpectsReports()
+	watch.Blind = !redisWorks && sales.unclosed && watch.ExpectsReports()
 	if !redisWorks {
 		watch.Discard(before)
 	}
 
+	if !sales.awaitsBuyers {
+		watch.Excuse(now)
+		found = slices.DeleteFunc(found, func(f gatewayreport.Finding) bool { return gatewayreport.Absence(f.Cause) })
+	}
+
 	switch {
-	case !saleNear:
+	case !sales.unclosed:
 		return pgstore.Findings{Covers: pgstore.Everything, Reason: "over: no sale is on or near"}
 	case !redisWorks:
 		return pgstore.Findings{}
@@ -116,30 +136,68 @@ func (m *Monitor) checkGateways(ctx context.Context, evaluation *pgstore.Evaluat
 	}
 }
 
-// askRedis reports whether some bucket is not closed, and whether Redis would serve a healthy gateway.
-func (m *Monitor) askRedis(ctx context.Context, scopes []reservation.Scope) (unclosed, works bool) {
+// gatewayDemand says how much the sales that are on or near need gateways.
+type gatewayDemand struct {
+	unclosed     bool
+	awaitsBuyers bool // some unit is available, undecided or resellable
+}
+
+// askRedis also reports whether Redis would serve a healthy gateway.
+func (m *Monitor) askRedis(ctx context.Context, scopes []reservation.Scope) (demand gatewayDemand, works bool) {
 	redis := m.stores.Redis
 
 	for sample := range slices.Chunk(scopes, gatewaySample) {
 		snapshots := redis.Snapshots(ctx, sample)
-		if slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
-			return true, false
+		if !slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return string(s.State) != reservation.ScopeClosed }) {
+			continue
 		}
 
-		if slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return string(s.State) != reservation.ScopeClosed }) {
-			return true, len(redis.RefusedWrites(ctx, sample)) == 0 && redis.AcceptsGatewayReports(ctx)
+		if slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) || (!demand.unclosed && len(redis.RefusedWrites(ctx, sample)) > 0) {
+			return gatewayDemand{unclosed: true, awaitsBuyers: true}, false
+		}
+
+		demand = gatewayDemand{unclosed: true, awaitsBuyers: m.anyAwaitsBuyers(ctx, sample, snapshots)}
+		if demand.awaitsBuyers {
+			break
 		}
 	}
 
-	return false, redis.AcceptsGatewayReports(ctx)
+	return demand, redis.AcceptsGatewayReports(ctx)
+}
+
+func (m *Monitor) anyAwaitsBuyers(ctx context.Context, scopes []reservation.Scope, snapshots []redisstore.Snapshot) bool {
+	activities := make([]string, len(scopes))
+	for i, scope := range scopes {
+		activities[i] = scope.ActivityID
+	}
+
+	current := m.stores.Redis.KnownCurrentVersions(ctx, slices.Compact(activities))
+	reselling := m.cfg.Returns.Enabled && m.cfg.Mode == config.ModeAct
+
+	for i, scope := range scopes {
+		if awaitsBuyers(snapshots[i], current[scope.ActivityID] > scope.Version, reselling) {
+			return true
+		}
+	}
+
+	return false
+}
+
+// awaitsBuyers is also true for a bucket whose stock is unknown. One that a later round has replaced sells no more.
+func awaitsBuyers(s redisstore.Snapshot, replaced, reselling bool) bool {
+	if replaced || string(s.State) == reservation.ScopeClosed {
+		return s.Expiry > 0
+	}
+
+	return s.Err != nil || !s.Configured() || s.Available > 0 || s.Expiry > 0 || (reselling && s.Reserved > 0)
 }
 
 // gatewayFindings gives the tasks no sample, because a sample's subjects are taken for reservations.
 func gatewayFindings(found []gatewayreport.Finding) pgstore.Findings {
-	findings := pgstore.Findings{Covers: pgstore.Everything, Reason: "over: the gateways' reports no longer show it"}
+	findings := pgstore.Findings{Covers: pgstore.Everything, Reason: "over: the gateways' reports no longer show it, or nothing is left to buy"}
 
 	for _, f := range found {
-		if f.Cause == gatewayreport.CauseNotReporting {
+		if f.Cause == gatewayreport.CauseNotReporting || f.Cause == gatewayreport.CauseRestarting {
 			findings.Covers = nil // nothing is known of the other problems
 		}
 

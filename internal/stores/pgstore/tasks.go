@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -62,12 +63,21 @@ type Task struct {
 func (t Task) About() texts.About {
 	about := texts.About{
 		Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself(),
-		FirstStep: t.recurrenceAdvice(), OneByOne: taskkind.Of(t.Kind).Halts(),
+		FirstStep: t.firstStep(), OneByOne: taskkind.Of(t.Kind).Halts(),
 	}
 	if len(t.Sample) > 0 {
 		about.Example = t.Sample[0]
 	}
 	return about
+}
+
+// firstStep is the advice for this task alone, if there is any.
+func (t Task) firstStep() texts.Text {
+	if t.Kind == taskkind.TaskGatewayUnhealthy {
+		return texts.Sentences(texts.Remedy(gatewayreport.Problem{Cause: t.Cause, Detail: t.Detail}.CallCause())...)
+	}
+
+	return t.recurrenceAdvice()
 }
 
 // Traits is the task's row in the table of kinds and causes.
