@@ -4,6 +4,7 @@ package examples
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,8 +35,6 @@ func (r *reader) tryConsumersRule() {
 	r.enter("kill $daemon; wait $daemon") // these messages belong to no sale
 	saletest.Exec(r.t, r.db, partitionedShop)
 
-	logged := func(text string) int { return strings.Count(r.enter("cat consumer.log"), text) }
-
 	// Copies of the last unit's message meet in PostgreSQL, because the first waits for the stock row.
 	lock := must(r.db.Begin(r.t.Context()))
 	defer lock.Rollback(r.t.Context())
@@ -46,34 +45,17 @@ func (r *reader) tryConsumersRule() {
 		return r.count("pg_stat_activity WHERE usename = 'shop_app' AND wait_event_type = 'Lock'") >= 2
 	})
 	must(0, lock.Rollback(r.t.Context()))
-	r.await("two duplicates", func() bool { return logged("twice: duplicate") >= 2 })
+	r.await("the last unit's order", func() bool { return r.count("orders WHERE reservation_id = 'twice'") == 1 })
 
-	for _, row := range []struct {
-		message rocketmq.Outgoing
-		log     string
-	}{
-		{orderMessage("released", 2, "1"), "released: too late"},
-		{orderMessage("cancelled", 2, "2"), "cancelled: duplicate"},
-		{orderMessage("second", 2, "3"), "second: refused"},
-		{orderMessage("zero", 1, "5"), "zero: refused"},
-		{orderMessage("index", 3, "6"), "will be retried: UniqueViolation"},
-		{orderMessage("row", 4, "7"), "SKU 4 has no stock row"},
-		{orderMessage("text", 2, "ann@example.com"), "will be retried: InvalidTextRepresentation"},
-		{rocketmq.Outgoing{MessageID: "unreadable", Body: []byte("{")}, "JSONDecodeError"},
-	} {
-		r.send(row.message)
-		r.await(row.log, func() bool { return logged(row.log) > 0 })
+	r.send(orderMessage("released", 2, "1"), orderMessage("cancelled", 2, "2"), orderMessage("second", 2, "3"), orderMessage("zero", 1, "5"),
+		orderMessage("index", 3, "6"), orderMessage("row", 4, "7"), orderMessage("text", 2, "ann@example.com"))
+	for _, label := range []string{"duplicate", "too_late", "refused", "23505", "P0002", "22P02"} {
+		counted := regexp.MustCompile(`="` + label + `"\S* [1-9]`)
+		r.await("a count of "+label, func() bool { return counted.MatchString(r.enter("curl -s http://" + r.consumer + "/metrics")) })
 	}
 
 	saletest.Exec(r.t, r.db, `DROP INDEX unrelated; INSERT INTO stock VALUES (7, 4, 9)`)
 	r.await("RocketMQ's retries", func() bool { return r.count("orders WHERE reservation_id IN ('index', 'row')") == 2 })
-
-	// These came before the retried messages, so they would have come again too.
-	for id, sent := range map[string]int{"twice": 3, "released": 1, "cancelled": 1, "second": 1, "zero": 1} {
-		if deliveries := logged("reservation " + id + ":"); deliveries != sent {
-			r.t.Errorf("%s is not acknowledged: %d messages, %d deliveries", id, sent, deliveries)
-		}
-	}
 
 	got := saletest.Column[string](r.t, r.db, `
 		SELECT 'ordered ' || reservation_id FROM orders WHERE status = 'new'
@@ -88,7 +70,7 @@ func (r *reader) tryConsumersRule() {
 	if diff := cmp.Diff(want, got); diff != "" {
 		r.t.Errorf("-want +got:\n%s", diff)
 	}
-	if logged("ann@example.com") > 0 {
+	if strings.Contains(r.enter("cat consumer.log"), "ann@example.com") {
 		r.t.Error("the consumer logs a user id")
 	}
 }

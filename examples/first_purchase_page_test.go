@@ -17,12 +17,7 @@ var fencedBlock = regexp.MustCompile("(?ms)(?:(?:Save this as|保存为) `([\\w.
 func snippetsOf(t *testing.T, page string) (snippets []snippet) {
 	t.Helper()
 
-	text, err := os.ReadFile("../docs/adopt/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, block := range fencedBlock.FindAllStringSubmatch(string(text), -1) {
+	for _, block := range fencedBlock.FindAllStringSubmatch(readText(t, "../docs/adopt/"+page), -1) {
 		snippets = append(snippets, snippet{File: block[1], Language: block[2], Text: block[3]})
 	}
 
@@ -35,17 +30,20 @@ func TestTheGuideHasTheSameCodeInBothLanguages(t *testing.T) {
 	}
 }
 
-func TestTheGuideShowsThePythonThatIsLinted(t *testing.T) {
-	guide := snippetsOf(t, "first-purchase.md")
-
-	for _, file := range []string{"consumer.py", "requirements.txt"} {
-		text, err := os.ReadFile("python/" + file)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		if !slices.ContainsFunc(guide, func(s snippet) bool { return s.File == file && s.Text == string(text) }) {
-			t.Errorf("the guide's %s differs from the one in examples/python", file)
-		}
+func TestTheGuideShowsTheShippedFunction(t *testing.T) {
+	shipped := snippet{File: "create_order.sql", Language: "sql", Text: readText(t, "sql/create_order.sql")}
+	if !slices.Contains(snippetsOf(t, "first-purchase.md"), shipped) {
+		t.Error("the guide's create_order.sql differs from the one in examples/sql")
 	}
+}
+
+func readText(t *testing.T, file string) string {
+	t.Helper()
+
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return string(text)
 }

@@ -15,36 +15,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The guide's sale, database and logins have fixed names, so it gets a Redis and a PostgreSQL of its own.
 func TestSlowFirstPurchase(t *testing.T) {
 	t.Parallel()
 
-	tools := devstack.Packages{
-		"curl": "curl", "jq": "jq", "openssl": "openssl", "python3-venv": "/usr/lib/python3.11/ensurepip",
-		"default-jdk-headless": "javac", "libgoogle-gson-java": "/usr/share/java/gson.jar",
-	}
-	must(0, must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), tools))
-
-	r := newReader(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true}))
+	r := newReader(t)
 	steps := r.readGuide()
 
-	// The first two steps make a shop that has not begun the migration. `check` sends it to the guide.
-	r.followAll(steps[:2])
+	// The first step makes a shop that has not begun the migration. `check` sends it to the guide.
+	r.followAll(steps[:1])
 	r.followAll([]step{{
 		command: `reconciler check --redis "$REDIS" --postgres "$ADMIN_URL" --rocketmq "$NAME_SERVER" || echo status $?`,
 		output:  "…\n…docs/adopt/plain-counter.md…\n…\nstatus 3\n",
 	}})
-	r.followAll(steps[2:])
+	r.followAll(steps[1:])
 
 	r.db = saletest.Pool(t, r.stack.PostgresURL("shop", "postgres"))
 	orders := saletest.Column[string](t, r.db, `SELECT user_id || ' ' || status FROM orders ORDER BY id`)
 	if !slices.Equal(orders, []string{"501 cancelled", "502 cancelled", "501 new", "503 new"}) || r.count("stock WHERE sold = 2") != 1 {
 		t.Fatalf("the guide ends with the orders %q, of which stock must count two", orders)
+	}
+
+	if r.count("seckill.scope WHERE activity_id = '10002'") != 1 {
+		t.Error("the admin backend's call has created no sale")
 	}
 
 	r.tryConsumersRule()
@@ -56,22 +54,29 @@ func TestSlowFirstPurchase(t *testing.T) {
 type reader struct {
 	*sale
 	checkout string
+	console  string
+	consumer string // its metrics address
 	keyboard io.Writer
 }
 
-func newReader(t *testing.T, stack *devstack.Stack) *reader {
+// newReader starts a Redis and a PostgreSQL, because a page's sale, database and logins have fixed names.
+func newReader(t *testing.T) *reader {
 	t.Helper()
 
+	tools := devstack.Packages{"curl": "curl", "jq": "jq", "openssl": "openssl"}
+	must(0, must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), tools))
+
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 	s := &sale{t: t, stack: stack, topic: stacktest.Scope(t).ActivityID, gateway: stacktest.FreeAddr(t)}
-	r := &reader{sale: s, checkout: t.TempDir()}
+	r := &reader{sale: s, checkout: t.TempDir(), console: stacktest.FreeAddr(t), consumer: stacktest.FreeAddr(t)}
 	must(0, stack.PrepareDatabase(t.Context()))
 	must(0, stack.WriteEnvironment(stacktest.Program(t)))
 
 	bin := filepath.Join(r.checkout, ".bin")
 	must(0, os.Mkdir(bin, 0o700))
 	must(0, os.Symlink(stacktest.Program(t), filepath.Join(bin, "reconciler")))
-	must(0, os.Symlink(python, filepath.Join(bin, "python3")))
 	must(0, os.Symlink(stack.Dir(), filepath.Join(r.checkout, ".run")))
+	s.run("../deploy/manual.sh", r.checkout) // only the examples that the package ships
 
 	shell := exec.Command("bash")
 	shell.Dir = r.checkout
@@ -91,7 +96,7 @@ func newReader(t *testing.T, stack *devstack.Stack) *reader {
 		}
 	})
 
-	r.enter(`(. .run/env && $RECONCILER migrate up --with-reference)`) // as `make up` does
+	r.enter(`(. .run/env && $RECONCILER migrate up --with-reference && $PSQL -f examples/sql/create_reference_order.sql)`) // as `make up` does
 
 	// The stack has RocketMQ's jars, but not its scripts.
 	jars := filepath.Join(must(devstack.DefaultCache()), "rocketmq-"+stack.NameServer().Version(), "lib", "*")
@@ -104,27 +109,33 @@ func newReader(t *testing.T, stack *devstack.Stack) *reader {
 	return r
 }
 
-// readGuide returns the guide's steps, with a topic and ports of the test's own, and timeouts for a slow machine.
-func (r *reader) readGuide() (steps []step) {
-	console := stacktest.FreeAddr(r.t)
-	settings := append(stacktest.PatientGateway(),
-		"RECONCILER_ADMIN_LISTEN="+console, "RECONCILER_GATEWAY_LISTEN="+r.gateway, "RECONCILER_GATEWAY_METRICS_LISTEN=127.0.0.1:0")
+// exportSettings returns a command that sets ports of the test's own, and timeouts for a slow machine.
+func (r *reader) exportSettings() string {
+	settings := append(stacktest.PatientGateway(), "RECONCILER_ADMIN_LISTEN="+r.console, "RECONCILER_CONSUMER_METRICS_LISTEN="+r.consumer,
+		"RECONCILER_GATEWAY_LISTEN="+r.gateway, "RECONCILER_GATEWAY_METRICS_LISTEN=127.0.0.1:0")
 
 	for _, timeout := range []string{"REDIS_DIAL", "REDIS_COMMAND", "POSTGRES_CONNECT", "POSTGRES_STATEMENT"} {
 		settings = append(settings, fmt.Sprintf("RECONCILER_%s_TIMEOUT=%s", timeout, stacktest.Patience))
 	}
 
+	return "export " + strings.Join(settings, " ")
+}
+
+// readGuide returns the guide's steps, with the test's topic and settings.
+func (r *reader) readGuide() (steps []step) {
+	changeToken, hashed := admin.NewToken()
 	local := strings.NewReplacer(
 		"make up && . .run/env", ". .run/env; RECONCILER_REDIS_ADDRS="+r.stack.Redis().Addr(), // the file names the shared cluster
-		"cd adoption\n", "cd adoption\nexport "+strings.Join(settings, " ")+"\n",
-		"venv/bin/python ", "HOME=$TMPDIR venv/bin/python ", // RocketMQ's client logs there
+		"cd adoption\n", "cd adoption\n"+r.exportSettings()+" RECONCILER_ADMIN_CHANGE_TOKEN_SHA256="+hashed.String()+"\n",
+		"$CHANGE_TOKEN", changeToken,
 		"DefaultCluster", "devstack",
 		"seckill-order", r.topic,
-		"127.0.0.1:8642", console,
+		"127.0.0.1:8642", r.console,
 		"127.0.0.1:8644", r.gateway,
 		"127.0.0.1:8646", stacktest.FreeAddr(r.t),
 		"127.0.0.1:8647", "127.0.0.1:0",
-		"127.0.0.1:8648", stacktest.DeadAddr(r.t),
+		"127.0.0.1:8648", r.consumer,
+		"127.0.0.1:8649", stacktest.DeadAddr(r.t),
 	)
 
 	for _, s := range snippetsOf(r.t, "first-purchase.md") {
@@ -135,7 +146,7 @@ func (r *reader) readGuide() (steps []step) {
 			steps = append(steps, step{command: local.Replace(s.Text), output: "…\n"})
 		case s.Language == "text":
 			steps[len(steps)-1].output = local.Replace(s.Text)
-		case s.Language != "json":
+		default:
 			r.t.Fatalf("the guide does not say what to do with:\n%s", s.Text)
 		}
 	}
@@ -144,7 +155,7 @@ func (r *reader) readGuide() (steps []step) {
 }
 
 // repeatable matches the steps that wait for a program in the background.
-var repeatable = regexp.MustCompile(`^(curl|cat consumer\.log|(GATEWAY_URL=\S+ )?ask)\s`)
+var repeatable = regexp.MustCompile(`^(curl|buy|(GATEWAY_URL=\S+ )?ask)\s`)
 
 func (r *reader) followAll(steps []step) {
 	r.t.Helper()

@@ -62,7 +62,14 @@ func TestSlowTutorial(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := openShop(t, stack, []string{stack.Redis().Addr()})
-	root, bin := must(filepath.Abs("..")), filepath.Dir(s.build("consumer")) // as `make up` does
+	root := must(filepath.Abs(".."))
+	scratch := t.TempDir()
+
+	// As `make up` does.
+	must(s.db.Exec(t.Context(), string(must(os.ReadFile("sql/create_reference_order.sql")))))
+	settings := fmt.Appendf(nil, `consumer: {postgres_url: %q, function: create_reference_order, metrics_listen: ""}`, s.db.Config().ConnString())
+	must(0, os.WriteFile(filepath.Join(scratch, devstack.ConsumerFile), settings, 0o600))
+
 	prelude := fmt.Sprintf("cd %q; RECONCILER=%q; REDIS_CLI='redis-cli -p %d'; PSQL='%s %s'\n", root, stacktest.Program(t),
 		stack.Redis().Port(), filepath.Join(stack.PostgresPrograms(), "psql"), s.db.Config().ConnString())
 	steps := readTutorial()
@@ -70,7 +77,7 @@ func TestSlowTutorial(t *testing.T) {
 		t.Fatalf("the tutorial has only %d commands", len(steps))
 	}
 	for _, step := range steps {
-		command := strings.ReplaceAll(step.command, ".bin/", bin+"/")
+		command := strings.NewReplacer(".bin/", scratch+"/", ".run/", scratch+"/").Replace(step.command)
 		if background, is := strings.CutSuffix(command, "&"); is {
 			s.start("bash", "-c", prelude+"exec env "+background)
 		} else if definition.MatchString(command) {

@@ -172,3 +172,25 @@ func TestPlaceOrderWithHeaderAndItemTables(t *testing.T) {
 		t.Errorf("three orders have %d rows in the other table, want two each", rows)
 	}
 }
+
+func TestPlaceOrderWithAnOldSnapshotOrAFailedCommit(t *testing.T) {
+	t.Parallel()
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+
+	for _, level := range []string{"REPEATABLE READ", "SERIALIZABLE"} {
+		exec(t, consumer, `BEGIN ISOLATION LEVEL `+level+`; SELECT`)
+		s.fence(t, level)
+		wantDeliveries(t, consumer, level, "40001")
+		exec(t, consumer, `ROLLBACK; SET default_transaction_isolation = '`+level+`'`)
+		wantDeliveries(t, consumer, level, "too_late")
+	}
+
+	exec(t, s.owner, `ALTER TABLE adopter.orders ADD UNIQUE (buyer) DEFERRABLE INITIALLY DEFERRED`)
+	wantDeliveries(t, consumer, "first", "ordered")
+	wantDeliveries(t, consumer, "second", "23505", "23505")
+
+	s.define(t, `PERFORM seckill.refuse(repeat('long ', 10000));`)
+	wantDeliveries(t, consumer, "second", "refused")
+	s.wantSold(t, 1)
+}

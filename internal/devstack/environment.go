@@ -17,6 +17,8 @@ const (
 	ConfigFile = "config.yaml"
 	// GatewayFile has the gateway service's own settings, which older daemons would reject in [EnvFile].
 	GatewayFile = "gateway.yaml"
+	// ConsumerFile has the built-in consumer's own settings.
+	ConsumerFile = "consumer.yaml"
 )
 
 // Topic and consumer group of the environment file, the daemon's defaults.
@@ -34,7 +36,7 @@ type setting struct {
 	list      bool
 }
 
-// WriteEnvironment writes [EnvFile], [ConfigFile] and [GatewayFile] into the stack's
+// WriteEnvironment writes [EnvFile], [ConfigFile], [GatewayFile] and [ConsumerFile] into the stack's
 // directory. binary is the path that RECONCILER gets.
 func (s *Stack) WriteEnvironment(binary string) error {
 	var env, yaml strings.Builder
@@ -61,6 +63,11 @@ func (s *Stack) WriteEnvironment(binary string) error {
 			fmt.Fprintf(&yaml, "%s%s: %q\n", indent, key, set.values[0])
 		}
 	}
+
+	if err := s.writeConsumerFile(); err != nil {
+		return err
+	}
+
 	gatewayToken, err := s.writeGatewayFile()
 	if err != nil {
 		return err
@@ -94,6 +101,21 @@ gateway:
 		text += fmt.Sprintf("  postgres_url: %q\n", s.PostgresURL(Database, consumerLogin))
 	}
 	return token, writeFile(filepath.Join(s.dir, GatewayFile), []byte(text))
+}
+
+// writeConsumerFile names the function of examples/sql/create_reference_order.sql.
+func (s *Stack) writeConsumerFile() error {
+	if s.Postgres() == nil {
+		return nil
+	}
+
+	text := fmt.Sprintf(`# Written by make up. The address of RocketMQ is in the file %s.
+consumer:
+  postgres_url: %q
+  function: create_reference_order
+`, EnvFile, s.PostgresURL(Database, consumerLogin))
+
+	return writeFile(filepath.Join(s.dir, ConsumerFile), []byte(text))
 }
 
 // settings are in the order of the sections of the configuration file.

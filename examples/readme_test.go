@@ -1,0 +1,44 @@
+package examples
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var (
+	readmeSale   = regexp.MustCompile(`(?m)^    make up.*\n(    .*\n)+`)
+	shellComment = regexp.MustCompile(` +# .*`)
+)
+
+// saleCommands returns the lines of a README's sale, without their comments.
+func saleCommands(t *testing.T, page string) (commands []string) {
+	t.Helper()
+
+	for line := range strings.Lines(readmeSale.FindString(readText(t, page))) {
+		commands = append(commands, strings.TrimSpace(shellComment.ReplaceAllString(line, "")))
+	}
+	if len(commands) == 0 {
+		t.Fatalf("%s has no sale", page)
+	}
+
+	return commands
+}
+
+func TestTheReadmeHasTheSameSaleInBothLanguages(t *testing.T) {
+	if diff := cmp.Diff(saleCommands(t, "../README.md"), saleCommands(t, "../README.zh-CN.md")); diff != "" {
+		t.Errorf("-English +Chinese:\n%s", diff)
+	}
+}
+
+func TestTheReadmeShowsARealReport(t *testing.T) {
+	report := readText(t, "../reconcile/render/testdata/consistent.table")
+
+	for _, page := range []string{"../README.md", "../README.zh-CN.md"} {
+		if !strings.Contains(readText(t, page), "\n"+report+"```") {
+			t.Errorf("%s must show this report:\n%s", page, report)
+		}
+	}
+}
