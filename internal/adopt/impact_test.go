@@ -32,10 +32,10 @@ func TestThePlanQuotesTheBenchmark(t *testing.T) {
 	}
 }
 
-func TestThePlansConsumerKnowsEveryErrorThatTheGuideAcknowledges(t *testing.T) {
-	rows := regexp.MustCompile("(?m)^\\|[^|`]*`(\\w{5})`.*acknowledge \\|$").FindAllStringSubmatch(page(t, "adopt/first-purchase.md"), -1)
+func TestThePlansConsumerKnowsEveryErrorThatTheManualAcknowledges(t *testing.T) {
+	rows := regexp.MustCompile("(?m)^\\|[^|`]*`(\\w{5})`.*acknowledge \\|$").FindAllStringSubmatch(page(t, "reference/consumer.md"), -1)
 	if len(rows) == 0 {
-		t.Fatal("first-purchase.md has no table of the consumer's rule")
+		t.Fatal("consumer.md has no table of the consumer's rule")
 	}
 
 	for _, row := range rows {
