@@ -248,9 +248,9 @@ SeckillBuyersWaiting:
     - en: If no order consumer is online, start one. If the consumers are lagging, add more. The messages are safe.
       zh: 没有在线消费者时，启动订单消费者；消费积压时，增加消费者。消息不会丢。
     - en: >-
-        If the consumer repeatedly logs SQLSTATE `23505`, `SK001` or `SK002`, make it follow the consumer's rule
-        (`docs/adopt/first-purchase.md#the-consumers-rule`). An orderly consumer otherwise retries forever and blocks its queue.
-      zh: 如果消费者日志反复出现 SQLSTATE `23505`、`SK001` 或 `SK002`，请让它遵守消费者规则（见 `docs/adopt/first-purchase.md#the-consumers-rule`），否则顺序消费者会无限重试并阻塞队列。
+        If the consumer repeatedly logs an SQLSTATE such as `23505`, `SK001` or `SK101`, fix your order function or, without `seckill.place_order`, follow the consumer's rule
+        (`docs/reference/consumer.md`). An orderly consumer otherwise retries forever and blocks its queue.
+      zh: 如果消费者日志反复出现 `23505`、`SK001`、`SK101` 等 SQLSTATE，请修复下单函数；未使用 `seckill.place_order` 时请遵守消费者规则（见 `docs/reference/consumer.md`），否则顺序消费者会无限重试并阻塞队列。
   wait:
     en: No money is at risk, but until this is fixed, buyers keep waiting and their units stay off sale.
     zh: 没有资损风险，但故障持续多久，用户就要等多久，库存也一直被占用。

@@ -83,9 +83,9 @@ message_pending:
     - en: Start or scale up the order consumer, unless `reconciler doctor` names a wait in PostgreSQL. The messages are safe, so do not release these units.
       zh: 如果 `reconciler doctor` 没有指出 PostgreSQL 中存在等待，请启动或扩容订单消费者。消息没有丢，不要释放这些库存。
     - en: >-
-        If the consumer repeatedly logs SQLSTATE `23505`, `SK001` or `SK002`, make it follow the consumer's rule
-        (`docs/adopt/first-purchase.md#the-consumers-rule`). An orderly consumer otherwise retries forever and blocks its queue.
-      zh: 如果消费者日志反复出现 SQLSTATE `23505`、`SK001` 或 `SK002`，请让它遵守消费者规则（见 `docs/adopt/first-purchase.md#the-consumers-rule`），否则顺序消费者会无限重试并阻塞队列。
+        If the consumer repeatedly logs an SQLSTATE such as `23505`, `SK001` or `SK101`, fix your order function or, without `seckill.place_order`, follow the consumer's rule
+        (`docs/reference/consumer.md`). An orderly consumer otherwise retries forever and blocks its queue.
+      zh: 如果消费者日志反复出现 `23505`、`SK001`、`SK101` 等 SQLSTATE，请修复下单函数；未使用 `seckill.place_order` 时请遵守消费者规则（见 `docs/reference/consumer.md`），否则顺序消费者会无限重试并阻塞队列。
 message_retrying:
   en: the consumer failed to process its message, which will be retried
   zh: 消费失败，消息等待重试

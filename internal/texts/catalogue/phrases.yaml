@@ -217,10 +217,10 @@ wait.stuck:
 wait.stuck_step:
   en: >-
     Run `reconciler doctor` first: if it names a wait in PostgreSQL, resolve that and leave the consumers running.
-    If not, check the log of the order consumer of group `{group}`. If it repeats SQLSTATE `23505`, `SK001` or `SK002` ("duplicate key", "no order can be created", "claimed by another order"),
-    deploy a consumer that follows `docs/adopt/first-purchase.md#the-consumers-rule`: an orderly consumer otherwise retries forever, even after a restart.
+    If not, check the log of the order consumer of group `{group}`. If it repeats an SQLSTATE such as `23505`, `SK001` or `SK002` ("duplicate key", "no order can be created", "claimed by another order"),
+    make the consumer or its order function follow `docs/reference/consumer.md`: an orderly consumer otherwise retries forever, even after a restart.
     Otherwise start it, or restart it if it hangs; its messages are safe.
-  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `23505`、`SK001` 或 `SK002`（`duplicate key`、`no order can be created`、`claimed by another order`），请按 `docs/adopt/first-purchase.md#the-consumers-rule` 修改消费者：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
+  zh: 先执行 `reconciler doctor`：如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。如果没有，查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `23505`、`SK001` 或 `SK002`（`duplicate key`、`no order can be created`、`claimed by another order`）等错误，请按 `docs/reference/consumer.md` 修改消费者或其下单函数：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
 wait.behind:
   en: Group `{group}` is {n} messages behind
   one: Group `{group}` is 1 message behind
@@ -3191,8 +3191,8 @@ adopt.applied:
     Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
   zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
 adopt.impact_rule:
-  en: '- The two lookups are queries on your order table, after the rollback. To refuse, commit `SELECT seckill.reject_reservation(reservation_id, reason)`. For every error and its action, see docs/adopt/first-purchase.md#the-consumers-rule.'
-  zh: '- 其中两个查询在回滚之后针对你的订单表执行。拒绝预占时，请执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。各种错误及其处理方式见 docs/adopt/first-purchase.md#the-consumers-rule。'
+  en: '- The two lookups are queries on your order table, after the rollback. To refuse, commit `SELECT seckill.reject_reservation(reservation_id, reason)`. For every error and its action, see docs/reference/consumer.md.'
+  zh: '- 其中两个查询在回滚之后针对你的订单表执行。拒绝预占时，请执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。各种错误及其处理方式见 docs/reference/consumer.md。'
 adopt.impact_stock:
   en: '- The columns in stock.sql cannot be dropped or given a type. In such a migration, the tables'' owner first runs `SELECT seckill.suspend_evidence()`, and afterwards `SELECT seckill.resume_evidence()` (docs/operate/schema-changes.md).'
   zh: '- stock.sql 用到的列不能删除，也不能重设类型。进行此类变更时，表的所有者应先执行 `SELECT seckill.suspend_evidence()`，变更后再执行 `SELECT seckill.resume_evidence()`（docs/operate/schema-changes.md）。'
