@@ -58,10 +58,10 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: up
-up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env and .run/gateway.yaml (CLUSTER=1, BROKERS=2, PROXY=1)
+up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env and the settings in .run (CLUSTER=1, BROKERS=2, PROXY=1)
 	@$(DEVSTACK) up $(if $(CLUSTER),--cluster) $(if $(PROXY),--proxy) --brokers $(BROKERS) --binary $(RECONCILER)
 	@. .run/env && $(RECONCILER) migrate up --with-reference >/dev/null && echo 'the database schema is up to date' >&2
-	@$(ROOMY) $(GO) build -o .bin/ ./examples/consumer # stands in for a shop's own
+	@. .run/env && $$PSQL -Xq -v ON_ERROR_STOP=1 -f examples/sql/create_reference_order.sql
 
 .PHONY: down
 down: $(DEVSTACK) ## stop what `make up` started and remove its data
@@ -247,8 +247,9 @@ lint-readability:
 lint-java: $(DEVSTACK)
 	@$(DEVSTACK) install-maven
 	mvn -q -B -f examples/java checkstyle:check
+	mvn -q -B -f examples/spring compile checkstyle:check
 
-GUIDE_PYTHON := examples/python/buy.py examples/python/consumer.py
+GUIDE_PYTHON := examples/python/buy.py
 
 .PHONY: lint-python
 lint-python: $(DEVSTACK)
@@ -256,10 +257,9 @@ lint-python: $(DEVSTACK)
 		/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || $(DEVSTACK) install-python; \
 		/usr/bin/python3 -m venv .bin/python; \
 	fi
-	@.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION) \
-		-r <(grep -v '^rocketmq' examples/python/requirements.txt) # it has no types, and is only for x86-64
+	@.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION)
 	.bin/python/bin/ruff check --quiet --no-cache examples/testdata/generated_client.py $(GUIDE_PYTHON)
-	.bin/python/bin/mypy --strict --ignore-missing-imports --cache-dir .bin/python/mypy-cache $(GUIDE_PYTHON)
+	.bin/python/bin/mypy --strict --cache-dir .bin/python/mypy-cache $(GUIDE_PYTHON)
 
 # It checks a copy, which keeps node_modules out of the examples.
 .PHONY: lint-javascript
@@ -286,7 +286,7 @@ cover: $(DEVSTACK) ## test with coverage of all packages, written to coverage.ou
 
 .PHONY: clean
 clean: down test-down ## stop all stacks and remove build outputs and downloads
-	rm -rf .bin .run dist coverage.out examples/java/*/target
+	rm -rf .bin .run dist coverage.out examples/java/*/target examples/spring/target
 
 # Compiling them again is a cache hit if nothing changed.
 .PHONY: $(DEVSTACK)

@@ -19,10 +19,11 @@ func TestSlowPlaceOrderBehindATransactionPooler(t *testing.T) {
 	s.raceDuplicates(t, [2]*pgx.Conn{connect(t, pooled), connect(t, pooled)})
 
 	const settings = `SELECT string_agg(current_setting(name), ' ') FROM unnest('{search_path,enable_seqscan,jit,row_security}'::text[]) AS name`
+	want := get[string](t, s.consumer, settings)
 	for range poolSize {
 		session := connect(t, pooled)
 		exec(t, session, `BEGIN`)
-		if got, want := get[string](t, session, settings), get[string](t, s.consumer, settings); got != want {
+		if got := get[string](t, session, settings); got != want {
 			t.Errorf("a pooled session has %q, want %q", got, want)
 		}
 	}
