@@ -109,6 +109,10 @@ A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses
 A *required* bound catches regressions. It is set with a margin of at least a fifth for noise,
 and more for times, because a virtual machine's speed can vary by a factor of two or three.
 
+The required bounds are known to hold on one host: 2 cores of a 2.0 GHz Intel Xeon. On an idle host that needed twice its CPU time per release,
+the large shop broke three: releases against River (0.91), the purchase P99 against its baseline (6.2), and releases on a busy core (0.08).
+That run preceded the small first page of releases and the cheaper count of orders.
+
 ## A large shop under load
 
 The shop has 10,000 live [buckets](../docs/learn/concepts.md), 100,000 expired ones, and 3 million orders. The daemon uses default
@@ -190,18 +194,31 @@ func processor() string {
 	return runtime.GOARCH
 }
 
-// updateFigures rewrites each number that is followed by <!-- RESULT --> or <!-- RESULT: BASELINE -->.
 func updateFigures(path string) {
-	page := string(must(os.ReadFile(path)))
+	page := withFigures(string(must(os.ReadFile(path))), slices.Concat(againstRiver, inRealShop, results))
+	check(os.WriteFile(path, []byte(page), 0o644))
+}
+
+// leadMark ends the line that judges the large shop's comparison with River.
+const leadMark = "<!-- lead over River -->"
+
+// withFigures rewrites each number that is followed by <!-- RESULT --> or <!-- RESULT: BASELINE -->, and the line of [leadMark].
+func withFigures(page string, rows []result) string {
 	update := func(name string, value float64) {
 		mark := "<!-- " + name + " -->"
 		page = regexp.MustCompile(`[\d,.]+`+regexp.QuoteMeta(mark)).ReplaceAllLiteralString(page, figure(value, "")+mark)
 	}
-	for _, r := range slices.Concat(againstRiver, inRealShop, results) {
+
+	for _, r := range rows {
 		update(r.work, r.value)
 		for _, baseline := range r.beside {
 			update(r.work+": "+baseline.name, baseline.value)
+
+			if r.work == workRelease && baseline.name == riverName {
+				page = regexp.MustCompile(`.*`+leadMark).ReplaceAllLiteralString(page, leadOverRiver(r.against(baseline))+leadMark)
+			}
 		}
 	}
-	check(os.WriteFile(path, []byte(page), 0o644))
+
+	return page
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"flag"
 	"fmt"
 	"testing"
 
@@ -94,11 +95,12 @@ func (l load) inTurnsWithRiver() (sc scenario) {
 func (sc scenario) againstRiver(suffix string) result {
 	river := rateOf(riverName, sc.river)
 	river.aim = bound{atLeast: 1}
-	river.does = "Timed from its first job. It fences nothing."
 
 	rates := inEach(sc.drains, drain.perSecond)
+	rate := quantile(rates, 0.5)
+	river.does = "Timed from its first job. It fences nothing. " + leadOverRiver(rate/river.value)
 
-	return result{work: workRelease + suffix, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{river}}
+	return result{work: workRelease + suffix, unit: "/s", value: rate, turns: rates, beside: []reference{river}}
 }
 
 const maxGeneratorMS = 250
@@ -142,7 +144,7 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 	waits := inEach(sc.drains, func(d drain) float64 { return d.untilFirst.Seconds() })
 	s.add(result{
 		work: "Time until the first of those releases" + suffix, unit: "s", value: quantile(waits, 0.5), turns: waits,
-		limit: "`fencer.every`, and the first page, which is read and fenced before any unit is released.",
+		limit: "`fencer.every`, and a small first page, which is read and fenced before any unit is released.",
 	})
 
 	for _, row := range sc.rows(suffix) {
@@ -161,12 +163,40 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 func TestAgainstRiver(t *testing.T) {
 	long(t)
 
-	s := newRealShop(t, wholeShop/10)
+	buyers := newContest(t, wholeShop/10)
+	buyers.addRequired(buyers.inTurnsWithRiver(), ", medium shop")
+	againstRiver = buyers.rows
+}
+
+// newContest starts the daemon in a shop with so many live buckets, and prepares River's.
+func newContest(t *testing.T, live int) load {
+	t.Helper()
+
+	s := newRealShop(t, live)
 	buyers := load{realShop: s, sales: s.openSales(), rate: rushRate}
 	s.pid = s.far.start(resellingOn, noReleaseLimit)
 	s.rival = newRival(t)
 	s.useCores(dividedCores(t))
 
-	s.addRequired(buyers.inTurnsWithRiver(), ", medium shop")
-	againstRiver = s.rows
+	return buyers
+}
+
+// TestLargeShopReleases measures only the large shop's main release rows. It publishes nothing.
+func TestLargeShopReleases(t *testing.T) {
+	if flag.Lookup("test.run").Value.String() != "LargeShopReleases" {
+		t.Skip("TestRealShop has these rows; use -run LargeShopReleases to measure them alone")
+	}
+
+	*publish = false
+
+	buyers := newContest(t, wholeShop)
+	buyers.withJobsPaused(func() {}) // The work of a start must not slow the baseline down.
+	alone := buyers.settleStuck(buyers.releasing(), buyers.sales.stuck, func(settle func()) { settle() })
+
+	usual := buyers.inTurnsWithRiver()
+	buyers.addRequired(usual, "", alone.asReference())
+	buyers.addReleaseCosts(usual.drains, alone)
+	buyers.measureBusyCore(buyers, alone)
+
+	inRealShop = buyers.rows
 }

@@ -1,0 +1,33 @@
+package bench
+
+import (
+	"fmt"
+	"testing"
+)
+
+// clearLead is the ratio from which a lead over River exceeds the differences between runs and hosts.
+const clearLead = 1.25
+
+// leadOverRiver words the ratio of the daemon's release rate to River's.
+func leadOverRiver(ratio float64) string {
+	switch {
+	case ratio >= clearLead:
+		return "The daemon is faster than River."
+	case ratio >= 1:
+		return fmt.Sprintf("The lead over River is within the noise, because the ratio is below %v.", clearLead)
+	default:
+		return "River was faster in this run."
+	}
+}
+
+func TestOnlyAClearLeadIsClaimed(t *testing.T) {
+	const noise = "The lead over River is within the noise, because the ratio is below 1.25."
+
+	for rate, want := range map[float64]string{910: "River was faster in this run.", 1000: noise, 1249: noise, 1250: "The daemon is faster than River."} {
+		row := scenario{drains: []drain{{rate: rate}}, river: []rivalTurn{{rate: 1000}}}.againstRiver("")
+
+		if got := withFigures("Before.\nOutdated."+leadMark, []result{row}); got != "Before.\n"+want+leadMark {
+			t.Errorf("%v against 1,000 per second: %q", rate, got)
+		}
+	}
+}
