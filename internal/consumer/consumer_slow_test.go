@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -79,6 +80,53 @@ func TestSlowOnlyTransientErrorsAreRepeatedInPlace(t *testing.T) {
 	s.awaitAll()
 	s.wantRetried(lasting)
 	p.terminate()
+}
+
+func TestSlowMessagesWaitForTheBackfill(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, stacktest.Shared(t))
+	s.exec(`UPDATE seckill.order_table SET backfilled_at = NULL`)
+	s.send(stocked, 20)
+
+	p := s.start()
+	p.awaitNotReady("backfill")
+
+	s.exec(`CALL seckill.backfill_order_fence('orders')`)
+	p.awaitReady()
+	s.awaitAll()
+	s.wantRetried(nil)
+}
+
+func TestSlowCallsThatTimeOutLeaveNoSessions(t *testing.T) {
+	t.Parallel()
+
+	for _, pooled := range []bool{false, true} {
+		t.Run(fmt.Sprint("pooled=", pooled), func(t *testing.T) {
+			t.Parallel()
+
+			s := openShop(t, stacktest.Shared(t))
+			if pooled {
+				s.set("CONSUMER_POSTGRES_URL=" + stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction"))
+			}
+
+			migration := saletest.Connect(t, s.adminURL)
+			saletest.Exec(t, migration, `BEGIN; LOCK TABLE orders`)
+			s.send(stocked, 40)
+
+			p := s.start()
+			p.awaitCount("retry", 16)
+
+			abandoned := saletest.Value[int](t, s.db, `SELECT count(*) FROM pg_stat_activity
+				WHERE datname = current_database() AND wait_event_type = 'Lock' AND query_start < now() - interval '50s'`)
+			if abandoned > 0 {
+				t.Errorf("%d of the first calls still wait in the server", abandoned)
+			}
+
+			saletest.Exec(t, migration, `COMMIT`)
+			s.awaitAll()
+		})
+	}
 }
 
 func TestSlowAConsumerIsAddedToAnInstallation(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -33,6 +34,9 @@ type orders struct {
 	db       *pgxpool.Pool
 	slots    chan struct{} // holds a value for each message in progress
 	status   *status
+
+	// awaitsBackfill is the last call's result, because the login may not read the backfill's state.
+	awaitsBackfill atomic.Bool
 }
 
 func newOrders(c config.Consumer, status *status) (*orders, error) {
@@ -104,6 +108,8 @@ func (o *orders) call(ctx context.Context, body []byte) (outcome string, _ error
 
 	// Scan reads past the row, so it also returns an error of the commit.
 	err = conn.QueryRow(ctx, `SELECT seckill.place_order($1::jsonb, $2)`, string(body), o.function).Scan(&outcome)
+	o.awaitsBackfill.Store(hasState(err, backfillState))
+
 	if hasState(err, readOnlyState) {
 		o.db.Reset() // New connections find the new primary.
 	}
@@ -113,7 +119,7 @@ func (o *orders) call(ctx context.Context, body []byte) (outcome string, _ error
 
 // isOutage asks the server, because one message can cause the same errors as an outage.
 func (o *orders) isOutage(ctx context.Context, err error) bool {
-	return errors.Is(err, errNoConnection) || (suggestsOutage(err) && o.check(ctx) != nil)
+	return errors.Is(err, errNoConnection) || hasState(err, backfillState) || (suggestsOutage(err) && o.check(ctx) != nil)
 }
 
 // drain waits for the messages in progress, and admits no more.
@@ -132,6 +138,7 @@ func (o *orders) close() {
 
 const (
 	readOnlyState = "25006"
+	backfillState = "SK010"
 	// noState stands for an error that did not come from the server.
 	noState = "none"
 )

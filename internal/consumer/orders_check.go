@@ -45,6 +45,8 @@ func (o *orders) check(ctx context.Context) error {
 		return fmt.Errorf("%w: function %s(jsonb) is missing. Create it as in docs/reference/consumer.md, or correct consumer.function", errSetup, o.function)
 	case !*mayCreate:
 		return fmt.Errorf("%w: its login may not call your function. Run GRANT EXECUTE ON FUNCTION %s(jsonb) TO %s", errSetup, o.function, login)
+	case o.awaitsBackfill.Load():
+		return errors.New("no order can be placed until the claims' backfill is complete: finish `reconciler adopt apply`, or follow `reconciler doctor`")
 	default:
 		return nil
 	}

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -120,6 +121,16 @@ func (s *status) countOutcome(outcome string) { s.messages.WithLabelValues(outco
 
 func (s *status) countError(err error) { s.errors.WithLabelValues(serverError(err).Code).Inc() }
 
+// adviceByState explains the usual mistakes.
+var adviceByState = map[string]string{
+	noState: "The call took over " + placeTimeout.String() + ", or lost its connection. Look for a transaction that locks your order or stock table.",
+	"SK101": "Your function must store the message's reservation_id with the order, or call seckill.refuse. If it does, run `reconciler doctor`.",
+	"SK102": "The message has no top-level reservation_id. Add it in the gateway, or set rocketmq.tag to exclude other messages.",
+	"SK103": "Another consumer has committed this claim without an order. Run `reconciler reconcile --deep`, and decide its task.",
+	"42501": "Grant the consumer's login the tables and sequences that your function uses. PostgreSQL's log names the missing one.",
+	"P0002": "Your function found no row. Check that the SKU has its stock row.",
+}
+
 // reportRetry leaves out PostgreSQL's text, which can quote the user id.
 func (s *status) reportRetry(body []byte, err error) {
 	s.countOutcome(outcomeRetry)
@@ -128,7 +139,8 @@ func (s *status) reportRetry(body []byte, err error) {
 		cause := serverError(err)
 		id := fmt.Sprintf("%.128s", gjson.GetBytes(body, "reservation_id").String())
 
-		slog.Error("an order failed, so its buyer waits until RocketMQ retries it. PostgreSQL's log has the cause",
+		slog.Error("an order failed, so its buyer waits until RocketMQ retries it",
+			"advice", cmp.Or(adviceByState[cause.Code], "PostgreSQL's log has the cause."),
 			"reservation_id", id, "sqlstate", cause.Code, "table", cause.TableName, "constraint", cause.ConstraintName)
 	})
 }
