@@ -211,6 +211,10 @@ bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails 
 bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAGS='-run Release')
 	@$(BENCH) $(TESTFLAGS) -quick
 
+.PHONY: bench-consumer
+bench-consumer: $(DEVSTACK) ## compare the built-in consumer with pgbench, and measure its memory; fails on a broken bound
+	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 60m -count 1 -tags bench -run '^TestBenchConsumer$$' -v ./internal/consumer -args $(BENCHFLAGS)
+
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
 BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-sale http-savings http-slow-broker
 BENCHFLAGS ?=
