@@ -146,8 +146,16 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 	}
 
 	a.warn(creation.Warnings...)
-	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings(), creation.Unready) {
+	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings()) {
 		a.warn(warning.In(a.language()))
+	}
+
+	unready, more := firstRows(creation.Unready, c.dryRun || !isTerminal(a.stderr))
+	for _, warning := range unready {
+		a.warn(warning.In(a.language()))
+	}
+	if more > 0 {
+		a.warn(texts.Say("table.more", "n", more, "flag", "--dry-run").In(a.language()))
 	}
 
 	slips := creation.Slips

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAnUnreadySaleNotifiesFromHalfAnHourBeforeItsStart(t *testing.T) {
@@ -29,6 +30,7 @@ func TestAnUnreadySaleNotifiesFromHalfAnHourBeforeItsStart(t *testing.T) {
 		"ready":                {startsIn: 29 * time.Minute, row: 10},
 		"no row":               {startsIn: 29 * time.Minute, notifies: "no stock row", tasks: 1},
 		"no row, and started":  {startsIn: -time.Minute, notifies: "no stock row", tasks: 1},
+		"no row for long":      {startsIn: -40 * time.Minute},
 		"no row, but early":    {startsIn: 40 * time.Minute},
 		"too few units":        {startsIn: 29 * time.Minute, row: 9, notifies: "has 9 free"},
 		"a later round":        {startsIn: 29 * time.Minute, row: 10, laterRound: true, notifies: "will never sell"},
@@ -72,6 +74,14 @@ func TestAnUnreadySaleNotifiesFromHalfAnHourBeforeItsStart(t *testing.T) {
 			}
 
 			for _, task := range tasks {
+				scope, _ := reservation.ParseTag(task.Scope)
+				for _, state := range []string{reservation.ScopePaused, reservation.ScopeActive} {
+					s.redis.HSet(t.Context(), scope.MetaKey(), "state", state)
+					if during := troubles(); len(during) != 1 || s.tasks()[task.Kind] != 1 {
+						t.Errorf("%s: troubles %+v, tasks %v", state, during, s.tasks())
+					}
+				}
+
 				if err := d.Postgres.Tasks.Reject(t.Context(), task.ID, "alice", "kept elsewhere"); err != nil || len(troubles()) > 0 {
 					t.Errorf("after the dismissal: %+v, %v", troubles(), err)
 				}

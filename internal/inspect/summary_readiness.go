@@ -103,9 +103,6 @@ func (f *facts) unreadySales() (all []symptom) {
 				Title: found.Title, Step: found.Text(), Path: salePath(id),
 				rank: rankTask, notifies: atOnce, kind: as.kind, cause: as.cause, version: id, risk: taskkind.NoRisk,
 			}
-			if found.Sale.Stopped() && !found.Sale.Superseded() { // pausing is an advised answer to missing stock
-				p.notifies = silent
-			}
 
 			all = append(all, symptom{Problem: p, explains: func(c Problem) bool { return c.kind == p.kind && c.version == id }})
 		}

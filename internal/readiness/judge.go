@@ -92,9 +92,19 @@ func unchecked(check string, title texts.Text) []Finding {
 	return []Finding{{Check: check, State: Unchecked, Title: title, Step: texts.Say("ready.unchecked_step")}}
 }
 
-// judgeVersions makes one finding of a whole version, because none of its SKUs can sell.
+// judgeVersions makes one finding of a whole round, because none of its SKUs can sell.
 func judgeVersions(superseded []Sale) (all []Finding) {
-	for _, version := range groupBy(superseded, func(s Sale) int64 { return s.Version }) {
+	var rounds []Sale
+	for _, s := range superseded {
+		if s.omitted {
+			step := texts.Say("ready.omitted_step", "later", s.current, "flags", texts.VersionFlags(s.VersionID))
+			all = append(all, s.finding(Version, NotReady, texts.Say("ready.omitted", "later", s.current), step))
+		} else {
+			rounds = append(rounds, s)
+		}
+	}
+
+	for _, version := range groupBy(rounds, func(s Sale) int64 { return s.Version }) {
 		s := version[0]
 		flags := texts.VersionFlags(s.VersionID)
 		if len(version) > 1 {

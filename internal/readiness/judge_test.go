@@ -166,6 +166,19 @@ func TestARoundIsReadyOnlyIfItsFirstBuyerCanBuy(t *testing.T) {
 	}
 }
 
+func TestOnlyALaterTimeSlotIsAdvisedItsOwnActivity(t *testing.T) {
+	t.Parallel()
+
+	for from, want := range map[int]string{2: "Add the SKU to version 2", 3: "one activity per time slot"} {
+		s := newShop()
+		s.create(reservation.VersionID{ActivityID: "a", SKUID: "t", Version: 2}, from, 4)
+
+		if step := s.report().Findings[0].Step.EN; !strings.Contains(step, want) {
+			t.Errorf("version 2 from hour %d: %s", from, step)
+		}
+	}
+}
+
 func TestManyMissingRowsHideNoOtherFinding(t *testing.T) {
 	t.Parallel()
 

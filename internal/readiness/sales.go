@@ -21,8 +21,8 @@ type Sale struct {
 	current    int64               // the version that gateways will use
 	rolledFrom []int64             // its predecessors, the newest first
 	obstacle   stores.Availability // of a bucket that will not open by itself
-	anyOpen    bool
-	planned    bool // it is about to be created
+	omitted    bool                // a later version has the same time slot, but lacks its SKU
+	planned    bool                // it is about to be created
 }
 
 // StartsWithin is false once the sale has started.
@@ -32,9 +32,6 @@ func (s Sale) StartsWithin(d time.Duration, now time.Time) bool {
 
 // Superseded reports whether gateways will sell a later version instead.
 func (s Sale) Superseded() bool { return s.current > s.Version }
-
-// Stopped reports whether every bucket waits for an operator to open it.
-func (s Sale) Stopped() bool { return !s.anyOpen && !s.planned }
 
 // SalesOf returns the sales of some buckets, as they will be once the planned versions are created, the earliest first.
 // The buckets are in the registry's order.
@@ -60,10 +57,13 @@ func SalesOf(buckets []stores.LiveBucket, planned ...reservation.Version) []Sale
 		}
 	}
 
+	earliest := earliestOf(sales, current)
+
 	var meant []Sale
 	for id, s := range sales {
 		s.current = current[id.ActivityID]
 		id.Version = s.current
+		s.omitted = sales[id] == nil && s.correctedBy(earliest[id.ActivityID])
 		if !s.Superseded() || !s.correctedBy(sales[id]) {
 			meant = append(meant, *s)
 		}
@@ -76,7 +76,20 @@ func SalesOf(buckets []stores.LiveBucket, planned ...reservation.Version) []Sale
 	return meant
 }
 
-// correctedBy reports whether a later version of the SKU serves the buyers who come at this one's start.
+// earliestOf returns the first sale of each activity's current version.
+func earliestOf(sales map[reservation.VersionID]*Sale, current map[string]int64) map[string]*Sale {
+	earliest := map[string]*Sale{}
+	for id, s := range sales {
+		first := earliest[id.ActivityID]
+		if id.Version == current[id.ActivityID] && (first == nil || cmp.Or(s.StartsAt.Compare(first.StartsAt), first.EndsAt.Compare(s.EndsAt)) < 0) {
+			earliest[id.ActivityID] = s
+		}
+	}
+
+	return earliest
+}
+
+// correctedBy reports whether a sale of a later version is on at this one's start.
 func (s Sale) correctedBy(later *Sale) bool {
 	return later != nil && !later.StartsAt.After(s.StartsAt) && later.EndsAt.After(s.StartsAt)
 }
@@ -97,7 +110,6 @@ func registeredSales(buckets []stores.LiveBucket) map[reservation.VersionID]*Sal
 		s := cmp.Or(sales[id], &Sale{VersionID: id, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Started: b.Started(), rolledFrom: predecessors[id]})
 		s.units += unitsOf(b)
 		s.obstacle = cmp.Or(s.obstacle, obstacleOf(b))
-		s.anyOpen = s.anyOpen || !slices.Contains([]stores.Availability{stores.Paused, stores.NotOpened}, obstacleOf(b))
 		sales[id] = s
 	}
 

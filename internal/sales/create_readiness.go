@@ -24,6 +24,7 @@ func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings []texts.T
 	defer cancel()
 	stock := readiness.ReadStock(reading, m.postgres, sales)
 
+	var ofSKUs []texts.Text // they come last, because a long list is cut off
 	for i, ofActivity := range readiness.ByActivity(sales) {
 		// As in `status`, only the next activity needs the services yet.
 		var services *readiness.Services
@@ -33,13 +34,17 @@ func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings []texts.T
 		}
 
 		for _, found := range readiness.Judge(ofActivity, stock, services).Findings {
-			if found.State != readiness.Skipped {
+			switch {
+			case found.State == readiness.Skipped:
+			case found.Check == readiness.Version || found.Sale.SKUID == "":
 				warnings = append(warnings, found.Text())
+			default:
+				ofSKUs = append(ofSKUs, found.Text())
 			}
 		}
 	}
 
-	return warnings, nil
+	return append(warnings, ofSKUs...), nil
 }
 
 // affectedSales returns the described sales, and the unstarted ones that a later version supersedes.

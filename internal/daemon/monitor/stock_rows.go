@@ -24,22 +24,12 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 		return err
 	}
 
-	// A SKU that has orders may keep its stock elsewhere. Its row is missed only if its activity's other SKUs have theirs.
-	var withOrders []reservation.VersionID
-	withoutOrders := map[reservation.VersionID]bool{}
-	for _, id := range m.sellingWithoutCounter(ctx, sales) {
-		if s := sales[id]; s.holders+s.blocked+s.returned > 0 {
-			withOrders = append(withOrders, id)
-		} else {
-			withoutOrders[id] = true
-		}
-	}
-
-	lacking, err := m.stores.Postgres.LackingStockRows(ctx, withOrders)
+	selling := m.sellingWithoutCounter(ctx, sales)
+	lacking, err := m.stores.Postgres.LackingStockRows(ctx, selling)
 	if err != nil {
 		return err
 	}
-	unready, err := m.withoutRow(ctx, m.salesBeforeOrders(ctx, registered, on, withoutOrders))
+	unready, err := m.withoutRow(ctx, m.salesToJudge(ctx, registered, on, stillJudged(on, sales, selling, evaluation.Open())))
 	if err != nil {
 		return err
 	}
@@ -50,8 +40,9 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 	}
 	byTag := map[string]reservation.VersionID{}
 	for _, id := range slices.Concat(lacking, unready) {
-		tag := id.Scope(0).Tag()
-		byTag[tag] = id
+		byTag[id.Scope(0).Tag()] = id
+	}
+	for _, tag := range slices.Sorted(maps.Keys(byTag)) {
 		findings.Firing = append(findings.Firing, reservation.TaskReport{Kind: reconcile.CheckOffersTooFew, Scope: tag, Cause: reconcile.CauseNoStockRow, Count: 1})
 	}
 
@@ -68,9 +59,38 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 	return nil
 }
 
-// salesBeforeOrders returns the sales that start within [readiness.Lead], and the given ones of those that are on.
-func (m *Monitor) salesBeforeOrders(
-	ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources, selling map[reservation.VersionID]bool,
+// stillJudged returns the started sales that need a row even if the stock view omits their whole activity: those that have
+// just started and have no order, and those with a task. The pause that a task advises must not end it.
+func stillJudged(
+	on inspect.Sources, sales map[reservation.VersionID]*saleStock, selling []reservation.VersionID, open []pgstore.Task,
+) map[reservation.VersionID]bool {
+	hasTask := map[string]bool{}
+	for _, task := range open {
+		hasTask[task.Scope] = true
+	}
+
+	sells := map[reservation.VersionID]bool{}
+	for _, id := range selling {
+		sells[id] = true
+	}
+
+	judged := map[reservation.VersionID]bool{}
+	for _, r := range on.Scopes {
+		id := r.Scope.VersionID()
+		s, isOpen := sales[id]
+
+		justStarted := sells[id] && s.holders+s.blocked+s.returned <= 0 && time.Since(r.StartsAt) < readiness.Lead
+		if justStarted || (hasTask[r.Scope.Tag()] && (sells[id] || !isOpen)) {
+			judged[id] = true
+		}
+	}
+
+	return judged
+}
+
+// salesToJudge returns the sales that start within [readiness.Lead], and the given ones of those that are on.
+func (m *Monitor) salesToJudge(
+	ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources, started map[reservation.VersionID]bool,
 ) []readiness.Sale {
 	snapshots := map[reservation.Scope]redisstore.Snapshot{}
 	for i, s := range on.Scopes {
@@ -78,7 +98,7 @@ func (m *Monitor) salesBeforeOrders(
 	}
 
 	now := time.Now()
-	wanted := maps.Clone(selling)
+	wanted := maps.Clone(started)
 	var soon []reservation.Scope
 	var activities []string
 	for _, r := range registered {
@@ -102,7 +122,7 @@ func (m *Monitor) salesBeforeOrders(
 		buckets[i] = stores.LiveBucket{RegisteredScope: r, Redis: snapshots[r.Scope], Current: current[r.Scope.ActivityID], ReadAt: now}
 	}
 
-	return slices.DeleteFunc(readiness.SalesOf(buckets), func(s readiness.Sale) bool { return !wanted[s.VersionID] || s.Stopped() })
+	return slices.DeleteFunc(readiness.SalesOf(buckets), func(s readiness.Sale) bool { return !wanted[s.VersionID] })
 }
 
 func (m *Monitor) withoutRow(ctx context.Context, sales []readiness.Sale) (ids []reservation.VersionID, _ error) {

@@ -945,8 +945,8 @@ offers_too_few/no_stock_row:
       zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量。之后任务自动关闭。
     - en: 'Until then, or if the product was withdrawn, stop selling it: `reconciler scope pause {version}`.'
       zh: 补上之前，或者商品已下架时，请先停售：`reconciler scope pause {version}`。
-    - en: 'If the shop sells this SKU without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'
-      zh: 如果商城售卖该 SKU 本就不需要库存记录，可对该版本忽略此任务：`reconciler task reject {task} --reason "理由"`。
+    - en: 'If it stays paused, or the shop sells it without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'
+      zh: 如果不再恢复售卖，或商城售卖该 SKU 本就不需要库存记录，可对该版本忽略此任务：`reconciler task reject {task} --reason "理由"`。
   wait:
     en: Only until the sale starts.
     zh: 最多等到秒杀开始。

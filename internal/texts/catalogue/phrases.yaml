@@ -1260,6 +1260,12 @@ ready.never_sells:
 ready.never_sells_step:
   en: Use one activity per time slot. Once both versions exist, create the sale of version {number} again under another activity id, and run `reconciler scope close {flags}`.
   zh: 请为每个时段使用单独的活动。如果两个版本都已创建，请用另一个活动 ID 重新创建版本 {number} 的秒杀，再运行 `reconciler scope close {flags}`。
+ready.omitted:
+  en: A SKU is missing from version {later}, the only one that gateways sell
+  zh: 网关只售卖版本 {later}，而该版本缺少某个 SKU
+ready.omitted_step:
+  en: Add the SKU to version {later}. If it is not meant to sell, run `reconciler scope close {flags}`.
+  zh: 请把该 SKU 加入版本 {later}。如果不打算售卖，请运行 `reconciler scope close {flags}`。
 ready.stock_unread:
   en: The stock is unchecked, because the stock view cannot be read
   zh: 库存未检查：无法读取库存视图

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/term"
 )
 
-// unbroken is what a line is not broken within: a word, code in backticks, or a Chinese character, with the punctuation
-// and blanks after it.
-var unbroken = regexp.MustCompile("(\\p{Han}|(`[^`]*`|[^\\p{Han} ，。；：、？）])+)[，。；：、？）]* *|.")
+// unbroken is what a line is not broken within: a word, code in backticks, a command in quotes, or a Chinese character,
+// with the punctuation and blanks after it.
+var unbroken = regexp.MustCompile("(\\p{Han}|(`[^`]*`|\"reconciler [^\"]*\"|[^\\p{Han} ，。；：、？）])+)[，。；：、？）]* *|.")
 
 // TerminalWidth is 0 for a pipe or a file, whose lines programs read.
 func TerminalWidth(stream io.Writer) int {

@@ -32,6 +32,15 @@ func TestWrappedProseFitsAndKeepsCommandsWhole(t *testing.T) {
 	}
 }
 
+func TestACommandInAMessageOfPostgreSQLStaysWhole(t *testing.T) {
+	t.Parallel()
+	const command = `"reconciler migrate evidence --resume"`
+
+	if wrapped := Wrap("the view is suspended: run "+command, 30); !strings.Contains(wrapped, command) {
+		t.Error(wrapped)
+	}
+}
+
 func TestOnlyATableOfProseGivesUpItsColumns(t *testing.T) {
 	t.Parallel()
 	const sentence = "the consumer has not read this message yet"
