@@ -45,7 +45,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	root.Example = "  reconciler status\n  reconciler --config /etc/reconciler/config.yaml migrate status"
 	root.Version = readBuild().String() // --version
 	root.SetVersionTemplate("{{.Version}}\n")
-	wrapFlagUsages(root, tabular.TerminalWidth(a.stdout))
+	wrapHelp(root, tabular.TerminalWidth(a.stdout))
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.SetFlagErrorFunc(flagError)
@@ -79,13 +79,6 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	}
 	a.guardFlags(root)
 	return root
-}
-
-// wrapFlagUsages fits the flags in every command's help to a terminal.
-func wrapFlagUsages(root *cobra.Command, width int) {
-	if width > 0 {
-		root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", width)))
-	}
 }
 
 // group is a command that only holds others.

@@ -1258,14 +1258,14 @@ ready.never_sells:
   en: Version {number} of activity {activity} will never sell, because gateways sell only the highest version, {later}
   zh: 活动 {activity} 的版本 {number} 永远不会开售，因为网关只售卖最高版本 {later}
 ready.never_sells_step:
-  en: Use one activity per time slot. Once both versions exist, create the sale of version {number} again under another activity id, and run `reconciler scope close {flags}`.
-  zh: 请为每个时段使用单独的活动。如果两个版本都已创建，请用另一个活动 ID 重新创建版本 {number} 的秒杀，再运行 `reconciler scope close {flags}`。
+  en: 'Use one activity per time slot. Once both versions exist, create the sale of version {number} again under another activity id, and close it here: `reconciler scope close {flags}`.'
+  zh: 请为每个时段使用单独的活动。如果两个版本都已创建，请用另一个活动 ID 重新创建版本 {number} 的秒杀，再关闭原版本：`reconciler scope close {flags}`。
 ready.omitted:
   en: A SKU is missing from version {later}, the only one that gateways sell
   zh: 网关只售卖版本 {later}，而该版本缺少某个 SKU
 ready.omitted_step:
-  en: Add the SKU to version {later}. If it is not meant to sell, run `reconciler scope close {flags}`.
-  zh: 请把该 SKU 加入版本 {later}。如果不打算售卖，请运行 `reconciler scope close {flags}`。
+  en: 'Add the SKU to version {later}. If it is not meant to sell, close it: `reconciler scope close {flags}`.'
+  zh: 请把该 SKU 加入版本 {later}。如果不打算售卖，请关闭：`reconciler scope close {flags}`。
 ready.stock_unread:
   en: The stock is unchecked, because the stock view cannot be read
   zh: 库存未检查：无法读取库存视图
@@ -1297,8 +1297,8 @@ ready.paused:
   en: The sale is paused
   zh: 秒杀已暂停
 ready.paused_step:
-  en: To let it start, run `reconciler scope resume {flags}`.
-  zh: 要让它按时开始，请运行 `reconciler scope resume {flags}`。
+  en: 'To let it start: `reconciler scope resume {flags}`.'
+  zh: 要让它按时开始：`reconciler scope resume {flags}`。
 ready.not_open:
   en: Redis would refuse purchases
   zh: Redis 将拒绝抢购请求

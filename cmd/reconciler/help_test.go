@@ -1,0 +1,26 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+)
+
+func TestTheHelpFitsATerminalAndLosesNoWord(t *testing.T) {
+	const width = 72
+
+	for _, line := range []string{"--help", "help status"} {
+		var wrapped strings.Builder
+		root := newRoot(&app{})
+		wrapHelp(root, width)
+		root.SetOut(&wrapped)
+		root.SetArgs(strings.Fields(line))
+		err := root.Execute()
+
+		_, piped, _ := run(t, strings.Fields(line)...)
+		if err != nil || text.LongestLineLen(wrapped.String()) > width || oneLine(wrapped.String()) != oneLine(piped) {
+			t.Errorf("%s: %v\n%s", line, err, &wrapped)
+		}
+	}
+}
