@@ -62,6 +62,7 @@ up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env an
 	@$(DEVSTACK) up $(if $(CLUSTER),--cluster) $(if $(PROXY),--proxy) --brokers $(BROKERS) --binary $(RECONCILER)
 	@. .run/env && $(RECONCILER) migrate up --with-reference >/dev/null && echo 'the database schema is up to date' >&2
 	@. .run/env && $$PSQL -Xq -v ON_ERROR_STOP=1 -f examples/sql/create_reference_order.sql
+	@$(ROOMY) $(GO) build -o .bin/ ./examples/consumer # stands in for a shop's own
 
 .PHONY: down
 down: $(DEVSTACK) ## stop what `make up` started and remove its data
