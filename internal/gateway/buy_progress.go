@@ -85,6 +85,8 @@ func (p *progress) advance(answer *response) {
 		p.earlier = ""
 		answer.withheldCode = answer.Code
 		answer.Code = client.CodeSystemBusy
+		answer.Final = false
+		answer.ReservationID = ""
 	}
 
 	if answer.Code == client.CodeSystemBusy {

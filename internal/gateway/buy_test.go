@@ -43,6 +43,7 @@ func TestBuyAppliesTheAppsTable(t *testing.T) {
 		{"poll", notFound, "SYSTEM_BUSY repeat retry.1", 250},
 		{"poll", final("NOT_FOUND"), "NOT_FOUND stop ", 0},
 		{"poll", final("ORDER_CREATED"), "ORDER_CREATED stop ", 0},
+		{"poll", final("USER_ALREADY_RESERVED"), "SYSTEM_BUSY repeat retry.1", 250},
 		{"poll.2.abc", waits, "QUEUED repeat poll.0.abc", 0},
 		{"poll.2.abc", busyLookup, "SYSTEM_BUSY repeat poll.3.abc", 1000},
 		{"poll.0.abc", notFound, "SYSTEM_BUSY repeat retry.1", 250},
@@ -54,6 +55,10 @@ func TestBuyAppliesTheAppsTable(t *testing.T) {
 		got := fmt.Sprintf("%s %s %s", answer.Code, answer.Next, answer.Resume)
 		if got != tc.want || answer.RetryAfterMS < tc.backoffMS || answer.RetryAfterMS > 2*tc.backoffMS {
 			t.Errorf("%s at %q: %q after %d ms, want %q", tc.reply.Code, tc.resume, got, answer.RetryAfterMS, tc.want)
+		}
+
+		if answer.Final && answer.Next != client.NextStop {
+			t.Errorf("%s at %q is final, but does not stop", tc.reply.Code, tc.resume)
 		}
 
 		if counted := cmp.Or(answer.withheldCode, answer.Code); counted != tc.reply.Code {
