@@ -17,7 +17,7 @@ func TestThePreviewAndTheOverviewSayWhatTheNextSaleLacks(t *testing.T) {
 	reads(t, v.page("/"), "Pause activity "+s.spec.ActivityID, "!Next sale")
 
 	next := newSale(s, "tv", "1").with("activity", s.spec.ActivityID+"n").with("starts", "+1h")
-	reads(t, v.page(next.page()), "no stock row", "No consumer")
+	reads(t, v.page(next.page()), "No consumer", "no stock row")
 
 	form := url.Values{"action": {"create"}}
 	for name, value := range next {
