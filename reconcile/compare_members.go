@@ -92,6 +92,9 @@ func (v view) contradictory(check string) string {
 	for _, o := range v.record.Orders {
 		ids = append(ids, o.OrderID)
 	}
+	if check == CheckUnknownOrderStatus {
+		return "the order view does not map the status of order " + strings.Join(ids, ", ")
+	}
 	return fmt.Sprintf("%s: %s and orders [%s]", check, claim, strings.Join(ids, " "))
 }
 

@@ -232,16 +232,31 @@ func (f *facts) money(h StatusSummary, symptoms []symptom) Line {
 			line.Short = texts.Say("money.lacking")
 		}
 	case orders == "unknown":
-		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: texts.Say("money.unknown_detail")}
-		if i := slices.IndexFunc(h.Todo, func(p Problem) bool { return p.rank > rankDaemon && !p.deliberate() && p.risk == taskkind.NoRisk }); i >= 0 {
-			line.Detail = texts.Sentences(sentence(h.Todo[i].Title), line.Detail)
-		}
+		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: whyUnchecked(h.Todo)}
 	case worst.risk == taskkind.NoRisk:
 		line = Line{Level: Good, Short: texts.Say("money.none"), Detail: f.lastReconciliation(), Path: "/reports"}
 	case worst.stops || worst.rank == rankService || strings.HasPrefix(worst.kind, "buyers_"): // the first line names it already
 		line = Line{Level: Warn, Short: line.Short}
 	}
 	return line
+}
+
+// whyUnchecked names what hides the financial risk. It ends with the task that the next step is for, or that step would
+// seem to be the remedy.
+func whyUnchecked(todo []Problem) texts.Text {
+	detail := texts.Say("money.unknown_detail")
+
+	cause := slices.IndexFunc(todo, func(p Problem) bool {
+		return p.hidesOrders && (p.suspension || p.rank > rankDaemon && p.risk == taskkind.NoRisk)
+	})
+	if cause >= 0 {
+		detail = texts.Sentences(sentence(todo[cause].Title), detail)
+	}
+	if cause > 0 && todo[0].task != 0 && !todo[0].stops {
+		detail = texts.Sentences(detail, sentence(todo[0].Title))
+	}
+
+	return detail
 }
 
 func (f *facts) lastReconciliation() texts.Text {

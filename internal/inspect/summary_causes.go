@@ -37,6 +37,8 @@ type Problem struct {
 	affected    byActivity // by the symptoms that it explains
 	stops       bool       // it keeps a sale from selling
 	routine     bool       // it may be maintenance, which needs nobody unless it lasts
+	suspension  bool       // the views are suspended, so every read of orders fails
+	hidesOrders bool       // it is why orders without stock cannot be ruled out
 	needsPause  bool       // its repair pauses the sale
 	pausedFor   bool       // the sale stops only because of that pause, which is no news
 	reminder    string     // the key of its reminder, once that is due
@@ -151,9 +153,12 @@ func (f *facts) causes(s sales) *problems {
 		task := all.first(live.version, func(task Problem) bool {
 			return task.version == live.version && (task.kind == live.kind || live.isPause() && task.needsPause)
 		})
-		if task == nil {
+		switch {
+		case task == nil:
 			all.add(live)
-		} else if live.stops || live.isPause() {
+		case live.suspension:
+			task.blameSuspension()
+		case live.stops || live.isPause():
 			task.stops, task.rank, task.notifies = true, rankGrave, atOnce
 			task.pausedFor = live.kind == kindPaused || live.kind == kindPausedByOperator
 		}
@@ -427,10 +432,19 @@ func (f *facts) haltsWithoutTask() (all []Problem) {
 		p := ofKind(reservation.TaskFenceNotReady, texts.About{}, false)
 		if p.routine = pgauthority.ViewSuspended(f.fenceErr); p.routine {
 			p.notifies = ifItLasts
+			p.blameSuspension()
 		}
 		all = append(all, p)
 	}
 	return all
+}
+
+// blameSuspension puts resuming the views before other repairs, which cannot work without them.
+func (p *Problem) blameSuspension() {
+	p.Title = texts.Say("problem.suspended")
+	p.Step = texts.Say("problem.suspended_step")
+	p.rank = rankDaemon
+	p.suspension = true
 }
 
 // warnings returns what will do harm if it is left alone.
@@ -459,7 +473,7 @@ func (f *facts) warnings(s sales) (all []Problem) {
 	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions(), f.doubtfulUnits(), f.uncheckedGateways()) {
 		add(p)
 	}
-	if f.unsearched {
+	if f.unsearched && !pgauthority.ViewSuspended(f.fenceErr) {
 		add(Problem{Title: texts.Say("problem.unsearched"), Step: texts.Say("problem.unsearched_step")})
 	}
 	return all

@@ -58,6 +58,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 			cause = causes.add(sym.Problem)
 		}
 		cause.notifies = max(cause.notifies, sym.notifies)
+		cause.hidesOrders = cause.hidesOrders || slices.Contains(sym.hides, OrdersWithoutStock)
 		if sym.impacts != "" {
 			cause.affected = cause.affected.plus(sym.affected())
 		}
@@ -387,7 +388,7 @@ func (f *facts) doubtReconciliation(add addDoubt) {
 	report := Problem{Path: "/reports/" + f.compared.ID, Command: "reconciler report show " + f.compared.ID, kind: "comparison"}
 	report.Title, report.Step = texts.Say("problem.incomplete"), texts.Say("problem.incomplete_step", "run", f.compared.ID)
 	add(f.compared.Verdict == reconcile.VerdictIncomplete || f.otherServer(), []string{OrdersWithoutStock}, func(c Problem) bool {
-		return c.rank == rankService || c.kind == reservation.TaskConfigMissing || c.kind == reservation.TaskPostgresChanged
+		return c.rank == rankService || c.suspension || c.kind == reservation.TaskConfigMissing || c.kind == reservation.TaskPostgresChanged
 	}, report)
 	hasTask := map[reservation.VersionID]bool{}
 	for _, t := range f.tasks {

@@ -115,6 +115,19 @@ func (s *Statement) standing(a *salereport.Report) texts.Text {
 	if a.Final {
 		changes = texts.Say("account.lead_final")
 	}
+
+	last := a.AsOf
+	for _, sku := range a.SKUs {
+		for _, v := range sku.Versions {
+			if v.CountedAt.After(last) {
+				last = v.CountedAt
+			}
+		}
+	}
+	if last.Sub(a.AsOf) >= time.Second {
+		return texts.Sentences(texts.Say("account.lead_between", "from", s.stamp(&a.AsOf), "to", s.stamp(&last), "zone", s.zone), changes)
+	}
+
 	return texts.Sentences(texts.Say("account.lead_as_of", "at", s.stamp(&a.AsOf), "zone", s.zone), changes)
 }
 

@@ -85,6 +85,17 @@ func write(t *testing.T, s *statement.Statement, format string) string {
 	return b.String()
 }
 
+func TestTheStatedTimeCoversEveryVersionsCount(t *testing.T) {
+	a := example("x")
+	later := a.AsOf.Add(time.Hour)
+	a.SKUs[1].Versions[0].CountedAt = later
+
+	want := "between " + a.AsOf.UTC().Format(time.DateTime) + " and " + later.UTC().Format(time.DateTime)
+	if got := write(t, statement.Of(a, texts.English, time.UTC), "table"); !strings.Contains(got, want) {
+		t.Errorf("no %q in:\n%s", want, got)
+	}
+}
+
 func TestJSONFitsItsSchema(t *testing.T) {
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(docs.AccountSchema))
 	if err != nil {

@@ -575,6 +575,12 @@ problem.gateways_unchecked:
 problem.gateways_unchecked_step:
   en: 'A fault of Redis has kept the daemon from checking the gateways. If this lasts, run `reconciler doctor`.'
   zh: Redis 故障导致守护进程无法检查网关。若持续存在，请运行 `reconciler doctor`。
+problem.suspended:
+  en: 'The order view is suspended: releasing is halted, and buyers may not hear of their orders'
+  zh: 订单视图已暂停：释放已停止，用户可能查不到自己的订单
+problem.suspended_step:
+  en: Finish the schema change, and run `reconciler migrate evidence --resume`.
+  zh: 完成表结构变更后，执行 `reconciler migrate evidence --resume`。
 problem.unsearched:
   en: The search for unregistered sales failed, so a sale may be unmonitored
   zh: 查找未登记的秒杀失败，可能有秒杀无人看护
@@ -1824,8 +1830,8 @@ task.no_proposal:
   en: 'nothing can be proposed now: {error}'
   zh: 暂时无法给出处理方案：{error}
 task.no_reservations:
-  en: no reservation is left in this task
-  zh: 该任务下已没有预占
+  en: this task has nothing to approve now
+  zh: 该任务目前没有可批准的操作
 task.resolved:
   en: 'nothing is left in the task: it is resolved'
   zh: 已全部处理完，任务关闭
@@ -1956,6 +1962,9 @@ account.lead_without_order:
 account.lead_as_of:
   en: The numbers are as of {at} {zone}.
   zh: 数据截至 {at}（{zone}）。
+account.lead_between:
+  en: The numbers were counted between {from} and {to} {zone}.
+  zh: 数据统计于 {from} 至 {to}（{zone}）。
 account.lead_may_change:
   en: They can still change, since orders may yet be made, paid or cancelled.
   zh: 订单仍可能生成、付款或取消，数字还会变化。
