@@ -50,7 +50,8 @@ type StatusSummary struct {
 	Leftovers    []Leftover `json:"-"`
 	LeftoversErr error      `json:"-"` // why some may be missing
 
-	PostgresDown bool `json:"-"` // so tasks and halts are unknown
+	PostgresDown bool     `json:"-"` // so tasks and halts are unknown
+	Unchecked    []string `json:"-"` // the keys of other troubles whose absence proves nothing
 
 	Sales map[reservation.VersionID]string    `json:"-"` // the status of each version, such as SaleSelling
 	Tasks map[reservation.VersionID]*SaleTask `json:"-"` // the worst of each version
@@ -92,6 +93,7 @@ func (f *facts) summary() StatusSummary {
 	h.Selling = f.withGateways(h.Selling, h.Todo)
 	h.Tasks = f.worstTasks()
 	h.PostgresDown = f.postgresDown
+	h.Unchecked = f.uncheckedTroubles()
 	h.Notices = f.unsoldNotices()
 	f.addNextSale(&h)
 	f.addLeftovers(&h)

@@ -111,6 +111,19 @@ func (f *facts) unreadySales() (all []symptom) {
 	return all
 }
 
+// uncheckedTroubles returns the keys of the troubles that an unreadable stock view hides.
+func (f *facts) uncheckedTroubles() []string {
+	for _, report := range f.upcoming {
+		for _, found := range report.Findings {
+			if found.Check == readiness.StockRow && found.State == readiness.Unchecked {
+				return []string{notifyingChecks[readiness.StockRow].kind, notifyingChecks[readiness.FreeUnits].kind}
+			}
+		}
+	}
+
+	return nil
+}
+
 // addNextSale changes no level. But beside a sale that is not ready, the summary does not say that nothing needs an operator.
 func (f *facts) addNextSale(h *StatusSummary) {
 	h.NextSale = f.nextSale

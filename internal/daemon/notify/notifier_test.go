@@ -17,10 +17,15 @@ import (
 
 // readingOf makes a reading with a trouble for each letter: w and v warn, b is bad, m risks money, h halts, r is an outage
 // of RocketMQ, p is one of PostgreSQL, and s is a warning that notifies nobody. d is a doubt, and H the halt h under a new task.
-// z is the reminder of a pause.
+// z is the reminder of a pause. With u, w could not be checked.
 func readingOf(letters string) reading {
 	r := reading{StatusSummary: inspect.StatusSummary{Level: inspect.Good, PostgresDown: strings.Contains(letters, "p")}}
 	r.StatusSummary.Selling.Short = texts.Verbatim("seen:" + letters)
+	if letters == "u" {
+		r.StatusSummary.Unchecked = []string{"w"}
+		return r
+	}
+
 	for l := range strings.SplitSeq(letters, "") {
 		r.StatusSummary.Level = inspect.Warn
 		if l != "s" {
@@ -108,6 +113,7 @@ func TestWhenANotificationIsSent(t *testing.T) {
 		"an outage is one call":      {[]phase{{"r", 9}, {"rw", 9}, {"rwv", 9}, {"wv", 6}, {"", 20}}, "worse seen:r, over seen:"},
 		"what outlasts an outage":    {[]phase{{"r", 9}, {"rw", 9}, {"w", 20}}, "worse seen:r, worse seen:w"},
 		"money during an outage":     {[]phase{{"r", 9}, {"rm", 9}}, "worse seen:r, worse seen:rm"},
+		"an unchecked warning":       {[]phase{{"w", 9}, {"u", 60}, {"w", 9}}, "worse seen:w"},
 		"a halt without PostgreSQL":  {[]phase{{"h", 9}, {"p", 200}, {"h", 20}}, "worse halt seen:h, worse seen:p, better seen:h"},
 	} {
 		t.Run(name, func(t *testing.T) {

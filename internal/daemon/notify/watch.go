@@ -113,7 +113,7 @@ func (w *watcher) recordMisses(r reading, found map[string]inspect.Trouble) (res
 		switch _, present := found[key]; {
 		case present:
 			continue
-		case r.StatusSummary.PostgresDown: // its state is unknown, so it must not resolve
+		case r.StatusSummary.PostgresDown, slices.Contains(r.StatusSummary.Unchecked, key): // its state is unknown, so it must not resolve
 			continue
 		}
 		known.misses++
