@@ -95,14 +95,23 @@ func correctRounds(rounds []*round) (correction Units) {
 			}
 		}
 
-		if r.replaced && r.units.Left > 0 {
-			r.unsold += r.units.Left
-			left += r.units.Left
-			correction.Add(Units{Withdrawn: r.units.Left, Left: -r.units.Left})
+		if unsold := r.leftOver(); r.replaced && unsold > 0 {
+			r.unsold += unsold
+			left += unsold
+			correction.Add(Units{Withdrawn: unsold, Left: -unsold})
 		}
 	}
 
 	return correction
+}
+
+// leftOver is the round's available units. Only Redis can tell them from held ones, so without it, it is all that are not sold.
+func (r *round) leftOver() Count {
+	if r.units.Left != Unknown {
+		return r.units.Left
+	}
+
+	return r.units.Total().Minus(figures.Sum(r.units.Sold, r.units.SoldWithoutOrder))
 }
 
 // withdrawHeld withdraws up to limit units that the round's cancelled orders hold, and returns their number.

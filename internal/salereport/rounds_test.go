@@ -75,11 +75,19 @@ func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
 	}
 }
 
-func TestALostRoundStaysUnknown(t *testing.T) {
+// The shop has 20 units, and the second round offers all that the first did not sell.
+func TestALostRoundsUnitsCountOnce(t *testing.T) {
 	t.Parallel()
 
-	got := sumOfRounds(&round{units: Units{Offered: 5, Left: Unknown, HeldByCancelled: Unknown}}, &round{units: Units{Offered: 5, Left: 5}})
-	if got.Left != Unknown || got.Withdrawn != 0 {
-		t.Errorf("%+v", got)
+	for sold := range Count(18) {
+		for byHand := range Count(3) {
+			lost := Units{Offered: 20, Sold: sold, Withdrawn: byHand, SoldWithoutOrder: byHand, Left: Unknown, HeldByCancelled: Unknown}
+			rest := 20 - sold - byHand
+
+			got := sumOfRounds(&round{units: lost}, &round{units: Units{Offered: rest, Left: rest}})
+			if got.Total() != 20 || got.Left != Unknown || got.Unexplained != Unknown {
+				t.Errorf("%d ordered, %d sold by hand: %+v", sold, byHand, got)
+			}
+		}
 	}
 }
