@@ -218,7 +218,7 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 			if all {
 				rows = append(rows, append(row, reservation.ScopeClosed))
 			}
-		case b.Err != nil || stock.Err != nil || !stock.Configured():
+		case isUnreadable(s, i):
 			rows = append(rows, table.Row{b.Scope.Tag(), texts.Label("unreadable")})
 		case all || s.PostgresErr != nil || b.Pending+b.ExpiryDue+stock.Expiry > 0:
 			rows = append(rows, append(row, string(stock.State), stock.Available, stock.Reserved, stock.Expiry))
@@ -231,6 +231,20 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 	sheet.Gap()
 }
 
+func isUnreadable(s inspect.Status, bucket int) bool {
+	return s.Backlogs[bucket].Err != nil || s.Stocks[bucket].Err != nil || !s.Stocks[bucket].Configured()
+}
+
+func hasUnreadableBucket(s inspect.Status) bool {
+	for i, b := range s.Backlogs {
+		if !s.Retired[b.Scope] && isUnreadable(s, i) {
+			return true
+		}
+	}
+
+	return false
+}
+
 func addWaiting(sheet *tabular.Sheet, s inspect.Status) {
 	var rows []table.Row
 	for _, w := range s.Waiting {
@@ -240,7 +254,7 @@ func addWaiting(sheet *tabular.Sheet, s inspect.Status) {
 	switch {
 	case s.Truncated:
 		sheet.Line(texts.Say("status.truncated", "n", s.Checked))
-	case len(rows) == 0 && len(s.Incomplete) == 0:
+	case len(rows) == 0 && len(s.Incomplete) == 0 && !hasUnreadableBucket(s):
 		sheet.Line(texts.Say("status.nothing_waits"))
 	}
 }

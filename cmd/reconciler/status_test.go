@@ -60,3 +60,16 @@ func TestStatusCountsQueuedBuyersAsUndecided(t *testing.T) {
 		t.Errorf("want a backlog:\n%s", out)
 	}
 }
+
+func TestStatusDoesNotVouchForALostBucketsReservations(t *testing.T) {
+	t.Parallel()
+
+	const allDecided = "no reservation is undecided"
+
+	r := newReconciled(t, stacktest.Shared(t))
+	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey(), r.scope.IndexKey(reservation.ReservationExpiry))
+
+	if _, out, _ := r.program("status", "--all"); !strings.Contains(out, "unreadable") || strings.Contains(out, allDecided) {
+		t.Errorf("want an unreadable bucket, and no %q:\n%s", allDecided, out)
+	}
+}
