@@ -54,6 +54,7 @@ type Plan struct {
 	Consumer string // the shop's login for the built-in consumer; "" for none
 
 	addition bool // see [Plan.WriteAddition]
+	pooled   bool // postgres.url leads to a pooler
 }
 
 // Write makes the files, and replaces an earlier plan if that loses nothing. It only reads the database.
@@ -78,6 +79,7 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 		return err
 	}
 
+	p.pooled = shop.Pooled()
 	d := &draft{content: map[string]string{}}
 	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir), p.addConsumer(d)); err != nil {
 		return err

@@ -40,6 +40,9 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 	if p.Found.Standby {
 		y.WriteString(p.mark("  #", texts.Say("adopt.mark_primary")))
 	}
+	if p.pooled {
+		y.WriteString(p.warning("  #", texts.Say("adopt.warn_pooler")))
+	}
 	if password == "" {
 		y.WriteString("  # This login exists already. If it needs a password, add that here or in a file that url_file names.\n")
 	}

@@ -40,6 +40,9 @@ func OpenShop(ctx context.Context, c config.Postgres, name string) (*Shop, error
 	return shop, nil
 }
 
+// Pooled reports whether the URL leads to a pooler, in any mode.
+func (s *Shop) Pooled() bool { return s.store.pool.pooled() }
+
 // Close ends the connections.
 func (s *Shop) Close() { s.store.Close() }
 
