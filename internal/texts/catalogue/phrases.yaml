@@ -1735,13 +1735,13 @@ roll.resumed_stalled:
 roll.catalogs:
   en: >-
     Gateways with a listed catalog need version {version} before it opens, with a new secret and a bucket count of {buckets}, or they refuse
-    every buyer. The roll lowers the count if few units are left, so check its result. A catalog that reads Redis needs no change.
-  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥，桶数为 {buckets}，否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。从 Redis 读取的目录无需改动。
+    every buyer. The roll lowers the count if few units are left, so check its result. `reconciler gateway` and catalogs that read Redis need no change.
+  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥，桶数为 {buckets}，否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。`reconciler gateway` 和从 Redis 读取的目录无需改动。
 roll.catalogs_differ:
   en: >-
     Gateways with a listed catalog need version {version} before it opens, with a new secret and each SKU's bucket count (see `--dry-run`), or they refuse
-    every buyer. The roll lowers a count if few units are left, so check its result. A catalog that reads Redis needs no change.
-  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。从 Redis 读取的目录无需改动。
+    every buyer. The roll lowers a count if few units are left, so check its result. `reconciler gateway` and catalogs that read Redis need no change.
+  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。`reconciler gateway` 和从 Redis 读取的目录无需改动。
 roll.waits_again:
   en: >-
     More undecided reservations delay the roll. A buyer whom the consumer declines silently holds it up until the reservation
@@ -3402,6 +3402,11 @@ adopt.mark_redis_user:
 adopt.mark_primary:
   en: This server is a standby. Name the primary.
   zh: 此服务器是备库。请填写主库。
+adopt.warn_pooler:
+  en: >-
+    This address is a connection pooler. If it is in transaction mode, enter PostgreSQL's own address in this file, and use that for `adopt apply` too.
+    Add each new login that still uses the pooler to its user list. The plan's YAML files have the passwords.
+  zh: 此地址是连接池。如果它是事务模式，请在此文件中改填 PostgreSQL 本身的地址，`adopt apply` 也使用该地址。仍经过连接池的新账号须加入它的用户列表，密码见计划中的 YAML 文件。
 adopt.mark_messages:
   en: The gateway's messages were not found, so nothing below was verified. Write the name servers, topic, group and tag, or plan again with `--rocketmq`.
   zh: 未找到网关的消息，以下设置均未经验证。请填写名称服务器、主题、消费组和标签，或加上 `--rocketmq` 重新生成方案。
