@@ -249,7 +249,7 @@ func whyUnchecked(todo []Problem) texts.Text {
 	detail := texts.Say("money.unknown_detail")
 
 	cause := slices.IndexFunc(todo, func(p Problem) bool {
-		return p.hidesOrders && (p.suspension || p.rank > rankDaemon && p.risk == taskkind.NoRisk)
+		return p.hidesOrders && (p.suspension || (p.rank > rankDaemon && p.risk == taskkind.NoRisk))
 	})
 	if cause >= 0 {
 		detail = texts.Sentences(sentence(todo[cause].Title), detail)
