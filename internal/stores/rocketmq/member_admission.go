@@ -138,9 +138,9 @@ func (m *Member) refuseOldMessages(ctx context.Context, broker *remoting.Peer, t
 		age := now.Sub(time.UnixMilli(storedMS))
 		if age >= maxFirstMessageAge {
 			return fmt.Errorf("%w without offsets, because a message is %s old, and one from before the adoption could be ordered again. "+
-				"Use a new topic, or copy your previous group's offsets: `mqadmin cloneGroupOffset -n %[3]s -s OLD_GROUP -d %[4]s -t %[5]s`. "+
-				"On RocketMQ 5 you can instead set the offsets to a time after the adoption and before the first waiting buyer: "+
-				"`mqadmin updateSubGroup -n %[3]s -c CLUSTER -g %[4]s`, then `mqadmin resetOffsetByTime -n %[3]s -g %[4]s -t %[5]s -s UNIX_MILLISECONDS`",
+				"Use your previous consumer's group or a new topic, or create the group with `mqadmin updateSubGroup` and set its offsets. "+
+				"On RocketMQ 5, choose a time after the adoption and before the first waiting buyer: `mqadmin resetOffsetByTime -n %[3]s -g %[4]s -t %[5]s -s UNIX_MILLISECONDS`. "+
+				"On 4.9, copy another group's: `mqadmin cloneGroupOffset -n %[3]s -s OTHER_GROUP -d %[4]s -t %[5]s`",
 				ErrUnsafeGroup, age.Round(time.Minute), m.cfg.NameServers[0], m.cfg.ConsumerGroup, topic)
 		}
 	}
