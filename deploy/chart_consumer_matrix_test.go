@@ -30,6 +30,11 @@ consumer:
   settings: {consumer: {function: own_function}}
 `, dead))
 
+	out, err := c.helmCommand("template", chart, "-f", values, "--set", "consumer.secret=null").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "--reset-then-reuse-values") {
+		t.Errorf("values without the consumer's defaults get no advice: %.300s", out)
+	}
+
 	output(t, c.helmCommand("lint", "--strict", chart, "-f", values))
 	output(t, c.helmCommand("template", chart, "-f", values, "--set", "consumer=null")) // An older chart has no such values.
 	output(t, c.helmCommand("install", "reconciler", chart, "-f", values))

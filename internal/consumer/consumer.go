@@ -3,6 +3,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -119,7 +120,7 @@ func (c *consumer) watch(ctx context.Context) {
 	quietUntil := time.Now().Add(joinGrace)
 
 	for sleep(ctx, checkInterval) {
-		err := c.orders.check(ctx)
+		err := cmp.Or(c.orders.check(ctx), c.orders.checkProgress())
 		for _, member := range c.members {
 			err = errors.Join(err, member.Check(ctx))
 		}

@@ -115,7 +115,13 @@ func TestSlowCallsThatTimeOutLeaveNoSessions(t *testing.T) {
 			s.send(stocked, 40)
 
 			p := s.start()
-			p.awaitCount("retry", 16)
+			p.awaitNotReady("locks your order or stock table")
+			p.awaitCount("none", 8)
+			if p.count("retry") > 0 {
+				t.Error("a first timeout has used a retry")
+			}
+
+			p.awaitCount("retry", 8)
 
 			abandoned := saletest.Value[int](t, s.db, `SELECT count(*) FROM pg_stat_activity
 				WHERE datname = current_database() AND wait_event_type = 'Lock' AND query_start < now() - interval '50s'`)
@@ -124,6 +130,7 @@ func TestSlowCallsThatTimeOutLeaveNoSessions(t *testing.T) {
 			}
 
 			saletest.Exec(t, migration, `COMMIT`)
+			p.awaitReady()
 			s.awaitAll()
 		})
 	}

@@ -37,6 +37,7 @@ type orders struct {
 
 	// awaitsBackfill is the last call's result, because the login may not read the backfill's state.
 	awaitsBackfill atomic.Bool
+	lastCallAt     atomic.Pointer[time.Time] // when the newest call began
 }
 
 func newOrders(c config.Consumer, status *status) (*orders, error) {
@@ -70,7 +71,7 @@ func (o *orders) place(ctx context.Context, body []byte) bool {
 	o.slots <- struct{}{}
 	defer func() { <-o.slots }()
 
-	began := time.Now()
+	var failingSince time.Time
 
 	for ctx.Err() == nil {
 		outcome, err := o.call(context.WithoutCancel(ctx), body)
@@ -81,11 +82,16 @@ func (o *orders) place(ctx context.Context, body []byte) bool {
 
 		o.status.countError(err)
 
+		// The first call does not count, because a failover can leave it hanging until its timeout.
+		if failingSince.IsZero() {
+			failingSince = time.Now()
+		}
+
 		switch {
 		case o.isOutage(ctx, err):
 			sleep(ctx, checkInterval)
-			began = time.Now()
-		case (hasState(err, "40") || suggestsOutage(err)) && time.Since(began) < maxRepeatTime:
+			failingSince = time.Time{}
+		case (hasState(err, "40") || suggestsOutage(err)) && time.Since(failingSince) < maxRepeatTime:
 			sleep(ctx, rand.N(maxRepeatPause)) //nolint:gosec // The pause is only jitter.
 		default:
 			o.status.reportRetry(body, err)
@@ -100,6 +106,8 @@ func (o *orders) call(ctx context.Context, body []byte) (outcome string, _ error
 	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 	defer cancel()
 
+	o.lastCallAt.Store(new(time.Now()))
+
 	conn, err := o.db.Acquire(ctx)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errNoConnection, err)
@@ -110,7 +118,7 @@ func (o *orders) call(ctx context.Context, body []byte) (outcome string, _ error
 	err = conn.QueryRow(ctx, `SELECT seckill.place_order($1::jsonb, $2)`, string(body), o.function).Scan(&outcome)
 	o.awaitsBackfill.Store(hasState(err, backfillState))
 
-	if hasState(err, readOnlyState) {
+	if hasState(err, readOnlyState) || pgconn.Timeout(err) {
 		o.db.Reset() // New connections find the new primary.
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // errSetup marks the errors that only an operator can end.
@@ -15,6 +16,18 @@ SELECT current_setting('transaction_read_only')::boolean, quote_ident(current_us
        (SELECT bool_and(has_schema_privilege(pronamespace, 'USAGE') AND has_function_privilege(oid, 'EXECUTE'))
         FROM pg_proc WHERE proname = 'place_order' AND pronamespace = to_regnamespace('seckill')),
        (SELECT has_function_privilege(oid, 'EXECUTE') FROM pg_proc WHERE oid = to_regprocedure($1 || '(jsonb)') AND prokind = 'f')`
+
+const maxStall = 5 * time.Second
+
+// checkProgress fails while every connection is stuck in a call, because the buyers of all SKUs then wait.
+func (o *orders) checkProgress() error {
+	last := o.lastCallAt.Load()
+	if last == nil || len(o.slots) < cap(o.slots) || time.Since(*last) < maxStall {
+		return nil
+	}
+
+	return errors.New("all of consumer.connections are waiting for PostgreSQL: look for a transaction that locks your order or stock table, with `reconciler doctor`")
+}
 
 // check reports why no order can be placed. It involves no message, so its errors cannot quote a user id.
 func (o *orders) check(ctx context.Context) error {

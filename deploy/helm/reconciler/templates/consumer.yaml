@@ -1,5 +1,8 @@
 {{- /* `helm upgrade --reuse-values` from an older chart has no consumer section. */ -}}
 {{- if (.Values.consumer).enabled -}}
+{{- if not (and (hasKey .Values.consumer "replicas") .Values.consumer.secret) -}}
+  {{- fail "the consumer's default values are missing: upgrade with --reset-then-reuse-values instead of --reuse-values" -}}
+{{- end -}}
 {{- $name := printf "%s-consumer" (include "reconciler.name" . | trunc 54) -}}
 {{- $consumer := .Values.consumer -}}
 {{- $settings := include "reconciler.consumer.settings" . -}}
