@@ -122,6 +122,10 @@ func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
 
 		s.run(exitDone, "scope supply $SKU --version 2 --withdraw 1 --reason damaged")
 		s.wantSaid("status", true, "first lower your stock", "--add 2")
+
+		s.inRedis("DEL", s.scope.MetaKey(), s.scope.StockKey())
+		s.wantSaid("status", true, "an earlier round left unsold, or whose orders were cancelled")
+		s.wantSaid("status", false, "cancelled in an earlier round")
 	})
 }
 

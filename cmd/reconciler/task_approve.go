@@ -294,14 +294,19 @@ func carryOut(ctx context.Context, approver *approval.Approver, out *result, pla
 			errs = append(errs, taskError(plans[i].Task, err))
 		}
 	}
-	var open, all int
+	var open, moved, all int
 	for _, report := range reports {
 		counts := report.Counts()
 		all += len(report.Plan.Proposals)
+		moved += counts[approval.Moved]
 		open += len(report.Plan.Proposals) - counts[approval.Applied] - counts[approval.Already]
 	}
 	if open > 0 && len(errs) == 0 {
-		errs = append(errs, &verdict{exitFailed, fmt.Errorf("%d of %d were not carried out", open, all)})
+		err := fmt.Errorf("%d of %d were not carried out", open, all)
+		if moved > 0 {
+			err = fmt.Errorf("%w: the data has changed since it was shown, so review the task and approve again", err)
+		}
+		errs = append(errs, &verdict{exitFailed, err})
 	}
 	return errors.Join(append([]error{printReports(out, reports, false)}, errs...)...)
 }

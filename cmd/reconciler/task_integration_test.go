@@ -101,7 +101,7 @@ func TestTaskApproveAfterTheWorldMoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, stderr := a.run(1, []string{"approve", task, "--reason", "r", "--yes"}, "moved", "`claim` was `-`, is `FENCED`")
-	if !strings.Contains(stderr, "1 of 1 were not carried out") || a.reserved() != "1" {
+	if !strings.Contains(stderr, "1 of 1 were not carried out") || !strings.Contains(stderr, "approve again") || a.reserved() != "1" {
 		t.Errorf("%s; reserved %s", stderr, a.reserved())
 	}
 	a.run(0, []string{"approve", task, "--reason", "r", "--yes"}, "applied", "RELEASED", "it is resolved")

@@ -23,6 +23,7 @@ type skuRounds struct {
 
 	previous, current reservation.VersionID // the last versions of its two newest rounds
 	mayBePaidLate     bool                  // an earlier version has resold or passed on units
+	lostEarlier       bool                  // Redis has lost an earlier round
 
 	rounds   ledger.Rounds // once they are counted
 	withdrew bool          // an operator has withdrawn units from the current round
@@ -78,6 +79,7 @@ func (k *skuRounds) addBucket(b pgstore.RegisteredScope, inRedis redisstore.Snap
 	k.mayBePaidLate = k.mayBePaidLate || b.Moved || inRedis.ReturnedTotal > 0
 	if b.Successor == 0 {
 		k.previous = b.Scope.VersionID()
+		k.lostEarlier = k.lostEarlier || !inRedis.Configured()
 	}
 }
 
@@ -211,6 +213,7 @@ func (k *skuRounds) uncheckedPayments() (orders int64) {
 func (f *facts) addRoundNotices(h *StatusSummary) {
 	var cancellations, payments []texts.Text
 	var offSale int64
+	var anyLost bool
 
 	for _, k := range f.Rolled.rounds {
 		if !f.covers(k.current) && !f.covers(k.previous) {
@@ -218,7 +221,7 @@ func (f *facts) addRoundNotices(h *StatusSummary) {
 		}
 
 		if units := k.rounds.CancelledOffSale(); units > 0 && k.onSale() {
-			what := sentence(in(texts.Say("rounds.cancelled", "n", units), k.current))
+			what := sentence(in(unitsOffSale(units, k.lostEarlier), k.current))
 			step := texts.Say("rounds.cancelled_step", "flags", texts.VersionFlags(k.current), "units", units, "serial", k.serial())
 			if k.withdrew {
 				step = texts.Sentences(texts.Say("rounds.cancelled_withdrawn"), step)
@@ -226,6 +229,7 @@ func (f *facts) addRoundNotices(h *StatusSummary) {
 
 			cancellations = append(cancellations, texts.Sentences(what, step))
 			offSale += units
+			anyLost = anyLost || k.lostEarlier
 		}
 
 		if orders := k.uncheckedPayments(); orders > 0 {
@@ -238,8 +242,17 @@ func (f *facts) addRoundNotices(h *StatusSummary) {
 	h.Notices = slices.Concat(h.Notices, firstRoundNotices(cancellations), firstRoundNotices(payments))
 
 	if offSale > 0 && len(h.Todo) == 0 && len(h.Leftovers) == 0 {
-		h.Next.Short = sentence(texts.Say("rounds.cancelled", "n", offSale))
+		h.Next.Short = sentence(unitsOffSale(offSale, anyLost))
 	}
+}
+
+// unitsOffSale claims less for a lost round, because only Redis knew which cancelled orders had given their units back.
+func unitsOffSale(units int64, roundIsLost bool) texts.Text {
+	if roundIsLost {
+		return texts.Say("rounds.cancelled_or_unsold", "n", units)
+	}
+
+	return texts.Say("rounds.cancelled", "n", units)
 }
 
 func firstRoundNotices(notices []texts.Text) []texts.Text {

@@ -22,7 +22,7 @@ func (s *sale) wantTasks(want ...string) {
 
 	var got []string
 	for _, task := range s.tasks() {
-		got = append(got, fmt.Sprint(task.Cause, " ", task.Sample[:1])) // the newest
+		got = append(got, fmt.Sprint(task.Cause, " ", task.Sample))
 	}
 	s.equal("the tasks", got, want)
 }

@@ -132,6 +132,9 @@ func Sample(stored string) Text {
 	return Say("returns.counter", "sold", sold, "active", active, "difference", difference)
 }
 
+// IsMeasurement reports whether a task's sample holds numbers, which the next report outdates.
+func IsMeasurement(stored string) bool { return Sample(stored) != Verbatim(stored) }
+
 // Finding describes a finding. Its stored message is English, so the Chinese lists the values of both sides.
 func Finding(message string, redis, postgres map[string]any) Text {
 	return Text{message, cmp.Or(Clauses(values("Redis", redis), values("PostgreSQL", postgres)).ZH, message)}

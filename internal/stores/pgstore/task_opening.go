@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -88,13 +89,26 @@ func openTasks(ctx context.Context, tx pgx.Tx, reports []reservation.TaskReport)
 			(count, sample) = (
 				SELECT greatest(t.count, excluded.count, count(*)), coalesce(array_agg(m.subject ORDER BY m.place), '{}')
 				FROM (SELECT u.subject, min(u.place) AS place
-				      FROM unnest(excluded.sample || t.sample) WITH ORDINALITY AS u (subject, place)
+				      FROM unnest(excluded.sample || CASE WHEN NOT excluded.sample && $4::text[] THEN t.sample END)
+				           WITH ORDINALITY AS u (subject, place)
 				      GROUP BY u.subject ORDER BY place LIMIT $2) AS m),
 			scopes = ARRAY(SELECT DISTINCT unnest(t.scopes || excluded.scopes) ORDER BY 1 LIMIT $3),
 			detail = coalesce(nullif(excluded.detail, ''), t.detail),
 			occurrences = t.occurrences + 1,
-			last_seen_at = clock_timestamp()`, rows, maxSample, maxScopes)
+			last_seen_at = clock_timestamp()`, rows, maxSample, maxScopes, measurements(reports))
 	return err
+}
+
+// measurements returns the samples that replace a task's earlier ones. It is never nil, which SQL would take for NULL.
+func measurements(reports []reservation.TaskReport) []string {
+	found := []string{}
+	for _, r := range reports {
+		if len(r.Sample) > 0 && texts.IsMeasurement(r.Sample[0]) {
+			found = append(found, storable(r.Sample[0]))
+		}
+	}
+
+	return found
 }
 
 // mergeReports merges reports of the same kind, scope and cause, and sorts them so that two

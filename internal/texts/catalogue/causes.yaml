@@ -714,8 +714,8 @@ sold_above_orders:
         `seckill.order_evidence` shows every active order.
       zh: 如果普通订单共用这行库存，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`），并跳过其余步骤。否则排查是否有订单取消后未归还库存，并确认 `seckill.order_evidence` 没有漏掉有效订单。
 shop_has_fewer:
-  en: the shop has fewer units available than Redis offers
-  zh: 商城剩余库存少于 Redis 的可售数量
+  en: the shop has fewer units available than Redis offers, counting those that wait to be resold
+  zh: 商城剩余库存少于 Redis 的可售数量与待退回数量之和
   steps:
     - en: >-
         Look for regular orders, write-offs and cancelled orders that were not restocked, and make sure that

@@ -694,8 +694,8 @@ oversold:
     en: More orders than units
     zh: 已超卖
   means:
-    en: 'The version is oversold: it has more active orders than units. Some orders cannot be fulfilled.'
-    zh: 该版本的有效订单数超过了库存总量，部分订单将无货可发。
+    en: 'The version is oversold: it has more active orders than units were put on sale, as after late payments. Unless you have further stock, some orders cannot be fulfilled.'
+    zh: 该版本的有效订单数超过了投放的库存，例如订单在取消后才支付。除非另有库存，否则部分订单将无货可发。
   pause_step: 1
   steps:
     - en: 'Stop selling: `reconciler scope pause {version}`.'
@@ -1556,8 +1556,8 @@ return_storm:
       the two apart while it has more than the sale needs, so the default limit also halts a real wave of over half the orders.
     zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。只提供 `free` 的库存视图在库存多于秒杀所需时无法区分这两种情况，因此超过半数的订单确实被取消时，默认上限同样会熔断。
   steps:
-    - en: 'Verify in the shop that these orders are really cancelled: `reconciler task show {task}`.'
-      zh: 到商城核实这些订单确已取消：`reconciler task show {task}`。
+    - en: 'Verify in the shop that these orders are really cancelled. Their reservation ids are the sample in `reconciler task show {task}`.'
+      zh: 到商城核实这些订单确已取消。`reconciler task show {task}` 的样本即为其 `reservation_id`。
     - en: 'If they are, allow another batch of returns: `reconciler task resolve {task} --reason "what you found"`.'
       zh: 核实无误后解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
     - en: If this cancellation rate is normal for your shop, raise `returns.max_return.percent`.

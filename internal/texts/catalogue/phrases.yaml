@@ -1407,6 +1407,10 @@ rounds.cancelled:
   en: '{n} units of orders that were cancelled in an earlier round are not on sale'
   one: 1 unit of an order that was cancelled in an earlier round is not on sale
   zh: 之前轮次中已取消订单的 {n} 件库存未在售
+rounds.cancelled_or_unsold:
+  en: '{n} units that an earlier round left unsold, or whose orders were cancelled, are not on sale'
+  one: 1 unit that an earlier round left unsold, or whose order was cancelled, is not on sale
+  zh: 之前轮次中未售出或订单已取消的 {n} 件库存未在售
 rounds.cancelled_step:
   en: >-
     If this round already has all that you want to sell, do nothing. Otherwise run
