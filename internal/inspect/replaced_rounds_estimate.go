@@ -45,7 +45,8 @@ func roundsOf(
 	return from.Allocator.Counter().EstimatedRounds(ctx, replaced, e.fill)
 }
 
-// fill changes nothing unless each replaced version has a recent count.
+// fill changes nothing unless each version has a recent count, or is current and has sold nothing. Redis cannot replace
+// a count: it holds the units of cancelled orders too, whose restock would look like an earlier round's surplus.
 func (e roundsEstimate) fill(sku stockcount.SKU, rounds ledger.Rounds) (done bool) {
 	idOf := func(number int64) reservation.VersionID {
 		return reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: number}
@@ -56,7 +57,8 @@ func (e roundsEstimate) fill(sku stockcount.SKU, rounds ledger.Rounds) (done boo
 	for _, round := range rounds {
 		for _, v := range round.Chain {
 			id := idOf(v.Number)
-			if id != current && time.Since(e.orders[id].CountedAt) > maxCountAge {
+			mayHaveOrders := id != current || e.holding[id] > 0
+			if mayHaveOrders && time.Since(e.orders[id].CountedAt) > maxCountAge {
 				return false
 			}
 			versions[id] = round.Find(v.Number)
