@@ -44,7 +44,7 @@ func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Me
 // mayHaveTask reports whether a task returns_waiting may be open for the version. It must not end without a count.
 func (s *sweep) mayHaveTask(v reservation.VersionID) bool {
 	_, mismatched := s.mismatched[v]
-	return mismatched || s.mismatched == nil // nil: the first pass after a start
+	return mismatched || !s.checkedAll
 }
 
 // readRecords reads claims and orders. If orders name no version, their claims first learn it from the hashes.

@@ -44,3 +44,6 @@ func age[K comparable](times map[K]time.Time, by time.Duration) {
 
 // SetEffects replaces what runs the scripts, and keeps the memory.
 func (r *Reseller) SetEffects(effects worker.Effects) { r.effects = effects }
+
+// Isolated counts the SKUs that are out of the shared passes.
+func (r *Reseller) Isolated() int { return len(r.isolated) }

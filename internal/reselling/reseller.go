@@ -45,6 +45,7 @@ type Reseller struct {
 	// These are the memory from one sweep to the next.
 	cancelledSince map[hashVersion]time.Time                // when each order's grace began
 	mismatched     condition.Tracker[reservation.VersionID] // since when a stock row has blocked the returns
+	checkedAll     bool                                     // a whole sweep has succeeded, so mismatched is complete
 	caughtUpAt     map[reservation.VersionID]time.Time      // see [sweep.mayCatchUp]
 	settled        map[reservation.Scope]settledOrders
 	cancelledLines map[reservation.VersionID]map[reservation.Ref]int // a line that disappears may be a late payment
@@ -152,11 +153,14 @@ const restAfterFailure = 10 * time.Second
 func (r *Reseller) Twice(ctx context.Context) Outcome { return r.twice(ctx, nil) }
 
 func (r *Reseller) twice(ctx context.Context, only map[reservation.Ref]bool) Outcome {
+	for _, own := range r.isolated {
+		r.rejoin(own)
+	}
+
 	r.settled = nil
 	r.agreed = nil
 	r.caughtUpAt = nil
 	r.restUntil = time.Time{}
-	clear(r.isolated)
 
 	var out Outcome
 	sweep := func() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 const (
 	slowRead       = time.Second
 	isolationLasts = 10 * time.Minute // after the last slow read
-	// maxTimeouts is how many SKUs of a sweep may time out before the whole database counts as slow.
+	// maxTimeouts is how many SKUs of a sweep may time out before the others are left to the next pass.
 	maxTimeouts = 3
 )
 
@@ -33,7 +32,7 @@ func (r *Reseller) handles(scope reservation.Scope) bool {
 	return r.in.Matches(scope) && r.isolated[skuOf(scope.VersionID())] == nil
 }
 
-// isolate takes the SKUs that a sweep has found slow out of the shared passes. Their graces go on.
+// isolate takes the SKUs that a sweep has found slow out of the shared passes. Their timers go on.
 func (r *Reseller) isolate(s *sweep) {
 	if len(s.slow) == 0 {
 		return
@@ -48,12 +47,47 @@ func (r *Reseller) isolate(s *sweep) {
 		own := r.For(r.actor, r.effects, r.observe)
 		own.in = sku
 		own.slowAt = r.slowAt
-		own.cancelledSince = r.cancelledSince
-		own.standing = r.standing
+
+		others := func(w Wait) bool { return !sku.Matches(w.Scope) }
+		own.last = Outcome{Waiting: slices.DeleteFunc(slices.Clone(s.out.Waiting), others), Err: s.out.Err}
+
+		r.moveTimers(sku, own)
 		r.isolated[sku] = own
 	}
 
 	r.restUntil = time.Time{}
+}
+
+// rejoin puts an isolated SKU back into the shared passes.
+func (r *Reseller) rejoin(own *Reseller) {
+	own.moveTimers(own.in, r)
+	r.checkedAll = r.checkedAll && own.checkedAll
+	delete(r.isolated, own.in)
+}
+
+func (r *Reseller) moveTimers(sku reservation.Selection, to *Reseller) {
+	ofSKU := func(v reservation.VersionID) bool { return skuOf(v) == sku }
+
+	to.cancelledSince = moveEntries(r.cancelledSince, to.cancelledSince, func(h hashVersion) bool { return sku.Matches(h.Scope) })
+	to.standing = moveEntries(r.standing, to.standing, ofSKU)
+	to.mismatched = moveEntries(r.mismatched, to.mismatched, ofSKU)
+	to.caughtUpAt = moveEntries(r.caughtUpAt, to.caughtUpAt, ofSKU)
+}
+
+// moveEntries returns the destination, which it creates if necessary.
+func moveEntries[M ~map[K]V, K comparable, V any](from, to M, chosen func(K) bool) M {
+	if to == nil {
+		to = M{}
+	}
+
+	for key, value := range from {
+		if chosen(key) {
+			to[key] = value
+			delete(from, key)
+		}
+	}
+
+	return to
 }
 
 // passIsolated adds the passes of isolated SKUs to an outcome. It begins none after an interval, when the other SKUs
@@ -71,17 +105,14 @@ func (r *Reseller) passIsolated(ctx context.Context, isolated []*Reseller, out O
 		out.Returned = slices.Concat(out.Returned, result.Returned)
 		out.Waiting = slices.Concat(out.Waiting, result.Waiting)
 		out.Err = cmp.Or(out.Err, result.Err)
+
+		if time.Since(own.slowAt) >= isolationLasts && own.last.Err == nil {
+			r.rejoin(own)
+			r.restUntil = time.Time{} // r.last says nothing about this SKU
+		}
 	}
 
-	maps.DeleteFunc(r.isolated, func(_ reservation.Selection, own *Reseller) bool { return own.mayRejoin() })
-
 	return out
-}
-
-// mayRejoin reports whether an isolated SKU has long been fast, and has no timer that would start again.
-func (r *Reseller) mayRejoin() bool {
-	timers := len(r.cancelledSince) + len(r.standing) + len(r.mismatched)
-	return time.Since(r.slowAt) >= isolationLasts && r.last.Err == nil && timers == 0
 }
 
 func isTimeout(ctx context.Context, err error) bool {
@@ -92,9 +123,13 @@ func isTimeout(ctx context.Context, err error) bool {
 func (s *sweep) readAlone(ctx context.Context, v *version, read func() error) error {
 	began := time.Now()
 	err := read()
-	s.noteDuration(v, time.Since(began))
 
 	if !isTimeout(ctx, err) {
+		s.noteDuration(v, time.Since(began))
+		return err
+	}
+
+	if s.shared && s.databaseStalls(ctx) {
 		return err
 	}
 
@@ -102,6 +137,13 @@ func (s *sweep) readAlone(ctx context.Context, v *version, read func() error) er
 	s.timeouts[skuOf(v.VersionID)] = true
 
 	return fmt.Errorf("reselling waits in %s: %w", v.VersionID, err)
+}
+
+// databaseStalls reports whether even a SKU without orders is unreadable, as under a migration's lock. A real SKU
+// would prove less, because it may be slow too.
+func (s *sweep) databaseStalls(ctx context.Context) bool {
+	_, err := s.postgres.CancelledLines(ctx, []reservation.VersionID{{ActivityID: "-1", SKUID: "-1", Version: 1}})
+	return err != nil
 }
 
 // readTogether runs a read for all the versions at once. If that times out, it finds the cause by reading each alone.

@@ -105,3 +105,86 @@ func TestASlowSKUKeepsItsTaskUntilTheCauseEnds(t *testing.T) {
 	slow.cancel("slow")
 	slow.want(s.twoPasses(), "returned=1", 10)
 }
+
+// isolateByTimeout lets the slow SKU time out in one pass.
+func (s *sale) isolateByTimeout() {
+	s.delayBy("RAISE query_canceled")
+	s.job.Age(time.Minute)
+	s.job.Pass(s.t.Context())
+	s.equal("isolated SKUs", s.job.Isolated(), 1)
+	s.delayBy("NULL")
+}
+
+func TestAManualPassKeepsTheTaskOfAnIsolatedSKU(t *testing.T) {
+	for name, meanwhile := range map[string]func(*sale){
+		"after its own passes": func(s *sale) {
+			s.isolateByTimeout()
+			s.twoPasses()
+		},
+		"after a restart": func(s *sale) {
+			s.job = s.reseller()
+			s.isolateByTimeout()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSelling(t, 4)
+			slow := s.besideASlowSKU("active", "NULL")
+			slow.buy(slow.scope, "ann")
+			slow.cancel("ann")
+			s.sql(`DELETE FROM shop.stock WHERE activity_id = $1`, slow.scope.ActivityID)
+
+			s.twice()
+			s.job.Age(time.Hour)
+			s.twice()
+			s.equal("tasks", len(s.tasks()), 1)
+			opened := s.tasks()[0].ID
+
+			meanwhile(s)
+			s.must(s.twice().Err)
+			s.equal("tasks after the manual pass", len(s.tasks()), 1)
+			s.equal("the task", s.tasks()[0].ID, opened)
+		})
+	}
+}
+
+func TestAGraceGoesOnWhenAnIsolationEnds(t *testing.T) {
+	s := newSelling(t, 4)
+	s.settings.Returns.Grace = time.Hour
+	slow := s.besideASlowSKU("active", "NULL")
+	s.isolateByTimeout()
+
+	slow.cancel("slow")
+	for range 2 {
+		slow.want(s.job.Pass(t.Context()), "grace=1", 9)
+		s.job.Age(40 * time.Minute)
+	}
+
+	slow.want(s.job.Pass(t.Context()), "returned=1", 10)
+}
+
+func TestAPassWithoutTimeForAnIsolatedSKURepeatsItsError(t *testing.T) {
+	s := newSelling(t, 4)
+	slow := s.besideASlowSKU("active", "NULL")
+	s.isolateByTimeout()
+
+	s.settings.Returns.Every = 0
+	if err := s.job.Pass(t.Context()).Err; err == nil || !strings.Contains(err.Error(), slow.scope.ActivityID) {
+		t.Fatalf("the error does not name the unchecked sale: %v", err)
+	}
+}
+
+func TestAStallOfTheDatabaseIsolatesNoSKU(t *testing.T) {
+	s := newSelling(t, 4)
+	s.cancel(s.sell(4)[0])
+	s.besideASlowSKU("active", "RAISE query_canceled")
+	s.sql(`CREATE OR REPLACE VIEW seckill.order_evidence AS
+		SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id,
+		       user_id, status <> 'CANCELLED' AS active, created_at, false AS paid FROM shop.orders WHERE (SELECT public.delay(''))`)
+
+	s.equal("the pass fails", s.job.Pass(t.Context()).Err != nil, true)
+	s.equal("isolated SKUs", s.job.Isolated(), 0)
+
+	s.delayBy("NULL")
+	s.job.Age(time.Minute)
+	s.want(s.twoPasses(), "returned=1", 1)
+}

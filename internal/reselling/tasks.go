@@ -86,6 +86,7 @@ func (s *sweep) trackMismatches(mismatches []unbooked) {
 		others = condition.Unknown
 	}
 	s.mismatched = s.mismatched.Next(condition.Rule{}, time.Now(), values, others)
+	s.checkedAll = s.checkedAll || s.out.Err == nil
 }
 
 const (
