@@ -86,3 +86,27 @@ func TestSlowBatchesDoNotOverlap(t *testing.T) {
 		})
 	})
 }
+
+func TestASmallFirstBatchDoesNotHideASlowService(t *testing.T) {
+	for perMember, want := range map[time.Duration]bool{time.Minute: true, 2 * time.Minute: false} {
+		for first := range 6 {
+			synctest.Test(t, func(t *testing.T) {
+				var overlapped bool
+				walk := worker.Walk{Index: reservation.SendPending, FirstBatch: first, Start: func(batch func()) func() {
+					overlapped = true
+					return worker.Start(batch)
+				}}
+
+				shelf, all := fill(12)
+				walk.Each(t.Context(), shelf, all, worker.Limits{Batch: 4, Items: 100, Time: time.Hour}, worker.NewTally(),
+					func(_ context.Context, pages []reservation.Page, _ *worker.Tally) {
+						time.Sleep(perMember * time.Duration(len(pages[0].Members)))
+					})
+
+				if overlapped != want {
+					t.Errorf("%s per member, first batch of %d: overlapped is %t", perMember, first, overlapped)
+				}
+			})
+		}
+	}
+}

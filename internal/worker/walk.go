@@ -58,6 +58,16 @@ type Limits struct {
 	Time  time.Duration // no further batch begins after it
 }
 
+// slowAfter is how long a batch of this size may take and still count as fast.
+func (l Limits) slowAfter(size int) time.Duration {
+	full := l.Time / 10
+	if size >= l.Batch {
+		return full
+	}
+
+	return full / time.Duration(l.Batch) * time.Duration(size)
+}
+
 // Walk goes through the due members of one index in many scopes. Its cursors outlive a pass and reset only
 // at the end of a range. So members that stay due never hide those behind them.
 type Walk struct {
@@ -84,7 +94,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 	handle Handler,
 ) {
 	w.forget(scopes)
-	running := &batches{start: w.Start, tally: tally, slow: limits.Time / 10}
+	running := &batches{start: w.Start, tally: tally}
 	defer running.finish()
 	deadline := time.Now().Add(limits.Time)
 	open := w.inTurn(scopes)
@@ -103,6 +113,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 			break
 		}
 		requests := w.requests(open, min(size, limits.Batch, left), until)
+		slow := limits.slowAfter(size)
 		size = limits.Batch
 		open = open[len(requests):]
 		var pages []reservation.Page
@@ -125,7 +136,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 			}
 		}
 		if len(pages) > 0 {
-			running.run(own, func() { handle(ctx, pages, own) })
+			running.run(own, slow, func() { handle(ctx, pages, own) })
 		}
 	}
 	running.finish()
@@ -192,14 +203,13 @@ type Starter func(batch func()) (wait func())
 type batches struct {
 	start   Starter
 	tally   *Tally
-	slow    time.Duration // a batch that takes longer is slow
-	fast    bool          // the last batch that ended was not slow
-	running []func()      // each waits for a batch; the oldest comes first
+	fast    bool     // the last batch that ended was not slow
+	running []func() // each waits for a batch; the oldest comes first
 }
 
 // run starts a batch, and returns when there is room for the next one. Batches overlap only after a fast one.
 // At a service that is slow or down they would only queue up, with evidence that gets older.
-func (r *batches) run(own *Tally, batch func()) {
+func (r *batches) run(own *Tally, slow time.Duration, batch func()) {
 	wait := batch
 	alone := !r.fast || r.start == nil
 	if !alone {
@@ -207,7 +217,7 @@ func (r *batches) run(own *Tally, batch func()) {
 	}
 	r.running = append(r.running, func() {
 		wait()
-		r.fast = own.BatchAge() <= r.slow
+		r.fast = own.BatchAge() <= slow
 		r.tally.add(own)
 	})
 	if len(r.running) == overlap {
