@@ -223,12 +223,14 @@ func (c *counted) soldBeyond(units Count) Count {
 }
 
 // withOrdersOf brings a stored count up to date with orders that were read after Redis lost the sale. If there are fewer
-// than before, the shop has archived some. The stored count is then the better one, but for the orders that were cancelled since.
+// than before, the shop has archived some. The stored count is then the better one, but for the cancellations and
+// late payments since.
 func (c *counted) withOrdersOf(now *counted) counted {
 	updated := *c
 	if now.orders() < c.orders() || now.orders() == 0 {
-		since := now.Buyers.Cancelled - c.Buyers.Cancelled
-		if since <= 0 {
+		paidLate := max(now.Buyers.Ordered-c.Buyers.Ordered, 0)
+		since := max(now.Buyers.Cancelled-c.Buyers.Cancelled, 0) - paidLate
+		if since == 0 {
 			return updated
 		}
 		now = new(*c)

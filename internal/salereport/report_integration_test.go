@@ -509,14 +509,7 @@ func TestAReconciliationThatCountsOtherOrdersMakesTheReportDue(t *testing.T) {
 
 	wantDue := func(when string, want int) {
 		t.Helper()
-
-		report, err := s.reader.NewReconciler().Run(t.Context(), reconcile.Options{})
-		s.must(err)
-		s.must(s.reader.NoteReconciled(t.Context(), report))
-
-		due, err := s.reader.Postgres.SaleReports.Due(t.Context(), time.Hour)
-		s.must(err)
-		same(t, "the reports that are due "+when, want, len(due))
+		same(t, "the reports that are due "+when, want, s.dueAfterReconciling())
 	}
 
 	s.sql(`SELECT shop.cancel_order('o-bob'); UPDATE seckill.version_account SET stored_at = now() + interval '1 hour'`)
@@ -557,12 +550,35 @@ func TestAnAbandonedBucketDoesNotMakeTheReportDue(t *testing.T) {
 
 	s.loseKeys()
 	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 1`)
+	same(t, "the reports that are due", 0, s.dueAfterReconciling())
+}
 
-	report, err := s.reader.NewReconciler().Run(t.Context(), reconcile.Options{})
-	s.must(err)
-	s.must(s.reader.NoteReconciled(t.Context(), report))
+func TestALatePaymentAfterAPurgeMakesTheReportDue(t *testing.T) {
+	t.Parallel()
 
-	due, err := s.reader.Postgres.SaleReports.Due(t.Context(), time.Hour)
+	s := newShop(t, 5)
+	s.buy("ann", "CREATED", time.Second)
+	s.buy("bob", "CREATED", time.Second)
+	s.sql(`SELECT shop.cancel_order('o-ann'), shop.cancel_order('o-bob')`)
+	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 day'`)
+	s.wantStored(1)
+
+	s.sql(`DELETE FROM shop.orders WHERE order_id = 'o-bob'; UPDATE shop.orders SET status = 'PAID'; UPDATE shop.stock SET sold = 1`)
+	same(t, "the reports that are due", 1, s.dueAfterReconciling())
+
+	s.wantStored(1)
+	same(t, "the reports that are due once the payment is stored", 0, s.dueAfterReconciling())
+}
+
+func (s *shop) dueAfterReconciling() int {
+	s.t.Helper()
+
+	report, err := s.reader.NewReconciler().Run(s.t.Context(), reconcile.Options{})
 	s.must(err)
-	same(t, "the reports that are due", 0, len(due))
+	s.must(s.reader.NoteReconciled(s.t.Context(), report))
+
+	due, err := s.reader.Postgres.SaleReports.Due(s.t.Context(), time.Hour)
+	s.must(err)
+
+	return len(due)
 }

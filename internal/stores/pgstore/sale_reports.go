@@ -155,7 +155,7 @@ const outdated = `'-infinity'`
 // [SaleReports.NoteCheckedAt].
 //
 // A count of fewer orders lacks archived ones, or those of an abandoned bucket. The report keeps those, so such a count
-// matters only if it has more cancellations.
+// matters only if it has more active orders, or more cancelled ones.
 func (s SaleReports) NoteOutdated(ctx context.Context, counts map[reservation.VersionID]OrderCounts, endedFor time.Duration) error {
 	var (
 		versions          []reservation.VersionID
@@ -174,8 +174,7 @@ func (s SaleReports) NoteOutdated(ctx context.Context, counts map[reservation.Ve
 			FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[]) AS v (activity_id, sku_id, activity_version, active, cancelled)
 			JOIN seckill.version_account AS a USING (activity_id, sku_id, activity_version)
 			CROSS JOIN LATERAL (SELECT (account #>> '{buyers,ordered}')::bigint, (account #>> '{buyers,cancelled}')::bigint) AS stored (active, cancelled)
-			WHERE (v.active, v.cancelled) <> (stored.active, stored.cancelled)
-			  AND (v.active + v.cancelled >= stored.active + stored.cancelled OR v.cancelled > stored.cancelled)
+			WHERE (v.active > stored.active OR v.cancelled > stored.cancelled)
 			  AND (SELECT max(ends_at) FROM seckill.scope AS s
 			       WHERE (s.activity_id, s.sku_id, s.activity_version) = (v.activity_id, v.sku_id, v.activity_version)) <= statement_timestamp() - $6::interval
 			FOR NO KEY UPDATE OF a SKIP LOCKED)`,
