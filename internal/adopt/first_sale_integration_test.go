@@ -397,3 +397,24 @@ func TestAReadBySKUIsLinearInTheFirstSale(t *testing.T) {
 		})
 	}
 }
+
+func TestATableWithoutAnIndexDoesNotMakeAReadBySKUScanTheOthers(t *testing.T) {
+	t.Parallel()
+
+	s := newFirstSale(t, layout{
+		tables: `CREATE TABLE orders (id bigint PRIMARY KEY, activity bigint, sku bigint, hold text, channel int DEFAULT 1);
+			CREATE TABLE items (id bigint); CREATE INDEX ON items (id);
+			CREATE TABLE channels (channel int PRIMARY KEY); INSERT INTO channels VALUES (1)`,
+		from:    `orders JOIN items USING (id) JOIN channels USING (channel) WHERE hold IS NOT NULL`,
+		inserts: []string{`INSERT INTO orders SELECT id, activity, sku, hold FROM new`, `INSERT INTO items SELECT id FROM new`},
+	})
+	s.insert(1, regularOrders, "NULL", "NULL")
+	s.adopt()
+	s.sell()
+	s.exec(`ALTER TABLE channels DROP CONSTRAINT channels_pkey; ANALYZE orders, items, channels`)
+	s.readBySKU()
+
+	if entries := s.indexEntriesRead(); entries == 0 || entries >= 6*regularOrders {
+		t.Errorf("%d index entries were read", entries)
+	}
+}

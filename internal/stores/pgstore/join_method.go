@@ -32,6 +32,10 @@ const (
 	// A cached plan would ignore the first setting.
 	avoidNestedLoops = `SELECT set_config('enable_nestloop', 'off', true), set_config('plan_cache_mode', 'force_custom_plan', true)`
 	allowNestedLoops = `SELECT set_config('enable_nestloop', NULL, true), set_config('plan_cache_mode', NULL, true)`
+
+	// Before PostgreSQL 18, a disabled scan that is unavoidable adds 1e10 to both costs, which hides their difference.
+	allowTableScans = `SELECT set_config('enable_seqscan', 'on', true)`
+	avoidTableScans = `SELECT set_config('enable_seqscan', 'off', true)`
 )
 
 // run sends a batch of reads by SKU.
@@ -65,10 +69,12 @@ func hashJoinIsCheap(ctx context.Context, db batchQuerier) (bool, error) {
 	}
 
 	var batch pgx.Batch
+	batch.Queue(allowTableScans)
 	batch.Queue(explainNewSKU).QueryRow(func(row pgx.Row) error { return row.Scan(&usual) })
 	batch.Queue(avoidNestedLoops)
 	batch.Queue(explainNewSKU).QueryRow(func(row pgx.Row) error { return row.Scan(&hashed) })
 	batch.Queue(allowNestedLoops)
+	batch.Queue(avoidTableScans)
 
 	if err := db.runBatch(ctx, &batch); err != nil {
 		return false, err
