@@ -13,7 +13,8 @@ import (
 
 // The row has just the 10 units of round 2, whose orders are all cancelled and restocked.
 func TestTheCurrentRoundsCancellationsAreNoSurplus(t *testing.T) {
-	first, second := reservation.VersionID{Version: 1}, reservation.VersionID{Version: 2}
+	first := reservation.VersionID{Version: 1}
+	second := reservation.VersionID{Version: 2}
 
 	for name, c := range map[string]struct {
 		held      int64
