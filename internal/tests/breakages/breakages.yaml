@@ -752,8 +752,8 @@
 
 - name: say that a halt is over because PostgreSQL is down
   file: internal/daemon/notify/watch.go
-  find: "case r.StatusSummary.PostgresDown:"
-  replace: "case false:"
+  find: "case r.StatusSummary.PostgresDown, "
+  replace: "case "
   package: internal/daemon/notify
   test: TestWhenANotificationIsSent
 
