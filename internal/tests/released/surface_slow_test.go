@@ -80,13 +80,20 @@ func (s surface) commands(t *testing.T, path ...string) []string {
 	return found
 }
 
-// settings loads gateway.yaml, because the gateway service's settings are listed only if one of them is given.
-func (s surface) settings(t *testing.T) (keys []string) {
+// settings loads two files, because the gateway's and the consumer's settings are listed only if one of them is given.
+func (s surface) settings(t *testing.T) []string {
+	t.Helper()
+	keys := slices.Concat(s.settingsWith(t, "gateway.yaml"), s.settingsWith(t, "consumer.yaml"))
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+func (s surface) settingsWith(t *testing.T, file string) (keys []string) {
 	t.Helper()
 	var shown struct {
 		Settings []map[string]any `json:"settings"`
 	}
-	if err := json.Unmarshal([]byte(s.run(t, "config", "show", "--config", "gateway.yaml", "--output", "json")), &shown); err != nil {
+	if err := json.Unmarshal([]byte(s.run(t, "config", "show", "--config", file, "--output", "json")), &shown); err != nil {
 		t.Fatal(err)
 	}
 	for _, setting := range shown.Settings {
