@@ -47,7 +47,7 @@ func (s *Store) scanKeys(ctx context.Context, pattern string, take func(keys []s
 				return fmt.Errorf("%w: %w", ErrNoScan, err)
 			}
 			if err != nil {
-				return fmt.Errorf("scan the keys of %s: %w", node.Options().Addr, err)
+				return fmt.Errorf("scan the keys of %s: %w", nodeName(node), err)
 			}
 			take(keys)
 			if cursor = next; cursor == 0 {

@@ -173,7 +173,7 @@ func (g *GatewayClient) Ping(ctx context.Context) (masters int, err error) {
 // pingAsGateway accepts NOPERM, because selling needs no PING, and that reply also proves the login.
 func pingAsGateway(ctx context.Context, node *redis.Client) error {
 	if err := ping(ctx, node); err != nil && !redis.HasErrorPrefix(err, "NOPERM") {
-		return fmt.Errorf("%s: %w", node.Options().Addr, err)
+		return fmt.Errorf("%s: %w", nodeName(node), err)
 	}
 
 	return nil

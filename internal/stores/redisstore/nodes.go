@@ -59,6 +59,15 @@ func (s *Store) nodeOfKey(ctx context.Context, key string) (*redis.Client, error
 	}
 }
 
+// nodeName names a node in a message. With Sentinel, go-redis has only a placeholder for its address.
+func nodeName(node *redis.Client) string {
+	if addr := node.Options().Addr; addr != "FailoverClient" {
+		return addr
+	}
+
+	return "master"
+}
+
 // NodeOf is the last known address of the scope's master, or "".
 func (s *Store) NodeOf(ctx context.Context, scope reservation.Scope) string {
 	node, err := s.node(ctx, scope)
@@ -119,7 +128,7 @@ func (s *Store) Clocks(ctx context.Context) (map[string]time.Duration, error) {
 		began := time.Now()
 		now, err := node.Time(ctx).Result()
 		if err != nil {
-			return fmt.Errorf("read the time of Redis %s: %w", node.Options().Addr, err)
+			return fmt.Errorf("read the time of Redis %s: %w", nodeName(node), err)
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -46,7 +46,7 @@ const waitGrace = 10 * time.Second
 
 // awaitNode first rewrites the key's expiry unchanged, because WAIT covers only up to its connection's last write.
 func awaitNode(ctx context.Context, node *redis.Client, key string, replicas int, aof bool, timeout time.Duration) Durability {
-	d := Durability{Node: node.Options().Addr}
+	d := Durability{Node: nodeName(node)}
 	ctx, cancel := context.WithTimeout(ctx, timeout+waitGrace)
 	defer cancel()
 	// A connection of its own, whose reads may take as long as the wait.
