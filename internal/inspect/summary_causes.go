@@ -373,6 +373,7 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 // afterwards the oldest task of blocked sends.
 func (f *facts) openTasks() (all []Problem) {
 	paused, blocked := map[string]bool{}, false
+	phases := f.phases()
 	for i, s := range f.Scopes {
 		if string(f.Snapshots[i].State) == reservation.ScopePaused {
 			paused[s.Scope.Tag()] = true
@@ -388,6 +389,7 @@ func (f *facts) openTasks() (all []Problem) {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil {
 			p.version = scope.VersionID()
 			p.Title = in(p.Title, p.version)
+			p.fitTo(phases[p.version])
 		}
 		if taskkind.Of(t.Kind).AboutVersion {
 			p.risk = f.riskOfAllocation(p.version)

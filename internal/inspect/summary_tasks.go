@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -50,6 +51,33 @@ func salesOf(t pgstore.Task) (ids []reservation.VersionID) {
 		}
 	}
 	return ids
+}
+
+// phase says why a version has no buyers now.
+type phase struct{ upcoming, rolled bool }
+
+func (f *facts) phases() map[reservation.VersionID]phase {
+	phases := map[reservation.VersionID]phase{}
+	for i, s := range f.Scopes {
+		phases[s.Scope.VersionID()] = phase{upcoming: !f.bucket(i).Started(), rolled: s.Moved}
+	}
+
+	return phases
+}
+
+// fitTo corrects the catalogue, which describes a task of a version on sale.
+func (p *Problem) fitTo(version phase) {
+	switch {
+	case version.rolled && p.kind == reconcile.CheckOffersTooMany:
+		p.Step = texts.Say("roll.excess_after", "activity", p.version.ActivityID)
+		p.Command = "reconciler task list"
+		p.advice.kind = ""
+		p.rank = max(p.rank, rankTask) // after the new version's task
+	case version.upcoming && p.cause == reconcile.CauseNoStockRow:
+		p.risk = taskkind.NoRisk
+		p.Step = texts.Sentences(sentence(p.Title), p.Step) // the line about risks does not name the SKU then
+		p.advice.kind = ""
+	}
 }
 
 // haltedByLimit is the set of sales that the release limit has halted.

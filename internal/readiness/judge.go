@@ -142,6 +142,8 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 		case found, s.planned && k.reference: // the creation adds the row to shop.stock
 		case k.dismissed[s.VersionID]:
 			all = append(all, s.finding(StockRow, Skipped, texts.Say("ready.dismissed"), texts.Text{}))
+		case len(s.rolledFrom) > 0 && !k.reference: // a capped row and an empty shared one look alike
+			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row_or_empty"), texts.Say("ready.no_row_or_empty_step", "units", s.units)))
 		default:
 			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row"), texts.Say("ready.no_row_step", "units", s.units)))
 		}

@@ -193,3 +193,15 @@ func TestManyMissingRowsHideNoOtherFinding(t *testing.T) {
 		t.Error(brief)
 	}
 }
+
+func TestARolledVersionsEmptyRowMayBeShared(t *testing.T) {
+	t.Parallel()
+
+	s := newShop()
+	s.roll()
+	s.showRow(1, 0)
+
+	if got := s.report().Findings[0].Text().EN; !strings.Contains(got, "no stock row") || !strings.Contains(got, "restock") {
+		t.Error(got)
+	}
+}

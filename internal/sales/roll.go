@@ -184,8 +184,9 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	if err != nil {
 		return nil, c.withWayOut(ctx, err)
 	}
+	prepared := plan.versionsBySKU(r.To)
 	for i, v := range old {
-		r.noteDoubts(v, rolled[i])
+		r.noteDoubts(v, rolled[i], prepared[v.last.SKUID])
 	}
 	if r.Prepare, err = m.mustPrepare(ctx, r, plan); err != nil {
 		return nil, err

@@ -15,15 +15,11 @@ func (m *Manager) ListedCatalogNeeds(ctx context.Context, r Roll) texts.Text {
 	if err != nil {
 		return texts.Text{}
 	}
-	prepared := map[string]int64{}
-	for _, b := range plan.registered {
-		if b.Scope.Version == r.To {
-			prepared[b.Scope.SKUID] = b.Buckets
-		}
-	}
+	prepared := plan.versionsBySKU(r.To)
 	counts := make([]int64, len(plan.old))
 	for i, v := range plan.old {
-		if counts[i] = prepared[v.last.SKUID]; counts[i] == 0 {
+		counts[i] = prepared[v.last.SKUID].Buckets
+		if counts[i] == 0 {
 			counts[i] = r.successor(v.last, plan.left[i]).Buckets
 		}
 	}

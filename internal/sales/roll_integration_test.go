@@ -72,7 +72,7 @@ func TestRollMovesWhatIsLeft(t *testing.T) {
 	if err != nil || again[0].To != 9 || again[0].Left != 996 || again[0].Buckets != 2 || again[1].Buckets != 1 {
 		t.Errorf("rolled again: %+v, %v; want version 9 with 996 units in 2 buckets, and 7 in one", again, err)
 	}
-	if all := strings.Join(notes, "\n"); !strings.Contains(all, "1 buckets, not 2: 7 units are left") {
+	if all := strings.Join(notes, "\n"); !strings.Contains(all, "the bucket count is 1, not 2, because each bucket needs 10 units (units left: 7)") {
 		t.Errorf("notes: %s", all)
 	}
 }

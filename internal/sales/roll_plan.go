@@ -22,6 +22,17 @@ type rollPlan struct {
 	left       []int64               // their available units
 }
 
+func (p rollPlan) versionsBySKU(number int64) map[string]reservation.Version {
+	versions := map[string]reservation.Version{}
+	for _, b := range p.registered {
+		if b.Scope.Version == number {
+			versions[b.Scope.SKUID] = b.Version()
+		}
+	}
+
+	return versions
+}
+
 // readPlan makes the checks that need no reconciliation, and sets r.To.
 func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error) {
 	if p.registered, err = m.postgres.Registry.RecentScopes(ctx, r.ActivityID, time.Now()); err != nil {
@@ -49,7 +60,11 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 			return p, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
-	return p, r.refusePausedSince(p)
+	if err := r.refusePausedSince(p); err != nil {
+		return p, err
+	}
+
+	return p, m.noteExcess(ctx, *r, p.old)
 }
 
 // PlannedSKU is what a roll would do with one SKU.
@@ -230,7 +245,7 @@ func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]p
 
 // noteDoubts warns where the new version may not be what was meant. It judges the units that have moved, which can differ
 // from what Redis had available before the roll.
-func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled) {
+func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled, prepared reservation.Version) {
 	next := r.successor(v.last, rolled.Left)
 	if rolled.Doubtful > 0 {
 		r.notef("%s: %d free units of the old row are left out of the sale, because late payments of an earlier version may have used them. "+
@@ -238,14 +253,14 @@ func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled) {
 	}
 
 	if v.moved {
-		if r.Starts != nil || r.Ends != nil || r.LongerBy > 0 || r.Retention > 0 || r.Buckets > 0 {
+		if r.asksToChange(prepared, next) {
 			r.notef("SKU %s: version %d was prepared earlier and keeps its times and buckets; roll again to change them", v.last.SKUID, r.To)
 		}
 		return
 	}
 
 	if next.Buckets < r.Buckets {
-		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, rolled.Left, MinPerBucket)
+		r.notef("%s: the bucket count is %d, not %d, because each bucket needs %d units (units left: %d)", next, next.Buckets, r.Buckets, MinPerBucket, rolled.Left)
 	}
 	for _, doubt := range next.warnings(time.Now()) {
 		r.notef("%s: %s", next, doubt)

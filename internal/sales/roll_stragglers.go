@@ -44,6 +44,8 @@ func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]
 	messages := r.searchMessages(ctx, all)
 	state := func(u undecided) reservation.MessageState { return messages[u.record.MessageID].State }
 	all = slices.DeleteFunc(all, func(u undecided) bool { return state(u) == reservation.MessagePending })
+	r.noteDeadLetters(all, messages)
+
 	if r.waited {
 		// A consumer that is behind always has old reservations that were answered a moment ago, or that RocketMQ cannot locate.
 		all, err = m.unanswered(ctx, slices.DeleteFunc(all, func(u undecided) bool { return state(u) == "" || state(u) == reservation.MessageUnknown }))

@@ -941,8 +941,8 @@ offers_too_few/no_stock_row:
     zh: '该 SKU 正在售卖或将在 30 分钟内开售，而 `seckill.stock_evidence` 中没有它的记录。Redis 在售卖商城没有的库存，用户很可能先看到排队中，随后被拒绝。'
   pause_step: 2
   steps:
-    - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically.
-      zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量。之后任务自动关闭。
+    - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically. If a rolled SKU's shared row exists but has no free units, restock it instead.
+      zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量；如果切换版本后共用记录仍在，只是没有可用库存，则为它补货。之后任务自动关闭。
     - en: 'Until then, or if the product was withdrawn, stop selling it: `reconciler scope pause {version}`.'
       zh: 补上之前，或者商品已下架时，请先停售：`reconciler scope pause {version}`。
     - en: 'If it stays paused, or the shop sells it without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'

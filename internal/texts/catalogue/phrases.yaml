@@ -1296,6 +1296,12 @@ ready.no_row:
 ready.no_row_step:
   en: Add it to your stock table with {units} free, or its buyers may get no order.
   zh: 请在库存表中补上该记录，可用数量为 {units} 件，否则用户可能无法下单。
+ready.no_row_or_empty:
+  en: The shop has no stock row for a rolled SKU, or its shared row has no free units
+  zh: 商城没有某个已切换版本的 SKU 的库存记录，或其共用记录已无可用库存
+ready.no_row_or_empty_step:
+  en: Add the new version's row with {units} free. If one row serves all versions, restock it instead. Otherwise buyers may get no order.
+  zh: 请补上新版本的库存记录，可用数量为 {units} 件；如果各版本共用一条记录，则为它补货。否则用户可能无法下单。
 ready.redis_unread:
   en: The sale is unchecked, because Redis cannot be read
   zh: 秒杀未检查：无法读取 Redis
@@ -1746,6 +1752,23 @@ roll.catalogs_differ:
     Gateways with a listed catalog need version {version} before it opens, with a new secret and each SKU's bucket count (see `--dry-run`), or they refuse
     every buyer. The roll lowers a count if few units are left, so check its result. `reconciler gateway` and catalogs that read Redis need no change.
   zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。`reconciler gateway` 和从 Redis 读取的目录无需改动。
+roll.excess:
+  en: Redis offers more units of SKU {sku} than the shop has, so the last buyers may be rejected.
+  zh: SKU {sku} 在 Redis 中的可售数量多于商城库存，最后的用户可能被拒绝。
+roll.excess_before:
+  en: Before you roll, follow `reconciler task show {task}`.
+  zh: 切换版本前，请先按 `reconciler task show {task}` 处理。
+roll.excess_after:
+  en: >-
+    A roll can pass the excess on to the new version. Once that is open, run `reconciler reconcile --repair --activity {activity}`,
+    and decide its task in `reconciler task list`.
+  zh: 版本切换可能把多出的数量带入新版本。新版本开售后，请运行 `reconciler reconcile --repair --activity {activity}`，再处理 `reconciler task list` 中新版本的任务。
+roll.dead_letters:
+  en: >-
+    Dead letters delay the roll. When their reservations expire, a `dead_letter` task offers to resend them, unless they are released automatically.
+    To refuse such a buyer now, commit `SELECT seckill.reject_reservation(reservation_id, reason)` with the consumer's login.
+    That is permanent, but never affects an existing order. Reservations ({named} of {all}): {ids}
+  zh: 死信拖延了版本切换。预占过期后，若未被自动释放，可通过 `dead_letter` 任务重发。如需立即拒绝这些用户，请用消费者的账号执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。拒绝不可撤销，但不影响已有订单。预占（共 {all} 条，列出 {named} 条）：{ids}
 roll.waits_again:
   en: >-
     More undecided reservations delay the roll. A buyer whom the consumer declines silently holds it up until the reservation

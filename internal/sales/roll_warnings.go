@@ -1,0 +1,81 @@
+package sales
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// maxNamedDeadLetters keeps a warning readable.
+const maxNamedDeadLetters = 10
+
+// noteExcess warns of offered units that the shop lacks. Only a roll of shop.stock leaves them behind.
+func (m *Manager) noteExcess(ctx context.Context, r Roll, versions []ending) error {
+	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || ours {
+		return err
+	}
+
+	tasks, err := m.postgres.Tasks.List(ctx, pgstore.TaskFilter{
+		States: pgstore.Unresolved, ActivityID: r.ActivityID, Kinds: []string{reconcile.CheckOffersTooMany}, Cause: reconcile.CauseShopHasFewer,
+	})
+	if err != nil {
+		return err
+	}
+
+	taskOf := map[reservation.VersionID]int64{}
+	for _, t := range tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil {
+			taskOf[scope.VersionID()] = t.ID
+		}
+	}
+
+	for _, v := range versions {
+		task, isOpen := taskOf[v.last.VersionID]
+		if !isOpen {
+			continue
+		}
+
+		step := texts.Say("roll.excess_after", "activity", r.ActivityID)
+		if !v.moved {
+			step = texts.Sentences(texts.Say("roll.excess_before", "task", task), step)
+		}
+		r.notef("%s", texts.Sentences(texts.Say("roll.excess", "sku", v.last.SKUID), step))
+	}
+
+	return nil
+}
+
+// noteDeadLetters names a way out, because a dead letter gets its task only when its reservation expires.
+func (r Roll) noteDeadLetters(all []undecided, messages map[string]reservation.MessageEvidence) {
+	var ids []string
+	for _, u := range all {
+		if messages[u.record.MessageID].State == reservation.MessageDead {
+			ids = append(ids, u.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return
+	}
+
+	slices.Sort(ids)
+	named := ids[:min(len(ids), maxNamedDeadLetters)]
+	r.notef("%s", texts.Say("roll.dead_letters", "named", len(named), "all", len(ids), "ids", strings.Join(named, ", ")))
+}
+
+// asksToChange reports whether a field that the roll sets differs from the prepared version.
+func (r Roll) asksToChange(prepared reservation.Version, next Spec) bool {
+	asked, _ := next.registration()
+	now := time.Now()
+	startMatters := asked.StartsAt.After(now) || prepared.StartsAt.After(now)
+
+	return (r.Buckets > 0 && asked.Buckets != prepared.Buckets) ||
+		(r.Starts != nil && startMatters && !asked.StartsAt.Equal(prepared.StartsAt)) ||
+		((r.Ends != nil || r.LongerBy > 0) && !asked.EndsAt.Equal(prepared.EndsAt)) ||
+		(r.Retention > 0 && next.Retention != prepared.RetentionUntil.Sub(prepared.EndsAt))
+}
