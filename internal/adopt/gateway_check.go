@@ -63,7 +63,9 @@ func loadFile(file string) (config.Loaded, error) {
 func differencesFromDaemon(gateway config.Config, daemon config.Loaded) (keys []string, _ error) {
 	fromEffective := differences(gateway, daemon.Config)
 
-	written, err := loadFile(daemon.File)
+	// A file that names a Redis user is invalid without the password, which is not compared.
+	password := "RECONCILER_REDIS_PASSWORD=unused"
+	written, err := config.Load(config.Options{File: daemon.File, Search: []string{}, Environ: []string{password}})
 	if err != nil {
 		return fromEffective, err
 	}

@@ -160,3 +160,20 @@ func TestBeforeTheFirstSaleThePlanAsksOnlyForWhatItLacks(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDaemonsRedisPasswordMayComeFromAVariable(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	if err := os.WriteFile(file, []byte("redis: {username: daemon, db: 2}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	daemon, err := config.Load(config.Options{File: file, Environ: []string{"RECONCILER_REDIS_PASSWORD=secret", "RECONCILER_REDIS_DB=1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	keys, err := differencesFromDaemon(loadSettings(t, "redis: {db: 1}").Config, daemon)
+	if err != nil || listAmong(keys, identicalSettings) != "redis.db" {
+		t.Errorf("got %v, %v; want the difference that the variable hides", keys, err)
+	}
+}
