@@ -218,6 +218,8 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 			if all {
 				rows = append(rows, append(row, reservation.ScopeClosed))
 			}
+		case s.Abandoned[b.Scope]:
+			rows = append(rows, table.Row{b.Scope.Tag(), texts.Label("abandoned")})
 		case isUnreadable(s, i):
 			rows = append(rows, table.Row{b.Scope.Tag(), texts.Label("unreadable")})
 		case all || s.PostgresErr != nil || b.Pending+b.ExpiryDue+stock.Expiry > 0:

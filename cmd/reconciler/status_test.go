@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -71,5 +72,37 @@ func TestStatusDoesNotVouchForALostBucketsReservations(t *testing.T) {
 
 	if _, out, _ := r.program("status", "--all"); !strings.Contains(out, "unreadable") || strings.Contains(out, allDecided) {
 		t.Errorf("want an unreadable bucket, and no %q:\n%s", allDecided, out)
+	}
+}
+
+func TestStatusCallsALostAndClosedBucketAbandoned(t *testing.T) {
+	t.Parallel()
+	r := newReconciled(t, stacktest.Shared(t))
+	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey())
+
+	if _, err := r.db.Exec(t.Context(), `UPDATE seckill.scope SET state = $1, confirmed_at = now()`, string(reservation.ScopeClosed)); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, out, _ := r.program("status", "--all"); !strings.Contains(out, "abandoned") || strings.Contains(out, "unreadable") {
+		t.Errorf("want an abandoned bucket:\n%s", out)
+	}
+}
+
+func TestStatusSubtractsTheReturnsSinceTheLastCount(t *testing.T) {
+	t.Parallel()
+	r := newReconciled(t, stacktest.Shared(t))
+
+	for _, user := range []string{"u1", "u2", "u3", "u4"} {
+		r.redis.ZRem(t.Context(), r.scope.IndexKey(reservation.ReservationExpiry), r.order(user))
+	}
+	r.redis.HSet(t.Context(), r.scope.StockKey(), "returned_total", 9)
+	r.exec()
+
+	// One unit is returned. A failover loses another reservation, whose order still counts.
+	r.redis.HSet(t.Context(), r.scope.StockKey(), "available", 98, "reserved", 2, "returned_total", 10)
+
+	if _, out, _ := r.program("status", "--output", "json"); !regexp.MustCompile(`"sold": ?3\b`).MatchString(out) {
+		t.Errorf("want 3 sold:\n%s", out)
 	}
 }

@@ -10,6 +10,7 @@ type redisCounters struct {
 	available  Count
 	reserved   Count // includes the undecided reservations
 	undecided  Count
+	returned   Count
 	notInRedis Count // see [Counted]
 	anyRetired bool
 }
@@ -23,6 +24,7 @@ func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snaps
 			sum.available += Count(s.Available)
 			sum.reserved += Count(s.Reserved)
 			sum.undecided += Count(s.Expiry)
+			sum.returned += Count(max(s.ReturnedTotal, 0))
 		case Unopened:
 			sum.available += Count(buckets[i].Initial)
 		case Retired:
@@ -59,7 +61,7 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 	}
 
 	if !orders.CountedAt.IsZero() {
-		f.applyOrders(orders, holding)
+		f.applyOrders(orders, holding, redis.returned)
 	}
 
 	// An undecided reservation may have its order already. Its unit is then sold, and no longer held for a waiting buyer.
@@ -75,22 +77,29 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 //
 // Suppose a count found 7 active and 5 cancelled orders while Redis held 10 units, and Redis now holds 30. Then cancelled
 // orders hold 3 units, and 20 were sold since the count, which makes 27 sold.
-func (f *Figures) applyOrders(orders Orders, holding Count) {
+//
+// Units returned since the count come first from those 3, and then from the sold ones. Nothing else lowers the sold units,
+// so the orders whose reservations a failover has lost still show.
+func (f *Figures) applyOrders(orders Orders, holding, returned Count) {
 	active := Count(orders.Active)
 	heldAtCount := holding
 
-	var soldSince Count
+	var soldSince, returnedSince Count
 	if orders.Holding != Unknown {
-		heldAtCount = min(orders.Holding, holding) // some may have been returned since
+		returnedSince = max(returned-orders.Returned, 0) // a failover or a rebuild can lower the counter
+		heldOrReturned := holding + returnedSince
+		heldAtCount = min(orders.Holding, heldOrReturned)
 		coveredByCount := max(orders.Holding, active)
-		soldSince = max(holding-coveredByCount, 0)
+		soldSince = max(heldOrReturned-coveredByCount, 0)
 	}
 
 	heldWithoutActiveOrder := max(heldAtCount-active, 0)
 	f.Buyers.Cancelled = Count(orders.Cancelled)
-	f.Units.HeldByCancelled = min(heldWithoutActiveOrder, f.Buyers.Cancelled)
+	awaitedReturn := min(heldWithoutActiveOrder, f.Buyers.Cancelled)
+	f.Units.HeldByCancelled = max(awaitedReturn-returnedSince, 0)
+	cancelledSince := max(returnedSince-awaitedReturn, 0)
 
-	f.Units.Sold = active + soldSince
-	f.Units.Paid = orders.Paid
-	f.Units.Unpaid = f.Units.Sold.Minus(orders.Paid)
+	f.Units.Sold = max(active+soldSince-cancelledSince, 0)
+	f.Units.Paid = min(orders.Paid, f.Units.Sold)
+	f.Units.Unpaid = f.Units.Sold.Minus(f.Units.Paid)
 }

@@ -17,6 +17,7 @@ type Orders struct {
 	// Holding is the units that Redis held for decided reservations when the orders were counted. With it, later sales
 	// are added from Redis's counters. If it is unknown, Active alone says what is sold.
 	Holding   Count
+	Returned  Count // the units that cancelled orders had given back by then; set with Holding
 	CountedAt time.Time
 	// MadeAt and SoldAt are the sorted times of all orders, and of the active ones. Only [ReadOrders] sets them, and it
 	// leaves out the orders that have no credible time.
@@ -97,17 +98,20 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 // NoteHolding adds to the result of [ReadOrders] what Redis held at that time. There is a snapshot of each scope.
 func NoteHolding(orders map[reservation.VersionID]Orders, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {
 	holding := map[reservation.VersionID]Count{}
+	returned := map[reservation.VersionID]Count{}
 	for i, s := range snapshots {
 		id := scopes[i].Scope.VersionID()
 		units := Unknown
 		if s.Err == nil && s.Configured() {
 			units = Count(max(s.Reserved-s.Expiry, 0))
+			returned[id] += Count(max(s.ReturnedTotal, 0))
 		}
 		holding[id] = Sum(holding[id], units)
 	}
 
 	for id, o := range orders {
 		o.Holding = holding[id]
+		o.Returned = returned[id]
 		orders[id] = o
 	}
 }
@@ -129,6 +133,7 @@ func Reconciled(
 			orders.Active += result.Orders.Active
 			orders.Cancelled += result.Orders.Cancelled
 			orders.Holding += Count(result.Orders.Holding)
+			orders.Returned += Count(result.Orders.Returned)
 		}
 
 		if counted {

@@ -46,6 +46,7 @@ type Status struct {
 	Backlogs    []redisstore.Backlog       // of Scopes
 	Stocks      []redisstore.Snapshot      // of Scopes
 	Retired     map[reservation.Scope]bool // see [figures.Retired]
+	Abandoned   map[reservation.Scope]bool // see [figures.Abandoned]
 	Waiting     []worker.Counted           // undecided reservations by row, verb and cause
 	Checked     int                        // reservations that Waiting counts
 	Truncated   bool                       // there are more than it looked at
@@ -88,7 +89,8 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	i.readRedis(ctx, &s)
 	if s.PostgresErr == nil {
 		f.Snapshots = s.Stocks
-		s.Retired = f.retiredBuckets()
+		s.Retired = f.bucketsThatAre(figures.Retired)
+		s.Abandoned = f.bucketsThatAre(figures.Abandoned)
 	}
 	f.redisErr = s.RedisErr
 	f.readRedis(ctx)
@@ -135,15 +137,15 @@ func (i *Inspector) readPostgres(ctx context.Context, f *facts, s *Status) (err 
 	return nil
 }
 
-func (f *facts) retiredBuckets() map[reservation.Scope]bool {
-	retired := map[reservation.Scope]bool{}
+func (f *facts) bucketsThatAre(presence figures.Presence) map[reservation.Scope]bool {
+	found := map[reservation.Scope]bool{}
 	for i, b := range f.Scopes {
-		if figures.PresenceOf(b, f.Snapshots[i]) == figures.Retired {
-			retired[b.Scope] = true
+		if figures.PresenceOf(b, f.Snapshots[i]) == presence {
+			found[b.Scope] = true
 		}
 	}
 
-	return retired
+	return found
 }
 
 func ofKinds(tasks []pgstore.Task, kinds ...string) []pgstore.Task {

@@ -142,6 +142,7 @@ type ScopeResult struct {
 type OrderCounts struct {
 	Active, Cancelled int64
 	Holding           int64 // the units that Redis then held for decided reservations
+	Returned          int64 // the units that cancelled orders had given back by then
 }
 
 // ScopeResults returns a run's result for each bucket, and how many buckets rested and so have none.
@@ -149,18 +150,19 @@ type OrderCounts struct {
 func (s Runs) ScopeResults(ctx context.Context, id string) (results map[reservation.Scope]ScopeResult, resting int, err error) {
 	var finished bool
 	var activities, skus, verdicts []string
-	var versions, buckets, active, cancelled, holding []int64
+	var versions, buckets, active, cancelled, holding, returned []int64
 	// The rows of a large shop are megabytes of JSON, which would take longer to send and decode than to unpack here.
 	err = s.pool.QueryRow(ctx, `
 		SELECT report IS NOT NULL, coalesce((report ->> 'resting')::integer, 0), columns.*
 		FROM seckill.reconcile_run CROSS JOIN LATERAL (
 			SELECT array_agg(activity_id), array_agg(sku_id), array_agg(activity_version), array_agg(bucket_id), array_agg(s.verdict),
 			       array_agg(coalesce((postgres ->> 'active')::bigint, -1)), array_agg(coalesce((postgres ->> 'cancelled')::bigint, -1)),
-			       array_agg(coalesce((redis ->> 'reserved')::bigint - (redis ->> 'reservation_expiry')::bigint, -1))
+			       array_agg(coalesce((redis ->> 'reserved')::bigint - (redis ->> 'reservation_expiry')::bigint, -1)),
+			       array_agg(greatest((redis ->> 'returned_total')::bigint, 0))
 			FROM jsonb_to_recordset(nullif(report -> 'scopes', 'null'))
 			     AS s (activity_id text, sku_id text, activity_version bigint, bucket_id bigint, verdict text, redis jsonb, postgres jsonb)
-		) AS columns (activities, skus, versions, buckets, verdicts, active, cancelled, holding)
-		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &verdicts, &active, &cancelled, &holding)
+		) AS columns (activities, skus, versions, buckets, verdicts, active, cancelled, holding, returned)
+		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &verdicts, &active, &cancelled, &holding, &returned)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, 0, fmt.Errorf("run %s: %w", id, ErrNotFound)
@@ -172,7 +174,7 @@ func (s Runs) ScopeResults(ctx context.Context, id string) (results map[reservat
 	results = make(map[reservation.Scope]ScopeResult, len(verdicts))
 	for i, verdict := range verdicts {
 		scope := reservation.Scope{ActivityID: activities[i], SKUID: skus[i], Version: versions[i], Bucket: buckets[i]}
-		results[scope] = ScopeResult{reconcile.Verdict(verdict), min(active[i], holding[i]) >= 0, OrderCounts{active[i], cancelled[i], holding[i]}}
+		results[scope] = ScopeResult{reconcile.Verdict(verdict), min(active[i], holding[i]) >= 0, OrderCounts{active[i], cancelled[i], holding[i], returned[i]}}
 	}
 	return results, resting, nil
 }

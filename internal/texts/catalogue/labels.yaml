@@ -48,6 +48,7 @@ COUNT: 数量
 NEXT: 下一步
 WHY: 原因
 unreadable: 无法读取
+abandoned: 已放弃
 
 # task
 KIND: 类型
