@@ -4,6 +4,7 @@ package migrations_test
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -81,7 +82,7 @@ func TestPlaceOrderRecordsTheBucketAndTheReason(t *testing.T) {
 		{refuseBuyer + `EXCEPTION WHEN OTHERS THEN NULL;`, standard, "REJECTED a s 2 3 risk"},
 		{`SET LOCAL plpgsql.check_asserts = off; PERFORM seckill.refuse(NULL);`, standard, "REJECTED a s 2 3 "},
 	} {
-		id := fmt.Sprint(i)
+		id := strconv.Itoa(i)
 		s.define(t, writeOrder+deductStock+tt.body)
 		exec(t, consumer, placeOrder, fmt.Sprintf(tt.message, id))
 

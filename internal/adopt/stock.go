@@ -155,11 +155,12 @@ func (p Plan) stockMarks(s *stockSelect) (marks string) {
 		marks += p.mark("--", texts.Say("adopt.mark_stock_repeated"))
 	}
 
+	var warnings strings.Builder
 	for _, warning := range check.RowLimitWarnings(StockFile, s.query) {
-		marks += p.warning("--", warning)
+		warnings.WriteString(p.warning("--", warning))
 	}
 
-	return marks
+	return marks + warnings.String()
 }
 
 func (p Plan) addStock(d *draft, s *setup, stock *stockSelect) error {

@@ -88,7 +88,7 @@ func (c *consumer) awaitServices(ctx context.Context, started func()) error {
 		sleep(ctx, checkInterval)
 	}
 
-	return nil
+	return nil //nolint:nilerr // A stop during the wait is no failure.
 }
 
 func (c *consumer) join(ctx context.Context) error {

@@ -73,7 +73,7 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 	if r == nil {
 		return s.obstacleUnread(scope.VersionID())
 	}
-	unread := r.Buckets[scope.Bucket].Unread != nil || r.HasRow && r.Unread != nil
+	unread := isUnread(scope, r)
 	unbooked := r.HasRow && r.Difference() != r.Corrections.Difference
 	switch {
 	case r.LacksRow && !v.ended: // after the end, a shop may delete or reset the row
@@ -91,6 +91,11 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 	default:
 		return obstacleInRedis(scope, r)
 	}
+}
+
+// isUnread reports whether a count that the gate needs has failed. A stock row needs that of the whole version.
+func isUnread(scope reservation.Scope, r *allocator.Reading) bool {
+	return r.Buckets[scope.Bucket].Unread != nil || (r.HasRow && r.Unread != nil)
 }
 
 // obstacleAfterSelling does not compare the counter with the orders: those may be archived, and no pass records a
