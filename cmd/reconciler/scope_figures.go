@@ -54,7 +54,7 @@ func rolledVersions(ctx context.Context, store *pgstore.Store, shown []pgstore.R
 	successors := map[reservation.VersionID]bool{}
 	for _, b := range scopes {
 		if b.Moved {
-			successors[figures.Successor(b)] = true
+			successors[b.SuccessorID()] = true
 		}
 		if b.Moved || successors[b.Scope.VersionID()] {
 			rolled = append(rolled, b)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // Allocated is the units of a version's buckets, after all stock adjustments. Units that a roll has moved on still count.
@@ -38,9 +37,4 @@ func NotInRedis(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapsh
 func Ended(buckets []pgstore.RegisteredScope) bool {
 	now := time.Now()
 	return !slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return !b.EndedBy(now) })
-}
-
-// Successor is the version that a roll has begun after the bucket's.
-func Successor(bucket pgstore.RegisteredScope) reservation.VersionID {
-	return reservation.VersionID{ActivityID: bucket.Scope.ActivityID, SKUID: bucket.Scope.SKUID, Version: bucket.Successor}
 }

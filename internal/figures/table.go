@@ -112,7 +112,7 @@ func (t Table) add(stock Stock, snapshots []redisstore.Snapshot, orders map[rese
 		first := versions[i].Buckets[0]
 		id := first.Scope.VersionID()
 		if share.Rolled {
-			t.last[id] = t.Last(Successor(first))
+			t.last[id] = t.Last(first.SuccessorID())
 		}
 
 		f := estimates[i]

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -101,7 +100,7 @@ func registeredSales(buckets []stores.LiveBucket) map[reservation.VersionID]*Sal
 	for _, b := range buckets {
 		id := b.Scope.VersionID()
 		if b.Moved {
-			predecessors[figures.Successor(b.RegisteredScope)] = append([]int64{id.Version}, predecessors[id]...)
+			predecessors[b.SuccessorID()] = append([]int64{id.Version}, predecessors[id]...)
 		}
 		if b.Moved || b.State == reservation.ScopeClosed || b.Ended() || b.EndedByOwner() {
 			continue

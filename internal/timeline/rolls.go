@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -22,7 +21,7 @@ func withRolls(records []record, scopes []pgstore.RegisteredScope) (told []recor
 	for _, b := range scopes {
 		registered[b.Scope.VersionID()] = b
 		if b.Moved {
-			predecessors[figures.Successor(b)] = b.Scope.VersionID()
+			predecessors[b.SuccessorID()] = b.Scope.VersionID()
 		}
 	}
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -177,7 +176,7 @@ func salesOf(f Facts, records []record) (sales []*sale) {
 	}
 	for _, s := range sales {
 		if s.Moved {
-			s.next = byID[figures.Successor(s.RegisteredScope)]
+			s.next = byID[s.SuccessorID()]
 		}
 		slices.SortStableFunc(s.changes, func(a, b stockChange) int { return a.at.Compare(b.at) })
 	}

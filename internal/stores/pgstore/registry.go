@@ -55,6 +55,11 @@ func (r RegisteredScope) Version() reservation.Version {
 	}
 }
 
+// SuccessorID is the version that a roll has begun after the bucket's.
+func (r RegisteredScope) SuccessorID() reservation.VersionID {
+	return reservation.VersionID{ActivityID: r.Scope.ActivityID, SKUID: r.Scope.SKUID, Version: r.Successor}
+}
+
 // EndedBy reports whether the scope is closed, or its sale has ended by the given time.
 func (r RegisteredScope) EndedBy(t time.Time) bool {
 	return r.State == reservation.ScopeClosed || !r.EndsAt.After(t)
