@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/purchase"
+	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/advice"
-	"github.com/seckill/reconciler/internal/purchase"
+	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport"
 )
 
 var (

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stockcount"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"

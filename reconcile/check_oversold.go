@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 )
 
 // oversoldVersions finds the chains that have more active orders than units. The finding goes to the newest selected

@@ -3,7 +3,7 @@ package reconcile
 import (
 	"fmt"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 )
 
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 )
 
 // taskKinds are the kinds of task that are not checks. Their rows in package taskkind describe them.

@@ -10,7 +10,7 @@ import (
 func TestAVersionPublishesNoTypeOfTheLedger(t *testing.T) {
 	t.Parallel()
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Version]()) {
-		if field.IsExported() && strings.HasSuffix(field.Type.PkgPath(), "internal/ledger") {
+		if field.IsExported() && strings.HasSuffix(field.Type.PkgPath(), "internal/rules/ledger") {
 			t.Errorf("Version.%s is a %s", field.Name, field.Type)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 

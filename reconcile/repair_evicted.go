@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 

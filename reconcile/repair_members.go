@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/purchase"
+	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )

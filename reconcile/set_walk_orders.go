@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/purchase"
+	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"

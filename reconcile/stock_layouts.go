@@ -3,7 +3,7 @@ package reconcile
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )

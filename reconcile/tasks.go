@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stockcount"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 

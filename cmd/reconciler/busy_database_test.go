@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/migrations"
 )
 

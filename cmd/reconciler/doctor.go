@@ -12,7 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
 )

@@ -24,7 +24,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/reservation"
 )
 

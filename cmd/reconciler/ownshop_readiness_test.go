@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/report/apitypes"
 )
 
 func (s *ownShop) status() (status apitypes.Status) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reservation"
 )
 

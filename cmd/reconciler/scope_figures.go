@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/reservation"
 )
 

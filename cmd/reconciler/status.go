@@ -14,10 +14,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/reservation"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stock/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/transfer"

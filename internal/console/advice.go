@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reservation"
 )
 

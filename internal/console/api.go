@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"

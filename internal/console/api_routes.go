@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile"
 )
 

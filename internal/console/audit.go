@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/timeline"
 )
 
 // auditPage is how many entries or commands are shown at once.

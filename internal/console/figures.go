@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/seckill/reconciler/internal/figures"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )

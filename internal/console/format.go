@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/markup"
-	"github.com/seckill/reconciler/internal/timeline"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/gatewayreport"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
 )

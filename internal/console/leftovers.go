@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 

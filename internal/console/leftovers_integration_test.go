@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/sales"
 )
 
 func TestProvenUnitsOfARolledVersionArePutOnSale(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/figures"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )

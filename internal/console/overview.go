@@ -10,8 +10,8 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/figures"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )

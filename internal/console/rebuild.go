@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/rebuild"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stock/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/sales/skulist"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stock/sales/skulist"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/sales/skulist"
+	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stock/sales/skulist"
 	"github.com/seckill/reconciler/internal/texts"
 )
 

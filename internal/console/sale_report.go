@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/salereport"
-	"github.com/seckill/reconciler/internal/salereport/statement"
+	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport/statement"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
 )

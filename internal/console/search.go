@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/text/width"
 
-	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"

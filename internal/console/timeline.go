@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/chart"
+	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/timeline"
 )
 
 // The bounds of an activity's timeline. The audit page has all that the daemon and operators did.

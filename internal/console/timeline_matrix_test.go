@@ -14,7 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/demo"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/salereport/statement"
+	"github.com/seckill/reconciler/internal/report/salereport/statement"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
 )

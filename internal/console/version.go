@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"

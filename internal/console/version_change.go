@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )

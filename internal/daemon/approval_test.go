@@ -5,10 +5,10 @@ package daemon_test
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
-	"github.com/seckill/reconciler/internal/taskkind"
 )
 
 // A detector opens and resolves tasks as a part of a job. Its error, panic or timeout stops neither that job nor

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/telemetry"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"

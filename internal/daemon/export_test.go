@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/taskkind"
 )
 
 // SetHelplessLimit changes how long the instance keeps the lease while it cannot work.

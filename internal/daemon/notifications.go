@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon/notify"
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/texts"
 )
 

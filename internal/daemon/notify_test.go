@@ -14,8 +14,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/timeline"
 )
 
 func TestAReturnStormIsPostedAsAHalt(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )

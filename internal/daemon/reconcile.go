@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 )

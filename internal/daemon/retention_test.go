@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon/purge"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/reservation"
 )
 

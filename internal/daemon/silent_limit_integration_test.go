@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )

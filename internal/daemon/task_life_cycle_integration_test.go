@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/reconcilerun"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 

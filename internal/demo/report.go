@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/salereport"
-	"github.com/seckill/reconciler/internal/salereport/statement"
+	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport/statement"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/demo"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile"
 )
 

@@ -2,8 +2,8 @@ package services
 
 import (
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/stores"
 )
 

@@ -3,7 +3,7 @@ package stockcount
 import (
 	"slices"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 )
 
 // Facts returns what the registry tells the ledger about a version.

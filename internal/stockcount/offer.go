@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 

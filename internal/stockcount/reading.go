@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -5,11 +5,11 @@ import (
 	"log/slog"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/sanitycheck"
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/sanitycheck"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/migrations"
 )
 

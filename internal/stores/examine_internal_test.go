@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 func TestOnlyACompleteReadingReplacesTheLocks(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 var redisMetrics = []metric{

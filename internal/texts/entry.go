@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 

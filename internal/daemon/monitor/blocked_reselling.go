@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/condition"
-	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/rules/condition"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"

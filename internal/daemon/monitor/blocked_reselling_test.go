@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 )
 
 // Cancellations never stop in a busy shop, so only the wait of one and the same order counts.

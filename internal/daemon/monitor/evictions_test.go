@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 func TestOnlyEvictionsAfterTheFirstReadingAreARise(t *testing.T) {

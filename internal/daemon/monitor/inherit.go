@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/condition"
+	"github.com/seckill/reconciler/internal/rules/condition"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"

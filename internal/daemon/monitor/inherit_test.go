@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 )

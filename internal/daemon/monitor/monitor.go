@@ -10,14 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/seckill/reconciler/internal/allocator"
-	"github.com/seckill/reconciler/internal/condition"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/rules/condition"
+	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/reselling"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/readiness"
+	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/internal/stock/readiness"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -3,7 +3,7 @@ package notify
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
 )
 
 func TestAnActivitysHaltsNotifyOnce(t *testing.T) {

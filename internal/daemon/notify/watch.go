@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/report/inspect"
 )
 
 // Delays, counted in polls of the status summary. The default interval is five seconds.

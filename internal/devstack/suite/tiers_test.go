@@ -56,7 +56,7 @@ func TestTheSlowTestsOfCIExist(t *testing.T) {
 
 func TestCompilingOtherTiersRunsNoneOfTheirTests(t *testing.T) {
 	t.Chdir(checkout)
-	options := Options{Tier: "integration", Packages: []string{"./internal/tests/released", "./internal/ledger"}, Compiled: "slow,matrix"}
+	options := Options{Tier: "integration", Packages: []string{"./internal/tests/released", "./internal/rules/ledger"}, Compiled: "slow,matrix"}
 
 	selected, err := selectTests(t.Context(), options)
 	if err != nil || !slices.Equal(selected.packages, []string{module + "/internal/tests/released"}) {

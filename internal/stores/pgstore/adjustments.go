@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/ledger"
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/schemaaccess"
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"

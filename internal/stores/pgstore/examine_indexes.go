@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 // examined are the queries whose plans doctor checks.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 // misleadingIndexes returns the indexes through which a read by reservation id would scan all sale orders.

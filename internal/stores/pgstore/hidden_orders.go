@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )

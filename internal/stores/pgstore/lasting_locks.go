@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/pgsession"
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 // How long a table lock, and any other wait, must last to be reported. A healthy rush has many short waits.

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/internal/ledger"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"

@@ -14,8 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/pipeline"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 // Prober asks each Redis server over a connection of its own, so that a dead or hanging one hides no other.

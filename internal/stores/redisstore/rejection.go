@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 const (

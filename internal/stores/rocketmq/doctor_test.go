@@ -4,7 +4,7 @@
 
 package rocketmq_test
 
-import "github.com/seckill/reconciler/internal/doctor"
+import "github.com/seckill/reconciler/internal/setup/doctor"
 
 // wantDoctor checks the rows that `doctor` prints for a check. If state is OK, all must be OK.
 // Otherwise one must have that state and contain the words.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 // Examine reads the set-up of every name server and every broker of the topic. It changes nothing and does not

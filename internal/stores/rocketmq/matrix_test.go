@@ -14,7 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/reservation"
 )
 

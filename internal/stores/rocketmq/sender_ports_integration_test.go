@@ -8,7 +8,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )

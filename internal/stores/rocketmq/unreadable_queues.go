@@ -5,8 +5,8 @@ import (
 	"errors"
 	"regexp"
 
-	"github.com/seckill/reconciler/internal/servicehealth"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
 
 // beyondReadQueues is how a broker refuses to read a queue that only takes messages. The code differs between releases.

@@ -31,52 +31,52 @@
   test: TestDecideEarly
 
 - name: book a difference of 10 % without asking
-  file: internal/ledger/plan.go
+  file: internal/rules/ledger/plan.go
   find: total/100
   replace: total/10
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestMayCorrectAutomatically
 
 - name: lift the shop's own pause when an activity resumes
-  file: internal/sales/pause.go
+  file: internal/stock/sales/pause.go
   find: " pgstore.PauseOfOwner,"
   replace: ""
-  package: internal/sales
+  package: internal/stock/sales
   test: TestResumingAnActivityKeepsTheShopsOwnPause
 
 - name: reapply a pause from before a PostgreSQL restore
-  file: internal/reconcilerun/reapply.go
+  file: internal/stock/reconcilerun/reapply.go
   find: "c.RestoredAt.After(madeAt)"
   replace: "false"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestLostStates
 
 - name: reapply a pause during a resume
   file: internal/stores/pgstore/intents.go
   find: "lockIntents(ctx, tx, exclusiveLock)"
   replace: "lockIntents(ctx, tx, sharedLock)"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestAResumeOutlastsARepair
 
 - name: believe a counter that is below the orders
-  file: internal/ledger/ledger.go
+  file: internal/rules/ledger/ledger.go
   find: max(v.Row.Sold, v.orders()), 0)
   replace: v.Row.Sold, 0)
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestPlan
 
 - name: put units back after an unsteady reading
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "case p.Unsteady:"
   replace: "case false:"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestPlan
 
 - name: ignore the unsold units of a sold-out sale
-  file: internal/inspect/summary_symptoms.go
+  file: internal/report/inspect/summary_symptoms.go
   find: " || s.status[h.Sale] == SaleSoldOut"
   replace: ""
-  package: internal/inspect
+  package: internal/report/inspect
   test: TestStockImpact
 
 - name: resolve the task of another detector
@@ -108,10 +108,10 @@
   test: TestATaskOutlastsASlowPass
 
 - name: begin with the sale report that has failed
-  file: internal/salereport/store.go
+  file: internal/report/salereport/store.go
   find: failedAt[a.VersionID].Compare(failedAt[b.VersionID])
   replace: "0"
-  package: internal/salereport
+  package: internal/report/salereport
   test: TestASaleReportThatFailsStarvesNoOther
 
 - name: let snapshots take every connection
@@ -122,52 +122,52 @@
   test: TestSnapshotsLeaveAConnectionFree
 
 - name: export real user ids to any login
-  file: internal/salereport/released.go
+  file: internal/report/salereport/released.go
   find: list.RealIDs, err = r.Postgres.IsOperator(ctx)
   replace: list.RealIDs = true
-  package: internal/salereport
+  package: internal/report/salereport
   test: TestTheSaleReportOutlivesRedis
 
 - name: let archived orders spoil a stored sale report
-  file: internal/salereport/version.go
+  file: internal/report/salereport/version.go
   find: c.orders() < v.stored.orders()
   replace: c.orders() < 0
-  package: internal/salereport
+  package: internal/report/salereport
   test: TestALossNeverReplacesAStoredSaleReport
 
 - name: release a lost order without a fence
-  file: internal/approval/remedy_lost_order.go
+  file: internal/stock/approval/remedy_lost_order.go
   find: a.fence(ctx, w, unclaimed, reasonLostOrder)
   replace: unclaimed
-  package: internal/approval
+  package: internal/stock/approval
   test: TestALostOrderIsReleasedOnlyBehindAFence
 
 - name: release a deleted order's unit without the restock
-  file: internal/approval/remedy_rolled_back.go
+  file: internal/stock/approval/remedy_rolled_back.go
   find: "err != nil || sold == active"
   replace: "true"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestARolledBackOrderIsReleasedOnlyAfterItsRestock
 
 - name: release a deleted order's unit on a guessed stock layout
-  file: internal/approval/remedy_rolled_back.go
+  file: internal/stock/approval/remedy_rolled_back.go
   find: "chain.Layout() != ledger.UnknownLayout"
   replace: "len(chain) >= 0"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAReleaseAfterARollNeedsACertainLayout
 
 - name: trust the counter of a shared row that the shop has replaced
-  file: internal/approval/remedy_rolled_back.go
+  file: internal/stock/approval/remedy_rolled_back.go
   find: "chain.RowMayBeReplaced()"
   replace: "len(chain) < 0"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAReleaseAfterARollNeedsACertainLayout
 
 - name: fence a deleted order while the shop inserts it again
   file: migrations/sql/00480_rolled_back_orders.sql
   find: " FOR KEY SHARE;"
   replace: ";"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestARolledBackOrderThatComesBackKeepsItsUnit
 
 - name: fence an order that the view only hides
@@ -180,26 +180,26 @@
     RAISE DEBUG 'the unit of reservation % stays reserved: %', stored.reservation_id, CASE stored.finding
                 WHEN 'row' THEN format('%s still has its order, which seckill.order_evidence hides. Make the view show that row, with '
                                        'active = false only if
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAHiddenOrderKeepsItsUnit
 
 - name: record lost stock adjustments that do not explain the surplus
-  file: internal/allocator/lost_adjustments.go
+  file: internal/stock/allocator/lost_adjustments.go
   find: "transfer.Supplied(rows) == surplus"
   replace: "transfer.Supplied(rows) <= surplus"
-  package: internal/allocator
+  package: internal/stock/allocator
   test: TestLostAdjustmentsMustExplainTheSurplusExactly
 
 - name: resend lost orders beyond the shop's stock
-  file: internal/approval/resend_stock.go
+  file: internal/stock/approval/resend_stock.go
   find: "case left < 0 && recreates:"
   replace: "case false:"
-  package: internal/approval
+  package: internal/stock/approval
   tier: integration
   test: TestLostOrdersAreResentOnlyAsFarAsTheShopHasStock
 
 - name: approve a gathered task beyond the scope that was named
-  file: internal/approval/gathered.go
+  file: internal/stock/approval/gathered.go
   find: "r.Scope.Tag() != only"
   replace: "false"
   package: cmd/reconciler
@@ -209,60 +209,60 @@
   file: reservation/order_evidence.go
   find: " || record.Edit.Digest != record.OwnerDigest()"
   replace: ""
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAnAcceptedEditHidesNoOther
 
 - name: let an accepted number cover a larger one
   file: reconcile/accepted.go
   find: " || a.Facts != c.identity()"
   replace: ""
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAnAcceptedNumberStaysAcceptedWhileBuyersBuy
 
 - name: undo an adoption although units were released
-  file: internal/adopt/undo.sql.tmpl
+  file: internal/setup/adopt/undo.sql.tmpl
   find: IF refused > 0 THEN
   replace: IF false THEN
   package: internal/tests/fiveshops
   test: TestAdoptionRefusesWhatNobodyHasDecided
 
 - name: undo an adoption together with the shop's own views
-  file: internal/adopt/undo.sql.tmpl
+  file: internal/setup/adopt/undo.sql.tmpl
   find: IF dependents IS NOT NULL THEN
   replace: IF false THEN
   package: internal/tests/fiveshops
   test: TestAdoptionRefusesWhatNobodyHasDecided
 
 - name: adopt a schema of the shop, which an undo would drop
-  file: internal/adopt/database.go
+  file: internal/setup/adopt/database.go
   find: inUse && !db.Migrated {
   replace: inUse && !db.HasSchema {
   package: internal/tests/fiveshops
   test: TestUndoDropsNothingThatWasThereBefore
 
 - name: apply a plan with open questions
-  file: internal/adopt/apply.go
+  file: internal/setup/adopt/apply.go
   find: if len(marks) > 0 {
   replace: if len(marks) < 0 {
   package: internal/tests/fiveshops
   test: TestAdoptionRefusesWhatNobodyHasDecided
 
 - name: install the trigger on a guess
-  file: internal/adopt/setup.go
+  file: internal/setup/adopt/setup.go
   find: "case len(m.Unproved) > 0:"
   replace: "case len(m.Unproved) < 0:"
   package: internal/tests/fiveshops
   test: TestThePlanProvesItsTableOrAsks
 
 - name: overwrite the order numbers with those of a log
-  file: internal/sanitycheck/numbers.go
+  file: internal/stores/sanitycheck/numbers.go
   find: "&& 2*len(n.Differing) > n.Compared"
   replace: "&& len(n.Differing) > n.Compared"
   package: internal/tests/fiveshops
   test: TestAWrongInstallationIsCaught
 
 - name: read a large table whole unasked
-  file: internal/check/orders.go
+  file: internal/setup/check/orders.go
   find: err != nil || !l.whole || l.Whole {
   replace: err != nil || l.whole || !l.Whole {
   package: internal/tests/fiveshops
@@ -454,49 +454,49 @@
   file: internal/stores/pgstore/adjustments.go
   find: "if !stock.Reference || r.Units < 0 {"
   replace: "if !stock.Reference || r.Units != 0 {"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestAdjustmentKilledAtEveryStep
 
 - name: revive a cancelled withdrawal
   file: internal/stores/pgstore/adjustments.go
   find: "if w.State != transfer.Cancelled {"
   replace: "if true {"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestCancelledWithdrawalPutsBackALateLeg
 
 - name: keep sold units withdrawn
   file: internal/stores/pgstore/adjustments.go
   find: "if refund > 0 {"
   replace: "if false {"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestWithdrawalPutsBackWhatIsSold
 
 - name: let an older daemon recount a version with stock adjustments
   file: internal/stores/pgstore/adjustments.go
   find: "coalesce(allocated, total), total = 0"
   replace: "coalesce(allocated, total)"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestFirstAdjustmentLocksOlderReleasesOut
 
 - name: roll beside an open stock adjustment
   file: internal/stores/pgstore/roll.go
   find: "case openAdjustment != nil:"
   replace: "case false:"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestRollIsRefusedBesideUnbookedUnits
 
 - name: roll units that a failover put back on sale
-  file: internal/sales/roll_adjustments.go
+  file: internal/stock/sales/roll_adjustments.go
   find: "case p.InTransit() != 0:"
   replace: "case false:"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal
 
 - name: roll units that a withdrawal still waits for
-  file: internal/sales/roll_adjustments.go
+  file: internal/stock/sales/roll_adjustments.go
   find: "owed -= p.InTransit()"
   replace: "owed = 0"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestRollAllowsForAWithdrawalThatFindsNoUnit
 
 - name: take a retry topic without a route for an empty one
@@ -507,17 +507,17 @@
   test: TestAFailedCopyCountsBeforeItsTopicHasARoute
 
 - name: refill a bucket that Redis has lost
-  file: internal/sales/create.go
+  file: internal/stock/sales/create.go
   find: if !r.ConfirmedAt.IsZero() {
   replace: if false {
-  package: internal/sales
+  package: internal/stock/sales
   test: TestCreateNeverRefillsAConfirmedBucket
 
 - name: approve something else than was shown
-  file: internal/approval/apply.go
+  file: internal/stock/approval/apply.go
   find: 'case !moved.IsZero():'
   replace: "case false:"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestTheWorldMovesBetweenShowAndApprove
 
 - name: answer NOT_FOUND while the bucket is lost
@@ -564,10 +564,10 @@
   tier: integration
 
 - name: restore a lost reservation for the new owner of its order
-  file: internal/purchase/purchase.go
+  file: internal/rules/purchase/purchase.go
   find: "cmp.Or(claim.UserID, o.UserID)"
   replace: "cmp.Or(o.UserID, claim.UserID)"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAnOrphanIsRestoredForItsBuyer
 
 - name: look for the user key of an edited order under its new owner
@@ -645,10 +645,10 @@
   test: TestASKUThatALaterVersionLeftBehind
 
 - name: call a bucket drained whose message the daemon may resend
-  file: internal/rebuild/drain.go
+  file: internal/stock/rebuild/drain.go
   find: " && s.Pending+s.Expiry == 0"
   replace: ""
-  package: internal/rebuild
+  package: internal/stock/rebuild
   tier: integration
   test: TestABucketIsDrainedOnlyWhenNoOrderCanFollow
 
@@ -782,282 +782,282 @@
   file: lua/return.lua
   find: "'10|' .. rid"
   replace: "'0|' .. rid"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestALatePaymentTakesAUnitAgain
 
 - name: keep the marker of a returned order
   file: lua/return.lua
   find: "deleted = redis.call('DEL', KEYS[3])"
   replace: "deleted = 1"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestALatePaymentTakesAUnitAgain
 
 - name: return the unit of a newer hash
   file: lua/return.lua
   find: "(num(r[5]) or 0) ~= seen"
   replace: "false"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestALateCallReturnsNothing
 
 - name: return before the shop has its stock back
-  file: internal/reselling/gate.go
+  file: internal/stock/reselling/gate.go
   find: "r.Difference() != r.Corrections.Difference"
   replace: "r.Difference() < r.Corrections.Difference"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestTheShopMustHaveAllItsStockBack
 
 - name: return an order without a version
-  file: internal/reselling/decide.go
+  file: internal/stock/reselling/decide.go
   find: "case lacksVersion(records[m.ID]):"
   replace: "case false:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestPostgreSQLMustNameTheVersion
 
 - name: trust the list of cancelled orders that was read before the hashes
-  file: internal/reselling/decide.go
+  file: internal/stock/reselling/decide.go
   find: "case order.State == reservation.OrderExists && order.Active:"
   replace: "case false:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestTheHashIsReadBeforePostgreSQL
 
 - name: remember a return across a failover
-  file: internal/reselling/find.go
+  file: internal/stock/reselling/find.go
   find: "returnedTotal < before.returnedTotal"
   replace: "false"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestAFailoverUndoesAReturn
 
 - name: put a unit on sale whose taker was served meanwhile
   file: lua/hand_over.lua
   find: "if #lacking == 0 then return replies end"
   replace: ""
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOrdersThatAFailoverLostGetTheNextUnits
 
 - name: hand a unit to an order that is cancelled again
-  file: internal/allocator/offer.go
+  file: internal/stock/allocator/offer.go
   find: "&& evidence.Active &&"
   replace: "&&"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestTheOrderIsReadAgainBeforeItGetsAUnit
 
 - name: restore an order whose reservation is in another bucket
   file: reconcile/member_reader.go
   find: "if elsewhere[i].There {"
   replace: "if false {"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestAnOrderWithAnOwnerOfAnotherBucketTakesNoSecondUnit
 
 - name: book on numbers that were booked since
   file: internal/stores/pgstore/corrections.go
   find: "AND bookings = $6"
   replace: "AND bookings >= $6"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestTwoPassesCorrectADifferenceOnce
 
 - name: put withheld units back with the first stock correction
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "return p.difference() == p.Booked"
   replace: "return true"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected
 
 - name: raise Redis without an operator
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "case p.may.Raise:"
   replace: "case true:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestRedisFollowsTheShopsTotal
 
 - name: change the stock beside orders of unknown status
   file: internal/stockcount/offer.go
   find: "case o.Unknown > 0:"
   replace: "case false:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestAnOrderOfUnknownStatusChangesNoStock
 
 - name: count a closed bucket as offered
   file: internal/stockcount/offer.go
   find: "if s.Closed() {"
   replace: "if false {"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestAClosedBucketOffersNothing
 
 - name: trust an unchanged counter for ever
-  file: internal/reselling/differences.go
+  file: internal/stock/reselling/differences.go
   find: "time.Since(a.since) >= agreementLasts &&"
   replace: "false &&"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOrdersThatMoveNoCounterAreNoticed
 
 - name: judge orders and counter by two snapshots
-  file: internal/reselling/decide.go
+  file: internal/stock/reselling/decide.go
   find: "reading.Records != nil {"
   replace: "false {"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOrdersAndCounterAreOfOneSnapshot
 
 - name: put back what was never withheld
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "upTo(p.Withheld, free)"
   replace: "free"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOnlyWhatWasWithheldIsPutBack
 
 - name: return although the shop's total is too low
-  file: internal/reselling/gate.go
+  file: internal/stock/reselling/gate.go
   find: ".Lacks() > 0:"
   replace: ".Lacks() < 0:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestResellingWaitsWhileTheShopsTotalIsTooLow
 
 - name: return into a bucket that is short
-  file: internal/reselling/gate.go
+  file: internal/stock/reselling/gate.go
   find: "case slices.Contains(r.Short, scope.Bucket):"
   replace: "case false:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestNoUnitIsAddedToABucketThatIsShort
 
 - name: put back beside a bucket that is short
-  file: internal/allocator/correct.go
+  file: internal/stock/allocator/correct.go
   find: "if len(r.Short) > 0 {"
   replace: "if false {"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestNoUnitIsAddedToABucketThatIsShort
 
 - name: let a withdrawal draw on its own bucket only
-  file: internal/allocator/offer.go
+  file: internal/stock/allocator/offer.go
   find: "if !t.isOrder() {"
   replace: "if false {"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestAWithdrawalDrawsOnEveryOpenBucket
 
 - name: put added units on sale before every order has one
-  file: internal/allocator/hand_over.go
+  file: internal/stock/allocator/hand_over.go
   find: "min(in+t.lacks, m.Target)"
   replace: "m.Target"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestNoBuyerOvertakesAWaitingOrder
 
 - name: take a unit for every evicted reservation
   file: reconcile/repair_evicted.go
   find: "int64(place) >= lacking"
   replace: "place < 0"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: take no unit where the count lacks one
   file: reconcile/repair_evicted.go
   find: "int64(place) >= lacking"
   replace: "place >= 0"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: roll damaged stock on
-  file: internal/ledger/roll.go
+  file: internal/rules/ledger/roll.go
   find: "min(units, e.Unheld, e.Granted()-e.Active-e.Unknown)"
   replace: "units"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestRollHandsOnNoUnitThatNeverExisted
 
 - name: pause before a roll has compared
-  file: internal/sales/roll_reconcile.go
+  file: internal/stock/sales/roll_reconcile.go
   find: "!selling || beyondLag(part)"
   replace: "!selling"
   package: cmd/reconciler
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 
 - name: let a rolled version's debt stay on sale
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "lacking := offered - p.books.room()"
   replace: "lacking := int64(0)"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
 - name: put added stock on sale during an oversale
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "offered+p.may.Adding)"
   replace: "offered)"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestAddedStockPaysADebtFirst
 
 - name: count a shared stock row for one version
-  file: internal/ledger/shared_row.go
+  file: internal/rules/ledger/shared_row.go
   find: "if !c.SharesRow() {"
   replace: "if len(c) >= 0 {"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
 - name: guess the stock layout although a roll has recorded it
-  file: internal/ledger/shared_row.go
+  file: internal/rules/ledger/shared_row.go
   find: "layout != UnknownLayout {"
   replace: "layout == SharedLayout {"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestTheRecordedLayoutHoldsUnlessTheViewContradictsIt
 
 - name: let archived orders free their units
-  file: internal/ledger/ledger.go
+  file: internal/rules/ledger/ledger.go
   find: "min(v.Kept, v.Active+v.Unknown+v.Cancelled)"
   replace: "v.Kept"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestRoomAndMoves
 
 - name: follow the units of a rolled version as a delivery
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "arrived := p.carry(gap)"
   replace: "arrived := p.carry(0)"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
 - name: let the daemon carry the unit of a missing order
-  file: internal/ledger/carries.go
+  file: internal/rules/ledger/carries.go
   find: "max(c.Arrived, c.Unproven)"
   replace: "c.Arrived"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOnlyAnOperatorCarriesTheUnitsOfDeletedOrders
   tier: integration
 
 - name: ignore an overdrawn old row
-  file: internal/ledger/books.go
+  file: internal/rules/ledger/books.go
   find: "max(-b.inOldRows(), 0)"
   replace: "0"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestTheTableDecides
 
 - name: roll repaid units on
-  file: internal/ledger/roll.go
+  file: internal/rules/ledger/roll.go
   find: "min(b.repaidInRow(), b.doubt())"
   replace: "int64(0)"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestARollSplitsTheReferenceRow
 
 - name: grant repaid units again
-  file: internal/ledger/planner.go
+  file: internal/rules/ledger/planner.go
   find: "rest - p.plan.Doubtful"
   replace: "rest"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestPlan
 
 - name: repay a debt without crediting the rolled version
   file: internal/stores/pgstore/carries.go
   find: "-transfer.Supplied(rows)"
   replace: "0"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments
   tier: integration
 
 - name: let an overdrawn row cover a replaced round
-  file: internal/ledger/rounds.go
+  file: internal/rules/ledger/rounds.go
   find: "row.Free() < 0 || "
   replace: ""
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestTheRulesForReplacedRounds
 
 - name: advise cancelled units that the row lacks
-  file: internal/ledger/rounds.go
+  file: internal/rules/ledger/rounds.go
   find: "upTo(r.surplus(), cancelled)"
   replace: "cancelled"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestTheRulesForReplacedRounds
 
 - name: guess an order's round while an earlier one can still sell
@@ -1068,26 +1068,26 @@
   test: TestWhenAnUntracedOrderIsChargedToTheNewestRound
 
 - name: let an ordered reservation cover a waiting order
-  file: internal/allocator/waits.go
+  file: internal/stock/allocator/waits.go
   find: "len(records[m.ID].Orders) == 0"
   replace: "len(records) >= 0"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestUndecidedReservationsCoverAWaitingOrder
   tier: integration
 
 - name: let an overdue reservation cover a waiting order
-  file: internal/allocator/waits.go
+  file: internal/stock/allocator/waits.go
   find: "if inTime && "
   replace: "if _ = inTime; "
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestUndecidedReservationsCoverAWaitingOrder
   tier: integration
 
 - name: import a rolled version as new stock
-  file: internal/sales/import.go
+  file: internal/stock/sales/import.go
   find: "return m.restoreRolls(ctx, id, keys[0], actor)"
   replace: "return nil"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestAnImportRestoresTheRollsThatPostgresLost
   tier: integration
 
@@ -1095,42 +1095,42 @@
   file: internal/stores/pgstore/carries.go
   find: "left < r.Units {"
   replace: "left < 0 {"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestAShopWithItsOwnTableMovesLeftoversByAnAdjustment
 
 - name: waive max_return despite a surplus
-  file: internal/reselling/waiver.go
+  file: internal/stock/reselling/waiver.go
   find: " && o.Chain.Surplus() <= 0"
   replace: " && true"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
 
 - name: waive max_return by a derived counter
-  file: internal/reselling/waiver.go
+  file: internal/stock/reselling/waiver.go
   find: "o.Chain.EarlierSales() > 0"
   replace: "false"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
 
 - name: offer the surplus of a warehouse
-  file: internal/ledger/free_row.go
+  file: internal/rules/ledger/free_row.go
   find: "Total: c.quotaOfLast(),"
   replace: "Total: c.quotaOfLast() + max(c.Surplus(), 0),"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestAFreeViewOffersTheQuotaAsFarAsTheGoodsGo
 
 - name: carry an archived order out of a surplus
-  file: internal/ledger/free_row.go
+  file: internal/rules/ledger/free_row.go
   find: "v.Kept-v.unused()"
   replace: "0"
-  package: internal/ledger
+  package: internal/rules/ledger
   test: TestAFreeViewOffersTheQuotaAsFarAsTheGoodsGo
 
 - name: ignore max_return
-  file: internal/reselling/return_units.go
+  file: internal/stock/reselling/return_units.go
   find: "case left > 0:"
   replace: "case true:"
-  package: internal/reselling
+  package: internal/stock/reselling
   test: TestMaxReturnHaltsUntilAnOperatorResolves
 
 - name: count as if nothing were returned meanwhile
@@ -1148,14 +1148,14 @@
   test: TestACountAcrossAFailoverIsMadeAgain
 
 - name: recount beside an undecided hash that nothing names
-  file: internal/approval/remedy_recount.go
+  file: internal/stock/approval/remedy_recount.go
   find: "if len(found.undecided) > 0 {"
   replace: "if false {"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestRecountCountsAnUnindexedReservation
 
 - name: let a manual repair wait for the daemon
-  file: internal/reconcilerun/manual.go
+  file: internal/stock/reconcilerun/manual.go
   find: "r.UpdatedAtMS > began.UnixMilli()"
   replace: "r.UpdatedAtMS < began.UnixMilli()"
   package: internal/tests/histories
@@ -1163,7 +1163,7 @@
   tier: slow
 
 - name: refuse a roll for a status that only lags
-  file: internal/sales/roll_reconcile.go
+  file: internal/stock/sales/roll_reconcile.go
   find: "taskkind.Of(check).Turn == taskkind.StatusTurn"
   replace: "false"
   package: internal/tests/histories
@@ -1171,7 +1171,7 @@
   tier: slow
 
 - name: let a sanity check overlook the orders
-  file: internal/sanitycheck/orders.go
+  file: internal/stores/sanitycheck/orders.go
   find: 'Result: Passed, Seen: "this database'
   replace: 'Result: Failed, Seen: "this database'
   package: internal/tests/histories
@@ -1187,31 +1187,31 @@
   tier: slow
 
 - name: count donors through the reconciliation that asked for the transfer
-  file: internal/reconcilerun/wiring.go
+  file: internal/stock/reconcilerun/wiring.go
   find: "keeper.Filler()"
   replace: "func() reconcile.Mover { f := keeper.Filler(); f.Planner.Drift, f.Worker.Drift = reconciler, reconciler; return f }()"
   package: internal/daemon
   test: TestNoWalkCallsBackUp
 
 - name: without SCAN, ask only whether available rises
-  file: internal/approval/recount_unindexed.go
+  file: internal/stock/approval/recount_unindexed.go
   find: "r.Becomes.Reserved < reserved"
   replace: "reserved < 0"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestRecountWithoutScanFreesNoUnitOfADamagedStock
 
 - name: recount although the scope was held during the search
-  file: internal/approval/remedy_recount.go
+  file: internal/stock/approval/remedy_recount.go
   find: "decided the task.\n\tif err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {"
   replace: "decided the task.\n\tif false {"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAHoldDuringTheSearchStopsTheRecount
 
 - name: take every lost hash for a lost release
-  file: internal/approval/remedy_late_order.go
+  file: internal/stock/approval/remedy_late_order.go
   find: "int64(len(lost.candidates)) <= lost.missing"
   replace: "true"
-  package: internal/approval
+  package: internal/stock/approval
   test: TestAnOrdinarySaleIsNotTakenForALostRelease
 
 - name: let a waiting order explain any negative drift
@@ -1229,28 +1229,28 @@
   test: TestOrdersOfAnUnregisteredVersionAreNotRestoredIntoTheRegisteredOne
 
 - name: believe that there is no order where none is seen
-  file: internal/sanitycheck/orders.go
+  file: internal/stores/sanitycheck/orders.go
   find: if len(sample) < enough {
   replace: if len(sample) < mostHashes {
   package: internal/daemon
   test: TestAnOperatorOverrulesASanityCheck
 
 - name: trust a trigger that has missed an order
-  file: internal/sanitycheck/orders.go
+  file: internal/stores/sanitycheck/orders.go
   find: "case len(unclaimed) == 0:"
   replace: "case len(unclaimed) <= 1:"
   package: internal/daemon
   test: TestNothingIsReleasedWhileAnOrderLacksItsClaim
 
 - name: believe that there is no message on a topic that the sale does not use
-  file: internal/sanitycheck/messages.go
+  file: internal/stores/sanitycheck/messages.go
   find: return e.Senders != 0
   replace: return true
   package: internal/daemon
   test: TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse
 
 - name: take an order from the gateway's copy for one from ours
-  file: internal/sanitycheck/compare_messages.go
+  file: internal/stores/sanitycheck/compare_messages.go
   find: "&& e.Senders.OnlyDaemon() &&"
   replace: "&&"
   package: internal/daemon
@@ -1278,7 +1278,7 @@
   test: TestACopyYoungerThanAllThatWasDeletedIsJudged
 
 - name: take our own copy for a message of the gateway
-  file: internal/sanitycheck/messages.go
+  file: internal/stores/sanitycheck/messages.go
   find: e.Senders&reservation.SentByGateway != 0
   replace: e.Senders != 0
   package: internal/daemon
@@ -1299,52 +1299,52 @@
   test: TestOneApprovalReleasesAllDeclinedBuyersThatWait
 
 - name: release silent buyers without counting their activity
-  file: internal/consumerwatch/before_release.go
+  file: internal/daemon/consumerwatch/before_release.go
   find: c.BeyondLimit || d.wasChecked(c)
   replace: "true"
   package: internal/daemon
   test: TestOneResendSavesTheSilentBuyersOfSmallSKUs
 
 - name: lift a halt after an incomplete check
-  file: internal/consumerwatch/detector.go
+  file: internal/daemon/consumerwatch/detector.go
   find: " && seen.Complete"
   replace: ""
   package: internal/daemon
   test: TestAnIncompleteCheckLiftsNoHalt
 
 - name: apply the release limit only to single buckets
-  file: internal/consumerwatch/limits.go
+  file: internal/daemon/consumerwatch/limits.go
   find: "if contributes || l.worstShare(own).silent > 0 {"
   replace: "if contributes && false {"
   package: internal/daemon
   test: TestATrickleOfSilentBuyersReachesTheActivitysLimit
 
 - name: let small activities hide a faulty consumer
-  file: internal/consumerwatch/limits.go
+  file: internal/daemon/consumerwatch/limits.go
   find: "contributes := ofGroup.silent > 0 &&"
   replace: "contributes := false &&"
-  package: internal/consumerwatch
+  package: internal/daemon/consumerwatch
   test: TestWhichActivitiesAreFaulty
 
 - name: count silent buyers only from the first of them
-  file: internal/consumerwatch/limits.go
+  file: internal/daemon/consumerwatch/limits.go
   find: "range t.silentMS {"
   replace: "range t.silentMS[:min(len(t.silentMS), 1)] {"
-  package: internal/consumerwatch
+  package: internal/daemon/consumerwatch
   test: TestWhichActivitiesAreFaulty
 
 - name: halt a shop that declines as many buyers as it allows
-  file: internal/consumerwatch/limits.go
+  file: internal/daemon/consumerwatch/limits.go
   find: "l.Percent + min(l.Percent, widestMargin)"
   replace: "l.Percent"
-  package: internal/consumerwatch
+  package: internal/daemon/consumerwatch
   test: TestSweep
 
 - name: let a raised percentage hide a faulty consumer
-  file: internal/consumerwatch/limits.go
+  file: internal/daemon/consumerwatch/limits.go
   find: "min(l.Percent, widestMargin)"
   replace: "l.Percent"
-  package: internal/consumerwatch
+  package: internal/daemon/consumerwatch
   test: TestSweep
 
 - name: let resold units shrink the release limit
@@ -1356,7 +1356,7 @@
   tier: integration
 
 - name: judge rejections without the undecided buyers of their period
-  file: internal/consumerwatch/rejections.go
+  file: internal/daemon/consumerwatch/rejections.go
   find: "one.reservedAtMS < fromMS"
   replace: "one.reservedAtMS >= fromMS"
   package: internal/daemon
@@ -1364,29 +1364,29 @@
   tier: integration
 
 - name: lift a halt for other buyers' orders
-  file: internal/consumerwatch/recovery.go
+  file: internal/daemon/consumerwatch/recovery.go
   find: "2*answered > reported"
   replace: "answered <= reported"
   package: internal/daemon
   test: TestOtherBuyersOrdersLiftNoHalt
 
 - name: wait for a backlog while the sale goes on
-  file: internal/sales/roll_stragglers.go
+  file: internal/stock/sales/roll_stragglers.go
   find: "state(u) == reservation.MessagePending"
   replace: "false"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestARollStaysPausedWhileTheConsumerWorksOffItsBacklog
   tier: integration
 
 - name: release lost messages with the declined ones
-  file: internal/approval/remedy_declined.go
+  file: internal/stock/approval/remedy_declined.go
   find: " || !consumed"
   replace: " && !consumed"
   package: internal/daemon
   test: TestOneApprovalReleasesAllDeclinedBuyersThatWait
 
 - name: approve other sales with the task of a sold-out one
-  file: internal/approval/gathered.go
+  file: internal/stock/approval/gathered.go
   find: "!plan.Task.Covers(r.Scope) || "
   replace: ""
   package: internal/daemon
@@ -1396,15 +1396,15 @@
   file: internal/stores/redisstore/members.go
   find: "s.keys.Reservation(q.Scope, q.ID), s.keys.User(q.Scope, q.UserID), s.keys.RequestShard("
   replace: "s.keys.Reservation(q.Scope, q.ID), s.keys.RequestShard("
-  package: internal/rebuild
+  package: internal/stock/rebuild
   tier: integration
   test: TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion
 
 - name: rebuild a bucket although keys of its orders have survived
-  file: internal/rebuild/orders.go
+  file: internal/stock/rebuild/orders.go
   find: "err != nil || !found {"
   replace: "err != nil || found {"
-  package: internal/rebuild
+  package: internal/stock/rebuild
   tier: integration
   test: TestAnyKeyOfAnOrderThatSurvivesRefusesItsVersion
 
@@ -1412,7 +1412,7 @@
   file: internal/stores/pgstore/rebuild.go
   find: "inBatches(ctx, snapshot.tx, "
   replace: "inBatches(ctx, s.pool, "
-  package: internal/rebuild
+  package: internal/stock/rebuild
   tier: integration
   test: TestAnOrderThatLeavesTheViewDuringARebuildKeepsItsUnit
 
@@ -1425,10 +1425,10 @@
   test: TestAShardLongerThanItsFirstPageIsReadToItsEnd
 
 - name: forget the finished transfers when a rebuild is interrupted
-  file: internal/rebuild/transfers.go
+  file: internal/stock/rebuild/transfers.go
   find: moved := setOf(r.moved)
   replace: moved := map[string]bool{}
-  package: internal/rebuild
+  package: internal/stock/rebuild
   test: TestAnInterruptedRebuildContinues
 
 - name: turn queued buyers away while Redis is empty
@@ -1459,7 +1459,7 @@
   reports: "× second unit:"
 
 - name: let a rebuild refuse new buyers
-  file: internal/sales/rebuild.go
+  file: internal/stock/sales/rebuild.go
   find: args.Incomplete = true
   replace: args.Incomplete = false
   package: internal/tests/histories
@@ -1531,22 +1531,22 @@
   reports: "× wrong advice:"
 
 - name: refuse retrying buyers during a rebuild
-  file: internal/sales/rebuild.go
+  file: internal/stock/sales/rebuild.go
   find: args.Incomplete = true
   replace: args.Incomplete = false
-  package: internal/rebuild
+  package: internal/stock/rebuild
   test: TestRetryingBuyersHearBusyUntilTheTruth
   tier: integration
 
 - name: lift an operator's pause after a rebuild
-  file: internal/sales/rebuild.go
+  file: internal/stock/sales/rebuild.go
   find: "!pauses[b.Scope].OnlyRebuild()"
   replace: len(pauses[b.Scope]) == 0
-  package: internal/rebuild
+  package: internal/stock/rebuild
   test: TestPausesAndClosesStay
 
 - name: take waiting buyers for proof that a version is ours
-  file: internal/sales/find.go
+  file: internal/stock/sales/find.go
   find: m.tasksOfSales(ctx, reservation.CauseDiscovered)
   replace: m.tasksOfSales(ctx, reservation.CauseNoOrderYet)
   package: cmd/reconciler
@@ -1638,23 +1638,23 @@
   test: TestTokens
 
 - name: create a sale without verifying PostgreSQL's authority
-  file: internal/sales/create.go
+  file: internal/stock/sales/create.go
   find: "if err := m.authority.Verify(ctx); err != nil {\n\t\treturn err"
   replace: "if err := m.authority.Verify(ctx); false {\n\t\treturn err"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestNothingIsCreatedOrRolledOnAnotherServer
 
 - name: roll without verifying PostgreSQL's authority
-  file: internal/sales/roll.go
+  file: internal/stock/sales/roll.go
   find: "m.authority.Verify(ctx); err != nil"
   replace: "m.authority.Verify(ctx); false"
-  package: internal/sales
+  package: internal/stock/sales
   test: TestNothingIsCreatedOrRolledOnAnotherServer
 
 - name: read concurrently although the login has a connection limit
   file: internal/stores/pgstore/store.go
   find: if err != nil || !unlimited || s.pool.pooled() {
   replace: if err != nil || s.pool.pooled() {
-  package: internal/rebuild
+  package: internal/stock/rebuild
   test: TestARebuildStaysWithinTheLoginsConnectionLimit
   tier: integration

@@ -11,9 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/adopt"
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/setup/adopt"
 )
 
 // tool runs a program of PostgreSQL.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"

@@ -12,8 +12,8 @@ import (
 	"github.com/creack/pty"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/check"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/setup/check"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/adopt"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/setup/adopt"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/lua"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/rebuild"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/rebuild"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"

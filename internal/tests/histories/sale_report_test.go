@@ -9,7 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/reservation"
 )

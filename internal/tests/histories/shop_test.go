@@ -7,7 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )

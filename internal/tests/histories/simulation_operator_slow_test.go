@@ -16,9 +16,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
-	"github.com/seckill/reconciler/internal/reconcilerun"
-	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -19,6 +19,7 @@ const (
 	testTools  = `\./internal/(devstack|demo)(/.*)?`
 	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(worker|fastpass|pgauthority|stockcount))`
 	adapters   = `\./internal/stores/(redisstore|pgstore|rocketmq)(/.*)?`
+	blocks     = `\./internal/(stock/(allocator|reselling|reconcilerun|readiness)|report/figures|daemon/consumerwatch)`
 	everything = `.*`
 )
 
@@ -30,18 +31,20 @@ type rule struct {
 }
 
 var rules = []rule{
-	{why: "the decisions are pure", from: `\./(reservation|internal/ledger)`, to: `.*\..*|net(/.*)?|os`},
-	{why: "texts know only the model and the kinds of task", from: `\./internal/texts`, to: ours, exceptTo: `\./(reservation|internal/taskkind)`},
-	{why: "scripts, kinds and purchases know only the model", from: `\./(lua|internal/(taskkind|purchase))`, to: ours, exceptTo: `\./reservation`},
-	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/(advice|purchase)|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
-	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|taskkind|ledger|purchase|required))`},
+	{why: "the decisions are pure", from: `\./(reservation|internal/rules/ledger)`, to: `.*\..*|net(/.*)?|os`},
+	{why: "rules do no I/O", from: `\./internal/rules/.*`, to: drivers + `|net(/.*)?|os(/.*)?`},
+	{why: "texts know only the model and the kinds of task", from: `\./internal/texts`, to: ours, exceptTo: `\./(reservation|internal/rules/taskkind)`},
+	{why: "scripts and rules know only the model", from: `\./(lua|internal/rules/.*)`, to: ours, exceptTo: `\./reservation`},
+	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/(advice|rules/purchase)|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|rules/(taskkind|ledger|purchase)|required))`},
 	{why: "what workers and stores share lies below both", from: `\./internal/(worker|pgauthority)`, to: ours, exceptTo: `\./(reservation|internal/(worker|required))`},
-	{why: "what a reconciliation calls does not call it back", from: `\./(transfer|compensator|internal/(stockcount|reselling))`, to: `\./(reconcile|internal/reconcilerun)`},
+	{why: "what a reconciliation calls does not call it back", from: `\./(transfer|compensator|internal/(stockcount|stock/reselling))`, to: `\./(reconcile|internal/stock/reconcilerun)`},
 	{why: "the mode lies below the stores that ask it", from: `\./internal/stores/mode`, to: ours, exceptTo: `\./internal/config`},
-	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|reconcilerun|approval|sales|inspect|daemon/.*|apitypes)`},
+	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|stores/sanitycheck|(stock|report|setup|daemon)/.*)`},
 	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},
+	{why: "building blocks do not know the operations that use them", from: blocks, to: `\./internal/(services|(stock|report|setup|daemon)/.*)`, exceptTo: blocks},
 	{why: "only the program and its console know the daemon", from: everything, exceptFrom: `\./(cmd/reconciler|internal/console)`, to: `\./internal/daemon`},
-	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|apitypes))`, to: drivers, exceptTo: `.*/pgconn`},
+	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|report/apitypes))`, to: drivers, exceptTo: `.*/pgconn`},
 	{why: "the product does not need the development tools", from: everything, exceptFrom: testTools, to: `\./internal/devstack(/.*)?|testing`},
 	{why: "examples use only what others can import", from: `\./examples/.*`, to: `\./internal/.*`},
 }

@@ -22,11 +22,11 @@ func TestServicesAreBuiltInOnePlace(t *testing.T) {
 		code.forbid(t, construction, outside(wiring))
 	}
 	// `check` runs before the installation, on stores that have no schema of ours.
-	code.forbid(t, `reconcile\.Reconciler\{\}`, outside(wiring+`|internal/check/check\.go`))
+	code.forbid(t, `reconcile\.Reconciler\{\}`, outside(wiring+`|internal/setup/check/check\.go`))
 	// The workers share one guard, which remembers the last server.
 	code.forbid(t, `pgauthority\.Guard\{\}`, outside(`internal/stores/scopes\.go`))
 	// These open stores. Everything else is given its services.
-	code.forbid(t, `services\.New\(\)`, outside(`cmd/reconciler/(wiring|reconcile)\.go|internal/(daemon/(daemon|reconcile)|doctor/sales|devstack/servicetest/.*)\.go`))
+	code.forbid(t, `services\.New\(\)`, outside(`cmd/reconciler/(wiring|reconcile)\.go|internal/(daemon/(daemon|reconcile)|setup/doctor/sales|devstack/servicetest/.*)\.go`))
 }
 
 // An invented configuration has the zero value for every setting that its author did not think of.

@@ -15,7 +15,7 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 	code := readUses(t)
 	code.forbid(t, `.*[aA]ctor\.Apply\(\)`, outside(`compensator/.*`))
 	// The last two fix the verb beforehand: confirm and advance.
-	code.forbid(t, `.*\.Effects\(\)`, outside(`internal/(worker/(case|actor)|stores/redisstore/mend|reselling/decide)\.go`))
+	code.forbid(t, `.*\.Effects\(\)`, outside(`internal/(worker/(case|actor)|stores/redisstore/mend|stock/reselling/decide)\.go`))
 	// These run the effect, count it and log it.
 	code.forbid(t, `reservation\.OpCompensate`, outside(`internal/(stores/redisstore/effect|worker/actor|stores/change_log)\.go`))
 	code.forbid(t, `lua\.(Compensate|Finish)Args`, outside(`internal/stores/redisstore/effect\.go`))

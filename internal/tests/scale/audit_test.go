@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/timeline"
 )
 
 // A trail is ten campaigns of the same shape, a day apart. Its expressions give entry n of campaign c.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/ledger"
-	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/figures"
-	"github.com/seckill/reconciler/internal/salereport"
+	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/taskkind"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 )
 
 // jobWaits are the waits outside the decision table. They need real services, so each names the test that stages it.
@@ -31,33 +31,33 @@ var jobWaits = map[string]struct{ end, folder, test string }{
 	"transfer_conflict":   {"its task asks at once", "transfer", "TestConflict"},
 
 	// Returns.
-	"due":                  {"the mode act ends it", "internal/reselling", "TestWhatKeepsAUnit"},
-	"grace":                {"time ends it", "internal/reselling", "TestAScheduledPassAwaitsAGraceThatIsNearlyOver"},
-	"status_lags":          {"the daemon marks the order", "internal/reselling", "TestACrashedConsumerDoesNotDelayAReturn"},
-	"unclear_order":        {"mending the order ends it", "internal/reselling", "TestWhatKeepsAUnit"},
-	"no_version":           {"recording the order's version ends it", "internal/reselling", "TestPostgreSQLMustNameTheVersion"},
-	"sold_below_orders":    {"returns_waiting asks at once", "internal/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
-	"sold_above_orders":    {"the daemon books it, or returns_waiting asks", "internal/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
-	"shop_has_fewer":       {"the daemon books it, or returns_waiting asks", "internal/reselling", "TestALargeShortageNeedsAnApprovalOrFollowDown"},
-	"no_stock_row":         {"the row ends it", "internal/reselling", "TestWhatKeepsAUnit"},
-	"bucket_unreadable":    {"restoring or closing the bucket ends it", "internal/reselling", "TestAnUnreadableBucketStopsResellingInItsVersion"},
-	"offers_too_many":      {"its task asks, and approving ends it", "internal/reselling", "TestResellingWaitsWhileTheShopsTotalIsTooLow"},
-	"bucket_short":         {"it lasts while the bucket's count is short", "internal/reselling", "TestNoUnitIsAddedToABucketThatIsShort"},
-	"withdrawal_waits":     {"it ends when the withdrawal can be served", "internal/reselling", "TestAWithdrawalDrawsOnEveryOpenBucket"},
-	"unknown_order_status": {"mapping the status ends it", "internal/reselling", "TestAnOrderOfUnknownStatusChangesNoStock"},
-	"scope_held":           {"whoever holds the bucket ends that", "internal/reselling", "TestWhatKeepsAUnit"},
-	"being_counted":        {"it ends with the roll or recount", "internal/reselling", "TestWhatKeepsAUnit"},
-	"halted":               {"it ends with the halt", "internal/reselling", "TestWhatKeepsAUnit"},
-	"max_return":           {"return_storm asks at once", "internal/reselling", "TestMaxReturnHaltsUntilAnOperatorResolves"},
-	"return_storm":         {"its task asks at once", "internal/reselling", "TestMaxReturnHaltsUntilAnOperatorResolves"},
-	"redis_refused":        {"returns_waiting asks at once", "internal/reselling", "TestARefusalIsATaskAndNoAuditEntry"},
+	"due":                  {"the mode act ends it", "internal/stock/reselling", "TestWhatKeepsAUnit"},
+	"grace":                {"time ends it", "internal/stock/reselling", "TestAScheduledPassAwaitsAGraceThatIsNearlyOver"},
+	"status_lags":          {"the daemon marks the order", "internal/stock/reselling", "TestACrashedConsumerDoesNotDelayAReturn"},
+	"unclear_order":        {"mending the order ends it", "internal/stock/reselling", "TestWhatKeepsAUnit"},
+	"no_version":           {"recording the order's version ends it", "internal/stock/reselling", "TestPostgreSQLMustNameTheVersion"},
+	"sold_below_orders":    {"returns_waiting asks at once", "internal/stock/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
+	"sold_above_orders":    {"the daemon books it, or returns_waiting asks", "internal/stock/reselling", "TestALargeOrNegativeDifferenceIsATaskAtOnce"},
+	"shop_has_fewer":       {"the daemon books it, or returns_waiting asks", "internal/stock/reselling", "TestALargeShortageNeedsAnApprovalOrFollowDown"},
+	"no_stock_row":         {"the row ends it", "internal/stock/reselling", "TestWhatKeepsAUnit"},
+	"bucket_unreadable":    {"restoring or closing the bucket ends it", "internal/stock/reselling", "TestAnUnreadableBucketStopsResellingInItsVersion"},
+	"offers_too_many":      {"its task asks, and approving ends it", "internal/stock/reselling", "TestResellingWaitsWhileTheShopsTotalIsTooLow"},
+	"bucket_short":         {"it lasts while the bucket's count is short", "internal/stock/reselling", "TestNoUnitIsAddedToABucketThatIsShort"},
+	"withdrawal_waits":     {"it ends when the withdrawal can be served", "internal/stock/reselling", "TestAWithdrawalDrawsOnEveryOpenBucket"},
+	"unknown_order_status": {"mapping the status ends it", "internal/stock/reselling", "TestAnOrderOfUnknownStatusChangesNoStock"},
+	"scope_held":           {"whoever holds the bucket ends that", "internal/stock/reselling", "TestWhatKeepsAUnit"},
+	"being_counted":        {"it ends with the roll or recount", "internal/stock/reselling", "TestWhatKeepsAUnit"},
+	"halted":               {"it ends with the halt", "internal/stock/reselling", "TestWhatKeepsAUnit"},
+	"max_return":           {"return_storm asks at once", "internal/stock/reselling", "TestMaxReturnHaltsUntilAnOperatorResolves"},
+	"return_storm":         {"its task asks at once", "internal/stock/reselling", "TestMaxReturnHaltsUntilAnOperatorResolves"},
+	"redis_refused":        {"returns_waiting asks at once", "internal/stock/reselling", "TestARefusalIsATaskAndNoAuditEntry"},
 }
 
 func TestEveryWaitOfAJobHasATestOfItsEnd(t *testing.T) {
 	t.Parallel()
 	causes := taskkind.Where(taskkind.Traits.Halts)
 	halts := len(causes)
-	inspect(t, "internal/reselling/*.go", func(n ast.Node) {
+	inspect(t, "internal/stock/reselling/*.go", func(n ast.Node) {
 		if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == 1 {
 			if typeName, ok := spec.Type.(*ast.Ident); ok && typeName.Name == "Reason" {
 				causes = append(causes, literalsIn(spec.Values[0])...)

@@ -1,4 +1,4 @@
-# The texts of each row of internal/taskkind/table.go. After a change, run `go generate ./internal/texts`.
+# The texts of each row of internal/rules/taskkind/table.go. After a change, run `go generate ./internal/texts`.
 #
 #   means     what it means for buyers and money
 #   steps     what to do; `status` shows the first step alone

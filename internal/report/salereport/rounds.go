@@ -1,0 +1,150 @@
+package salereport
+
+import (
+	"slices"
+
+	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// kindReplaced is the kind of the [Adjustment] that lists a replaced round's unsold units.
+const kindReplaced = "replaced"
+
+// round is the versions of a SKU that rolls have joined. Each `scope create` begins another.
+type round struct {
+	last     *version
+	units    Units
+	returned Count // units of cancelled orders that went back on sale
+	opened   bool  // gateways were sent to it
+
+	replaced bool
+	lacked   Count // see [lackedInSharedRow]
+	unsold   Count // see [correctRounds]
+}
+
+// addToRound adds a version to the round of its predecessor, or begins one. The versions come in order.
+func addToRound(rounds []*round, v *version, share tally) []*round {
+	at := slices.IndexFunc(rounds, func(r *round) bool { return r.last.buckets[0].Successor == v.Version })
+	if at < 0 {
+		at = len(rounds)
+		rounds = append(rounds, &round{})
+	}
+
+	r := rounds[at]
+	r.last = v
+	r.units.Add(share.Units)
+	r.returned += max(share.Daemon.Returned, 0)
+	r.lacked += lackedInSharedRow(v.sku.stock, v.Version)
+	r.opened = r.opened || !v.buckets[0].CurrentSince.IsZero()
+
+	return rounds
+}
+
+// lackedInSharedRow is the units that a version lost because its stock row lacked them. It is 0 for a row of its own,
+// from which no earlier round's late payment can take a unit.
+func lackedInSharedRow(stock figures.Stock, version int64) (units Count) {
+	if !stock.RowServedEarlier[version] {
+		return 0
+	}
+
+	for _, a := range stock.Adjustments {
+		if a.Version == version && (a.Kind == transfer.Withheld || a.Kind == transfer.Followed) {
+			units -= Count(a.Units)
+		}
+	}
+
+	return units
+}
+
+// endReplacedRounds lists the unsold units of replaced rounds among the SKU's adjustments, and returns what to add to its units.
+func (s *skuReading) endReplacedRounds(sku *SKU, rounds []*round) Units {
+	for i, r := range rounds {
+		later := rounds[i+1:]
+		superseded := slices.ContainsFunc(later, func(next *round) bool { return next.opened })
+		r.replaced = superseded || (len(later) > 0 && figures.Ended(r.last.buckets))
+	}
+
+	correction := correctRounds(rounds)
+
+	for _, r := range rounds {
+		if r.unsold > 0 {
+			sku.Adjustments = append(sku.Adjustments, Adjustment{Version: r.last.Version, Kind: kindReplaced, Units: -r.unsold, Last: s.sellsUntil(r.last).UTC()})
+		}
+	}
+
+	return correction
+}
+
+// correctRounds returns what to add to the sum of the rounds, so that each unit counts once. It sets each round's unsold units.
+//
+// Redis still shows a replaced round's units, but nobody can buy them, so they count as withdrawn. Suppose round 1 has 12
+// units: 3 sold, 5 held by cancelled orders and 4 available. If round 2 has 4 units, those 4 are withdrawn. If it has 9, the
+// other 5 are on sale again too, and all 9 are withdrawn. The total is 12 either way.
+func correctRounds(rounds []*round) (correction Units) {
+	var left Count // by replaced rounds, and not offered again yet
+
+	for i, r := range rounds {
+		units := max(r.units.Total(), 0)
+		beyondLeft := max(units-left, 0)
+		left = max(left-units, 0)
+
+		for _, earlier := range rounds[:i] {
+			if earlier.replaced {
+				beyondLeft -= earlier.withdrawHeld(beyondLeft, &correction)
+				r.coverLatePayments(earlier, &correction)
+			}
+		}
+
+		if unsold := r.leftOver(); r.replaced && unsold > 0 {
+			r.unsold += unsold
+			left += unsold
+			correction.Add(Units{Withdrawn: unsold, Left: -unsold})
+		}
+	}
+
+	return correction
+}
+
+// leftOver is the round's available units. Only Redis can tell them from held ones, so without it, it is all that are not sold.
+func (r *round) leftOver() Count {
+	if r.units.Left != Unknown {
+		return r.units.Left
+	}
+
+	return r.units.Total().Minus(figures.Sum(r.units.Sold, r.units.SoldWithoutOrder))
+}
+
+// withdrawHeld withdraws up to limit units that the round's cancelled orders hold, and returns their number.
+func (r *round) withdrawHeld(limit Count, correction *Units) Count {
+	units := min(r.units.HeldByCancelled, limit)
+	if units <= 0 {
+		return 0
+	}
+
+	r.units.HeldByCancelled -= units
+	r.unsold += units
+	correction.Add(Units{Withdrawn: units, HeldByCancelled: -units})
+
+	return units
+}
+
+// coverLatePayments cancels out the two traces of an earlier round's late payment. If that round has 6 orders for 5 units,
+// this one has withheld a unit as sold without an order. That unit is neither withdrawn nor unexplained, but simply sold.
+func (r *round) coverLatePayments(earlier *round, correction *Units) {
+	if earlier.units.Unexplained == Unknown {
+		return
+	}
+
+	units := min(-earlier.units.Unexplained, earlier.returned, r.lacked)
+	if units <= 0 {
+		return
+	}
+
+	withoutOrder := min(units, r.units.SoldWithoutOrder)
+	correction.Add(Units{Withdrawn: -units, SoldWithoutOrder: -withoutOrder})
+
+	earlier.units.Unexplained += units
+	earlier.returned -= units
+	r.lacked -= units
+	r.units.SoldWithoutOrder -= withoutOrder
+}

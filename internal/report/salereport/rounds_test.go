@@ -1,0 +1,93 @@
+package salereport
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func sumOfRounds(rounds ...*round) (sum Units) {
+	for i, r := range rounds {
+		r.replaced = i < len(rounds)-1
+		r.units.Add(Units{})
+		sum.Add(r.units)
+	}
+
+	sum.Add(correctRounds(rounds))
+
+	return sum
+}
+
+// Each round sells 2 of the shop's 20 units. The next offers what was left, and some of the units of cancelled orders.
+func TestRoundsCountEachUnitOnce(t *testing.T) {
+	t.Parallel()
+
+	for count := range Count(4) {
+		for cancelled := range Count(4) {
+			for offeredAgain := range cancelled + 1 {
+				var rounds []*round
+				var left Count
+
+				units := Count(20)
+				for range count + 1 {
+					left = units - 2 - cancelled
+					rounds = append(rounds, &round{units: Units{Offered: units, Sold: 2, HeldByCancelled: cancelled, Left: left}})
+					units = left + offeredAgain
+				}
+
+				if got := sumOfRounds(rounds...); got.Total() != 20 || got.Left != left || got.Unexplained != 0 {
+					t.Errorf("%d later rounds, %d cancelled, %d offered again: %+v", count, cancelled, offeredAgain, got)
+				}
+			}
+		}
+	}
+}
+
+func TestOnlyALatePaymentExplainsARoundsExcessOrder(t *testing.T) {
+	t.Parallel()
+
+	for returned, want := range []Units{
+		{Offered: 25, Withdrawn: 1, SoldWithoutOrder: 1, Sold: 6, Left: 19, Unexplained: -1},
+		{Offered: 25, Sold: 6, Left: 19},
+	} {
+		got := sumOfRounds(
+			&round{units: Units{Offered: 5, Sold: 6}, returned: Count(returned)},
+			&round{units: Units{Offered: 20, Withdrawn: 1, SoldWithoutOrder: 1, Left: 19}, lacked: 1})
+		if got != want {
+			t.Errorf("%d returned: %+v, want %+v", returned, got, want)
+		}
+	}
+}
+
+func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
+	t.Parallel()
+
+	for shared, want := range map[bool]Count{true: 1, false: 0} {
+		var stock figures.Stock
+		stock.Adjustments = []pgstore.Adjustment{{Version: 2, Kind: transfer.Followed, Units: -1}}
+		stock.RowServedEarlier = map[int64]bool{2: shared}
+
+		if got := lackedInSharedRow(stock, 2); got != want {
+			t.Errorf("shared row %t: %d units can cover a late payment, want %d", shared, got, want)
+		}
+	}
+}
+
+// The shop has 20 units, and the second round offers all that the first did not sell.
+func TestALostRoundsUnitsCountOnce(t *testing.T) {
+	t.Parallel()
+
+	for sold := range Count(18) {
+		for byHand := range Count(3) {
+			lost := Units{Offered: 20, Sold: sold, Withdrawn: byHand, SoldWithoutOrder: byHand, Left: Unknown, HeldByCancelled: Unknown}
+			rest := 20 - sold - byHand
+
+			got := sumOfRounds(&round{units: lost}, &round{units: Units{Offered: rest, Left: rest}})
+			if got.Total() != 20 || got.Left != Unknown || got.Unexplained != Unknown {
+				t.Errorf("%d ordered, %d sold by hand: %+v", sold, byHand, got)
+			}
+		}
+	}
+}

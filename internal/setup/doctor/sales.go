@@ -1,0 +1,110 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile/render"
+)
+
+const (
+	salesScan       = 10 * time.Second // an operator waits for it
+	otherSalesNamed = 10
+)
+
+// examineSales names the sales that nobody has registered. A search that fails is only a note: the rows of Redis and
+// PostgreSQL say what is broken.
+func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store) []Row {
+	const check = "registered"
+	if c.Scopes.Discover == config.DiscoverOff {
+		return nil
+	}
+	redis, err := stores.OpenRedis(ctx, c.Redis)
+	if err != nil {
+		return nil
+	}
+	defer redis.Close()
+	r := &rows{area: AreaKeys}
+	found, err := findSales(ctx, c, redis.Store, registry)
+	others := 0
+	for _, sale := range found.Sales {
+		if id := sale.VersionID(); sale.Ours {
+			r.add(check, Warning, fmt.Sprintf("%s belongs to this database and is not registered: its stuck reservations are not recovered and its stock is not reconciled", id),
+				"run `reconciler scope import "+texts.VersionFlags(id)+"`, or set scopes.discover: import")
+		} else if others++; others <= otherSalesNamed {
+			r.note(check, render.SaleText(sale.UnregisteredSale).EN)
+		}
+	}
+	if others > otherSalesNamed {
+		r.note(check, texts.Say("unregistered.more", "n", others-otherSalesNamed).EN)
+	}
+	if err = cmp.Or(err, found.NotScanned); err != nil {
+		r.note(check, texts.Say("unregistered.unsearched", "why", err.Error()).EN)
+	}
+	if len(r.list) == 0 {
+		r.ok(check, "every sale in Redis is registered")
+	}
+	return r.list
+}
+
+// adjustments checks that the shop's total has followed what was added and withdrawn.
+func (r *rows) adjustments(p servicehealth.Postgres) {
+	const name = "supplies"
+	if pgstore.StockViewSuspended(p.AdjustmentsErr) {
+		return // the row stock-view says so
+	}
+	if p.AdjustmentsErr != nil {
+		remedy := "check that the login can read seckill.stock_evidence"
+		if !strings.Contains(p.AdjustmentsErr.Error(), "stock_evidence") { // the shop owns that view
+			remedy = unlessDenied(p, p.AdjustmentsErr, remedy)
+		}
+		r.unread(name, p.AdjustmentsErr, remedy)
+		return
+	}
+	for _, v := range p.Adjustments {
+		expected := v.Total + v.OfOthers
+		has := fmt.Sprintf("%s has %d units (%d added, %d withdrawn)", v.VersionID, v.Total, v.Added, v.Withdrawn)
+		switch {
+		case v.Unfinished > 0:
+			r.add(name, Warning, has+", but a stock adjustment is unfinished, so Redis offers a different quantity",
+				"see `reconciler transfer list --open`; the daemon finishes it in act mode")
+		case v.ByOperators > 0 && (v.Free != nil || v.InShop-expected > v.Withdrawn): // a quota's row cannot show whether it was lowered
+			r.note(name, has+"; "+lowerStockBy(v.ByOperators))
+		case v.Free != nil:
+			r.ok(name, fmt.Sprintf("%s; your table has %d free", has, *v.Free))
+		case !v.Visible:
+			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")
+		case v.InShop < expected:
+			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: the last buyers will be queued and then refused", has, v.InShop),
+				"if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`")
+		case v.InShop > expected && v.ByOperators > 0:
+			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: after a failover, withdrawn units could be sold", has, v.InShop),
+				lowerStockBy(min(v.InShop-expected, v.ByOperators)))
+		default:
+			r.ok(name, has)
+		}
+	}
+}
+
+func lowerStockBy(units int64) string {
+	return fmt.Sprintf("lower your stock by %d now, if the withdrawn units are gone and you have not lowered it yet", units)
+}
+
+func findSales(ctx context.Context, c config.Config, redis *redisstore.Store, postgres *pgstore.Store) (sales.Findings, error) {
+	svc, err := services.New(redis, postgres, services.Fixed(c))
+	if err != nil {
+		return sales.Findings{}, err
+	}
+	return svc.Sales.Find(ctx, sales.FullSearch(salesScan))
+}

@@ -1,0 +1,54 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
+)
+
+// longestBuyerWait returns 0 only if no buyer is waiting. It asks Redis unless the daemon has looked lately.
+func longestBuyerWait(ctx context.Context, c config.Redis, store *pgstore.Store) time.Duration {
+	seen, age, err := store.ObservedWaits(ctx)
+	if err != nil || seen == nil {
+		if mayHaveUndecided(ctx, c, store) {
+			return servicehealth.UnknownWait
+		}
+
+		return 0
+	}
+
+	if seen.Delivered > 0 { // a POP consumer that hangs on them looks the same as one that has finished
+		return servicehealth.UnknownWait
+	}
+
+	var longest time.Duration
+	for _, wait := range seen.Waits {
+		longest = max(longest, wait.Longest+age)
+	}
+
+	return longest
+}
+
+// mayHaveUndecided reports whether a live bucket has an undecided reservation, or could not be read.
+func mayHaveUndecided(ctx context.Context, c config.Redis, store *pgstore.Store) bool {
+	registered, err := store.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return true
+	}
+
+	redis, err := stores.OpenRedis(ctx, c)
+	if err != nil {
+		return true
+	}
+	defer redis.Close()
+
+	snapshots := redis.Snapshots(ctx, pgstore.ScopesOf(registered))
+
+	return slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return s.Err != nil || s.Expiry > 0 })
+}

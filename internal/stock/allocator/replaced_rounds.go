@@ -1,0 +1,68 @@
+package allocator
+
+import (
+	"context"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/rules/purchase"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// coveredByRow separates the late payments of replaced rounds, whose units the shop's row has provided, from other waits.
+func (k *Keeper) coveredByRow(ctx context.Context, waits []pgstore.UnitWait) (covered, others []pgstore.UnitWait, _ error) {
+	versions := make([]reservation.VersionID, len(waits))
+	for i, w := range waits {
+		versions[i] = w.Scope.VersionID()
+	}
+
+	rounds, err := k.Counter().Rounds(ctx, versions)
+	if err != nil {
+		return nil, waits, err
+	}
+
+	candidates := slices.DeleteFunc(slices.Clone(waits), func(w pgstore.UnitWait) bool {
+		return rounds[w.Scope.VersionID()].Covering(w.Scope.Version) == nil
+	})
+	if len(candidates) == 0 {
+		return nil, waits, nil
+	}
+
+	paidLate, err := k.paidLateAmong(ctx, candidates)
+	for _, w := range waits {
+		if paidLate[w.Ref] {
+			covered = append(covered, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+
+	return covered, others, err
+}
+
+// paidLateAmong tells the orders whose unit was resold from those that Redis has lost.
+func (k *Keeper) paidLateAmong(ctx context.Context, waits []pgstore.UnitWait) (map[reservation.Ref]bool, error) {
+	ids := make([]string, len(waits))
+	for i, w := range waits {
+		ids[i] = w.ID
+	}
+
+	records, err := k.postgres.Records(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	queries := make([]stockcount.MemberQuery, len(waits))
+	for i, w := range waits {
+		order := purchase.Of(records[w.ID])
+		queries[i] = stockcount.MemberQuery{Ref: w.Ref, UserID: order.UserID, RequestID: order.RequestID}
+	}
+
+	paidLate := map[reservation.Ref]bool{}
+	for i, state := range k.redis.MemberStates(ctx, queries) {
+		paidLate[waits[i].Ref] = state.Err == nil && stockcount.UnitWasReturned(state)
+	}
+
+	return paidLate, nil
+}

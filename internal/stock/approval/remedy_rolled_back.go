@@ -1,0 +1,217 @@
+package approval
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/internal/stock/allocator"
+	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A reservation has an ORDER claim and no order. A plain approval only shows the evidence. The operator can choose to
+// release it if the shop has deleted the order and restocked. Its claim then becomes FENCED.
+func init() {
+	remedies[taskkind.RolledBack] = remedy{
+		choices:  []Action{Release},
+		find:     (*Approver).proposeLostOrders,
+		readMore: (*Approver).readRollback,
+		propose:  (*Approver).rolledBack,
+		steps:    []step{{Release, (*Approver).releaseRolledBack}, {Fence, (*Approver).refenceRolledBack}},
+		describe: func(action Action) texts.Text {
+			if action == Fence {
+				return texts.Say("approval.fence_released")
+			}
+			return texts.Effect(string(action))
+		},
+		caveat: func() texts.Text { return texts.Say("approval.restock_vouched") },
+	}
+}
+
+// whyNotRestocked says why the deleted orders cannot be taken as restocked. It returns the zero text if the shop's sold
+// counter equals its active orders.
+//
+// For example, the shop had 60 orders and has deleted one. A counter of 59 allows the release. A counter of 60 does not, even if
+// that surplus was recorded earlier: it may be this very order, archived or deleted without a restock. Two errors can also
+// cancel out, so the operator must still vouch for the restock.
+func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
+	count, err := a.keeper().Plan(ctx, v, ledger.Permission{})
+	noCounter := texts.Say("approval.no_own_counter", "task", task, "flags", texts.VersionFlags(v))
+	if count.Seen.Chain.Derived() { // such a counter is inferred from the orders, so it always seems to have fallen with them
+		return noCounter, nil
+	}
+
+	if why := whyLayoutInDoubt(count.Seen.Chain, task, v); err == nil && !why.IsZero() {
+		return why, nil
+	}
+	if err == nil && !count.Seen.HasRow {
+		err = stockcount.ErrNoRow
+	}
+	if allocator.Refused(err) {
+		return texts.Say("approval.restock_unknown", "error", err), nil
+	}
+
+	sold := count.Seen.Sold
+	active := count.Seen.Active
+	if row, orders, shared := count.Seen.Chain.SharedRow(); shared { // the surplus may be in another version's share
+		sold = row.Sold
+		active = orders
+	}
+
+	if err != nil || sold == active {
+		return texts.Text{}, err
+	}
+
+	if sold > active && count.Seen.Chain.InheritsRow() {
+		return noCounter, nil
+	}
+
+	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil
+}
+
+// whyLayoutInDoubt returns a refusal if, after a roll, it is unknown which versions' orders the sold counter covers.
+// The layout could be guessed from the counter and the orders, but comparing those two would then prove nothing.
+func whyLayoutInDoubt(chain ledger.Chain, task int64, v reservation.VersionID) texts.Text {
+	flags := texts.VersionFlags(v)
+	switch {
+	case chain.RowMayBeReplaced():
+		return texts.Say("approval.row_replaced", "total", chain.Last().Row.Total, "flags", flags, "task", task)
+	case chain.Layout() != ledger.UnknownLayout:
+		return texts.Text{}
+	case chain.Find(v.Version).Row != nil:
+		return texts.Say("approval.layout_unknown", "flags", flags)
+	case chain.MayShareRow():
+		return texts.Say("approval.layout_unknown_without_row", "flags", flags, "task", task)
+	default: // no layout gives the version a counter
+		return texts.Text{}
+	}
+}
+
+func (s subject) orderMissing() bool { return s.orders.Cause == reservation.CauseOrderMissing }
+
+// releasedAsRolledBack reports whether an earlier approval has released the unit. If the claim is ORDER again, PostgreSQL has
+// lost that approval's fence. Repeating the fence frees no unit, so it needs no restock.
+func (s subject) releasedAsRolledBack() bool {
+	return s.Reservation.Status == reservation.StatusReleased && s.Reservation.ReleaseReason == claims.ReasonOrderRolledBack
+}
+
+func (a *Approver) readRollback(ctx context.Context, t pgstore.Task, scope reservation.Scope, subjects []subject) error {
+	if a.chosen != Release || !slices.ContainsFunc(subjects, subject.orderMissing) {
+		return nil
+	}
+
+	hidden, err := a.hiddenOrders(ctx, subjects, subject.orderMissing)
+	if err != nil {
+		return err
+	}
+
+	why, err := a.whyNotRestocked(ctx, t.ID, scope.VersionID())
+	for i, s := range subjects {
+		subjects[i].notRestocked = why
+		if h, may := hidden[s.ID]; may {
+			subjects[i].hidden = h.Refusal()
+		}
+	}
+
+	return err
+}
+
+func (a *Approver) rolledBack(s subject) (Action, texts.Text) {
+	switch {
+	case a.chosen != Release, !readable(s.Member), !s.orderMissing():
+		return None, s.bothSides()
+	case !s.hidden.IsZero():
+		return None, s.hidden
+	case !s.notRestocked.IsZero() && !s.releasedAsRolledBack():
+		return None, s.notRestocked
+	case s.Reservation.Status == reservation.StatusReleased:
+		return Fence, texts.Text{}
+	default:
+		return Release, texts.Text{}
+	}
+}
+
+func (a *Approver) releaseRolledBack(ctx context.Context, w *work, results []*Result) {
+	var confirmed, undecided []*Result
+	var cases []worker.Case
+	for _, r := range a.fenceRolledBack(ctx, w, results) {
+		s := w.subjects[r.ID]
+		if s.Reservation.Status == reservation.StatusOrderCreated {
+			confirmed = append(confirmed, r)
+			continue
+		}
+		path := reservation.Path(s.Reservation.Status, reservation.StatusReleasePending)
+		undecided = append(undecided, r)
+		cases = append(cases, releaseCase(s, path, claims.ReasonOrderRolledBack))
+	}
+
+	a.release(ctx, undecided, cases)
+	a.unconfirm(ctx, w, confirmed, claims.ReasonOrderRolledBack)
+}
+
+func (a *Approver) refenceRolledBack(ctx context.Context, w *work, results []*Result) {
+	for _, r := range a.fenceRolledBack(ctx, w, results) {
+		r.set(Applied, texts.Text{})
+	}
+}
+
+var errNotRestocked = errors.New("the sold counter differs from the active orders")
+
+// fenceRolledBack returns the results whose claim it has fenced, and gives the others their outcome. The shop's counter
+// vouches for these releases, so they do not count toward max_release.
+func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Result) (fenced []*Result) {
+	results = a.passSanityChecks(ctx, w, results)
+	if len(results) > 0 {
+		results = a.exempt(ctx, w, results)
+	}
+	if len(results) == 0 {
+		return nil
+	}
+
+	ids := make([]string, len(results))
+	needsRestock := false
+	for i, r := range results {
+		ids[i] = r.ID
+		needsRestock = needsRestock || !w.subjects[r.ID].releasedAsRolledBack()
+	}
+
+	// The counter is checked again while the claims are locked, so that none of these orders can come back in between.
+	var notRestocked texts.Text
+	checkRestock := func() (err error) {
+		if !needsRestock {
+			return nil
+		}
+		if notRestocked, err = a.whyNotRestocked(ctx, w.plan.Task.ID, w.plan.Scope.VersionID()); !notRestocked.IsZero() {
+			return errNotRestocked
+		}
+		return err
+	}
+
+	fencedIDs, err := a.postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, checkRestock)
+	if err == nil {
+		// Verify PostgreSQL again, as after every fence, so that a restore which loses the fence is noticed.
+		err = a.gate.ReadyIn(ctx, []reservation.Scope{w.plan.Scope})
+	}
+
+	for _, r := range results {
+		switch {
+		case !notRestocked.IsZero():
+			r.set(Refused, notRestocked)
+		case err != nil:
+			r.failed(err)
+		case slices.Contains(fencedIDs, r.ID):
+			fenced = append(fenced, r)
+		default:
+			r.set(Moved, texts.Say("approval.order_back"))
+		}
+	}
+
+	return fenced
+}

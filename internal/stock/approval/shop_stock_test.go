@@ -1,0 +1,86 @@
+//go:build integration
+
+package approval_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func withReselling(c *config.Config) { c.Returns.Enabled, c.Returns.Grace = true, time.Millisecond }
+
+// tasksAfterAPass runs every job once, and returns the open tasks.
+func (s *shop) tasksAfterAPass(want int) []pgstore.Task {
+	s.t.Helper()
+	if err := s.daemon.Once(s.t.Context()).Err(); err != nil {
+		s.t.Fatal(err)
+	}
+	tasks, err := s.daemon.Postgres.Tasks.List(s.t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved})
+	if err != nil || len(tasks) != want {
+		s.t.Fatalf("want %d tasks, got %+v, %v", want, tasks, err)
+	}
+	return tasks
+}
+
+func (s *shop) wantNoDrift() {
+	s.t.Helper()
+	s.tasksAfterAPass(0)
+	if report := s.daemon.Once(s.t.Context()).Reconciliation; len(report.Findings) > 0 {
+		s.t.Fatalf("%+v", report.Findings)
+	}
+}
+
+func TestApprovingFollowsTheShopsTotal(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.exec(`UPDATE shop.stock SET total = 15`)
+	task := s.tasksAfterAPass(1)[0]
+	s.show(task, all)
+	s.exec(`UPDATE shop.stock SET total = 12`)
+	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Moved: 1})
+	s.wantStock(units, 0, 0)
+	if report := s.mustApprove(task, all); !report.Resolved {
+		t.Fatalf("%+v", report)
+	}
+	s.wantStock(12, 0, 0)
+	s.wantNoDrift()
+}
+
+func TestApprovingCorrectsADifference(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sold, available int64
+	}{"above": {9, units - 9}, "below": {0, units - 1}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, withReselling)
+			id := s.reserve(reservation.StatusEnqueued)
+			s.mustOrder(id)
+			s.exec(`UPDATE shop.stock SET sold = $1`, c.sold)
+			if report := s.mustApprove(s.tasksAfterAPass(1)[0], all); !report.Resolved {
+				t.Fatalf("%+v", report)
+			}
+			s.wantStock(c.available, 1, 0)
+			s.wantNoDrift()
+		})
+	}
+}
+
+func TestTheDaemonFollowsDownUnasked(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, func(c *config.Config) { c.Stock.Follow = config.FollowDown })
+	s.exec(`UPDATE shop.stock SET total = 1`)
+	s.tasksAfterAPass(0)
+	s.wantStock(1, 0, 0)
+
+	id := s.reserve(reservation.StatusEnqueued, reservation.StatusRejected)
+	s.exec(`UPDATE shop.stock SET total = 0`)
+	s.exec(`SELECT seckill.reject_reservation($1, 'out_of_stock', $2)`, id, s.scope.Tag())
+	s.tasksAfterAPass(0)
+	s.wantStock(0, 0, 1)
+}

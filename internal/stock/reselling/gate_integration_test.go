@@ -1,0 +1,119 @@
+//go:build integration
+
+package reselling_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {
+	s := newSelling(t, 3, 1)
+	buyers := s.sell(3)
+	s.buy(s.bucket(1), "joe")
+	s.cancel(buyers[0], "joe")
+	s.do("hset", s.scope.StockKey(), "initial", 4, "available", 1) // the shop's own job
+	s.want(s.twice(), "returned=1 bucket_short=1", 1)
+	s.do("hset", s.scope.StockKey(), "initial", 3, "available", 0)
+	s.want(s.twice(), "returned=1", 1)
+	s.wantClean()
+}
+
+func TestAnOrderThatWaitsForAnOperatorDoesNotStopReselling(t *testing.T) {
+	s := newSelling(t, 2)
+	buyers := s.sell(2)
+	s.do("hset", s.scope.ReservationKey(buyers[0]), "status", "RELEASED")
+	s.do("hset", s.scope.StockKey(), "available", 1, "reserved", 1)
+	s.cancel(buyers[1])
+	s.want(s.twice(), "bucket_short=1", 1)
+	s.must(s.postgres.ReportTasks(t.Context(), s.repair().Tasks(nil)))
+	s.want(s.twice(), "returned=1", 2)
+}
+
+func TestAnUnreadableBucketStopsResellingInItsVersion(t *testing.T) {
+	s := newSelling(t, 1, 1)
+	s.cancel(s.sell(1)...)
+	s.do("del", s.bucket(1).StockKey())
+	s.want(s.twice(), "bucket_unreadable=1", 0)
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 1`)
+	s.want(s.twice(), "returned=1", 1)
+}
+
+func TestAHeldBucketDoesNotStopOtherStockCorrections(t *testing.T) {
+	s := newSelling(t, 1, 2)
+	s.buy(s.bucket(1), "joe")
+	s.hold(0, true)
+	s.refund("joe")
+	s.want(s.twice(), "returned=1", 1)
+	s.equal("available", s.availableIn(s.bucket(1)), []int64{1})
+}
+
+// correctAsRelease030 books as release 0.3.0 did. Its column withheld says what is due, whatever its rows have moved.
+func (s *sale) correctAsRelease030(difference, withheld, offset int64, kind transfer.SupplyKind, units int64) error {
+	_, err := s.db.Exec(s.t.Context(), `
+		WITH version AS (UPDATE seckill.scope_allocation SET allocated = coalesce(allocated, total), total = 0,
+			sold_difference = $1, withheld = $2, total_offset = $3, bookings = bookings + 1),
+		bucket AS (UPDATE seckill.scope SET added = added + greatest($5::bigint, 0), withdrawn = withdrawn + greatest(-$5, 0))
+		INSERT INTO seckill.stock_supply (supply_id, activity_id, sku_id, activity_version, bucket_id, amount, booked, state, request_id, reason, created_by, kind)
+		SELECT $6, activity_id, sku_id, activity_version, 0, $5, abs($5), 'OUT', $6, 'test', 'test', $4 FROM seckill.scope WHERE $5 <> 0`,
+		difference, withheld, offset, string(kind), units, transfer.NewID())
+	if err == nil {
+		_, err = (&transfer.Worker{Journal: s.postgres, Stocks: s.redis, Tasks: s.postgres}).Pass(s.t.Context())
+	}
+	return err
+}
+
+// beforeTheUpgrade runs something on the schema of release 0.3.0, as far as stock goes, and then migrates.
+func (s *sale) beforeTheUpgrade(run func()) {
+	s.t.Helper()
+	step, err := os.ReadFile("../../../migrations/sql/00270_put_back_only_withheld.sql")
+	s.must(err)
+	up, down, _ := strings.Cut(string(step), "-- +goose Down")
+	s.sql(down)
+	run()
+	s.sql(up)
+}
+
+func TestASaleGoesOnAfterTheUpgrade(t *testing.T) {
+	t.Run("withheld, followed and waiting", func(t *testing.T) {
+		s := newSelling(t, 10)
+		buyers := s.sell(4)
+		s.queue(s.scope, "eve", "joe")
+		s.beforeTheUpgrade(func() {
+			s.sql(`UPDATE shop.stock SET sold = 6`) // staff sell two
+			s.must(s.correctAsRelease030(2, 2, 0, transfer.Withheld, -2))
+			s.sql(`UPDATE shop.stock SET total = 6`)
+			s.must(s.correctAsRelease030(2, 2, 0, transfer.Followed, -4)) // two of them wait
+		})
+		s.cancel(buyers[0])
+		s.want(s.twice(), "returned=1", 0)
+		s.release(s.keeper(), s.scope, "eve", "joe")
+		s.equal("available once the withdrawal is served", s.available(), int64(1))
+		s.sql(`UPDATE shop.stock SET sold = sold - 2`)
+		s.want(s.twice(), "", 3)
+		s.wantClean()
+
+		s.sql(`UPDATE shop.stock SET total = 10`)
+		s.want(s.twice(), "", 3)
+		s.equal("followed units take a person", kindsAndCauses(s.repair()), []string{"offers_too_few followed_units_free"})
+		s.approve(ledger.Permission{Raise: true})
+		s.equal("available", s.available(), int64(7))
+		stock, err := s.postgres.ShopStock(t.Context(), s.scope.VersionID())
+		s.must(err)
+		s.equal("what the shop's total should be", stock.Registered, int64(10))
+		s.wantClean()
+	})
+	t.Run("more put back than withheld", func(t *testing.T) {
+		s := newSelling(t, 5)
+		s.sql(`UPDATE shop.stock SET total = 1000`)
+		s.sell(2)
+		s.beforeTheUpgrade(func() { s.must(s.correctAsRelease030(0, 0, 0, transfer.Withheld, 3)) })
+		s.equal("available", s.available(), int64(6))
+		s.want(s.twice(), "", 3)
+		s.equal("an older daemon may do it again", s.correctAsRelease030(0, 0, 0, transfer.Withheld, 1) == nil, false)
+	})
+}

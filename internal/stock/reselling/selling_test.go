@@ -1,0 +1,131 @@
+package reselling_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stock/allocator"
+	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// newSelling is a version with returns on, whose buckets have so many units.
+func newSelling(t *testing.T, units ...int64) *sale {
+	t.Helper()
+	s := newShop(t)
+	s.settings.Returns.Enabled = true
+	saletest.Open(t, s.url, s.db, s.redis.Writer(), s.scope, units...)
+	return s
+}
+
+func (s *sale) bucket(n int64) reservation.Scope { return s.scope.VersionID().Scope(n) }
+
+// sell makes n orders in the first bucket, and returns their buyers.
+func (s *sale) sell(n int) (buyers []string) {
+	s.t.Helper()
+	for i := range n {
+		buyers = append(buyers, fmt.Sprint("buyer", i))
+		s.buy(s.scope, buyers[i])
+	}
+	return buyers
+}
+
+// refund cancels orders without giving their stock back.
+func (s *sale) refund(names ...string) { s.t.Helper(); s.setStatus("CANCELLED", 0, names) }
+
+func (s *sale) keeper() *allocator.Keeper {
+	c := s.settings
+	c.Stock.Follow = config.FollowDown
+	return servicetest.With(s.t, s.redis, s.postgres, services.Fixed(c)).Allocator.As("test")
+}
+
+// approve does what an operator's approval does.
+func (s *sale) approve(may ledger.Permission) {
+	s.t.Helper()
+	plan, err := s.keeper().Plan(s.t.Context(), s.scope.VersionID(), may)
+	s.must(err)
+	_, err = s.keeper().Correct(s.t.Context(), plan, "test")
+	s.must(err)
+}
+
+// operator has the permissions that an operator's commands need.
+func (s *sale) operator() *sales.Manager { return s.operatorServices().Sales }
+
+func (s *sale) operatorServices() *services.Services {
+	s.t.Helper()
+	store, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.url))
+	s.must(err)
+	s.t.Cleanup(store.Close)
+	return servicetest.With(s.t, s.redis, store, services.Fixed(s.settings))
+}
+
+// queue lets buyers take units, for which the shop makes no order.
+func (s *sale) queue(scope reservation.Scope, names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.equal("the answer to "+name, s.reserve(scope, name, name).Code, lua.ReserveAccepted)
+	}
+}
+
+// release rejects reservations and gives their units back, as consumer and compensator do.
+func (s *sale) release(through worker.Effects, scope reservation.Scope, names ...string) {
+	s.t.Helper()
+	var chains [][]reservation.Effect
+	for _, name := range names {
+		s.sql(`SELECT seckill.reject_reservation($1, 'out_of_stock', $2)`, name, scope.Tag())
+		chains = append(chains, []reservation.Effect{
+			{Op: reservation.OpTransition, Scope: scope, ID: name, To: reservation.StatusReleasePending},
+			{Op: reservation.OpCompensate, Scope: scope, ID: name, UserID: name, Reason: "test"},
+		})
+	}
+	for i, applied := range through.Apply(s.t.Context(), chains) {
+		if last := worker.Deciding(applied); !last.Done() {
+			s.t.Fatalf("release of %s: %+v", names[i], last)
+		}
+	}
+}
+
+func (s *sale) availableIn(scopes ...reservation.Scope) (units []int64) {
+	for _, stock := range s.redis.Snapshots(s.t.Context(), scopes) {
+		units = append(units, stock.Available)
+	}
+	return units
+}
+
+func (s *sale) status(scope reservation.Scope, name string) string {
+	return s.keys.HGet(s.t.Context(), scope.ReservationKey(name), "status").Val()
+}
+
+// text is the one value of a query.
+func (s *sale) text(query string) string {
+	s.t.Helper()
+	return saletest.Value[string](s.t, s.db, `SELECT coalesce((`+query+`)::text, '')`)
+}
+
+func (s *sale) shopTotals() string {
+	return s.text(`SELECT string_agg(total::text, ' ' ORDER BY activity_version) FROM shop.stock`)
+}
+
+// adjustments lists the journal, such as "withheld -1".
+func (s *sale) adjustments() string {
+	return s.text(`SELECT string_agg(kind || ' ' || amount, ', ' ORDER BY created_at) FROM seckill.stock_supply`)
+}
+
+// findings lists what stands in a report, such as "error oversold".
+func findings(r *reconcile.Report) (found []string) {
+	for _, f := range r.Findings {
+		if f.Stands() {
+			found = append(found, fmt.Sprint(f.Severity, " ", f.Check))
+		}
+	}
+	return found
+}

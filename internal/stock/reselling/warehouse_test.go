@@ -1,0 +1,88 @@
+package reselling_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/stock/reselling"
+)
+
+// The columns of the stock view's two forms.
+const (
+	counterColumns = `total, sold, (SELECT max(activity_version) FROM seckill.scope_allocation) AS activity_version`
+	freeColumn     = `total - sold AS free`
+)
+
+// newWarehouse is a sale whose one stock row has so many goods. It counts the sales of all versions, and regular orders.
+func newWarehouse(t *testing.T, quota, goods int64, columns string) *sale {
+	t.Helper()
+
+	s := newSelling(t, quota)
+	s.sql(`DELETE FROM seckill.reference_version; ALTER TABLE shop.stock DROP CONSTRAINT stock_check;
+		CREATE TABLE shop.warehouse (goods bigint, regular bigint)`)
+	s.sql(`INSERT INTO shop.warehouse VALUES ($1, 0)`, goods)
+	s.showStock(columns)
+
+	return s
+}
+
+func (s *sale) showStock(columns string) {
+	s.t.Helper()
+	s.sql(`DROP VIEW seckill.stock_evidence;
+		CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, ` + columns + ` FROM (
+			SELECT activity_id, sku_id, goods AS total, sum(sold) + regular AS sold FROM shop.stock, shop.warehouse GROUP BY 1, 2, goods, regular) AS stock;
+		GRANT SELECT ON seckill.stock_evidence TO seckill_daemon`)
+}
+
+// startNextRound sells some units, closes the version, and opens another.
+func (s *sale) startNextRound(sold int, quota int64) {
+	s.t.Helper()
+
+	for i := range sold {
+		s.buy(s.scope, fmt.Sprint("early", i))
+	}
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED'`)
+
+	s.scope.Version++
+	saletest.Open(s.t, s.url, s.db, s.redis.Writer(), s.scope, quota)
+}
+
+// All 24 orders of a sale become inactive, and the default limit is 20. Without a restock, the order view is wrong.
+func TestOnlyARowThatShowsTheRestockWaivesMaxReturn(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		columns                string
+		surplus                int64
+		secondRound, restocked bool
+		returned               int64
+	}{
+		"counter, second round":             {counterColumns, 400, true, true, 24},
+		"counter, second round, wrong view": {counterColumns, 400, true, false, 20},
+		"free":                              {freeColumn, 0, false, true, 24},
+		"free, wrong view":                  {freeColumn, 0, false, false, 0},
+		"surplus":                           {freeColumn, 1, false, true, 20},
+		"surplus, wrong view":               {freeColumn, 400, false, false, 20},
+		"surplus, second round, wrong view": {freeColumn, 400, true, false, 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 24, 24+c.surplus, c.columns)
+			if c.secondRound {
+				s.startNextRound(7, 24)
+			}
+
+			if buyers := s.sell(24); c.restocked {
+				s.cancel(buyers...)
+			} else {
+				s.refund(buyers...)
+			}
+
+			out := s.twice()
+			s.must(out.Err)
+			s.equal("available", s.available(), c.returned)
+			s.equal("halted", out.Count(reselling.ReasonMaxReturn) > 0, c.returned == 20)
+			s.equal("a task is open", len(s.tasks()) > 0, c.returned < 24)
+		})
+	}
+}

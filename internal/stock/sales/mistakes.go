@@ -1,0 +1,298 @@
+package sales
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Each check in this file returns a likely typing error with its remedy, or "".
+
+func (a activity) skippedNumbers(next int64) string {
+	if a.newest == stores.NoVersion || next <= a.newest+1 {
+		return ""
+	}
+	return fmt.Sprintf("activity %s would jump from version %d to %d, and no lower number could be sold afterwards: did you mean %d?",
+		a.id, a.newest, next, a.newest+1)
+}
+
+func (a activity) replacesForeignSale(next int64) string {
+	if a.foreign == stores.NoVersion || next <= a.foreign {
+		return ""
+	}
+	return fmt.Sprintf("version %d would permanently replace version %d of activity %s, which this database does not know and which may be another environment's sale: "+
+		"use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler scope import` it first", next, a.foreign, a.id)
+}
+
+func neverCurrent(v reservation.Version, next int64) string {
+	if v.Version >= next {
+		return ""
+	}
+	return fmt.Sprintf("nobody could buy version %d of activity %s, since gateways sell only the highest, %d: use %d to join it, or %d to replace it",
+		v.Version, v.ActivityID, next, next, next+1)
+}
+
+func pastEnd(ends time.Time) string {
+	if now := time.Now(); !ends.After(now) {
+		return fmt.Sprintf("the end %s is in the past (now is %s), so nothing would be sold: check year, day and zone",
+			ends.Format(time.RFC3339), now.In(ends.Location()).Format(time.RFC3339))
+	}
+	return ""
+}
+
+func lastYearsStart(starts, ends time.Time) string {
+	now := time.Now()
+	if meant := starts.AddDate(1, 0, 0); now.Sub(starts) > longSale && meant.After(now) && meant.Before(ends) && ends.Sub(meant) < longSale {
+		return fmt.Sprintf("the start %s is a year before the end, so the sale would open at once: did you mean %s?",
+			starts.Format(time.RFC3339), meant.Format(time.RFC3339))
+	}
+	return ""
+}
+
+// interruption warns if a running sale would stop while none of the new versions sells.
+func interruption(old Offer, created []Offer) string {
+	selling := old.Before == stores.OnSale || old.Before == stores.WritesRefused // it sells again once Redis recovers
+	if !selling || slices.ContainsFunc(created, func(o Offer) bool { return o.After == stores.OnSale }) {
+		return ""
+	}
+	return fmt.Sprintf("%s is on sale and would stop at once, and the new version would not sell (%s): correct the new one, create it after %s, or close the old one first",
+		old.VersionID, created[0].After.Words(), old.EndsAt.Format(time.RFC3339))
+}
+
+// hides reports the SKUs of the current version that sell or are still to come, and that would have no version where
+// gateways look from now on. Replacing a whole sale takes one command for each SKU unless a file is used, so where a
+// new version replaces one in the same state as the hidden SKU, the next command may be about to follow.
+func (a activity) hides(next int64, created []Offer) (mistake, slip string) {
+	all := slices.Concat(a.versions, created)
+	goesOn := func(old Offer) bool {
+		return slices.ContainsFunc(all, func(o Offer) bool { return o.SKUID == old.SKUID && o.VersionID.Version == next })
+	}
+	var hidden []string
+	oneByOne := true
+	live := a.live()
+	for _, old := range live {
+		if !goesOn(old) {
+			hidden = append(hidden, fmt.Sprintf("%s (%s)", old.SKUID, old.Before.Words()))
+			oneByOne = oneByOne && slices.ContainsFunc(live, func(o Offer) bool { return goesOn(o) && o.Before == old.Before })
+		}
+	}
+	if len(hidden) == 0 {
+		return "", ""
+	}
+	text := fmt.Sprintf("gateways would look for every SKU of activity %s in version %d, so nobody could buy SKU %s any more: "+
+		"add stock with `reconciler scope supply`, move times with `scope reschedule`, move all SKUs with `scope roll`, or create them together with --file",
+		a.id, next, strings.Join(hidden, ", "))
+	if oneByOne {
+		return "", text
+	}
+	return text, ""
+}
+
+// live are the SKUs of the current version that sell or are still to come.
+func (a activity) live() []Offer {
+	return slices.DeleteFunc(slices.Clone(a.versions), func(o Offer) bool {
+		return o.VersionID.Version != a.current || !slices.Contains([]stores.Availability{stores.OnSale, stores.WritesRefused, stores.NotStarted}, o.Before)
+	})
+}
+
+// PreviewRoll returns the mistakes, slips and notes of a roll, without offers.
+func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
+	var p Preview
+	if err := m.authority.Verify(ctx); err != nil {
+		return p, err
+	}
+	if err := reservation.ValidateSaleID(r.ActivityID); err != nil { // to the registry an empty one is every activity
+		return p, fmt.Errorf("activity: %w", err)
+	}
+	a, err := m.readActivity(ctx, r.ActivityID)
+	if err != nil {
+		return p, err
+	}
+	if r.To != 0 {
+		p.slip(a.skippedNumbers(r.To))
+	}
+	if r.Ends != nil {
+		p.mistake(pastEnd(r.Ends.At)) // the old version would be closed for one that never sells
+		p.slip(lastYearsStart(cmp.Or(r.Starts, &Instant{At: time.Now()}).At, r.Ends.At))
+	}
+	if r.Starts != nil || r.Ends != nil {
+		r.previewTimes(a, &p)
+	}
+	if err := m.previewInterrupted(ctx, r, &p); err != nil {
+		return p, err
+	}
+	m.previewPurchaseLimit(ctx, &p)
+	return p, m.previewUnits(ctx, a, &p)
+}
+
+// previewPurchaseLimit notes that the new version's Redis keys know nothing of earlier buyers, where no index does either.
+func (m *Manager) previewPurchaseLimit(ctx context.Context, p *Preview) {
+	limits, _ := m.postgres.PurchaseLimits(ctx) // a hint must not block the roll, and doctor reports the error
+	for _, l := range limits {
+		if l.Missing() {
+			p.Notes = append(p.Notes, l.WhyMissing())
+		}
+	}
+}
+
+// previewUnits notes a slip where the roll would offer units of shop.stock that the version was never given.
+func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) error {
+	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || !ours {
+		return err
+	}
+	var current []reservation.VersionID
+	for _, old := range a.versions {
+		if old.VersionID.Version == a.current {
+			current = append(current, old.VersionID)
+		}
+	}
+	stocks, err := m.postgres.ShopStocks(ctx, current)
+	if err != nil {
+		return err
+	}
+	for i, stock := range stocks {
+		if stock.Total <= max(stock.Registered, stock.Sold) {
+			continue
+		}
+
+		chain, err := m.postgres.Chain(ctx, current[i])
+		if err != nil {
+			return err
+		}
+
+		split := chain.Split(ledger.Row{Total: stock.Total, Sold: stock.Sold}, stock.Registered)
+		toRepay := chain.Overdraft() - chain.SettledOverdraft()
+		expected := max(stock.Registered-stock.Sold-toRepay, 0)
+
+		if extra := split.OnSale - expected; extra > 0 {
+			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. "+
+				"If that is not intended, lower the total by %d first", current[i].SKUID, stock.Registered, stock.Total, split.OnSale, extra))
+		}
+	}
+	return nil
+}
+
+// previewTimes says whose times a roll of several SKUs changes. Giving one time to SKUs that had different ones is a slip.
+func (r Roll) previewTimes(a activity, p *Preview) {
+	rolled := slices.DeleteFunc(slices.Clone(a.versions), func(o Offer) bool {
+		stopped := o.Before == stores.Closed || o.Before == stores.Ended
+		return o.VersionID.Version != a.current || stopped && !slices.Contains(r.Reopen, o.SKUID)
+	})
+	if len(rolled) < 2 {
+		return
+	}
+	alike := true
+	for _, old := range rolled {
+		if len(r.TimesOf) > 0 && !slices.Contains(r.TimesOf, old.SKUID) {
+			continue
+		}
+		next := r.successor(old.Version, 0)
+		p.Notes = append(p.Notes, fmt.Sprintf("SKU %s will sell from %s to %s, instead of from %s to %s", old.SKUID,
+			next.StartsAt.UTC().Format(time.RFC3339), next.EndsAt.UTC().Format(time.RFC3339), old.StartsAt.Format(time.RFC3339), old.EndsAt.Format(time.RFC3339)))
+		differs := func(given *Instant, a, b time.Time) bool { return given != nil && apart(a, b) }
+		alike = alike && !differs(r.Starts, old.StartsAt, rolled[0].StartsAt) && !differs(r.Ends, old.EndsAt, rolled[0].EndsAt)
+	}
+	if !alike && len(r.TimesOf) == 0 {
+		p.slip("SKUs that have different times would all get the same: select some with --sku, or move one SKU's times with `reconciler scope reschedule`")
+	}
+}
+
+const (
+	// reservationTTL is a reservation's usual time until expiry.
+	reservationTTL = 15 * time.Minute
+	// shortRetention leaves little time for an outage, a backlog and a repair.
+	shortRetention = 24 * time.Hour
+	// longSale is longer than a flash sale lasts, or is usually planned ahead.
+	longSale = 90 * 24 * time.Hour
+	// fewPerBucket and manyBuckets are choices to think about twice.
+	fewPerBucket = 100
+	manyBuckets  = 64
+)
+
+// Warnings lists what is allowed but probably a mistake. It reads only the registry.
+func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) {
+	var warnings []string
+	for _, s := range specs {
+		for _, w := range s.warnings(time.Now()) {
+			warnings = append(warnings, fmt.Sprintf("%s: %s", s, w))
+		}
+	}
+	for _, group := range byActivity(specs) {
+		left, err := m.leftBehind(ctx, group)
+		if err != nil {
+			return nil, err
+		}
+		warnings = append(warnings, left...)
+	}
+	return warnings, nil
+}
+
+func (s Spec) warnings(now time.Time) []string {
+	var out []string
+	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	switch {
+	case s.Retention <= reservationTTL:
+		warn("keys are kept for %s after the end, no longer than a reservation lasts (%s): the last reservations of the sale are refused", s.Retention, reservationTTL)
+	case s.Retention < shortRetention:
+		warn("keys are kept for %s after the end: after a longer outage or backlog, reservations can no longer be repaired", s.Retention)
+	}
+	if !s.EndsAt.After(now) {
+		warn("it ended already, at %s: nothing will be sold", s.EndsAt.UTC().Format(time.RFC3339))
+	}
+	if s.EndsAt.Sub(now) > longSale {
+		warn("it ends in %.0f days: check the year", s.EndsAt.Sub(now).Hours()/24)
+	}
+	if s.Total == 0 {
+		warn("it has no units")
+	}
+	if s.Buckets > 1 && s.Total/s.Buckets < fewPerBucket {
+		warn("%d units in %d buckets: some buckets sell out long before others, and their users are turned away; use one bucket unless a single Redis master is the measured bottleneck", s.Total, s.Buckets)
+	}
+	if s.Buckets > manyBuckets {
+		warn("%d buckets: each is read in every pass; few sales need more than 32", s.Buckets)
+	}
+	return out
+}
+
+// leftBehind warns of SKUs that lack the activity's new version, where gateways will look for
+// them.
+func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error) {
+	activity := specs[0].ActivityID
+	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activity}, Live: true})
+	if err != nil {
+		return nil, err
+	}
+	newest := slices.MaxFunc(specs, func(a, b Spec) int { return int(a.Version - b.Version) }).Version
+	has := map[string]bool{}
+	for _, s := range specs {
+		has[s.SKUID] = has[s.SKUID] || s.Version == newest
+	}
+	open := map[string]int64{}
+	for _, r := range registered {
+		has[r.Scope.SKUID] = has[r.Scope.SKUID] || r.Scope.Version >= newest
+		if r.State != reservation.ScopeClosed {
+			open[r.Scope.SKUID] = max(open[r.Scope.SKUID], r.Scope.Version)
+		}
+	}
+	var out []string
+	for sku, version := range open {
+		switch {
+		case !has[sku]:
+			out = append(out, fmt.Sprintf("activity %s: SKU %s is open in version %d and has none in %d, where gateways look from now on: `reconciler scope roll` takes all SKUs to one version",
+				activity, sku, version, newest))
+		case version < newest:
+			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open alongside %d, whose units are not taken from it: close it; to move what is left, use `reconciler scope roll` instead of `scope create`",
+				activity, version, sku, newest))
+		}
+	}
+	slices.Sort(out)
+	return out, nil
+}
