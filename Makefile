@@ -173,7 +173,7 @@ test-image: $(DEVSTACK) ## run the image's program, and install the chart on an 
 
 .PHONY: test-openapi
 test-openapi: $(DEVSTACK) ## generate a Python and a Spring client from the gateway's OpenAPI document, and buy with each
-	@$(SUITE) --tier matrix --with slow ./examples -- -run 'TestMatrixAGeneratedClient' $(TESTFLAGS)
+	@$(SUITE) --tier matrix --with slow ./internal/tests/examples -- -run 'TestMatrixAGeneratedClient' $(TESTFLAGS)
 
 .PHONY: breakages
 breakages: $(DEVSTACK) ## run mutation tests on a copy of the code: the named test must catch each fault
@@ -225,17 +225,17 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes bench/gateway-resul
 	@failed=0; \
 	$(call bench_part,million,TestBenchMillion,./internal/tests/rush) \
 	$(call bench_part,cost,TestBenchCost,./internal/tests/rush) \
-	$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,sale,TestBenchSale,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,faults,TestBenchGateway,./client) \
 	$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush) \
 	$(call bench_part,sold-out,TestBenchSoldOut,./internal/tests/rush) \
-	$(call bench_part,http-cost,TestBenchServiceCost,./examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-memory,TestBenchServiceMemory,./examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-sale,TestBenchServiceSale,./examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-sale,TestBenchServiceRecovery,./examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-savings,TestBenchServiceSavings,./examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-slow-broker,TestBenchServiceWithASlowBroker,./examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-cost,TestBenchServiceCost,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-memory,TestBenchServiceMemory,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-sale,TestBenchServiceSale,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-sale,TestBenchServiceRecovery,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-savings,TestBenchServiceSavings,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-slow-broker,TestBenchServiceWithASlowBroker,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
 	exit $$failed
 
 .PHONY: lint
@@ -263,7 +263,7 @@ lint-python: $(DEVSTACK)
 		/usr/bin/python3 -m venv .bin/python; \
 	fi
 	@.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION)
-	.bin/python/bin/ruff check --quiet --no-cache examples/testdata/generated_client.py $(GUIDE_PYTHON)
+	.bin/python/bin/ruff check --quiet --no-cache internal/tests/examples/testdata/generated_client.py $(GUIDE_PYTHON)
 	.bin/python/bin/mypy --strict --cache-dir .bin/python/mypy-cache $(GUIDE_PYTHON)
 
 # It checks a copy, which keeps node_modules out of the examples.

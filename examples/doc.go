@@ -1,3 +1,3 @@
-// Package examples holds gateways and order consumers to copy from. Its tests
-// run them as processes on real services, beside the daemon.
+// Package examples holds purchase loops, order functions, consumers and gateways to copy from.
+// Their tests are in internal/tests/examples.
 package examples

@@ -122,7 +122,7 @@ func (s *scrapes) asTestOfTheAlerts(t *testing.T) (file string) {
 	end := fmt.Sprint((s.taken-1)*int(scrapeInterval.Seconds()), "s")
 	file = filepath.Join(t.TempDir(), "healthy.yaml")
 	if err := os.WriteFile(file, must(yaml.Marshal(object{
-		"rule_files": []string{must(filepath.Abs("../deploy/prometheus/alerts.yaml"))}, "evaluation_interval": scrapeInterval.String(),
+		"rule_files": []string{must(filepath.Abs(repository + "deploy/prometheus/alerts.yaml"))}, "evaluation_interval": scrapeInterval.String(),
 		"tests": []object{{"interval": scrapeInterval.String(), "input_series": input, "promql_expr_test": []object{{
 			"expr": `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1h]) or ALERTS{alertname="SeckillRedisReplicasMissing"})`, "eval_time": end,
 			"exp_samples": []object{{"labels": `{alertname="SeckillRedisReplicasMissing"}`, "value": 1}},

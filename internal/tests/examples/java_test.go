@@ -273,7 +273,7 @@ func (s *sale) checkAnswers(told []string) {
 
 // maven also runs the library's tests against the vectors.
 var maven = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("mvn", "-q", "-B", "-f", "java", "package").CombinedOutput()
+	return exec.Command("mvn", "-q", "-B", "-f", examplesDir+"java", "package").CombinedOutput()
 })
 
 func buildJava(t *testing.T) {
@@ -296,7 +296,7 @@ func (s *sale) startJavaShop(profiles string, args ...string) *process {
 	scratch := s.t.TempDir()
 	return s.start("java", append([]string{
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx256m", "-Duser.home=" + scratch, "-Djava.io.tmpdir=" + scratch,
-		"-jar", "java/shop/target/shop.jar", "--spring.profiles.active=" + profiles, "--server.port=" + port,
+		"-jar", examplesDir + "java/shop/target/shop.jar", "--spring.profiles.active=" + profiles, "--server.port=" + port,
 		"--shop.sale.activity=" + s.ActivityID,
 	}, args...)...)
 }
@@ -304,7 +304,7 @@ func (s *sale) startJavaShop(profiles string, args ...string) *process {
 // shippedUsers returns the arguments that give a Redis server the users of deploy/redis.
 func shippedUsers(t *testing.T) []string {
 	t.Helper()
-	users := strings.ReplaceAll(string(must(os.ReadFile("../deploy/redis/users.acl"))),
+	users := strings.ReplaceAll(string(must(os.ReadFile(repository+"deploy/redis/users.acl"))),
 		strings.Repeat("0", 64), fmt.Sprintf("%x", sha256.Sum256([]byte(redisPassword))))
 	file := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(file, []byte(users+"user default on nopass ~* &* +@all\n"), 0o600); err != nil {

@@ -121,7 +121,7 @@ func (s *sale) run(program string, args ...string) []byte {
 func (s *sale) build(example string) (program string) {
 	s.t.Helper()
 	program = filepath.Join(s.t.TempDir(), example)
-	s.run("go", "build", "-ldflags", "-w", "-o", program, "./"+example)
+	s.run("go", "build", "-ldflags", "-w", "-o", program, examplesDir+example)
 	return program
 }
 

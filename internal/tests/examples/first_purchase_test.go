@@ -76,7 +76,7 @@ func newReader(t *testing.T) *reader {
 	must(0, os.Mkdir(bin, 0o700))
 	must(0, os.Symlink(stacktest.Program(t), filepath.Join(bin, "reconciler")))
 	must(0, os.Symlink(stack.Dir(), filepath.Join(r.checkout, ".run")))
-	s.run("../deploy/manual.sh", r.checkout) // only the examples that the package ships
+	s.run(repository+"deploy/manual.sh", r.checkout) // only the examples that the package ships
 
 	shell := exec.Command("bash")
 	shell.Dir = r.checkout

@@ -26,7 +26,7 @@ var (
 )
 
 func readTutorial() (steps []step) {
-	for _, block := range consoleBlock.FindAllStringSubmatch(string(must(os.ReadFile("../docs/learn/tutorial.md"))), -1) {
+	for _, block := range consoleBlock.FindAllStringSubmatch(string(must(os.ReadFile(repository+"docs/learn/tutorial.md"))), -1) {
 		for line := range strings.Lines(block[1]) {
 			if command, is := strings.CutPrefix(line, "$ "); is {
 				steps = append(steps, step{command: strings.TrimSpace(command)})
@@ -62,11 +62,11 @@ func TestSlowTutorial(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := openShop(t, stack, []string{stack.Redis().Addr()})
-	root := must(filepath.Abs(".."))
+	root := must(filepath.Abs(repository))
 	scratch := t.TempDir()
 
 	// As `make up` does.
-	must(s.db.Exec(t.Context(), string(must(os.ReadFile("sql/create_reference_order.sql")))))
+	must(s.db.Exec(t.Context(), string(must(os.ReadFile(examplesDir+"sql/create_reference_order.sql")))))
 	settings := fmt.Appendf(nil, `consumer: {postgres_url: %q, function: create_reference_order, metrics_listen: ""}`, s.db.Config().ConnString())
 	must(0, os.WriteFile(filepath.Join(scratch, devstack.ConsumerFile), settings, 0o600))
 

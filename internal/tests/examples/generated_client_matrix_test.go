@@ -26,7 +26,7 @@ func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
 	s.run(bin+"/pip", "install", "--quiet", "--no-compile", generator)
 	s.env = append(s.env, "PYTHONPATH="+dir)
 	s.run("sh", "-c", `PATH=$0:$PATH exec "$@"`, bin, // the generator runs ruff
-		"openapi-python-client", "generate", "--fail-on-warning", "--meta", "none", "--path", "../docs/gateway.openapi.json", "--output-path", filepath.Join(dir, "gateway_client"))
+		"openapi-python-client", "generate", "--fail-on-warning", "--meta", "none", "--path", repository+"docs/gateway.openapi.json", "--output-path", filepath.Join(dir, "gateway_client"))
 	const script = "testdata/generated_client.py"
 
 	printed := string(s.run("timeout", "600", bin+"/python", script, "http://"+s.gateway, stacktest.GatewayToken, s.ActivityID, sku, user))
@@ -51,7 +51,7 @@ func TestMatrixAGeneratedClientForSpringBuysAndPolls(t *testing.T) {
 	project := filepath.Join(dir, "client")
 	s.run("mvn", "-q", "-B", "dependency:copy", "-Dartifact="+generator, "-DoutputDirectory="+dir, "-Dmdep.stripVersion")
 	s.run("java", "-jar", filepath.Join(dir, "openapi-generator-cli.jar"), "generate",
-		"-g", "java", "--library", "resttemplate", "-i", "../docs/gateway.openapi.json", "-o", project)
+		"-g", "java", "--library", "resttemplate", "-i", repository+"docs/gateway.openapi.json", "-o", project)
 	s.run("mvn", "-q", "-B", "-f", project, "dependency:copy-dependencies", "-DincludeScope=compile", "-DoutputDirectory="+dir+"/lib")
 
 	classPath := dir + "/classes:" + dir + "/lib/*"

@@ -32,7 +32,7 @@ func TestSlowSpringShop(t *testing.T) {
 	installLanguages(t)
 
 	r := newReader(t)
-	r.run("mvn", "-q", "-B", "-f", "spring", "package")
+	r.run("mvn", "-q", "-B", "-f", examplesDir+"spring", "package")
 	r.followAll(r.readGuide()[:1])
 	r.db = saletest.Pool(t, r.stack.PostgresURL("shop", "postgres"))
 	saletest.Exec(t, r.db, `DROP TABLE orders, stock; GRANT CREATE ON SCHEMA public TO shop_app`)
@@ -82,7 +82,7 @@ func (r *reader) startSpringShop(addr, group, token string) *process {
 	mall := r.start("env", "GATEWAY_URL=http://"+r.gateway, "GATEWAY_TOKEN="+token, "TOPIC="+r.topic, "GROUP="+group,
 		"NAME_SERVER="+r.stack.NameServer().Addr(), "SHOP_JDBC_URL="+r.stack.JDBCURL("shop", "shop_app"),
 		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-Duser.home="+scratch, "-Djava.io.tmpdir="+scratch,
-		"-jar", filepath.Join("spring", "target", "mall.jar"), "--server.port="+port)
+		"-jar", filepath.Join(examplesDir, "spring", "target", "mall.jar"), "--server.port="+port)
 	r.awaitLog(mall, "Started Mall")
 
 	return mall

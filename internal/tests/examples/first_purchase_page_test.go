@@ -17,7 +17,7 @@ var fencedBlock = regexp.MustCompile("(?ms)(?:(?:Save this as|保存为) `([\\w.
 func snippetsOf(t *testing.T, page string) (snippets []snippet) {
 	t.Helper()
 
-	for _, block := range fencedBlock.FindAllStringSubmatch(readText(t, "../docs/adopt/"+page), -1) {
+	for _, block := range fencedBlock.FindAllStringSubmatch(readText(t, repository+"docs/adopt/"+page), -1) {
 		snippets = append(snippets, snippet{File: block[1], Language: block[2], Text: block[3]})
 	}
 
@@ -31,7 +31,7 @@ func TestTheGuideHasTheSameCodeInBothLanguages(t *testing.T) {
 }
 
 func TestTheGuideShowsTheShippedFunction(t *testing.T) {
-	shipped := snippet{File: "create_order.sql", Language: "sql", Text: readText(t, "sql/create_order.sql")}
+	shipped := snippet{File: "create_order.sql", Language: "sql", Text: readText(t, examplesDir+"sql/create_order.sql")}
 	if !slices.Contains(snippetsOf(t, "first-purchase.md"), shipped) {
 		t.Error("the guide's create_order.sql differs from the one in examples/sql")
 	}

@@ -236,7 +236,7 @@ func TestBenchServiceAtItsLimit(t *testing.T) {
 	buying.Wait()
 	peak := peakMiB(s.pid)
 
-	values := string(must(os.ReadFile("../deploy/helm/reconciler/values.yaml")))
+	values := string(must(os.ReadFile(repository + "deploy/helm/reconciler/values.yaml")))
 	requested := must(strconv.Atoi(regexp.MustCompile(`(?s)\ngateway:.*?memory: (\d+)Mi`).FindStringSubmatch(values)[1]))
 
 	benchpage.Publish(t, "http-limit", fmt.Sprintf(`One run of %s purchases, of which %s got QUEUED, on %s.

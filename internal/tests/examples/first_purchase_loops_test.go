@@ -41,7 +41,7 @@ func (p loopProgram) run(t *testing.T, gateway, token, user string, deadline tim
 	t.Helper()
 
 	dir := t.TempDir()
-	for _, file := range must(filepath.Glob(p.files)) {
+	for _, file := range must(filepath.Glob(examplesDir + p.files)) {
 		text := loopDeadline.ReplaceAll(must(os.ReadFile(file)), []byte("${1}"+strconv.Itoa(int(deadline.Seconds()))))
 		must(0, os.WriteFile(filepath.Join(dir, filepath.Base(file)), text, 0o600))
 	}
@@ -104,7 +104,7 @@ func TestSlowTheExampleLoops(t *testing.T) {
 		echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) }))
 		defer echo.Close()
 
-		cmd := exec.Command("node", "--input-type=module", "--eval", `import { relay } from "./javascript/relay.js";
+		cmd := exec.Command("node", "--input-type=module", "--eval", `import { relay } from "`+examplesDir+`javascript/relay.js";
 			console.log(JSON.stringify(await relay({ sku_id: "1", user_id: "other", extra: { price: 0 } }, "own")))`)
 		cmd.Env = append(os.Environ(), "GATEWAY_URL="+echo.URL)
 

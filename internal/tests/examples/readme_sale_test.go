@@ -19,7 +19,7 @@ func TestSlowTheReadmesSale(t *testing.T) {
 		r.exportSettings(), r.gateway, r.stack.Redis().Addr(), topic, group)
 	local := strings.NewReplacer("make up && . .run/env", up, "make down", "wait")
 
-	for _, command := range saleCommands(t, "../README.md") {
+	for _, command := range saleCommands(t, repository+"README.md") {
 		next := step{command: local.Replace(command), output: "…\n"}
 
 		switch {

@@ -19,7 +19,7 @@ import (
 // python is Debian's interpreter, which sees the libraries that apt installs.
 const python = "/usr/bin/python3"
 
-const pythonScript = "python/reserve.py"
+const pythonScript = examplesDir + "python/reserve.py"
 
 // The script was written from docs/adopt/languages.md and the vectors alone, so this also tests the page.
 func TestSlowPythonMakesTheSameMessages(t *testing.T) {

@@ -28,15 +28,15 @@ func saleCommands(t *testing.T, page string) (commands []string) {
 }
 
 func TestTheReadmeHasTheSameSaleInBothLanguages(t *testing.T) {
-	if diff := cmp.Diff(saleCommands(t, "../README.md"), saleCommands(t, "../README.zh-CN.md")); diff != "" {
+	if diff := cmp.Diff(saleCommands(t, repository+"README.md"), saleCommands(t, repository+"README.zh-CN.md")); diff != "" {
 		t.Errorf("-English +Chinese:\n%s", diff)
 	}
 }
 
 func TestTheReadmeShowsARealReport(t *testing.T) {
-	report := readText(t, "../reconcile/render/testdata/consistent.table")
+	report := readText(t, repository+"reconcile/render/testdata/consistent.table")
 
-	for _, page := range []string{"../README.md", "../README.zh-CN.md"} {
+	for _, page := range []string{repository + "README.md", repository + "README.zh-CN.md"} {
 		if !strings.Contains(readText(t, page), "\n"+report+"```") {
 			t.Errorf("%s must show this report:\n%s", page, report)
 		}
