@@ -115,7 +115,10 @@ var limits = []limit{
 }
 
 // excess is how many units too many are sold, offered or counted.
-func (s *shop) excess() int8 { return max(max(s.available(), 0)-s.shelf, s.counted-s.owned) }
+func (s *shop) excess() int8 {
+	offered := max(s.available(), 0)
+	return max(offered-s.shelf, s.counted-s.owned)
+}
 
 func (s *shop) inRolled(count func(version) int8) (sum int8) {
 	for _, v := range s.versions[:s.last] {
@@ -216,6 +219,7 @@ func TestTheLedgerErrsTowardsNotSelling(t *testing.T) {
 	}
 	honest := habits{table: referenceStock, restocks: true, resells: true}
 	inflating := habits{table: referenceStock, restocks: true, resells: true, inflates: true}
+
 	for name, c := range map[string]struct {
 		rich, poor history
 		told       func(*shop) bool
@@ -236,7 +240,9 @@ func TestTheLedgerErrsTowardsNotSelling(t *testing.T) {
 			func(s *shop) bool { return len(s.chain().Carries()) == 1 },
 		},
 	} {
-		rich, poor := play(t, c.rich.habits, c.rich.events), play(t, c.poor.habits, c.poor.events)
+		rich := play(t, c.rich.habits, c.rich.events)
+		poor := play(t, c.poor.habits, c.poor.events)
+
 		switch {
 		case !reflect.DeepEqual(rich.sale(), poor.sale()) || rich.shelf <= poor.shelf:
 			t.Errorf("%s: the facts tell them apart, or the shelves are equal:\n%+v\n%+v", name, rich, poor)

@@ -16,9 +16,13 @@ type Ending struct {
 func (e Ending) Unsold() int64 {
 	units := e.Available - e.Owed
 	if e.Row != nil && !e.Row.FreeOnly {
-		units = max(units, min(e.Available, min(e.Row.Total, e.Registered)-e.Row.Sold))
+		total := min(e.Row.Total, e.Registered)
+		free := min(e.Available, total-e.Row.Sold)
+		units = max(units, free)
 	}
-	return max(min(units, e.Unheld, e.Granted()-e.Active-e.Unknown), 0)
+
+	units = min(units, e.Unheld, e.Granted()-e.Active-e.Unknown)
+	return max(units, 0)
 }
 
 // Totals are what a shop with a row per version writes during a roll.

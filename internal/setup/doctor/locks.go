@@ -38,7 +38,7 @@ func (r *rows) locks(p servicehealth.Postgres) {
 }
 
 func isVictim(pid int32, root servicehealth.WaitRoot) bool {
-	return slices.Contains(root.Waiters, pid) || root.PID == pid && root.Cause.RootIsVictim()
+	return slices.Contains(root.Waiters, pid) || (root.PID == pid && root.Cause.RootIsVictim())
 }
 
 // maxSuspects bounds the warnings and the notes about sessions that are not known to block an order.
@@ -180,7 +180,8 @@ func attributeToLocks(list []Row, locks []servicehealth.TableLock) {
 	}
 	for i, row := range list {
 		if row.TimedOut && (row.Area == AreaPostgres || row.Area == AreaKeys) {
-			list[i].State, list[i].Remedy = Warning, "run doctor again after the lock is released"
+			list[i].State = Warning
+			list[i].Remedy = "run doctor again after the lock is released"
 		}
 	}
 }

@@ -26,9 +26,18 @@ func blocked(pid int32, by ...int32) servicehealth.Session {
 }
 
 func TestAWaitIsFollowedToItsRoot(t *testing.T) {
-	const idle, committing = "idle in transaction/Client/ClientRead", "active/IPC/SyncRep"
-	daemon, withoutStandby, unrelated := running(1, idle), running(1, ""), blocked(2, 1)
-	daemon.Application, withoutStandby.StandbyMissing, unrelated.Involved = "reconciler", true, false
+	const (
+		idle       = "idle in transaction/Client/ClientRead"
+		committing = "active/IPC/SyncRep"
+	)
+
+	daemon := running(1, idle)
+	daemon.Application = "reconciler"
+	withoutStandby := running(1, "")
+	withoutStandby.StandbyMissing = true
+	unrelated := blocked(2, 1)
+	unrelated.Involved = false
+
 	for name, c := range map[string]struct {
 		first, last sessions // last defaults to first
 		want        string   // in the only row; empty if there is none

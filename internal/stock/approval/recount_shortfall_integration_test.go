@@ -68,11 +68,14 @@ func TestARecountCoversAShortfallFromOtherBuckets(t *testing.T) {
 			if report.Resolved != (c.advice == "") || !strings.Contains(report.Results[0].Detail.EN, c.advice) {
 				t.Fatalf("resolved = %t, want the advice %q: %+v", report.Resolved, c.advice, report.Results)
 			}
-			has, left := int64(held), c.other-2
+			has := int64(held)
+			left := c.other - 2
 			if c.advice != "" {
-				has, left = units, c.other
+				has = units
+				left = c.other
 			}
-			if got, want := s.rawStock(), fmt.Sprintf("[%d 0 %d ", has, has); !strings.HasPrefix(got, want) {
+			want := fmt.Sprintf("[%d 0 %d ", has, has)
+			if got := s.rawStock(); !strings.HasPrefix(got, want) {
 				t.Errorf("the stock is %s, want %s...", got, want)
 			}
 			other.wantStock(left, units-c.other, 0)

@@ -28,6 +28,7 @@ func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
 			if c.ago == "1 day" {
 				s.routineRepair()
 			}
+
 			s.want(s.twice(), c.pass, 0)
 			s.equal("ann", s.status(s.scope, "ann"), c.ann)
 			s.want(s.twice(), "", 0)

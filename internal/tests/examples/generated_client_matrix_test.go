@@ -12,7 +12,10 @@ import (
 
 func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
 	t.Parallel()
-	const generator, user = "openapi-python-client==0.29.1", "9223372036854775807"
+	const (
+		generator = "openapi-python-client==0.29.1"
+		user      = "9223372036854775807"
+	)
 	stacktest.Tool(t, "/usr/lib/python3.11/ensurepip", "python3-venv")
 	stack := stacktest.Shared(t)
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 10, 1)
