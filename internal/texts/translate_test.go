@@ -43,7 +43,11 @@ func TestNoDiagnosisHidesAnother(t *testing.T) {
 func TestDoctorSpeaksChinese(t *testing.T) {
 	known := strings.Join(slices.Collect(maps.Keys(texts.Diagnoses())), "\n")
 	value, prose := regexp.MustCompile(`%[.\d]*[a-z]|\n`), regexp.MustCompile(`[a-z]+ [a-z]+ [a-z]+`)
-	files, _ := filepath.Glob("../doctor/*.go")
+	files, _ := filepath.Glob("../setup/doctor/*.go")
+	if len(files) == 0 {
+		t.Fatal("the source of package doctor has moved")
+	}
+
 	for _, name := range append(files, "../../reconcile/environment.go") {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
 		if err != nil {

@@ -1480,7 +1480,7 @@
   file: internal/gateway/backend.go
   find: b.options.CheckQueued = true
   replace: b.options.CheckQueued = false
-  package: examples
+  package: internal/tests/examples
   test: TestSlowPlainShopThroughARoll
   tier: slow
   reports: "× late answer:"
@@ -1489,7 +1489,7 @@
   file: internal/gateway/buy_progress.go
   find: "p.step == stepFirst:"
   replace: "p.step != stepRetry:"
-  package: examples
+  package: internal/tests/examples
   test: TestSlowPlainShopThroughAFailoverThatLosesWrites
   tier: slow
   reports: "× false denial:"
@@ -1498,7 +1498,7 @@
   file: internal/gateway/buy.go
   find: q.CheckOrder = true
   replace: q.CheckOrder = false
-  package: examples
+  package: internal/tests/examples
   test: TestSlowPlainShopThroughCancellations
   tier: slow
   reports: "× obsolete order:"
@@ -1507,7 +1507,7 @@
   file: client/lookup_user.go
   find: return priorityOrder
   replace: return priorityOutcome
-  package: examples
+  package: internal/tests/examples
   test: TestSlowBuyersReturnToThePlainShop
   tier: slow
   reports: "× hidden order:"
@@ -1516,7 +1516,7 @@
   file: client/lookup_user.go
   find: "replaced: s.hasReplaced(p.sale)"
   replace: "replaced: false"
-  package: examples
+  package: internal/tests/examples
   test: TestSlowBuyersReturnToThePlainShop
   tier: slow
   reports: "× obsolete order:"
@@ -1525,7 +1525,7 @@
   file: client/reply.go
   find: replyToError(err, q.RequestID, NextPoll)
   replace: replyToError(err, q.RequestID, NextRepeat)
-  package: examples
+  package: internal/tests/examples
   test: TestSlowPlainShopThroughARebuild
   tier: slow
   reports: "× wrong advice:"
