@@ -95,7 +95,7 @@ func (p Plan) consumerBrokers() string {
 // CheckConsumer verifies that a consumer with this file would read the daemon's messages, in the groups that the daemon
 // watches. The consumer checks its login and function itself, because neither need be ready yet.
 func CheckConsumer(file string, daemon config.Loaded) (warnings []texts.Text, _ error) {
-	loaded, err := loadFile(file)
+	loaded, err := loadToCompare(file)
 	if err != nil {
 		return []texts.Text{texts.Say("adopt.consumer_unchecked", "file", file, "why", err.Error())}, nil
 	}

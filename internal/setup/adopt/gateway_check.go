@@ -27,7 +27,7 @@ var connectionSettings = []string{
 // CheckGateway verifies that a gateway with this file would sell the daemon's sales, send its messages and find its
 // orders. The file is meant for another machine, so what may be right there is only a warning.
 func CheckGateway(ctx context.Context, file string, daemon config.Loaded) (warnings []texts.Text, _ error) {
-	loaded, err := loadFile(file)
+	loaded, err := loadToCompare(file)
 	if err != nil {
 		return []texts.Text{texts.Say("adopt.gateway_unchecked", "file", file, "why", err.Error())}, nil
 	}
@@ -58,14 +58,17 @@ func loadFile(file string) (config.Loaded, error) {
 	return config.Load(config.Options{File: file, Search: []string{}, Environ: []string{}})
 }
 
+// loadToCompare also accepts a file that names a Redis user and leaves the password to a variable. No check uses it.
+func loadToCompare(file string) (config.Loaded, error) {
+	return config.Load(config.Options{File: file, Search: []string{}, Environ: []string{"RECONCILER_REDIS_PASSWORD=unused"}})
+}
+
 // differencesFromDaemon goes by the daemon's file, and by the environment only for what that file leaves out.
 // If the file is invalid by itself, it returns the differences from the effective settings along with the error.
 func differencesFromDaemon(gateway config.Config, daemon config.Loaded) (keys []string, _ error) {
 	fromEffective := differences(gateway, daemon.Config)
 
-	// A file that names a Redis user is invalid without the password, which is not compared.
-	password := "RECONCILER_REDIS_PASSWORD=unused"
-	written, err := config.Load(config.Options{File: daemon.File, Search: []string{}, Environ: []string{password}})
+	written, err := loadToCompare(daemon.File)
 	if err != nil {
 		return fromEffective, err
 	}

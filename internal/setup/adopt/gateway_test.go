@@ -177,3 +177,15 @@ func TestTheDaemonsRedisPasswordMayComeFromAVariable(t *testing.T) {
 		t.Errorf("got %v, %v; want the difference that the variable hides", keys, err)
 	}
 }
+
+func TestTheGatewaysRedisPasswordMayComeFromAVariable(t *testing.T) {
+	file := filepath.Join(t.TempDir(), GatewayFile)
+	if err := os.WriteFile(file, []byte("redis: {username: gateway, db: 2}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := CheckGateway(t.Context(), file, loadSettings(t, "redis: {db: 1}"))
+	if err == nil || !strings.Contains(err.Error(), "redis.db") {
+		t.Errorf("got %v, want the difference in redis.db", err)
+	}
+}

@@ -68,7 +68,7 @@ func (p databaseProbe) checkServices(ctx context.Context, dir string) (warnings 
 	check := func(name, setting string, urlOf func(config.Config) string) {
 		file := filepath.Join(dir, name)
 
-		loaded, err := loadFile(file)
+		loaded, err := loadToCompare(file)
 		url := urlOf(loaded.Config)
 		if err != nil || url == "" {
 			return // the file's own check reports it
