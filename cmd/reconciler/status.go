@@ -37,8 +37,9 @@ func newStatus(a *app) *cobra.Command {
 		Short: "Show whether customers can buy, whether money is at risk, and what to do",
 		Long: `The first three lines show what cannot be sold, the worst risk and the next step. They are
 followed by other problems, the readiness of the next sale, the units of running activities,
-and the gateway service's instances. In case of trouble, in observe mode or with --all, it adds
-the leader, and the undecided reservations with what they wait for. Nothing is changed.
+and the gateway service's instances. In case of trouble, in observe mode, with --all, or if the
+output is not a terminal, it adds the leader, and the undecided reservations with what they
+wait for. Nothing is changed.
 
 It exits with 0 whatever it finds, or with 3 if some data could not be read. If Redis or
 PostgreSQL is down, it still shows the data from the other.`,
@@ -111,8 +112,9 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		out.a.addNextSale(sheet, s.StatusSummary, all)
 		out.a.addRunning(sheet, s.Running, all)
 
-		// In observe mode, operators come to see what the daemon would decide.
-		detailed := all || s.StatusSummary.Level != inspect.Good || len(s.Incomplete) > 0 || s.Mode.Mode() != config.ModeAct
+		// Scripts may read the details. In observe mode, operators come to see what the daemon would decide.
+		healthy := s.StatusSummary.Level == inspect.Good && len(s.Incomplete) == 0
+		detailed := all || !healthy || !isTerminal(out.a.stdout) || s.Mode.Mode() != config.ModeAct
 		out.a.addDaemon(sheet, s, detailed)
 		out.a.addGateways(sheet, s.Gateways, all)
 		if detailed {

@@ -2,8 +2,12 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"os"
 	"strings"
 	"testing"
+
+	"github.com/creack/pty"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/inspect"
@@ -11,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestStatusKeepsItsInternalsForTrouble(t *testing.T) {
+func TestStatusKeepsItsInternalsForTroubleAndScripts(t *testing.T) {
 	t.Parallel()
 
 	scope := reservation.Scope{ActivityID: "10001", SKUID: "88001", Version: 1}
@@ -23,24 +27,46 @@ func TestStatusKeepsItsInternalsForTrouble(t *testing.T) {
 	}
 
 	for _, c := range []struct {
-		level          string
-		all, internals bool
-		activities     int
+		level                 string
+		all, piped, internals bool
+		activities            int
 	}{
-		{inspect.Good, false, false, 10},
-		{inspect.Good, true, true, 11},
-		{inspect.Warn, false, true, 10},
+		{level: inspect.Good, activities: 10},
+		{level: inspect.Good, piped: true, internals: true, activities: 10},
+		{level: inspect.Good, all: true, internals: true, activities: 11},
+		{level: inspect.Warn, internals: true, activities: 10},
 	} {
-		var out strings.Builder
-		s.StatusSummary.Level = c.level
-		if err := printStatus(&result{a: &app{stdout: &out}}, s, c.all); err != nil {
-			t.Fatal(err)
+		open := pty.Open
+		if c.piped {
+			open = os.Pipe
 		}
 
+		s.StatusSummary.Level = c.level
+		out := statusThrough(t, open, s, c.all)
+
 		for _, internal := range []string{"lease held by", "TO SEND", scope.Tag()} {
-			if strings.Contains(out.String(), internal) != c.internals || strings.Count(out.String(), "campaign") != c.activities {
-				t.Fatalf("%+v:\n%s", c, &out)
+			if strings.Contains(out, internal) != c.internals || strings.Count(out, "campaign") != c.activities {
+				t.Fatalf("%+v:\n%s", c, out)
 			}
 		}
 	}
+}
+
+func statusThrough(t *testing.T, open func() (reader, writer *os.File, _ error), s inspect.Status, all bool) string {
+	t.Helper()
+	reader, writer, err := open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+
+	go func() {
+		defer writer.Close()
+		if err := printStatus(&result{a: &app{stdout: writer}}, s, all); err != nil {
+			t.Error(err)
+		}
+	}()
+
+	out, _ := io.ReadAll(reader) // A closed terminal gives an error instead of EOF.
+	return string(out)
 }
