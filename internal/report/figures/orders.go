@@ -100,7 +100,7 @@ func NoteHolding(orders map[reservation.VersionID]Orders, scopes []pgstore.Regis
 	holding := map[reservation.VersionID]Count{}
 	returned := map[reservation.VersionID]Count{}
 	for i, s := range snapshots {
-		id := scopes[i].Scope.VersionID()
+		id := scopes[i].Scope.VersionID() //nolint:gosec // Both lists have the same length.
 		units := Unknown
 		if s.Err == nil && s.Configured() {
 			units = Count(max(s.Reserved-s.Expiry, 0))

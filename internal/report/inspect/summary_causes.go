@@ -157,7 +157,7 @@ func (f *facts) causes(s sales) *problems {
 		case task == nil:
 			all.add(live)
 		case live.suspension:
-			task.blameSuspension()
+			blameSuspension(task)
 		case live.stops || live.isPause():
 			task.stops, task.rank, task.notifies = true, rankGrave, atOnce
 			task.pausedFor = live.kind == kindPaused || live.kind == kindPausedByOperator
@@ -389,7 +389,7 @@ func (f *facts) openTasks() (all []Problem) {
 		if scope, err := reservation.ParseTag(t.Scope); err == nil {
 			p.version = scope.VersionID()
 			p.Title = in(p.Title, p.version)
-			p.fitTo(phases[p.version])
+			fitToPhase(&p, phases[p.version])
 		}
 		if taskkind.Of(t.Kind).AboutVersion {
 			p.risk = f.riskOfAllocation(p.version)
@@ -434,7 +434,7 @@ func (f *facts) haltsWithoutTask() (all []Problem) {
 		p := ofKind(reservation.TaskFenceNotReady, texts.About{}, false)
 		if p.routine = pgauthority.ViewSuspended(f.fenceErr); p.routine {
 			p.notifies = ifItLasts
-			p.blameSuspension()
+			blameSuspension(&p)
 		}
 		all = append(all, p)
 	}
@@ -442,7 +442,7 @@ func (f *facts) haltsWithoutTask() (all []Problem) {
 }
 
 // blameSuspension puts resuming the views before other repairs, which cannot work without them.
-func (p *Problem) blameSuspension() {
+func blameSuspension(p *Problem) {
 	p.Title = texts.Say("problem.suspended")
 	p.Step = texts.Say("problem.suspended_step")
 	p.rank = rankDaemon

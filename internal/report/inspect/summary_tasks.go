@@ -65,8 +65,8 @@ func (f *facts) phases() map[reservation.VersionID]phase {
 	return phases
 }
 
-// fitTo corrects the catalogue, which describes a task of a version on sale.
-func (p *Problem) fitTo(version phase) {
+// fitToPhase corrects the catalogue, which describes a task of a version on sale.
+func fitToPhase(p *Problem, version phase) {
 	switch {
 	case version.rolled && p.kind == reconcile.CheckOffersTooMany:
 		p.Step = texts.Say("roll.excess_after", "activity", p.version.ActivityID)
