@@ -1745,13 +1745,13 @@ roll.resumed_stalled:
 roll.catalogs:
   en: >-
     Gateways with a listed catalog need version {version} before it opens, with a new secret and a bucket count of {buckets}, or they refuse
-    every buyer. The roll lowers the count if few units are left, so check its result. `reconciler gateway` and catalogs that read Redis need no change.
-  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥，桶数为 {buckets}，否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。`reconciler gateway` 和从 Redis 读取的目录无需改动。
+    every buyer. The roll lowers the count if few units are left, so check its result. The gateway service and catalogs that read Redis need no change.
+  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥，桶数为 {buckets}，否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。网关服务和从 Redis 读取的目录无需改动。
 roll.catalogs_differ:
   en: >-
     Gateways with a listed catalog need version {version} before it opens, with a new secret and each SKU's bucket count (see `--dry-run`), or they refuse
-    every buyer. The roll lowers a count if few units are left, so check its result. `reconciler gateway` and catalogs that read Redis need no change.
-  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。`reconciler gateway` 和从 Redis 读取的目录无需改动。
+    every buyer. The roll lowers a count if few units are left, so check its result. The gateway service and catalogs that read Redis need no change.
+  zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。网关服务和从 Redis 读取的目录无需改动。
 roll.excess:
   en: Redis offers more units of SKU {sku} than the shop has, so the last buyers may be rejected.
   zh: SKU {sku} 在 Redis 中的可售数量多于商城库存，最后的用户可能被拒绝。
