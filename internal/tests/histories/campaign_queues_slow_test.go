@@ -46,10 +46,11 @@ func (c *campaign) failQueues(s step) {
 	}
 }
 
-// firstNewNotification is the place of the first notification that no incident accounts for yet.
+// firstNewNotification is the place of the first of [campaign.newNotifications].
 func (c *campaign) firstNewNotification() int {
-	notifications, at := c.phone.heard(), c.notificationsJudged
-	for at < len(notifications) && notifications[at].Level == good {
+	notifications := c.noteReminders()
+	at := c.notificationsJudged
+	for at < len(notifications) && (notifications[at].Level == good || c.dueReminders[at]) {
 		at++
 	}
 	return at
