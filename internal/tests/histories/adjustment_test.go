@@ -89,7 +89,7 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
 		moved, _ := c.redis.HGet(c.ctx, scope.TransferKey(row.ID), "amount").Int64()
 		if row.State == "OUT" && c.excuse(scope, c.asks(scope, "invariant_broken")) { // no script changes a damaged stock
-			undone -= max(row.Booked-moved, 0)
+			undone += stillInRedis(row.Amount, max(row.Booked-moved, 0))
 			continue
 		}
 		// A withdrawal does not begin while the bucket's own orders lack units.
@@ -102,10 +102,7 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 		leftBehind := waitsByDesign && row.Amount < 0 && moved < row.Booked && closed && empty && !selling
 		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack || awaitsRelease || leftBehind, "L1: a supply stays open: %+v", row)
 		if moved != row.Booked {
-			short := row.Booked - moved
-			if row.Amount > 0 {
-				short = -short
-			}
+			short := stillInRedis(row.Amount, row.Booked-moved)
 			undone += short
 			told := waitsByDesign || c.reportsStuckTransfer(scope)
 			noUnitIsFree := c.excuse(scope, row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
@@ -115,6 +112,14 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 		}
 	}
 	return undone
+}
+
+// stillInRedis is the surplus that an adjustment's unmoved units leave in Redis. For an addition it is negative.
+func stillInRedis(amount, unmoved int64) int64 {
+	if amount > 0 {
+		return -unmoved
+	}
+	return unmoved
 }
 
 // reportsStuckTransfer reads the last reconciliation, because this finding opens no task.
