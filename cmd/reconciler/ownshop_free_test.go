@@ -50,14 +50,14 @@ func TestFreeViewOnlyAnAdditionPassesTheQuota(t *testing.T) {
 		s.run(exitFailed, supplyFirst+fmt.Sprint("--total-raised --add ", surplus+1), fmt.Sprintf("has %d free, which is 1 too few", 6+surplus))
 
 		s.setFree(-3)
-		s.run(exitFailed, supplyFirst+"--add 1", "has -3 free, which is 10 too few")
+		s.run(exitFailed, supplyFirst+"--add 1", "has -3 free, which is 10 too few", "no unit can be added")
 
 		s.setFree(2)
 		s.run(exitDrift, "reconcile --output json", "your table has 2 free, and Redis offers 6")
 		s.run(exitDone, supplyFirst+"--follow", "2 are available")
 
 		s.setFree(7 + surplus)
-		s.run(exitFailed, supplyFirst+fmt.Sprint("--add ", surplus+2), "1 too few")
+		s.run(exitFailed, supplyFirst+fmt.Sprint("--add ", surplus+9), "8 too few", fmt.Sprintf("at most --add %d fits", surplus+1))
 		s.run(exitDone, supplyFirst+"--follow", "6 are available")
 		s.run(exitDone, supplyFirst+fmt.Sprint("--add ", surplus+1))
 		s.run(exitDone, supplyFirst+"--withdraw 3", "Lower your stock by 3 now")

@@ -73,7 +73,7 @@ func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
 				retention_until = now() - interval '1 day' WHERE activity_version = 1`)
 			s.sql(`UPDATE stock SET total = total + 2`)
 
-			s.run(exitFailed, supply+"--add 3", "has 6 free, which is 1 too few", "add fewer")
+			s.run(exitFailed, supply+"--add 3", "has 6 free, which is 1 too few", "at most --add 2 fits")
 			s.run(exitDone, supply+"--add 2")
 			s.wantStock(s.at(2, 0), "ACTIVE", 6, 1)
 			s.run(exitDone, supply+"--withdraw 1", "Lower your stock by 1 now")

@@ -92,7 +92,7 @@ func TestAdjustmentWithAnOwnStockTable(t *testing.T) {
 	b.adoptStock()
 	s := b.request(5)
 	s.TotalRaised = true // the view overrides the flag
-	b.wantRefusal(s, "shows 10, and must show 15")
+	b.wantRefusal(s, "shows 10, and must show 15; as the table stands, no unit can be added")
 	b.exec(`UPDATE shop.stock SET total = 15`)
 	b.adjustment(5)
 	b.wantRefusal(s, "shows 15, and must show 20")

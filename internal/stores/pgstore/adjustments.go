@@ -85,7 +85,7 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 	}
 
 	if stock.Free != nil {
-		return checkSurplus(ctx, db, r.Key, r.Units-stock.addition.Units())
+		return checkSurplus(ctx, db, r.Key, r.Units, stock.addition.Units())
 	}
 
 	return stock.checkTotal(r, totalRaised)
@@ -93,17 +93,19 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 
 // checkTotal makes sure that the shop has raised its total for an addition.
 func (stock *adjustable) checkTotal(r transfer.SupplyRequest, totalRaised bool) (err error) {
+	fitting := stock.Total - stock.overdraft - stock.Registered
+
 	switch {
 	case stock.Visible && stock.overdraft > 0 && stock.Total-stock.overdraft < stock.Registered+r.Units:
-		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals",
-			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft)
+		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals; %s",
+			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft, whatFits(fitting))
 	case stock.derived && stock.Total < stock.Registered+r.Units:
-		return tooFewFreeError{free: stock.Total - stock.Sold, lacking: stock.Registered + r.Units - stock.Total}
+		return tooFewFreeError{free: stock.Total - stock.Sold, lacking: stock.Registered + r.Units - stock.Total, fitting: fitting}
 	case stock.Visible && stock.Total < stock.Registered+r.Units:
 		lacking := stock.Registered + r.Units - stock.Total
-		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.RowTotal, stock.RowTotal+lacking)
+		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d; %s", ErrTotalNotRaised, stock.RowTotal, stock.RowTotal+lacking, whatFits(fitting))
 		if stock.OfOthers > 0 { // that part is inferred, so the total may be right
-			err = fmt.Errorf("%w; if it already counts all your goods, leave it and add fewer units", err)
+			err = fmt.Errorf("%w; if it already counts all your goods, leave its total alone", err)
 		}
 	case !stock.Visible && !totalRaised:
 		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)

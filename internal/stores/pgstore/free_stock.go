@@ -31,7 +31,8 @@ func (v stockView) queueCountWithFree(c *chain, batch *pgx.Batch) {
 }
 
 // checkSurplus refuses to add more new units than a view of the free units has beyond the unsold quota.
-func checkSurplus(ctx context.Context, db batchQuerier, v reservation.VersionID, newUnits int64) error {
+func checkSurplus(ctx context.Context, db batchQuerier, v reservation.VersionID, units, carried int64) error {
+	newUnits := units - carried
 	if newUnits <= 0 {
 		return nil
 	}
@@ -45,18 +46,27 @@ func checkSurplus(ctx context.Context, db batchQuerier, v reservation.VersionID,
 	free := chains[v].WholeRow(v.Version).Free()
 	overdraft := max(-free, 0)
 	if lacking := newUnits + overdraft - chains[v].Surplus(); lacking > 0 {
-		return tooFewFreeError{free: free, lacking: lacking}
+		return tooFewFreeError{free: free, lacking: lacking, fitting: max(units-lacking, carried)}
 	}
 
 	return nil
 }
 
 // tooFewFreeError is [ErrTotalNotRaised] for a row whose total means nothing to the sale.
-type tooFewFreeError struct{ free, lacking int64 }
+type tooFewFreeError struct{ free, lacking, fitting int64 }
 
 func (e tooFewFreeError) Error() string {
 	return fmt.Sprintf("%v: your table has %d free, which is %d too few for this addition and the sale's unsold units: "+
-		"if more goods have arrived, enter them in your stock table first; otherwise add fewer units", transfer.ErrSupplyRefused, e.free, e.lacking)
+		"if more goods have arrived, enter them in your stock table first; %s", transfer.ErrSupplyRefused, e.free, e.lacking, whatFits(e.fitting))
+}
+
+// whatFits ends the refusal of an addition.
+func whatFits(units int64) string {
+	if units <= 0 {
+		return "as the table stands, no unit can be added"
+	}
+
+	return fmt.Sprintf("as the table stands, at most --add %d fits", units)
 }
 
 func (tooFewFreeError) Unwrap() error { return ErrTotalNotRaised }
