@@ -75,6 +75,30 @@ func (p Plan) OnlyRepayments() Plan {
 	return Plan{Repayments: p.Repayments, Difference: p.Difference, RepaidFromRow: p.RepaidFromRow}
 }
 
+// BookingAtMost leaves the rest of a growing difference to a later plan. If the plan books 30 and withholds 10 units, then
+// booking at most 27 withholds 7.
+func (p Plan) BookingAtMost(difference int64) Plan {
+	rest := max(p.Difference-difference, 0)
+	spared := upTo(-p.Withheld, rest)
+
+	p.Difference -= rest
+	p.Withheld += spared
+	p.TooMany += spared
+
+	return p
+}
+
+// FollowingAtMost follows the shop only as far as the whole plan then takes out at most so many units.
+func (p Plan) FollowingAtMost(units int64) Plan {
+	rest := max(-p.Units()-units, 0)
+	spared := upTo(-p.Followed, rest)
+
+	p.Followed += spared
+	p.TooMany += spared
+
+	return p
+}
+
 // Unoffered is the units that the plan puts on sale, beyond the repayments of another plan for the same facts.
 func (p Plan) Unoffered(unasked Plan) int64 {
 	return p.Carried() + p.Followed - (p.Repaid() - unasked.Repaid())

@@ -152,6 +152,7 @@ type Proposal struct {
 	Expected World
 
 	NeedsPause bool // there is no action until the bucket is paused
+	UpperLimit bool // regular orders keep changing Expected.Offer, so its approval also covers a part of the change
 }
 
 // Selection says which reservations behind a task are looked at.

@@ -77,6 +77,7 @@ func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *P
 		return change, nil, nil
 	}
 	p.Expected.Offer = &OfferChange{change.Units(), change.Difference}
+	p.UpperLimit = change.Seen.Chain.ShowsFree()
 	p.Does = p.text(a.remedy)
 	return change, p, nil
 }
@@ -89,7 +90,7 @@ func (a *Approver) proposeOfferFor(ctx context.Context, plan *Plan) error {
 	return err
 }
 
-// changeOffer carries out the plan's one proposal, if a new count leads to the same. The stock correction writes the audit
+// changeOffer carries out the plan's one proposal, as far as a new count confirms it. The stock correction writes the audit
 // trail in its own transaction.
 func (a *Approver) changeOffer(ctx context.Context, report *Report, by Act) error {
 	plan := report.Plan
@@ -111,15 +112,19 @@ func (a *Approver) correctOffer(ctx context.Context, plan Plan, r *Result, by Ac
 	if err := a.mayApply(ctx, plan, []Proposal{r.Proposal}); err != nil {
 		return err
 	}
+
 	change, now, err := a.planOffer(ctx, plan)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+
+	change, approved := approvedPart(change, r.Expected.Offer)
+	switch {
 	case now == nil:
 		r.set(Already, texts.Say("recount.right"))
 	case now.Action == None:
 		r.set(Refused, now.Why)
-	case r.Expected.Offer == nil || *now.Expected.Offer != *r.Expected.Offer:
+	case !approved:
 		r.set(Moved, now.Does)
 	default:
 		switch _, err := a.keeper().Correct(ctx, change, by.Reason); {
@@ -130,9 +135,32 @@ func (a *Approver) correctOffer(ctx context.Context, plan Plan, r *Result, by Ac
 		case err != nil:
 			r.failed(err)
 		default:
+			r.Does = OfferChange{change.Units(), change.Difference}.does(r.Action)
 			r.set(Applied, texts.Text{})
 			now = nil
 		}
 	}
 	return a.finishOne(ctx, plan, r, now)
+}
+
+// approvedPart returns what both the operator and a new count agree on. With a view of the free units, that is the smaller
+// change: an approval for 30 units withdraws 30 of 33 missing ones, or all of 28. With a counter, both must be the same.
+func approvedPart(change allocator.Plan, shown *OfferChange) (_ allocator.Plan, approved bool) {
+	if shown == nil {
+		return change, false
+	}
+
+	same := *shown == OfferChange{change.Units(), change.Difference}
+	if same || !change.Seen.Chain.ShowsFree() {
+		return change, same
+	}
+	if shown.Units > 0 {
+		return change, change.Units() > 0 && change.Units() <= shown.Units
+	}
+
+	booked := change.Seen.Corrections.Difference
+	change.Plan = change.BookingAtMost(max(shown.Difference, booked)).FollowingAtMost(-shown.Units)
+	changesAnything := change.Moves() || change.Difference != booked
+
+	return change, changesAnything && change.Units() >= shown.Units && change.Units() <= 0
 }

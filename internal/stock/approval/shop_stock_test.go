@@ -3,6 +3,7 @@
 package approval_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -83,4 +84,49 @@ func TestTheDaemonFollowsDownUnasked(t *testing.T) {
 	s.exec(`SELECT seckill.reject_reservation($1, 'out_of_stock', $2)`, id, s.scope.Tag())
 	s.tasksAfterAPass(0)
 	s.wantStock(0, 0, 1)
+}
+
+// The operator sees 10 free units. By the time of the approval, the shop has more or fewer.
+func TestAnApprovalOutlastsRegularOrders(t *testing.T) {
+	t.Parallel()
+
+	for _, c := range []struct {
+		resells, console bool
+		free, available  int64
+	}{
+		{true, false, 7, 10},
+		{true, true, 9, 10},
+		{true, true, 12, 12},
+		{false, true, 7, 10},
+		{false, false, 12, 12},
+	} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			t.Parallel()
+
+			s := newShop(t, withReselling, func(settings *config.Config) { settings.Returns.Enabled = c.resells })
+			s.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence;
+				CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, total - sold AS free FROM shop.stock;
+				GRANT SELECT ON seckill.stock_evidence TO seckill_daemon; UPDATE shop.stock SET total = 10`)
+			task := s.tasksAfterAPass(1)[0]
+			fingerprint, err := s.show(task, all).Fingerprint()
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			s.exec(`UPDATE shop.stock SET total = $1`, c.free)
+			if c.console {
+				plan, err := s.approver.Shown(t.Context(), task, "", fingerprint)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _, err := s.approver.Apply(t.Context(), plan, alice); err != nil {
+					t.Fatal(err)
+				}
+			} else {
+				wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Applied: 1})
+			}
+
+			s.wantStock(c.available, 0, 0)
+		})
+	}
 }

@@ -45,7 +45,28 @@ func (p Plan) Fingerprint() (string, error) {
 		ids = append(ids, url.PathEscape(p.ID)) // a request's id may hold a comma
 	}
 
-	return hex.EncodeToString(sum.Sum(nil)) + "," + strings.Join(ids, ","), nil
+	head := hex.EncodeToString(sum.Sum(nil))
+	if due[0].UpperLimit {
+		head = fmt.Sprintf(limitFormat, due[0].Expected.Offer.Units, due[0].Expected.Offer.Difference) + head
+	}
+
+	return head + "," + strings.Join(ids, ","), nil
+}
+
+// limitFormat precedes the hash of a proposal that is an upper limit, because no later count finds those numbers again.
+const limitFormat = "%d:%d:"
+
+// restoreLimit gives such a proposal the numbers that were shown.
+func (p Plan) restoreLimit(fingerprint string) {
+	if len(p.Proposals) != 1 || !p.Proposals[0].UpperLimit {
+		return
+	}
+
+	var shown OfferChange
+	if _, err := fmt.Sscanf(fingerprint, limitFormat, &shown.Units, &shown.Difference); err == nil {
+		p.Proposals[0].Expected.Offer = &shown
+		p.Proposals[0].Does = shown.does(p.Proposals[0].Action)
+	}
 }
 
 // Shown rebuilds the plan with this fingerprint, or returns [ErrChanged]. It looks up the same reservations,
@@ -70,6 +91,7 @@ func (a *Approver) Shown(ctx context.Context, t pgstore.Task, action Action, fin
 		return plan, err
 	}
 
+	plan.restoreLimit(fingerprint)
 	now, err := plan.Fingerprint()
 	if err == nil && now != fingerprint && remedyOf(t).exemptWithMax {
 		// Whether the operator stated a maximum is part of the hash, but cannot be read from it. Try the other possibility.
@@ -149,6 +171,7 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 			// Keep the fresh one: it has the same evidence, and also describes the difference.
 		default:
 			p.Scope = plan.Proposals[i].Scope
+			p.UpperLimit = plan.Proposals[i].UpperLimit
 			plan.Proposals[i] = p
 		}
 	}

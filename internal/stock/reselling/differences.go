@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -39,7 +38,7 @@ func withoutExpired(agreed map[reservation.VersionID]agreement) map[reservation.
 	return agreed
 }
 
-// standing is a number that has been the same since some time.
+// standing is a number that all counts since some time have confirmed.
 type standing struct {
 	units int64
 	since time.Time
@@ -151,13 +150,16 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 
 // reviewDifference books a new difference once it has stood for the grace, or leaves it to an operator.
 func (s *sweep) reviewDifference(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) (err error) {
+	if c.FreeOnly {
+		return s.reviewShortage(ctx, v, c, d)
+	}
+
 	graceOver := s.stood(v.VersionID, d.Units)
 	u := describeDifference(v, c, d)
 
-	followsAnyShortage := c.FreeOnly && s.settings().Stock.Follow == config.FollowDown
 	switch {
 	case !graceOver:
-	case u.large && !followsAnyShortage:
+	case u.large:
 		u.needsOperator = true
 	default:
 		var booked bool

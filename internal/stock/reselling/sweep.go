@@ -36,6 +36,7 @@ type sweep struct {
 
 	awaited  []reservation.VersionID // with orders that wait for a unit
 	closed   map[reservation.Scope]bool
+	followed map[reservation.VersionID]bool // it has booked their shortage, or a part
 	unbooked []unbooked
 	out      Outcome
 }
@@ -57,6 +58,7 @@ func (s *sweep) run(ctx context.Context) {
 	s.stillSettled = map[reservation.Scope]settledOrders{}
 	s.stillStanding = map[reservation.VersionID]standing{}
 	s.closed = map[reservation.Scope]bool{}
+	s.followed = map[reservation.VersionID]bool{}
 	s.slow = map[reservation.Selection]bool{}
 	s.timeouts = map[reservation.Selection]bool{}
 

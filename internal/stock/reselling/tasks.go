@@ -127,7 +127,9 @@ func (s *sweep) mismatches() []unbooked {
 		}
 		all[at].waiting += len(w.IDs)
 	}
-	return all
+
+	// A shortage that the daemon keeps up with needs no operator, however long it grows.
+	return slices.DeleteFunc(all, func(u unbooked) bool { return s.followed[u.version] })
 }
 
 // refusals are reported at once, because damaged data does not mend itself.

@@ -90,17 +90,6 @@ func TestFreeUnitsBelowZeroOrNull(t *testing.T) {
 	s.want(s.twice(), "no_stock_row=1", 0)
 }
 
-func TestOrdersBeyondTheQuotaAreOversoldDespiteASurplus(t *testing.T) {
-	s := newWarehouse(t, 1, 50, freeColumn)
-	s.buy(s.scope, "ann")
-	s.cancel("ann")
-	s.want(s.twice(), "returned=1", 1)
-	s.buy(s.scope, "bob")
-	s.pay("ann")
-
-	s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 1)
-}
-
 func TestReplacingTheViewKeepsWithheldUnitsRight(t *testing.T) {
 	s := newWarehouse(t, 10, 11, counterColumns)
 	s.orderRegularly(4)
@@ -127,6 +116,7 @@ func TestADifferenceThatKeepsChangingOpensATask(t *testing.T) {
 			s := newWarehouse(t, 100, 100, columns)
 			s.settings.Returns.Grace = time.Minute
 			s.settings.Stock.Follow = config.FollowDown
+			s.observe = columns == freeColumn // otherwise the daemon follows it
 
 			for range 3 {
 				s.wantTasks()

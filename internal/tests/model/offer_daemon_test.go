@@ -147,6 +147,12 @@ func (d offerDaemon) settle() {
 		return
 	}
 	b := d.decide(r)
+	if growth := b.difference - r.corrected; d.booksPart && growth > 0 && b.withheld < 0 {
+		recent := d.random.IntN(growth)
+		b.difference -= recent
+		b.withheld = min(b.withheld+recent, 0)
+	}
+
 	if d.tasks = b.tasks; b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
 		d.correct(r, b)
 	}

@@ -30,6 +30,8 @@ func TestWhatRedisOffers(t *testing.T) {
 		"a job of its own":      {events: healthy + "giveBack", neverLowered: true, neverShort: true},
 		"gentle":                {events: gentle, neverFollowed: true, neverShort: true},
 		"late":                  {events: "buy buy consume consume confirm confirm refund refund refund restock restock", neverFollowed: true, neverShort: true},
+		"moving shortage":       {events: gentle + "refund refund", booksPart: true, neverFollowed: true, neverShort: true},
+		"regular orders":        {events: rough + "staff staff", booksPart: true},
 		"rough":                 {events: rough},
 		"failover":              {events: rough + "rollBack evict", mayExceedGrant: true},
 		"beside a daemon 0.3.0": {events: gentle, olderDaemon: true, neverShort: true},
@@ -70,6 +72,7 @@ type offerShop struct {
 	events      string
 	olderDaemon bool // one of the two daemons books as 0.3.0 does
 	upgrade     bool // both do in the first half, before the migration
+	booksPart   bool // a daemon may book any part of a difference's growth
 
 	// What must hold in this shop, beside what holds in all.
 	neverLowered, neverFollowed, noTask bool
