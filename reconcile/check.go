@@ -338,5 +338,5 @@ func (r *Report) fillAdvice() {
 // DetailIsAdvice reports whether Repair.Detail only repeats the check's advice.
 func (f *Finding) DetailIsAdvice() bool {
 	kind, _ := FindCheck(f.Check)
-	return f.Repair.Detail == kind.Advice || f.Repair.Detail == advice(f.Check, f.Scope.Reservation().Tag())
+	return f.Repair.Detail == kind.Advice || f.Repair.Detail == f.ownAdvice()
 }

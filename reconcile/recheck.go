@@ -51,6 +51,7 @@ func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation
 		}
 	}
 	report.Findings = slices.DeleteFunc(report.Findings, func(f Finding) bool { return f.Check == CheckCountDrift && gone[f.Scope] })
+	last.explainLatePayments()
 	report.finish(time.Now())
 	return report
 }

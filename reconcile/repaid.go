@@ -33,7 +33,7 @@ func (r *Reconciler) excuseReplacedRounds(ctx context.Context, c reconciliation)
 
 	soldOut := map[Scope]bool{}
 	for _, row := range c.report.Scopes {
-		soldOut[row.Scope] = row.Redis != nil && row.Redis.Available != nil && *row.Redis.Available == 0
+		soldOut[row.Scope] = row.soldOut()
 	}
 
 	coveredRound := func(s Scope) ledger.Chain { return rounds[s.Reservation().VersionID()].Covering(s.Version) }

@@ -140,8 +140,10 @@ type Finding struct {
 	Repair   Repair   `json:"repair"`
 
 	cause   string // tells findings of one check apart, for [Report.Tasks]
-	noTask  bool   // the job `returns` opens its task, or a run that includes the version on sale
+	noTask  bool   // its task comes from the job `returns`, another finding, or a run that includes the version on sale
 	unasked bool   // a repair withholds its units without anybody's approval
+
+	raise *quotaRaise // of an oversale
 
 	inProgress bool // it is due to a late payment that is not overdue, or that a later version covers
 

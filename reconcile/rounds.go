@@ -378,6 +378,8 @@ type contradiction struct {
 	severity Severity // empty: that of its check
 	noTask   bool     // the job `returns` opens its task, or a run that includes the version on sale
 	unasked  bool     // a repair withholds its units without anybody's approval
+
+	raise *quotaRaise // of an oversale
 }
 
 func (c contradiction) same(other contradiction) bool {

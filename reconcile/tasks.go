@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -33,8 +34,9 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 			tasks[at] = &reservation.TaskReport{Kind: at.kind, Scope: at.scope, Cause: at.cause}
 		}
 		t := tasks[at]
-		if t.Count++; len(t.Sample) < stockcount.TaskSample && f.Subject != at.scope {
-			t.Sample = append(t.Sample, f.Subject)
+		t.Count++
+		if sample := f.sample(); len(t.Sample) < stockcount.TaskSample && sample != at.scope {
+			t.Sample = append(t.Sample, sample)
 		}
 	}
 	out := make([]reservation.TaskReport, 0, len(tasks))
@@ -47,6 +49,17 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Cause, b.Cause))
 	})
 	return out
+}
+
+// sample is what the finding's task shows of it.
+func (f *Finding) sample() string {
+	if f.cause != texts.CauseBeyondQuota {
+		return f.Subject
+	}
+
+	_, about := texts.KindOfFinding(f.Check, f.Evidence.Postgres)
+
+	return about.Example
 }
 
 // AwaitApproval marks the findings that wait for an operator to approve their task: call it
@@ -92,8 +105,8 @@ func (r *Report) Closed(s Scope) bool { return r.closed[s] }
 
 // task is the kind and cause of the task that a finding makes.
 func (f *Finding) task() (id, cause string, asks bool) {
-	manual := f.Repair.Kind == RepairManual && (f.Severity.Drift() || f.cause == CauseFreeAgain) && !f.noTask && !taskkind.Of(f.Check).OnlyReported
-	if f.Repair.State == RepairStateDone || (!manual && f.Check != CheckDeficit) {
+	manual := f.Repair.Kind == RepairManual && (f.Severity.Drift() || f.cause == CauseFreeAgain) && !taskkind.Of(f.Check).OnlyReported
+	if f.noTask || f.Repair.State == RepairStateDone || (!manual && f.Check != CheckDeficit) {
 		return "", "", false
 	}
 	switch f.Check {

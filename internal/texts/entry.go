@@ -68,7 +68,7 @@ type About struct {
 	Count int64    // the affected reservations in all of them
 
 	OneByOne bool   // their tasks must not be decided together
-	Example  string // the id of an affected reservation or transfer
+	Example  string // the id of an affected reservation or transfer, or a measurement
 }
 
 // Including adds another bucket with the same problem, unless only one of the two is past its retention.
@@ -131,7 +131,7 @@ func (a About) args() []any {
 	if s, err := reservation.ParseTag(a.Scope); err == nil {
 		activity, sku, version, bucket = s.ActivityID, s.SKUID, VersionFlags(s.VersionID()), BucketFlags(s)
 	}
-	return []any{"task", cmp.Or(a.Task, "TASK"), "activity", activity, "sku", sku, "version", version, "bucket", bucket}
+	return append(a.quotaArgs(), "task", cmp.Or(a.Task, "TASK"), "activity", activity, "sku", sku, "version", version, "bucket", bucket)
 }
 
 // VersionFlags select a version on the command line.

@@ -174,7 +174,51 @@ func (c Group) Entry() texts.Entry {
 	if len(causes) > 1 || !texts.Kind(c.ID, texts.About{}).ByCause {
 		about.Cause = ""
 	}
-	return texts.Kind(c.ID, about)
+
+	kind, shared := c.sharedKind()
+	about.Cause = cmp.Or(shared.Cause, about.Cause)
+	about.Example = cmp.Or(shared.Example, about.Example)
+
+	return texts.Kind(kind, about)
+}
+
+// sharedKind is the [texts.KindOfFinding] of the first unrepaired finding, if its advice fits them all.
+func (c Group) sharedKind() (string, texts.About) {
+	open := slices.DeleteFunc(slices.Clone(c.Findings), func(f reconcile.Finding) bool { return !f.Stands() })
+	if len(open) == 0 || len(open) < c.Open {
+		return c.ID, texts.About{}
+	}
+
+	kind, about := texts.KindOfFinding(c.ID, open[0].Evidence.Postgres)
+	for _, f := range open {
+		if otherKind, other := texts.KindOfFinding(c.ID, f.Evidence.Postgres); otherKind != kind || other.Cause != about.Cause {
+			return c.ID, texts.About{}
+		}
+	}
+
+	return kind, about
+}
+
+// toAdvise lists the checks with unrepaired findings. Of those that share their advice, it keeps the one whose advice it is, or
+// else the last.
+func toAdvise(checks []Group) (advised []Group) {
+	places := map[texts.Text]int{}
+	for _, c := range checks {
+		if c.Open == 0 {
+			continue
+		}
+
+		e := c.Entry()
+		switch at, shared := places[e.Title]; {
+		case !shared:
+			places[e.Title] = len(advised)
+			advised = append(advised, c)
+		case advised[at].ID != e.Name:
+			advised[at] = c
+		}
+	}
+
+	return advised
 }
 
 func (c Group) ofSettings() bool { return c.ID == reconcile.CheckEnvironment }
@@ -327,8 +371,8 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 		steps = append(steps, t.say(step))
 	}
 	sales, _ := t.split()
-	for _, c := range sales {
-		if e := c.Entry(); c.Open > 0 && c.Advice != "" {
+	for _, c := range toAdvise(sales) {
+		if e := c.Entry(); c.Advice != "" {
 			steps = append(steps, t.say(texts.Say("report.step_check", "title", e.Title, "check", c.ID, "count", c.Open, "advice", texts.Sentences(e.Steps...))))
 		}
 	}
@@ -352,6 +396,7 @@ func FirstSteps(r *reconcile.Report) (steps []texts.Text) {
 	automatic, failed, pending := 0, 0, 0
 	for _, f := range r.Findings {
 		switch {
+		case f.Evidence.Postgres[texts.EvidenceQuotaNeeded] != nil: // no repair can give it a unit
 		case f.Repair.State == reconcile.RepairStateFailed:
 			failed++
 		case f.Repair.State == reconcile.RepairStatePendingApproval:

@@ -27,7 +27,8 @@ func SalesHeader(language string) []string {
 
 // Sales lists the sales of a report, those that need a check first.
 func Sales(r *reconcile.Report, language string) []Sale {
-	buckets, troubles := map[reservation.VersionID][]reconcile.ScopeReport{}, map[reservation.VersionID][]string{}
+	buckets := map[reservation.VersionID][]reconcile.ScopeReport{}
+	troubles := map[reservation.VersionID][]trouble{}
 	var sales []Sale
 	for _, s := range r.Scopes {
 		id := s.Reservation().VersionID()
@@ -36,8 +37,10 @@ func Sales(r *reconcile.Report, language string) []Sale {
 		}
 	}
 	for _, f := range r.Findings {
-		if id := f.Scope.Reservation().VersionID(); f.Stands() && f.Severity != reconcile.SeverityInfo && !slices.Contains(troubles[id], f.Check) {
-			troubles[id] = append(troubles[id], f.Check)
+		kind, about := texts.KindOfFinding(f.Check, f.Evidence.Postgres)
+		found := trouble{kind, about.Cause}
+		if id := f.Scope.Reservation().VersionID(); f.Stands() && f.Severity != reconcile.SeverityInfo && !slices.Contains(troubles[id], found) {
+			troubles[id] = append(troubles[id], found)
 		}
 	}
 	for i := range sales {
@@ -51,10 +54,13 @@ func Sales(r *reconcile.Report, language string) []Sale {
 	return sales
 }
 
-func saleResult(verdict reconcile.Verdict, checks []string) texts.Text {
+// trouble names an entry of the catalogue.
+type trouble struct{ kind, cause string }
+
+func saleResult(verdict reconcile.Verdict, troubles []trouble) texts.Text {
 	parts := []texts.Text{texts.Say(cmp.Or(map[reconcile.Verdict]string{reconcile.VerdictConsistent: "sales.agree", reconcile.VerdictDrift: "sales.differ"}[verdict], "sales.unread"))}
-	for _, check := range checks {
-		parts = append(parts, texts.Kind(check, texts.About{}).Title)
+	for _, t := range troubles {
+		parts = append(parts, texts.Kind(t.kind, texts.About{Cause: t.cause}).Title)
 	}
 	if len(parts) == 1 {
 		return parts[0]

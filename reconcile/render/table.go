@@ -45,10 +45,8 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	if t.omitted > 0 {
 		sheet.Line(texts.Say("report.omitted", "n", t.omitted))
 	}
-	for _, c := range t.checks {
-		if c.Open > 0 {
-			sheet.Entry(c.Entry())
-		}
+	for _, c := range toAdvise(t.checks) {
+		sheet.Entry(c.Entry())
 	}
 	if slices.ContainsFunc(t.checks, func(c Group) bool { return c.Open > 0 && c.Entry().NamesTask }) {
 		sheet.Line(texts.Say("report.tasks"))

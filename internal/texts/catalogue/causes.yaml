@@ -721,6 +721,9 @@ shop_has_fewer:
         Look for regular orders, write-offs and cancelled orders that were not restocked, and make sure that
         `seckill.order_evidence` shows every active order.
       zh: 排查普通订单、报损以及取消后未归还库存的订单，并确认 `seckill.order_evidence` 没有漏掉有效订单。
+paid_beyond_quota:
+  en: orders were paid after their units had been resold, and the shop has further units
+  zh: 订单在其库存重新售出之后才支付，商城另有库存
 paid_after_roll:
   en: orders of an earlier version were paid after their units had moved to this one
   zh: 旧版本的订单在其库存转入本版本之后才支付

@@ -10,6 +10,7 @@
 #
 # KIND/CAUSE replaces parts of KIND for one cause. {task}, {activity} and {sku} are ids. {version} and {bucket} are
 # the flags that select the version or the bucket. Write commands for one task: commands.go turns them into bulk commands.
+# {missing} and {needed} are the units that a quota lacks, and the quota with them.
 # The English title of a halt is a log message, so it must not change.
 
 release_storm:
@@ -1073,6 +1074,21 @@ malformed_reservation:
     en: Safe unless the number of malformed records is growing.
     zh: 数量不再增长就可以等。
 
+oversold/paid_beyond_quota:
+  title:
+    en: Late payments exceed the sale's quota, and your table has the units
+    zh: 延迟支付的订单超出了投放量，库存表中仍有货
+  means:
+    en: Cancelled orders were paid after their units had been resold. Your stock table has enough free units to fulfill them.
+    zh: 已取消的订单在其库存重新售出之后才支付。库存表的剩余数量足以履约。
+  steps:
+    - en: >-
+        Add their units, which go to these orders and not on sale: `reconciler scope supply {version} --add {missing} --reason "late payments, quota {needed}"`.
+      zh: 追加相应库存，它们会分给这些订单，不会放出售卖：`reconciler scope supply {version} --add {missing} --reason "延迟支付，投放量 {needed}"`。
+  wait:
+    en: Safe until you close the sale. After that, no stock can be added.
+    zh: 关闭秒杀之前可以等，关闭后无法再追加库存。
+
 lost_reservation:
   title:
     en: Redis has lost an order's reservation
@@ -1615,12 +1631,12 @@ returns_waiting/shop_has_fewer:
   steps:
     - en: >-
         If your table's free units are correct, record the shortage: `reconciler task approve {task} --reason "why"`. Redis
-        then withholds the missing units, and returns resume.
-      zh: 如果库存表的剩余数量正确，请将缺口入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留缺少的件数，库存退回随即恢复。
+        then withholds the missing units, and returns resume unless the shortage has grown.
+      zh: 如果库存表的剩余数量正确，请将缺口入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留缺少的件数；只要缺口没有扩大，库存退回随即恢复。
     - en: >-
-        If regular orders keep changing the shortage, use a stock view that shows `free`, and set `stock.follow: down`. Redis then
-        follows about once a minute, and returns resume when the shortage stands still or a delivery ends it.
-      zh: '如果普通订单使缺口不断变化，请使用提供 `free` 的库存视图，并设置 `stock.follow: down`。Redis 约每分钟跟随一次；缺口稳定或到货补足后，库存退回即恢复。'
+        If regular orders keep changing the shortage, use a stock view that shows `free`, set `stock.follow: down`, and restart the daemon.
+        It then follows the shortage and resells without approvals.
+      zh: '如果普通订单使缺口不断变化，请使用提供 `free` 的库存视图，设置 `stock.follow: down` 并重启守护进程。此后它会自动跟随缺口并退回库存，无需批准。'
   wait:
     en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
     zh: 仍有用户在抢购时不能等，抢到缺货库存的用户都会被拒绝。

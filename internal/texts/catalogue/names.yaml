@@ -147,6 +147,15 @@ field.released_total:
 field.allocated:
   en: allocated
   zh: 分配总量
+field.paid_late:
+  en: paid late
+  zh: 延迟支付
+field.quota:
+  en: quota
+  zh: 投放量
+field.quota_needed:
+  en: quota needed
+  zh: 所需投放量
 field.in_transit:
   en: in transit
   zh: 在途

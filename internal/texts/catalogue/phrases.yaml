@@ -1381,6 +1381,9 @@ status.no_registry:
     Redis is reachable, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
   zh: Redis 正常，但秒杀列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
+returns.beyond_quota:
+  en: '{orders} active orders for a quota of {quota}'
+  zh: 有效订单 {orders} 笔，投放库存 {quota} 件
 returns.free:
   en: your table has {free} free, and Redis offers {offered}
   zh: 库存表剩余 {free} 件，Redis 可售 {offered} 件
