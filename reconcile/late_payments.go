@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -36,7 +37,7 @@ func (c reconciliation) explainLatePayments() {
 		quota := quotas[f.Scope.Reservation().VersionID()]
 		c.report.Findings[i].addEvidence(map[string]any{texts.EvidencePaidLate: true})
 		c.report.Findings[i].addEvidence(quota)
-		c.report.Findings[i].noTask = quota != nil
+		c.report.Findings[i].noTask = f.noTask || quota != nil
 	}
 }
 
@@ -51,14 +52,15 @@ func (row ScopeReport) soldOut() bool {
 	return row.Redis != nil && row.Redis.Available != nil && *row.Redis.Available == 0
 }
 
-// adviseHigherQuotas marks the oversales that the shop has the units for, and that late payments explain in full. It returns
-// their evidence.
+// adviseHigherQuotas marks the oversales that the shop has the units for, that late payments explain in full, and that no
+// buyer can enlarge. It returns their evidence.
 func (c reconciliation) adviseHigherQuotas(paidLate map[reservation.VersionID]int64) map[reservation.VersionID]map[string]any {
 	quotas := map[reservation.VersionID]map[string]any{}
 	for i := range c.report.Findings {
 		f := &c.report.Findings[i]
 		version := f.Scope.Reservation().VersionID()
-		if f.raise == nil || f.raise.units > paidLate[version]+f.raise.paidAfterRolls {
+		sells := func(row ScopeReport) bool { return row.Reservation().VersionID() == version && !row.soldOut() }
+		if f.raise == nil || f.raise.units > paidLate[version]+f.raise.paidAfterRolls || slices.ContainsFunc(c.report.Scopes, sells) {
 			continue
 		}
 

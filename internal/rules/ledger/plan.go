@@ -75,15 +75,17 @@ func (p Plan) OnlyRepayments() Plan {
 	return Plan{Repayments: p.Repayments, Difference: p.Difference, RepaidFromRow: p.RepaidFromRow}
 }
 
-// BookingAtMost leaves the rest of a growing difference to a later plan. If the plan books 30 and withholds 10 units, then
-// booking at most 27 withholds 7.
-func (p Plan) BookingAtMost(difference int64) Plan {
-	rest := max(p.Difference-difference, 0)
-	spared := upTo(-p.Withheld, rest)
+// BookingAtMost leaves the rest of a growing difference to a later plan. Until then no unit is returned, so none is withheld
+// for those that cancelled orders are holding. If the plan books 30 and withholds 10 units, and such orders hold 2, then
+// booking at most 27 withholds 5.
+func (p Plan) BookingAtMost(difference, holding int64) Plan {
+	rest := p.Difference - difference
+	if rest <= 0 {
+		return p
+	}
 
-	p.Difference -= rest
-	p.Withheld += spared
-	p.TooMany += spared
+	p.Difference = difference
+	p.Withheld += upTo(-p.Withheld, rest+holding)
 
 	return p
 }
@@ -91,10 +93,7 @@ func (p Plan) BookingAtMost(difference int64) Plan {
 // FollowingAtMost follows the shop only as far as the whole plan then takes out at most so many units.
 func (p Plan) FollowingAtMost(units int64) Plan {
 	rest := max(-p.Units()-units, 0)
-	spared := upTo(-p.Followed, rest)
-
-	p.Followed += spared
-	p.TooMany += spared
+	p.Followed += upTo(-p.Followed, rest)
 
 	return p
 }

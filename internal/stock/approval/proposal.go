@@ -151,8 +151,9 @@ type Proposal struct {
 	Why      texts.Text // why there is none
 	Expected World
 
-	NeedsPause bool // there is no action until the bucket is paused
-	UpperLimit bool // regular orders keep changing Expected.Offer, so its approval also covers a part of the change
+	NeedsPause bool  // there is no action until the bucket is paused
+	UpperLimit bool  // regular orders keep changing Expected.Offer, so its approval also covers a part of the change
+	Revision   int64 // of the stock corrections, so that the fingerprint of an upper limit works only once
 }
 
 // Selection says which reservations behind a task are looked at.

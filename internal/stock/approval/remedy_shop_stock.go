@@ -78,6 +78,7 @@ func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *P
 	}
 	p.Expected.Offer = &OfferChange{change.Units(), change.Difference}
 	p.UpperLimit = change.Seen.Chain.ShowsFree()
+	p.Revision = change.Seen.Corrections.Revision
 	p.Does = p.text(a.remedy)
 	return change, p, nil
 }
@@ -159,7 +160,7 @@ func approvedPart(change allocator.Plan, shown *OfferChange) (_ allocator.Plan, 
 	}
 
 	booked := change.Seen.Corrections.Difference
-	change.Plan = change.BookingAtMost(max(shown.Difference, booked)).FollowingAtMost(-shown.Units)
+	change.Plan = change.BookingAtMost(max(shown.Difference, booked), change.Seen.Holding).FollowingAtMost(-shown.Units)
 	changesAnything := change.Moves() || change.Difference != booked
 
 	return change, changesAnything && change.Units() >= shown.Units && change.Units() <= 0

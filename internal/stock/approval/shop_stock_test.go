@@ -3,6 +3,7 @@
 package approval_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -106,7 +107,7 @@ func TestAnApprovalOutlastsRegularOrders(t *testing.T) {
 			s := newShop(t, withReselling, func(settings *config.Config) { settings.Returns.Enabled = c.resells })
 			s.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence;
 				CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, total - sold AS free FROM shop.stock;
-				GRANT SELECT ON seckill.stock_evidence TO seckill_daemon; UPDATE shop.stock SET total = 10`)
+				GRANT SELECT ON seckill.stock_evidence TO PUBLIC; UPDATE shop.stock SET total = 10`)
 			task := s.tasksAfterAPass(1)[0]
 			fingerprint, err := s.show(task, all).Fingerprint()
 			if err != nil {
@@ -127,6 +128,9 @@ func TestAnApprovalOutlastsRegularOrders(t *testing.T) {
 			}
 
 			s.wantStock(c.available, 0, 0)
+			if _, err := s.approver.Shown(t.Context(), task, "", fingerprint); !errors.Is(err, approval.ErrChanged) {
+				t.Errorf("repeating the approval: %v", err)
+			}
 		})
 	}
 }

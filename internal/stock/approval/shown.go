@@ -45,12 +45,13 @@ func (p Plan) Fingerprint() (string, error) {
 		ids = append(ids, url.PathEscape(p.ID)) // a request's id may hold a comma
 	}
 
-	head := hex.EncodeToString(sum.Sum(nil))
-	if due[0].UpperLimit {
-		head = fmt.Sprintf(limitFormat, due[0].Expected.Offer.Units, due[0].Expected.Offer.Difference) + head
+	var limit string
+	if first := due[0]; first.UpperLimit {
+		limit = fmt.Sprintf(limitFormat, first.Expected.Offer.Units, first.Expected.Offer.Difference)
+		fmt.Fprintln(sum, first.Revision)
 	}
 
-	return head + "," + strings.Join(ids, ","), nil
+	return limit + hex.EncodeToString(sum.Sum(nil)) + "," + strings.Join(ids, ","), nil
 }
 
 // limitFormat precedes the hash of a proposal that is an upper limit, because no later count finds those numbers again.
@@ -172,6 +173,7 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 		default:
 			p.Scope = plan.Proposals[i].Scope
 			p.UpperLimit = plan.Proposals[i].UpperLimit
+			p.Revision = plan.Proposals[i].Revision
 			plan.Proposals[i] = p
 		}
 	}

@@ -32,7 +32,7 @@ func (s *sweep) reviewShortage(ctx context.Context, v *version, c pgstore.ShopCo
 		u.needsOperator = errors.Is(err, allocator.ErrNeedsOperator)
 	}
 
-	if u.reason != ReasonGrace && !s.followed[v.VersionID] {
+	if _, remains := s.stillStanding[v.VersionID]; remains && u.reason != ReasonGrace {
 		s.unbooked = append(s.unbooked, u)
 	}
 
@@ -43,7 +43,9 @@ func (s *sweep) reviewShortage(ctx context.Context, v *version, c pgstore.ShopCo
 func sameSide(a, b, booked int64) bool { return min(a, b) > booked || max(a, b) < booked }
 
 func (s *sweep) mayBookShortage(units, booked int64, chain ledger.Chain) bool {
-	return s.settings().Stock.Follow == config.FollowDown || ledger.MayCorrectAutomatically(units, booked, chain.Quota())
+	accepted := max(booked, chain.Last().Withheld) // after a delivery, more may be withheld than is booked
+
+	return s.settings().Stock.Follow == config.FollowDown || ledger.MayCorrectAutomatically(units, accepted, chain.Quota())
 }
 
 // followShortage counts again and books the shortage. smallest is the lowest count of the grace.
@@ -53,8 +55,8 @@ func (s *sweep) followShortage(ctx context.Context, v *version, smallest int64) 
 		return err
 	}
 
-	s.followed[v.VersionID] = true
 	if counted := plan.Seen.Difference(); counted != plan.Difference { // the rest begins its own grace
+		s.followed[v.VersionID] = true
 		s.stillStanding[v.VersionID] = standing{counted, time.Now()}
 		return nil
 	}
@@ -106,11 +108,10 @@ func (s *sweep) provenPart(plan allocator.Plan, smallest int64) ledger.Plan {
 	}
 	due = min(due, plan.Seen.Holding) // the last sweep may have returned them
 
-	lasting := plan.BookingAtMost(smallest)
-	unproven := lasting.Withheld - plan.Withheld
+	unproven := min(plan.Difference-smallest, -plan.Withheld)
 	if unproven <= due && s.mayBookShortage(plan.Difference, booked, plan.Seen.Chain) {
 		return plan.Plan
 	}
 
-	return lasting
+	return plan.BookingAtMost(smallest, plan.Seen.Holding)
 }

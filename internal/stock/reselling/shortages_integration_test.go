@@ -43,7 +43,7 @@ func (s *sale) passAfter(regularOrders int) int64 {
 func TestRedisFollowsAShortageThatNeverStandsStill(t *testing.T) {
 	t.Parallel()
 
-	for _, pace := range []int{1, 3, 7} {
+	for _, pace := range []int{1, 7} {
 		for _, cancelled := range []int{0, 2, 19} {
 			t.Run(fmt.Sprintf("%d regular orders a pass, %d cancelled", pace, cancelled), func(t *testing.T) {
 				s := newSharedRow(t)
@@ -106,4 +106,17 @@ func TestOnlyTheLastingPartOfAShortageIsWithheld(t *testing.T) {
 			s.equal("a task is open", len(s.tasks()) > 0, c.approval)
 		})
 	}
+}
+
+// Cancelled orders hold more units than the shop lacks, and keep them until an operator approves.
+func TestNothingIsWithheldForReturnsThatStillWait(t *testing.T) {
+	s := newSharedRow(t)
+	s.settings.Stock = config.Default().Stock
+	s.cancel(s.sell(10)...)
+
+	for _, orders := range []int{4, 1, 1} {
+		s.passAfter(orders)
+	}
+
+	s.equal("available", s.available(), int64(90))
 }

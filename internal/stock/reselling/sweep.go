@@ -36,7 +36,7 @@ type sweep struct {
 
 	awaited  []reservation.VersionID // with orders that wait for a unit
 	closed   map[reservation.Scope]bool
-	followed map[reservation.VersionID]bool // it has booked their shortage, or a part
+	followed map[reservation.VersionID]bool // it has booked the lasting part of their shortage
 	unbooked []unbooked
 	out      Outcome
 }

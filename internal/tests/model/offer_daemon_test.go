@@ -150,7 +150,7 @@ func (d offerDaemon) settle() {
 	if growth := b.difference - r.corrected; d.booksPart && growth > 0 && b.withheld < 0 {
 		recent := d.random.IntN(growth)
 		b.difference -= recent
-		b.withheld = min(b.withheld+recent, 0)
+		b.withheld = min(b.withheld+recent+r.holding*int(oneIf(recent > 0)), 0)
 	}
 
 	if d.tasks = b.tasks; b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
