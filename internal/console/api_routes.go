@@ -115,7 +115,7 @@ func (c *Console) operatingRoutes() []route {
 			id: "decideTask", pattern: "POST /api/v1/tasks/{id}", summary: "Approve, reject or resolve a task", serve: c.apiDecide, answer: either{approved{}, decided{}},
 			body: []field{
 				required("action", "The decision. Accept, resend and release approve what you read for that action.", "approve", "accept", "resend", "release", "reject", "resolve"), reasonField,
-				optional("fingerprint", "For an approval: that of the proposals that you read. If they have changed, nothing is done."),
+				optional("fingerprint", "For an approval: that of the proposals that you read. If they have changed, nothing is done, except that a shortage of free units is followed up to the size that you read."),
 			},
 		},
 	}
