@@ -376,6 +376,8 @@ func (w *offerWorld) checked(do func()) {
 }
 
 func (w *offerWorld) end() {
+	w.booksPart = false // the shop has stopped, so all counts agree
+
 	asks, onTarget := w.rest()
 	w.breaks(!asks && !onTarget, "at rest Redis misses the target, and no task is open")
 	traceless := w.where(w.cancelled, not(w.recorded), func(x int) bool { return !w.home(x).putBack[x] }) // evicted, then cancelled
