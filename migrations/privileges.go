@@ -44,10 +44,6 @@ var restoreGrantsSQL = fmt.Sprintf(`DO $$
 		IF (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = to_regclass('seckill.stock_evidence')) THEN
 			GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator;
 		END IF;
-		IF to_regrole('seckill_gateway') IS NOT NULL THEN
-			GRANT USAGE ON SCHEMA seckill TO seckill_gateway;
-			GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO seckill_gateway;
-		END IF;
 		IF to_regclass('seckill.reference_version') IS NOT NULL AND (SELECT pg_has_role(nspowner, 'USAGE') FROM pg_namespace WHERE nspname = 'shop') THEN
 			GRANT USAGE ON SCHEMA shop TO seckill_consumer, seckill_operator;
 			GRANT SELECT, INSERT, UPDATE ON shop.stock, shop.orders TO seckill_consumer;

@@ -150,7 +150,7 @@ func newMigrateGrants(a *app) *cobra.Command {
 		Long: `Gives the seckill roles every privilege that the migrations grant, and creates missing
 roles. Run it as the schema's owner after a restore without grants (pg_restore --no-acl).
 It also grants again what an administrator has revoked from these roles. It does not grant
-the roles to your logins. If the login seckill_gateway exists, it gets its grants too.`,
+the roles to your logins. For a gateway's login, see docs/reference/gateway.md#postgresql-privileges.`,
 		Example: "  reconciler migrate grants",
 		Args:    args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -159,7 +159,7 @@ the roles to your logins. If the login seckill_gateway exists, it gets its grant
 				err = migrations.RestoreGrants(cmd.Context(), url)
 			}
 			if err == nil {
-				a.sayf("the grants are restored, including read access for the login seckill_gateway if it exists; run `reconciler doctor` as the daemon's login")
+				a.sayf("the grants are restored; run `reconciler doctor` as the daemon's login")
 			}
 			return err
 		},

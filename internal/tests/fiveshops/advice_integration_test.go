@@ -118,14 +118,19 @@ func (s *shop) followDenials() {
 func (s *shop) regainGatewayGrants() {
 	gateway := s.connect(s.settingsIn("gateway.yaml").Gateway.PostgresURL)
 
-	for loss, command := range map[string]string{
-		`DROP VIEW seckill.order_evidence`: "migrate evidence adoption/orders.sql",
-		`REVOKE ALL ON ALL TABLES IN SCHEMA seckill FROM seckill_gateway; REVOKE ALL ON SCHEMA seckill FROM seckill_gateway`: "migrate grants",
-	} {
-		s.exec(loss)
-		s.asDaemon(0, command)
-		s.number(gateway, `SELECT count(*) FROM seckill.order_evidence, seckill.reservation_claim`)
+	s.exec(`DROP VIEW seckill.order_evidence`)
+	s.asDaemon(0, "migrate evidence adoption/orders.sql")
+	s.number(gateway, `SELECT count(*) FROM seckill.order_evidence, seckill.reservation_claim`)
+
+	// Roles belong to the server, so a login of that name without grants may be another database's.
+	s.exec(`REVOKE ALL ON ALL TABLES IN SCHEMA seckill FROM seckill_gateway`)
+	s.asDaemon(0, "migrate grants")
+
+	if s.number(s.db, `SELECT count(*) WHERE has_table_privilege('seckill_gateway', 'seckill.order_evidence', 'SELECT')`) != 0 {
+		s.t.Error("migrate grants has opened the orders to a login that had no access")
 	}
+
+	s.exec(`GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO seckill_gateway`)
 }
 
 func (s *shop) renameStockColumn() {
