@@ -16,8 +16,11 @@ func TestANodeIsNamedByItsAddressOrItsRole(t *testing.T) {
 		if err := client.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if got := readNode(t.Context(), client).Addr; got != want {
+		if got := nodeName(client); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+		if got := readNode(t.Context(), client).Addr; got != client.Options().Addr {
+			t.Errorf("a finding's subject has %q, but scripts match the released %q", got, client.Options().Addr)
 		}
 	}
 }

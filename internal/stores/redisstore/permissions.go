@@ -114,7 +114,7 @@ func loadScripts(ctx context.Context, master *redis.Client) servicehealth.Script
 		loads[i] = pipe.ScriptLoad(ctx, sources[name])
 	}
 	pipeline.Run(ctx, pipe)
-	found := servicehealth.Scripts{Addr: nodeName(master), Total: len(names), Answered: true}
+	found := servicehealth.Scripts{Addr: master.Options().Addr, Total: len(names), Answered: true}
 	for i, load := range loads {
 		if err := load.Err(); err != nil {
 			found.Refused, found.LoadErr = append(found.Refused, names[i]), cmp.Or(found.LoadErr, err)
