@@ -16,9 +16,10 @@ import (
 // that were sound at their last check and have nothing due. It never stands in for a check:
 // a scope with work is checked in the pass that works on it.
 type survey struct {
-	revision   string
-	registered []pgstore.RegisteredScope
-	known      []*known // of each scope
+	registryCopy
+
+	revision string
+	known    []*known // of each scope
 }
 
 // known is what the last check of a scope has found.
@@ -54,16 +55,20 @@ func (s *Scopes) survey(ctx context.Context) (*survey, error) {
 		return nil, err
 	}
 	defer s.surveying.Release(1)
-	if last := s.last.Load(); last != nil && last.revision == revision {
-		return last, nil
+
+	before := cmp.Or(s.last.Load(), &survey{})
+	if before.revision == revision {
+		return before, nil
 	}
-	registered, err := s.registry.Registry.Scopes(ctx, pgstore.ScopeFilter{RetainedAfter: after})
+
+	rows, err := before.refreshed(ctx, s.registry.Registry, after)
 	if err != nil {
 		return nil, err
 	}
+
 	for { // a failed check may drop the last survey meanwhile, and what it knew must stay forgotten
 		last := s.last.Load()
-		if v := (&survey{revision, registered, last.knownOf(registered)}); s.last.CompareAndSwap(last, v) {
+		if v := (&survey{rows, revision, last.knownOf(rows.registered)}); s.last.CompareAndSwap(last, v) {
 			return v, nil
 		}
 	}

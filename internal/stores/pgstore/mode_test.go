@@ -194,7 +194,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",
 
 	// Jobs, the lease and the mode.
-	"Jobs.Control", "Registry.Revision", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
+	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
 	// Which closed buckets can get no further order.

@@ -352,11 +352,22 @@ func (s Registry) PartValues(ctx context.Context, in reservation.Selection, part
 // Revision changes whenever a scope whose retention ends after the given time is added, changed or
 // removed. It is far cheaper than reading them.
 func (s Registry) Revision(ctx context.Context, retainedAfter time.Time) (revision string, err error) {
-	// Every new version of a row has the id of the transaction that wrote it.
-	err = s.pool.QueryRow(ctx, `
-		SELECT concat_ws('/', count(*), sum(hashtextextended(xmin::text, 0)), max(updated_at))
-		FROM seckill.scope WHERE retention_until > $1`, retainedAfter).Scan(&revision)
+	err = s.pool.QueryRow(ctx, `SELECT `+revisionOfRows+` FROM seckill.scope WHERE retention_until > $1`, retainedAfter).Scan(&revision)
 	return revision, failed("list the registered scopes", err)
+}
+
+// Every new version of a row has the id of the transaction that wrote it.
+const revisionOfRows = `concat_ws('/', count(*), sum(hashtextextended(xmin::text, 0)), max(updated_at))`
+
+// ActivityRevision is [Registry.Revision] for one activity.
+type ActivityRevision struct {
+	ActivityID, Revision string
+}
+
+// ActivityRevisions lists the activities in the order of [Registry.Scopes].
+func (s Registry) ActivityRevisions(ctx context.Context, retainedAfter time.Time) ([]ActivityRevision, error) {
+	return collect(ctx, s, "list the registered scopes", pgx.RowToStructByPos[ActivityRevision], `
+		SELECT activity_id, `+revisionOfRows+` FROM seckill.scope WHERE retention_until > $1 GROUP BY activity_id ORDER BY activity_id`, retainedAfter)
 }
 
 // LiveRevision changes whenever [Registry.Scopes] would list other live scopes, or other values for them or their

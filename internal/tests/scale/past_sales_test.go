@@ -66,6 +66,7 @@ func TestPastSalesAreNotRead(t *testing.T) {
 	s.addPast(skus, versions)
 	s.create(live, versions+1)
 	ctx, store := t.Context(), s.onlySession()
+	activity := pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity}, RetainedAfter: time.Now()}
 	var onSale []reservation.VersionID
 	for sku := range live {
 		onSale = append(onSale, reservation.VersionID{ActivityID: s.activity, SKUID: fmt.Sprint("s", sku), Version: versions + 1})
@@ -73,6 +74,8 @@ func TestPastSalesAreNotRead(t *testing.T) {
 	for name, work := range map[string]func() error{
 		"SKUs":             func() error { return errOf(stores.RetainedRegistry{Postgres: store, Redis: s.redis}.SKUs(ctx, "", "")) },
 		"scopes":           func() error { return errOf(store.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})) },
+		"one activity":     func() error { return errOf(store.Registry.Scopes(ctx, activity)) },
+		"activities":       func() error { return errOf(store.Registry.ActivityRevisions(ctx, time.Now())) },
 		"revision":         func() error { return errOf(store.Registry.Revision(ctx, time.Now())) },
 		"live revision":    func() error { return errOf(store.Registry.LiveRevision(ctx)) },
 		"held scopes":      func() error { return errOf(store.Registry.HeldScopes(ctx)) },
