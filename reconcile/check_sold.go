@@ -8,6 +8,8 @@ import (
 
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
 
+const notMadeUncounted = "the stock or the orders could not be counted"
+
 const notMadeFreeOnly = "not applicable: the view seckill.stock_evidence shows only the free units"
 
 // mismatchedSold finds counters that disagree with the orders. A shop may or may not give a cancelled order's

@@ -109,6 +109,8 @@ type RedisCount struct {
 type OrdersCount struct {
 	Active    int64 `json:"active"`
 	Cancelled int64 `json:"cancelled"`
+	// UnknownStatus counts the orders that the order view shows as neither.
+	UnknownStatus int64 `json:"unknown_status,omitempty"`
 }
 
 // Scope names a scope in JSON. A finding about a whole version names one of its buckets.

@@ -75,7 +75,7 @@ func rowOf(s *scopeReading, movedBetween bool) ScopeReport {
 		}
 	}
 	if s.Counted {
-		row.Postgres = &OrdersCount{Active: s.Active, Cancelled: s.Cancelled}
+		row.Postgres = &OrdersCount{Active: s.Active, Cancelled: s.Cancelled, UnknownStatus: s.Unknown}
 		deviation := s.Deviation()
 		row.Deviation, row.PresumedArchived = &deviation, s.Presumed
 	}
@@ -110,9 +110,26 @@ func (r *run) noteChecksNotMade() {
 	}
 	for _, c := range r.checks {
 		if r.needsStockView(c) && !r.finds(c.ID) {
-			r.report.notMade(c.ID, notMadeSold)
+			r.report.notMade(c.ID, r.whyNoRowCompared())
 		}
 	}
+}
+
+// whyNoRowCompared blames the stock view only if the run got as far as looking for the rows.
+func (r *run) whyNoRowCompared() string {
+	why := notMadeUncounted
+
+	for _, s := range r.latest {
+		switch {
+		case !s.Asked, s.Abandoned:
+		case s.Failed(), !s.Counted:
+			return notMadeUncounted
+		default:
+			why = notMadeSold
+		}
+	}
+
+	return why
 }
 
 // needsStockView is false for the checks that the ledger can make from orders alone.

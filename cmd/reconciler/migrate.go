@@ -205,8 +205,8 @@ and restored with it.`,
 			return args("FILE")(cmd, got)
 		},
 	}
-	cmd.Flags().BoolVar(&suspend, "suspend", false, "detach the view from your tables; releases stop")
-	cmd.Flags().BoolVar(&resume, "resume", false, "restore the view that --suspend detached")
+	cmd.Flags().BoolVar(&suspend, "suspend", false, "detach the order and stock views; releases and reselling stop")
+	cmd.Flags().BoolVar(&resume, "resume", false, "restore the views that --suspend detached")
 	cmd.MarkFlagsMutuallyExclusive("suspend", "resume")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -235,6 +235,11 @@ and restored with it.`,
 		if err != nil {
 			return err
 		}
+
+		if (suspend || resume) && evidence.HasStockView && len(evidence.Warnings) == 0 {
+			state += ", and so is stock_evidence"
+		}
+
 		return printEvidence(out, state, evidence)
 	}
 	return cmd

@@ -52,7 +52,8 @@ func (a *app) addRunning(sheet *tabular.Sheet, activities []inspect.RunningActiv
 	if sum.CountedAt.IsZero() {
 		sheet.Line(texts.Say("status.uncounted"))
 	} else {
-		sheet.Line(texts.Say("status.counted", "time", inspect.Duration(time.Since(sum.CountedAt))))
+		counted := texts.Say("status.counted", "time", inspect.Duration(time.Since(sum.CountedAt)))
+		sheet.Line(texts.Sentences(counted, sum.Omission()))
 	}
 	sheet.Gap()
 }

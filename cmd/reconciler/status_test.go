@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -104,5 +105,38 @@ func TestStatusSubtractsTheReturnsSinceTheLastCount(t *testing.T) {
 
 	if _, out, _ := r.program("status", "--output", "json"); !regexp.MustCompile(`"sold": ?3\b`).MatchString(out) {
 		t.Errorf("want 3 sold:\n%s", out)
+	}
+}
+
+func TestOrdersOfUnknownStatusAreNamedBesideTheSoldUnits(t *testing.T) {
+	t.Parallel()
+	r := newReconciled(t, stacktest.Shared(t))
+	r.order("u1")
+	r.order("u2")
+
+	_, err := migrations.InstallEvidence(t.Context(), r.db.Config().ConnString(), `SELECT reservation_id, order_id, request_id,
+		activity_id, sku_id, activity_version, bucket_id, user_id, NULL::boolean AS active, created_at FROM shop.orders`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, command := range []string{"reconcile", "status"} {
+		if _, out, _ := r.program(command); !strings.Contains(out, "2 orders do not count as sold") {
+			t.Errorf("%s:\n%s", command, out)
+		}
+	}
+}
+
+func TestALostSaleIsNotBlamedOnTheStockView(t *testing.T) {
+	t.Parallel()
+	r := newReconciled(t, stacktest.Shared(t))
+
+	if _, out, _ := r.exec(); !strings.Contains(out, "stock_evidence") {
+		t.Errorf("without a stock view:\n%s", out)
+	}
+
+	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey())
+	if _, out, _ := r.exec(); strings.Contains(out, "stock_evidence") || !strings.Contains(out, "could not be counted") {
+		t.Errorf("after the loss:\n%s", out)
 	}
 }

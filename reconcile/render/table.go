@@ -23,6 +23,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	switch {
 	case len(r.Scopes) > 0:
 		addScopes(sheet, r)
+		addUnknownStatus(sheet, r)
 	case r.Verdict != reconcile.VerdictConsistent:
 		sheet.Line(texts.Say("report.unread"))
 	case r.Resting == 0 && len(r.Accepted) == 0:
@@ -192,4 +193,17 @@ func (c columns) cells(s reconcile.ScopeReport) (cells []string) {
 		cells = append(cells, fmt.Sprintf("%+d", s.Supplied))
 	}
 	return cells
+}
+
+func addUnknownStatus(sheet *tabular.Sheet, r *reconcile.Report) {
+	var orders int64
+	for _, s := range r.Scopes {
+		if s.Postgres != nil {
+			orders += s.Postgres.UnknownStatus
+		}
+	}
+
+	if orders > 0 {
+		sheet.Line(texts.Say("status.unknown_status", "n", orders))
+	}
 }

@@ -94,6 +94,7 @@ func (f *Figures) applyOrders(orders Orders, holding, returned Count) {
 	}
 
 	heldWithoutActiveOrder := max(heldAtCount-active, 0)
+	f.UnknownStatus = orders.UnknownStatus
 	f.Buyers.Cancelled = Count(orders.Cancelled)
 	awaitedReturn := min(heldWithoutActiveOrder, f.Buyers.Cancelled)
 	f.Units.HeldByCancelled = max(awaitedReturn-returnedSince, 0)

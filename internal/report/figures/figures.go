@@ -7,25 +7,38 @@ package figures
 import (
 	"time"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 )
 
 // Figures are the numbers of a version, a SKU or several SKUs. The zero value is the empty sum.
-type Figures struct {
+type Figures struct { //nolint:recvcheck // templates call Omission on values
 	Units  Units
 	Buyers Buyers
 	// CountedAt is when the oldest of its order counts was taken. Without any, it is zero, and cancelled orders count as
 	// sold while they hold a unit.
 	CountedAt time.Time
+	// UnknownStatus is the counted orders that are neither sold nor cancelled, because the order view lacks their status.
+	UnknownStatus int64
 }
 
 // Add adds other figures to f.
 func (f *Figures) Add(other Figures) {
 	f.Units.Add(other.Units)
 	f.Buyers.Add(other.Buyers)
+	f.UnknownStatus += other.UnknownStatus
 	if !other.CountedAt.IsZero() && (f.CountedAt.IsZero() || other.CountedAt.Before(f.CountedAt)) {
 		f.CountedAt = other.CountedAt
 	}
+}
+
+// Omission says which orders the sold units leave out. It is zero if there are none.
+func (f Figures) Omission() texts.Text {
+	if f.UnknownStatus == 0 {
+		return texts.Text{}
+	}
+
+	return texts.Say("status.unknown_status", "n", f.UnknownStatus)
 }
 
 // Units is Offered + Added - Withdrawn = Sold + HeldByCancelled + HeldForWaiting + Left + Unexplained.

@@ -13,6 +13,7 @@ import (
 // Orders is what is known of one version's orders.
 type Orders struct {
 	Active, Cancelled int64
+	UnknownStatus     int64
 	Paid              Count // of the active ones
 	// Holding is the units that Redis held for decided reservations when the orders were counted. With it, later sales
 	// are added from Redis's counters. If it is unknown, Active alone says what is sold.
@@ -79,6 +80,8 @@ func countOrders(found []pgstore.TimedOrder, sale pgstore.RegisteredScope, now t
 			orders.Active++
 		case o.Cancelled:
 			orders.Cancelled++
+		default:
+			orders.UnknownStatus++
 		}
 
 		if at := clock.TimeOf(o.OrderStamps); !at.IsZero() {
@@ -132,6 +135,7 @@ func Reconciled(
 			counted = counted && result.Counted
 			orders.Active += result.Orders.Active
 			orders.Cancelled += result.Orders.Cancelled
+			orders.UnknownStatus += result.Orders.UnknownStatus
 			orders.Holding += Count(result.Orders.Holding)
 			orders.Returned += Count(result.Orders.Returned)
 		}

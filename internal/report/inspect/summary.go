@@ -237,7 +237,7 @@ func (f *facts) money(h StatusSummary, symptoms []symptom) Line {
 		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: whyUnchecked(h.Todo)}
 	case worst.risk == taskkind.NoRisk:
 		line = Line{Level: Good, Short: texts.Say("money.none"), Detail: f.lastReconciliation(), Path: "/reports"}
-	case worst.stops || worst.rank == rankService || strings.HasPrefix(worst.kind, "buyers_"): // the first line names it already
+	case worst.stops || worst.rank == rankService || strings.HasPrefix(worst.kind, pgstore.WaitingBuyers): // the first line names it already
 		line = Line{Level: Warn, Short: line.Short}
 	}
 	return line

@@ -158,6 +158,7 @@ func (f *facts) causes(s sales) *problems {
 			all.add(live)
 		case live.suspension:
 			blameSuspension(task)
+			task.Step = texts.Sentences(task.Step, texts.Say("problem.suspended_task", "task", task.task))
 		case live.stops || live.isPause():
 			task.stops, task.rank, task.notifies = true, rankGrave, atOnce
 			task.pausedFor = live.kind == kindPaused || live.kind == kindPausedByOperator
@@ -391,6 +392,7 @@ func (f *facts) openTasks() (all []Problem) {
 			p.Title = in(p.Title, p.version)
 			fitToPhase(&p, phases[p.version])
 		}
+		f.fitToEndedHalt(&p)
 		if taskkind.Of(t.Kind).AboutVersion {
 			p.risk = f.riskOfAllocation(p.version)
 		}

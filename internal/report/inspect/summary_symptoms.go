@@ -62,7 +62,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 		if sym.impacts != "" {
 			cause.affected = cause.affected.plus(sym.affected())
 		}
-		if sym.impacts == BuyersStuck && sym.kind != "buyers_"+worker.WaitHalted { // a halt stays behind what may have caused it
+		if sym.impacts == BuyersStuck && sym.kind != pgstore.WaitingBuyers+worker.WaitHalted { // a halt stays behind what may have caused it
 			cause.rank = min(cause.rank, rankBuyers)
 		}
 	}
@@ -216,7 +216,7 @@ func stuckBuyers(waits []waiting) (all []symptom) {
 		all = append(all, symptom{
 			Problem: Problem{
 				Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != worker.WaitUnknown), "text", w.reason), Step: w.step,
-				Path: salePath(w.Sale), rank: rankBuyers, kind: "buyers_" + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
+				Path: salePath(w.Sale), rank: rankBuyers, kind: pgstore.WaitingBuyers + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
 			},
 			impacts: BuyersStuck, lasted: w.Longest, buyers: w.buyers,
 			explains: func(c Problem) bool {
@@ -397,13 +397,18 @@ func (f *facts) doubtReconciliation(add addDoubt) {
 		}
 	}
 	for _, d := range f.drifts {
-		id, risk := d.Scope.VersionID(), texts.Kind(d.Check, texts.About{}).Risk
+		id := d.Scope.VersionID()
+		entry := texts.Kind(d.Check, texts.About{})
 		report.version, report.Title, report.Step = id, in(texts.Say("problem.drift"), id), texts.Say("problem.drift_step", "run", f.compared.ID)
+		if entry.Risk == taskkind.NoRisk { // the line about risks does not mention it
+			report.Step = texts.Sentences(sentence(in(entry.Title, id)), report.Step)
+		}
+
 		var hides []string
-		if risk.Money() && !hasTask[id] {
+		if entry.Risk.Money() && !hasTask[id] {
 			hides = []string{OrdersWithoutStock}
 		}
-		add(risk != taskkind.NoRisk, hides, func(c Problem) bool { return c.version == id && (c.notifies == atOnce || c.kind == report.kind) }, report)
+		add(d.NeedsAttention(), hides, func(c Problem) bool { return c.version == id && (c.notifies == atOnce || c.kind == report.kind) }, report)
 	}
 }
 

@@ -80,6 +80,17 @@ func fitToPhase(p *Problem, version phase) {
 	}
 }
 
+// fitToEndedHalt skips the repair of an order trigger that works again. Only an operator closes its task.
+func (f *facts) fitToEndedHalt(p *Problem) {
+	if p.kind != reservation.TaskFenceNotReady || f.fenceErr != nil || f.postgresDown {
+		return
+	}
+
+	steps := texts.Kind(p.kind, p.advice.about).Steps
+	p.Title = texts.Say("problem.fence_is_back")
+	p.Step = steps[len(steps)-1]
+}
+
 // haltedByLimit is the set of sales that the release limit has halted.
 func (f *facts) haltedByLimit() map[reservation.VersionID]bool {
 	halted := map[reservation.VersionID]bool{}

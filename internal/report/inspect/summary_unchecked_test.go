@@ -44,3 +44,38 @@ func TestAnUncheckedRiskNamesItsCauseAndTheNextTask(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTasksStayVisibleDuringAndAfterASuspension(t *testing.T) {
+	t.Parallel()
+
+	f := healthy()
+	f.tasks = []pgstore.Task{{ID: 1, Kind: reservation.TaskFenceNotReady}}
+	f.addTask(reservation.TaskDeadLetter, "dead_letter_held", 1)
+
+	for want, fenceErr := range map[string]error{
+		"--resume`. Then see task 1": &pgauthority.FenceNotReadyError{Problems: []string{"the view seckill.order_evidence was taken off"}},
+		"the SQL to repair it":       &pgauthority.FenceNotReadyError{Problems: []string{"no order table has the fence"}},
+		"task resolve 1":             nil,
+	} {
+		f.fenceErr = fenceErr
+		if h := f.summary(); len(h.Troubles()) != 2 || !strings.Contains(h.Next.Detail.EN, want) {
+			t.Errorf("want %q: %s %s", want, h.Summary().EN, h.Next.Detail.EN)
+		}
+	}
+}
+
+func TestDriftThatOnlyAnOperatorEndsIsOneChoreBeforeAndAfterItsTask(t *testing.T) {
+	t.Parallel()
+
+	for _, check := range []string{"unknown_order_status", "order_without_claim", "request_result_mismatch", "user_marker_mismatch"} {
+		f := healthy()
+		f.addDrift(check)
+		f.drifts[0].Manual = true
+		before := f.summary()
+
+		f.addTask(check, check, 1)
+		if after := f.summary(); len(before.Todo) != 1 || len(after.Todo) != 1 || len(before.Troubles()) != 0 {
+			t.Errorf("%s: %s Then: %s", check, before.Summary().EN, after.Summary().EN)
+		}
+	}
+}

@@ -150,12 +150,35 @@ func (s *skuReading) released(ctx context.Context, v *version) (rows []pgstore.R
 	return rows, err
 }
 
-func (r *Reader) releasedByClaims(ctx context.Context, v reservation.VersionID) ([]Purchase, error) {
-	refs, err := r.Postgres.SaleReports.UnorderedClaims(ctx, v)
+func (r *Reader) releasedByClaims(ctx context.Context, versions ...reservation.VersionID) ([]Purchase, error) {
+	refs, err := r.Postgres.SaleReports.UnorderedClaims(ctx, versions...)
 	if err != nil {
 		return nil, err
 	}
-	return r.byClaims(ctx, refs[0])
+	return r.byClaims(ctx, slices.Concat(refs...))
+}
+
+// countClaimedReasons counts why the buyers of lost versions got nothing, as far as claims tell. The totals stay unknown.
+func (r *Reader) countClaimedReasons(ctx context.Context, lost []*version) error {
+	if len(lost) == 0 {
+		return nil
+	}
+
+	buyers := map[reservation.VersionID]*Buyers{}
+	for _, v := range lost {
+		buyers[v.VersionID] = &v.counted.Buyers
+	}
+
+	purchases, err := r.releasedByClaims(ctx, idsOf(lost)...)
+	for _, p := range purchases {
+		if b := buyers[p.Scope.VersionID()]; p.Outcome == Refused {
+			b.RefusedBy = withOneMore(b.RefusedBy, p.Reason)
+		} else {
+			b.ReleasedBy = withOneMore(b.ReleasedBy, p.Reason)
+		}
+	}
+
+	return err
 }
 
 // byClaims is [Reader.gotNothing] for reservations that Redis no longer holds.

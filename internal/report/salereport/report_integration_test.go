@@ -324,6 +324,10 @@ func TestWhatWasNotRecordedIsUnknown(t *testing.T) {
 	if b := got.Total.Buyers; b.Ordered != 4 || b.Cancelled != 2 || b.Queued != unknown || b.Released != unknown || got.Verdict != salereport.NotCompared || len(got.Unread) > 0 {
 		t.Errorf("%+v", got)
 	}
+
+	// Rita's claim names no version, and only Redis had Uma's reason.
+	same(t, "the refusals", map[string]salereport.Count{"risk_control": 1, "release_pending": 1}, got.Total.Buyers.RefusedBy)
+	same(t, "the releases", map[string]salereport.Count{"message_lost": 1}, got.Total.Buyers.ReleasedBy)
 }
 
 func TestRolledUnitsAreOfferedOnce(t *testing.T) {

@@ -162,7 +162,8 @@ func (r *Reader) count(ctx context.Context, skus []*skuReading, wanted []*versio
 	for _, v := range wanted {
 		v.conclude(hasPaid)
 	}
-	return nil
+
+	return r.countClaimedReasons(ctx, only(wanted, func(v *version) bool { return v.source == OrdersOnly }))
 }
 
 func (r *Reader) readStored(ctx context.Context, versions []*version) error {

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -10,7 +11,7 @@ import (
 const incidentsDenied = "this login may not read the incidents: grant it SELECT on seckill.incident"
 
 // incidentEvents tells the start of each incident, and the end of those that do not continue.
-func incidentEvents(incidents []pgstore.Incident, now time.Time) (events []Event) {
+func incidentEvents(incidents []pgstore.Incident, lost losses, now time.Time) (events []Event) {
 	for _, i := range incidents {
 		events = append(events, Event{At: i.StartedAt, Kind: IncidentBegan, What: i.Title})
 
@@ -20,6 +21,8 @@ func incidentEvents(incidents []pgstore.Incident, now time.Time) (events []Event
 			continue
 		case !i.Ended:
 			phrase = "timeline.incident_last_seen"
+		case strings.HasPrefix(i.Problem, pgstore.WaitingBuyers) && lost.cutShort(i.StartedAt, i.SeenAt):
+			phrase = "timeline.wait_lost"
 		case i.Intermittent:
 			phrase = "timeline.incident_flapped"
 		}

@@ -66,13 +66,15 @@ func taskEvents(tasks []pgstore.Task, wanted map[reservation.VersionID]bool) (ev
 			}
 		}
 	}
+
+	lost := lossesAmong(tasks)
 	for _, i := range groups {
-		events = append(events, i.events()...)
+		events = append(events, i.events(lost)...)
 	}
 	return events
 }
 
-func (i *taskGroup) events() []Event {
+func (i *taskGroup) events(lost losses) []Event {
 	opened := Event{At: i.first.FirstSeenAt, Kind: TaskOpened, What: i.title}
 	closed := Event{At: i.lastClosed.DecidedAt, Kind: TaskClosed}
 	after := elapsed(opened.At, closed.At)
@@ -84,6 +86,10 @@ func (i *taskGroup) events() []Event {
 	case len(i.skus) > 0:
 		opened.What = texts.Say("timeline.task_opened", "title", i.title, "skus", i.skus.text())
 	}
+	if taskkind.Of(i.first.Kind).AboutWaits && lost.cutShort(opened.At, closed.At) {
+		closed.What = texts.Say("timeline.wait_lost", "after", after, "title", i.title)
+	}
+
 	// An operator's command is an event already. Only the end of a halt is worth a second one.
 	byOperator := !pgstore.ClosedByDaemon(i.lastClosed.DecidedBy)
 	if i.open || closed.At.IsZero() || byOperator && !taskkind.Of(i.first.Kind).Halts() {

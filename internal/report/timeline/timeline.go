@@ -70,7 +70,7 @@ func Of(f Facts) Activity {
 		events = append(events, b.event())
 	}
 	events = append(events, taskEvents(tasks, wanted)...)
-	events = append(events, incidentEvents(f.Incidents, f.Now)...)
+	events = append(events, incidentEvents(f.Incidents, lossesAmong(tasks), f.Now)...)
 	for i := range events {
 		events[i].At = events[i].At.UTC()
 	}

@@ -410,3 +410,30 @@ func TestALongTimelineLosesTheDaemonsWorkFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestAWaitThatRedisForgotDidNotEndWell(t *testing.T) {
+	t.Parallel()
+
+	for _, c := range []struct {
+		began, ended string
+		doubted      int
+	}{
+		{"20:01:00", "20:05:00", 0},
+		{"20:01:00", "20:09:50", 2},
+		{"20:01:00", "20:15:10", 2},
+		{"20:01:00", "20:30:00", 0},
+		{"20:15:10", "20:16:30", 0},
+	} {
+		f := newFacts(1)
+		f.task("20:10:00", "20:15:00", "alice", 0, reservation.TaskConfigMissing, 1)
+		f.task(c.began, c.ended, "reconciler", 0, reservation.TaskDeadLetter, 1)
+		for _, problem := range []string{"buyers_dead", "daemon_fails"} {
+			f.Incidents = append(f.Incidents, pgstore.Incident{Problem: problem, StartedAt: at(c.began), SeenAt: at(c.ended), Ended: true})
+		}
+
+		doubted := slices.DeleteFunc(timeline.Of(f.Facts).Events, func(e timeline.Event) bool { return !strings.Contains(e.What.EN, "may have no order") })
+		if len(doubted) != c.doubted {
+			t.Errorf("from %s to %s: %v, want %d", c.began, c.ended, doubted, c.doubted)
+		}
+	}
+}

@@ -137,8 +137,8 @@ func harmfulDrift(report *reconcile.Report) []reconcile.Finding {
 	return append(first, slices.DeleteFunc(last, func(f reconcile.Finding) bool { return waiting[f.Scope] })...)
 }
 
-// deepScopes returns scopes in which the last deep reconciliation found drift that is not known to be over. Harmless
-// drift is read again only where the run may repair it: it gets no task, so every run would find it.
+// deepScopes returns scopes in which the last deep reconciliation found drift that is not known to be over. Drift that
+// needs no attention is read again only where the run may repair it: it gets no task, so every run would find it.
 func (m *driftMemory) deepScopes(ctx context.Context, store *pgstore.Store, q Request) (scopes []reservation.Scope) {
 	if !q.Routine {
 		return nil
@@ -165,7 +165,7 @@ func (m *driftMemory) deepScopes(ctx context.Context, store *pgstore.Store, q Re
 	held, _ := store.Registry.HeldScopes(ctx) // without them, held scopes are merely read too
 	for _, d := range m.left {
 		repairable := q.Options.Repair != nil && !slices.Contains(held, d.Scope)
-		worthIt := repairable || taskkind.Of(d.Check).Risk != taskkind.NoRisk
+		worthIt := repairable || d.NeedsAttention()
 		if worthIt && reconcile.NeedsMembers(d.Check, "") && len(scopes) < recheckedAtOnce {
 			scopes = append(scopes, d.Scope)
 		}

@@ -19,6 +19,9 @@ const (
 	maxIncidents      = 10_000
 )
 
+// WaitingBuyers is the prefix of [Incident].Problem if buyers wait for their orders. The cause follows it.
+const WaitingBuyers = "buyers_"
+
 // Incident is a problem that notified operators and had no task. Its times are those of the daemon's clock, because
 // PostgreSQL may have been down.
 type Incident struct {

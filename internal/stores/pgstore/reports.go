@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -143,6 +144,7 @@ type OrderCounts struct {
 	Active, Cancelled int64
 	Holding           int64 // the units that Redis then held for decided reservations
 	Returned          int64 // the units that cancelled orders had given back by then
+	UnknownStatus     int64
 }
 
 // ScopeResults returns a run's result for each bucket, and how many buckets rested and so have none.
@@ -150,7 +152,7 @@ type OrderCounts struct {
 func (s Runs) ScopeResults(ctx context.Context, id string) (results map[reservation.Scope]ScopeResult, resting int, err error) {
 	var finished bool
 	var activities, skus, verdicts []string
-	var versions, buckets, active, cancelled, holding, returned []int64
+	var versions, buckets, active, cancelled, holding, returned, unknown []int64
 	// The rows of a large shop are megabytes of JSON, which would take longer to send and decode than to unpack here.
 	err = s.pool.QueryRow(ctx, `
 		SELECT report IS NOT NULL, coalesce((report ->> 'resting')::integer, 0), columns.*
@@ -158,11 +160,11 @@ func (s Runs) ScopeResults(ctx context.Context, id string) (results map[reservat
 			SELECT array_agg(activity_id), array_agg(sku_id), array_agg(activity_version), array_agg(bucket_id), array_agg(s.verdict),
 			       array_agg(coalesce((postgres ->> 'active')::bigint, -1)), array_agg(coalesce((postgres ->> 'cancelled')::bigint, -1)),
 			       array_agg(coalesce((redis ->> 'reserved')::bigint - (redis ->> 'reservation_expiry')::bigint, -1)),
-			       array_agg(greatest((redis ->> 'returned_total')::bigint, 0))
+			       array_agg(greatest((redis ->> 'returned_total')::bigint, 0)), array_agg(coalesce((postgres ->> 'unknown_status')::bigint, 0))
 			FROM jsonb_to_recordset(nullif(report -> 'scopes', 'null'))
 			     AS s (activity_id text, sku_id text, activity_version bigint, bucket_id bigint, verdict text, redis jsonb, postgres jsonb)
-		) AS columns (activities, skus, versions, buckets, verdicts, active, cancelled, holding, returned)
-		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &verdicts, &active, &cancelled, &holding, &returned)
+		) AS columns (activities, skus, versions, buckets, verdicts, active, cancelled, holding, returned, unknown_status)
+		WHERE run_id = $1`, id).Scan(&finished, &resting, &activities, &skus, &versions, &buckets, &verdicts, &active, &cancelled, &holding, &returned, &unknown)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, 0, fmt.Errorf("run %s: %w", id, ErrNotFound)
@@ -174,7 +176,8 @@ func (s Runs) ScopeResults(ctx context.Context, id string) (results map[reservat
 	results = make(map[reservation.Scope]ScopeResult, len(verdicts))
 	for i, verdict := range verdicts {
 		scope := reservation.Scope{ActivityID: activities[i], SKUID: skus[i], Version: versions[i], Bucket: buckets[i]}
-		results[scope] = ScopeResult{reconcile.Verdict(verdict), min(active[i], holding[i]) >= 0, OrderCounts{active[i], cancelled[i], holding[i], returned[i]}}
+		orders := OrderCounts{active[i], cancelled[i], holding[i], returned[i], unknown[i]}
+		results[scope] = ScopeResult{reconcile.Verdict(verdict), min(active[i], holding[i]) >= 0, orders}
 	}
 	return results, resting, nil
 }
@@ -248,15 +251,23 @@ type Drift struct {
 	Check       string
 	Count       int64
 	WithoutUnit int64 // those that are active orders for which Redis holds no unit
+	Manual      bool  // some have no automatic repair
+}
+
+// NeedsAttention reports whether the drift can do harm, or gets a task because only an operator can end it.
+func (d Drift) NeedsAttention() bool {
+	traits := taskkind.Of(d.Check)
+
+	return traits.Risk != taskkind.NoRisk || (d.Manual && !traits.OnlyReported)
 }
 
 // Drifts returns the drift that a finished run has left.
 func (s Runs) Drifts(ctx context.Context, runID string) ([]Drift, error) {
 	return collect(ctx, s, "count the findings of run "+runID, func(row pgx.CollectableRow) (d Drift, err error) {
-		err = row.Scan(&d.Scope.ActivityID, &d.Scope.SKUID, &d.Scope.Version, &d.Scope.Bucket, &d.Check, &d.Count, &d.WithoutUnit)
+		err = row.Scan(&d.Scope.ActivityID, &d.Scope.SKUID, &d.Scope.Version, &d.Scope.Bucket, &d.Check, &d.Count, &d.WithoutUnit, &d.Manual)
 		return d, err
 	}, `SELECT coalesce(activity_id, ''), coalesce(sku_id, ''), coalesce(activity_version, 0), coalesce(bucket_id, 0), check_id, count(*),
-		       count(*) FILTER (WHERE check_id = $2 AND evidence -> 'redis' -> 'unit_deducted' = 'false')
+		       count(*) FILTER (WHERE check_id = $2 AND evidence -> 'redis' -> 'unit_deducted' = 'false'), bool_or(repair_kind = 'manual')
 		FROM seckill.finding
 		WHERE run_id = (SELECT coalesce(findings_of, run_id) FROM seckill.reconcile_run WHERE run_id = $1)
 		  AND severity IN ('critical', 'error') AND repair_state <> 'done'

@@ -111,8 +111,8 @@ all_rejected:
       to reject. A wave of bots looks the same. Nothing is halted: their units go back on sale.
     zh: 自某个 SKU 或整个活动的上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
   steps:
-    - en: The sale report or the consumer's log says why it rejects these buyers. If the consumer or its order function is faulty, fix it or roll it back.
-      zh: 在秒杀账单或消费者日志中查看拒单原因。如果消费者或其下单函数有故障，请修复或回滚。
+    - en: 'See why it rejects these buyers: `reconciler report sale --activity {activity}`. If the consumer or its order function is faulty, fix it or roll it back.'
+      zh: 查看拒单原因：`reconciler report sale --activity {activity}`。如果消费者或其下单函数有故障，请修复或回滚。
     - en: >-
         If it rejects them because the shop is out of stock, Redis offers units that do not exist. Create the `seckill.stock_evidence` view
         if it is missing, and approve the task that the daemon then opens about those units. Until then, you can pause the SKU.

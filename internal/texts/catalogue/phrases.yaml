@@ -467,8 +467,8 @@ problem.incomplete:
   en: The last reconciliation could not read everything
   zh: 最近一次对账数据不完整
 problem.incomplete_step:
-  en: 'See what the last reconciliation could not read, and fix the cause: `reconciler report show {run}`.'
-  zh: 查看最近一次对账哪些数据读不到，并排除原因：`reconciler report show {run}`。
+  en: 'The cause may be over, so run `reconciler reconcile`. If that is incomplete too, fix what it cannot read. For the earlier result, run `reconciler report show {run}`.'
+  zh: 原因可能已消除，请执行 `reconciler reconcile`。若数据仍不完整，请排除它指出的原因。查看上一次的结果：`reconciler report show {run}`。
 problem.not_comparing:
   en: The last three quick reconciliations did not run
   zh: 最近三次快速对账都没有执行
@@ -581,6 +581,12 @@ problem.suspended:
 problem.suspended_step:
   en: Finish the schema change, and run `reconciler migrate evidence --resume`.
   zh: 完成表结构变更后，执行 `reconciler migrate evidence --resume`。
+problem.suspended_task:
+  en: Then see task {task}, because the order trigger cannot be checked during a suspension.
+  zh: 暂停期间无法检查订单触发器，恢复后请查看任务 {task}。
+problem.fence_is_back:
+  en: The order trigger and the order view work again, but one of them was missing for a while
+  zh: 订单触发器和订单视图已恢复正常，但其中之一曾经缺失
 problem.unsearched:
   en: The search for unregistered sales failed, so a sale may be unmonitored
   zh: 查找未登记的秒杀失败，可能有秒杀无人看护
@@ -1245,6 +1251,10 @@ status.next_sale:
 status.counted:
   en: Orders were counted {time} ago. Later sales are estimated from Redis.
   zh: 订单统计于 {time}前，此后的销量按 Redis 估算。
+status.unknown_status:
+  en: '{n} orders do not count as sold, because the order view lacks their status. Add it with `reconciler migrate evidence FILE`.'
+  one: 1 order does not count as sold, because the order view lacks its status. Add it with `reconciler migrate evidence FILE`.
+  zh: 订单视图无法识别 {n} 笔订单的状态，它们未计入已售。请用 `reconciler migrate evidence FILE` 补上该状态。
 status.uncounted:
   en: Sales are estimated from Redis, and may include cancelled orders.
   zh: 销量按 Redis 估算，可能包含已取消的订单。
@@ -2270,6 +2280,9 @@ timeline.incident_flapped:
 timeline.incident_last_seen:
   en: 'Incident last seen, after {after}; no daemon saw its end: {title}'
   zh: 最后一次观察到故障，已持续 {after}，结束时间未知：{title}
+timeline.wait_lost:
+  en: 'Last seen after {after}, around when Redis lost the sale, so these buyers may have no order: {title}'
+  zh: 持续 {after}后不再出现，但 Redis 在此前后丢失了秒杀数据，这些用户可能并未成单：{title}
 timeline.task_opened:
   en: '{title} ({skus})'
   zh: '{title}（{skus}）'
