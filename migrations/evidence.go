@@ -42,8 +42,6 @@ type EvidenceResult struct {
 	Problems []string `json:"problems"`
 	// Warnings say that the stock view could not be suspended or restored, and what to do.
 	Warnings []string `json:"warnings,omitempty"`
-	// HasStockView reports whether seckill.stock_evidence exists.
-	HasStockView bool `json:"-"`
 }
 
 // InstallEvidence replaces the view seckill.order_evidence by query, one SELECT, in one transaction. It casts the
@@ -197,13 +195,7 @@ func checkEvidence(ctx context.Context, tx pgx.Tx) (EvidenceResult, error) {
 			return EvidenceResult{}, &EvidenceError{Reason: p}
 		}
 	}
-
-	result := EvidenceResult{Problems: problems}
-	if err := tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&result.HasStockView); err != nil {
-		return EvidenceResult{}, fmt.Errorf("look for the stock view: %w", err)
-	}
-
-	return result, nil
+	return EvidenceResult{Problems: problems}, nil
 }
 
 // evidenceFailure turns a refusal by PostgreSQL into an [EvidenceError].

@@ -8,7 +8,7 @@ import (
 
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
 
-const notMadeUncounted = "the stock or the orders could not be counted"
+const notMadeUncounted = "some of the stock or orders were not counted"
 
 const notMadeFreeOnly = "not applicable: the view seckill.stock_evidence shows only the free units"
 

@@ -236,8 +236,8 @@ and restored with it.`,
 			return err
 		}
 
-		if (suspend || resume) && evidence.HasStockView && len(evidence.Warnings) == 0 {
-			state += ", and so is stock_evidence"
+		if (suspend || resume) && len(evidence.Warnings) == 0 {
+			state += ", and so is stock_evidence, if you have it"
 		}
 
 		return printEvidence(out, state, evidence)

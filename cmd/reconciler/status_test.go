@@ -136,7 +136,7 @@ func TestALostSaleIsNotBlamedOnTheStockView(t *testing.T) {
 	}
 
 	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey())
-	if _, out, _ := r.exec(); strings.Contains(out, "stock_evidence") || !strings.Contains(out, "could not be counted") {
+	if _, out, _ := r.exec(); strings.Contains(out, "stock_evidence") || !strings.Contains(out, "were not counted") {
 		t.Errorf("after the loss:\n%s", out)
 	}
 }

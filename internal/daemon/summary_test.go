@@ -108,3 +108,23 @@ func TestQuickReconciliationsEndTheDriftOfADeepOne(t *testing.T) {
 		t.Error("the drift has been mended, and is not over")
 	}
 }
+
+// A deep reconciliation by hand opens no task, and no count shows this drift.
+func TestAQuickReconciliationOpensTheTaskForHarmlessDriftOfADeepOne(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), comparing)
+	id := s.expired(reservation.StatusEnqueued)
+	s.mustOrder(id)
+	s.walk(id, reservation.StatusOrderCreated)
+	s.exec(`SELECT seckill.replace_evidence(seckill.evidence_over('SELECT reservation_id, order_id, request_id, activity_id, sku_id,
+		activity_version, bucket_id, user_id, NULL::boolean AS active, created_at FROM shop.orders'), 'knows no status')`)
+
+	d := s.open()
+	s.steps(d, daemon.JobReconcileDeep)
+	s.exec(`DELETE FROM seckill.manual_task`)
+
+	s.steps(d, daemon.JobReconcileQuick)
+	if tasks := s.tasksOf(reconcile.CheckUnknownOrderStatus); len(tasks) != 1 {
+		t.Errorf("tasks: %+v", tasks)
+	}
+}

@@ -93,7 +93,7 @@ func (f *Figures) applyOrders(orders Orders, holding, returned Count) {
 		soldSince = max(heldOrReturned-coveredByCount, 0)
 	}
 
-	heldWithoutActiveOrder := max(heldAtCount-active, 0)
+	heldWithoutActiveOrder := max(heldAtCount-active-Count(orders.UnknownStatus), 0)
 	f.UnknownStatus = orders.UnknownStatus
 	f.Buyers.Cancelled = Count(orders.Cancelled)
 	awaitedReturn := min(heldWithoutActiveOrder, f.Buyers.Cancelled)

@@ -46,3 +46,16 @@ func TestSoldEqualsTheActiveOrdersAfterReturns(t *testing.T) {
 		}
 	}
 }
+
+func TestUnitsOfOrdersOfUnknownStatusAreNotHeldByCancelledOnes(t *testing.T) {
+	t.Parallel()
+
+	for held := range int64(20) {
+		orders := Orders{Active: 68, UnknownStatus: 10, Cancelled: 19, Holding: Unknown, CountedAt: time.Now()}
+
+		f, _ := estimate([]pgstore.RegisteredScope{{Total: 180}}, bucketOf180(78+held, 19-held), orders)
+		if f.Units.Sold != 68 || f.UnknownStatus != 10 || f.Units.HeldByCancelled != Count(held) {
+			t.Errorf("cancelled orders hold %d units: %+v", held, f)
+		}
+	}
+}

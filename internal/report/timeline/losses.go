@@ -19,6 +19,11 @@ func lossesAmong(tasks []pgstore.Task) losses {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t pgstore.Task) bool { return t.Kind != reservation.TaskConfigMissing })
 }
 
+// in returns those that hit one of the SKUs.
+func (l losses) in(skus skuSet) losses {
+	return slices.DeleteFunc(slices.Clone(l), func(loss pgstore.Task) bool { return !slices.ContainsFunc(versionsOf(loss), skus.has) })
+}
+
 // cutShort reports whether a wait may have ended only because Redis forgot the buyers.
 func (l losses) cutShort(began, ended time.Time) bool {
 	return slices.ContainsFunc(l, func(loss pgstore.Task) bool {

@@ -86,7 +86,7 @@ func (i *taskGroup) events(lost losses) []Event {
 	case len(i.skus) > 0:
 		opened.What = texts.Say("timeline.task_opened", "title", i.title, "skus", i.skus.text())
 	}
-	if taskkind.Of(i.first.Kind).AboutWaits && lost.cutShort(opened.At, closed.At) {
+	if taskkind.Of(i.first.Kind).AboutWaits && lost.in(i.skus).cutShort(opened.At, closed.At) {
 		closed.What = texts.Say("timeline.wait_lost", "after", after, "title", i.title)
 	}
 

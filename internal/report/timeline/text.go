@@ -168,6 +168,8 @@ func (s skuSet) add(v reservation.VersionID) {
 	}
 }
 
+func (s skuSet) has(v reservation.VersionID) bool { return s[[2]string{v.ActivityID, v.SKUID}] }
+
 func (s skuSet) ids() (ids []string) {
 	for key := range s {
 		ids = append(ids, key[1])

@@ -424,7 +424,8 @@ func TestAWaitThatRedisForgotDidNotEndWell(t *testing.T) {
 		{"20:01:00", "20:30:00", 0},
 		{"20:15:10", "20:16:30", 0},
 	} {
-		f := newFacts(1)
+		f := newFacts(2)
+		f.task(c.began, c.ended, "reconciler", 1, reservation.TaskSendBlocked, 1) // its SKU has lost nothing
 		f.task("20:10:00", "20:15:00", "alice", 0, reservation.TaskConfigMissing, 1)
 		f.task(c.began, c.ended, "reconciler", 0, reservation.TaskDeadLetter, 1)
 		for _, problem := range []string{"buyers_dead", "daemon_fails"} {

@@ -261,8 +261,10 @@ func (d Drift) NeedsAttention() bool {
 	return traits.Risk != taskkind.NoRisk || (d.Manual && !traits.OnlyReported)
 }
 
-// Drifts returns the drift that a finished run has left.
+// Drifts returns the drift that a finished run has left. Harmless drift comes last, so that it crowds out no other.
 func (s Runs) Drifts(ctx context.Context, runID string) ([]Drift, error) {
+	harmless := taskkind.Where(func(t taskkind.Traits) bool { return t.Risk == taskkind.NoRisk })
+
 	return collect(ctx, s, "count the findings of run "+runID, func(row pgx.CollectableRow) (d Drift, err error) {
 		err = row.Scan(&d.Scope.ActivityID, &d.Scope.SKUID, &d.Scope.Version, &d.Scope.Bucket, &d.Check, &d.Count, &d.WithoutUnit, &d.Manual)
 		return d, err
@@ -271,7 +273,7 @@ func (s Runs) Drifts(ctx context.Context, runID string) ([]Drift, error) {
 		FROM seckill.finding
 		WHERE run_id = (SELECT coalesce(findings_of, run_id) FROM seckill.reconcile_run WHERE run_id = $1)
 		  AND severity IN ('critical', 'error') AND repair_state <> 'done'
-		GROUP BY 1, 2, 3, 4, 5 ORDER BY 1, 2, 3, 4, 5`, runID, reconcile.CheckLostReservation)
+		GROUP BY 1, 2, 3, 4, 5 ORDER BY check_id = ANY ($3), 1, 2, 3, 4, 5`, runID, reconcile.CheckLostReservation, harmless)
 }
 
 // TaskFindings returns a few findings behind a task, from the newest stored run that has any.

@@ -585,8 +585,8 @@ problem.suspended_task:
   en: Then see task {task}, because the order trigger cannot be checked during a suspension.
   zh: 暂停期间无法检查订单触发器，恢复后请查看任务 {task}。
 problem.fence_is_back:
-  en: The order trigger and the order view work again, but one of them was missing for a while
-  zh: 订单触发器和订单视图已恢复正常，但其中之一曾经缺失
+  en: The order trigger and the order view work again, but an order may have bypassed them meanwhile
+  zh: 订单触发器和订单视图已恢复正常，但此前可能有订单绕过了它们
 problem.unsearched:
   en: The search for unregistered sales failed, so a sale may be unmonitored
   zh: 查找未登记的秒杀失败，可能有秒杀无人看护
@@ -603,8 +603,8 @@ problem.jobs_fail:
   en: 'The daemon cannot work: for over a minute, no run of `{jobs}` has succeeded'
   zh: 守护进程无法工作：`{jobs}` 已超过一分钟没有成功运行
 problem.jobs_fail_step:
-  en: 'Find and fix the error: `reconciler job list`. If the job shows no error, it is hung: restart the daemon.'
-  zh: 查看错误并排除原因：`reconciler job list`。没有报错的作业是卡住了，请重启守护进程。
+  en: 'Find and fix the error: `reconciler job list`. If its cause is over, wait for the next run. A job with neither an error nor a recent success is hung: restart the daemon.'
+  zh: 查看错误并排除原因：`reconciler job list`。若原因已消除，等待下一次运行即可。既没有报错、近期也未成功的作业是卡住了，请重启守护进程。
 problem.just_begun:
   en: The daemon has just started, and has not checked everything yet
   zh: 守护进程刚刚启动，尚未完成全部检查
@@ -1252,9 +1252,9 @@ status.counted:
   en: Orders were counted {time} ago. Later sales are estimated from Redis.
   zh: 订单统计于 {time}前，此后的销量按 Redis 估算。
 status.unknown_status:
-  en: '{n} orders do not count as sold, because the order view lacks their status. Add it with `reconciler migrate evidence FILE`.'
-  one: 1 order does not count as sold, because the order view lacks its status. Add it with `reconciler migrate evidence FILE`.
-  zh: 订单视图无法识别 {n} 笔订单的状态，它们未计入已售。请用 `reconciler migrate evidence FILE` 补上该状态。
+  en: '{n} orders do not count as sold, because the order view did not map their status. Add it with `reconciler migrate evidence FILE`, and reconcile again.'
+  one: 1 order does not count as sold, because the order view did not map its status. Add it with `reconciler migrate evidence FILE`, and reconcile again.
+  zh: 订单视图无法识别 {n} 笔订单的状态，它们未计入已售。请用 `reconciler migrate evidence FILE` 补上该状态，再重新对账。
 status.uncounted:
   en: Sales are estimated from Redis, and may include cancelled orders.
   zh: 销量按 Redis 估算，可能包含已取消的订单。
@@ -2281,8 +2281,8 @@ timeline.incident_last_seen:
   en: 'Incident last seen, after {after}; no daemon saw its end: {title}'
   zh: 最后一次观察到故障，已持续 {after}，结束时间未知：{title}
 timeline.wait_lost:
-  en: 'Last seen after {after}, around when Redis lost the sale, so these buyers may have no order: {title}'
-  zh: 持续 {after}后不再出现，但 Redis 在此前后丢失了秒杀数据，这些用户可能并未成单：{title}
+  en: 'Last seen after {after}. Redis had lost data of this activity, so these buyers may have no order: {title}'
+  zh: 持续 {after}后不再出现，但 Redis 曾丢失该活动的数据，这些用户可能并未成单：{title}
 timeline.task_opened:
   en: '{title} ({skus})'
   zh: '{title}（{skus}）'
