@@ -3,6 +3,8 @@ package reconcile
 import (
 	"slices"
 	"time"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // result makes the report of what the rounds settled.
@@ -115,21 +117,27 @@ func (r *run) noteChecksNotMade() {
 	}
 }
 
-// whyNoRowCompared blames the stock view only if the run got as far as looking for the rows.
+// whyNoRowCompared blames the stock view only if the run has looked for every version's row, which takes one counted bucket.
 func (r *run) whyNoRowCompared() string {
-	why := notMadeUncounted
+	asked := map[reservation.VersionID]bool{}
+	counted := map[reservation.VersionID]bool{}
 
-	for _, s := range r.latest {
-		switch {
-		case !s.Asked, s.Abandoned:
-		case s.Failed(), !s.Counted:
-			return notMadeUncounted
-		default:
-			why = notMadeSold
+	for scope, s := range r.latest {
+		if !s.Asked || s.Abandoned {
+			continue
+		}
+
+		asked[scope.VersionID()] = true
+		if s.Counted && !s.Failed() {
+			counted[scope.VersionID()] = true
 		}
 	}
 
-	return why
+	if len(counted) == 0 || len(counted) < len(asked) {
+		return notMadeUncounted
+	}
+
+	return notMadeSold
 }
 
 // needsStockView is false for the checks that the ledger can make from orders alone.
