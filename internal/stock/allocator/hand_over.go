@@ -28,7 +28,8 @@ func (k *Keeper) ApplyForOrders(ctx context.Context, chains [][]reservation.Effe
 // NeededByOrders returns the indexes of a version's chains that [Keeper.ApplyForOrders] would run now. It leaves
 // excess orders waiting: Redis still shows the units that have moved to a later version.
 func (k *Keeper) NeededByOrders(ctx context.Context, v reservation.VersionID, chains [][]reservation.Effect, excess int64) (needed []int, _ error) {
-	queues, err := k.readQueues(ctx, []reservation.VersionID{v})
+	h := k.newHandOver(chains, true)
+	queues, err := h.readUnserved(ctx, []reservation.VersionID{v})
 	if err != nil || queues[v] == nil {
 		return nil, err
 	}
@@ -38,7 +39,7 @@ func (k *Keeper) NeededByOrders(ctx context.Context, v reservation.VersionID, ch
 			waiting++
 		}
 	}
-	for _, p := range k.newHandOver(chains, true).pair(v, queues[v]) {
+	for _, p := range h.pair(v, queues[v]) {
 		if int64(len(needed)) < waiting-excess {
 			needed = append(needed, p.chain)
 		}
@@ -95,7 +96,7 @@ type pairing struct {
 
 // round pairs chains with takers and runs them. It returns the versions that need another round.
 func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) (again []reservation.VersionID, _ error) {
-	queues, err := h.readQueues(ctx, versions)
+	queues, err := h.readUnserved(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
@@ -110,32 +111,17 @@ func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) 
 	}
 	transfers := h.routeAcrossBuckets(pairs)
 	if len(transfers) > 0 {
-		if err := h.postgres.CreateTransfers(ctx, transfers); err != nil {
+		if err := h.postgres.CreateTransfersFor(ctx, transfers, h.recipients(pairs)); err != nil {
 			return nil, err
 		}
 	}
 	h.run(ctx, pairs)
 	for _, id := range again {
 		if slices.ContainsFunc(transfers, func(t transfer.Transfer) bool { return t.Key == id }) {
-			_, _ = h.keepingPromises(pairs).Filler().Worker.Drive(ctx, transfer.FilterOf(id)) // the job `transfer` repeats and reports what fails
+			_, _ = h.Filler().Worker.Drive(ctx, transfer.FilterOf(id)) // the job `transfer` repeats and reports what fails
 		}
 	}
 	return again, nil
-}
-
-// keepingPromises returns the keeper that completes the pairs' transfers. A unit that was freed only for an order must not
-// become available. So that order gets it even if it was cancelled meanwhile, as it would within one bucket.
-func (h *handOver) keepingPromises(pairs []pairing) *Keeper {
-	with := *h.Keeper
-	with.promised = map[string][]taker{}
-
-	for _, p := range pairs {
-		if h.onlyOrders && p.via != nil {
-			with.promised[p.via.ID] = append(with.promised[p.via.ID], p.taker)
-		}
-	}
-
-	return &with
 }
 
 // pair gives each open chain of the version a taker, from its own bucket if there is one.
@@ -339,35 +325,6 @@ func (k *Keeper) takersOf(ctx context.Context, m transfer.Move, spent map[name]b
 	}
 	route := k.route(m.Scope, to, min(lacks, m.Target-in))
 	return []taker{legOf(route)}, in, k.postgres.CreateTransfers(ctx, []transfer.Transfer{route})
-}
-
-// queueFor reads the takers of a move's version. The orders that were promised its units, and no longer wait, come last.
-func (k *Keeper) queueFor(ctx context.Context, m transfer.Move) (*queue, error) {
-	id := m.Scope.VersionID()
-	queues, err := k.readQueues(ctx, []reservation.VersionID{id})
-
-	q := queues[id]
-	if err != nil || len(k.promised[m.TransferID]) == 0 {
-		return q, err
-	}
-
-	if q == nil {
-		live, err := k.postgres.Versions(ctx, transfer.FilterOf(id))
-		if err != nil || len(live) == 0 {
-			return nil, err
-		}
-
-		q = &queue{version: live[0]}
-	}
-
-	for _, promised := range k.promised[m.TransferID] {
-		waits := slices.ContainsFunc(q.takers, func(t taker) bool { return t.name() == promised.name() })
-		if !waits && !q.held(promised) {
-			q.takers = append(q.takers, promised)
-		}
-	}
-
-	return q, nil
 }
 
 // unservedElsewhere finds another bucket whose takers lack more units than it has, or has on their way to it.

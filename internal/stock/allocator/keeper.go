@@ -21,8 +21,6 @@ type Keeper struct {
 	actor         string      // set by [Keeper.As]
 	alwaysResells bool        // set by [Keeper.WithReselling]
 	lost          *lostOrders // set by [Keeper.FindingLostOrders]
-
-	promised map[string][]taker // by transfer; set by [handOver.keepingPromises]
 }
 
 // These aliases make the embedded fields private.

@@ -81,6 +81,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
 	},
+	"CreateTransfersFor": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
+		return s.CreateTransfersFor(ctx, nil, nil)
+	},
 	"CreateTransfers": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.CreateTransfers(ctx, []transfer.Transfer{{ID: "t1", Key: transfer.KeyOf(scope), Receiver: 1, Amount: 1, State: transfer.Planned}})
 	},
@@ -187,7 +190,7 @@ var free = []string{
 	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
 
 	// What Redis should offer.
-	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "ShopCounters",
+	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "Recipients", "ShopCounters",
 	"FreeByRow", "FreeStock", "LackingStockRows", "SharingRow", "StockRows",
 
 	// The reference stock.

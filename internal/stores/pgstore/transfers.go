@@ -123,6 +123,11 @@ func scanTransfer(row pgx.CollectableRow) (transfer.Transfer, error) {
 // entry in the audit trail. Once it returns they are durable, and their first
 // leg may be run.
 func (s *Store) CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error {
+	return s.CreateTransfersFor(ctx, transfers, nil)
+}
+
+// CreateTransfersFor also records [Store.Recipients], which are keyed by transfer.
+func (s *Store) CreateTransfersFor(ctx context.Context, transfers []transfer.Transfer, recipients map[string][]string) error {
 	return s.change(ctx, "journal transfers", func(tx pgx.Tx) error {
 		for _, t := range transfers {
 			_, err := tx.Exec(ctx, `
@@ -133,9 +138,15 @@ func (s *Store) CreateTransfers(ctx context.Context, transfers []transfer.Transf
 			if err != nil {
 				return err
 			}
+
+			detail := map[string]any{"receiver": t.ReceiverScope().Tag(), "amount": t.Amount}
+			if ids := recipients[t.ID]; len(ids) > 0 {
+				detail["recipients"] = ids
+			}
+
 			err = addAudit(ctx, tx, AuditEntry{
 				Actor: t.CreatedBy, Action: "transfer_planned", Scope: t.DonorScope().Tag(), Subject: t.ID, Reason: t.Reason,
-				Detail: map[string]any{"receiver": t.ReceiverScope().Tag(), "amount": t.Amount},
+				Detail: detail,
 			})
 			if err != nil {
 				return err
@@ -143,6 +154,17 @@ func (s *Store) CreateTransfers(ctx context.Context, transfers []transfer.Transf
 		}
 		return nil
 	})
+}
+
+// Recipients returns the reservations for whose orders a transfer's units were freed. Most transfers have none.
+// The query walks the index audit_log_by_action backwards, and only if the entry must exist.
+func (s *Store) Recipients(ctx context.Context, transferID string) ([]string, error) {
+	return collect(ctx, s, "read the recipients of a transfer", pgx.RowTo[string], `
+		SELECT jsonb_array_elements_text(detail -> 'recipients') FROM (
+			SELECT detail FROM seckill.audit_log
+			WHERE hashtext(action) = hashtext('transfer_planned') AND action = 'transfer_planned' AND subject = $1
+			  AND EXISTS (SELECT FROM seckill.bucket_transfer WHERE transfer_id = $1 AND starts_with(reason, $2))
+			ORDER BY id + 0 DESC LIMIT 1) AS planned`, transferID, transfer.ReasonDeficit)
 }
 
 // NoteTransfers makes the changes, but skips rows that another instance has changed meanwhile.

@@ -8,6 +8,7 @@
 //	silence_test.go       halts, resends and approvals for buyers whom the consumer has not answered
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
+//	recipients_test.go    the units that such orders get from another bucket
 //	debts_test.go         the units that such orders take from the version on sale
 //	rolled_back_test.go   the approved release of orders that the shop has deleted
 //	count_test.go         whether the quick reconciliation can tell drift from returns
