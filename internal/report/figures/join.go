@@ -15,6 +15,8 @@ type Counted struct {
 	Cancelled Count // orders
 	// NotInRedis is the result of [NotInRedis], or unknown if Redis has lost a bucket or does not answer.
 	NotInRedis Count
+	// SharedRow is the result of [Stock.SharedRow], now or when the count was stored.
+	SharedRow *ledger.Row
 }
 
 // Share is a version's part of its SKU's units. The shares of all versions add up to the SKU's figures.
@@ -23,6 +25,8 @@ type Share struct {
 	Rolled  bool  // a later version has received its unsold units
 	Carried Count // units that came from rolled versions after the roll
 	Surplus Count // units beyond the sale's that its roll found in the stock row
+	// WrittenOff is the part of the withdrawn units that no stock adjustment records. See [Stock.countWriteOffs].
+	WrittenOff Count
 }
 
 // Join returns the share of each version of a SKU. The versions are sorted by number.
@@ -70,6 +74,7 @@ func Join(stock Stock, versions []Counted) []Share {
 	}
 
 	stock.countMovedTotalsOnce(versions, shares)
+	stock.countWriteOffs(versions, shares)
 
 	return shares
 }

@@ -2,7 +2,6 @@ package figures
 
 import (
 	"context"
-	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -30,7 +29,7 @@ func ReadShopRows(ctx context.Context, store *pgstore.Store, stocks []*Stock) er
 		for _, buckets := range versions {
 			id := buckets[0].Scope.VersionID()
 			// The view may show a shared row only under a rolled version.
-			if stock.needsRow(buckets) || stock.wasRolledTwice(buckets[0]) || (stock.sharesRow(id.Version) && slices.ContainsFunc(versions, stock.needsRow)) {
+			if stock.needsRow(buckets) || stock.wasRolledTwice(buckets[0]) || stock.sharesRow(id.Version) || len(stock.sharingWith(id.Version)) > 0 {
 				needed = append(needed, id)
 			}
 		}

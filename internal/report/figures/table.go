@@ -99,7 +99,9 @@ func (t Table) add(stock Stock, snapshots []redisstore.Snapshot, orders map[rese
 	var estimates []Figures
 	for _, buckets := range pgstore.SplitScopes(stock.Scopes, reservation.Scope.VersionID) {
 		f, notInRedis := estimate(buckets, snapshots[:len(buckets)], orders[buckets[0].Scope.VersionID()])
-		versions = append(versions, Counted{Buckets: buckets, Units: f.Units, Cancelled: f.Buyers.Cancelled, NotInRedis: notInRedis})
+		versions = append(versions, Counted{
+			Buckets: buckets, Units: f.Units, Cancelled: f.Buyers.Cancelled, NotInRedis: notInRedis, SharedRow: stock.SharedRow(buckets[0]),
+		})
 		estimates = append(estimates, f)
 		snapshots = snapshots[len(buckets):]
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -204,6 +205,12 @@ func (r *Reader) countDue(ctx context.Context, d pgstore.DueSaleReport) (unsaved
 	if v.source == OrdersOnly {
 		return unsaved{}, errors.Join(errors.New("its keys are not in Redis"), v.away)
 	}
+
+	if err := figures.ReadShopRows(ctx, r.Postgres, []*figures.Stock{&s.stock}); err != nil {
+		return unsaved{}, err
+	}
+	v.counted.SharedRow = v.sharedRow()
+
 	v.counted.SeenOrders, v.counted.SeenStock = d.SeenOrders, ""
 	if v.whole() && !v.counted.InMotion {
 		v.counted.SeenStock = v.stockMark()

@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
 
 // tally is figures that can still be added to others: percentiles cannot, so it has every wait.
@@ -86,8 +87,9 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			fresh -= max(Count(b.Total)-handedOn, 0)
 		}
 		c.Daemon.SoldAgain = v.counted.soldBeyond(fresh)
-		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held
-			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled))
+		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held or written off
+			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled).Minus(share.WrittenOff))
+			sku.listWriteOff(v, share.WrittenOff)
 			neverTaken[b.Successor] = max(fresh+share.Surplus-max(c.reservations(), 0), 0)
 		}
 		if s.isDropped(v, &c) {
@@ -122,11 +124,21 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 	return sku, total
 }
 
+// listWriteOff makes the adjustments add up to the withdrawn units.
+func (s *SKU) listWriteOff(v *version, units Count) {
+	if units > 0 {
+		s.Adjustments = append(s.Adjustments, Adjustment{
+			Version: v.Version, Kind: string(transfer.Followed), Units: -units, Last: v.counted.At,
+			Reason: "the shop's total no longer has these units of cancelled orders",
+		})
+	}
+}
+
 // counts returns what was counted of each version.
 func (s *skuReading) counts() []figures.Counted {
 	counts := make([]figures.Counted, len(s.versions))
 	for i, v := range s.versions {
-		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled, NotInRedis: Unknown}
+		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled, NotInRedis: Unknown, SharedRow: v.sharedRow()}
 		if v.whole() {
 			counts[i].NotInRedis = v.notInRedis()
 		}

@@ -1,11 +1,13 @@
 package salereport
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -72,6 +74,20 @@ func (v *version) stockMark() string {
 func (v *version) final() bool {
 	retention := v.buckets[0].RetentionUntil
 	return v.source == Stored && time.Now().After(retention) && v.storedAt.After(retention.Add(-lastLead))
+}
+
+// sharedRow is [figures.Stock.SharedRow] as it was last seen before the report became final.
+func (v *version) sharedRow() *ledger.Row {
+	var stored *ledger.Row
+	if v.stored != nil {
+		stored = v.stored.SharedRow
+	}
+
+	if v.final() {
+		return stored
+	}
+
+	return cmp.Or(v.sku.stock.SharedRow(v.buckets[0]), stored)
 }
 
 func (v *version) countsOrdersAlone() bool {

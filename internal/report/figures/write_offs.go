@@ -1,0 +1,89 @@
+package figures
+
+import (
+	"slices"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// sharingWith returns the versions that were rolled into the given one and draw on its stock row, the newest first.
+func (s Stock) sharingWith(version int64) (rolled []reservation.VersionID) {
+	if len(s.Rolls) == 0 {
+		return nil
+	}
+
+	for _, b := range slices.Backward(s.Scopes) {
+		if b.Moved && b.Successor == version && s.sharesRow(b.Scope.Version) {
+			rolled = append(rolled, b.Scope.VersionID())
+			version = b.Scope.Version
+		}
+	}
+
+	return rolled
+}
+
+// SharedRow returns the row that the bucket's version shares with those that were rolled into it. It is nil if that version was
+// rolled too, or if the stock view shows no total, as after a reset.
+func (s Stock) SharedRow(bucket pgstore.RegisteredScope) *ledger.Row {
+	if bucket.Moved {
+		return nil
+	}
+
+	rolled := s.sharingWith(bucket.Scope.Version)
+	if len(rolled) == 0 {
+		return nil
+	}
+
+	for _, id := range append(rolled, bucket.Scope.VersionID()) {
+		if row := s.Rows[id]; row.Total > 0 && !row.FreeOnly {
+			return &ledger.Row{Total: row.Total, Sold: row.Sold}
+		}
+	}
+
+	return nil
+}
+
+// countWriteOffs counts the units of a rolled version's cancelled orders as withdrawn if the shared row no longer has them.
+//
+// Suppose a sale of 60 units is rolled, and 2 old orders are cancelled. If the shop then lowers its total to 52, Redis gives up
+// only 6 units, because those 2 were not on sale. All 8 are gone.
+func (s Stock) countWriteOffs(versions []Counted, shares []Share) {
+	shareOf := map[int64]*Share{}
+
+	for i, v := range versions {
+		number := v.Buckets[0].Scope.Version
+		shareOf[number] = &shares[i]
+		if v.SharedRow == nil || shares[i].Rolled {
+			continue
+		}
+
+		var rolled []*Share
+		for _, id := range s.sharingWith(number) {
+			rolled = append(rolled, shareOf[id.Version])
+		}
+		writeOff(rolled, shares[i].Units, *v.SharedRow)
+	}
+}
+
+func writeOff(rolled []*Share, last Units, row ledger.Row) {
+	missing := last.Total() - Count(row.Total)
+
+	var sold Count
+	for _, share := range rolled {
+		missing += share.Units.Total()
+		sold += max(share.Units.Sold, 0)
+	}
+
+	if Count(row.Sold) < sold { // the shop has reused the row, so its total is not that of this sale
+		return
+	}
+
+	for _, share := range rolled {
+		share.WrittenOff = max(min(missing, share.Units.HeldByCancelled), 0)
+		share.Units.HeldByCancelled -= share.WrittenOff
+		share.Units.Withdrawn += share.WrittenOff
+		missing -= share.WrittenOff
+	}
+}
