@@ -20,6 +20,7 @@ type Plan struct {
 	ledger.Plan
 	Version reservation.VersionID
 	Seen    stockcount.Offer
+	Opening bool // see [pgstore.StockCorrection]
 }
 
 // Refused reports whether an error of this package says that nothing was changed, for a reason that it names.
@@ -41,7 +42,7 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may ledger.P
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{r.Plan(k.resells(), may), v, r.Offer}
+	p := Plan{Plan: r.Plan(k.resells(), may), Version: v, Seen: r.Offer}
 	if len(r.Short) > 0 {
 		p.Withheld = min(p.Withheld, 0)
 	}
@@ -63,7 +64,7 @@ func allRows(c pgstore.StockCorrection) (rows []transfer.Transfer) {
 
 // correction divides a plan's units among the buckets.
 func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyRequest) (pgstore.StockCorrection, error) {
-	c := pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Plan: p.Plan, Carried: map[int64][]transfer.Transfer{}}
+	c := pgstore.StockCorrection{SupplyRequest: r, Seen: p.Seen, Plan: p.Plan, Carried: map[int64][]transfer.Transfer{}, Opening: p.Opening}
 	if !p.Moves() {
 		return c, nil
 	}

@@ -42,7 +42,7 @@ type Roll struct {
 	Wait time.Duration
 	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
 	Reconcile config.Reconcile
-	// Guarded finishes begun stock adjustments over stores that refuse changes in mode observe. nil: the rolling manager does.
+	// Guarded makes and finishes stock adjustments over stores that refuse changes in mode observe. nil: the rolling manager does.
 	Guarded *Manager
 	// Messages tells silent reservations from those in the consumer's backlog. If it is nil, the roll waits for both.
 	Messages fencer.Messages
@@ -195,6 +195,9 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	if err != nil {
 		return nil, fmt.Errorf("%w\nNothing sells until you finish the roll: `%s`", err, texts.RollCommand(r.ActivityID, r.To, ""))
 	}
+
+	m.resolveOfferTasks(ctx, r, old)
+
 	return begun, nil
 }
 
@@ -389,11 +392,15 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		return out, nil
 	}
 
-	if err := m.recordLayouts(ctx, r, old); err != nil {
+	readings, err := m.recordLayouts(ctx, r, old)
+	if err != nil {
 		return nil, err
 	}
 	if err := m.activate(ctx, actor, ids...); err != nil {
 		return nil, err
 	}
+
+	m.withdrawShortages(ctx, r, toCompare(old, registered, readings), out)
+
 	return out, m.setCurrent(ctx, last)
 }

@@ -60,11 +60,8 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 			return p, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
-	if err := r.refusePausedSince(p); err != nil {
-		return p, err
-	}
 
-	return p, m.noteExcess(ctx, *r, p.old)
+	return p, r.refusePausedSince(p)
 }
 
 // PlannedSKU is what a roll would do with one SKU.

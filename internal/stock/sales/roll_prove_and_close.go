@@ -228,7 +228,7 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	if err := c.proveConsistent(ctx, c.roll, versions, scopes, false); err != nil {
 		return nil, err
 	}
-	offers, err := c.countOffers(ctx, versionIDs(slices.Concat(scopes...)))
+	offers, err := c.countOffers(ctx, c.roll, versionIDs(slices.Concat(scopes...)))
 	if err != nil {
 		return nil, err
 	}
@@ -247,10 +247,10 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 }
 
 // countOffers counts all the versions, or fails.
-func (c closing) countOffers(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]stockcount.Offer, error) {
-	books, err := c.allocator.LiveBooks(ctx, versions)
+func (m *Manager) countOffers(ctx context.Context, r Roll, versions []reservation.VersionID) (map[reservation.VersionID]stockcount.Offer, error) {
+	books, err := m.allocator.LiveBooks(ctx, versions)
 	if err != nil {
-		return nil, c.roll.unprovedActivity(err)
+		return nil, r.unprovedActivity(err)
 	}
 	asks := make([]stockcount.OfferAsk, len(versions))
 	for i, v := range versions {
@@ -259,9 +259,9 @@ func (c closing) countOffers(ctx context.Context, versions []reservation.Version
 		}
 		asks[i] = stockcount.OfferAsk{VersionID: v, Books: books[v]}
 	}
-	counted, err := c.allocator.Counter().Offers(ctx, asks...)
+	counted, err := m.allocator.Counter().Offers(ctx, asks...)
 	if err != nil {
-		return nil, c.roll.unprovedActivity(err)
+		return nil, r.unprovedActivity(err)
 	}
 	offers := make(map[reservation.VersionID]stockcount.Offer, len(versions))
 	for i, v := range versions {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -29,11 +30,11 @@ func (m *Manager) addTotals(ctx context.Context, r Roll, old []ending, prepared 
 }
 
 // recordLayouts records what the shop has done with its rows, and warns if it has gained or lost units on the way.
-func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) error {
+func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) (map[reservation.VersionID]ledger.RollReadings, error) {
 	readings, err := m.postgres.RecordLayouts(ctx, r.after(old))
 	if err != nil {
 		if ctx.Err() != nil {
-			return err
+			return nil, err
 		}
 		r.notef("the stock layout is not recorded: %v. Version %d opens anyway. With your own stock table, state the layout with `reconciler scope roll --activity %s --stock-layout LAYOUT`",
 			err, r.To, r.ActivityID)
@@ -46,5 +47,5 @@ func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) error
 				v.last.SKUID, change, rows.Closed.Total, rows.Closed.Total+change, r.To, max(rows.New.Total-change, 0))
 		}
 	}
-	return nil
+	return readings, nil
 }

@@ -1,55 +1,16 @@
 package sales
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // maxNamedDeadLetters keeps a warning readable.
 const maxNamedDeadLetters = 10
-
-// noteExcess warns of offered units that the shop lacks. Only a roll of shop.stock leaves them behind.
-func (m *Manager) noteExcess(ctx context.Context, r Roll, versions []ending) error {
-	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || ours {
-		return err
-	}
-
-	tasks, err := m.postgres.Tasks.List(ctx, pgstore.TaskFilter{
-		States: pgstore.Unresolved, ActivityID: r.ActivityID, Kinds: []string{reconcile.CheckOffersTooMany}, Cause: reconcile.CauseShopHasFewer,
-	})
-	if err != nil {
-		return err
-	}
-
-	taskOf := map[reservation.VersionID]int64{}
-	for _, t := range tasks {
-		if scope, err := reservation.ParseTag(t.Scope); err == nil {
-			taskOf[scope.VersionID()] = t.ID
-		}
-	}
-
-	for _, v := range versions {
-		task, isOpen := taskOf[v.last.VersionID]
-		if !isOpen {
-			continue
-		}
-
-		step := texts.Say("roll.excess_after", "activity", r.ActivityID)
-		if !v.moved {
-			step = texts.Sentences(texts.Say("roll.excess_before", "task", task), step)
-		}
-		r.notef("%s", texts.Sentences(texts.Say("roll.excess", "sku", v.last.SKUID), step))
-	}
-
-	return nil
-}
 
 // noteDeadLetters names a way out, because a dead letter gets its task only when its reservation expires.
 func (r Roll) noteDeadLetters(all []undecided, messages map[string]reservation.MessageEvidence) {

@@ -27,20 +27,6 @@ func (b bench) warningsOfRoll(r sales.Roll, wantErr error) string {
 	return strings.Join(notes, "\n")
 }
 
-func TestARollWarnsOfUnitsThatTheShopLacks(t *testing.T) {
-	t.Parallel()
-
-	b := newAdoptersBench(t)
-	b.exec(`INSERT INTO seckill.manual_task (kind, scope, cause, count, sample) VALUES ('offers_too_many', $1, 'shop_has_fewer', 1, '{}')`, b.spec.Scopes()[0].Tag())
-
-	for _, prepared := range []bool{false, true} {
-		got := b.warningsOfRoll(sales.Roll{OldCapped: prepared}, nil)
-		if !strings.Contains(got, "reconcile --repair") || strings.Contains(got, "task show") == prepared {
-			t.Errorf("prepared %t: %s", prepared, got)
-		}
-	}
-}
-
 func TestARollWarnsOnlyOfFlagsThatDifferFromThePreparedVersion(t *testing.T) {
 	t.Parallel()
 

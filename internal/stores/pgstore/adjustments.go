@@ -50,6 +50,8 @@ type adjustable struct {
 	carries   []ledger.Carry
 }
 
+var errUnopened = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
+
 func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
 	var successor int64
 	var repeated, unopened bool
@@ -66,7 +68,7 @@ func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequ
 	case successor != 0:
 		err = fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
 	case unopened: // resumed by hand; the shop may have no total for it yet
-		err = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
+		err = errUnopened
 	case repeated:
 		err = fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
 	case r.Units > 0:

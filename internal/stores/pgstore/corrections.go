@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,8 @@ type StockCorrection struct {
 	Rows []transfer.Transfer
 	// Carried are further rows, by the rolled version that gets or gives their units.
 	Carried map[int64][]transfer.Transfer
+	// Opening means that the roll which is about to open the version makes the correction. Nobody else may until then.
+	Opening bool
 }
 
 // takenOut selects the journal's sums of [stockcount.Corrections] for the version a. Followed units are counted from the
@@ -60,7 +63,8 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 		if err := markAdjusted(ctx, tx, b.Key); err != nil {
 			return err
 		}
-		if _, err := checkAdjustment(ctx, batchTx{tx}, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, true); err != nil {
+		_, err := checkAdjustment(ctx, batchTx{tx}, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, true)
+		if ownRoll := b.Opening && errors.Is(err, errUnopened); err != nil && !ownRoll {
 			return err
 		}
 		withheld, offset := b.columns()

@@ -1765,12 +1765,14 @@ roll.catalogs_differ:
     Gateways with a listed catalog need version {version} before it opens, with a new secret and each SKU's bucket count (see `--dry-run`), or they refuse
     every buyer. The roll lowers a count if few units are left, so check its result. The gateway service and catalogs that read Redis need no change.
   zh: 使用列表式目录的网关须在版本 {version} 开售前加入该版本，使用新密钥和各 SKU 的桶数（见 `--dry-run`），否则会拒绝所有用户。剩余库存较少时桶数会被调低，请核对切换结果。网关服务和从 Redis 读取的目录无需改动。
-roll.excess:
-  en: Redis offers more units of SKU {sku} than the shop has, so the last buyers may be rejected.
-  zh: SKU {sku} 在 Redis 中的可售数量多于商城库存，最后的用户可能被拒绝。
-roll.excess_before:
-  en: Before you roll, follow `reconciler task show {task}`.
-  zh: 切换版本前，请先按 `reconciler task show {task}` 处理。
+roll.shortage:
+  en: >-
+    SKU {sku}: version {version} offers {left} instead of {unsold}, because your stock table has no more free.
+    If you restock, `reconciler status` shows any step that is needed to sell the rest.
+  zh: SKU {sku}：库存表中的空闲库存不足，版本 {version} 的可售数量为 {left}，而非 {unsold}。补货后，如需操作才能出售其余库存，`reconciler status` 会给出提示。
+roll.excess_unchecked:
+  en: 'Redis may offer more units than the shop has: {error}.'
+  zh: Redis 中的可售数量可能多于商城库存：{error}。
 roll.excess_after:
   en: >-
     A roll can pass the excess on to the new version. Once that is open, run `reconciler reconcile --repair --activity {activity}`,

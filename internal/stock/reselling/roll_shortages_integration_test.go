@@ -1,0 +1,126 @@
+//go:build integration
+
+package reselling_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stock/sales"
+)
+
+// rollStep runs one step of a roll, and returns the units that it reports and its warnings.
+func (s *sale) rollStep(r sales.Roll) (left int64, warnings string) {
+	s.t.Helper()
+
+	r.ActivityID = s.scope.ActivityID
+	r.Retention = sales.DefaultRetention
+	r.OldCapped = true
+	r.Note = func(text string) { warnings += text + "\n" }
+
+	rolled, err := s.operator().Roll(s.t.Context(), r, "alice", "test")
+	s.must(err)
+
+	if rolled[0].Open {
+		s.scope.Version = rolled[0].To
+	}
+
+	return rolled[0].Left, warnings
+}
+
+// Of 34 units, 4 are sold and 8 written off.
+func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
+	t.Parallel()
+
+	for view, columns := range map[string]string{"counter": counterColumns, "free": freeColumn} {
+		for _, when := range []string{"unnoticed", "with a task", "without reselling", "after a close", "between the steps"} {
+			t.Run(view+", "+when, func(t *testing.T) {
+				s := newWarehouse(t, 34, 34, columns)
+				s.sell(4)
+				s.sql(`UPDATE shop.warehouse SET goods = 26`)
+
+				switch when {
+				case "with a task":
+					s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count, sample) VALUES ('offers_too_many', $1, 'shop_has_fewer', 1, '{}')`, s.scope.Tag())
+				case "without reselling":
+					s.settings.Returns.Enabled = false
+				case "after a close":
+					s.close(s.scope)
+				case "between the steps":
+					s.sql(`UPDATE shop.warehouse SET goods = 34`)
+				}
+
+				s.rollStep(sales.Roll{Buckets: 2, Reopen: []string{s.scope.SKUID}})
+				s.equal("tasks", len(s.tasks()), 0)
+				s.sql(`UPDATE shop.warehouse SET goods = 26`)
+
+				left, warnings := s.rollStep(sales.Roll{})
+				s.equal("reported, with "+warnings, left, int64(22))
+				s.equal(warnings, strings.Contains(warnings, "22 instead of 30"), true)
+				s.equal("on sale", s.availableIn(s.scope, s.bucket(1)), []int64{11, 11})
+				s.equal("the report", s.unitsInReport(), []salereport.Count{26, 4, 22, 0})
+				s.wantClean()
+
+				s.sql(`UPDATE shop.warehouse SET goods = 34`)
+				s.must(s.twice().Err)
+				s.approve(ledger.Permission{Raise: true})
+				s.equal("after a delivery", s.availableIn(s.scope, s.bucket(1)), []int64{15, 15})
+			})
+		}
+	}
+}
+
+func TestARollThatMayNotWithdrawOpensAndWarns(t *testing.T) {
+	s := newWarehouse(t, 30, 22, freeColumn)
+	observing, err := s.operatorServices().Guarded(func(context.Context) error { return errors.New("hands off") })
+	s.must(err)
+
+	s.rollStep(sales.Roll{})
+	left, warnings := s.rollStep(sales.Roll{Guarded: observing.Sales})
+
+	s.equal("reported, and on sale", []int64{left, s.available()}, []int64{30, 30})
+	s.equal(warnings, strings.Contains(warnings, "reconcile --repair"), true)
+}
+
+func TestARollLeavesTimeToRestockBeforeALaterStart(t *testing.T) {
+	s := newWarehouse(t, 30, 22, freeColumn)
+	s.rollStep(sales.Roll{Starts: &sales.Instant{At: time.Now().Add(10 * time.Minute)}})
+	s.rollStep(sales.Roll{})
+
+	s.equal("on sale", s.available(), int64(30))
+}
+
+// Two of four orders are cancelled after the roll, and then the shop writes units off.
+func TestTheReportOfARolledSaleHasTheShopsGoods(t *testing.T) {
+	t.Parallel()
+
+	for _, goods := range []salereport.Count{34, 33, 32, 26} {
+		t.Run(fmt.Sprint(goods), func(t *testing.T) {
+			s := newWarehouse(t, 34, 34, counterColumns)
+			buyers := s.sell(4)
+			s.roll()
+			next := s.roll()
+			s.cancel(buyers[:2]...)
+
+			s.scope = next
+			s.sql(`UPDATE shop.warehouse SET goods = $1`, int64(goods))
+			s.approve(ledger.Permission{Lower: true})
+
+			want := []salereport.Count{goods, 2, min(goods-2, 30), 0}
+			s.equal("the report", s.unitsInReport(), want)
+
+			s.close(s.scope)
+			_, err := s.services().NewSaleReports().StoreDue(t.Context(), time.Minute)
+			s.must(err)
+
+			s.sql(`DELETE FROM shop.warehouse`)
+			s.equal("the report without the row", s.unitsInReport(), want)
+		})
+	}
+}
