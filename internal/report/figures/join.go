@@ -16,7 +16,7 @@ type Counted struct {
 	// NotInRedis is the result of [NotInRedis], or unknown if Redis has lost a bucket or does not answer.
 	NotInRedis Count
 	// SharedRow is the result of [Stock.SharedRow], now or when the count was stored.
-	SharedRow *ledger.Row
+	SharedRow *Row
 }
 
 // Share is a version's part of its SKU's units. The shares of all versions add up to the SKU's figures.

@@ -3,10 +3,15 @@ package figures
 import (
 	"slices"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
+
+// Row is a stock row. Sale reports store it, so its names must stay.
+type Row struct {
+	Total int64 `json:"total"`
+	Sold  int64 `json:"sold"`
+}
 
 // sharingWith returns the versions that were rolled into the given one and draw on its stock row, the newest first.
 func (s Stock) sharingWith(version int64) (rolled []reservation.VersionID) {
@@ -26,7 +31,7 @@ func (s Stock) sharingWith(version int64) (rolled []reservation.VersionID) {
 
 // SharedRow returns the row that the bucket's version shares with those that were rolled into it. It is nil if that version was
 // rolled too, or if the stock view shows no total, as after a reset.
-func (s Stock) SharedRow(bucket pgstore.RegisteredScope) *ledger.Row {
+func (s Stock) SharedRow(bucket pgstore.RegisteredScope) *Row {
 	if bucket.Moved {
 		return nil
 	}
@@ -38,7 +43,7 @@ func (s Stock) SharedRow(bucket pgstore.RegisteredScope) *ledger.Row {
 
 	for _, id := range append(rolled, bucket.Scope.VersionID()) {
 		if row := s.Rows[id]; row.Total > 0 && !row.FreeOnly {
-			return &ledger.Row{Total: row.Total, Sold: row.Sold}
+			return &Row{Total: row.Total, Sold: row.Sold}
 		}
 	}
 
@@ -67,7 +72,7 @@ func (s Stock) countWriteOffs(versions []Counted, shares []Share) {
 	}
 }
 
-func writeOff(rolled []*Share, last Units, row ledger.Row) {
+func writeOff(rolled []*Share, last Units, row Row) {
 	missing := last.Total() - Count(row.Total)
 
 	var sold Count
@@ -81,7 +86,8 @@ func writeOff(rolled []*Share, last Units, row ledger.Row) {
 	}
 
 	for _, share := range rolled {
-		share.WrittenOff = max(min(missing, share.Units.HeldByCancelled), 0)
+		gone := min(missing, share.Units.HeldByCancelled)
+		share.WrittenOff = max(gone, 0)
 		share.Units.HeldByCancelled -= share.WrittenOff
 		share.Units.Withdrawn += share.WrittenOff
 		missing -= share.WrittenOff

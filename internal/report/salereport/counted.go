@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/report/figures"
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -27,7 +26,7 @@ type counted struct {
 	SeenStock  string `json:"seen_stock"`
 	SeenOrders string `json:"seen_orders"`
 	// SharedRow is stored because the shop may reset or reuse the row after the sale.
-	SharedRow *ledger.Row `json:"shared_row,omitempty"`
+	SharedRow *figures.Row `json:"shared_row,omitempty"`
 }
 
 func (c *counted) orders() Count { return c.Buyers.Ordered + c.Buyers.Cancelled }

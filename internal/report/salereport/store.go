@@ -206,9 +206,7 @@ func (r *Reader) countDue(ctx context.Context, d pgstore.DueSaleReport) (unsaved
 		return unsaved{}, errors.Join(errors.New("its keys are not in Redis"), v.away)
 	}
 
-	if err := figures.ReadShopRows(ctx, r.Postgres, []*figures.Stock{&s.stock}); err != nil {
-		return unsaved{}, err
-	}
+	_ = figures.ReadShopRows(ctx, r.Postgres, []*figures.Stock{&s.stock}) // a broken stock view must not lose the report
 	v.counted.SharedRow = v.sharedRow()
 
 	v.counted.SeenOrders, v.counted.SeenStock = d.SeenOrders, ""

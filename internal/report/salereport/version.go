@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/report/figures"
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -76,18 +75,25 @@ func (v *version) final() bool {
 	return v.source == Stored && time.Now().After(retention) && v.storedAt.After(retention.Add(-lastLead))
 }
 
-// sharedRow is [figures.Stock.SharedRow] as it was last seen before the report became final.
-func (v *version) sharedRow() *ledger.Row {
-	var stored *ledger.Row
-	if v.stored != nil {
-		stored = v.stored.SharedRow
-	}
+// sharedRow is [figures.Stock.SharedRow] as of the sale's end. What the shop does with the row later is no part of the sale.
+func (v *version) sharedRow() *figures.Row {
+	now := v.sku.stock.SharedRow(v.buckets[0])
 
-	if v.final() {
-		return stored
+	switch {
+	case v.stored == nil:
+		return now
+	case v.final():
+		return v.stored.SharedRow
+	case slices.ContainsFunc(v.buckets, v.soldSinceStored):
+		return cmp.Or(now, v.stored.SharedRow)
+	default:
+		return cmp.Or(v.stored.SharedRow, now)
 	}
+}
 
-	return cmp.Or(v.sku.stock.SharedRow(v.buckets[0]), stored)
+// soldSinceStored reports whether the bucket may have been on sale after the report was stored, as when a sale is extended.
+func (v *version) soldSinceStored(b pgstore.RegisteredScope) bool {
+	return b.EndsAt.After(*v.storedAt) && (b.State != reservation.ScopeClosed || b.UpdatedAt.After(*v.storedAt))
 }
 
 func (v *version) countsOrdersAlone() bool {

@@ -121,7 +121,12 @@ func (k *Keeper) readRecipients(ctx context.Context, m transfer.Move) (takers []
 
 		request := reservation.RestoreRequest{Ref: reservation.Ref{Scope: m.Scope, ID: id}, Order: purchase.Of(records[id])}
 		request.Order.CreatedAt = cmp.Or(request.Order.CreatedAt, rules.now)
-		takers = append(takers, taker{scope: m.Scope, order: request, lacks: 1})
+
+		at := len(takers)
+		if request.Order.Active { // fewer units may have left than were planned
+			at = 0
+		}
+		takers = slices.Insert(takers, at, taker{scope: m.Scope, order: request, lacks: 1})
 	}
 
 	return takers, nil

@@ -45,6 +45,7 @@ func interruptedHandOver(t *testing.T, beforeFreeing bool) *sale {
 	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
 	s.cancel("bob", "eve")
 	s.pay("ann")
+	s.sweep()
 
 	ctx, crash := context.WithCancel(t.Context())
 	defer crash()

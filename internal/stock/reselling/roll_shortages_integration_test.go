@@ -91,9 +91,33 @@ func TestARollThatMayNotWithdrawOpensAndWarns(t *testing.T) {
 func TestARollLeavesTimeToRestockBeforeALaterStart(t *testing.T) {
 	s := newWarehouse(t, 30, 22, freeColumn)
 	s.rollStep(sales.Roll{Starts: &sales.Instant{At: time.Now().Add(10 * time.Minute)}})
-	s.rollStep(sales.Roll{})
+	_, warnings := s.rollStep(sales.Roll{})
 
 	s.equal("on sale", s.available(), int64(30))
+	s.equal(warnings, strings.Contains(warnings, "8 more"), true)
+}
+
+// The old row has 22 units free. Step 3 is repeated as if it had crashed just before its end.
+func TestARollFollowsANewRowOnlyIfItsTotalIsRight(t *testing.T) {
+	t.Parallel()
+
+	for total, want := range map[int64]int64{22: 22, 15: 30, 0: 30} {
+		t.Run(fmt.Sprint(total), func(t *testing.T) {
+			s := newSelling(t, 34)
+			s.sell(4)
+			s.sql(`DELETE FROM seckill.reference_version; UPDATE shop.stock SET total = 26`)
+			s.rollStep(sales.Roll{})
+			s.sql(`UPDATE shop.stock SET total = sold`)
+			s.sql(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) SELECT activity_id, sku_id, activity_version + 1, $1 FROM shop.stock`, total)
+
+			for range 2 {
+				left, warnings := s.rollStep(sales.Roll{})
+				s.equal("reported, and on sale", []int64{left, s.available()}, []int64{want, want})
+				s.equal(warnings, strings.Contains(warnings, "may be rejected"), want > total)
+				s.sql(`UPDATE seckill.scope_allocation SET current_since = NULL WHERE moved_at IS NULL`)
+			}
+		})
+	}
 }
 
 // Two of four orders are cancelled after the roll, and then the shop writes units off.
@@ -119,6 +143,8 @@ func TestTheReportOfARolledSaleHasTheShopsGoods(t *testing.T) {
 			_, err := s.services().NewSaleReports().StoreDue(t.Context(), time.Minute)
 			s.must(err)
 
+			s.sql(`UPDATE shop.warehouse SET goods = 100`)
+			s.equal("the report after a restock", s.unitsInReport(), want)
 			s.sql(`DELETE FROM shop.warehouse`)
 			s.equal("the report without the row", s.unitsInReport(), want)
 		})

@@ -392,15 +392,14 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		return out, nil
 	}
 
-	readings, err := m.recordLayouts(ctx, r, old)
-	if err != nil {
+	if err := m.recordLayouts(ctx, r, old); err != nil {
 		return nil, err
 	}
 	if err := m.activate(ctx, actor, ids...); err != nil {
 		return nil, err
 	}
 
-	m.withdrawShortages(ctx, r, toCompare(old, registered, readings), out)
+	m.withdrawShortages(ctx, r, registered, out)
 
 	return out, m.setCurrent(ctx, last)
 }

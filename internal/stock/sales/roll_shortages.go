@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
@@ -15,47 +16,28 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// toCompare returns the new versions that buyers are about to reach. It omits those whose row the shop may still raise: the
-// sale starts later, or the roll has just asked for a corrected total.
-func toCompare(old []ending, next [][]pgstore.RegisteredScope, readings map[reservation.VersionID]ledger.RollReadings) (versions []reservation.VersionID) {
-	for i, v := range old {
-		rows, first := readings[v.last.VersionID], next[i][0]
-		opensNow := first.CurrentSince.IsZero() && !first.StartsAt.After(time.Now())
-
-		if opensNow && rows.TotalsChange() >= 0 {
-			versions = append(versions, first.Scope.VersionID())
-		}
-	}
-
-	return versions
-}
-
 // withdrawShortages lowers the new versions to the shop's free stock, before gateways are sent to them. A stock adjustment,
 // unlike a smaller allocation, keeps the quota, so the units can come back. A failure must not keep the sale closed.
-func (m *Manager) withdrawShortages(ctx context.Context, r Roll, versions []reservation.VersionID, rolled []RolledSKU) {
-	warn := func(err error) {
-		r.notef("%s", texts.Sentences(texts.Say("roll.excess_unchecked", "error", err), texts.Say("roll.excess_after", "activity", r.ActivityID)))
-	}
-
+func (m *Manager) withdrawShortages(ctx context.Context, r Roll, next [][]pgstore.RegisteredScope, rolled []RolledSKU) {
 	if ours, err := m.postgres.HasReferenceStock(ctx); err == nil && ours { // that roll goes by the row
 		return
 	}
 
-	offers, err := m.countOffers(ctx, r, versions)
+	unopened := slices.DeleteFunc(slices.Concat(next...), func(b pgstore.RegisteredScope) bool { return !b.CurrentSince.IsZero() })
+	offers, err := m.countOffers(ctx, r, versionIDs(pgstore.ScopesOf(unopened)))
 	if err != nil {
-		warn(err)
+		r.noteUnchecked(err)
 	}
 
 	for i, sku := range rolled {
-		id := reservation.VersionID{ActivityID: r.ActivityID, SKUID: sku.SKUID, Version: sku.To}
-		offer, counted := offers[id]
+		offer, counted := offers[next[i][0].Scope.VersionID()]
 		if !counted {
 			continue
 		}
 
-		taken, err := cmp.Or(r.Guarded, m).withdrawShortage(ctx, id, offer, r.actor)
+		taken, err := cmp.Or(r.Guarded, m).withdrawShortage(ctx, r, next[i][0].Version(), offer)
 		if err != nil {
-			warn(fmt.Errorf("SKU %s: %w", sku.SKUID, err))
+			r.noteUnchecked(fmt.Errorf("SKU %s: %w", sku.SKUID, err))
 		}
 
 		if left := offer.Units - taken; left < sku.Left { // an interrupted call may have taken them
@@ -65,25 +47,44 @@ func (m *Manager) withdrawShortages(ctx context.Context, r Roll, versions []rese
 	}
 }
 
+func (r Roll) noteUnchecked(why error) {
+	r.notef("%s", texts.Sentences(texts.Say("roll.excess_unchecked", "error", why), texts.Say("roll.excess_after", "activity", r.ActivityID)))
+}
+
 // withdrawShortage does what the approval of the version's task would do.
-func (m *Manager) withdrawShortage(ctx context.Context, id reservation.VersionID, offer stockcount.Offer, actor string) (taken int64, _ error) {
-	// A counter below the orders suggests a wrong view, and not missing goods.
-	if offer.Plan(false, ledger.Permission{}).TooMany == 0 || offer.Difference() < 0 {
+func (m *Manager) withdrawShortage(ctx context.Context, r Roll, v reservation.Version, offer stockcount.Offer) (taken int64, _ error) {
+	excess := offer.Plan(false, ledger.Permission{}).TooMany
+	if excess == 0 || offer.Unread != nil {
 		return 0, offer.Unread
 	}
 
-	keeper := m.allocator.As(actor)
-	plan, err := keeper.Plan(ctx, id, ledger.Permission{Book: true, Lower: true})
+	if v.StartsAt.After(time.Now()) || rowLooksWrong(offer) { // the shop may still raise its stock
+		r.notef("%s", texts.Say("roll.excess", "sku", v.SKUID, "excess", excess, "flags", texts.VersionFlags(v.VersionID)))
+		return 0, nil
+	}
+
+	// Without a counter, the difference is the shortage itself. Reselling would wait for it to be booked.
+	keeper := m.allocator.As(r.actor)
+	plan, err := keeper.Plan(ctx, v.VersionID, ledger.Permission{Lower: true, Book: offer.Chain.LacksOwnCounter()})
 	if err != nil || plan.Units() >= 0 {
 		return 0, err
 	}
 
 	plan.Opening = true
-	if _, err := keeper.Correct(ctx, plan, "the shop had fewer units free at the roll"); err != nil {
+	rows, err := keeper.Correct(ctx, plan, "the shop had fewer units free at the roll")
+	if len(rows) == 0 {
 		return 0, err
 	}
 
-	return -plan.Units(), nil
+	return -plan.Units(), err
+}
+
+// rowLooksWrong reports whether the row is empty, counts fewer units than there are orders, or was written with too low a total.
+func rowLooksWrong(offer stockcount.Offer) bool {
+	rolled := len(offer.Chain) - 2
+	leftOut := rolled >= 0 && offer.Chain[rolled].LeftOut > 0
+
+	return leftOut || offer.WholeRow() == ledger.Row{} || offer.Difference() < 0
 }
 
 // resolveOfferTasks ends the tasks about what the rolled versions offer. If that fails, the next reconciliation does it.

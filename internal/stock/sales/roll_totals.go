@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,11 +29,11 @@ func (m *Manager) addTotals(ctx context.Context, r Roll, old []ending, prepared 
 }
 
 // recordLayouts records what the shop has done with its rows, and warns if it has gained or lost units on the way.
-func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) (map[reservation.VersionID]ledger.RollReadings, error) {
+func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) error {
 	readings, err := m.postgres.RecordLayouts(ctx, r.after(old))
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil, err
+			return err
 		}
 		r.notef("the stock layout is not recorded: %v. Version %d opens anyway. With your own stock table, state the layout with `reconciler scope roll --activity %s --stock-layout LAYOUT`",
 			err, r.To, r.ActivityID)
@@ -47,5 +46,5 @@ func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) (map[
 				v.last.SKUID, change, rows.Closed.Total, rows.Closed.Total+change, r.To, max(rows.New.Total-change, 0))
 		}
 	}
-	return readings, nil
+	return nil
 }

@@ -25,7 +25,10 @@ type recipientRules struct {
 	inMemory, waitingFirst, ignoresTransit bool // planted faults
 }
 
-const latePayers, spareUnits = 2, 2
+const (
+	latePayers = 2
+	spareUnits = 2
+)
 
 // crossing is the transfer of one spare unit.
 type crossing struct {

@@ -1770,6 +1770,11 @@ roll.shortage:
     SKU {sku}: version {version} offers {left} instead of {unsold}, because your stock table has no more free.
     If you restock, `reconciler status` shows any step that is needed to sell the rest.
   zh: SKU {sku}：库存表中的空闲库存不足，版本 {version} 的可售数量为 {left}，而非 {unsold}。补货后，如需操作才能出售其余库存，`reconciler status` 会给出提示。
+roll.excess:
+  en: >-
+    SKU {sku}: Redis offers {excess} more than your stock table has free, so the last buyers may be rejected.
+    Correct the table, or run `reconciler scope supply {flags} --follow --reason shortage` if it is right.
+  zh: SKU {sku}：Redis 中的可售数量比库存表的空闲库存多 {excess}，最后的用户可能被拒绝。请更正库存表；如果库存表无误，请运行 `reconciler scope supply {flags} --follow --reason shortage`。
 roll.excess_unchecked:
   en: 'Redis may offer more units than the shop has: {error}.'
   zh: Redis 中的可售数量可能多于商城库存：{error}。
