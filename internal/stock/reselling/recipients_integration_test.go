@@ -104,12 +104,14 @@ func TestAnInterruptedHandOverLeavesNoUnitAvailable(t *testing.T) {
 
 func TestAFailoverAfterAHandOverLeavesNoUnitAvailable(t *testing.T) {
 	s := interruptedHandOver(t, false)
+	result := s.keys.HGet(t.Context(), s.scope.RequestKey("ann"), "ann").Val()
 	s.finishTransfers(s.keeper())
 	s.cancel("ann")
 
 	marker := s.scope.TransferKey(s.text(`SELECT transfer_id FROM seckill.bucket_transfer`))
 	s.do("del", marker, s.scope.ReservationKey("ann"), s.scope.UserKey("ann"))
 	s.do("hset", s.scope.StockKey(), "initial", 1, "reserved", 1)
+	s.do("hset", s.scope.RequestKey("ann"), "ann", result)
 
 	s.finishTransfers(s.keeper())
 	s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")
