@@ -197,6 +197,9 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	}
 
 	m.resolveOfferTasks(ctx, r, old)
+	if !r.Prepare {
+		m.postgres.Jobs.RequestFollowUp(ctx, actor)
+	}
 
 	return begun, nil
 }
