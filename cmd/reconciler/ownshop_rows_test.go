@@ -222,7 +222,7 @@ func TestRowsARollRefusesAnUnrecordedOfflineSale(t *testing.T) {
 	s.run(exitFailed, "scope roll $ACTIVITY", "cannot determine the remaining stock")
 }
 
-func TestRowsARollFollowsAWriteOff(t *testing.T) {
+func TestRowsAWriteOffIsStillReportedAfterARoll(t *testing.T) {
 	t.Parallel()
 	for layout, step2 := range map[string]string{"separate": capOldRow, "shared": keepOneRow} {
 		t.Run(layout, func(t *testing.T) {
@@ -232,8 +232,9 @@ func TestRowsARollFollowsAWriteOff(t *testing.T) {
 			s.changeTotals(-1, 0)
 			s.roll(step2, layout)
 
+			s.run(exitDrift, "reconcile --output json", "Redis offers 1 units that the shop lacks")
+			s.run(exitDone, supplyNext+"--follow", "7 are available")
 			s.run(exitDone, "reconcile")
-			s.run(exitDone, supplyNext+"--withdraw 1", "6 are available")
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/sales"
@@ -42,6 +43,7 @@ func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
 		for _, when := range []string{"unnoticed", "with a task", "without reselling", "after a close", "between the steps"} {
 			t.Run(view+", "+when, func(t *testing.T) {
 				s := newWarehouse(t, 34, 34, columns)
+				s.settings.Stock.Follow = config.FollowDown
 				s.sell(4)
 				s.sql(`UPDATE shop.warehouse SET goods = 26`)
 
@@ -78,6 +80,7 @@ func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
 
 func TestARollThatMayNotWithdrawOpensAndWarns(t *testing.T) {
 	s := newWarehouse(t, 30, 22, freeColumn)
+	s.settings.Stock.Follow = config.FollowDown
 	observing, err := s.operatorServices().Guarded(func(context.Context) error { return errors.New("hands off") })
 	s.must(err)
 
@@ -88,8 +91,30 @@ func TestARollThatMayNotWithdrawOpensAndWarns(t *testing.T) {
 	s.equal(warnings, strings.Contains(warnings, "reconcile --repair"), true)
 }
 
+func TestARollLeavesTheWithdrawalToTheOperatorByDefault(t *testing.T) {
+	t.Parallel()
+
+	for view, columns := range map[string]string{"counter": counterColumns, "free": freeColumn} {
+		t.Run(view, func(t *testing.T) {
+			s := newWarehouse(t, 30, 30, columns)
+			s.settings.Stock = config.Default().Stock
+			s.sql(`UPDATE shop.warehouse SET goods = 22`)
+
+			s.rollStep(sales.Roll{})
+			left, warnings := s.rollStep(sales.Roll{})
+
+			s.equal("reported, and on sale", []int64{left, s.available()}, []int64{30, 30})
+			s.equal(warnings, strings.Contains(warnings, "8 more") && strings.Contains(warnings, "--follow"), true)
+
+			s.approve(ledger.Permission{Lower: true})
+			s.equal("after the advice", s.available(), int64(22))
+		})
+	}
+}
+
 func TestARollLeavesTimeToRestockBeforeALaterStart(t *testing.T) {
 	s := newWarehouse(t, 30, 22, freeColumn)
+	s.settings.Stock.Follow = config.FollowDown
 	s.rollStep(sales.Roll{Starts: &sales.Instant{At: time.Now().Add(10 * time.Minute)}})
 	_, warnings := s.rollStep(sales.Roll{})
 

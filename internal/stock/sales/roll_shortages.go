@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stockcount"
@@ -51,14 +52,15 @@ func (r Roll) noteUnchecked(why error) {
 	r.notef("%s", texts.Sentences(texts.Say("roll.excess_unchecked", "error", why), texts.Say("roll.excess_after", "activity", r.ActivityID)))
 }
 
-// withdrawShortage does what the approval of the version's task would do.
+// withdrawShortage does what the approval of the version's task would do. Without stock.follow, it only warns.
 func (m *Manager) withdrawShortage(ctx context.Context, r Roll, v reservation.Version, offer stockcount.Offer) (taken int64, _ error) {
 	excess := offer.Plan(false, ledger.Permission{}).TooMany
 	if excess == 0 || offer.Unread != nil {
 		return 0, offer.Unread
 	}
 
-	if v.StartsAt.After(time.Now()) || rowLooksWrong(offer) { // the shop may still raise its stock
+	mayRestock := v.StartsAt.After(time.Now()) || rowLooksWrong(offer)
+	if mayRestock || m.settings().Stock.Follow != config.FollowDown {
 		r.notef("%s", texts.Say("roll.excess", "sku", v.SKUID, "excess", excess, "flags", texts.VersionFlags(v.VersionID)))
 		return 0, nil
 	}
