@@ -129,6 +129,7 @@ func TestARollFollowsANewRowOnlyIfItsTotalIsRight(t *testing.T) {
 	for total, want := range map[int64]int64{22: 22, 15: 30, 0: 30} {
 		t.Run(fmt.Sprint(total), func(t *testing.T) {
 			s := newSelling(t, 34)
+			s.settings.Stock.Follow = config.FollowDown
 			s.sell(4)
 			s.sql(`DELETE FROM seckill.reference_version; UPDATE shop.stock SET total = 26`)
 			s.rollStep(sales.Roll{})
