@@ -109,9 +109,9 @@ A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses
 A *required* bound catches regressions. It is set with a margin of at least a fifth for noise,
 and more for times, because a virtual machine's speed can vary by a factor of two or three.
 
-The required bounds are known to hold on one host: 2 cores of a 2.0 GHz Intel Xeon. On an idle host that needed twice its CPU time per release,
-the large shop broke three: releases against River (0.91), the purchase P99 against its baseline (6.2), and releases on a busy core (0.08).
-That run preceded the small first page of releases and the cheaper count of orders.
+The required bounds are known to hold on one host: 2 cores of a 2.0 GHz Intel Xeon. On a host that needed over twice its CPU time per release,
+only the large shop's releases were measured, once, with TESTFLAGS='-run LargeShopReleases'. Their bounds held there too: releases against River (1.63),
+the purchase P99 against its baseline (1.12), and releases on a busy core (0.17).
 
 ## A large shop under load
 
