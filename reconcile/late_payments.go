@@ -48,8 +48,8 @@ func (c reconciliation) isLatePayment(f Finding) bool {
 	return lacksUnit && c.paidLate[Ref{Scope: f.Scope.Reservation(), ID: f.Subject}]
 }
 
-func (row ScopeReport) soldOut() bool {
-	return row.Redis != nil && row.Redis.Available != nil && *row.Redis.Available == 0
+func (s ScopeReport) soldOut() bool {
+	return s.Redis != nil && s.Redis.Available != nil && *s.Redis.Available == 0
 }
 
 // adviseHigherQuotas marks the oversales that the shop has the units for, that late payments explain in full, and that no

@@ -5,6 +5,7 @@ package reselling_test
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -45,7 +46,7 @@ func TestLatePaymentsBeyondTheQuotaGetOnePieceOfAdvice(t *testing.T) {
 	t.Parallel()
 
 	for _, orders := range []int{1, 3} {
-		t.Run(fmt.Sprint(orders), func(t *testing.T) {
+		t.Run(strconv.Itoa(orders), func(t *testing.T) {
 			s := newWarehouse(t, 4, 400, freeColumn)
 			s.payBeyondQuota(orders)
 

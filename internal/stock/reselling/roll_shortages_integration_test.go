@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -127,7 +128,7 @@ func TestARollFollowsANewRowOnlyIfItsTotalIsRight(t *testing.T) {
 	t.Parallel()
 
 	for total, want := range map[int64]int64{22: 22, 15: 30, 0: 30} {
-		t.Run(fmt.Sprint(total), func(t *testing.T) {
+		t.Run(strconv.FormatInt(total, 10), func(t *testing.T) {
 			s := newSelling(t, 34)
 			s.settings.Stock.Follow = config.FollowDown
 			s.sell(4)
