@@ -985,6 +985,7 @@ func _() {
 	var _ lua.SendKind = lua.SendStored
 	var _ string = lua.SetNextVersionSource
 	var _ string = lua.SetNoteSource
+	var _ string = lua.SetRollingSource
 	var _ lua.SetStateCode = lua.SetStateAlready
 	var _ map[lua.SetStateArgs]bool
 	var _ lua.State = new(lua.SetStateArgs).Expected
@@ -1301,6 +1302,7 @@ func _() {
 	var _ string = new(client.Query).UserID
 	var _ string = new(client.Query).RequestID
 	var _ string = new(client.Query).ReservationID
+	var _ bool = new(client.Query).CheckOrder
 	var _ client.RedisCatalog
 	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
 	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
@@ -1318,6 +1320,7 @@ func _() {
 	var _ client.Next = new(client.Reply).Next
 	var _ int64 = new(client.Reply).RetryAfterMS
 	var _ bool = new(client.Reply).Final
+	var _ int64 = new(client.Reply).Version
 	var _ string = new(client.Reply).RequestID
 	var _ string = new(client.Reply).ReservationID
 	var _ string = new(client.Reply).OrderID
@@ -2121,6 +2124,7 @@ func _() {
 	var _ transfer.Drift = new(transfer.Planner).Drift
 	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Plan
 	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Propose
+	var _ func(ctx context.Context, scope reservation.Scope, units int64) ([]transfer.Transfer, []*transfer.RefusedError, error) = new(transfer.Planner).ProposeFill
 	var _ func(ctx context.Context, b transfer.Books, r transfer.SupplyRequest) ([]transfer.Transfer, error) = new(transfer.Planner).ProposeSupply
 	var _ func(b transfer.Books, r transfer.SupplyRequest, kind transfer.SupplyKind, coming map[int64]int64) ([]transfer.Transfer, error) = transfer.ProposeInRedis
 	var _ transfer.Query
@@ -2700,6 +2704,7 @@ func _() {
 	var _ map[reconcile.OrdersCount]bool
 	var _ int64 = new(reconcile.OrdersCount).Active
 	var _ int64 = new(reconcile.OrdersCount).Cancelled
+	var _ int64 = new(reconcile.OrdersCount).UnknownStatus
 	_ = reconcile.OtherPostgres
 	var _ interface {
 		OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
@@ -3009,6 +3014,7 @@ func _() {
 	var _ int64 = new(reconcile.SoldCounter).Version
 	var _ int64 = new(reconcile.SoldCounter).Total
 	var _ int64 = new(reconcile.SoldCounter).Sold
+	var _ bool = new(reconcile.SoldCounter).FreeOnly
 	_ = reconcile.SourcePostgres
 	_ = reconcile.SourceRedis
 	_ = reconcile.SourceRounds
@@ -3107,8 +3113,10 @@ func _() {
 	var _ map[migrations.EvidenceError]bool
 	var _ string = new(migrations.EvidenceError).Reason
 	var _ func() string = new(migrations.EvidenceError).Error
+	var _ func() error = new(migrations.EvidenceError).Unwrap
 	var _ migrations.EvidenceResult
 	var _ []string = new(migrations.EvidenceResult).Problems
+	var _ []string = new(migrations.EvidenceResult).Warnings
 	var _ func(ctx context.Context, url string, query string) (migrations.EvidenceResult, error) = migrations.InstallEvidence
 	var _ func() int64 = migrations.Latest
 	var _ map[migrations.Migration]bool
