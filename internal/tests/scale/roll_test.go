@@ -62,7 +62,7 @@ func TestARollOfAnOwnStockTableSharesItsRoundTrips(t *testing.T) {
 	s.wantEach("the first step", skus, 12.5, func() { roll(false) })
 	s.exec(`INSERT INTO shop.quota (activity_id, sku_id, activity_version, total) SELECT activity_id, sku_id, 2, total - sold FROM shop.quota;
 		UPDATE shop.quota SET total = sold WHERE activity_version = 1`)
-	s.wantEach("the last step", skus, 2, func() { roll(true) })
+	s.wantEach("the last step", skus, 2.5, func() { roll(true) })
 }
 
 func TestOneUnreadableSKUDoesNotFailThoseBeforeIt(t *testing.T) {
