@@ -144,6 +144,7 @@ func TestSlowStagedFaults(t *testing.T) {
 				stack = stacktest.PartlyOwn(t, f.own)
 			}
 			s := newOwnShopOn(t, stack, 1)
+			s.sql(`DROP VIEW seckill.stock_evidence`) // it has no row for this sale, which would be a second fault
 			s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group)
 			fail := func() {}
 			switch {
