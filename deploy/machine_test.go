@@ -258,6 +258,21 @@ func (m *machine) property(name string) string {
 	return strings.TrimSpace(m.run("systemctl", "show", "--value", "--property", name, "reconciler.service"))
 }
 
+// mainPID is "0" while the unit has no process.
+func (m *machine) mainPID(unit string) string {
+	m.t.Helper()
+	return strings.TrimSpace(m.run("systemctl", "show", "--value", "--property", "MainPID", unit))
+}
+
+// awaitReplacement waits until the unit runs another process.
+func (m *machine) awaitReplacement(unit, pid string) {
+	m.t.Helper()
+	m.await("another process of "+unit, bootLimit, func() (string, bool) {
+		got := m.mainPID(unit)
+		return got, got != pid && got != "0"
+	})
+}
+
 // journal returns the last lines of the machine's journal.
 func (m *machine) journal() string {
 	out, _ := m.try("journalctl", "--no-pager", "--lines", "60", "--output", "short-precise")

@@ -122,6 +122,7 @@ func TestMatrixPackage(t *testing.T) {
 		{"watchdog", wedge},
 		{"stop", stop},
 		{"gateway", startGateway},
+		{"consumer", startConsumer},
 		{"upgrade", upgrade},
 		{"remove", remove},
 		{"purge", purge},
@@ -145,6 +146,8 @@ type site struct {
 	database string // for the superuser
 	login    string // for the daemon
 	config   string
+
+	topic, group string
 }
 
 func newSite(t *testing.T) *site {
@@ -154,6 +157,8 @@ func newSite(t *testing.T) *site {
 	database := stacktest.Database(t, stack)
 	return &site{
 		database: database,
+		topic:    topic,
+		group:    group,
 		login:    stacktest.LoginURL(t, stack, database, "seckill_daemon", "seckill_operator"),
 		// The real URL is a credential and is left out; nobody listens on this one's port. The time limits are long
 		// enough for a busy machine.
@@ -393,10 +398,6 @@ func stop(m *machine, s *site) {
 	}
 }
 
-func gatewayPID(m *machine) string {
-	return strings.TrimSpace(m.run("systemctl", "show", "--value", "--property", "MainPID", "reconciler-gateway"))
-}
-
 // startGateway follows the installation guide, and leaves the service running.
 func startGateway(m *machine, s *site) {
 	const settings, token = "/etc/reconciler-gateway/gateway.yaml", "of-the-backend"
@@ -417,27 +418,24 @@ func startGateway(m *machine, s *site) {
 	m.awaitLog("reconciler-gateway", "msg=reloaded")
 	m.fails("runuser", "-u", "reconciler-gateway", "--", "cat", "/etc/reconciler/config.yaml")
 	m.fails("runuser", "-u", "reconciler", "--", "cat", settings)
-	m.fails("test", "-e", "/proc/"+gatewayPID(m)+"/root/etc/reconciler/config.yaml")
+	m.fails("test", "-e", "/proc/"+m.mainPID("reconciler-gateway")+"/root/etc/reconciler/config.yaml")
 }
 
 func upgrade(m *machine, s *site) {
-	gateway := gatewayPID(m)
+	gateway := m.mainPID("reconciler-gateway")
+	consumer := m.mainPID(consumerUnit)
 	m.write("/etc/reconciler/config.yaml", s.config+"# edited by hand\n", 0o640)
 	m.run("systemctl", "start", "reconciler")
 	pid := m.property("MainPID")
 	m.run("dpkg", "--install", "/root/"+second+".deb")
-	m.await("another process", bootLimit, func() (string, bool) {
-		got := m.property("MainPID")
-		return got, got != pid && got != "0"
-	})
+	m.awaitReplacement("reconciler", pid)
 	m.awaitProperty("StatusText", "working, mode observe")
 	if out := m.run("/proc/"+m.property("MainPID")+"/exe", "version"); !strings.HasPrefix(out, "reconciler "+second+" ") {
 		m.t.Errorf("running: %s", out)
 	}
-	m.await("another gateway process", bootLimit, func() (string, bool) {
-		got := gatewayPID(m)
-		return got, got != gateway && got != "0"
-	})
+	m.awaitReplacement("reconciler-gateway", gateway)
+	m.awaitReplacement(consumerUnit, consumer)
+	awaitAnOrder(m, s)
 	if text := m.run("cat", "/etc/reconciler/config.yaml"); !strings.Contains(text, "# edited by hand") {
 		m.t.Errorf("the edited configuration was replaced:\n%s", text)
 	}
@@ -452,16 +450,18 @@ func remove(m *machine, _ *site) {
 		m.t.Errorf("still running: %s", out)
 	}
 	for path, want := range map[string]bool{
-		"/etc/reconciler/config.yaml":                                            true,
-		"/etc/reconciler/credentials/postgres_url":                               true,
-		"/etc/reconciler/runs/nightly.conf":                                      true,
-		"/etc/reconciler-gateway/credentials/gateway_key":                        true,
-		"/etc/systemd/system/multi-user.target.wants/reconciler-gateway.service": false,
-		"/var/lib/reconciler":                                                    true,
-		"/usr/bin/reconciler":                                                    false,
-		"/lib/systemd/system/reconciler.service":                                 false,
-		"/etc/systemd/system/multi-user.target.wants/reconciler.service":         false,
-		"/usr/share/bash-completion/completions/reconciler":                      false,
+		"/etc/reconciler/config.yaml":                                             true,
+		"/etc/reconciler/credentials/postgres_url":                                true,
+		"/etc/reconciler/runs/nightly.conf":                                       true,
+		"/etc/reconciler-gateway/credentials/gateway_key":                         true,
+		"/etc/systemd/system/multi-user.target.wants/reconciler-gateway.service":  false,
+		"/etc/reconciler-consumer/credentials/consumer_postgres_url":              true,
+		"/etc/systemd/system/multi-user.target.wants/reconciler-consumer.service": false,
+		"/var/lib/reconciler":                                                     true,
+		"/usr/bin/reconciler":                                                     false,
+		"/lib/systemd/system/reconciler.service":                                  false,
+		"/etc/systemd/system/multi-user.target.wants/reconciler.service":          false,
+		"/usr/share/bash-completion/completions/reconciler":                       false,
 	} {
 		if got := m.exists(path); got != want {
 			m.t.Errorf("%s: exists: %t", path, got)
