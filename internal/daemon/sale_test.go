@@ -321,3 +321,16 @@ func onEmptyRedis(t *testing.T) func(*config.Config) {
 
 	return func(c *config.Config) { c.Redis.Addrs = []string{addr} }
 }
+
+func comparing(c *config.Config) {
+	c.Reconcile.Quick, c.Reconcile.Deep, c.Reconcile.Repair, c.Reconcile.Settle = "@yearly", "@yearly", config.RepairOff, time.Millisecond
+}
+
+func (s *sale) steps(d *daemon.Daemon, jobs ...string) {
+	s.t.Helper()
+	for _, job := range jobs {
+		if _, err := d.Step(s.t.Context(), job); err != nil {
+			s.t.Fatal(job, err)
+		}
+	}
+}

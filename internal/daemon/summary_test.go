@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
@@ -15,19 +14,6 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
-
-func comparing(c *config.Config) {
-	c.Reconcile.Quick, c.Reconcile.Deep, c.Reconcile.Repair, c.Reconcile.Settle = "@yearly", "@yearly", config.RepairOff, time.Millisecond
-}
-
-func (s *sale) steps(d *daemon.Daemon, jobs ...string) {
-	s.t.Helper()
-	for _, job := range jobs {
-		if _, err := d.Step(s.t.Context(), job); err != nil {
-			s.t.Fatal(job, err)
-		}
-	}
-}
 
 func (s *sale) summaryNames(d *daemon.Daemon, text string) bool {
 	return strings.Contains(fmt.Sprint(d.StatusSummary(s.t.Context()).Todo), text)

@@ -16,34 +16,44 @@ var tagsOfTargets = [][]string{{"integration"}, {"slow"}, {"matrix", "slow"}, {"
 
 // A misspelt build tag, or a combination that no target sets, would keep a file's tests from ever running.
 func TestEveryTestFileIsInATier(t *testing.T) {
-	files := 0
+	for _, path := range testFiles(t) {
+		switch {
+		case !slices.ContainsFunc(tagsOfTargets, func(tags []string) bool { return builds(path, tags) }):
+			t.Errorf("no tier runs %s: check its build tags", path)
+		case strings.HasSuffix(path, "_integration_test.go") && builds(path, nil):
+			t.Errorf("%s lacks its build tag", path)
+		}
+	}
+}
+
+func testFiles(t *testing.T) (paths []string) {
+	t.Helper()
+
 	err := filepath.WalkDir(checkout, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || path == checkout:
 			return err
 		case entry.IsDir() && strings.HasPrefix(entry.Name(), "."):
 			return fs.SkipDir
-		case !strings.HasSuffix(path, "_test.go"):
-			return nil
+		case strings.HasSuffix(path, "_test.go"):
+			paths = append(paths, path)
 		}
-		files++
-		builds := func(tags []string) bool {
-			target := build.Default
-			target.BuildTags = tags
-			matches, err := target.MatchFile(filepath.Split(path))
-			return matches && err == nil
-		}
-		switch {
-		case !slices.ContainsFunc(tagsOfTargets, builds):
-			t.Errorf("no tier runs %s: check its build tags", path)
-		case strings.HasSuffix(path, "_integration_test.go") && builds(nil):
-			t.Errorf("%s lacks its build tag", path)
-		}
+
 		return nil
 	})
-	if err != nil || files == 0 {
-		t.Fatalf("%d test files: %v", files, err)
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("%d test files: %v", len(paths), err)
 	}
+
+	return paths
+}
+
+func builds(path string, tags []string) bool {
+	target := build.Default
+	target.BuildTags = tags
+	matches, err := target.MatchFile(filepath.Split(path))
+
+	return matches && err == nil
 }
 
 func TestTheSlowTestsOfCIExist(t *testing.T) {
