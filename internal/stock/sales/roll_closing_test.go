@@ -73,6 +73,11 @@ func purchase(spec sales.Spec, user string) saletest.Purchase {
 func (b bench) consume(p saletest.Purchase) {
 	b.t.Helper()
 	b.succeeds(p.Sell(b.t.Context(), b.owner))
+	b.markOrdered(p)
+}
+
+func (b bench) markOrdered(p saletest.Purchase) {
+	b.t.Helper()
 	saletest.Take(b.t, b.Redis.Writer(), p.ID, saletest.Walking(p.Scope, reservation.StatusEnqueued, reservation.StatusOrderCreated)...)
 }
 

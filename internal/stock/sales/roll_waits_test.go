@@ -36,6 +36,22 @@ func TestARollLetsTheQueueDrain(t *testing.T) {
 	}
 }
 
+// During a rush, Redis always lags behind some orders.
+func TestARollIsNotRefusedForAStatusThatOnlyLags(t *testing.T) {
+	t.Parallel()
+
+	b := newAdjustmentBench(t, 1)
+	b.adoptStock()
+	b.reserve(b.spec, "ann")
+	ann := purchase(b.spec, "ann")
+	b.succeeds(ann.Sell(t.Context(), b.owner))
+
+	rolled, err := b.rollWhile(t.Context(), func() { b.markOrdered(ann) }) // as the daemon would
+	if err != nil || rolled[0].Sold != 1 || rolled[0].Left != 9 {
+		t.Errorf("%+v, %v; want ann's unit sold, and 9 left", rolled, err)
+	}
+}
+
 func TestAnInterruptedDrainResumesTheSale(t *testing.T) {
 	t.Parallel()
 	b := newAdjustmentBench(t, 1)

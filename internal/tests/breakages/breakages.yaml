@@ -1166,9 +1166,9 @@
   file: internal/stock/sales/roll_reconcile.go
   find: "taskkind.Of(check).Turn == taskkind.StatusTurn"
   replace: "false"
-  package: internal/tests/histories
-  test: TestSlowSimulations/operator_commands
-  tier: slow
+  package: internal/stock/sales
+  test: TestARollIsNotRefusedForAStatusThatOnlyLags
+  tier: integration
 
 - name: let a sanity check overlook the orders
   file: internal/stores/sanitycheck/orders.go
