@@ -323,7 +323,10 @@ func onEmptyRedis(t *testing.T) func(*config.Config) {
 }
 
 func comparing(c *config.Config) {
-	c.Reconcile.Quick, c.Reconcile.Deep, c.Reconcile.Repair, c.Reconcile.Settle = "@yearly", "@yearly", config.RepairOff, time.Millisecond
+	c.Reconcile.Quick = "@yearly"
+	c.Reconcile.Deep = "@yearly"
+	c.Reconcile.Repair = config.RepairOff
+	c.Reconcile.Settle = time.Millisecond
 }
 
 func (s *sale) steps(d *daemon.Daemon, jobs ...string) {
