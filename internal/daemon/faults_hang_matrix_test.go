@@ -35,7 +35,14 @@ func TestMatrixAnInstanceThatHangsLetsTheStandbyWork(t *testing.T) {
 	hangs.Store(true)
 	id := s.expired(reservation.StatusEnqueued, reservation.StatusRejected)
 	s.eventually(patience, func() error { return s.is(reservation.StatusReleased, id) })
-	if <-first.done; first.err == nil || !strings.Contains(first.err.Error(), "still running") {
+
+	select {
+	case <-first.done:
+	case <-time.After(patience):
+		t.Fatal("the first instance has given up the lease, but does not end")
+	}
+
+	if first.err == nil || !strings.Contains(first.err.Error(), "still running") {
 		t.Errorf("the first instance ended with %v, want it to name the job", first.err)
 	}
 }

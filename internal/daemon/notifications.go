@@ -38,13 +38,26 @@ func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error
 // startNotifier runs the caller apart from the lease, which is lost just when a notification is needed most: without PostgreSQL.
 func (d *Daemon) startNotifier(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { d.notifier.Run(ctx) })
+	stopped := make(chan struct{})
+
+	go func() {
+		defer close(stopped)
+		d.notifier.Run(ctx)
+	}()
+
 	return func() {
 		cancel()
-		running.Wait()
+
+		select {
+		case <-stopped:
+		case <-time.After(notifierStopLimit):
+			d.log.Warn("the status check for notifications did not stop in time")
+		}
 	}
 }
+
+// notifierStopLimit lets the process exit and be restarted if the defect that blocks its jobs also blocks the status check.
+const notifierStopLimit = 5 * time.Second
 
 // summaryPatience is how long each step of [Daemon.StatusSummary] waits for a service.
 const summaryPatience = 10 * time.Second
