@@ -25,10 +25,12 @@ import (
 const ImpactInterval = 20 * time.Second
 
 // stockWatch compares Redis with the shop's stock. It deliberately shares no rule with the jobs that keep the two
-// consistent, so that it also detects their mistakes.
+// consistent, so that it also detects their mistakes. Only the leftovers of rolled versions come from the ledger.
 type stockWatch struct {
 	stranded map[reservation.VersionID]*strandedUnits
 	lacking  condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
+
+	leftovers leftoverWatch
 
 	withoutRow []reservation.VersionID // as of the last successful [Monitor.watchStockRows], or inherited
 
@@ -166,6 +168,12 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return errors.Join(err, rowsErr)
 	}
 
+	leftovers, err := m.readLeftovers(ctx, registered, sales)
+	if err != nil {
+		return errors.Join(err, rowsErr)
+	}
+	impacts.Unsold = m.impacts.leftovers.addStalled(impacts.Unsold, leftovers, time.Now(), m.unsoldWindow())
+
 	m.impacts.mu.Lock()
 	m.impacts.stored = impacts
 	m.impacts.mu.Unlock()
@@ -278,10 +286,8 @@ func (s *saleStock) classifyUndecided(undecided reservation.Page, records map[st
 // unsoldUnits returns the sales whose stranded units are firing. It counts their orders first, because a shop's counter
 // may be missing or too low.
 func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.VersionID]*saleStock) (impacts []pgstore.SaleImpact, _ error) {
-	window, now := max(worker.LongWait, 3*m.cfg.Fencer.Every), time.Now()
-	if returns := m.cfg.Returns; returns.Enabled {
-		window = max(window, returns.Grace+3*returns.Every)
-	}
+	window := m.unsoldWindow()
+	now := time.Now()
 
 	m.noteStaleReselling(sales, now)
 	if err := m.divideRows(ctx, sales); err != nil {
@@ -315,6 +321,16 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 		}
 	}
 	return inOrder(impacts), nil
+}
+
+// unsoldWindow is the time within which the jobs put a free unit on sale.
+func (m *Monitor) unsoldWindow() time.Duration {
+	window := max(worker.LongWait, 3*m.cfg.Fencer.Every)
+	if returns := m.cfg.Returns; returns.Enabled {
+		window = max(window, returns.Grace+3*returns.Every)
+	}
+
+	return window
 }
 
 func (m *Monitor) noteStaleReselling(sales map[reservation.VersionID]*saleStock, now time.Time) {

@@ -53,6 +53,7 @@ func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 	*w = stockWatch{
 		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: condition.Tracker[reservation.VersionID]{},
 		unwatched: condition.Tracker[reservation.VersionID]{}, expired: map[reservation.VersionID]int64{},
+		leftovers: leftoverWatch{inherited: stored.Unsold},
 	}
 	for _, h := range stored.Unsold {
 		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}

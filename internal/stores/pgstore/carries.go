@@ -21,6 +21,7 @@ type Leftover struct {
 	To        reservation.VersionID // the version at the end of the rolls; it is on sale
 	Reference bool                  // the stock table is shop.stock, so the units can be moved there too
 	Serial    int64                 // see [Doubt]
+	Kept      int64                 // all units of the rolled version, sold or not; each carry lowers it
 }
 
 // Leftovers lists the carries of the ledger's plans for the versions on sale. If any are given, it counts only those.
@@ -43,7 +44,11 @@ func (s *Store) Leftovers(ctx context.Context, only ...reservation.VersionID) (f
 
 	for _, c := range chains {
 		for _, carry := range c.Carries() {
-			found = append(found, Leftover{carry, c.id(carry.Version), c.last, c.Find(carry.Version).Layout == ledger.ReferenceLayout, c.added + 1})
+			rolled := c.Find(carry.Version)
+			found = append(found, Leftover{
+				Carry: carry, From: c.id(carry.Version), To: c.last,
+				Reference: rolled.Layout == ledger.ReferenceLayout, Serial: c.added + 1, Kept: rolled.Kept,
+			})
 		}
 	}
 	return found, nil
