@@ -50,6 +50,8 @@ func (s *sweep) carryAfterGrace(ctx context.Context, l pgstore.Leftover, version
 	}
 
 	if may, err := s.mayChangeStock(ctx, versions[receiver]); !may {
+		s.stood(l.From, l.Automatic) // the units that join during a hold then move together with the first ones
+
 		return err
 	}
 
