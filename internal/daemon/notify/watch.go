@@ -151,6 +151,7 @@ func (w *watcher) recordHits(found map[string]inspect.Trouble, mayNotify bool) (
 	}
 	outage := w.inOutage()
 	pending = slices.DeleteFunc(pending, func(r *incident) bool { return outage && !r.firesDuringOutage() })
+	pending = slices.DeleteFunc(pending, w.awaitsRecovery)
 	if !slices.ContainsFunc(pending, w.readyToFire) {
 		return false
 	}
@@ -160,6 +161,22 @@ func (w *watcher) recordHits(found map[string]inspect.Trouble, mayNotify bool) (
 		known.extent.report(known.Affected)
 	}
 	return true
+}
+
+// awaitsRecovery is true for unsold units whose cause has just ended. Reselling them and measuring again take a few polls.
+// If they stay, they fire no later than that cause resolves, so no all-clear comes in between.
+func (w *watcher) awaitsRecovery(r *incident) bool {
+	if r.Key != inspect.KindUnitsUnsold {
+		return false
+	}
+
+	for _, cause := range w.incidents {
+		if cause.HoldsUnits && !cause.firingSince.IsZero() && cause.misses > 0 && cause.misses < pollsToResolve {
+			return true
+		}
+	}
+
+	return false
 }
 
 // firesDuringOutage is false for an outage's symptoms, such as waiting buyers and tasks. They are suppressed until it ends.

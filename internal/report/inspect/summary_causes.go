@@ -39,6 +39,7 @@ type Problem struct {
 	routine     bool       // it may be maintenance, which needs nobody unless it lasts
 	suspension  bool       // the views are suspended, so every read of orders fails
 	hidesOrders bool       // it is why orders without stock cannot be ruled out
+	holdsUnits  bool       // it is why units are off sale
 	needsPause  bool       // its repair pauses the sale
 	pausedFor   bool       // the sale stops only because of that pause, which is no news
 	reminder    string     // the key of its reminder, once that is due
@@ -501,7 +502,8 @@ type Trouble struct {
 	Money    bool  // the shop may take money for what it cannot deliver
 	Doubt    bool  // no customer impact is known, and none can be ruled out: it calls only if it lasts
 
-	Reminder bool // of a deliberate pause, so it is never critical
+	Reminder   bool // of a deliberate pause, so it is never critical
+	HoldsUnits bool // it is why units are off sale
 
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64
@@ -527,6 +529,7 @@ func (h StatusSummary) Troubles() (all []Trouble) {
 		all[i].Affected = affectedBy(byKey[all[i].Key])
 		all[i].Incidents = incidentsOf(all[i], byKey[all[i].Key])
 		for _, p := range byKey[all[i].Key] {
+			all[i].HoldsUnits = all[i].HoldsUnits || p.holdsUnits
 			if all[i].Halt > 0 {
 				all[i].Halt = min(all[i].Halt, cmp.Or(p.task, all[i].Halt)) // not the most urgent, which changes as buyers wait
 				all[i].LastHalt = max(all[i].LastHalt, p.task)

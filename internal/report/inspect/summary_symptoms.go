@@ -25,6 +25,9 @@ const (
 	OrdersWithoutStock = "OrdersWithoutStock"
 )
 
+// KindUnitsUnsold is the kind, and the [Trouble] key, of unsold units that no cause explains.
+const KindUnitsUnsold = "units_unsold"
+
 // Condition says whether there is customer impact of one kind.
 type Condition struct {
 	Type   string     `json:"type"`
@@ -59,6 +62,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 		}
 		cause.notifies = max(cause.notifies, sym.notifies)
 		cause.hidesOrders = cause.hidesOrders || slices.Contains(sym.hides, OrdersWithoutStock)
+		cause.holdsUnits = cause.holdsUnits || sym.impacts == UnitsUnsold
 		if sym.impacts != "" {
 			cause.affected = cause.affected.plus(sym.affected())
 		}
@@ -262,7 +266,7 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 	}
 	for _, h := range stock.Unsold {
 		if s.status[h.Sale] == SaleSelling || s.status[h.Sale] == SaleSoldOut {
-			add(UnitsUnsold, h, "units_unsold", taskkind.StockHeld, texts.Say("harm.unsold", "n", h.Units, "time", span(h.Lasted)), f.unsoldAdvice(h))
+			add(UnitsUnsold, h, KindUnitsUnsold, taskkind.StockHeld, texts.Say("harm.unsold", "n", h.Units, "time", span(h.Lasted)), f.unsoldAdvice(h))
 		}
 	}
 	return all

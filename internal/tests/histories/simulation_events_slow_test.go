@@ -90,6 +90,8 @@ func (d *simulation) happen(s step) {
 		d.expectf(slices.Contains(d.affected, s.subject()), "day: it is not as it was meant: no %s has been harmed", s.subject())
 	case s.verb() == "reported":
 		d.expectReported(s.subject())
+	case s.verb() == "explained":
+		d.expectCausesNamed()
 	case !known:
 		d.t.Fatalf("%q is no step of a day: see day_events_slow_test.go", s)
 	case e.ambush && d.sale.number("unpaid") > 0:

@@ -283,6 +283,14 @@ func (d *simulation) judgeNotifications() {
 	d.notificationsJudged = len(notifications)
 }
 
+// expectCausesNamed is for a written day in which the daemon can see every cause.
+func (d *simulation) expectCausesNamed() {
+	for _, c := range d.phone.heard() {
+		said := strings.Join(c.Lines, " | ")
+		d.expectf(!strings.Contains(said, "cause is unknown"), "calls: somebody is sent to look for a cause: %s", said)
+	}
+}
+
 // judgeDrift checks that a lasting difference gets a task, whether the count or the daemon sees it, and that a healthy shop has none.
 func (d *simulation) judgeDrift(t tally) {
 	var seen []string
