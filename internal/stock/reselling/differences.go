@@ -42,13 +42,14 @@ func withoutExpired(agreed map[reservation.VersionID]agreement) map[reservation.
 type standing struct {
 	units int64
 	since time.Time
+	due   int64 // of leftovers: the part of units whose grace is over
 }
 
 // stood remembers a version's number, and reports whether it has stood for the grace.
 func (s *sweep) stood(v reservation.VersionID, units int64) bool {
 	st, known := s.standing[v]
 	if !known || st.units != units {
-		st = standing{units, time.Now()}
+		st = standing{units: units, since: time.Now()}
 	}
 	s.stillStanding[v] = st
 	return time.Since(st.since) >= s.policy.Grace

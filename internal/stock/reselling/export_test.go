@@ -22,7 +22,8 @@ func (r *Reseller) Age(by time.Duration) {
 		age(s.readAt, by)
 	}
 	for v, st := range r.standing {
-		r.standing[v] = standing{st.units, st.since.Add(-by)}
+		st.since = st.since.Add(-by)
+		r.standing[v] = st
 	}
 	for v, a := range r.agreed {
 		a.since = a.since.Add(-by)

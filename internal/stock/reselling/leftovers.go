@@ -3,6 +3,7 @@ package reselling
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
@@ -35,23 +36,18 @@ func (s *sweep) carryLeftovers(ctx context.Context, versions []*version) error {
 	return err
 }
 
-// carryAfterGrace moves the units that have waited for the grace. If 3 units began to wait and 2 more have joined them
-// since, it moves 3, and the other 2 then begin their own grace.
+// carryAfterGrace moves the units that have waited for the grace.
 func (s *sweep) carryAfterGrace(ctx context.Context, l pgstore.Leftover, versions []*version) error {
-	l.Units = l.Automatic
-	if earlier, known := s.standing[l.From]; known {
-		l.Units = min(l.Units, earlier.units)
-	}
+	waiting := s.standing[l.From].withLeftovers(l.Automatic, time.Now(), s.policy.Grace)
+	s.stillStanding[l.From] = waiting
+	l.Units = waiting.due
 
-	graceOver := s.stood(l.From, l.Units)
 	receiver := slices.IndexFunc(versions, func(v *version) bool { return v.VersionID == l.To })
-	if !graceOver || receiver < 0 {
+	if l.Units == 0 || receiver < 0 {
 		return nil
 	}
 
 	if may, err := s.mayChangeStock(ctx, versions[receiver]); !may {
-		s.stood(l.From, l.Automatic) // the units that join during a hold then move together with the first ones
-
 		return err
 	}
 
@@ -60,4 +56,22 @@ func (s *sweep) carryAfterGrace(ctx context.Context, l pgstore.Leftover, version
 	delete(s.stillStanding, l.From)
 
 	return unlessRefused(s.keeper.Carry(ctx, l))
+}
+
+// withLeftovers applies a new count. If 3 units began to wait and 2 more have joined them since, 3 become due, and the
+// other 2 then begin their own grace. The 3 stay due while a hold keeps them from moving.
+func (st standing) withLeftovers(counted int64, now time.Time, grace time.Duration) standing {
+	st.units = min(st.units, counted)
+	st.due = min(st.due, counted)
+
+	if st.units <= st.due && counted > st.due {
+		st.units = counted
+		st.since = now
+	}
+
+	if now.Sub(st.since) >= grace {
+		st.due = st.units
+	}
+
+	return st
 }

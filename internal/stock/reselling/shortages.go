@@ -16,9 +16,9 @@ import (
 
 // reviewShortage is [sweep.reviewDifference] for such a view.
 func (s *sweep) reviewShortage(ctx context.Context, v *version, c pgstore.ShopCounter, d pgstore.Difference) (err error) {
-	lasting := standing{d.Units, time.Now()}
+	lasting := standing{units: d.Units, since: time.Now()}
 	if earlier, known := s.standing[v.VersionID]; known && sameSide(earlier.units, d.Units, c.Difference) {
-		lasting = standing{min(earlier.units, d.Units), earlier.since}
+		lasting = standing{units: min(earlier.units, d.Units), since: earlier.since}
 	}
 	s.stillStanding[v.VersionID] = lasting
 
@@ -57,7 +57,7 @@ func (s *sweep) followShortage(ctx context.Context, v *version, smallest int64) 
 
 	if counted := plan.Seen.Difference(); counted != plan.Difference { // the rest begins its own grace
 		s.followed[v.VersionID] = true
-		s.stillStanding[v.VersionID] = standing{counted, time.Now()}
+		s.stillStanding[v.VersionID] = standing{units: counted, since: time.Now()}
 		return nil
 	}
 
