@@ -168,17 +168,18 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return errors.Join(err, rowsErr)
 	}
 
-	leftovers, err := m.readLeftovers(ctx, registered, sales)
-	if err != nil {
-		return errors.Join(err, rowsErr)
+	// A failed count fails the job, but must not discard the other measurements.
+	leftovers, leftoversErr := m.readLeftovers(ctx, registered, sales)
+	if leftoversErr == nil {
+		m.impacts.leftovers.observe(leftovers, time.Now(), m.unsoldWindow())
 	}
-	impacts.Unsold = m.impacts.leftovers.addStalled(impacts.Unsold, leftovers, time.Now(), m.unsoldWindow())
+	impacts.Unsold = m.impacts.leftovers.addTo(impacts.Unsold)
 
 	m.impacts.mu.Lock()
 	m.impacts.stored = impacts
 	m.impacts.mu.Unlock()
 
-	return errors.Join(m.stores.Postgres.NoteStockImpact(ctx, impacts), rowsErr)
+	return errors.Join(m.stores.Postgres.NoteStockImpact(ctx, impacts), rowsErr, leftoversErr)
 }
 
 // sumBuckets omits versions with no open bucket or with an unreadable one. The status summary reports those.

@@ -53,10 +53,14 @@ func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 	*w = stockWatch{
 		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: condition.Tracker[reservation.VersionID]{},
 		unwatched: condition.Tracker[reservation.VersionID]{}, expired: map[reservation.VersionID]int64{},
-		leftovers: leftoverWatch{inherited: stored.Unsold},
 	}
 	for _, h := range stored.Unsold {
-		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
+		if h.Leftover > 0 {
+			w.leftovers.stalled = append(w.leftovers.stalled, h)
+		}
+		if h.Units > h.Leftover {
+			w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
+		}
 		w.expired[h.Sale] = h.Expired
 	}
 	for _, h := range stored.Lacking {

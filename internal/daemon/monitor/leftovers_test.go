@@ -24,7 +24,7 @@ func TestLeftoversAreUnsoldOnceNoneHasMovedForAMinute(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		automatic, kept, unsold []int64 // of each run
-		inherited               bool
+		inherited               int64   // leftovers among the 3 unsold units of the previous leader
 	}{
 		"they stay":             {automatic: []int64{3, 3, 3, 3}, kept: []int64{50, 50, 50, 50}, unsold: []int64{0, 0, 0, 3}},
 		"more join them":        {automatic: []int64{1, 2, 3, 4}, kept: []int64{50, 50, 50, 50}, unsold: []int64{0, 0, 0, 4}},
@@ -32,19 +32,18 @@ func TestLeftoversAreUnsoldOnceNoneHasMovedForAMinute(t *testing.T) {
 		"they move again":       {automatic: []int64{3, 3, 3, 3, 1}, kept: []int64{50, 50, 50, 50, 47}, unsold: []int64{0, 0, 0, 3, 0}},
 		"paid late in between":  {automatic: []int64{1, 0, 1, 1}, kept: []int64{50, 50, 50, 50}, unsold: []int64{0, 0, 0, 0}},
 		"only unproven units":   {automatic: []int64{0, 0, 0, 0}, kept: []int64{50, 50, 50, 50}, unsold: []int64{0, 0, 0, 0}},
-		"after a restart":       {automatic: []int64{3, 3, 1}, kept: []int64{50, 50, 47}, unsold: []int64{3, 3, 0}, inherited: true},
-		"moved during the stop": {automatic: []int64{0, 1}, kept: []int64{47, 47}, unsold: []int64{0, 0}, inherited: true},
+		"after a restart":       {automatic: []int64{3, 3, 1}, kept: []int64{50, 50, 47}, unsold: []int64{3, 3, 0}, inherited: 3},
+		"moved during the stop": {automatic: []int64{0, 1}, kept: []int64{47, 47}, unsold: []int64{0, 0}, inherited: 3},
 	} {
 		now := time.Now()
 
 		var w stockWatch
-		if c.inherited {
-			w.inherit(pgstore.StockImpact{Unsold: []pgstore.SaleImpact{{Sale: versionOnSale, Units: 3, Lasted: time.Minute}}}, now)
-		}
+		w.inherit(pgstore.StockImpact{Unsold: []pgstore.SaleImpact{{Sale: versionOnSale, Units: 3, Leftover: c.inherited, Lasted: time.Minute}}}, now)
 
 		got := make([]int64, len(c.automatic))
 		for run, automatic := range c.automatic {
-			for _, impact := range w.leftovers.addStalled(nil, []pgstore.Leftover{leftoverOf(8, automatic, c.kept[run])}, now, time.Minute) {
+			w.leftovers.observe([]pgstore.Leftover{leftoverOf(8, automatic, c.kept[run])}, now, time.Minute)
+			for _, impact := range w.leftovers.addTo(nil) {
 				got[run] += impact.Units
 			}
 
@@ -64,12 +63,13 @@ func TestTheUnsoldUnitsOfASalesVersionsAddUp(t *testing.T) {
 
 	leftovers := []pgstore.Leftover{leftoverOf(7, 1, 50), leftoverOf(8, 2, 50)}
 	now := time.Now()
-	w.addStalled(nil, leftovers, now.Add(-time.Hour), time.Minute)
+	w.observe(leftovers, now.Add(-time.Hour), time.Minute)
+	w.observe(leftovers, now, time.Minute)
 
 	own := []pgstore.SaleImpact{{Sale: versionOnSale, Units: 4, Expired: 4, Lasted: time.Minute}}
-	want := []pgstore.SaleImpact{{Sale: versionOnSale, Units: 7, Expired: 4, Lasted: time.Hour}}
+	want := []pgstore.SaleImpact{{Sale: versionOnSale, Units: 7, Expired: 4, Leftover: 3, Lasted: time.Hour}}
 
-	if got := w.addStalled(own, leftovers, now, time.Minute); !slices.Equal(got, want) {
+	if got := w.addTo(own); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -85,7 +85,7 @@ func (f *facts) addLeftovers(h *StatusSummary) {
 
 	var units int64
 	for _, l := range f.Rolled.Leftovers {
-		if daemonCarries {
+		if daemonCarries && !f.carryStalled(l) {
 			l.Units -= l.Automatic
 		}
 
@@ -99,4 +99,9 @@ func (f *facts) addLeftovers(h *StatusSummary) {
 	if units > 0 && len(h.Todo) == 0 {
 		h.Next.Short = texts.Say("todo.leftovers", "n", units)
 	}
+}
+
+// carryStalled reports whether the daemon has failed to move the units. The advised command moves them, or says why it cannot.
+func (f *facts) carryStalled(l pgstore.Leftover) bool {
+	return f.seen.Stock != nil && slices.ContainsFunc(f.seen.Stock.Unsold, func(h pgstore.SaleImpact) bool { return h.Sale == l.To && h.Leftover > 0 })
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
@@ -42,6 +43,26 @@ func TestShopStockIsMovedByHandOnlyBeforeAFollow(t *testing.T) {
 
 		if strings.Contains(advice, "first move 5 units") != needsFollow || strings.Contains(advice, "--follow") != needsFollow {
 			t.Errorf("with NeedsFollow %t, the advice is: %s", needsFollow, advice)
+		}
+	}
+}
+
+func TestLeftoversAreListedOnceTheDaemonFailsToMoveThem(t *testing.T) {
+	t.Parallel()
+
+	for stalled, listed := range map[int64]int{0: 0, 5: 1} {
+		var f facts
+		f.Config.Returns.Enabled = true
+		f.lease.Held = true
+		f.Mode.Configured = config.ModeAct
+		f.Rolled.Leftovers = []pgstore.Leftover{{Reference: true, Carry: ledger.Carry{Move: ledger.Move{Units: 5}, Automatic: 5}}}
+		f.seen.Stock = &pgstore.StockImpact{Unsold: []pgstore.SaleImpact{{Units: 5, Leftover: stalled}}}
+
+		var h StatusSummary
+		f.addLeftovers(&h)
+
+		if len(h.Leftovers) != listed {
+			t.Errorf("with %d stalled units, the summary lists %+v", stalled, h.Leftovers)
 		}
 	}
 }

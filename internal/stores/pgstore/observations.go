@@ -47,6 +47,8 @@ type SaleImpact struct {
 	Lasted  time.Duration         `json:"lasted"`
 	Overdue bool                  `json:"overdue"` // of an unwatched version: its reservations need a daemon
 	Expired int64                 `json:"expired"` // of unsold units: the overdue reservations
+
+	Leftover int64 `json:"leftover,omitempty"` // of unsold units: those in rolled versions
 }
 
 // Evictions are the keys that Redis has removed for want of memory.
