@@ -13,7 +13,7 @@ func TestLeftoversAreDueAfterOneGraceAndWithinTwo(t *testing.T) {
 
 	for grace := range 8 {
 		random := rand.New(rand.NewPCG(1, 1))
-		counts := make([]int64, 2*grace+1)
+		counts := slices.Repeat([]int64{0}, 2*grace+1)
 		lasted := func(seconds int) int64 { return slices.Min(counts[len(counts)-1-seconds:]) }
 
 		var waiting standing
