@@ -134,10 +134,18 @@ func (c *campaign) timeRoll(s step, roll operation) {
 	forDeclined, awaitsExpiry := c.lockoutForDeclined(s)
 	confirming := c.timeToConfirmLatePayments()
 	allowed := rollOverhead + c.lockoutForQueue() + forDeclined + confirming
-	began := time.Now()
+
+	var took time.Duration // by the longer run, if the command is killed and repeated
+
 	c.lockout = 0
-	c.command(s, roll)
-	took := time.Since(began)
+	c.command(s, func(ctx context.Context, m *sales.Manager) error {
+		began := time.Now()
+		err := roll(ctx, m)
+		took = max(took, time.Since(began))
+
+		return err
+	})
+
 	c.notef("locked out for %s of %s", c.lockout, took)
 	c.expectf(c.lockout <= allowed, "roll: buyers are locked out too long: %s instead of %s", c.lockout, allowed)
 	c.expectf(awaitsExpiry || took <= allowed+max(confirming, c.settings.Reconcile.Settle), "roll: it takes too long: %s", took)
