@@ -2,11 +2,13 @@ package daemon
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/report/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -31,8 +33,17 @@ func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error
 	}
 	return notify.NewNotifier(notify.NotifierOptions{
 		Config: c, Read: d.StatusSummary, MayNotify: d.heldLast.Load, Log: d.log, Answered: d.metrics.NotificationAnswered,
-		Record: d.Postgres.RecordIncident,
+		Record: d.Postgres.RecordIncident, SalesAreOver: d.salesAreOver,
 	}), nil
+}
+
+func (d *Daemon) salesAreOver(ctx context.Context) bool {
+	asking, cancel := context.WithTimeout(ctx, summaryPatience)
+	defer cancel()
+
+	scopes, readAt, err := d.Monitor.LiveScopes(asking)
+
+	return err == nil && !slices.ContainsFunc(scopes, func(s pgstore.RegisteredScope) bool { return !s.EndedBy(readAt) })
 }
 
 // startNotifier runs the caller apart from the lease, which is lost just when a notification is needed most: without PostgreSQL.

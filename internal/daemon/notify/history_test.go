@@ -66,7 +66,10 @@ func recorded(ctx context.Context, phases []phase) string {
 		return nil
 	}
 
-	notifier := NewNotifier(NotifierOptions{Config: c, MayNotify: always, Log: slog.New(slog.DiscardHandler), Record: record})
+	notifier := NewNotifier(NotifierOptions{
+		Config: c, MayNotify: always, Log: slog.New(slog.DiscardHandler), Record: record,
+		SalesAreOver: func(context.Context) bool { return false },
+	})
 	notifier.read = func(context.Context) reading {
 		r := readingOf(script[poll(time.Now())])
 		for i, t := range r.troubles {

@@ -18,6 +18,7 @@ import (
 const (
 	warnInterval    = 10 * time.Minute // for a receiver that keeps failing
 	maxPollInterval = 15 * time.Second // between two polls
+	dormantInterval = time.Minute      // between two polls: see [Notifier.dormant]
 	minBackoff      = 2 * time.Second
 	maxBackoff      = time.Minute
 	// recordTimeout bounds how long storing incidents delays the next poll.
@@ -38,6 +39,8 @@ type NotifierOptions struct {
 	Answered func(channel, result string)
 	// Record stores an incident for the timeline.
 	Record func(context.Context, pgstore.Incident) error
+	// SalesAreOver reports whether every registered sale is known to have ended. Only a notifier without channels asks.
+	SalesAreOver func(context.Context) bool
 }
 
 // Notifier polls the status summary, notifies the channels, and records the incidents.
@@ -50,6 +53,7 @@ type Notifier struct {
 	read     func(context.Context) reading
 	current  atomic.Pointer[state]
 	history  history
+	calmAt   time.Time // of the last poll, if it found no trouble and nothing at stake
 }
 
 // NewNotifier connects to nothing. Without a channel, the notifier only records.
@@ -73,6 +77,10 @@ func (c *Notifier) Run(ctx context.Context) {
 	w := watcher{every: c.o.Config.Notify.Every, incidents: map[string]*incident{}}
 	warned := &rate.Sometimes{Interval: warnInterval}
 	repeat(ctx, c.o.Config.Notify.Every, func() {
+		if c.dormant(ctx) {
+			return
+		}
+
 		began, mayNotify := time.Now(), c.o.MayNotify()
 		postgresDown := false
 		if !mayNotify && len(w.current.firing) == 0 {
@@ -82,6 +90,11 @@ func (c *Notifier) Run(ctx context.Context) {
 			c.current.Store(new(w.poll(r, mayNotify)))
 			c.history.observe(began, r, w.current)
 			postgresDown = r.StatusSummary.PostgresDown
+
+			c.calmAt = time.Time{}
+			if w.idle() && !r.StatusSummary.AtStake {
+				c.calmAt = began
+			}
 		}
 		for _, wake := range polled {
 			select {
@@ -96,6 +109,12 @@ func (c *Notifier) Run(ctx context.Context) {
 			sleep(ctx, min(9*time.Since(began), maxPollInterval)-c.o.Config.Notify.Every)
 		}
 	})
+}
+
+// dormant reports whether a poll may be skipped, because nobody would be notified and no buyer can be affected.
+// Each poll reads the buckets of ended sales too.
+func (c *Notifier) dormant(ctx context.Context) bool {
+	return len(c.channels) == 0 && time.Since(c.calmAt) < dormantInterval && c.o.SalesAreOver(ctx)
 }
 
 func (c *Notifier) record(ctx context.Context, warned *rate.Sometimes) {

@@ -50,6 +50,7 @@ type StatusSummary struct {
 	Leftovers    []Leftover `json:"-"`
 	LeftoversErr error      `json:"-"` // why some may be missing
 
+	AtStake      bool     `json:"-"` // a sale is on, or reservations are undecided
 	PostgresDown bool     `json:"-"` // so tasks and halts are unknown
 	Unchecked    []string `json:"-"` // the keys of other troubles whose absence proves nothing
 
@@ -92,6 +93,7 @@ func (f *facts) summary() StatusSummary {
 	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.Selling = f.withGateways(h.Selling, h.Todo)
 	h.Tasks = f.worstTasks()
+	h.AtStake = f.atStake(sales)
 	h.PostgresDown = f.postgresDown
 	h.Unchecked = f.uncheckedTroubles()
 	h.Notices = f.unsoldNotices()
