@@ -169,6 +169,10 @@ func (s *realShop) measureIdle() {
 		size    = `SELECT sum(pg_total_relation_size(oid))::float8 FROM pg_class WHERE relnamespace = 'seckill'::regnamespace AND relkind = 'r'`
 		scanned = `SELECT sum(seq_tup_read)::float8 FROM pg_stat_user_tables WHERE schemaname = 'seckill' AND relname LIKE 'scope%'`
 	)
+
+	// The first round stores a sample of every seeded version, and later ones only the changes.
+	s.await("the first samples", func() bool { return s.number(`SELECT count(*)::float8 FROM seckill.sample_round`) > 0 })
+
 	sizeBefore, rowsBefore, cpuBefore := s.number(size), s.number(scanned), cpuTime(s.pid).Seconds()
 	time.Sleep(minutes * time.Minute)
 	each := float64(s.live * minutes)
