@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/demo/answercheck"
@@ -49,11 +48,9 @@ func (runs crowdResults) twins() (twins crowdResults) {
 	return twins
 }
 
-// compareWithTwins returns a table, and fails the test for each figure that is over a fifth worse with /v1/buy and the
+// compareWithTwins returns a table, and a message for each figure that is over a fifth worse with /v1/buy and the
 // built-in consumer. A difference below the published precision does not count, because some figures are zero.
-func compareWithTwins(t *testing.T, runs crowdResults) string {
-	t.Helper()
-
+func compareWithTwins(runs crowdResults) (_ string, misses []string) {
 	const (
 		maxRatio  = 1.2
 		precision = 0.01
@@ -69,7 +66,7 @@ func compareWithTwins(t *testing.T, runs crowdResults) string {
 		fmt.Fprintf(&table, "| %s | %.2f | %.2f |\n", name, base, twin)
 
 		if twin > maxRatio*base && twin-base >= precision {
-			t.Errorf("%s: %.3f with /v1/buy and the built-in consumer, which is over a fifth worse than %.3f", name, twin, base)
+			misses = append(misses, fmt.Sprintf("%s: %.3f with /v1/buy and the built-in consumer, which is over a fifth worse than %.3f", name, twin, base))
 		}
 	}
 	compareTimes := func(name string, times func(crowdResult) []time.Duration) {
@@ -84,5 +81,5 @@ func compareWithTwins(t *testing.T, runs crowdResults) string {
 	compare("last order (s)", crowdResults.lastOrder)
 	compare("calls per buyer", crowdResults.callsPerBuyer)
 
-	return table.String()
+	return table.String(), misses
 }

@@ -48,7 +48,13 @@ func TestBenchServiceSale(t *testing.T) {
 		return r
 	})
 
-	publishHTTPSale(t, host, valid, all)
+	comparison, misses := compareWithTwins(valid)
+	publishHTTPSale(t, host, valid, all, comparison) // first, because a failed test publishes nothing
+
+	for _, miss := range misses {
+		t.Error(miss)
+	}
+
 	slices.Concat(all, all.twins()).wantAllAnswered(t)
 
 	for route, runs := range map[string]crowdResults{"/v1/lookup": valid, "/v1/buy": valid.twins()} {
@@ -121,7 +127,7 @@ func sellAndKill(t *testing.T, stack *devstack.Stack, consumer plainshop.Consume
 }
 
 // publishHTTPSale takes the timings from the valid runs. A missing or false answer counts in any run.
-func publishHTTPSale(t *testing.T, host string, valid, all crowdResults) {
+func publishHTTPSale(t *testing.T, host string, valid, all crowdResults, comparison string) {
 	t.Helper()
 
 	quoted := func(name, figure string) string {
@@ -166,7 +172,7 @@ Times are medians of %d runs, and the counts below are their totals. Load genera
 		number(valid.total(func(r crowdResult) int { return r.busyReplies })),
 		valid.byLabel(func(r crowdResult) map[string]int { return r.busyKinds }),
 		valid.byLabel(func(r crowdResult) map[string]int { return r.shedReasons }),
-		compareWithTwins(t, valid)))
+		comparison))
 }
 
 // byLabel lists the totals that are not zero.
