@@ -109,7 +109,9 @@ A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses
 A *required* bound catches regressions. It is set with a margin of at least a fifth for noise,
 and more for times, because a virtual machine's speed can vary by a factor of two or three.
 
-The required bounds are known to hold on one host: 2 cores of a 2.0 GHz Intel Xeon. On a host that needed over twice its CPU time per release,
+The required bounds are known to hold on 2 cores of an AMD EPYC, except for the resend throughput. The rate-limited start of its short trials
+weighs more on such a fast host: 0.9.0 misses that bound too (0.64), and trials of 20,000 messages instead of 3,000 reach 1.03.
+With 0.9.0, all bounds held on 2 cores of a 2.0 GHz Intel Xeon. On a host that needed over twice the Xeon's CPU time per release,
 only the large shop's releases were measured, once, with TESTFLAGS='-run LargeShopReleases'. Their bounds held there too: releases against River (1.63),
 the purchase P99 against its baseline (1.12), and releases on a busy core (0.17).
 
