@@ -55,7 +55,7 @@ func TestClosedSales(t *testing.T) {
 	record(t, result{
 		work: "Redis commands per minute for 20 closed SKUs", value: (plain.redisCommands() - before[0]) / minutes,
 		aim: bound{atMost: 2000}, want: bound{atMost: 2200},
-		does:  "Each has one bucket and 100 orders, of which 10 are cancelled. Nothing is undecided. Includes the commands inside scripts.",
+		does: "Each has one bucket and 100 orders, of which 10 are cancelled. Nothing is undecided. Includes the commands inside scripts.",
 		limit: "Each bucket's authority record is checked every 5 s, and the workers poll the indexes. " +
 			"The status summary reads each bucket once a minute, or every 5 s with a notification channel. " +
 			"A cluster needs several times as many commands, since each can name only one bucket.",
