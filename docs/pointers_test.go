@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// isPointer matches a page that only leads to another, and stays because its path was released.
-var isPointer = regexp.MustCompile(`\A# .*\n\nSee \[.*\]\(.*\)\.\n\z`).MatchString
+// isPointer matches a page that only leads to another, and stays because its path, or its one heading, was released.
+var isPointer = regexp.MustCompile(`\A# .*\n\n(## .*\n\n)?See \[.*\]\(.*\)\.\n\z`).MatchString
 
 // Messages outlive their release in tasks, logs and generated files.
 func TestWhatReleasedMessagesCiteStillExists(t *testing.T) {

@@ -124,7 +124,7 @@ func TestSlowTheDocumentedOwnershipRepairAllowsAnUpgrade(t *testing.T) {
 		t.Fatalf("before the repair: %v, want permission denied", err)
 	}
 
-	page, err := os.ReadFile("../docs/adopt/upgrading.md")
+	page, err := os.ReadFile("../docs/adopt/upgrading-older.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1069,8 +1069,8 @@ recount.sibling_lost:
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
-    lost, see `docs/reference/behaviour.md#transfers`
-  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/reference/behaviour.md#transfers`
+    lost, see `docs/operate/stock.md#rules-for-transfers`
+  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/operate/stock.md#rules-for-transfers`
 recount.blocked:
   en: '`{check}` of `{id}` must be repaired first. {step}'
   zh: 须先处理 `{id}` 的 `{check}`。{step}
