@@ -232,9 +232,9 @@ fencer:
   # Delay before rechecking a reservation that the scanner has not sent yet.
   # Reloadable.
   recheck: 30s
-  # Delay between sending a message and the early check of its unexpired reservation. The
-  # check records an order or rejection in Redis, and resends a lost message once. Leave it
-  # unset, and a fast pass does that within seconds. Any value turns the fast pass off.
+  # Delay between sending a message and the early recovery of its unexpired reservation,
+  # which records an order or rejection in Redis, and resends a lost message once. Leave it
+  # unset, and that takes seconds. Any value makes every buyer wait for it.
   # 0: do nothing before expiry.
   # Reloadable.
   # first_look: 30s

@@ -12,14 +12,13 @@ import (
 	"fmt"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Settler carries out releases, compensations and confirmations.
-type Settler interface {
-	Settle(ctx context.Context, cases []worker.Case, tally *worker.Tally)
-}
+type Settler = earlyrecovery.Settler
 
 // Resender sends lost messages again.
 type Resender interface {
@@ -83,9 +82,7 @@ func (f *Fencer) leaveToScanner(ctx context.Context, cases []worker.Case, tally 
 }
 
 // Messages finds messages in RocketMQ by message_id. A message without an answer is UNKNOWN.
-type Messages interface {
-	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-}
+type Messages = earlyrecovery.Messages
 
 // Inputs gathers the evidence for the members of the pages. It changes nothing.
 func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *worker.Tally) []reservation.Input {

@@ -26,7 +26,8 @@ type Policy struct {
 	SendGrace       time.Duration // a RESERVED younger than this belongs to its gateway
 	Settle          time.Duration // an absence counts this long after the last send attempt
 	Recheck         time.Duration // the fencer's interval for what the scanner owns
-	FirstLook       time.Duration // an ENQUEUED reservation is looked at this long after its send; 0: only once expired
+	FirstLook       time.Duration // early recovery's walk acts this long after the send; 0: nothing is done before the expiry
+	FirstLookSet    bool          // the shop has chosen FirstLook, even if it is the default
 	LostMessage     string        // LostMessageResend or LostMessageRelease
 	MaxResends      int64         // resends of a lost message before its release
 	DeadLetter      string        // DeadLetterHold or DeadLetterRelease

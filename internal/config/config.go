@@ -350,12 +350,12 @@ type Fencer struct {
 	Settle time.Duration `yaml:"settle" reload:"yes"`
 	// Delay before rechecking a reservation that the scanner has not sent yet.
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`
-	// Delay between sending a message and the early check of its unexpired reservation. The
-	// check records an order or rejection in Redis, and resends a lost message once. Leave it
-	// unset, and a fast pass does that within seconds. Any value turns the fast pass off.
+	// Delay between sending a message and the early recovery of its unexpired reservation,
+	// which records an order or rejection in Redis, and resends a lost message once. Leave it
+	// unset, and that takes seconds. Any value makes every buyer wait for it.
 	// 0: do nothing before expiry.
-	EarlyCheck    time.Duration `yaml:"first_look" reload:"yes"`
-	EarlyCheckSet bool          `yaml:"-"` // the shop has given a value, even if it is the default
+	FirstLook    time.Duration `yaml:"first_look" reload:"yes"`
+	FirstLookSet bool          `yaml:"-"` // the shop has given a value, even if it is the default
 	// How to handle a reservation whose message is proven absent. resend: resend up to
 	// max_resends times, then release. release: release immediately.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
@@ -712,7 +712,8 @@ func (c Config) Policy() reservation.Policy {
 		SendGrace:       c.Scanner.SendGrace,
 		Settle:          c.Fencer.Settle,
 		Recheck:         c.Fencer.Recheck,
-		FirstLook:       c.Fencer.EarlyCheck,
+		FirstLook:       c.Fencer.FirstLook,
+		FirstLookSet:    c.Fencer.FirstLookSet,
 		LostMessage:     c.Fencer.LostMessage,
 		MaxResends:      c.Fencer.MaxResends,
 		DeadLetter:      c.Fencer.DeadLetter,

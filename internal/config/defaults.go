@@ -58,7 +58,7 @@ func Default() Config { //nolint:funlen // one table
 			Pass:            Pass{Every: time.Second, Batch: 1000, PassLimit: 30 * time.Second, PassItems: 50_000},
 			Settle:          p.Settle,
 			Recheck:         p.Recheck,
-			EarlyCheck:      p.FirstLook,
+			FirstLook:       p.FirstLook,
 			LostMessage:     p.LostMessage,
 			MaxResends:      p.MaxResends,
 			DeadLetter:      p.DeadLetter,

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/migrations"
@@ -146,10 +146,10 @@ func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {
 		}
 	}
 	step(daemon.JobBacklog)
-	seen := fencer.Seen{Waits: worker.Waits{Waits: []worker.Wait{{Cause: worker.WaitUnsent, Buyers: 7, Longest: 45 * time.Second, Sale: s.spec.ID()}}}}
+	seen := earlyrecovery.Seen{Waits: worker.Waits{Waits: []worker.Wait{{Cause: worker.WaitUnsent, Buyers: 7, Longest: 45 * time.Second, Sale: s.spec.ID()}}}}
 	if err := errors.Join(
 		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), seen, reservation.Policy{}),
-		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), fencer.Seen{Complete: true}, reservation.Policy{}),
+		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), earlyrecovery.Seen{Complete: true}, reservation.Policy{}),
 	); err != nil {
 		t.Fatal(err)
 	}

@@ -98,7 +98,7 @@ func (e *evening) play(withTask func(path string)) {
 	e.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE status = 'CREATED' AND created_at < $1`, e.opening.Add(45*time.Minute))
 	e.sample()
 	e.work(e.t)
-	for _, job := range []string{daemon.JobReconcileDeep, daemon.JobImpact, daemon.JobEarlyCheck} {
+	for _, job := range []string{daemon.JobReconcileDeep, daemon.JobImpact, daemon.JobEarlyRecovery} {
 		if _, err := e.daemon.Step(ctx, job); err != nil {
 			e.t.Fatal(err)
 		}

@@ -66,7 +66,7 @@ func (c *campaign) backdateSends(age time.Duration) {
 
 func (c *campaign) awaitTasks(want int) {
 	stacktest.Eventually(c.t, func() error {
-		_, err := c.daemon.Step(c.t.Context(), daemon.JobEarlyCheck)
+		_, err := c.daemon.Step(c.t.Context(), daemon.JobEarlyRecovery)
 		if open := c.count(`seckill.manual_task WHERE state IN ('open', 'approved')`); err == nil && open != want {
 			return fmt.Errorf("%d tasks are open, want %d", open, want)
 		}

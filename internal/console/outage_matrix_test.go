@@ -130,7 +130,7 @@ func (c *campaign) awaitOrders(n int) {
 // awaitNextStep runs the daemon's checks until the next step of the status summary contains the text.
 func (c *campaign) awaitNextStep(text string) {
 	stacktest.Eventually(c.t, func() error {
-		for _, job := range []string{daemon.JobRefence, daemon.JobEarlyCheck, daemon.JobImpact, daemon.JobReconcileQuick, daemon.JobSamples} {
+		for _, job := range []string{daemon.JobRefence, daemon.JobEarlyRecovery, daemon.JobImpact, daemon.JobReconcileQuick, daemon.JobSamples} {
 			if _, err := c.daemon.Step(c.t.Context(), job); err != nil {
 				return fmt.Errorf("%s: %w", job, err)
 			}

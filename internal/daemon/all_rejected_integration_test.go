@@ -33,7 +33,7 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 		d = s.open()
 		return s, d, func(n int) []pgstore.Task {
 			t.Helper()
-			s.steps(d, daemon.JobImpact, daemon.JobEarlyCheck)
+			s.steps(d, daemon.JobImpact, daemon.JobEarlyRecovery)
 			tasks := s.tasksOf(taskkind.TaskAllRejected)
 			if len(tasks) != n {
 				t.Fatalf("tasks %+v, want %d", tasks, n)

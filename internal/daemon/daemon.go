@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon/consumerwatch"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/daemon/notify"
-	"github.com/seckill/reconciler/internal/fastpass"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/schedule"
@@ -83,8 +83,8 @@ type Daemon struct {
 	dispatch      *scanner.Dispatcher
 	scanner       *scanner.Scanner
 	fencer        *fencer.Fencer
-	earlyCheck    *fencer.FirstLook
-	fastPass      *fastpass.Pass
+	walk          *earlyrecovery.Walk
+	hints         *earlyrecovery.Hints
 	absences      *rocketmq.AbsenceSearch
 	consumerWatch *consumerwatch.Detector
 	compensator   *compensator.Compensator
@@ -175,12 +175,12 @@ func (d *Daemon) wireWorkers() {
 		Limit: func() compensator.MaxRelease { return compensator.MaxRelease(d.Config().Fencer.MaxRelease) },
 	}
 	d.fencer.Silence = d.consumerWatch
-	d.earlyCheck = &fencer.FirstLook{
-		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: earlyCheckLimit}),
+	d.walk = &earlyrecovery.Walk{
+		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: earlyRecoveryLimit}),
 		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,
 		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence,
 	}
-	d.fastPass = d.newFastPass()
+	d.hints = d.newHints()
 	d.refencer = &fencer.Refencer{
 		Observe: actor.Observe, Claims: claims, Changed: claims, Released: d.Redis, Scopes: scopes, Registered: scopes, Tasks: d.Postgres,
 		Lanes: max(d.cfg.Postgres.MaxConns/2, 1), // the workers go on meanwhile
@@ -203,7 +203,7 @@ func (d *Daemon) wireReleases(checks approval.SanityChecks, messages approval.Me
 		return err
 	}
 	d.approver, d.messages = approver, messages
-	for _, w := range []*worker.Worker{&d.fencer.Worker, &d.compensator.Worker, &d.earlyCheck.Worker} {
+	for _, w := range []*worker.Worker{&d.fencer.Worker, &d.compensator.Worker, &d.walk.Worker} {
 		w.SanityChecks = checks
 	}
 	return nil

@@ -31,8 +31,8 @@ func (d *Daemon) detectors() []detector {
 		{name: taskkind.RejectionWatch, jobs: []string{JobImpact}, review: d.consumerWatch.ReviewAllRejected},
 		{name: taskkind.SoldOutWatch, jobs: []string{JobProbe}},
 		{name: taskkind.SanityChecks, jobs: []string{JobProbe}, review: d.sanityChecks.Review},
-		{name: taskkind.ConsumerWatch, jobs: []string{JobEarlyCheck}},
-		{name: taskkind.BuyerWaits, jobs: []string{JobEarlyCheck, JobBacklog}},
+		{name: taskkind.ConsumerWatch, jobs: []string{JobEarlyRecovery}},
+		{name: taskkind.BuyerWaits, jobs: []string{JobEarlyRecovery, JobBacklog}},
 		{name: taskkind.RedisWatch, jobs: []string{JobReconcileQuick}},
 	}
 }

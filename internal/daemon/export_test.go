@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/approval"
@@ -14,8 +14,8 @@ import (
 // SetHelplessLimit changes how long the instance keeps the lease while it cannot work.
 func (d *Daemon) SetHelplessLimit(limit time.Duration) { d.helplessLimit = limit }
 
-// ReviewSilence applies the release limit to the given result of an early check.
-func (d *Daemon) ReviewSilence(ctx context.Context, seen fencer.Seen) error {
+// ReviewSilence applies the release limit to the given result of a walk.
+func (d *Daemon) ReviewSilence(ctx context.Context, seen earlyrecovery.Seen) error {
 	return d.consumerWatch.Review(ctx, seen)
 }
 

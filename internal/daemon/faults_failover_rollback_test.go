@@ -248,9 +248,9 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	// There is no consumer, so a message that the early check resent would stay queued and prevent its release.
-	noEarlyCheck := func(c *config.Config) { c.Fencer.EarlyCheck = 0 }
-	m := newSale(t, stack, unhurried, busy, leftToHand, noEarlyCheck).market(20)
+	// There is no consumer, so a message that the walk resent would stay queued and prevent its release.
+	noEarlyRecovery := func(c *config.Config) { c.Fencer.FirstLook = 0 }
+	m := newSale(t, stack, unhurried, busy, leftToHand, noEarlyRecovery).market(20)
 	running := m.serve()
 	for range 6 {
 		m.takeOrdered()

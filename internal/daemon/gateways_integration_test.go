@@ -178,7 +178,7 @@ func (f *gatewayFleet) reset() {
 		event(f)
 	}
 
-	f.steps(f.daemon, daemon.JobEarlyCheck)
+	f.steps(f.daemon, daemon.JobEarlyRecovery)
 }
 
 func (f *gatewayFleet) play(phase gatewayPhase) error {

@@ -76,7 +76,7 @@ func TestInspect(t *testing.T) {
 		row           int
 	}{
 		{young, "waits and checks again", "row 9", 9},
-		{sent, "sends its order message", "row 12", 10}, // the table waits, but the early check will find no message
+		{sent, "sends its order message", "row 12", 10}, // the table waits, but early recovery will find no message
 		{lost, "resends its lost order message (resend 1 of 3)", "row 12", 12},
 		{behind, "marks it as ordered", "row 6", 6},
 		{done, "it is finished (`ORDER_CREATED`)", "row 1", 1},

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/daemon/purge"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/report/salereport"
-	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/allocator"
@@ -28,8 +27,8 @@ import (
 )
 
 var (
-	_ schedule.Skipping   = (*worker.SkippedError)(nil)
-	_ fencer.BlockedSends = (*scanner.Dispatcher)(nil)
+	_ schedule.Skipping          = (*worker.SkippedError)(nil)
+	_ earlyrecovery.BlockedSends = (*scanner.Dispatcher)(nil)
 )
 
 // The names of the jobs.
@@ -38,24 +37,24 @@ const (
 	JobScanner        = worker.JobScanner
 	JobFencer         = worker.JobFencer
 	JobCompensator    = worker.JobCompensator
-	JobEarlyCheck     = worker.JobEarlyCheck // looks at reservations before they expire, and measures the buyers' wait
-	JobTransfer       = "transfer"           // finishes transfers between buckets
-	JobRebalance      = "rebalance"          // plans transfers to sold-out buckets
-	JobReselling      = "returns"            // puts the units of cancelled orders on sale again
-	JobReconcileQuick = "reconcile-quick"    // compares numbers, and members where the numbers differ
-	JobReconcileDeep  = "reconcile-deep"     // compares all members
-	JobSales          = "sales"              // follows the sales of the shop's own tool, and notes which closed buckets are drained
-	JobSaleReports    = "accounts"           // stores the sale reports that have ended
-	JobBacklog        = "backlog"            // measures how much waits
-	JobImpact         = worker.JobImpact     // measures the units that stay unsold or that the shop lacks, and exports the conditions
-	JobSamples        = "samples"            // records the points of the console's charts
-	JobProbe          = "probe"              // measures the services, and ends the tasks of sanity checks that pass
-	JobPurge          = "purge"              // deletes what is no longer kept
+	JobEarlyRecovery  = worker.JobEarlyRecovery // acts on reservations before they expire, and measures the buyers' wait
+	JobTransfer       = "transfer"              // finishes transfers between buckets
+	JobRebalance      = "rebalance"             // plans transfers to sold-out buckets
+	JobReselling      = "returns"               // puts the units of cancelled orders on sale again
+	JobReconcileQuick = "reconcile-quick"       // compares numbers, and members where the numbers differ
+	JobReconcileDeep  = "reconcile-deep"        // compares all members
+	JobSales          = "sales"                 // follows the sales of the shop's own tool, and notes which closed buckets are drained
+	JobSaleReports    = "accounts"              // stores the sale reports that have ended
+	JobBacklog        = "backlog"               // measures how much waits
+	JobImpact         = worker.JobImpact        // measures the units that stay unsold or that the shop lacks, and exports the conditions
+	JobSamples        = "samples"               // records the points of the console's charts
+	JobProbe          = "probe"                 // measures the services, and ends the tasks of sanity checks that pass
+	JobPurge          = "purge"                 // deletes what is no longer kept
 )
 
 // JobNames lists every job that a running daemon has.
 func JobNames() []string {
-	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobEarlyCheck, JobTransfer, JobRebalance, JobReselling, JobReconcileQuick, JobReconcileDeep, JobSales, JobSaleReports, JobBacklog, JobImpact, JobSamples, JobProbe, JobPurge}
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobEarlyRecovery, JobTransfer, JobRebalance, JobReselling, JobReconcileQuick, JobReconcileDeep, JobSales, JobSaleReports, JobBacklog, JobImpact, JobSamples, JobProbe, JobPurge}
 }
 
 // OffBy names the setting that switches a job off, or returns "".
@@ -117,7 +116,7 @@ func (d *Daemon) workers() []periodicJob {
 	}
 }
 
-// jobs are the jobs of [JobNames] that no setting switches off, and the parts of the fast pass.
+// jobs are the jobs of [JobNames] that no setting switches off, and the parts of early recovery's hints.
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
 	impacts := func(ctx context.Context) (schedule.Result, error) {
@@ -138,7 +137,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		d.reconciliationJob(&reconciliation{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
 		d.reconciliationJob(&reconciliation{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
 		d.workerJob(periodicJob{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
-		d.earlyCheckJob(),
+		d.walkJob(),
 		d.resellingJob(),
 		d.salesJob(),
 		d.saleReportsJob(),
@@ -146,7 +145,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: yielding(d.Monitor.Samples)},
 		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: yielding(probe)})
-	jobs = append(jobs, d.fastPassJobs()...)
+	jobs = append(jobs, d.hintJobs()...)
 
 	detectors := d.detectors()
 	for i, job := range jobs {
@@ -240,59 +239,6 @@ func (d *Daemon) saleReportsOnce(ctx context.Context) {
 	if _, err := d.storeSaleReports(ctx); err != nil {
 		d.log.Warn("cannot store the account of a sale; the next run tries again, until Redis forgets the sale", "error", err)
 	}
-}
-
-const (
-	earlyCheckLimit = 40 * time.Second // no further page is read after it
-	// earlyCheckRest bounds the pause after a long look, so that a lost message still becomes an order within a minute.
-	earlyCheckRest = 15 * time.Second
-	// earlyCheckYield is for how long a check gives way to buyers, for the same reason.
-	earlyCheckYield = 5 * time.Second
-)
-
-// earlyCheckJob rests after a long look, which then takes about a tenth of the time.
-func (d *Daemon) earlyCheckJob() schedule.Job {
-	var restUntil time.Time
-	scheduled := func(ctx context.Context) (schedule.Result, error) {
-		began := time.Now()
-		if began.Before(restUntil) {
-			return schedule.Result{}, nil
-		}
-		counts, err := d.checkBuyers((&redisstore.Work{Yields: true, Limit: earlyCheckYield}).In(ctx))
-		if err == nil { // else the runs that rest would count as successes
-			restUntil = time.Now().Add(min(9*time.Since(began), earlyCheckRest))
-		}
-		return counts, err
-	}
-	return schedule.Job{
-		Name: JobEarlyCheck, Schedule: "@every " + worker.EarlyCheckEvery.String(), Limit: hardLimit(earlyCheckLimit),
-		Quiet: worker.QuietCounts(), Run: scheduled, RunByHand: d.checkBuyers,
-	}
-}
-
-func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
-	began := time.Now()
-	seen, tally := d.earlyCheck.Pass(ctx)
-	tally.Failed(schedule.Detect(ctx, taskkind.ConsumerWatch, func(ctx context.Context) error { return d.consumerWatch.Review(ctx, seen) }))
-	d.recordPass(tally)
-	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
-		return tally.Counts(), errors.Join(tally.Err(), err)
-	}
-	return tally.Counts(), tally.Err()
-}
-
-// earlyCheckOnce is listed only if it has changed something. What it fails to do is done when the reservation expires.
-func (d *Daemon) earlyCheckOnce(ctx context.Context) []JobVerdict {
-	seen, tally := d.earlyCheck.Pass(ctx)
-	tally.Failed(d.consumerWatch.Review(ctx, seen))
-	d.recordPass(tally)
-	if tally.HasFailed() {
-		d.log.Warn("the first look at reservations that have not expired failed", "error", tally.Err())
-	}
-	if len(tally.Done) == 0 {
-		return nil
-	}
-	return []JobVerdict{{Job: JobEarlyCheck, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}}
 }
 
 // paused counts a job as paused if that cannot be read.

@@ -66,7 +66,7 @@ func TestSlowTheLastLeaderNotifiesWithoutPostgres(t *testing.T) {
 	s := newSale(t, stack, func(c *config.Config) {
 		c.Notify.Slack.URL, c.Notify.Every, c.Admin.PublicURL = holder.url, 300*time.Millisecond, "https://ops.example.com/seckill"
 	})
-	// An outage calls only if a sale is on, and the daemon knows that from its early check.
+	// An outage calls only if a sale is on, and the daemon knows that from early recovery's walk.
 	s.serve(func(d *daemon.Daemon) { d.StatusSummary(t.Context()) }).awaitLog(1, logHolding)
 	s.config.Notify.Slack.URL = standby.url
 	s.serve().awaitLog(1, "standing by")

@@ -42,7 +42,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Jobs = append(v.Jobs, job)
 		v.Incomplete = v.Incomplete || err != nil || tally.Unknown > 0
 	}
-	v.Jobs = append(v.Jobs, d.earlyCheckOnce(ctx)...)
+	v.Jobs = append(v.Jobs, d.walkOnce(ctx)...)
 	d.flushAudit(ctx)
 	if err := d.sanityChecks.Review(ctx); err != nil {
 		d.log.Warn("cannot tell whether a failed control passes now; its task stays open", "error", err)

@@ -112,10 +112,10 @@ func (d *Daemon) watchRedis(ctx context.Context, c *reconciliation, report *reco
 }
 
 func (d *Daemon) consumerGroups(ctx context.Context) []worker.Group {
-	if d.earlyCheck.Consumers == nil {
+	if d.walk.Consumers == nil {
 		return nil
 	}
-	return d.earlyCheck.Consumers.Groups(ctx)
+	return d.walk.Consumers.Groups(ctx)
 }
 
 // keepCurrent checks, and may restore, each activity's current_version.

@@ -12,16 +12,16 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestTheEarlyCheckReportsADeletedOrderAndReleasesNothing(t *testing.T) {
+func TestTheWalkReportsADeletedOrderAndReleasesNothing(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.EarlyCheck = time.Millisecond })
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.FirstLook = time.Millisecond })
 	id := s.reserve(stacktest.Patience)
 	s.walk(id, reservation.StatusEnqueued)
 	s.mustOrder(id)
 	s.exec(`DELETE FROM shop.orders`)
 	d := s.open()
 	stacktest.Eventually(t, func() bool {
-		s.steps(d, daemon.JobEarlyCheck, daemon.JobFencer, daemon.JobCompensator)
+		s.steps(d, daemon.JobEarlyRecovery, daemon.JobFencer, daemon.JobCompensator)
 		return len(s.tasks()) == 0
 	})
 	if tasks := s.tasks(); len(tasks) != 1 || tasks[reservation.CauseOrderMissing] != 1 {

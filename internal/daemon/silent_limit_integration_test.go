@@ -121,7 +121,7 @@ func TestRejectionStormJudgesTheLastDistinctBuyers(t *testing.T) {
 		for _, id := range ids {
 			s.walk(id, reservation.StatusRejected)
 		}
-		s.step(daemon.JobFencer, daemon.JobEarlyCheck)
+		s.step(daemon.JobFencer, daemon.JobEarlyRecovery)
 		s.wantTasks(reservation.TaskRejectionStorm, tasks)
 	}
 	retries := s.sentAgo(4, 9*time.Minute)

@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func (s *silentShop) review(seen fencer.Seen) {
+func (s *silentShop) review(seen earlyrecovery.Seen) {
 	s.t.Helper()
 	if err := s.daemon.ReviewSilence(s.t.Context(), seen); err != nil {
 		s.t.Fatal(err)
@@ -34,7 +34,7 @@ func TestATrickleOfSilentBuyersReachesTheActivitysLimit(t *testing.T) {
 		s.wantAfterPass(0, i+1)
 		stale[sku.scope] = []worker.Unanswered{{ID: ids[0], SentAtMS: 1, Consumed: true, Overdue: true}}
 	}
-	s.review(fencer.Seen{Complete: true, Unanswered: stale}) // a check that overlaps their release counts them once
+	s.review(earlyrecovery.Seen{Complete: true, Unanswered: stale}) // a check that overlaps their release counts them once
 	s.wantTasks(reservation.TaskReleaseStorm, 0)
 
 	s.restart()
@@ -51,7 +51,7 @@ func TestAnIncompleteCheckLiftsNoHalt(t *testing.T) {
 	ids := s.sentAgo(7, 2*time.Minute)
 	s.wantAfterPass(1, 0)
 	s.orderAll(ids[:4])
-	s.review(fencer.Seen{}) // it has missed the other three
+	s.review(earlyrecovery.Seen{}) // it has missed the other three
 	s.wantTasks(reservation.TaskReleaseStorm, 1)
 	s.mustOrder(ids[4])
 	s.wantAfterPass(0, 0)

@@ -129,7 +129,7 @@ func TestRejectionStormCountsAllBuyersOfItsPeriod(t *testing.T) {
 					s.walk(id, reservation.StatusRejected)
 				}
 			})
-			s.step(daemon.JobFencer, daemon.JobEarlyCheck)
+			s.step(daemon.JobFencer, daemon.JobEarlyRecovery)
 			s.wantTasks(reservation.TaskRejectionStorm, 0)
 		})
 	}

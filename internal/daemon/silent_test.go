@@ -88,10 +88,10 @@ func (s *silentShop) step(jobs ...string) {
 	}
 }
 
-// wantAfterPass runs the fencer and the early check, and then counts the halts and all fences.
+// wantAfterPass runs the fencer and the walk, and then counts the halts and all fences.
 func (s *silentShop) wantAfterPass(halts, fences int) {
 	s.t.Helper()
-	s.step(daemon.JobFencer, daemon.JobEarlyCheck)
+	s.step(daemon.JobFencer, daemon.JobEarlyRecovery)
 	if open := s.tasksOf(reservation.TaskReleaseStorm); len(open) != halts || s.fences() != fences {
 		s.t.Fatalf("%d halts and %d fences, want %d and %d", len(open), s.fences(), halts, fences)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/sanitycheck"
@@ -32,10 +33,9 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) error {
 		clients.Reading.AddHook(hook)
 	}
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
-	d.earlyCheck.Messages = broker
-	d.earlyCheck.Consumers, _ = broker.(fencer.Consumers)
-	d.fastPass.Messages = broker
-	d.fastPass.Consumers = d.earlyCheck.Consumers
+	d.walk.Messages = broker
+	d.walk.Consumers, _ = broker.(earlyrecovery.Consumers)
+	d.hints.Messages = broker
 	d.rocketMQErr = func(context.Context) error { return nil }
 	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.

@@ -15,7 +15,7 @@ func OpenMessageSearch(c config.RocketMQ, postgres *pgstore.Store, redis *rediss
 	return rocketmq.NewRoutedEvidence(c, readOnlyRegistry{registry{postgres, redis}}, slog.Default())
 }
 
-// OpenAbsenceSearch is the fast pass's search for lost messages. It records nothing either.
+// OpenAbsenceSearch is the search for lost messages that early recovery's hints make. It records nothing either.
 func OpenAbsenceSearch(c config.RocketMQ, postgres *pgstore.Store, redis *redisstore.Store, log *slog.Logger) (*rocketmq.AbsenceSearch, error) {
 	own, err := rocketmq.NewRoutedEvidence(c, readOnlyRegistry{registry{postgres, redis}}, log)
 	if err != nil {

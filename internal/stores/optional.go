@@ -3,6 +3,7 @@ package stores
 import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -46,5 +47,5 @@ var (
 	_ reconcile.ScannedMembers    = (*redisstore.Store)(nil)
 	_ reconcile.ShardSizes        = (*redisstore.Store)(nil)
 
-	_ fencer.Consumers = (*rocketmq.RoutedEvidence)(nil)
+	_ earlyrecovery.Consumers = (*rocketmq.RoutedEvidence)(nil)
 )

@@ -22,8 +22,8 @@ func WaitCauses() []string {
 	return []string{WaitUnsent, WaitLost, WaitQueued, WaitRetrying, WaitDead, WaitUnknown, WaitHalted}
 }
 
-// EarlyCheckEvery is the pause between two checks of all undecided reservations.
-const EarlyCheckEvery = 5 * time.Second
+// WalkEvery is the pause between two of early recovery's walks through all undecided reservations.
+const WalkEvery = 5 * time.Second
 
 // LongWait is the wait from which somebody should look. By then the daemon has mended what it can.
 const LongWait = time.Minute

@@ -108,11 +108,11 @@ const reportTimeout = 5 * time.Second
 
 // The workers' job names.
 const (
-	JobScanner     = "scanner"
-	JobFencer      = "fencer"
-	JobCompensator = "compensator"
-	JobEarlyCheck  = "first-look"
-	JobImpact      = "harms"
+	JobScanner       = "scanner"
+	JobFencer        = "fencer"
+	JobCompensator   = "compensator"
+	JobEarlyRecovery = "first-look"
+	JobImpact        = "harms"
 )
 
 // Scopes lists the scopes that workers may touch.

@@ -65,7 +65,7 @@ func (d *Detector) markApproved(ctx context.Context, cases []worker.Case) error 
 
 var errInconclusive = errors.New("RocketMQ cannot locate too many of its messages; run `reconciler doctor`")
 
-// check applies the rules for releases that no early check has counted, as after a restart or with POP consumers.
+// check applies the rules for releases that no walk has counted, as after a restart or with POP consumers.
 func (d *Detector) check(ctx context.Context, id string, cases []worker.Case) error {
 	if len(cases) == 0 || d.Limit().Percent >= 100 {
 		return nil
@@ -101,7 +101,7 @@ func (d *Detector) check(ctx context.Context, id string, cases []worker.Case) er
 	return err
 }
 
-// scanAndHalt finds the consumer group's unanswered reservations, as an early check would, and runs [group.haltIfSilent].
+// scanAndHalt finds the consumer group's unanswered reservations, as a walk would, and runs [group.haltIfSilent].
 func (g *group) scanAndHalt(ctx context.Context) (unclear map[string]bool, _ error) {
 	activities, err := g.listActivities(ctx)
 	if err == nil {

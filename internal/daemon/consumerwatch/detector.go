@@ -10,7 +10,7 @@
 //   - A halt is the release_storm task of one bucket. While it is open, the bucket's silent reservations are not released.
 //
 // Start with limits.go, which has the rules. measure.go and census.go read their input, halts.go opens halts, and
-// recovery.go closes them. [Detector.Review] runs all this after each early check. [Detector.Hold] opens halts before a release.
+// recovery.go closes them. [Detector.Review] runs all this after each walk of early recovery. [Detector.Hold] opens halts before a release.
 package consumerwatch
 
 import (
@@ -25,6 +25,7 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -104,8 +105,8 @@ func (b buckets) count() (n int) {
 	return n
 }
 
-// Review applies the rules to the result of an early check. An incomplete one can open tasks, but closes no halt.
-func (d *Detector) Review(ctx context.Context, seen fencer.Seen) error {
+// Review applies the rules to the result of a walk. An incomplete one can open tasks, but closes no halt.
+func (d *Detector) Review(ctx context.Context, seen earlyrecovery.Seen) error {
 	d.forgetStale()
 	d.times.rotate()
 	evaluation, err := d.evaluate(ctx)

@@ -90,7 +90,7 @@ func tasksWhere(halts []progress, keep func(progress) bool) (tasks []pgstore.Tas
 }
 
 // closeAllRecovered closes the recovered halts of each activity, except the unclear ones (see [group.haltIfSilent]).
-// The early check must have been complete, or a buyer whom it skipped would seem to have stopped waiting.
+// The walk must have been complete, or a buyer whom it skipped would seem to have stopped waiting.
 func (g *group) closeAllRecovered(ctx context.Context, evaluation *pgstore.Evaluation, unclear map[string]bool) error {
 	var errs []error
 	for _, id := range activitiesOf(g.halts) {
@@ -289,7 +289,7 @@ func (a activity) readBuyerStates(ctx context.Context, halts []pgstore.Task) (ma
 		}
 	}
 
-	// Those that the early check has just found unanswered need no lookup.
+	// Those that the walk has just found unanswered need no lookup.
 	unanswered := a.unanswered.of(a.id).idSet()
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(scopes)), func(id string) bool { return unanswered[id] })
 

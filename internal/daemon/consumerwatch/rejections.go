@@ -183,7 +183,7 @@ func (a activity) recentRejections(ctx context.Context, maxClaims int) (rejected
 	return rejected, min(oldestMS, windowStartMS), nil
 }
 
-// undecidedAttempts reads the activity's undecided reservations from Redis, including the newest, which the early check
+// undecidedAttempts reads the activity's undecided reservations from Redis, including the newest, which the walk
 // skips. Without them, a consumer that rejects at once but writes its orders later would seem to reject everybody.
 func (a activity) undecidedAttempts(ctx context.Context) (attempts []attempt, _ error) {
 	err := a.walkUndecided(ctx, a.scopes[a.id], func(_ context.Context, pages []reservation.Page, _ *worker.Tally) {

@@ -92,7 +92,7 @@ func (s *sweptSale) haltsAfter(l limit) (_ time.Duration, halts bool) {
 	var group timeline
 	activities := map[string]timeline{}
 	made, overdue := 0, 0
-	for now := s.buyers[firstSilent].at; overdue < len(s.buyers); now += worker.EarlyCheckEvery {
+	for now := s.buyers[firstSilent].at; overdue < len(s.buyers); now += worker.WalkEvery {
 		for ; made < len(s.buyers) && s.buyers[made].at <= now; made++ {
 			b := s.buyers[made]
 			group, activities[b.activity] = group.with(b.at.Milliseconds(), false), activities[b.activity].with(b.at.Milliseconds(), false)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -22,7 +22,7 @@ type haltedBuyer struct {
 }
 
 // countHalted counts the buyers held by a halt as waiting instead of declined.
-func (m *Monitor) countHalted(ctx context.Context, seen *fencer.Seen) error {
+func (m *Monitor) countHalted(ctx context.Context, seen *earlyrecovery.Seen) error {
 	if seen.Declined == 0 {
 		return nil
 	}

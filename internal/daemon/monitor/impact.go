@@ -40,7 +40,7 @@ type stockWatch struct {
 
 	mu             sync.Mutex                      // other jobs write these:
 	stored         pgstore.StockImpact             // the last measurement
-	expired        map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
+	expired        map[reservation.VersionID]int64 // see [earlyrecovery.Seen.Unreleased]
 	waiting        map[reservation.VersionID]int64 // see [expiredWithoutClaim]
 	blocked        map[reservation.VersionID]int64 // cancelled orders whose reselling is blocked and firing
 	resellingRanAt time.Time                       // when the returns job last processed the cancelled orders

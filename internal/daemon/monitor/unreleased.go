@@ -5,14 +5,14 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// recordUnreleased records an early check's counts of expired reservations. If they have fallen, the stored unsold
+// recordUnreleased records a walk's counts of expired reservations. If they have fallen, the stored unsold
 // units are corrected at once: they would otherwise outlast the halt that explained them, and notify.
-func (m *Monitor) recordUnreleased(ctx context.Context, seen fencer.Seen) error {
+func (m *Monitor) recordUnreleased(ctx context.Context, seen earlyrecovery.Seen) error {
 	w := &m.impacts
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -35,7 +35,7 @@ func (m *Monitor) recordUnreleased(ctx context.Context, seen fencer.Seen) error 
 }
 
 // expiredWithoutClaim ignores where the messages are: a message that leaves the queue, or cannot be read, frees no unit.
-func expiredWithoutClaim(seen fencer.Seen) map[reservation.VersionID]int64 {
+func expiredWithoutClaim(seen earlyrecovery.Seen) map[reservation.VersionID]int64 {
 	counts := map[reservation.VersionID]int64{}
 	for scope, unanswered := range seen.Unanswered {
 		for _, u := range unanswered {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -17,7 +17,7 @@ func TestAUnitStaysUnsoldUntilItsReservationHasAClaim(t *testing.T) {
 		for i := range unanswered {
 			unanswered[i].SeenAtMS = unanswered[i].ExpiresAtMS + 1
 		}
-		return expiredWithoutClaim(fencer.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: unanswered}})
+		return expiredWithoutClaim(earlyrecovery.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: unanswered}})
 	}
 	measured := []pgstore.SaleImpact{{Sale: scope.VersionID(), Units: 1, Expired: 1}}
 	states := []worker.Unanswered{{Queued: true}, {Consumed: true}, {Unread: true}, {}}
@@ -38,7 +38,7 @@ func TestAnIncompleteCheckDoesNotHideALaterDecrease(t *testing.T) {
 	var m Monitor
 	m.impacts.stored.Unsold = []pgstore.SaleImpact{{Sale: sale, Units: 24, Expired: 24}}
 	m.impacts.waiting = map[reservation.VersionID]int64{sale: 24}
-	if err := m.recordUnreleased(t.Context(), fencer.Seen{Complete: false}); err != nil {
+	if err := m.recordUnreleased(t.Context(), earlyrecovery.Seen{Complete: false}); err != nil {
 		t.Fatal(err)
 	}
 	if unsold := stillUnsold(m.impacts.stored.Unsold, m.impacts.waiting, nil); len(unsold) != 0 {
@@ -50,7 +50,7 @@ func TestADecreaseDuringIncompleteChecksIsNotSubtractedTwice(t *testing.T) {
 	scope := reservation.Scope{ActivityID: "1", SKUID: "2", Version: 1}
 	var m Monitor
 	m.impacts.waiting = map[reservation.VersionID]int64{scope.VersionID(): 100}
-	seen := fencer.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: make([]worker.Unanswered, 24)}}
+	seen := earlyrecovery.Seen{Unanswered: map[reservation.Scope][]worker.Unanswered{scope: make([]worker.Unanswered, 24)}}
 	if err := m.recordUnreleased(t.Context(), seen); err != nil {
 		t.Fatal(err)
 	}
@@ -60,12 +60,12 @@ func TestADecreaseDuringIncompleteChecksIsNotSubtractedTwice(t *testing.T) {
 	}
 }
 
-// Overdue reservations include those that the shop has rejected. They have a claim, so no early check counts them.
+// Overdue reservations include those that the shop has rejected. They have a claim, so no walk counts them.
 func TestTheFirstCheckAfterARestartKeepsTheUnsoldUnits(t *testing.T) {
 	measured := []pgstore.SaleImpact{{Sale: reservation.VersionID{ActivityID: "1", SKUID: "2", Version: 1}, Units: 30, Expired: 30}}
 	var w stockWatch
 	w.inherit(pgstore.StockImpact{Unsold: measured}, time.Now())
-	if unsold := stillUnsold(measured, w.waiting, expiredWithoutClaim(fencer.Seen{Complete: true})); !slices.Equal(unsold, measured) {
+	if unsold := stillUnsold(measured, w.waiting, expiredWithoutClaim(earlyrecovery.Seen{Complete: true})); !slices.Equal(unsold, measured) {
 		t.Errorf("got %+v, want %+v", unsold, measured)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -24,7 +24,7 @@ const (
 	maxStoredScopes = 1000
 )
 
-// lastWaits is the result of the last early check.
+// lastWaits is the result of the last walk.
 type lastWaits struct {
 	mu      sync.Mutex
 	scopes  map[string]time.Duration
@@ -32,9 +32,9 @@ type lastWaits struct {
 	quietAt time.Time // when "nobody waits" was last stored; zero if something else was stored since
 }
 
-// RecordCheck exports and stores the result of an early check, and resolves the tasks whose cause has cleared.
+// RecordCheck exports and stores the result of early recovery's walk, and resolves the tasks whose cause has cleared.
 // An incomplete check may report waiting buyers, but never that there are none.
-func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.Seen, policy reservation.Policy) error {
+func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyrecovery.Seen, policy reservation.Policy) error {
 	if err := m.countHalted(ctx, &seen); err != nil {
 		m.metrics.WaitsUnknown()
 		return err
@@ -53,7 +53,7 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen fencer.
 		return err
 	}
 
-	coveredUntil := began.Add(-fencer.CountedFrom(policy))
+	coveredUntil := began.Add(-earlyrecovery.CountedFrom(policy))
 	review := func(ctx context.Context) error { return m.resolveAnswered(ctx, coveredUntil, seen) }
 
 	return errors.Join(err, schedule.Detect(ctx, taskkind.BuyerWaits, review))
@@ -116,7 +116,7 @@ func (w *lastWaits) byScope() map[string]time.Duration {
 
 // resolveAnswered resolves the tasks of outages for which no buyer waits any more. The check has covered the reservations
 // that were made until coveredUntil, and so all that a task reported by then can be about.
-func (m *Monitor) resolveAnswered(ctx context.Context, coveredUntil time.Time, seen fencer.Seen) error {
+func (m *Monitor) resolveAnswered(ctx context.Context, coveredUntil time.Time, seen earlyrecovery.Seen) error {
 	evaluation, err := m.stores.Postgres.Tasks.Evaluate(ctx, taskkind.BuyerWaits)
 	if err != nil || len(evaluation.Open()) == 0 {
 		return err
@@ -134,8 +134,8 @@ func (m *Monitor) resolveAnswered(ctx context.Context, coveredUntil time.Time, s
 	return err
 }
 
-// nobodyWaitsFor is false for a kind whose buyers the early check does not count.
-func nobodyWaitsFor(t pgstore.Task, seen fencer.Seen) bool {
+// nobodyWaitsFor is false for a kind whose buyers the walk does not count.
+func nobodyWaitsFor(t pgstore.Task, seen earlyrecovery.Seen) bool {
 	var waiting map[reservation.Scope]bool
 	switch {
 	case t.Kind == reservation.TaskSendBlocked:

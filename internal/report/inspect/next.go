@@ -34,36 +34,32 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	n := Next{Does: does(e), Why: why(e)}
 	job, every := firstWorker(e, c)
 	n.When, n.At = when(e, job, every)
-	early := e.Input
-	earlyEvery := worker.EarlyCheckEvery
-	if c.Fencer.FastPass() {
-		earlyEvery = c.Fencer.Every
-		early.Policy.FirstLook = fastPassDelay(early)
-	}
-	early.NowMS = max(early.NowMS, early.Member.Reservation.UpdatedAtMS+early.Policy.FirstLook.Milliseconds())
-	if a, ok := reservation.DecideEarly(early); ok && early.Member.InExpiry && early.Member.ExpiryScoreMS > early.NowMS {
+	if a, atMS, earlyEvery, ok := earlyRecovery(e.Input, c); ok {
 		if a.Verb == reservation.VerbResend { // the table still says "wait", and this send is not one of the resends
 			e.Action = a
 			n.Does, n.Why = texts.Say("next.send"), why(e)
 		}
-		e.Input.Member.ExpiryScoreMS = early.NowMS
-		n.When, n.At = when(e, worker.JobEarlyCheck, earlyEvery)
+		e.Input.Member.ExpiryScoreMS = atMS
+		n.When, n.At = when(e, worker.JobEarlyRecovery, earlyEvery)
 	}
 	n = now.withTasks(n, e)
 	n.HeldBack = append(n.HeldBack, now.heldBack(e, job)...)
 	return n
 }
 
-// fastPassDelay is how long after the send the fast pass acts. Only an absence needs time.
-func fastPassDelay(in reservation.Input) time.Duration {
-	switch {
-	case in.Orders.State != reservation.OrderNone:
-		return time.Nanosecond // 0 would mean never
-	case in.Messages.Deleted(): // it is left to the early check
-		return in.Policy.FirstLook
-	default:
-		return in.Policy.Settle
+// earlyRecovery returns what is done for a sent reservation before the fencer comes to it, from when, and how often
+// the feed runs that finds it first.
+func earlyRecovery(in reservation.Input, c config.Config) (_ reservation.Action, atMS int64, every time.Duration, ok bool) {
+	a, atMS, ok := reservation.PlanEarly(in, in.Policy.HintDelay())
+
+	every = worker.WalkEvery
+	if in.Policy.FollowsHints() && (a.Verb != reservation.VerbResend || in.Messages.State == reservation.MessageAbsent) {
+		every = c.Fencer.Every
 	}
+
+	m := in.Member
+
+	return a, atMS, every, ok && m.Reservation.Status == reservation.StatusEnqueued && m.InExpiry && m.ExpiryScoreMS > atMS
 }
 
 // never stands for a time when nothing will happen.

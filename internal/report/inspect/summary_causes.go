@@ -285,7 +285,7 @@ func JobsWithFailedDetector(lease pgstore.LeaseHolder, jobs []pgstore.Job) (name
 func leaderJobs(c config.Config) map[string]time.Duration {
 	jobs := map[string]time.Duration{
 		worker.JobScanner: c.Scanner.Every, worker.JobFencer: c.Fencer.Every, worker.JobCompensator: c.Compensator.Every, "transfer": c.Transfer.Every,
-		"refence": 0, worker.JobEarlyCheck: 0, worker.JobImpact: 0,
+		"refence": 0, worker.JobEarlyRecovery: 0, worker.JobImpact: 0,
 	}
 	if c.Returns.Enabled {
 		jobs["returns"] = c.Returns.Every

@@ -53,7 +53,9 @@ func TestImpactDecidesWhoIsNotified(t *testing.T) {
 	evicted := func(f *facts) { f.seen.Evictions.At = f.now.Add(-time.Minute) }
 	noBroker := func(f *facts) { f.RocketMQErr = errors.New("refused") }
 	noPostgres := func(f *facts) { f.postgresDown = true }
-	lookPaused := func(f *facts) { f.jobs, f.seen.Waits = []pgstore.Job{{Name: worker.JobEarlyCheck, Paused: true}}, nil }
+	lookPaused := func(f *facts) {
+		f.jobs, f.seen.Waits = []pgstore.Job{{Name: worker.JobEarlyRecovery, Paused: true}}, nil
+	}
 	queue := func(g worker.Group) func(*facts) {
 		return func(f *facts) { f.addWait(worker.WaitQueued, "", 2*time.Minute, g) }
 	}

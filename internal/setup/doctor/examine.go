@@ -68,7 +68,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report.Rows = append(report.Rows, Clocks(nodes, postgres, allBrokers(messages), c.RocketMQ.SweepMargin)...)
 	report.Rows = append(report.Rows, examineCertificates(ctx, c, nodes, postgres, messages)...)
 	report.Rows = append(report.Rows, notifications(c)...)
-	report.Rows = append(report.Rows, fastPass(c.Fencer)...)
+	report.Rows = append(report.Rows, firstLook(c.Policy())...)
 	report.Rows = append(report.Rows, gateways.rows(c, report.Rows)...)
 	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErrs[0]} {
 		if err != nil {

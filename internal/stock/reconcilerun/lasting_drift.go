@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// InProgress is [reconcile.Options.InProgress] for a daemon with that policy. It settles a reservation at the early check
+// InProgress is [reconcile.Options.InProgress] for a daemon with that policy. It settles a reservation by early recovery
 // or at the expiry, and is overdue a minute later.
 func InProgress(p reservation.Policy) func(reservation.Reservation) bool {
 	return func(r reservation.Reservation) bool {

@@ -59,8 +59,8 @@ func TestALastingCountDriftMayOversellOnlyIfUnitsAreMissing(t *testing.T) {
 func TestWorkIsInProgressUntilTheDaemonIsOverdue(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		earlyCheck, age time.Duration
-		want            bool
+		firstLook, age time.Duration
+		want           bool
 	}{
 		{30 * time.Second, time.Second, true},
 		{30 * time.Second, 2 * time.Minute, false},
@@ -69,7 +69,7 @@ func TestWorkIsInProgressUntilTheDaemonIsOverdue(t *testing.T) {
 	} {
 		made := time.Now().Add(-c.age)
 		r := reservation.Reservation{Status: reservation.StatusEnqueued, UpdatedAtMS: made.UnixMilli(), ExpiresAtMS: made.Add(15 * time.Minute).UnixMilli()}
-		if got := InProgress(reservation.Policy{FirstLook: c.earlyCheck})(r); got != c.want {
+		if got := InProgress(reservation.Policy{FirstLook: c.firstLook})(r); got != c.want {
 			t.Errorf("%+v: %t", c, got)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -22,7 +22,7 @@ func (p consumerPosition) beyond(earlier consumerPosition) bool {
 
 // consumerPosition is zero if RocketMQ does not tell in time.
 func (r Roll) consumerPosition(ctx context.Context) consumerPosition {
-	consumers, ok := r.Messages.(fencer.Consumers)
+	consumers, ok := r.Messages.(earlyrecovery.Consumers)
 	if !ok {
 		return consumerPosition{}
 	}

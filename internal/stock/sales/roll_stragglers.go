@@ -30,7 +30,7 @@ func stillSelling(versions []ending) bool {
 }
 
 // stragglers lists the reservations for which a roll of an adopter's stock table would probably pause a running sale in vain.
-// A queued message is none, since only a pause drains a backlog. Answered ones get more time, for the early check.
+// A queued message is none, since only a pause drains a backlog. Answered ones get more time, for early recovery.
 func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
 	ours, err := m.postgres.HasReferenceStock(ctx)
 	if err != nil || ours || r.answersLate || !stillSelling(versions) {

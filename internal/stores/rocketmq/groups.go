@@ -251,7 +251,7 @@ func readProgress(text []byte, nowMS int64) progress {
 	return g
 }
 
-// firstSince returns the early check that is not older than ms. The last check is the present one.
+// firstSince returns the first check that is not older than ms. The last check is the present one.
 func (g *progress) firstSince(ms int64) queueOffsets {
 	i := slices.IndexFunc(g.Samples, func(l queueOffsets) bool { return l.AtMS >= ms })
 	if i < 0 {

@@ -9,24 +9,24 @@
   package: internal/daemon
   test: TestEveryRowIsDrivenToItsEnd
 
-- name: let the early check act on all evidence of messages
-  file: reservation/decide.go
-  find: "(in.Messages.State == MessageAbsent || in.Messages.Deleted()) &&"
-  replace: "in.Messages.State != MessageUnknown &&"
+- name: let early recovery act on all evidence of messages
+  file: reservation/early.go
+  find: "case in.Messages.State == MessageAbsent:"
+  replace: "case in.Messages.State != MessageUnknown:"
   package: reservation
   test: TestDecideEarly
 
 - name: release fast although every next buyer is refused
-  file: internal/fastpass/brake.go
+  file: internal/earlyrecovery/brake.go
   find: s.engaged = true
   replace: s.engaged = false
-  package: internal/fastpass
+  package: internal/earlyrecovery
   test: TestRepeatedRefusalsSlowASKUDownUntilItsNextOrder
 
 - name: send a lost message early again and again
-  file: reservation/decide.go
-  find: " && (r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked)"
-  replace: ""
+  file: reservation/early.go
+  find: r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked
+  replace: "true"
   package: reservation
   test: TestDecideEarly
 

@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The last release without the fast pass.
+// The last release whose early recovery had no hints.
 const (
 	slowRecoveryVersion = "0.9.0"
 	slowRecoveryCommit  = "c62036cf"

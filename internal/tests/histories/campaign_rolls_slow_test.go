@@ -22,8 +22,8 @@ const (
 	stragglerAge = 30 * time.Second
 	// longestPause is how long it pauses for a younger one.
 	longestPause = time.Minute
-	// earlyCheck is how long the daemon takes to confirm an order that the consumer did not mark in Redis.
-	earlyCheck = 30 * time.Second
+	// firstLook is how long the daemon takes to confirm an order that the consumer did not mark in Redis.
+	firstLook = 30 * time.Second
 )
 
 // drawRoll draws a roll of the activity, and what it has to cope with.
@@ -174,7 +174,7 @@ func (c *campaign) lockoutForQueue() time.Duration {
 	queue := time.Duration(int64(len(c.backlog()))/pace) * time.Second
 	unmarked := func(r *purchase) bool { return !c.declined[r] && c.redis.status(r) == "ENQUEUED" }
 	if c.has("table", "own") && c.has("consumer", "unchanged") && slices.ContainsFunc(c.purchases, unmarked) {
-		return max(queue, earlyCheck)
+		return max(queue, firstLook)
 	}
 	return queue
 }

@@ -62,7 +62,7 @@ func (w *world) configure(s step) {
 	w.settings.Transfer.FillDeficit = cmp.Or(s.option("fill"), config.FillAuto)
 	w.settings.Scanner.Unsent = cmp.Or(s.option("unsent"), w.settings.Scanner.Unsent)
 	w.settings.Fencer.LostMessage = cmp.Or(s.option("lost_message"), w.settings.Fencer.LostMessage)
-	w.settings.Fencer.EarlyCheckSet = s.option("fast_pass") == "off"
+	w.settings.Fencer.FirstLookSet = s.option("hints") == "off"
 	if s.option("polls") != "" {
 		c, pause := &w.settings, w.span(s.option("polls"))
 		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every, c.Transfer.Every = pause, pause, pause, pause

@@ -17,7 +17,7 @@ const (
 	ours       = `\./.*`
 	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
 	testTools  = `\./internal/(devstack|demo)(/.*)?`
-	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(worker|fastpass|pgauthority|stockcount))`
+	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(worker|earlyrecovery|pgauthority|stockcount))`
 	adapters   = `\./internal/stores/(redisstore|pgstore|rocketmq)(/.*)?`
 	blocks     = `\./internal/(stock/(allocator|reselling|reconcilerun|readiness)|report/figures|daemon/consumerwatch)`
 	everything = `.*`

@@ -14,7 +14,7 @@ func TestSilence(t *testing.T) {
 	type m = silenceRules
 	check[silentActivity](t, map[string]configuration[m]{
 		"the rules in force":            {model: m{}},
-		"only the early check counts":   {breaks: "unapproved", model: m{noCheckBeforeRelease: true}},
+		"only the walk counts":          {breaks: "unapproved", model: m{noCheckBeforeRelease: true}},
 		"a resend lifts the halt":       {breaks: "unapproved", model: m{resendLifts: true}},
 		"an approval releases at once":  {breaks: "before its expiry", model: m{releasesAtOnce: true}},
 		"approved buyers count again":   {breaks: "asked twice", model: m{countsApproved: true}},
@@ -55,7 +55,7 @@ func (m silenceRules) review(a *silentActivity) {
 }
 
 func (m silenceRules) next(s *steps[silentActivity]) {
-	s.try("early check", "", m.review)
+	s.try("walk", "", m.review)
 	for i, b := range s.from {
 		s.try("expire", names[i], func(a *silentActivity) { a[i].expired = true })
 		if b.queued && b.claim == unclaimed {
@@ -204,9 +204,9 @@ func (m limitRules) review(a *partlySilent) {
 }
 
 func (m limitRules) next(s *steps[partlySilent]) {
-	s.try("early check", "", m.review)
+	s.try("walk", "", m.review)
 	if m.trustsIncomplete {
-		s.try("early check that sees nobody", "", func(a *partlySilent) { m.closeHalts(a, false) })
+		s.try("walk that sees nobody", "", func(a *partlySilent) { m.closeHalts(a, false) })
 	}
 	for i, f := range s.from.fates {
 		buyer := strconv.Itoa(i)

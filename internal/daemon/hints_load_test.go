@@ -24,14 +24,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Two daemons run side by side on their default schedules, one of them without the fast pass.
-func TestSlowTheFastPassAddsLittleLoad(t *testing.T) {
+// Two daemons run side by side on their default schedules, one of them without hints.
+func TestSlowTheHintsAddLittleLoad(t *testing.T) {
 	t.Parallel()
 
 	backlog := stacktest.Bulk(100_000)
 	with := newLoadedSale(t, backlog, func(*config.Config) {})
 	without := newLoadedSale(t, backlog, func(c *config.Config) {
-		c.Fencer.EarlyCheckSet = true
+		c.Fencer.FirstLookSet = true
 		c.RocketMQ = with.config.RocketMQ
 	})
 
@@ -43,7 +43,7 @@ func TestSlowTheFastPassAddsLittleLoad(t *testing.T) {
 
 		baseline := loadWithout()
 		for name, count := range loadWith() {
-			t.Logf("%s, %s: %d, and %d without the fast pass", state, name, count, baseline[name])
+			t.Logf("%s, %s: %d, and %d without hints", state, name, count, baseline[name])
 
 			if float64(count) > maxRatio*float64(baseline[name])+1 { // a period may end just before a periodic read
 				t.Errorf("want at most %g times as many", maxRatio)

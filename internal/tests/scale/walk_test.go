@@ -20,13 +20,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestTheEarlyCheckSharesItsRoundTrips(t *testing.T) {
+func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 	s := newShop(t)
 	const n = 300
 	scopes := s.create(n, 1)
 	stack, c := stacktest.Shared(t), config.Default()
 	c.Mode, c.Redis.Addrs, c.Postgres.URL = config.ModeAct, []string{stack.Redis().Addr()}, s.url
-	c.RocketMQ.NameServers, c.Fencer.EarlyCheck = []string{stack.NameServer().Addr()}, time.Nanosecond
+	c.RocketMQ.NameServers, c.Fencer.FirstLook = []string{stack.NameServer().Addr()}, time.Nanosecond
 	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 1)
 	saletest.Patient(&c)
 	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
@@ -37,7 +37,7 @@ func TestTheEarlyCheckSharesItsRoundTrips(t *testing.T) {
 	check := func(ordered int) func() {
 		return func() {
 			before := d.Postgres.Pool().Stat().AcquireCount()
-			done, err := d.Step(t.Context(), daemon.JobEarlyCheck)
+			done, err := d.Step(t.Context(), daemon.JobEarlyRecovery)
 			s.trips.Add(d.Postgres.Pool().Stat().AcquireCount() - before)
 			if err != nil || done[worker.DoneOrderCreated] != ordered {
 				t.Fatalf("%v, %v; want %d orders", done, err, ordered)
@@ -67,7 +67,7 @@ func TestTheEarlyCheckSharesItsRoundTrips(t *testing.T) {
 		return send()
 	}))
 	for range 3 {
-		_, err := observer.Step(t.Context(), daemon.JobEarlyCheck)
+		_, err := observer.Step(t.Context(), daemon.JobEarlyRecovery)
 		s.must(err)
 	}
 	if hashes != n {

@@ -1,4 +1,4 @@
-package fastpass
+package earlyrecovery
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// claimWindow is for how long a claim is followed. By then the early check acts on its reservation.
+	// claimWindow is for how long a claim is followed. By then the walk acts on its reservation.
 	claimWindow = 30 * time.Second
 	// maxClaims bounds the claims of one outcome in that window. A backfill can write millions.
 	maxClaims = 200_000

@@ -1,11 +1,10 @@
-package fastpass
+package earlyrecovery
 
 import (
 	"context"
 	"math"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/worker"
 )
 
@@ -19,13 +18,14 @@ const (
 )
 
 // backlogs keeps the search away from a consumer's backlog, where a resent message would only wait as well.
+// It reads the offsets itself. The walk's readings are too old for it, and this one's would distort the walk's speeds.
 type backlogs struct {
 	groups []worker.Group
 	readAt time.Time
 }
 
 // searchBefore returns, for each activity with a search due, the Redis time before which a reservation is worth one.
-func (b *backlogs) searchBefore(ctx context.Context, consumers fencer.Consumers, activities map[string]*waiting) map[string]int64 {
+func (b *backlogs) searchBefore(ctx context.Context, consumers Consumers, activities map[string]*waiting) map[string]int64 {
 	beforeMS := map[string]int64{}
 	groups := sumByGroup(consumers, activities)
 
@@ -43,7 +43,7 @@ func (b *backlogs) searchBefore(ctx context.Context, consumers fencer.Consumers,
 	return beforeMS
 }
 
-func sumByGroup(consumers fencer.Consumers, activities map[string]*waiting) map[int]waiting {
+func sumByGroup(consumers Consumers, activities map[string]*waiting) map[int]waiting {
 	if consumers == nil {
 		return nil
 	}
@@ -66,7 +66,7 @@ func sumByGroup(consumers fencer.Consumers, activities map[string]*waiting) map[
 }
 
 // backlogStart is the time of the oldest message in the group's backlog, if that is too long to search.
-func (b *backlogs) backlogStart(ctx context.Context, consumers fencer.Consumers, group int, w waiting) int64 {
+func (b *backlogs) backlogStart(ctx context.Context, consumers Consumers, group int, w waiting) int64 {
 	if w.buyers <= fewMessages {
 		return math.MaxInt64
 	}
@@ -91,7 +91,7 @@ func (b *backlogs) backlogStart(ctx context.Context, consumers fencer.Consumers,
 func (b *backlogs) lifetime(g worker.Group, w waiting) time.Duration {
 	switch {
 	case g.Unread != "":
-		return worker.EarlyCheckEvery
+		return worker.WalkEvery
 	case g.Lag <= fewMessages:
 		return minBacklogAge
 	default:

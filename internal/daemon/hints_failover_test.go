@@ -32,7 +32,7 @@ type failoverSale struct {
 	*sale
 	lostAnswers
 
-	marks bool // the consumer marks Redis, and the fast pass is off
+	marks bool // the consumer marks Redis, and the hints are off
 	ids   []string
 }
 
@@ -44,8 +44,8 @@ type failoverEnd struct {
 	Tasks    []string
 }
 
-// The fast pass acts on commits that a standby may not have yet, as a consumer that marks Redis does.
-func TestSlowAFailoverAfterTheFastPassEndsAsBesideAMarkingConsumer(t *testing.T) {
+// Early recovery acts on commits that a standby may not have yet, as a consumer that marks Redis does.
+func TestSlowAFailoverAfterTheHintsEndsAsBesideAMarkingConsumer(t *testing.T) {
 	t.Parallel()
 
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
@@ -77,7 +77,7 @@ func TestSlowAFailoverAfterTheFastPassEndsAsBesideAMarkingConsumer(t *testing.T)
 		t.Logf("%+v: %+v", lost, fast)
 
 		if diff := cmp.Diff(pair[1].carryOn(failover.host()), fast); diff != "" {
-			t.Errorf("%+v ends differently (-marking consumer +fast pass):\n%s", lost, diff)
+			t.Errorf("%+v ends differently (-marking consumer +early recovery):\n%s", lost, diff)
 		}
 
 		oversold := lost.rejection && lost.largeRow
@@ -95,7 +95,7 @@ func newFailoverSale(t *testing.T, stack *devstack.Stack, lost lostAnswers, mark
 	t.Helper()
 
 	s := newSale(t, stack, unhurried, busy, comparing).beside(failoverUnits)
-	s.config.Fencer.EarlyCheckSet = marks
+	s.config.Fencer.FirstLookSet = marks
 
 	if lost.largeRow {
 		s.exec(`UPDATE shop.stock SET total = 100 WHERE activity_id = $1`, s.scope.ActivityID)
@@ -110,7 +110,7 @@ func (s *failoverSale) sellOut() {
 
 	await := func(status reservation.Status, ids ...string) {
 		s.eventually(patience, func() error {
-			s.steps(d, daemon.JobRefence, daemon.JobCompensator, daemon.FastRelease, daemon.FastConfirm)
+			s.steps(d, daemon.JobRefence, daemon.JobCompensator, daemon.HintRelease, daemon.HintConfirm)
 			return s.is(status, ids...)
 		})
 	}
@@ -166,7 +166,7 @@ func (s *failoverSale) carryOn(host string) (end failoverEnd) {
 	d := s.open()
 	defer d.Close(s.t.Context())
 
-	s.steps(d, daemon.JobRefence, daemon.JobRefence, daemon.FastRelease, daemon.FastConfirm, daemon.JobFencer, daemon.JobReconcileDeep)
+	s.steps(d, daemon.JobRefence, daemon.JobRefence, daemon.HintRelease, daemon.HintConfirm, daemon.JobFencer, daemon.JobReconcileDeep)
 
 	for _, id := range s.ids {
 		end.Statuses = append(end.Statuses, s.status(id))

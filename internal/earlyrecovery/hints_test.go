@@ -1,4 +1,4 @@
-package fastpass_test
+package earlyrecovery_test
 
 import (
 	"testing"
@@ -195,7 +195,7 @@ func TestOnlyAnAbsentMessageIsResentAndOnlyOnce(t *testing.T) {
 	}
 }
 
-func TestAfterAnOutageItResendsOnlyWhatTheEarlyCheckCannot(t *testing.T) {
+func TestAfterAnOutageItResendsOnlyWhatTheWalkCannot(t *testing.T) {
 	for probing, want := range map[reservation.Probing]int{reservation.NoProbe: 0, reservation.ProbeNeeded: 1} {
 		inShop(t, func(s *shop) {
 			b := s.reserve("x")
@@ -236,7 +236,7 @@ func TestAMessageLostInABacklogIsResentWhenTheConsumerGetsThere(t *testing.T) {
 	})
 }
 
-// The early check reads each of these reservations, and the offsets, about three times a minute.
+// The walk reads each of these reservations, and the offsets, about three times a minute.
 func TestAStalledConsumerCostsLittle(t *testing.T) {
 	const backlog = 20_000
 

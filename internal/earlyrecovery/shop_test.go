@@ -1,4 +1,4 @@
-package fastpass_test
+package earlyrecovery_test
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/seckill/reconciler/internal/fastpass"
+	"github.com/seckill/reconciler/internal/earlyrecovery"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -19,9 +19,9 @@ import (
 type shop struct {
 	worker.Scopes // only Held is called
 
-	t    *testing.T
-	pass *fastpass.Pass
-	ttl  time.Duration
+	t     *testing.T
+	hints *earlyrecovery.Hints
+	ttl   time.Duration
 
 	buyers  map[string]*buyer
 	indexes map[reservation.Scope][]*buyer // by expiry
@@ -48,12 +48,12 @@ func inShop(t *testing.T, test func(s *shop)) {
 
 	synctest.Test(t, func(t *testing.T) {
 		s := &shop{t: t, ttl: 15 * time.Minute, buyers: map[string]*buyer{}, indexes: map[reservation.Scope][]*buyer{}}
-		early := worker.Early{
-			Worker:  &worker.Worker{Actor: &worker.Actor{Effects: s}, Scopes: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
+		walk := &earlyrecovery.Walk{
+			Worker:  worker.Worker{Actor: &worker.Actor{Effects: s}, Scopes: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
 			Paused:  func(context.Context, string) bool { return false },
-			Settler: s, Sender: s,
+			Settler: s, Sender: s, Consumers: s,
 		}
-		s.pass = fastpass.New(fastpass.Deps{Early: early, Scopes: s, Redis: s, Postgres: s, Messages: s, Consumers: s, Sends: s, Every: time.Second})
+		s.hints = earlyrecovery.NewHints(earlyrecovery.Deps{Walk: walk, Scopes: s, Redis: s, Postgres: s, Messages: s, Every: time.Second})
 
 		test(s)
 	})
@@ -62,9 +62,9 @@ func inShop(t *testing.T, test func(s *shop)) {
 func (s *shop) run(seconds int) {
 	for range seconds {
 		time.Sleep(time.Second)
-		s.pass.Release(s.t.Context())
-		s.pass.Confirm(s.t.Context())
-		s.pass.Resend(s.t.Context())
+		s.hints.Release(s.t.Context())
+		s.hints.Confirm(s.t.Context())
+		s.hints.Resend(s.t.Context())
 	}
 }
 

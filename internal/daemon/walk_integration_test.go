@@ -37,11 +37,11 @@ func (s *sale) queued(n int, ago time.Duration) (ids []string) {
 	return ids
 }
 
-// checksUntil makes early checks until what the daemon has noted of the buyers is as wanted: their number by cause.
+// checksUntil makes walks until what the daemon has noted of the buyers is as wanted: their number by cause.
 func (s *sale) checksUntil(d *daemon.Daemon, want map[string]int) {
 	s.t.Helper()
 	s.eventually(patience, func() error {
-		if _, err := d.Step(s.t.Context(), daemon.JobEarlyCheck); err != nil {
+		if _, err := d.Step(s.t.Context(), daemon.JobEarlyRecovery); err != nil {
 			return err
 		}
 		seen, err := d.Postgres.Observations(s.t.Context())
@@ -70,7 +70,7 @@ func (s *sale) firstLineSays(d *daemon.Daemon, level, text string) {
 	}
 }
 
-func TestTheEarlyCheckMendsWhatNeedsNoFence(t *testing.T) {
+func TestTheWalkMendsWhatNeedsNoFence(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	consumed := s.queued(3, time.Minute)
@@ -108,10 +108,10 @@ func TestTheEarlyCheckMendsWhatNeedsNoFence(t *testing.T) {
 	}
 }
 
-func TestTheEarlyCheckOnlyMeasuresWhereItMayNotAct(t *testing.T) {
+func TestTheWalkOnlyMeasuresWhereItMayNotAct(t *testing.T) {
 	t.Parallel()
 	for name, forbid := range map[string]func(*sale){
-		"switched off": func(s *sale) { s.config.Fencer.EarlyCheck = 0 },
+		"switched off": func(s *sale) { s.config.Fencer.FirstLook = 0 },
 		"observe":      func(s *sale) { s.config.Mode = config.ModeObserve },
 		"paused": func(s *sale) {
 			s.exec(`INSERT INTO seckill.job (name, paused, paused_by) VALUES ('fencer', true, 'ann')`)
@@ -175,7 +175,7 @@ func TestBuyersWaitUntilTheConsumerHasPassedTheirMessages(t *testing.T) {
 func TestABacklogCostsNoSearch(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
-		c.Fencer.EarlyCheck, c.Fencer.Settle, c.Fencer.BackoffMax = time.Millisecond, time.Hour, time.Hour
+		c.Fencer.FirstLook, c.Fencer.Settle, c.Fencer.BackoffMax = time.Millisecond, time.Hour, time.Hour
 	})
 	s.queued(20, time.Second)
 	metrics := telemetry.NewMetrics("test")

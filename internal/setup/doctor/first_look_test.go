@@ -5,16 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAChosenFirstLookIsNoted(t *testing.T) {
-	if rows := fastPass(config.Default().Fencer); len(rows) != 0 {
+	if rows := firstLook(reservation.DefaultPolicy()); len(rows) != 0 {
 		t.Errorf("the defaults get %+v", rows)
 	}
 
 	for delay, want := range map[time.Duration]string{30 * time.Second: "wait for 30s", 0: "expire"} {
-		rows := fastPass(config.Fencer{EarlyCheck: delay, EarlyCheckSet: true})
+		rows := firstLook(reservation.Policy{FirstLook: delay, FirstLookSet: true})
 		if len(rows) != 1 || rows[0].State != OK || !rows[0].Note || !strings.Contains(rows[0].Why, want) {
 			t.Errorf("first_look %s gets %+v, want a note with %q", delay, rows, want)
 		}

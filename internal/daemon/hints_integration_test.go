@@ -14,9 +14,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// fastPass runs each part once.
-func (s *sale) fastPass(d *daemon.Daemon) (err error) {
-	for _, part := range []string{daemon.FastRelease, daemon.FastConfirm, daemon.FastResend} {
+// followHints runs each part once.
+func (s *sale) followHints(d *daemon.Daemon) (err error) {
+	for _, part := range []string{daemon.HintRelease, daemon.HintConfirm, daemon.HintResend} {
 		_, failure := d.Step(s.t.Context(), part)
 		err = errors.Join(err, failure)
 	}
@@ -24,13 +24,13 @@ func (s *sale) fastPass(d *daemon.Daemon) (err error) {
 	return err
 }
 
-func TestTheFastPassRecordsAnswersInTheOrderOfTheirCommits(t *testing.T) {
+func TestTheHintsRecordAnswersInTheOrderOfTheirCommits(t *testing.T) {
 	t.Parallel()
 
 	s := newSale(t, stacktest.Shared(t), busy)
 	s.serve()
 
-	late := s.tooYoungForTheEarlyCheck()
+	late := s.tooYoungForTheWalk()
 
 	tx, err := s.db.Begin(t.Context())
 	if err != nil {
@@ -42,7 +42,7 @@ func TestTheFastPassRecordsAnswersInTheOrderOfTheirCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	ordered := s.tooYoungForTheEarlyCheck()
+	ordered := s.tooYoungForTheWalk()
 	s.mustOrder(ordered)
 	s.eventually(patience, func() error { return s.is(reservation.StatusOrderCreated, ordered) })
 
@@ -69,8 +69,8 @@ func TestWhatStopsAFastRelease(t *testing.T) {
 
 	for name, forbid := range map[string]func(*sale){
 		"nothing":            func(*sale) {},
-		"first_look is set":  func(s *sale) { s.config.Fencer.EarlyCheckSet = true },
-		"early check paused": pause(daemon.JobEarlyCheck),
+		"first_look is set":  func(s *sale) { s.config.Fencer.FirstLookSet = true },
+		"walk paused":        pause(daemon.JobEarlyRecovery),
 		"fencer paused":      pause(daemon.JobFencer),
 		"compensator paused": pause(daemon.JobCompensator),
 		"no order trigger":   func(s *sale) { s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER zzz_seckill_order_insert`) },
@@ -96,10 +96,10 @@ func TestWhatStopsAFastRelease(t *testing.T) {
 			forbid(s)
 
 			d := s.open()
-			id := s.tooYoungForTheEarlyCheck()
+			id := s.tooYoungForTheWalk()
 			s.claimed(id, "REJECTED")
 
-			if err := s.fastPass(d); (s.status(id) == reservation.StatusReleased) != (name == "nothing") {
+			if err := s.followHints(d); (s.status(id) == reservation.StatusReleased) != (name == "nothing") {
 				t.Errorf("the reservation is %s: %v", s.status(id), err)
 			}
 		})
@@ -110,11 +110,11 @@ func (s *sale) orderWithoutClaim() {
 	s.t.Helper()
 
 	s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER zzz_seckill_order_insert`)
-	s.mustOrder(s.tooYoungForTheEarlyCheck())
+	s.mustOrder(s.tooYoungForTheWalk())
 	s.exec(`ALTER TABLE shop.orders ENABLE ALWAYS TRIGGER zzz_seckill_order_insert`)
 }
 
-func TestTheFastPassResendsOnlyAnAbsentMessage(t *testing.T) {
+func TestTheHintsResendOnlyAnAbsentMessage(t *testing.T) {
 	t.Parallel()
 
 	for protocol, recordsPosition := range map[string]bool{config.ProtocolRemoting: true, config.ProtocolProbe: false, config.ProtocolPop: false} {
@@ -127,14 +127,14 @@ func TestTheFastPassResendsOnlyAnAbsentMessage(t *testing.T) {
 			lost := s.enqueued(time.Second)
 
 			s.eventually(patience, func() error {
-				if err := s.fastPass(d); err != nil || s.messages() != 2 {
+				if err := s.followHints(d); err != nil || s.messages() != 2 {
 					return fmt.Errorf("%d messages, want 2: %w", s.messages(), err)
 				}
 
 				return nil
 			})
 
-			if err := errors.Join(s.fastPass(s.open()), s.is(reservation.StatusEnqueued, stored, lost)); err != nil {
+			if err := errors.Join(s.followHints(s.open()), s.is(reservation.StatusEnqueued, stored, lost)); err != nil {
 				t.Fatal(err)
 			}
 
@@ -150,5 +150,5 @@ func TestTheFastPassResendsOnlyAnAbsentMessage(t *testing.T) {
 	}
 }
 
-// tooYoungForTheEarlyCheck stays so on a slow machine, because it is dated in the future.
-func (s *sale) tooYoungForTheEarlyCheck() string { return s.enqueued(-time.Hour / 2) }
+// tooYoungForTheWalk stays so on a slow machine, because it is dated in the future.
+func (s *sale) tooYoungForTheWalk() string { return s.enqueued(-time.Hour / 2) }

@@ -1,4 +1,4 @@
-package fastpass
+package earlyrecovery
 
 import (
 	"cmp"
@@ -232,7 +232,7 @@ func (u *undecided) unanswered(minAge time.Duration) map[string]*waiting {
 }
 
 // takeUnanswered returns up to limit reservations that are due for a search, and were listed before their activity's
-// time. It prefers the youngest, because the early check has the others.
+// time. It prefers the youngest, because the walk has the others.
 func (u *undecided) takeUnanswered(minAge time.Duration, beforeMS map[string]int64, limit int) []reservation.Ref {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -255,17 +255,17 @@ func (u *undecided) takeUnanswered(minAge time.Duration, beforeMS map[string]int
 	return refs
 }
 
-// searchAt sets the time of the next search for a message.
-func (u *undecided) searchAt(id string, at time.Time) {
+// searchIn sets the pause before the next search for a message.
+func (u *undecided) searchIn(id string, pause time.Duration) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
 	if m := u.members[id]; m != nil {
-		m.retry = retry{notBefore: at}
+		m.retry = retry{notBefore: time.Now().Add(pause)}
 	}
 }
 
-// endSearch notes that the fast pass will not resend a message.
+// endSearch notes that the hints will not resend a message.
 func (u *undecided) endSearch(id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

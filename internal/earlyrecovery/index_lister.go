@@ -1,4 +1,4 @@
-package fastpass
+package earlyrecovery
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package fastpass
+package earlyrecovery
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ func skuOf(s reservation.Scope) sku { return sku{s.ActivityID, s.SKUID} }
 // brakeMemory is how long a SKU without orders and fast releases is remembered.
 const brakeMemory = 24 * time.Hour
 
-// brake leaves a SKU's releases to the early check while they only lead to further refusals. Otherwise a unit that the
+// brake leaves a SKU's releases to the walk while they only lead to further refusals. Otherwise a unit that the
 // shop lacks, or a consumer that refuses everybody, would disappoint a new buyer every second.
 //
 // Suppose ten units are released, and the SKU has no order after that. The brake engages once ten buyers who reserved

@@ -1,4 +1,4 @@
-package fencer
+package earlyrecovery
 
 import (
 	"testing"

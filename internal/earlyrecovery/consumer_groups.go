@@ -1,0 +1,114 @@
+package earlyrecovery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
+)
+
+// Consumers tells how far the order consumers have got.
+type Consumers interface {
+	// Groups reads each pair of topic and consumer group, always in the same order.
+	Groups(ctx context.Context) []worker.Group
+	// GroupOf is the place of an activity's group among those.
+	GroupOf(activityID string) int
+}
+
+const (
+	idleReading = 30 * time.Second // how often the groups are read while nobody waits
+	rateWindow  = time.Minute      // over which a group's speed is measured
+	// commitsWithin is more than the time between two commits of a working consumer, which is five seconds by default.
+	commitsWithin = 15 * time.Second
+)
+
+// groupWatch follows the consumer groups from one of the walk's readings to the next, to measure their speed.
+type groupWatch struct {
+	last    []worker.Group
+	at      time.Time
+	history map[int]*groupHistory
+	doubted map[int]bool
+}
+
+type groupHistory struct {
+	offsets     []offsetsAt // within rateWindow, and one before it
+	movedAt     time.Time
+	oldestMS    int64
+	oldestSince time.Time
+}
+
+type offsetsAt struct {
+	passed int64
+	at     time.Time
+}
+
+// refresh reads the groups, unless the last reading is younger than kept.
+func (w *groupWatch) refresh(ctx context.Context, from Consumers, kept time.Duration) {
+	if from == nil || time.Since(w.at) < kept {
+		return
+	}
+
+	w.last = from.Groups(ctx)
+	w.at = time.Now()
+
+	history := map[int]*groupHistory{}
+	for i := range w.last {
+		if w.last[i].Unread != "" {
+			continue
+		}
+
+		history[i] = cmp.Or(w.history[i], &groupHistory{})
+		history[i].follow(&w.last[i], w.at)
+	}
+
+	w.history = history
+}
+
+func (h *groupHistory) follow(g *worker.Group, now time.Time) {
+	if n := len(h.offsets); n > 0 && h.offsets[n-1].passed != g.Passed {
+		h.movedAt = now
+	}
+
+	h.offsets = append(h.offsets, offsetsAt{g.Passed, now})
+	recent := slices.IndexFunc(h.offsets, func(o offsetsAt) bool { return now.Sub(o.at) < rateWindow })
+	h.offsets = h.offsets[max(recent-1, 0):]
+
+	if first := h.offsets[0]; g.Passed > first.passed && now.After(first.at) {
+		g.PerSecond = float64(g.Passed-first.passed) / now.Sub(first.at).Seconds()
+	}
+
+	if g.Lag == 0 || g.OldestMS != h.oldestMS || h.oldestSince.IsZero() {
+		h.oldestMS = g.OldestMS
+		h.oldestSince = now
+	}
+
+	g.Stuck = now.Sub(h.oldestSince)
+	if g.Online == 0 && now.Sub(h.movedAt) < commitsWithin { // somebody reads, by a way that the brokers do not list
+		g.Online = -1
+	}
+}
+
+// of returns an activity's group and its place, or -1 if groups are not read.
+func (w *groupWatch) of(from Consumers, activityID string) (int, worker.Group) {
+	if from == nil {
+		return -1, worker.Group{}
+	}
+	i := from.GroupOf(activityID)
+	return i, w.last[i]
+}
+
+// doubt notes the groups in whose backlog more messages were presumed than it holds: some of them are lost or
+// consumed, and only a search tells which. It reports whether there is a new such group.
+func (w *groupWatch) doubt(presumed map[int]int64) (newly bool) {
+	doubted := map[int]bool{}
+	for i, n := range presumed {
+		doubted[i] = n > w.last[i].Lag
+		newly = newly || (doubted[i] && !w.doubted[i])
+	}
+
+	w.doubted = doubted
+
+	return newly
+}

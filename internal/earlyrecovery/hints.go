@@ -1,0 +1,209 @@
+package earlyrecovery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Scopes finds the buckets to work on.
+type Scopes interface {
+	// Occupied lists the buckets that may have undecided reservations. One that did not answer maps to its error.
+	Occupied(ctx context.Context) (map[reservation.Scope]error, error)
+	// Check verifies that PostgreSQL is authoritative for the buckets, and sorts them by condition.
+	Check(ctx context.Context, scopes []reservation.Scope) (worker.Workable, error)
+}
+
+// Redis reads reservations.
+type Redis interface {
+	worker.Pager
+	// NamedPages reads the given reservations, one page for each bucket.
+	NamedPages(ctx context.Context, refs []reservation.Ref) []worker.PageReply
+}
+
+// Postgres reads the consumer's answers.
+type Postgres interface {
+	worker.Claims
+	ServerTime(ctx context.Context) (time.Time, error)
+	// CountAnswers counts the ORDER and REJECTED claims of each second, among the newest limit of each outcome.
+	CountAnswers(ctx context.Context, since time.Time, limit int) (map[worker.ClaimSecond]int, error)
+	// AnswersIn lists up to limit claims of each of those seconds.
+	AnswersIn(ctx context.Context, seconds []worker.ClaimSecond, limit int) ([]worker.Answer, error)
+	// BuyersWithOrders returns those of the buyers who have an order for their SKU.
+	BuyersWithOrders(ctx context.Context, activityID string, buyers []worker.SKUBuyer) ([]worker.SKUBuyer, error)
+}
+
+// Deps are what the [Hints] need.
+type Deps struct {
+	// Walk lends its actor. The stores below are the hints' own, so that they never wait for the walk's reads.
+	Walk     *Walk
+	Scopes   Scopes
+	Redis    Redis
+	Postgres Postgres
+	// Messages need only tell whether a message is ABSENT, UNKNOWN or neither.
+	Messages Messages
+	Every    time.Duration // the pause between two runs of each part
+}
+
+// Hints feed the actor with the reservations that have just changed. They follow the new ids in reservation_expiry and
+// the new claims in PostgreSQL.
+//
+// They have three parts, which run side by side so that none waits for another's service: [Hints.Release],
+// [Hints.Confirm] and [Hints.Resend]. No part may overlap itself. None stores tasks or reports waiting buyers.
+type Hints struct {
+	Deps
+
+	refreshing  chan struct{} // its holder owns the next three fields
+	refreshedAt time.Time
+	feed        claimFeed
+	lister      indexLister
+
+	undecided undecided
+	brake     brake
+	backlogs  backlogs // owned by [Hints.Resend]
+}
+
+// NewHints returns hints that know nothing yet.
+func NewHints(d Deps) *Hints { return &Hints{Deps: d, refreshing: make(chan struct{}, 1)} }
+
+// actor is the walk's, with the hints' stores and delay.
+func (h *Hints) actor() actor {
+	a := h.Walk.newActor()
+	a.claims = h.Postgres
+	a.messages = h.Messages
+	a.delay = reservation.Policy.HintDelay
+
+	return a
+}
+
+// refresh reads the hints, unless another part has just done so.
+func (h *Hints) refresh(ctx context.Context, tally *worker.Tally) {
+	select {
+	case h.refreshing <- struct{}{}:
+		defer func() { <-h.refreshing }()
+	case <-ctx.Done():
+		return
+	}
+
+	if time.Since(h.refreshedAt) < h.Every/4 {
+		return
+	}
+	defer func() { h.refreshedAt = time.Now() }()
+
+	// The claims come first, so that the listing includes their reservations.
+	answers, err := h.feed.next(ctx, h.Postgres)
+	tally.Failed(err)
+
+	var found listing
+
+	if occupied, err := h.Scopes.Occupied(ctx); err != nil {
+		tally.Failed(fmt.Errorf("list scopes: %w", err))
+	} else {
+		found = h.lister.next(ctx, h.Redis, occupied, h.undecided.count(), tally)
+	}
+
+	h.brake.noteOrders(h.undecided.update(found, answers))
+}
+
+// Idle frees the hints once they are outdated. Call it instead of a part while there is nothing to do.
+func (h *Hints) Idle() {
+	select {
+	case h.refreshing <- struct{}{}:
+		defer func() { <-h.refreshing }()
+	default:
+		return
+	}
+
+	if time.Since(h.refreshedAt) > claimWindow {
+		h.feed = claimFeed{}
+		h.lister = indexLister{}
+		h.undecided.reset()
+	}
+}
+
+// read returns the reservations that Redis could read, without evidence.
+func (h *Hints) read(ctx context.Context, refs []reservation.Ref, tally *worker.Tally) []reservation.Input {
+	var pages []reservation.Page
+
+	for _, reply := range h.Redis.NamedPages(ctx, refs) {
+		if reply.Err != nil {
+			tally.Unread(reply.Scope, reply.Err, reply.Damaged)
+		} else {
+			pages = append(pages, reply.Page)
+		}
+	}
+
+	inputs := h.actor().inputs(pages)
+	for i := range inputs {
+		m := &inputs[i].Member
+		m.ExpiryScoreMS = m.Reservation.ExpiresAtMS // the score is not read, and is at least that
+	}
+
+	return inputs
+}
+
+// keepOpen returns the reservations that wait for the consumer's answer, and stops following the others. An expired one
+// belongs to the fencer.
+func (h *Hints) keepOpen(inputs []reservation.Input) []reservation.Input {
+	open, others := worker.Split(inputs, func(in *reservation.Input) bool {
+		return awaitsAnswer(in) && in.NowMS < in.Member.Reservation.ExpiresAtMS
+	})
+	h.undecided.finish(refsOf(others))
+
+	return open
+}
+
+// readWithOrders returns the open reservations of the buckets that may be changed, with PostgreSQL's evidence.
+func (h *Hints) readWithOrders(ctx context.Context, refs []reservation.Ref, tally *worker.Tally) []reservation.Input {
+	inputs := h.keepOpen(h.read(ctx, refs, tally))
+	if len(inputs) == 0 {
+		return nil
+	}
+
+	scopes := make([]reservation.Scope, len(inputs))
+	for i := range inputs {
+		scopes[i] = inputs[i].Member.Scope
+	}
+
+	checked, err := h.Scopes.Check(ctx, scopes)
+	if err != nil {
+		tally.Failed(fmt.Errorf("check the scopes: %w", err))
+		return nil
+	}
+
+	workable := map[reservation.Scope]bool{}
+	for _, scope := range checked.Scopes {
+		workable[scope] = checked.Unanswered[scope] == nil
+	}
+
+	h.actor().readOrders(ctx, inputs, tally)
+
+	return slices.DeleteFunc(inputs, func(in reservation.Input) bool { return !workable[in.Member.Scope] })
+}
+
+// mayAct also respects a pause of the walk's job, which is the only one that operators see.
+func (h *Hints) mayAct(ctx context.Context) bool {
+	return !h.Walk.Actor.Observe.Now(ctx) && !h.Walk.Paused(ctx, worker.JobEarlyRecovery)
+}
+
+func refsOf(inputs []reservation.Input) []reservation.Ref {
+	refs := make([]reservation.Ref, len(inputs))
+	for i := range inputs {
+		refs[i] = refOf(&inputs[i])
+	}
+
+	return refs
+}
+
+func refsOfCases(cases []worker.Case) []reservation.Ref {
+	refs := make([]reservation.Ref, len(cases))
+	for i := range cases {
+		refs[i] = refOf(&cases[i].Input)
+	}
+
+	return refs
+}

@@ -1,0 +1,196 @@
+package earlyrecovery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// BlockedSends is an optional part of a [Sender]. Without it, a message that no broker took waits for the expiry.
+type BlockedSends interface {
+	EarlySendBlocked(id string) bool
+}
+
+// Walk reads all undecided reservations, expired or not. It feeds them to the actor, and finds out what their buyers
+// wait for. The only task that it stores is order_missing. Passes must not overlap.
+//
+// It is released as fencer.FirstLook, so its exported names are public.
+type Walk struct {
+	worker.Worker
+
+	// Undecided lists the scopes that have undecided reservations. Those in Held are only read.
+	Undecided func(ctx context.Context) (worker.Workable, error)
+	// Paused reports whether an operator has paused a job. Nothing is done that the paused job would do.
+	Paused    func(ctx context.Context, job string) bool
+	Messages  Messages
+	Consumers Consumers // nil: every message is searched for
+	Settler   Settler
+	Sender    Sender
+
+	groups   groupWatch
+	buyers   map[reservation.Ref]buyer // those without an answer
+	answered answered
+}
+
+func (w *Walk) newActor() actor {
+	return actor{
+		worker: &w.Worker, paused: w.Paused, settler: w.Settler, sender: w.Sender,
+		claims: w.Claims, messages: w.Messages, delay: reservation.Policy.WalkDelay,
+	}
+}
+
+// Pass makes one walk, or two if the first has wrongly presumed messages to be in a backlog.
+func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
+	tally := worker.NewTally()
+
+	scopes, err := w.Undecided(ctx)
+	if err != nil {
+		tally.Failed(fmt.Errorf("list scopes: %w", err))
+		return Seen{}, tally
+	}
+
+	r := w.walk(ctx, scopes, tally)
+	if w.groups.doubt(r.presumed) {
+		r = w.walk(ctx, scopes, tally)
+	}
+
+	w.groups.refresh(ctx, w.Consumers, idleReading)
+
+	if w.Tasks != nil && !worker.Finish(ctx, w.Tasks, r.missing) {
+		tally.Failed(r.missing.Err())
+	}
+
+	return w.sumUp(r), tally
+}
+
+// round is one walk through the undecided reservations.
+type round struct {
+	*Walk
+
+	actor    actor
+	readOnly map[reservation.Scope]bool
+	found    map[reservation.Ref]buyer
+	presumed map[int]int64 // by group: messages that count as queued only for their age
+	asked    bool          // the groups were read
+	complete bool          // every reservation was seen
+	measures func() bool   // the round changes nothing in any scope
+	missing  *worker.Tally // the tasks for orders that have disappeared
+	done     *worker.Tally // the effects, apart from the reads: a failed effect hides no buyer
+}
+
+func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally) *round {
+	r := &round{
+		Walk: w, actor: w.newActor(), missing: worker.NewTally(), done: tally,
+		readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{},
+	}
+	r.measures = sync.OnceValue(func() bool { return w.Policy().FirstLook <= 0 || r.actor.forbidden(ctx) })
+
+	for _, s := range in.Held {
+		r.readOnly[s] = true
+	}
+
+	reading := worker.NewTally()
+
+	var scopes []reservation.Scope
+
+	for _, s := range slices.Concat(in.Scopes, in.Held) {
+		if err := in.Unanswered[s]; err != nil {
+			reading.Failed(fmt.Errorf("read the meta and stock of %s: %w", s, err))
+		} else {
+			scopes = append(scopes, s)
+		}
+	}
+
+	pages := worker.Walk{Index: reservation.ReservationExpiry, All: true, Skip: r}
+	pages.Each(ctx, w.Pager, scopes, w.Limits, reading, r.handle)
+
+	r.complete = reading.Complete
+	w.answered.endWalk(r.complete)
+
+	if reading.HasFailed() { // the fencer reports a damaged scope
+		tally.Failed(reading.Err())
+	} else if !r.complete {
+		tally.Failed(fmt.Errorf("more reservations are undecided than can be read in %s", w.Limits.Time))
+	}
+
+	return r
+}
+
+// Skips is part of [worker.Skipper]. A round that may act reads an answered reservation again, to take it off the index.
+func (r *round) Skips(member reservation.Ref) bool {
+	return r.answered.meet(member) && r.onlyMeasures(member.Scope)
+}
+
+func (r *round) onlyMeasures(scope reservation.Scope) bool { return r.readOnly[scope] || r.measures() }
+
+// handle acts on the pages' answers first, so that their releases do not wait for the search. It searches only for the
+// messages that neither the offsets nor an earlier search explain. Only those get evidence, so nothing is sent on an
+// old finding.
+func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
+	inputs := r.counted(pages)
+	r.actor.readOrders(ctx, inputs, tally)
+
+	unanswered, others := worker.Split(inputs, func(in *reservation.Input) bool { return in.Orders.State == reservation.OrderNone })
+	r.feed(ctx, others)
+
+	var sought []reservation.Input
+
+	for i := range unanswered {
+		if b, explained := r.explain(ctx, &unanswered[i]); explained {
+			r.note(&unanswered[i], b)
+		} else {
+			sought = append(sought, unanswered[i])
+		}
+	}
+
+	r.actor.search(ctx, sought)
+	r.actor.readOrders(ctx, sought, tally)
+
+	for i := range sought {
+		if in := &sought[i]; in.Orders.State == reservation.OrderNone {
+			r.note(in, r.searched(in))
+		}
+	}
+
+	r.feed(ctx, sought)
+}
+
+// counted returns the reservations that await an answer, from the age of [CountedFrom].
+func (r *round) counted(pages []reservation.Page) []reservation.Input {
+	inputs, _ := worker.Split(r.actor.inputs(pages), func(in *reservation.Input) bool {
+		return awaitsAnswer(in) && in.NowMS >= in.Member.Reservation.ReservedAtMS+CountedFrom(in.Policy).Milliseconds()
+	})
+
+	// Only the walk repeats a send that no broker took. Each attempt counts as a lost message, so the hints would raise that alert.
+	if sends, ok := r.Sender.(BlockedSends); ok {
+		for i := range inputs {
+			inputs[i].EarlySendBlocked = sends.EarlySendBlocked(inputs[i].Member.ID)
+		}
+	}
+
+	return inputs
+}
+
+// feed hands reservations with their evidence to the actor. It remembers the answered ones that must stay as they are,
+// and reports those whose order has disappeared.
+func (r *round) feed(ctx context.Context, inputs []reservation.Input) {
+	for i := range inputs {
+		in := &inputs[i]
+		scope := in.Member.Scope
+
+		if state := in.Orders.State; (state == reservation.OrderExists || state == reservation.OrderRejected) && r.onlyMeasures(scope) {
+			r.answered.add(refOf(in))
+		}
+
+		if in.Orders.Cause == reservation.CauseOrderMissing && in.Policy.FirstLook > 0 && !r.readOnly[scope] {
+			r.missing.Task(scope, in.Orders.Cause, in.Orders.Cause, in.Member.ID)
+		}
+	}
+
+	_, writable := worker.Split(inputs, func(in *reservation.Input) bool { return r.readOnly[in.Member.Scope] })
+	r.actor.act(ctx, r.actor.decide(writable), r.done)
+}
