@@ -23,11 +23,11 @@ func TestSlowTheReadmesSale(t *testing.T) {
 		next := step{command: local.Replace(command), output: "…\n"}
 
 		switch {
-		case strings.HasPrefix(command, "buy;"):
+		case strings.Contains(command, `"resume"`):
+			next.output = `{"code":"ORDER_CREATED",…}`
+		case strings.HasPrefix(command, "buy "):
 			r.followAll([]step{{command: `curl -s -o /dev/null -w '%{http_code}' "$GATEWAY_URL/readyz?strict"`, output: "200\n"}})
 			next.output = `{"code":"QUEUED",…"resume":"poll"}`
-		case strings.HasPrefix(command, "buy "):
-			next.output = `{"code":"ORDER_CREATED",…}`
 		}
 
 		r.followAll([]step{next})
