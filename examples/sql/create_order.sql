@@ -2,10 +2,16 @@ CREATE OR REPLACE FUNCTION create_order(message jsonb) RETURNS void LANGUAGE plp
 DECLARE
     activity bigint := message ->> 'activity_id';
     sku      bigint := message ->> 'sku_id';
+    buyer    bigint := message ->> 'user_id';
     free     bigint;
 BEGIN
+    -- If an order needs more of the buyer's data, reject a buyer who lacks it:
+    -- IF NOT EXISTS (SELECT FROM addresses WHERE user_id = buyer) THEN
+    --     PERFORM seckill.refuse('no_address');
+    -- END IF;
+
     INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, request_id, activity_version)
-    VALUES (activity, sku, (message ->> 'user_id')::bigint, message ->> 'reservation_id',
+    VALUES (activity, sku, buyer, message ->> 'reservation_id',
             message ->> 'request_id', (message ->> 'activity_version')::bigint)
     ON CONFLICT (activity_id, sku_id, user_id) WHERE status <> 'cancelled' AND reservation_id IS NOT NULL DO NOTHING;
     IF NOT FOUND THEN

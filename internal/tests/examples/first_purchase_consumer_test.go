@@ -75,6 +75,22 @@ func (r *reader) tryConsumersRule() {
 	}
 }
 
+// commentedCode matches the lines of the guide's function that a shop with addresses uncomments.
+var commentedCode = regexp.MustCompile(`(?m)^    -- (IF |END |  )`)
+
+// tryMissingAddress runs the guide's function with its check of the buyer's data.
+func (r *reader) tryMissingAddress() {
+	saletest.Exec(r.t, r.db, `CREATE TABLE addresses AS SELECT 11 AS user_id; GRANT SELECT ON addresses TO shop_app`)
+	saletest.Exec(r.t, r.db, commentedCode.ReplaceAllString(r.enter("cat create_order.sql"), "    $1"))
+
+	r.send(orderMessage("addressed", 2, "11"), orderMessage("unaddressed", 2, "12"))
+
+	r.await("the order of the buyer with an address", func() bool { return r.count("orders WHERE reservation_id = 'addressed'") == 1 })
+	r.await("the rejection of the other", func() bool {
+		return r.count("seckill.reservation_claim WHERE reservation_id = 'unaddressed' AND reason = 'no_address'") == 1
+	})
+}
+
 func orderMessage(reservationID string, skuID int, userID string) rocketmq.Outgoing {
 	const body = `{"reservation_id":%q,"request_id":"q","activity_id":"7","sku_id":"%d","user_id":%q,"activity_version":1,"bucket_id":0}`
 

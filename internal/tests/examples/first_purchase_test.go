@@ -46,6 +46,7 @@ func TestSlowFirstPurchase(t *testing.T) {
 	}
 
 	r.tryConsumersRule()
+	r.tryMissingAddress()
 
 	r.enter(`for job in $(jobs -pr); do kill $job; wait $job; done`) // the gateway and the consumer stop cleanly
 }

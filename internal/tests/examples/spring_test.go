@@ -72,6 +72,48 @@ func TestSlowSpringShop(t *testing.T) {
 	if strings.Contains(mall.log(), "502502502") {
 		t.Error("the shop logs a user id")
 	}
+
+	r.tryNewCustomersSale(backend)
+}
+
+// tryNewCustomersSale has one member click twice for SKU 1 and once for SKU 2, before any of the clicks has an order.
+func (r *reader) tryNewCustomersSale(backend string) {
+	r.enter(`psql "$SHOP_URL" -c 'INSERT INTO seckill_goods VALUES (8, 1, 5, true), (8, 2, 5, true)'
+		for sku in 1 2; do reconciler scope create --activity 8 --sku $sku --version 1 --total 5 --starts now --ends +1h; done`)
+
+	buy := func(member, sku int, request, want string) {
+		const call = `curl -s -H 'X-Member: %d' --json '{"activity_id": 8, "sku_id": %d, "request_id": %q, "resume": "retry"}' http://%s/buy`
+		r.followAll([]step{{command: fmt.Sprintf(call, member, sku, request, backend), output: want}})
+	}
+	awaitBlocked := func(calls int64) {
+		r.await("blocked orders", func() bool {
+			return r.count("pg_stat_activity WHERE usename = 'shop_app' AND wait_event_type = 'Lock'") >= calls
+		})
+	}
+
+	lock := must(r.db.Begin(r.t.Context()))
+	defer lock.Rollback(r.t.Context())
+
+	saletest.Exec(r.t, lock, `SELECT FROM seckill_goods FOR UPDATE`)
+	buy(601, 1, "first", `{"code":"QUEUED",…}`)
+	awaitBlocked(1)
+	buy(601, 1, "second", `{"code":"QUEUED",…}`)
+	buy(601, 2, "other", `{"code":"QUEUED",…}`)
+	awaitBlocked(2)
+
+	// Another member loses the eligibility to a regular order while still queued.
+	buy(602, 1, "overtaken", `{"code":"QUEUED",…}`)
+	awaitBlocked(3)
+	saletest.Exec(r.t, r.db, `INSERT INTO oms_order (member_id) VALUES (602)`)
+	buy(602, 1, "overtaken", `{"code":"QUEUED","next":"repeat",…}`)
+
+	must(0, lock.Rollback(r.t.Context()))
+	r.await("the first order", func() bool { return r.count("oms_order WHERE member_id = 601") > 0 })
+
+	buy(601, 1, "first", `{"code":"ORDER_CREATED",…}`)
+	buy(601, 1, "second", `{"code":"ORDER_CREATED",…}`)
+	buy(601, 2, "other", `{"code":"RELEASED",…}`)
+	buy(501, 1, "old-customer", `{"code":"NOT_ELIGIBLE","next":"stop",…}`)
 }
 
 func (r *reader) startSpringShop(addr, group, token string) *process {
