@@ -24,3 +24,9 @@ func TestTheHelpFitsATerminalAndLosesNoWord(t *testing.T) {
 		}
 	}
 }
+
+func TestNoHeadingOfTheHelpIsEmpty(t *testing.T) {
+	if _, help, _ := run(t, "--help"); strings.Contains(help, ":\n\n") {
+		t.Error(help)
+	}
+}

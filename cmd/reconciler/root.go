@@ -62,7 +62,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Available Commands:\n\nStart here:", []*cobra.Command{newDemo(a), newAdopt(a), newScope(a), newStatus(a), newDoctor(a)}},
+		{"Start here:", []*cobra.Command{newDemo(a), newAdopt(a), newScope(a), newStatus(a), newDoctor(a)}},
 		{"Run the services:", []*cobra.Command{newRun(a), newGateway(a), newConsume(a)}},
 		{"Reconcile and report:", []*cobra.Command{newCheck(a), newReconcile(a), newReport(a)}},
 		{"Inspect and intervene:", []*cobra.Command{newTask(a), newShow(a), newAudit(a), newMode(a), newJob(a), newTransfer(a), newRebalance(a)}},

@@ -54,6 +54,7 @@ func (s surface) run(t *testing.T, args ...string) string {
 }
 
 var (
+	commandList    = regexp.MustCompile(`(?s)\n(Available Commands|Start here):\n.*`)
 	subcommandLine = regexp.MustCompile(`(?m)^  ([a-z-]+) `)
 	flagLine       = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
 	metricRow      = regexp.MustCompile("(?m)^\\| `(seckill_\\w+)")
@@ -73,7 +74,7 @@ func (s surface) commands(t *testing.T, path ...string) []string {
 			found = append(found, name+" "+flag[2], strings.TrimSpace(name+" "+flag[1]))
 		}
 	}
-	_, children, _ := strings.Cut(help, "\nAvailable Commands:\n")
+	children := commandList.FindString(help)
 	for _, child := range subcommandLine.FindAllStringSubmatch(children, -1) {
 		found = append(found, s.commands(t, slices.Concat(path, child[1:])...)...)
 	}
