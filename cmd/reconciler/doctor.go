@@ -72,7 +72,7 @@ func printExamination(out *result, report doctor.Report, all bool) error {
 		var rows []table.Row
 		var paragraphs []string
 		width := tabular.TerminalWidth(out.a.stdout)
-		for _, r := range report.Rows {
+		for _, r := range report.ByUrgency() {
 			state := paint(r.State, say(stateWord(r.State)), coloured)
 			if r.Note {
 				state = styled(say(texts.Say("doctor.note")))
@@ -120,7 +120,7 @@ func (a *app) examinationParagraph(r doctor.Row) string {
 // printDetails writes what does not fit into the table: for each check, that of the first row that is shown.
 func printDetails(out *result, report doctor.Report, all bool) error {
 	shown := map[string]bool{}
-	for _, r := range report.Rows {
+	for _, r := range report.ByUrgency() {
 		if key := r.Check + string(r.State); r.Details != "" && (r.State != doctor.OK || all) && !shown[key] {
 			shown[key] = true
 			for line := range strings.Lines("\n" + r.Check + " of " + cmp.Or(r.Subject, r.Area) + "\n" + r.Details) {

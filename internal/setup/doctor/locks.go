@@ -16,7 +16,7 @@ func (r *rows) locks(p servicehealth.Postgres) {
 		r.skipped(check, p.LocksErr, "run doctor again")
 	}
 	for _, lock := range p.Locks.Tables {
-		remedy := endTransaction
+		remedy := endTransaction(lock.PID)
 		if slices.ContainsFunc(p.Locks.Roots, func(root servicehealth.WaitRoot) bool { return isVictim(lock.PID, root) }) {
 			remedy = "this session is itself waiting, so resolve the wait that the other rows name"
 		} else if lock.PID == 0 { // a prepared transaction has no session to end
@@ -110,9 +110,9 @@ func (r *rows) suspect(check string, root servicehealth.WaitRoot, buyerWait time
 			root.Name, strings.Join(root.Changed, ", ")), remedy)
 	case root.MayDelayBuyers(buyerWait):
 		r.add(check, Warning, "buyers may be waiting, because "+blocks,
-			"as the consumer's user or a superuser, check whether the blocked sessions are the consumer's: "+
-				"`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. "+
-				"If so, ask the holder's owner to release the lock. Otherwise it delays no order")
+			fmt.Sprintf("as the consumer's user or a superuser, check whether the blocked sessions are the consumer's: "+
+				"`SELECT application_name, query FROM pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))`. "+
+				"If so, ask the holder's owner to release the lock. Otherwise it delays no order", root.PID))
 	case mayBeElection(root, buyerWait):
 		r.note(check, describeElection(root))
 	case len(root.Waiters) > 0 && root.Cause != servicehealth.WaitAdvisory:
@@ -136,19 +136,22 @@ func describeOutsideLock(root servicehealth.WaitRoot) string {
 }
 
 const (
-	endTransaction = "let that transaction finish, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically"
 	finishPrepared = "find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`"
 	restoreStandby = "restore the standby that `synchronous_standby_names` requires. The waiting sessions then continue, so leave them and the consumers running"
 )
+
+func endTransaction(pid int32) string {
+	return fmt.Sprintf("let that transaction finish, or end it as its user or a superuser with `SELECT pg_terminate_backend(%d)`. The daemon then resumes automatically", pid)
+}
 
 // explainWait advises ending a session only if the session is known to be the cause.
 func explainWait(root servicehealth.WaitRoot) (what, remedy string) {
 	switch root.Cause {
 	case servicehealth.WaitIdle:
 		return root.Name + " has left a transaction open",
-			"have its owner commit or roll back, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help"
+			fmt.Sprintf("have its owner commit or roll back, or end it as its user or a superuser with `SELECT pg_terminate_backend(%d)`. Restarting or adding consumers does not help", root.PID)
 	case servicehealth.WaitBusy:
-		return root.Name + " is running a long statement", endTransaction
+		return root.Name + " is running a long statement", endTransaction(root.PID)
 	case servicehealth.WaitPrepared:
 		return "a prepared transaction holds a lock", finishPrepared
 	case servicehealth.WaitReconciler:
@@ -168,7 +171,7 @@ func explainWait(root servicehealth.WaitRoot) (what, remedy string) {
 	case servicehealth.WaitHidden:
 	}
 	return root.Name + " holds a lock, and this login cannot see what that session is doing",
-		"as its user or an administrator, run `SELECT state, wait_event FROM pg_stat_activity WHERE pid = PID`. " +
+		fmt.Sprintf("as its user or an administrator, run `SELECT state, wait_event FROM pg_stat_activity WHERE pid = %d`. ", root.PID) +
 			"If it is `idle in transaction`, have its owner commit or roll back. Otherwise `wait_event` names what it waits for. " +
 			"Leave the blocked consumers running"
 }

@@ -74,6 +74,9 @@ func TestAWaitIsFollowedToItsRoot(t *testing.T) {
 				t.Errorf("%s: %+v, want %q, and advice to end it: %t", name, row, c.want, c.ends)
 			}
 			for _, english := range []string{row.Why, row.Remedy} {
+				if chinese := texts.Translate(english).ZH; strings.Contains(english+chinese, "PID") || strings.Contains(chinese, "{") {
+					t.Errorf("%s: a placeholder is left in %q or %q", name, english, chinese)
+				}
 				if chinese := texts.Translate(english).ZH; english != "" && (chinese == english || strings.Contains(chinese, "session")) {
 					t.Errorf("%s: the Chinese is %q", name, chinese)
 				}
@@ -89,7 +92,7 @@ func TestATableLocksHolderIsEndedOnlyIfItIsTheRoot(t *testing.T) {
 		r.locks(servicehealth.Postgres{Locks: servicehealth.Locks{
 			Tables: []servicehealth.TableLock{{PID: holder, Mode: "ShareLock"}}, Roots: servicehealth.WaitRoots(waits, waits),
 		}})
-		if len(r.list) != wantRows || strings.Contains(r.list[0].Remedy, "pg_terminate_backend") != (holder == 1) {
+		if len(r.list) != wantRows || strings.Contains(r.list[0].Remedy, "pg_terminate_backend(1)") != (holder == 1) {
 			t.Errorf("pid %d holds the table: %+v", holder, r.list)
 		}
 	}

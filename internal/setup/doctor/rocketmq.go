@@ -114,7 +114,7 @@ func (r *rows) consumers(m servicehealth.RocketMQ, c Messaging) {
 	case first == nil && !m.Proxied() && cmp.Or(sign, c.PopSeen) != "":
 		r.note("consumers", "unknown: brokers do not list the clients of a proxy")
 	case first == nil:
-		r.add("consumers", Warning, "no consumer of the group is online: messages wait", "start the order consumer")
+		r.add("consumers", Warning, "no consumer of the group is online: messages wait", "start the order consumer. If it is running, its log says why it has left its group")
 	default:
 		r.ok("consumers", fmt.Sprintf("%d online", len(online)))
 		r.subscription(*first, c)

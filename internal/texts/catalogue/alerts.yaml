@@ -179,8 +179,8 @@ SeckillConsumerGroupUnknown:
   steps:
     - en: Compare `rocketmq.consumer_group` with the consumer's own setting.
       zh: 核对 `rocketmq.consumer_group` 与消费者实际使用的组名。
-    - en: Correct it or start the consumer, then run `reconciler doctor`.
-      zh: 修正配置或启动消费者，再执行 `reconciler doctor`。
+    - en: Correct it or start the consumer, then run `reconciler doctor`. If the consumer is running, its log says why it has not joined.
+      zh: 修正配置或启动消费者，再执行 `reconciler doctor`。如果消费者已在运行，请从其日志查看未加入消费组的原因。
   wait:
     en: Fix it before a sale starts.
     zh: 须在秒杀开始前解决。
@@ -245,8 +245,8 @@ SeckillBuyersWaiting:
       zh: 执行 `reconciler status`。开头几行会说明有多少人在等、原因和处理办法。
     - en: Run `reconciler doctor`. If it names a wait in PostgreSQL, resolve that and leave the consumers running.
       zh: 执行 `reconciler doctor`。如果它指出 PostgreSQL 中存在等待，请解决该等待，不要重启或增加消费者。
-    - en: If no order consumer is online, start one. If the consumers are lagging, add more. The messages are safe.
-      zh: 没有在线消费者时，启动订单消费者；消费积压时，增加消费者。消息不会丢。
+    - en: If no order consumer is online, start one, or read the log of a running one to see why it has left its group. If the consumers are lagging, add more. The messages are safe.
+      zh: 没有在线消费者时，启动订单消费者，或从运行中消费者的日志查看它退出消费组的原因；消费积压时，增加消费者。消息不会丢。
     - en: >-
         If the consumer repeatedly logs an SQLSTATE such as `23505`, `SK001` or `SK101`, fix your order function or, without `seckill.place_order`, follow the consumer's rule
         (`docs/reference/consumer.md`). An orderly consumer otherwise retries forever and blocks its queue.

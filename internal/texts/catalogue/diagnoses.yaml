@@ -69,7 +69,7 @@ run doctor again after the lock is released: 请在锁释放后重新运行 doct
 '{session} is queued for {mode} on {tables}, behind {others}': '{session} 正在排队等待 {tables} 上的 {mode}，被 {others} 阻塞'
 'writes are blocked, so buyers may be waiting: {lock}': 写入被阻塞，用户可能正在等待：{lock}
 'reads and writes are blocked, so buyers may be waiting: {lock}': 读写均被阻塞，用户可能正在等待：{lock}
-let that transaction finish, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. The daemon then resumes automatically: 请等该事务结束，或以该会话的用户或超级用户身份用 `SELECT pg_terminate_backend(PID)` 终止它。之后守护进程会自动恢复
+let that transaction finish, or end it as its user or a superuser with `SELECT pg_terminate_backend({pid})`. The daemon then resumes automatically: 请等该事务结束，或以该会话的用户或超级用户身份用 `SELECT pg_terminate_backend({pid})` 终止它。之后守护进程会自动恢复
 this session is itself waiting, so resolve the wait that the other rows name: 该会话自身也在等待，请先解决其他检查结果指出的等待
 'buyers may be waiting, because {cause} (blocked sessions: {n})': 用户可能正在等待，原因：{cause}（被阻塞的会话：{n} 个）
 'buyers may be waiting, because {cause}': 用户可能正在等待，原因：{cause}
@@ -80,12 +80,12 @@ check the consumer's log for lock or statement timeouts, and ask that session's 
 'buyers may be waiting, because {session} holds a lock outside the order and stock views (blocked sessions: {n})': 用户可能正在等待，原因：{session} 持有订单视图和库存视图之外的锁（被阻塞的会话：{n} 个）
 '{lock}, which is advisory as in a leader election, and doctor cannot tell whether it delays a buyer': '{lock}。这是咨询锁，常用于选主，doctor 无法判断是否有用户因此等待'
 '{lock}, which delays no waiting buyer': '{lock}，没有用户因此等待'
-'as the consumer''s user or a superuser, check whether the blocked sessions are the consumer''s: `SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请以消费者的账号或超级用户身份确认被阻塞的会话是否属于消费者：`SELECT application_name, query FROM pg_stat_activity WHERE PID = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
+'as the consumer''s user or a superuser, check whether the blocked sessions are the consumer''s: `SELECT application_name, query FROM pg_stat_activity WHERE {pid} = ANY (pg_blocking_pids(pid))`. If so, ask the holder''s owner to release the lock. Otherwise it delays no order': 请以消费者的账号或超级用户身份确认被阻塞的会话是否属于消费者：`SELECT application_name, query FROM pg_stat_activity WHERE {pid} = ANY (pg_blocking_pids(pid))`。如果是，请让持锁会话的使用者释放该锁；否则它不影响订单
 '{session} holds an advisory lock, and has no open transaction': '{session} 持有咨询锁，且没有未提交的事务'
 ask its owner to release the lock with `pg_advisory_unlock`. Restarting or adding consumers does not help: 请让其使用者用 `pg_advisory_unlock` 释放该锁。重启或增加消费者没有用
 no order can commit, because a synchronous standby is not connected: 同步备库未连接，所有订单都无法提交
 '{session} has left a transaction open': '{session} 的事务一直未提交'
-have its owner commit or roll back, or end it as its user or a superuser with `SELECT pg_terminate_backend(PID)`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或以该会话的用户或超级用户身份用 `SELECT pg_terminate_backend(PID)` 终止它。重启或增加消费者没有用
+have its owner commit or roll back, or end it as its user or a superuser with `SELECT pg_terminate_backend({pid})`. Restarting or adding consumers does not help: 请让其使用者提交或回滚，或以该会话的用户或超级用户身份用 `SELECT pg_terminate_backend({pid})` 终止它。重启或增加消费者没有用
 '{session} is running a long statement': '{session} 正在执行耗时很长的语句'
 a prepared transaction holds a lock: 一个两阶段提交的预备事务持有锁
 find it in `pg_prepared_xacts`, and have its owner run `COMMIT PREPARED` or `ROLLBACK PREPARED`: 请在 `pg_prepared_xacts` 中找到它，并让其所有者执行 `COMMIT PREPARED` 或 `ROLLBACK PREPARED`
@@ -98,7 +98,7 @@ check the disk and the load of the PostgreSQL server, and leave the waiting sess
 'short transactions are queued for the same lock, now held by {session}': 大量短事务在排队等待同一把锁，当前持有者是 {session}
 no session is stuck, and more consumers would lengthen the queue. Shorten the order transaction, or update the stock row last in it: 没有会话卡住，增加消费者只会让队列更长。请缩短建单事务，或把库存行的更新放到事务最后
 '{session} holds a lock, and this login cannot see what that session is doing': '{session} 持有锁，而当前账号看不到该会话在做什么'
-as its user or an administrator, run `SELECT state, wait_event FROM pg_stat_activity WHERE pid = PID`. If it is `idle in transaction`, have its owner commit or roll back. Otherwise `wait_event` names what it waits for. Leave the blocked consumers running: 请以该会话的用户或管理员身份执行 `SELECT state, wait_event FROM pg_stat_activity WHERE pid = PID`。如果是 `idle in transaction`，请让其使用者提交或回滚；否则 `wait_event` 就是它在等待的对象。不要重启被阻塞的消费者
+as its user or an administrator, run `SELECT state, wait_event FROM pg_stat_activity WHERE pid = {pid}`. If it is `idle in transaction`, have its owner commit or roll back. Otherwise `wait_event` names what it waits for. Leave the blocked consumers running: 请以该会话的用户或管理员身份执行 `SELECT state, wait_event FROM pg_stat_activity WHERE pid = {pid}`。如果是 `idle in transaction`，请让其使用者提交或回滚；否则 `wait_event` 就是它在等待的对象。不要重启被阻塞的消费者
 'could not be read: {error}': 无法读取：{error}
 'on': 已开启
 set: 已设置
@@ -429,7 +429,7 @@ start the order consumer, or correct rocketmq.consumer_group: 请启动订单消
 start the order consumer, or correct {setting}: 请启动订单消费者，或修正 {setting}
 check the broker's ACL: 请检查 Broker 的访问控制
 'no consumer of the group is online: messages wait': 消费组没有在线的消费者：消息在积压
-start the order consumer: 请启动订单消费者
+start the order consumer. If it is running, its log says why it has left its group: 请启动订单消费者。如果它已在运行，请从其日志查看退出消费组的原因
 'unknown: brokers do not list the clients of a proxy': 未知：Broker 不会列出 Proxy 的客户端
 '{n} online': '{n} 个在线'
 clustering: 集群消费

@@ -208,9 +208,9 @@ wait.offline:
   zh: 消费组 `{group}` 没有在线的消费者
 wait.offline_step:
   en: >-
-    Start the order consumer; its messages are safe. If it is running, check that its group is `{group}`, and correct
-    `rocketmq.consumer_group` if not.
-  zh: 启动订单消费者，消息不会丢。如果它已在运行，请确认其消费组是 `{group}`，否则修正 `rocketmq.consumer_group`。
+    Start the order consumer; its messages are safe. If it is running, read its log: `reconciler consume` leaves its group while its
+    login, function or grant is broken, and logs why. Also check that its group is `{group}`, and correct `rocketmq.consumer_group` if not.
+  zh: 启动订单消费者，消息不会丢。如果它已在运行，请查看其日志：登录、下单函数或授权有问题时，`reconciler consume` 会退出消费组并记录原因。另请确认其消费组是 `{group}`，否则修正 `rocketmq.consumer_group`。
 wait.stuck:
   en: Group `{group}` has been stuck on its oldest message for {time}, and its backlog is {lag}
   zh: 消费组 `{group}` 卡在最早的一条消息上已有 {time}，积压 {lag} 条
@@ -1334,8 +1334,8 @@ ready.consumer_unread:
   en: The consumer is unchecked, because RocketMQ does not say who is connected
   zh: 消费者未检查：RocketMQ 没有给出连接情况
 ready.offline_step:
-  en: Start your order consumer, or buyers will wait for their orders.
-  zh: 请启动订单消费者，否则用户会一直等待出单。
+  en: Start your order consumer, or buyers will wait for their orders. If it is running, its log says why it has left its group.
+  zh: 请启动订单消费者，否则用户会一直等待出单。如果它已在运行，请从其日志查看退出消费组的原因。
 ready.gateways_unread:
   en: The gateways are unchecked, because their reports cannot be read
   zh: 网关未检查：无法读取网关的上报
