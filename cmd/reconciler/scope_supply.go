@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/sales"
@@ -57,6 +59,9 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	f.BoolVar(&s.DryRun, "dry-run", false, "validate and show the plan without applying it")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		return cmp.Or(a.missingVersion(cmd, chosen), checkUsage(cmd))
+	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkAdjustmentFlags(cmd, follow, add+withdraw); err != nil {
 			return usageError(cmd, err)
@@ -78,6 +83,27 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 		})
 	}
 	return cmd
+}
+
+// missingVersion is the error for a command that names a SKU and no version. It is nil if the current version is unknown,
+// which leaves the usual error about a missing flag.
+func (a *app) missingVersion(cmd *cobra.Command, chosen *selector) error {
+	if chosen.activity == "" || !chosen.oneSKU() || chosen.exact() {
+		return nil
+	}
+
+	var missing error
+	_ = a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
+		current, err := svc.Sales.Choose(ctx, chosen.choice())
+		if err == nil {
+			missing = fmt.Errorf("--version is missing: the current version is %[1]d, so add --version %[1]d. "+
+				"With it, a repeat of this command cannot adjust a later version too", current.Version)
+		}
+
+		return err
+	})
+
+	return missing
 }
 
 func checkAdjustmentFlags(cmd *cobra.Command, follow bool, units int64) error {
