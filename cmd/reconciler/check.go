@@ -112,7 +112,7 @@ func (a *app) check(cmd *cobra.Command, loaded config.Loaded, given *checkFlags,
 		o.Ask = func(lines ...texts.Text) string {
 			progress.end()
 			a.printLines(a.stderr, lines[:len(lines)-1]...)
-			return a.ask(cmd.Context(), tabular.Wrap(tabular.Printable(lines[len(lines)-1].In(a.language())), terminalWidth(a.stderr)-1))
+			return a.ask(cmd.Context(), tabular.Printable(lines[len(lines)-1].In(a.language())))
 		}
 	}
 	found, err := check.Run(cmd.Context(), o, with)

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/gateway"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
 func newGateway(a *app) *cobra.Command {
@@ -89,7 +90,7 @@ func (a *app) serveGateway(cmd *cobra.Command) error {
 // outliveLogReader keeps a service working while nobody reads its log.
 func (a *app) outliveLogReader() {
 	signal.Ignore(syscall.SIGPIPE) // or the process would end with the log's reader
-	a.stderr = &telemetry.LogOutput{To: a.stderr, Dropped: func() {}, Resumed: func(dropped int) {
+	a.stderr = &telemetry.LogOutput{To: tabular.Escaping(a.stderr), Dropped: func() {}, Resumed: func(dropped int) {
 		slog.Warn("nobody read the log for a while, so lines were dropped. Check what collects the log", "count", dropped)
 	}}
 }

@@ -46,7 +46,7 @@ func (r *result) print(value any, human func() error) error {
 	if r.format.value != "json" {
 		return human()
 	}
-	enc := json.NewEncoder(r.a.stdout)
+	enc := json.NewEncoder(tabular.Escaping(r.a.stdout))
 	enc.SetIndent("", "  ")
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(value); err != nil {
@@ -74,8 +74,10 @@ func (a *app) zone() *time.Location {
 	return a.loadedZone
 }
 
-func (a *app) sheet() *tabular.Sheet {
-	return &tabular.Sheet{Language: a.language(), Width: tabular.TerminalWidth(a.stdout)}
+func (a *app) sheet() *tabular.Sheet { return a.sheetFor(a.stdout) }
+
+func (a *app) sheetFor(stream io.Writer) *tabular.Sheet {
+	return &tabular.Sheet{Language: a.language(), Width: tabular.TerminalWidth(stream)}
 }
 
 // oneLine joins the lines of an error or a reason.
@@ -96,22 +98,25 @@ func (r *result) table(none string, header table.Row, rows []table.Row) error {
 			}
 		}
 	}
-	return r.line("%s", styled(tabular.Render(header, rows)))
+	return r.line("%s", styled(tabular.Fit(header, rows, tabular.TerminalWidth(r.a.stdout))))
 }
 
-// line writes a line, wrapped to the terminal. Strings among the arguments cannot move the terminal's cursor.
+// line writes a line, wrapped to the terminal. Only [styled] arguments can control the terminal.
 func (r *result) line(format string, args ...any) error {
+	stream := tabular.Escaping(r.a.stdout)
 	width := tabular.TerminalWidth(r.a.stdout)
+
 	for i, arg := range args {
 		switch value := arg.(type) {
 		case string:
 			args[i] = tabular.PrintableLines(value)
 		case styled, *tabular.Sheet: // already laid out
+			stream = r.a.stdout
 			width = 0
 		}
 	}
 
-	if _, err := fmt.Fprintln(r.a.stdout, tabular.Wrap(fmt.Sprintf(format, args...), width)); err != nil {
+	if _, err := fmt.Fprintln(stream, tabular.Wrap(fmt.Sprintf(format, args...), width)); err != nil {
 		return fmt.Errorf("write the result: %w", err)
 	}
 	return nil
@@ -254,7 +259,7 @@ func capped(lines []string) []string {
 
 // ask returns the line that the operator types, or "" if ctx ends first.
 func (a *app) ask(ctx context.Context, question string) string {
-	fmt.Fprintf(a.stderr, "%s ", question)
+	fmt.Fprintf(a.stderr, "%s ", tabular.Wrap(tabular.PrintableLines(question), terminalWidth(a.stderr)-1))
 	answers := make(chan string, 1)
 	go func() { // it ends with the process, if nobody answers
 		answer, _ := bufio.NewReader(a.stdin).ReadString('\n')

@@ -23,6 +23,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile/render"
 )
@@ -52,7 +53,7 @@ changes nothing.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cmd.SetContext(pgstore.WithoutCommand(cmd.Context()))
 		metrics := telemetry.NewMetrics(readBuild().Version)
-		a.stderr = &telemetry.LogOutput{To: a.stderr, Dropped: func() { metrics.DroppedLines(1) }, Resumed: func(dropped int) {
+		a.stderr = &telemetry.LogOutput{To: tabular.Escaping(a.stderr), Dropped: func() { metrics.DroppedLines(1) }, Resumed: func(dropped int) {
 			slog.Warn("nobody read the log for a while, so lines were dropped while the work went on. Check what collects the log",
 				"count", dropped)
 		}}

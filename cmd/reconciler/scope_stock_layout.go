@@ -96,7 +96,8 @@ func printLayouts(w io.Writer, layouts []layoutView) (err error) {
 		{ledger.UnknownLayout, "you can state it with `scope roll --stock-layout`"},
 	} {
 		if ids := skus[line.layout.String()]; len(ids) > 0 {
-			_, failure := fmt.Fprintf(w, "Stock layout %s (%s): SKU %s\n", line.layout, line.meaning, tabular.PrintableLines(strings.Join(capped(ids), ", ")))
+			note := fmt.Sprintf("Stock layout %s (%s): SKU %s", line.layout, line.meaning, tabular.PrintableLines(strings.Join(capped(ids), ", ")))
+			_, failure := fmt.Fprintln(w, tabular.Wrap(note, tabular.TerminalWidth(w)))
 			err = errors.Join(err, failure)
 		}
 	}

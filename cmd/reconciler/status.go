@@ -127,7 +127,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		addAdjustments(sheet, s, all)
 		addLeftovers(sheet, s, all)
 
-		first := tabular.Wrap(s.StatusSummary.Summary().In(sheet.Language), sheet.Width)
+		first := tabular.Wrap(tabular.Printable(s.StatusSummary.Summary().In(sheet.Language)), sheet.Width)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
 			first = text.Colors{text.Bold, levelColours[s.StatusSummary.Level]}.Sprint(first)
 		}

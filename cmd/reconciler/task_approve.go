@@ -272,7 +272,7 @@ func planFor(ctx context.Context, approver *approval.Approver, t pgstore.Task, s
 
 // confirmed shows the plans and asks.
 func (a *app) confirmed(ctx context.Context, plans []approval.Plan, actions int) bool {
-	sheet := a.sheet()
+	sheet := a.sheetFor(a.stderr)
 	for _, plan := range plans {
 		addHeading(sheet, plan.Task)
 		addPlan(sheet, plan)

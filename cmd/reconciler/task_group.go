@@ -144,7 +144,7 @@ func (a *app) confirmGroup(ctx context.Context, g *taskGroup, tasks []pgstore.Ta
 	if g.yes {
 		return nil
 	}
-	sheet := a.sheet()
+	sheet := a.sheetFor(a.stderr)
 	addCapped(sheet, taskColumns, a.taskRows(tasks), false, "--dry-run")
 	fmt.Fprintln(a.stderr, sheet)
 	if !a.canAsk() {

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
 // settings loads the configuration and sets up the log.
@@ -25,7 +26,7 @@ func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
 	if err := a.setLevel(loaded.Config); err != nil {
 		return config.Loaded{}, err
 	}
-	log, err := telemetry.NewLogger(a.stderr, loaded.Config.Log.Format, &a.level)
+	log, err := telemetry.NewLogger(tabular.Escaping(a.stderr), loaded.Config.Log.Format, &a.level)
 	if err != nil {
 		return config.Loaded{}, err
 	}

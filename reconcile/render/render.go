@@ -61,7 +61,7 @@ func WriteInZone(w io.Writer, format, language string, zone *time.Location, r *r
 	if !known {
 		return fmt.Errorf("there is no report format %q", format)
 	}
-	buffered := bufio.NewWriter(w)
+	buffered := bufio.NewWriter(tabular.Escaping(w))
 	t := tallyOf(r)
 	t.language, t.zone = texts.Language(language), zone
 	t.width = tabular.TerminalWidth(w)

@@ -60,7 +60,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 func WriteBrief(w io.Writer, language string, width int, r *reconcile.Report) error {
 	t := tallyOf(r)
 	t.language = texts.Language(language)
-	sheet := &tabular.Sheet{Language: t.language, Width: width, FitAllTables: true}
+	sheet := &tabular.Sheet{Language: t.language, Width: width}
 	if addScopes(sheet, r); len(r.Scopes) == 0 {
 		sheet.Line(texts.Say("report.unread"))
 	}

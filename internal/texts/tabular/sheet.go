@@ -2,22 +2,19 @@ package tabular
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/jedib0t/go-pretty/v6/table"
-	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/seckill/reconciler/internal/texts"
 )
 
 // Sheet collects lines and tables in one language. Values cannot move the terminal's cursor.
 type Sheet struct {
-	Language     texts.Language
-	Width        int  // to which prose is wrapped; 0: any
-	FitAllTables bool // also those without prose
-	lines        []string
+	Language texts.Language
+	Width    int // to which lines and tables are fitted; 0: any
+	lines    []string
 }
 
 // String returns the sheet without a line end after it.
@@ -38,7 +35,6 @@ func (s *Sheet) Gap() {
 }
 
 // Table adds a table, unless it has no rows. It translates the header and the cells of type [texts.Text].
-// If a table with prose would be too wide, each row becomes a paragraph that names its values.
 func (s *Sheet) Table(header table.Row, rows []table.Row) {
 	if len(rows) == 0 {
 		return
@@ -47,41 +43,8 @@ func (s *Sheet) Table(header table.Row, rows []table.Row) {
 	for i, row := range rows {
 		cells[i] = s.translate(row, texts.Verbatim)
 	}
-	header = s.translate(header, texts.Label)
 
-	rendered := Render(header, cells)
-	fits := s.Width == 0 || text.LongestLineLen(rendered) <= s.Width
-	hasProse := slices.ContainsFunc(cells, func(row table.Row) bool { return slices.ContainsFunc(row, isProse) })
-	if fits || (!hasProse && !s.FitAllTables) {
-		s.lines = append(s.lines, rendered)
-		return
-	}
-
-	for _, row := range cells {
-		s.lines = append(s.lines, Wrap(paragraph(header, row), s.Width))
-	}
-}
-
-// isProse tells a sentence from a number, an id or a label.
-func isProse(cell any) bool {
-	const longestLabel = 30
-	value := fmt.Sprint(cell)
-
-	return text.LongestLineLen(value) > longestLabel && unbroken.FindString(value) != value
-}
-
-// paragraph names a row's values. Each sentence gets a line of its own.
-func paragraph(header, row table.Row) string {
-	var named strings.Builder
-	for i, cell := range row {
-		if isProse(cell) || (i > 0 && isProse(row[i-1])) {
-			fmt.Fprint(&named, "\n  ", header[i], ": ", cell)
-		} else {
-			fmt.Fprint(&named, "  ", header[i], "=", cell)
-		}
-	}
-
-	return strings.TrimSpace(named.String())
+	s.lines = append(s.lines, Fit(s.translate(header, texts.Label), cells, s.Width))
 }
 
 func (s *Sheet) translate(row table.Row, ofString func(string) texts.Text) (cells table.Row) {

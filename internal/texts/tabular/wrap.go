@@ -10,9 +10,12 @@ import (
 	"golang.org/x/term"
 )
 
-// unbroken is what a line is not broken within: a word, code in backticks, a command in quotes, or a Chinese character,
-// with the punctuation and blanks after it.
-var unbroken = regexp.MustCompile("(\\p{Han}|(`[^`]*`|\"reconciler [^\"]*\"|[^\\p{Han} ，。；：、？）])+)[，。；：、？）]* *|.")
+// bareCommand is a command without quotes around it, up to the value of its last flag.
+const bareCommand = `reconciler( [\w.:/-]+){0,3}?( --[a-z-]+( "[^"]*"| [\w+/][!-~]*)?)+`
+
+// unbroken is what a line is not broken within: a word, code in backticks, a command, or a Chinese character, with the
+// punctuation and blanks after it.
+var unbroken = regexp.MustCompile("(\\p{Han}|(`[^`]*`|\"reconciler [^\"]*\"|" + bareCommand + "|[^\\p{Han} ，。；：、？）])+)[，。；：、？）]* *|.")
 
 // TerminalWidth is 0 for a pipe or a file, whose lines programs read.
 func TerminalWidth(stream io.Writer) int {
@@ -41,16 +44,22 @@ func Wrap(text string, width int) string {
 	var lines []string
 	for whole := range strings.SplitSeq(text, "\n") {
 		indent := strings.Repeat(" ", min(len(whole)-len(strings.TrimLeft(whole, " "))+2, width/2))
-		line := ""
-		for _, word := range unbroken.FindAllString(whole, -1) {
-			if strings.TrimSpace(line) != "" && runewidth.StringWidth(line+strings.TrimRight(word, " ")) > width {
-				lines = append(lines, strings.TrimRight(line, " "))
-				line = indent
-			}
-			line += word
-		}
-		lines = append(lines, strings.TrimRight(line, " "))
+		lines = append(lines, fill(unbroken.FindAllString(whole, -1), width, indent)...)
 	}
 
 	return strings.Join(lines, "\n")
+}
+
+// fill puts as many words on each line as fit, and at least one. The lines after the first start with indent.
+func fill(words []string, width int, indent string) (lines []string) {
+	line := ""
+	for _, word := range words {
+		if strings.TrimSpace(line) != "" && runewidth.StringWidth(line+strings.TrimRight(word, " ")) > width {
+			lines = append(lines, strings.TrimRight(line, " "))
+			line = indent
+		}
+		line += word
+	}
+
+	return append(lines, strings.TrimRight(line, " "))
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/mattn/go-runewidth"
 )
 
@@ -32,34 +31,17 @@ func TestWrappedProseFitsAndKeepsCommandsWhole(t *testing.T) {
 	}
 }
 
-func TestACommandInAMessageOfPostgreSQLStaysWhole(t *testing.T) {
+func TestACommandWithoutBackticksStaysWhole(t *testing.T) {
 	t.Parallel()
-	const command = `"reconciler migrate evidence --resume"`
 
-	if wrapped := Wrap("the view is suspended: run "+command, 30); !strings.Contains(wrapped, command) {
-		t.Error(wrapped)
-	}
-}
-
-func TestOnlyATableOfProseGivesUpItsColumns(t *testing.T) {
-	t.Parallel()
-	const sentence = "the consumer has not read this message yet"
-
-	for _, c := range []struct {
-		width int
-		cell  string
-		want  string
-	}{
-		{0, sentence, "COUNT  WHY\n"},
-		{80, sentence, "COUNT  WHY\n"},
-		{30, strings.Repeat("9", 40), "COUNT  WHY\n"},
-		{30, sentence, "COUNT=7\n  WHY: the consumer has not\n    read this message yet"},
+	for _, command := range []string{
+		`"reconciler migrate evidence --resume"`,
+		`reconciler scope supply --activity 10001 --dry-run --add 500 --reason "delivery 4711"`,
+		`reconciler task approve 12 --action resend`,
 	} {
-		sheet := Sheet{Width: c.width}
-		sheet.Table(table.Row{"COUNT", "WHY"}, []table.Row{{7, c.cell}})
-
-		if !strings.HasPrefix(sheet.String(), c.want) {
-			t.Errorf("width %d:\n%s", c.width, &sheet)
+		wrapped := Wrap("the view is suspended: run "+command+", and then try again", 30)
+		if !strings.Contains(wrapped, command) || !strings.HasSuffix(wrapped, "\n  and then try again") {
+			t.Error(wrapped)
 		}
 	}
 }

@@ -100,7 +100,7 @@ func (s *Statement) Write(w io.Writer, format string) (err error) {
 		err = fmt.Errorf("use %s", strings.Join(Formats(), ", "))
 	}
 	if err == nil {
-		_, err = b.WriteTo(w)
+		_, err = b.WriteTo(tabular.Escaping(w))
 	}
 	if err != nil {
 		return fmt.Errorf("write the sale report as %q: %w", format, err)
