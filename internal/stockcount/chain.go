@@ -53,33 +53,21 @@ func (k *SKUReading) Chain(version int64) ledger.Chain { return slices.Clone(k.c
 
 // takeChains completes the chains of the counted versions, and gives each version its row or its share of one.
 func (k *skuCount) takeChains(counters []SoldCounter) {
-	rows := map[int64]*ledger.Row{}
-	for _, counter := range counters {
-		if k.wasReset(counter) {
-			delete(k.SKU.Sold, counter.Version) // an earlier count may have found the sale undecided
-		} else if k.covers(counter.Version) {
-			rows[counter.Version] = &ledger.Row{Total: counter.Total, Sold: counter.Sold, FreeOnly: counter.FreeOnly}
-			k.SKU.Sold[counter.Version] = SoldReading{counter, k.byVersion[counter.Version]}
-		}
-	}
+	rows := rowsOf(counters)
+
 	for _, number := range k.versions() {
 		chain := chainOf(k.SKU.SKU, number)
-		var unplaced int64
-		for i := range chain {
-			v := &chain[i]
-			orders := k.byVersion[v.Number]
-			v.Active, v.Cancelled, v.Unknown, v.Row = orders.Active, orders.Cancelled, orders.Unknown-k.unplaced[v.Number], rows[v.Number]
-			unplaced = max(unplaced, k.unplaced[v.Number])
-		}
-		chain.AddUnplaced(unplaced)
-		chain.DeductEarlierSales()
+		chain = chain.With(k.evidenceOf(chain, rows))
+
 		for _, v := range chain.Shares() {
 			k.SKU.chains[v.Number] = chain
+			delete(k.SKU.Sold, v.Number) // the row may count as deleted
 			if v.Row != nil {
 				k.SKU.Sold[v.Number] = SoldReading{SoldCounter{v.Number, v.Row.Total, v.Row.Sold, v.Row.FreeOnly}, k.byVersion[v.Number]}
 			}
 		}
 	}
+
 	for _, s := range k.Scopes {
 		chain := k.SKU.chains[s.Scope.Version]
 		s.Covered = len(chain) > 0 && chain.Last().Number != s.Scope.Version && chain.Room() >= 0
@@ -89,10 +77,37 @@ func (k *skuCount) takeChains(counters []SoldCounter) {
 	}
 }
 
-// wasReset reports whether the shop has cleared a row to 0 of 0 after its sale. Such a row counts as deleted, so the
-// orders are compared only with the units that were put on sale. Without orders, the row is simply right.
-func (k *skuCount) wasReset(row SoldCounter) bool {
-	return !row.FreeOnly && row.Total == 0 && row.Sold == 0 && k.byVersion[row.Version].Active > 0 && k.SKU.isFinal(row.Version)
+// evidenceOf returns what the count has found for a chain's versions.
+func (k *skuCount) evidenceOf(chain ledger.Chain, rows map[int64]ledger.Row) ledger.Evidence {
+	e := ledger.Evidence{Rows: map[int64]ledger.Row{}, Final: map[int64]bool{}}
+
+	for _, v := range chain {
+		if row, shown := rows[v.Number]; shown && k.covers(v.Number) {
+			e.Rows[v.Number] = row
+		}
+		e.Final[v.Number] = k.SKU.isFinal(v.Number)
+
+		// An order without a version is among the unknown ones of each version that it may belong to.
+		orders := k.byVersion[v.Number].orders()
+		orders.Unknown -= k.unplaced[v.Number]
+		e.Count(v.Number, orders)
+		e.Unplaced = max(e.Unplaced, k.unplaced[v.Number])
+	}
+
+	return e
+}
+
+func rowsOf(counters []SoldCounter) map[int64]ledger.Row {
+	rows := make(map[int64]ledger.Row, len(counters))
+	for _, c := range counters {
+		rows[c.Version] = ledger.Row{Total: c.Total, Sold: c.Sold, FreeOnly: c.FreeOnly}
+	}
+
+	return rows
+}
+
+func (n OrderCount) orders() ledger.Orders {
+	return ledger.Orders{Active: n.Active, Cancelled: n.Cancelled, Unknown: n.Unknown}
 }
 
 // isFinal reports whether a version is known to have ended or closed, with nothing undecided.

@@ -23,7 +23,7 @@ type Offer struct {
 	Chain       ledger.Chain // of the version, from the snapshot of the orders
 	number      int64
 
-	HasRow, LacksRow bool  // in seckill.stock_evidence; both are false without that view
+	HasRow, LacksRow bool  // see [ledger.Chain.RowOf]; both are false without a stock view
 	Total, Sold      int64 // of its share of the row; for an operator, see [Offer.WholeRow]
 	Active           int64 // orders, with those of unknown status
 	Unknown          int64 // orders whose status the view does not map
@@ -121,9 +121,12 @@ func (o Offer) Check() error {
 
 // Offer returns the offer of a version that has so many units. books may be empty if it has no transfers.
 func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
-	sold, hasRow := k.Sold[v.Number]
+	chain := k.Chain(v.Number)
+	_, hasRow := chain.RowOf(v.Number)
+	sold := k.Sold[v.Number]
+
 	o := Offer{
-		number: v.Number, Units: units, Corrections: v.Booked, Chain: k.Chain(v.Number), HasRow: hasRow, LacksRow: !hasRow && k.StockView,
+		number: v.Number, Units: units, Corrections: v.Booked, Chain: chain, HasRow: hasRow, LacksRow: !hasRow && k.StockView,
 		Total: sold.Counter.Total, Sold: sold.Counter.Sold, Buckets: map[int64]BucketCount{}, Records: k.Records,
 	}
 	if own := o.Chain.Find(v.Number); own != nil {

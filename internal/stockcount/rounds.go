@@ -20,12 +20,12 @@ type skuRounds struct {
 // Rounds returns the rounds of each given version's SKU, with their orders and the stock row of one snapshot. It leaves out
 // a version, and counts nothing for it, unless a later round on the same row has replaced it. It reads nothing from Redis.
 func (c *Counter) Rounds(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Rounds, error) {
-	return c.EstimatedRounds(ctx, versions, func(SKU, ledger.Rounds) bool { return false })
+	return c.EstimatedRounds(ctx, versions, func(SKU, ledger.Rounds) *ledger.Evidence { return nil })
 }
 
-// EstimatedRounds is [Counter.Rounds], but counts no orders of a SKU whose orders and row estimate has filled in.
+// EstimatedRounds is [Counter.Rounds], but counts no orders of a SKU for which estimate returns evidence.
 func (c *Counter) EstimatedRounds(
-	ctx context.Context, versions []reservation.VersionID, estimate func(SKU, ledger.Rounds) (done bool),
+	ctx context.Context, versions []reservation.VersionID, estimate func(SKU, ledger.Rounds) *ledger.Evidence,
 ) (map[reservation.VersionID]ledger.Rounds, error) {
 	if len(versions) == 0 {
 		return nil, nil
@@ -50,7 +50,13 @@ func (c *Counter) EstimatedRounds(
 		for _, id := range replaced {
 			found[id] = k.rounds
 		}
-		if len(replaced) > 0 && !estimate(sku, k.rounds) {
+		if len(replaced) == 0 {
+			continue
+		}
+
+		if e := estimate(sku, k.rounds); e != nil {
+			k.rounds.Join(*e)
+		} else {
 			toCount = append(toCount, k)
 		}
 	}
@@ -125,36 +131,14 @@ func (c *Counter) countRounds(ctx context.Context, page []skuRounds) error {
 	}
 
 	for i, k := range page {
-		k.addOrders(counts[i])
-		k.setRow(counters[i])
+		e := ledger.Evidence{Rows: rowsOf(counters[i]), Orders: map[int64]ledger.Orders{}}
+		for _, n := range counts[i] {
+			e.Count(n.Version, n.orders())
+		}
+		k.rounds.Join(e)
 	}
 
 	return nil
-}
-
-// addOrders counts those without a version for the current round. Creating it has recorded the version of the earlier ones.
-func (k skuRounds) addOrders(counts []OrderCount) {
-	for _, n := range counts {
-		if n.Version < 0 {
-			k.rounds.Current().AddUnplaced(n.Active + n.Unknown)
-		}
-
-		for _, round := range k.rounds {
-			if v := round.Find(n.Version); v != nil {
-				v.Active += n.Active
-				v.Cancelled += n.Cancelled
-				v.Unknown += n.Unknown
-			}
-		}
-	}
-}
-
-func (k skuRounds) setRow(counters []SoldCounter) {
-	for _, counter := range counters {
-		if v := k.rounds.Current().Find(counter.Version); v != nil {
-			v.Row = &ledger.Row{Total: counter.Total, Sold: counter.Sold, FreeOnly: counter.FreeOnly}
-		}
-	}
 }
 
 // returnedStatus is the result of a request whose unit was returned.

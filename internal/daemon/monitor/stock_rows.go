@@ -25,7 +25,7 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 	}
 
 	selling := m.sellingWithoutCounter(ctx, sales)
-	lacking, err := m.stores.Postgres.LackingStockRows(ctx, selling)
+	lacking, err := m.lackingRows(ctx, selling)
 	if err != nil {
 		return err
 	}
@@ -57,6 +57,38 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 	}
 
 	return nil
+}
+
+// lackingRows returns those of the selling versions whose row is missing although other SKUs of their activity have theirs.
+func (m *Monitor) lackingRows(ctx context.Context, selling []reservation.VersionID) ([]reservation.VersionID, error) {
+	if len(selling) == 0 {
+		return nil, nil
+	}
+
+	rows, err := m.stores.Postgres.StockRows(ctx, selling)
+
+	return onlyOthersHaveRows(selling, rows), err
+}
+
+// onlyOthersHaveRows allows for views that omit a whole activity, and for those with one row per SKU whatever its version.
+func onlyOthersHaveRows(versions []reservation.VersionID, rows pgstore.StockRows) []reservation.VersionID {
+	activities := map[string]bool{}
+	skus := map[[2]string]bool{}
+	rounds := map[reservation.VersionID]bool{} // without the SKU
+	for _, row := range rows.Shown {
+		id := row.ShownUnder
+		activities[id.ActivityID] = true
+		skus[[2]string{id.ActivityID, id.SKUID}] = true
+		rounds[reservation.VersionID{ActivityID: id.ActivityID, Version: id.Version}] = true
+	}
+
+	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool {
+		_, served := rows.Serving[v]
+		lacksSKU := activities[v.ActivityID] && !skus[[2]string{v.ActivityID, v.SKUID}]
+		lacksVersion := rounds[reservation.VersionID{ActivityID: v.ActivityID, Version: v.Version}]
+
+		return served || (!lacksSKU && !lacksVersion)
+	})
 }
 
 // stillJudged returns the started sales that need a row even if the stock view omits their whole activity: those that have

@@ -42,42 +42,43 @@ func roundsOf(
 		return nil, err
 	}
 
-	return from.Allocator.Counter().EstimatedRounds(ctx, replaced, e.fill)
+	return from.Allocator.Counter().EstimatedRounds(ctx, replaced, e.evidence)
 }
 
-// fill changes nothing unless each version has a recent count, or is current and has sold nothing. Redis cannot replace
+// evidence is nil unless each version has a recent count, or is current and has sold nothing. Redis cannot replace
 // a count: it holds the units of cancelled orders too, whose restock would look like an earlier round's surplus.
-func (e roundsEstimate) fill(sku stockcount.SKU, rounds ledger.Rounds) (done bool) {
-	idOf := func(number int64) reservation.VersionID {
-		return reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: number}
-	}
-	current := idOf(rounds.Current().Last().Number)
+func (e roundsEstimate) evidence(sku stockcount.SKU, rounds ledger.Rounds) *ledger.Evidence {
+	current := rounds.Current().Last().Number
+	found := ledger.Evidence{Rows: map[int64]ledger.Row{}}
 
-	versions := map[reservation.VersionID]*ledger.Version{}
 	for _, round := range rounds {
 		for _, v := range round.Chain {
-			id := idOf(v.Number)
-			mayHaveOrders := id != current || e.holding[id] > 0
+			id := reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: v.Number}
+			mayHaveOrders := v.Number != current || e.holding[id] > 0
 			if mayHaveOrders && time.Since(e.orders[id].CountedAt) > maxCountAge {
-				return false
+				return nil
 			}
-			versions[id] = round.Find(v.Number)
+
+			orders := ledger.Orders{Active: e.orders[id].Active, Cancelled: e.orders[id].Cancelled}
+			if v.Number == current {
+				orders.Active = e.activeNow(id)
+			}
+			found.Count(v.Number, orders)
+
+			if row, shown := e.rows[id]; shown {
+				found.Rows[v.Number] = row.Row()
+			}
 		}
 	}
 
-	for id, v := range versions {
-		v.Active = e.orders[id].Active
-		v.Cancelled = e.orders[id].Cancelled
-	}
+	return &found
+}
 
-	// The row is read now, so the orders must follow: 7 counted while Redis held 8 units are 9 once it holds 10.
-	heldAtCount := max(int64(e.orders[current].Holding), e.orders[current].Active)
-	soldSince := max(e.holding[current]-heldAtCount, 0)
-	versions[current].Active = min(versions[current].Active+soldSince, e.holding[current])
+// activeNow brings a count up to date, because the row is read now: 7 orders counted while Redis held 8 units are 9 once it holds 10.
+func (e roundsEstimate) activeNow(id reservation.VersionID) int64 {
+	counted := e.orders[id]
+	heldAtCount := max(int64(counted.Holding), counted.Active)
+	soldSince := max(e.holding[id]-heldAtCount, 0)
 
-	if row, shown := e.rows[current]; shown {
-		versions[current].Row = &ledger.Row{Total: row.Total, Sold: row.Sold, FreeOnly: row.FreeOnly}
-	}
-
-	return true
+	return min(counted.Active+soldSince, e.holding[id])
 }

@@ -40,7 +40,12 @@ func TestTheCurrentRoundsCancellationsAreNoSurplus(t *testing.T) {
 			{Chain: ledger.Chain{{Number: 2, Units: 10, RowServedEarlier: true}}, Available: 10 - c.held},
 		}
 
-		estimated := e.fill(stockcount.SKU{}, rounds)
+		evidence := e.evidence(stockcount.SKU{}, rounds)
+		estimated := evidence != nil
+		if estimated {
+			rounds.Join(*evidence)
+		}
+
 		if advised := rounds.CancelledOffSale(); estimated != c.estimated || advised != 0 {
 			t.Errorf("%s: estimated is %t, and %d units are advised", name, estimated, advised)
 		}

@@ -10,7 +10,7 @@ func (c Chain) InheritsRow() bool {
 	return len(c) > 0 && c[0].RowServedEarlier && c.Last().hasRow() && !slices.ContainsFunc(c.rolled(), Version.hasRow)
 }
 
-// DeductEarlierSales takes the sales of those versions out of an inherited row. Call it once, after counting the orders.
+// deductEarlierSales takes the sales of those versions out of an inherited row.
 //
 // Their orders are not counted, and may be archived. So earlier sales are the units that both the row's counter and its
 // total have beyond the chain's. They leave both numbers, which keeps the row's free stock as it is.
@@ -23,7 +23,7 @@ func (c Chain) InheritsRow() bool {
 //	105/40, after a delivery             30              75/10
 //	100/39, after an old cancellation    29              71/10
 //	 70/10, reset for the second round    0              70/10
-func (c Chain) DeductEarlierSales() {
+func (c Chain) deductEarlierSales() {
 	if !c.InheritsRow() || c.ShowsFree() {
 		return
 	}
@@ -39,7 +39,7 @@ func (c Chain) DeductEarlierSales() {
 	last.Row = &Row{Total: last.Row.Total - last.earlierSales, Sold: last.Row.Sold - last.earlierSales}
 }
 
-// EarlierSales is what [Chain.DeductEarlierSales] has taken out of the row.
+// EarlierSales is the sales of the versions before the chain, which [Chain.With] has taken out of an inherited row.
 func (c Chain) EarlierSales() int64 {
 	if len(c) == 0 {
 		return 0

@@ -36,7 +36,7 @@ func TestEarlierSalesLeaveAnInheritedRow(t *testing.T) {
 				{{Number: 2, Successor: 3, Units: 70, Kept: 6, Active: 4, Cancelled: 2}, {Number: 3, Units: 64 - c.withheld, Withheld: c.withheld, Active: 6, Row: &row}},
 			} {
 				chain[0].RowServedEarlier = inherited
-				chain.DeductEarlierSales()
+				chain = chain.With(evidenceIn(chain))
 
 				if got := *chain.Last().Row; got != want {
 					t.Errorf("%s, %d versions, inherited %t: %v, want %v", name, len(chain), inherited, got, want)

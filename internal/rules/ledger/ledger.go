@@ -23,9 +23,9 @@ type Version struct {
 	Row *Row // nil: the stock view shows none
 	// RowServedEarlier means that the shop has one row for the SKU, and that the SKU had a version before this one.
 	RowServedEarlier bool
-	earlierSales     int64 // see [Chain.DeductEarlierSales]
+	earlierSales     int64 // see [Chain.EarlierSales]
 
-	unplaced int64 // see [Chain.AddUnplaced]
+	unplaced int64 // see [Evidence]
 }
 
 // Row is a row of the shop's stock table.
@@ -42,6 +42,7 @@ func (r Row) Free() int64 { return r.Total - r.Sold }
 type Chain []Version
 
 // ChainOf returns the chain of the numbered version, or nil if that is not among the versions, which are sorted by number.
+// They hold only what the registry knows: see [Chain.With].
 func ChainOf(versions []Version, number int64) Chain {
 	at := slices.IndexFunc(versions, func(v Version) bool { return v.Number == number })
 	if at < 0 {
@@ -76,17 +77,9 @@ func (c Chain) Find(number int64) *Version {
 
 func (c Chain) rolled() []Version { return c[:max(len(c)-1, 0)] }
 
-// AddUnplaced adds orders that name no version. They count as unknown ones of the last version, and may hold the units of a
-// rolled one.
-func (c Chain) AddUnplaced(orders int64) {
-	for i := range c {
-		if i < len(c)-1 {
-			c[i].unplaced += orders
-		} else {
-			c[i].Unknown += orders
-		}
-	}
-}
+// AffectedByRoll reports whether a roll has joined several versions, or the only one has repaid units to a version whose
+// retention has ended since. It needs no orders.
+func (c Chain) AffectedByRoll() bool { return len(c) > 1 || c.RepaidInRow() > 0 }
 
 // Stock is how many active orders the chain can serve.
 func (c Chain) Stock() int64 { return c.books().stock() }

@@ -95,7 +95,9 @@ func TestRoomAndMoves(t *testing.T) {
 		"an order that names no version may hold the unit": {
 			chain: func() ledger.Chain {
 				chain := rolled(func(old, _ *v) { old.Active, old.Cancelled = 17, 13 })
-				chain.AddUnplaced(1)
+				e := evidenceIn(chain)
+				e.Unplaced = 1
+				chain = chain.With(e)
 				return chain
 			}(),
 			room: 83, leftovers: moves{{1, 2}},

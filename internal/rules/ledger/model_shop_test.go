@@ -425,9 +425,8 @@ func (s *shop) chain() ledger.Chain {
 	}
 
 	chain[0].RowServedEarlier = s.earlier.rounds > 0
-	chain.DeductEarlierSales()
 
-	return chain
+	return chain.With(evidenceIn(chain))
 }
 
 func (s *shop) sale() ledger.Sale {

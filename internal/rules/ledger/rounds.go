@@ -18,6 +18,16 @@ type Round struct {
 // morning would owe its units to yesterday's orders.
 type Rounds []Round
 
+// Join is [Chain.With] for each round, in place. Only the current round gets the row, and the orders that name no version:
+// creating it has recorded the version of the earlier ones.
+func (r Rounds) Join(e Evidence) {
+	for i, replaced := range r.Replaced() {
+		r[i].Chain = replaced.With(Evidence{Orders: e.Orders})
+	}
+
+	r[len(r)-1].Chain = r.Current().With(e)
+}
+
 // Current returns the newest round. There must be one.
 func (r Rounds) Current() Round { return r[len(r)-1] }
 

@@ -35,6 +35,21 @@ func (c Chain) SharesRow() bool {
 	return c.looksShared()
 }
 
+// RowOf answers which stock row serves a version: its own, or else the one that the whole chain shares. It returns the version
+// under which the view shows that row. It needs the orders if [Chain.MayShareRow] holds.
+func (c Chain) RowOf(number int64) (shownUnder int64, found bool) {
+	switch v := c.Find(number); {
+	case v == nil:
+		return 0, false
+	case v.hasRow():
+		return number, true
+	case c.SharesRow():
+		return c[slices.IndexFunc(c, Version.hasRow)].Number, true
+	default:
+		return 0, false
+	}
+}
+
 // looksShared guesses the layout from the numbers. Rows may also be missing, or equal by chance, so the row must fit
 // the chain better than it fits its versions. A single row is judged by its counter first, since totals get changed.
 func (c Chain) looksShared() bool {

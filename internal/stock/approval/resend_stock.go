@@ -158,24 +158,20 @@ type stockRow struct {
 	buckets  []reservation.Scope
 }
 
-// stockRowOf returns nil if the stock view has no row for the version, neither its own nor one that it shares.
+// stockRowOf returns nil if no row serves the version, or a later round has taken it over: that round's demand is not counted here.
 func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*stockRow, error) {
-	shown, err := a.postgres.StockRows(ctx, v.ActivityID)
-	if err != nil || len(shown) == 0 {
+	rows, err := a.postgres.StockRows(ctx, []reservation.VersionID{v})
+	serving, found := rows.Serving[v]
+	if err != nil || !found {
 		return nil, err
 	}
 
-	row := &stockRow{}
-	if row.versions, err = a.postgres.SharingRow(ctx, v); err != nil {
+	versions, err := a.postgres.SharingRow(ctx, v)
+	if err != nil || !slices.Contains(versions, serving.ShownUnder) {
 		return nil, err
 	}
 
-	at := slices.IndexFunc(row.versions, func(id reservation.VersionID) bool { return slices.Contains(shown, id) })
-	if at < 0 {
-		return nil, nil
-	}
-
-	row.id = row.versions[at]
+	row := &stockRow{id: serving.ShownUnder, versions: versions}
 	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
 	for _, r := range registered {
 		if slices.Contains(row.versions, r.Scope.VersionID()) {
@@ -188,7 +184,7 @@ func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*st
 
 // lostOrders lists the lost orders of all buckets of a stock row, as far as they can be read.
 func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, error) {
-	if ids, known := a.lostByRow[row.id]; known {
+	if ids, known := a.lostByRow[row.versions[0]]; known {
 		return ids, nil
 	}
 
@@ -208,7 +204,7 @@ func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, err
 	}
 
 	if a.lostByRow != nil {
-		a.lostByRow[row.id] = ids
+		a.lostByRow[row.versions[0]] = ids
 	}
 
 	return ids, nil

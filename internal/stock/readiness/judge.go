@@ -10,9 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -127,12 +125,15 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 		return nil
 	case k.Err != nil:
 		return unchecked(StockRow, texts.Say("ready.stock_unread"))
-	case !k.hasView:
+	case !k.rows.HasView:
 		return []Finding{{Check: StockRow, State: Skipped, Title: texts.Say("ready.no_view")}}
 	}
 
 	for _, s := range sales {
-		switch free, found := k.freeFor(s); {
+		row, found := k.rows.Serving[s.VersionID]
+		free := max(row.Free, 0)
+
+		switch {
 		case found && free < s.units:
 			step := texts.Say("ready.short_step", "flags", texts.VersionFlags(s.VersionID))
 			if s.planned {
@@ -142,7 +143,7 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 		case found, s.planned && k.reference: // the creation adds the row to shop.stock
 		case k.dismissed[s.VersionID]:
 			all = append(all, s.finding(StockRow, Skipped, texts.Say("ready.dismissed"), texts.Text{}))
-		case len(s.rolledFrom) > 0 && !k.reference: // a capped row and an empty shared one look alike
+		case s.rolledInto && !k.reference: // a capped row and an empty shared one look alike
 			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row_or_empty"), texts.Say("ready.no_row_or_empty_step", "units", s.units)))
 		default:
 			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row"), texts.Say("ready.no_row_step", "units", s.units)))
@@ -150,28 +151,6 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 	}
 
 	return all
-}
-
-// freeFor returns the free units of the row that a sale's orders will deduct from.
-func (k Stock) freeFor(s Sale) (free int64, found bool) {
-	row := func(version int64) reservation.VersionID {
-		return reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: version}
-	}
-
-	for _, version := range []int64{s.Version, pgstore.AnyVersion} {
-		if free, found := k.free[row(version)]; found {
-			return max(free, 0), true
-		}
-	}
-
-	// A view may keep a shared row under a rolled version. A row of that version alone was capped at the roll.
-	for _, version := range s.rolledFrom {
-		if free, found := k.free[row(version)]; found && !k.reference {
-			return max(free, 0), free > 0 || s.units == 0
-		}
-	}
-
-	return 0, false
 }
 
 func judgeBuckets(sales []Sale) (all []Finding) {

@@ -27,7 +27,7 @@ type shop struct {
 
 func newShop() *shop {
 	s := &shop{now: time.Now(), services: Services{mode: mode.State{Configured: config.ModeAct}, group: worker.Group{Online: 1}}}
-	s.showRow(pgstore.AnyVersion, 10)
+	s.showRow(10, 1, 2)
 	s.create(version(1), 2, 4)
 
 	return s
@@ -37,8 +37,12 @@ func version(number int64) reservation.VersionID {
 	return reservation.VersionID{ActivityID: "a", SKUID: "s", Version: number}
 }
 
-func (s *shop) showRow(number, free int64) {
-	s.stock = Stock{hasView: true, free: map[reservation.VersionID]int64{version(number): free}}
+// showRow lets one row serve the given versions.
+func (s *shop) showRow(free int64, numbers ...int64) {
+	s.stock = Stock{rows: pgstore.StockRows{HasView: true, Serving: map[reservation.VersionID]pgstore.StockRow{}}}
+	for _, number := range numbers {
+		s.stock.rows.Serving[version(number)] = pgstore.StockRow{Free: free}
+	}
 }
 
 func (s *shop) hour(n int) time.Time { return s.now.Add(time.Duration(n) * time.Hour) }
@@ -81,32 +85,32 @@ func TestJudge(t *testing.T) {
 		change     func(*shop)
 	}{
 		{"a shared row", "ready", func(*shop) {}},
-		{"its own row", "ready", func(s *shop) { s.showRow(1, 10) }},
-		{"one unit short", "not_ready free_units", func(s *shop) { s.showRow(1, 9) }},
-		{"an overdrawn row", "not_ready free_units", func(s *shop) { s.showRow(1, -2) }},
-		{"another version's row", "not_ready stock_row", func(s *shop) { s.showRow(0, 10) }},
+		{"its own row", "ready", func(s *shop) { s.showRow(10, 1) }},
+		{"one unit short", "not_ready free_units", func(s *shop) { s.showRow(9, 1) }},
+		{"an overdrawn row", "not_ready free_units", func(s *shop) { s.showRow(-2, 1) }},
+		{"another version's row", "not_ready stock_row", func(s *shop) { s.showRow(10, 0) }},
 		{"no stock view", "ready stock_row", func(s *shop) { s.stock = Stock{} }},
 		{"an unreadable view", "unchecked stock_row", func(s *shop) { s.stock.Err = errDown }},
 		{"a dismissed row", "ready stock_row", func(s *shop) {
-			s.stock = Stock{hasView: true, dismissed: map[reservation.VersionID]bool{version(1): true}}
+			s.stock = Stock{rows: pgstore.StockRows{HasView: true}, dismissed: map[reservation.VersionID]bool{version(1): true}}
 		}},
 		{"created again after some sales", "ready", func(s *shop) {
 			s.buckets[0].Redis.Available = 4
 			s.buckets[0].Redis.Reserved = 6
-			s.showRow(1, 4)
+			s.showRow(4, 1)
 			s.plan(version(1), 2, 4)
 		}},
 		{"shop.stock gets its row", "ready", func(s *shop) {
-			s.stock = Stock{hasView: true, reference: true}
+			s.stock = Stock{rows: pgstore.StockRows{HasView: true}, reference: true}
 			s.plan(version(2), 2, 4)
 		}},
 		{"a shared row under the rolled version", "ready", func(s *shop) {
 			s.roll()
-			s.showRow(1, 10)
+			s.showRow(10, 1, 2)
 		}},
 		{"only the rolled version's capped row", "not_ready stock_row", func(s *shop) {
 			s.roll()
-			s.showRow(1, 0)
+			s.showRow(0, 1)
 		}},
 		{"a closed round", "ready", func(s *shop) {
 			s.buckets[0].State = reservation.ScopeClosed
@@ -128,7 +132,7 @@ func TestJudge(t *testing.T) {
 		{"no broker", "unchecked consumer", func(s *shop) { s.services.group = worker.Group{Unread: "down"} }},
 		{"no gateway", "not_ready gateway", func(s *shop) { s.services.usesGateways = true }},
 		{"a fault outranks a doubt", "not_ready free_units gateway", func(s *shop) {
-			s.showRow(1, 9)
+			s.showRow(9, 1)
 			s.services.usesGateways = true
 			s.services.gatewaysErr = errDown
 		}},
@@ -199,7 +203,7 @@ func TestARolledVersionsEmptyRowMayBeShared(t *testing.T) {
 
 	s := newShop()
 	s.roll()
-	s.showRow(1, 0)
+	s.showRow(0, 1)
 
 	if got := s.report().Findings[0].Text().EN; !strings.Contains(got, "no stock row") || !strings.Contains(got, "restock") {
 		t.Error(got)

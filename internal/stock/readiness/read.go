@@ -23,28 +23,26 @@ const Patience = 3 * time.Second
 type Stock struct {
 	Err error // why it is unknown
 
-	hasView   bool
-	reference bool                            // the table is shop.stock
-	free      map[reservation.VersionID]int64 // see [pgstore.Store.FreeByRow]
-	dismissed map[reservation.VersionID]bool  // an operator has said that the sale needs no row
+	rows      pgstore.StockRows
+	reference bool                           // the table is shop.stock
+	dismissed map[reservation.VersionID]bool // an operator has said that the sale needs no row
 }
 
-// ReadStock queries the stock view once, and counts no orders.
+// ReadStock queries the stock view once for all sales.
 func ReadStock(ctx context.Context, store *pgstore.Store, sales []Sale) (k Stock) {
 	if len(sales) == 0 {
 		return k
 	}
 
-	activities := make([]string, len(sales))
+	versions := make([]reservation.VersionID, len(sales))
 	scopes := make([]reservation.Scope, len(sales))
 	for i, s := range sales {
-		activities[i] = s.ActivityID
+		versions[i] = s.VersionID
 		scopes[i] = s.Scope(0)
 	}
 
-	k.free, k.Err = store.FreeByRow(ctx, activities)
-	k.hasView = k.free != nil
-	if !k.hasView {
+	k.rows, k.Err = store.StockRows(ctx, versions)
+	if k.Err != nil || !k.rows.HasView {
 		return k
 	}
 

@@ -18,7 +18,7 @@ type Sale struct {
 
 	units      int64               // that Redis will offer
 	current    int64               // the version that gateways will use
-	rolledFrom []int64             // its predecessors, the newest first
+	rolledInto bool                // a roll has given it its units
 	obstacle   stores.Availability // of a bucket that will not open by itself
 	omitted    bool                // a later version has the same time slot, but lacks its SKU
 	planned    bool                // it is about to be created
@@ -95,18 +95,18 @@ func (s Sale) correctedBy(later *Sale) bool {
 
 func registeredSales(buckets []stores.LiveBucket) map[reservation.VersionID]*Sale {
 	sales := map[reservation.VersionID]*Sale{}
-	predecessors := map[reservation.VersionID][]int64{}
+	rolledInto := map[reservation.VersionID]bool{}
 
 	for _, b := range buckets {
 		id := b.Scope.VersionID()
 		if b.Moved {
-			predecessors[b.SuccessorID()] = append([]int64{id.Version}, predecessors[id]...)
+			rolledInto[b.SuccessorID()] = true
 		}
 		if b.Moved || b.State == reservation.ScopeClosed || b.Ended() || b.EndedByOwner() {
 			continue
 		}
 
-		s := cmp.Or(sales[id], &Sale{VersionID: id, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Started: b.Started(), rolledFrom: predecessors[id]})
+		s := cmp.Or(sales[id], &Sale{VersionID: id, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Started: b.Started(), rolledInto: rolledInto[id]})
 		s.units += unitsOf(b)
 		s.obstacle = cmp.Or(s.obstacle, obstacleOf(b))
 		sales[id] = s

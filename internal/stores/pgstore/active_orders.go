@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // activeOrders is the number of a version's active orders.
@@ -51,6 +52,20 @@ func (f *frozenOrders) countActive(ctx context.Context, walks []stockcount.Order
 	}
 
 	return active, err
+}
+
+// ordersHoldingUnits counts the orders of a version that are active, or may be.
+func ordersHoldingUnits(ctx context.Context, db querier, v reservation.VersionID) (orders int64, _ error) {
+	walk := stockcount.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}}
+
+	counts, err := query(ctx, db, scanOrderCount, countSQL, skuArgs(walk)...)
+	for _, n := range counts {
+		if n.Version == v.Version {
+			orders += n.Active + n.Unknown
+		}
+	}
+
+	return orders, err
 }
 
 func activeIn(version int64, counts []stockcount.OrderCount) activeOrders {

@@ -284,8 +284,7 @@ func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64
 		}
 		return gone + lowered, err
 	case !stock.Visible:
-		err = tx.QueryRow(ctx, `SELECT count(DISTINCT reservation_id) FROM seckill.order_evidence AS o
-			WHERE activity_id = $1 AND sku_id = $2 AND active IS NOT FALSE AND `+orderVersion+` = $3`, versionArgs(w.Key)...).Scan(&stock.Sold)
+		stock.Sold, err = ordersHoldingUnits(ctx, tx, w.Key)
 	}
 	return min(units, max(stock.Registered-stock.Sold, 0)), err
 }

@@ -64,7 +64,7 @@ type Doubt struct {
 
 // Doubts lists the doubtful units of all versions on sale.
 func (s *Store) Doubts(ctx context.Context) (found []Doubt, _ error) {
-	chains, err := chainsOnSale(ctx, s.pool, "", "", func(c ledger.Chain) bool { return affectedByRoll(c) && c.MayDoubt() })
+	chains, err := chainsOnSale(ctx, s.pool, "", "", func(c ledger.Chain) bool { return c.AffectedByRoll() && c.MayDoubt() })
 	if err != nil {
 		return nil, failed("look for units that late payments may have used", err)
 	}

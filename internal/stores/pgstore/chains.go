@@ -35,6 +35,8 @@ func changeKept(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units i
 // chain holds the ledger's facts about several versions that rolls have joined.
 type chain struct {
 	ledger.Chain
+	evidence ledger.Evidence // that Chain was joined to
+
 	last   reservation.VersionID
 	onSale bool  // the last version is
 	added  int64 // all units that were ever added to the last version
@@ -54,12 +56,13 @@ func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
 	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
-	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier, a.added
+	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier, a.added, a.moved_at IS NOT NULL OR a.stopped
 	FROM (
-		SELECT a.*, v.on_sale, v.adjusted, v.added, ` + rowServedEarlier + ` AS served_earlier,
+		SELECT a.*, v.on_sale, v.stopped, v.adjusted, v.added, ` + rowServedEarlier + ` AS served_earlier,
 		       bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
 			SELECT activity_id, sku_id, activity_version, sum(added - withdrawn)::bigint AS adjusted, sum(added)::bigint AS added,
-			       bool_or(ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')) AS on_sale
+			       bool_or(ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')) AS on_sale,
+			       bool_and(ends_at <= statement_timestamp() OR state = 'CLOSED') AS stopped
 			FROM seckill.scope WHERE ` + chosenSKUs(activityID, skuID) + ` AND retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
 		CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
 			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
@@ -67,38 +70,58 @@ func rolledSQL(activityID, skuID string) string {
 	WHERE a.rolled OR a.served_earlier OR t.repaid_in_row > 0 OR ` + viewShowsFree + ` ORDER BY 1, 2, 3`
 }
 
+// registeredVersion is a row of [rolledSQL].
+type registeredVersion struct {
+	id     reservation.VersionID
+	facts  ledger.Version
+	onSale bool
+	added  int64
+	final  bool // by the registry alone, which does not know of undecided reservations
+}
+
+func scanRegisteredVersion(row pgx.CollectableRow) (r registeredVersion, err error) {
+	v := &r.facts
+	err = row.Scan(&r.id.ActivityID, &r.id.SKUID, &r.id.Version, &r.onSale, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
+		&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier, &r.added, &r.final)
+	v.Number = r.id.Version
+
+	return r, err
+}
+
 // readChains reads the chains of the chosen SKUs with their rows, but without their orders. An empty id matches all.
 // A single version is a chain only if it inherits its row or a doubt, or if its row shows only the free units.
 func readChains(ctx context.Context, db querier, activityID, skuID string) (chains []*chain, _ error) {
-	var ids []reservation.VersionID
-	onSale := map[reservation.VersionID]bool{}
-	added := map[reservation.VersionID]int64{}
-	versions, err := query(ctx, db, func(row pgx.CollectableRow) (v ledger.Version, err error) {
-		var id reservation.VersionID
-		var sells bool
-		var units int64
-		err = row.Scan(&id.ActivityID, &id.SKUID, &id.Version, &sells, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
-			&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier, &units)
-		added[id] = units
-		ids, onSale[id], v.Number = append(ids, id), sells, id.Version
-		return v, err
-	}, rolledSQL(activityID, skuID), activityID, skuID)
-	if err != nil || len(versions) == 0 {
+	registered, err := query(ctx, db, scanRegisteredVersion, rolledSQL(activityID, skuID), activityID, skuID)
+	if err != nil || len(registered) == 0 {
 		return nil, err
 	}
+
+	ids := make([]reservation.VersionID, len(registered))
+	for i, r := range registered {
+		ids[i] = r.id
+	}
 	counters, err := shopCounters(ctx, db, ownRow, ids)
-	first := 0 // of the SKU
-	for i, id := range ids {
-		if id.ActivityID != ids[first].ActivityID || id.SKUID != ids[first].SKUID {
-			first = i
+
+	var versions []ledger.Version // of one SKU, so far
+	var evidence ledger.Evidence
+	for i, r := range registered {
+		if i == 0 || r.id.ActivityID != ids[i-1].ActivityID || r.id.SKUID != ids[i-1].SKUID {
+			versions = nil
+			evidence = ledger.Evidence{Rows: map[int64]ledger.Row{}, Final: map[int64]bool{}}
 		}
-		if counter, visible := counters[id]; visible {
-			versions[i].Row = counter.row()
+
+		versions = append(versions, r.facts)
+		evidence.Final[r.id.Version] = r.final
+		if counter, shown := counters[r.id]; shown {
+			evidence.Rows[r.id.Version] = counter.Row()
 		}
-		if joined := ledger.ChainOf(versions[first:i+1], id.Version); (affectedByRoll(joined) || joined.LacksOwnCounter()) && versions[i].Successor == 0 {
-			chains = append(chains, &chain{Chain: joined, last: id, onSale: onSale[id], added: added[id]})
+
+		joined := ledger.ChainOf(versions, r.id.Version).With(evidence)
+		if r.facts.Successor == 0 && (joined.AffectedByRoll() || joined.LacksOwnCounter()) {
+			chains = append(chains, &chain{Chain: joined, evidence: evidence, last: r.id, onSale: r.onSale, added: r.added})
 		}
 	}
+
 	return chains, err
 }
 
@@ -138,9 +161,7 @@ func (c *chain) units() int64 {
 func (c *chain) queueCount(batch *pgx.Batch) {
 	batch.Queue(countSQL, c.countArgs()...).Query(func(rows pgx.Rows) error {
 		counts, err := pgx.CollectRows(rows, scanOrderCount)
-		c.addOrders(counts)
-		c.DeductEarlierSales()
-		c.dropResetRows()
+		c.join(counts)
 		return err
 	})
 }
@@ -153,25 +174,14 @@ func (c *chain) countArgs() []any {
 	return skuArgs(reconcile.OrderWalk{ActivityID: c.last.ActivityID, SKUID: c.last.SKUID, Versions: numbers})
 }
 
-func (c *chain) addOrders(counts []reconcile.OrderCount) {
+// join completes the chain with its counted orders.
+func (c *chain) join(counts []reconcile.OrderCount) {
+	c.evidence.Orders = map[int64]ledger.Orders{}
 	for _, n := range counts {
-		switch v := c.Find(n.Version); {
-		case v != nil:
-			v.Active, v.Cancelled, v.Unknown = v.Active+n.Active, v.Cancelled+n.Cancelled, v.Unknown+n.Unknown
-		case n.Version < 0:
-			c.AddUnplaced(n.Active + n.Unknown)
-		}
+		c.evidence.Count(n.Version, ledger.Orders{Active: n.Active, Cancelled: n.Cancelled, Unknown: n.Unknown})
 	}
-}
 
-// dropResetRows treats an old row that the shop has cleared to 0 of 0 as deleted, as a reconciliation does. Otherwise all
-// its orders would count as an overdraft.
-func (c *chain) dropResetRows() {
-	for i, v := range c.Chain {
-		if v.Successor != 0 && v.Active > 0 && v.Row != nil && *v.Row == (ledger.Row{}) {
-			c.Chain[i].Row = nil
-		}
-	}
+	c.Chain = c.With(c.evidence)
 }
 
 // chainsOf returns the counted chain of each version that has one for which wanted holds.
@@ -211,11 +221,23 @@ func chainsOf(ctx context.Context, db batchQuerier, versions []reservation.Versi
 // anyChain accepts every chain that a roll has joined.
 func anyChain(c ledger.Chain) bool { return len(c) > 1 }
 
-// affectedByRoll also accepts a version that has repaid units to one whose retention has ended since.
-func affectedByRoll(c ledger.Chain) bool { return anyChain(c) || c.RepaidInRow() > 0 }
-
 // rowCountsOthers reports whether a version's stock row may also count the sales of other versions.
 func rowCountsOthers(c ledger.Chain) bool { return c.MayShareRow() || c.LacksOwnCounter() }
+
+// RowShares returns each version's part of a stock row that may also count earlier versions. It omits the other versions,
+// and counts no orders for them.
+func (s *Store) RowShares(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Row, error) {
+	chains, err := chainsOf(ctx, s.pool, versions, rowCountsOthers)
+
+	shares := map[reservation.VersionID]ledger.Row{}
+	for v, joined := range chains {
+		if row := joined.Shares().Find(v.Version).Row; row != nil {
+			shares[v] = *row
+		}
+	}
+
+	return shares, failed("count the orders that share a stock row", err)
+}
 
 // Indebted returns those of the versions whose predecessors lack units for late payments.
 func (s *Store) Indebted(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
@@ -228,6 +250,6 @@ func (s *Store) Indebted(ctx context.Context, versions []reservation.VersionID) 
 
 // Chain returns the versions that rolls have joined to v, or nil if no roll affects it. Its facts are not of one snapshot.
 func (s *Store) Chain(ctx context.Context, v reservation.VersionID) (ledger.Chain, error) {
-	found, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, affectedByRoll)
+	found, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, ledger.Chain.AffectedByRoll)
 	return found[v], failed("count the orders of rolled versions", err)
 }

@@ -117,8 +117,9 @@ type ShopCounter struct {
 	FreeOnly             bool  // see [ledger.FreeRow]
 }
 
-func (c ShopCounter) row() *ledger.Row {
-	return &ledger.Row{Total: c.Total, Sold: c.Sold, FreeOnly: c.FreeOnly}
+// Row returns the shop's numbers.
+func (c ShopCounter) Row() ledger.Row {
+	return ledger.Row{Total: c.Total, Sold: c.Sold, FreeOnly: c.FreeOnly}
 }
 
 // versionsInOrder is the versions v of [versionColumns], with their place in the list.

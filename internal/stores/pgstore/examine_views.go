@@ -119,12 +119,7 @@ func (s *Store) tryStockQueries(ctx context.Context) error {
 		return err
 	}
 
-	activities := make([]string, len(versions))
-	for i, v := range versions {
-		activities[i] = v.ActivityID
-	}
-
-	if _, err := s.StockRows(ctx, activities...); err != nil {
+	if _, err := s.StockRows(ctx, versions); err != nil {
 		return err
 	}
 

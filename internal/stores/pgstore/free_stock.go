@@ -20,14 +20,37 @@ func (v stockView) queueCountWithFree(c *chain, batch *pgx.Batch) {
 		              GROUP BY activity_version ORDER BY activity_version DESC LIMIT 1) AS free) AS stock
 		LEFT JOIN (` + countSQL + `) AS n (version, bucket, active, cancelled, unknown) ON true`
 
-	var free *int64
-	var count reconcile.OrderCount
-	eachRow(batch.Queue(sql, c.countArgs()...), []any{&free, &count.Version, &count.Active, &count.Cancelled, &count.Unknown}, func() {
-		c.addOrders([]reconcile.OrderCount{count})
+	batch.Queue(sql, c.countArgs()...).Query(func(rows pgx.Rows) error {
+		var free *int64
+		counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (n reconcile.OrderCount, err error) {
+			err = row.Scan(&free, &n.Version, &n.Active, &n.Cancelled, &n.Unknown)
+			return n, err
+		})
+
 		if free != nil {
-			c.Chain[len(c.Chain)-1].Row = ledger.FreeRow(*free)
+			c.evidence.Rows[c.last.Version] = *ledger.FreeRow(*free)
 		}
+		c.join(counts)
+
+		return err
 	})
+}
+
+// FreeStock returns the unsold units of a stock row, and those of the reservations that have no claim yet. Both come
+// from one snapshot, so an order that commits meanwhile is not counted on both sides.
+func (s *Store) FreeStock(ctx context.Context, row reservation.VersionID, ids []string) (free int64, unclaimed []string, _ error) {
+	action := "read the shop's free stock of " + row.String()
+	view, err := describeStockView(ctx, s.pool)
+	if err != nil {
+		return 0, nil, failed(action, err)
+	}
+
+	err = s.pool.QueryRow(ctx, `
+		SELECT (SELECT greatest(sum(total) - sum(sold), 0)::bigint FROM `+view.ofVersion()+`),
+		       ARRAY(SELECT unnest($4::text[]) COLLATE "C"
+		             EXCEPT SELECT reservation_id FROM seckill.reservation_claim WHERE reservation_id = ANY ($4))`,
+		versionArgs(row, ids)...).Scan(&free, &unclaimed)
+	return free, unclaimed, failed(action, err)
 }
 
 // checkSurplus refuses to add more new units than a view of the free units has beyond the unsold quota.

@@ -191,7 +191,7 @@ var free = []string{
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "Recipients", "ShopCounters",
-	"FreeByRow", "FreeStock", "LackingStockRows", "SharingRow", "StockRows",
+	"FreeStock", "SharingRow", "StockRows",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",

@@ -293,6 +293,7 @@ func (r *rolling) queueStock(batch *pgx.Batch) {
 		}
 		return ErrNoStockRow
 	})
+	// Unlike countSQL, this includes orders without a reservation, since they use the row's units too.
 	r.read(batch.Queue(`SELECT count(*) FROM seckill.order_evidence
 		WHERE activity_id = $1 AND sku_id = $2 AND `+ofVersionOrNone("$3")+` AND active IS NOT FALSE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
 		if err := row.Scan(&active); err != nil || r.moved {

@@ -27,7 +27,7 @@ func (s *Store) ClosingRows(ctx context.Context, versions []reservation.VersionI
 func rowsOf(counters map[reservation.VersionID]ShopCounter) map[reservation.VersionID]*ledger.Row {
 	rows := make(map[reservation.VersionID]*ledger.Row, len(counters))
 	for v, counter := range counters {
-		rows[v] = counter.row()
+		rows[v] = new(counter.Row())
 	}
 	return rows
 }

@@ -5,7 +5,6 @@ package pgstore_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -121,7 +120,7 @@ func readViews(t *testing.T, store *pgstore.Store, v reservation.VersionID) stri
 	}
 
 	versions := []reservation.VersionID{v}
-	rows, err := store.StockRows(ctx, v.ActivityID, "no-such-activity")
+	rows, err := store.StockRows(ctx, []reservation.VersionID{v, {ActivityID: "no-such-activity"}})
 	check(err)
 	own, err := store.ShopCounters(ctx, versions)
 	check(err)
@@ -137,7 +136,7 @@ func readViews(t *testing.T, store *pgstore.Store, v reservation.VersionID) stri
 	check(err)
 
 	return fmt.Sprintf("row %t, own %d, watched %d, stock %d/%d, free %d, cancelled %d, sold %v",
-		slices.Contains(rows, v), own[v].Sold, watched[v].Sold, stock.Sold, stock.Total, free, len(cancelled[v]), sold)
+		rows.Serving[v].ShownUnder == v, own[v].Sold, watched[v].Sold, stock.Sold, stock.Total, free, len(cancelled[v]), sold)
 }
 
 func soldCounters(ctx context.Context, store *pgstore.Store, v reservation.VersionID) ([]reconcile.SoldCounter, error) {

@@ -1,8 +1,9 @@
-package pgstore
+package monitor
 
 import (
 	"testing"
 
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -24,7 +25,13 @@ func TestAStockRowIsLackingOnlyIfOtherSKUsHaveTheirs(t *testing.T) {
 		"forgotten in the new version": {rows{row("a", "s", 1), row("a", "t", 1), row("a", "t", 2)}, true},
 		"one row per SKU, deleted":     {rows{row("a", "t", 1)}, true},
 	} {
-		if got := lackingRows(rows{row("a", "s", 2)}, c.rows); len(got) > 0 != c.lacking {
+		shown := pgstore.StockRows{Serving: map[reservation.VersionID]pgstore.StockRow{}}
+		for _, id := range c.rows {
+			shown.Serving[id] = pgstore.StockRow{ShownUnder: id}
+			shown.Shown = append(shown.Shown, shown.Serving[id])
+		}
+
+		if got := onlyOthersHaveRows(rows{row("a", "s", 2)}, shown); len(got) > 0 != c.lacking {
 			t.Errorf("%s: lacking %v", name, got)
 		}
 	}
