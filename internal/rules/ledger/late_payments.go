@@ -10,9 +10,9 @@ func (b books) paidLate() int64 {
 	return b.sumRolled(func(v Version) int64 { return max(v.Active-v.Kept, 0) })
 }
 
-// maxRoom is the room that the rows can prove at best. Units that were withdrawn because the shop sold them without an order
+// provenRoom is the most room that the rows can prove. Units that were withdrawn because the shop sold them without an order
 // are gone, so after 3 such sales an old total that is raised by 3 covers no late payment.
-func (b books) maxRoom() int64 {
+func (b books) provenRoom() int64 {
 	last := b.versions.Last()
 	gone := upTo(last.soldWithoutOrder()-b.idle, last.Withheld+last.Followed)
 	gone += b.sumRolled(func(v Version) int64 { return upTo(v.soldWithoutOrder()-v.Withheld, v.Followed) })

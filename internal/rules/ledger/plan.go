@@ -6,23 +6,23 @@ type Sale struct {
 	Chain   Chain // with the versions that rolls have joined to it
 
 	Booked  int64 // the recorded difference between the shop's counter and the orders
-	Idle    int64 // units that are unsold in closed buckets, or reserved for nobody
+	Idle    int64 // units that nobody can buy: unsold in closed buckets, or still reserved for a vanished order
 	Holding int64 // units that cancelled orders keep in the other buckets
-	Moved   int64 // units of orders that staff have moved away, less the orders that they have moved here
-	// Unsteady means that Idle may be too high.
+	Moved   int64 // units of orders that staff have moved to another SKU, less the orders that they have moved here
+	// Unsteady means that a bucket changed while it was read, so that Idle may be too high.
 	Unsteady bool
 }
 
 // Offered is the units that buyers can get or have reserved, without those that cancelled orders still hold.
 func (s Sale) Offered() int64 { return max(s.offered(false), 0) }
 
-// Permission says which moves a [Plan] may contain. Anybody may repay, withhold units for the booked difference, and put
-// those back.
+// Permission says which moves a [Plan] may contain. Anybody may repay. With reselling, anybody may also withhold units
+// for the booked difference, and put those back.
 type Permission struct {
 	Book  bool // book the difference as it is now
 	Lower bool // take out all units that the shop lacks
 	Raise bool // offer units again that were taken out to follow the shop
-	Grant bool // also offer the other units that the version's row has free
+	Grant bool // also offer the row's other free units; without Raise, only to report them
 
 	Adding      int64 // stock that an operator is about to add, which pays the debts of rolled versions first
 	RaisesTotal bool  // that addition will also raise the row's total, as it does in shop.stock
@@ -34,10 +34,11 @@ type Plan struct {
 	Carries    []Move // the [Carry].Arrived units. The others need a change in the shop's table
 	Repayments []Move // to rolled versions, whose late payments need them
 	// Withheld and Followed are added to Redis, by the kind of their journal rows. Below zero, they are taken out.
+	// Followed includes deliveries, since they follow the total too.
 	Withheld, Followed int64
 
 	Difference    int64 // the booked difference afterwards
-	RepaidFromRow int64 // repaid units, of this plan or earlier ones, that turn out to have left the shop's rows
+	RepaidFromRow int64 // repaid units, of this plan or earlier ones, that are not in doubt: they have left the row, or were counted
 
 	TooMany  int64 // units that Redis goes on offering although the shop lacks them
 	TooFew   int64 // units that were taken out, are free in the shop again, and stay off sale

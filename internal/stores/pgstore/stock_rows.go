@@ -13,13 +13,13 @@ import (
 // This file finds the row of the shop's stock view from which a version's orders deduct. It tries these, in this order:
 //
 //  1. The row that the view shows under the version itself.
-//  2. The SKU's only row, if the view takes its version from the registry. That row serves every version, even a planned one.
+//  2. The SKU's only row, if the view takes its version from the registry. That row serves every version, even one that is yet to be created.
 //  3. A row under another version that rolls have joined to this one, if [ledger.Chain.RowOf] finds that they share it.
 
 // StockRow is a row of the stock view. Several rows with the same ids count as one.
 type StockRow struct {
 	ShownUnder reservation.VersionID
-	Free       int64 // below zero, it is overdrawn
+	Free       int64 // total minus sold, whatever the orders say
 }
 
 // StockRows is what the stock view shows for some versions. It is zero without that view.
@@ -91,7 +91,8 @@ const servesAllVersions = `bool_and(` + viewFollowsRegistry + ` AND e.activity_v
 		WHERE a.activity_id = e.activity_id COLLATE "default" AND a.sku_id = e.sku_id COLLATE "default"))
 	OVER (PARTITION BY e.activity_id)`
 
-// rowsOfActivities reads all rows of the versions' activities. A row without a version stands under -1.
+// rowsOfActivities reads the rows of the versions' activities. One with a NULL SKU or number counts as missing. So does one
+// without a version, unless it serves all: it then stands under -1.
 func (v stockView) rowsOfActivities(ctx context.Context, db querier, versions []reservation.VersionID) ([]shownRow, error) {
 	activities := make([]string, len(versions))
 	for i, id := range versions {

@@ -864,7 +864,7 @@
 
 - name: raise Redis without an operator
   file: internal/rules/ledger/planner.go
-  find: "case p.may.Raise:"
+  find: "case p.may.Raise, p.may.Grant:"
   replace: "case true:"
   package: internal/stock/reselling
   test: TestRedisFollowsTheShopsTotal
@@ -899,8 +899,8 @@
 
 - name: put back what was never withheld
   file: internal/rules/ledger/planner.go
-  find: "upTo(p.Withheld, free)"
-  replace: "free"
+  find: "upTo(p.Withheld, limit)"
+  replace: "limit"
   package: internal/stock/reselling
   test: TestOnlyWhatWasWithheldIsPutBack
 
@@ -933,9 +933,9 @@
   test: TestAWithdrawalDrawsOnEveryOpenBucket
 
 - name: put added units on sale before every order has one
-  file: internal/stock/allocator/hand_over.go
-  find: "min(in+t.lacks, m.Target)"
-  replace: "m.Target"
+  file: internal/stock/allocator/hand_in.go
+  find: "min(h.marker+t.lacks, h.move.Target)"
+  replace: "h.move.Target"
   package: internal/stock/reselling
   test: TestNoBuyerOvertakesAWaitingOrder
 
@@ -968,14 +968,14 @@
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 
 - name: let a rolled version's debt stay on sale
-  file: internal/rules/ledger/planner.go
-  find: "lacking := offered - p.books.room()"
-  replace: "lacking := int64(0)"
+  file: internal/rules/ledger/planner_rolls.go
+  find: "beyondRoom := offered - p.books.room()"
+  replace: "beyondRoom := int64(0)"
   package: internal/rules/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
 - name: put added stock on sale during an oversale
-  file: internal/rules/ledger/planner.go
+  file: internal/rules/ledger/planner_rolls.go
   find: "offered+p.may.Adding)"
   replace: "offered)"
   package: internal/rules/ledger
@@ -1003,9 +1003,9 @@
   test: TestRoomAndMoves
 
 - name: follow the units of a rolled version as a delivery
-  file: internal/rules/ledger/planner.go
-  find: "arrived := p.carry(gap)"
-  replace: "arrived := p.carry(0)"
+  file: internal/rules/ledger/planner_rolls.go
+  find: "carried := p.carry(gap)"
+  replace: "carried := p.carry(0)"
   package: internal/rules/ledger
   test: TestARollChangesNothingThatAShopCanSee
 
@@ -1032,7 +1032,7 @@
   test: TestARollSplitsTheReferenceRow
 
 - name: grant repaid units again
-  file: internal/rules/ledger/planner.go
+  file: internal/rules/ledger/planner_rolls.go
   find: "rest - p.plan.Doubtful"
   replace: "rest"
   package: internal/rules/ledger
